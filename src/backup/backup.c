@@ -23,7 +23,7 @@ _Static_assert((int)RESTIC_FORMAT_ENCRYPTED == (int)VM_MANIFEST_ENCRYPTED_VERSIO
 
 enum {
     POLL_MS = 250,
-    KNOWN_S = 20, /* for a new place or VM to become known here, and a new daemon to settle */
+    KNOWN_S = 20, /* to wait until a new repository or VM is known here, or a new daemon settles */
     ROUNDS_MAX = 4,
     FILE_PATH = NODE_PATH_MAX + 64
 };
@@ -54,7 +54,7 @@ struct node_backup {
     enum vm_track_kind kind;
     uint32_t rounds;
     struct node_backup_link link;
-    struct node_vm listed; /* when the round began */
+    struct node_vm listed; /* the VM's list entry when the round began */
     json_t *taken;         /* the source's answer */
     enum node_backup_file pulled;
     char paths[NODE_BACKUP_SUMS + 1][FILE_PATH];
@@ -170,7 +170,7 @@ static void wait_or_fail(struct node_backup *backup, const struct ppn_failure *f
         os_timer_after(&backup->timer, ppn_ms(POLL_MS));
 }
 
-/* Another round may succeed after the source restarted, the VM moved, or the parent failed. */
+/* Begins another round, which may succeed after a restart of the source, a move or a bad parent. */
 static void try_again(struct node_backup *backup, const struct ppn_failure *cause, bool whole)
 {
     struct ppn_failure failure = *cause;
@@ -267,7 +267,7 @@ static bool is_local(const struct node_backup *backup)
     return ppn_node_id_equal(&backup->link.source, &backup->backups->flows->pool->identity.id);
 }
 
-/* A path from another node is never used. NULL: there is no such file. */
+/* Never trusts a path that another node sent. Returns NULL if there is no such file. */
 static const char *path_of(const struct node_backup *backup, enum node_backup_file file)
 {
     const json_t *named = json_object_get(backup->taken, file_names[file]);
@@ -330,7 +330,7 @@ static void fetch(struct node_backup *backup)
     }
 }
 
-/* A backup whose manifest cannot be read could never be restored. */
+/* Validates the source's answer, since a backup with a bad manifest could never be restored. */
 static bool read_taken(struct node_backup *backup, const json_t *answer)
 {
     static struct ppn_vm_config config;
@@ -354,7 +354,7 @@ static void on_news(void *context, const json_t *answer, const struct ppn_failur
 {
     struct node_backup *backup = context;
     const char *state = json_string_value(json_object_get(answer, "state"));
-    /* The next question has the same answer. */
+    /* While the step is being stored, ignore the answer: the next poll repeats it. */
     if (backup->stepping) {
         os_timer_after(&backup->link.timer, ppn_ms(POLL_MS));
     } else if (failure != NULL) {
@@ -405,7 +405,7 @@ static void take(struct node_backup *backup)
         wait_or_fail(backup, &failure);
         return;
     }
-    /* A machine that goes during the backup may be restarting, and gets more patience. */
+    /* Only the first round gives up on a machine that is off; later it may just be restarting. */
     if (backup->rounds == 0 && is_off(flows->pool, &vm.node)) {
         (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT, "its machine %s is off; see ppn nodes",
                        node_member_name(flows->pool, &vm.node, scratch));
@@ -424,7 +424,7 @@ static void take(struct node_backup *backup)
     struct node_backup_question question = {.kind = backup->kind, .point = backup->parent.point};
     const char *sums =
         backup->kind == VM_TRACK_DIFFERENCES ? backup->paths[NODE_BACKUP_SUMS] : NULL;
-    /* By this clock, and before the source acts: so the data is never older than is said. */
+    /* The time is read before the source acts, so the data is never older than its date. */
     backup->made.unix_ms = os_clock_wall().unix_ms;
     backup->listed = vm;
     node_backup_name(flows->pool, &vm, backup->made.name);
@@ -527,8 +527,6 @@ void node_backup_describe(const struct ppn_request_id *vm, const char *name,
         .text = steps[WAIT].text,
         .state = json_pack("{s:s, s:s}", "vm", id, "place", place->location.text)};
 }
-
-/* ---- the flow ---- */
 
 struct node_backups *node_backups_open(const struct node_flows *flows, struct node_shared *shared)
 {

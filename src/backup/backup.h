@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The task `backup`. It lives on the *runner*, the machine of the owner that runs restic, and gets
- * an increment from the *source*, the VM's node. The two may be the same.
+/* The task `backup`. It runs on the *runner*, the owner's machine that runs restic, and gets the
+ * changed blocks (an increment) from the *source*, the VM's node. The two may be one machine.
  *
  *   wait    for the runner's other backups: it makes one at a time
- *   look    find the VM's last complete backup in the place, and its point
+ *   look    find the VM's last complete backup in the repository, and its increment point
  *   take    the source writes what changed since that point
- *   sums    only if the source does not know it: take again, by the sums of that backup
+ *   sums    only if the source does not know it: compare with that backup's checksums
  *   fetch   the runner pulls that file
  *   store   restic stores the changed pieces, and takes all others from the last backup;
  *           then the snapshot is tagged complete
@@ -19,15 +19,15 @@
  * 4. The source is asked for the changes since the point of a complete snapshot, and no other.
  * 5. The task does not hold the VM: it may be stopped, changed or moved meanwhile.
  *
- *   what fails                        then
- *   the place is away                 the task fails at `look`, before the source writes anything
- *   the runner's daemon or power      the task begins again at `wait`; restic's stale lock and the
- *                                     incomplete snapshot are removed
- *   the source, or the link to it     the task waits for NODE_BACKUP_PATIENCE_S, and takes a new increment
- *   the runner is silent              the source drops its increment after the same time
- *   the source has lost its bitmap    it compares its disk with the sums of the last backup
- *   the last backup lacks data        restic fails on that piece; the task stores the whole disk once
- *   a disk of the three is full       the task fails, and what it wrote is removed */
+ *   what fails                      then
+ *   the repository is offline       the task fails at `look`, before the source writes anything
+ *   the runner's daemon or power    the task begins again at `wait`; restic's stale lock and the
+ *                                   incomplete snapshot are removed
+ *   the source, or the link to it   a new increment is taken within NODE_BACKUP_PATIENCE_S
+ *   the runner is silent            the source drops its increment after the same time
+ *   the source has lost its bitmap  it compares its disk with the checksums of the last backup
+ *   the last backup lacks data      restic fails on that piece; the task stores the whole disk once
+ *   any disk involved is full       the task fails, and what it wrote is removed */
 
 #include "backup/backup_source.h"
 #include "backup/errand_host.h"
@@ -42,7 +42,7 @@ struct node_shared;
 
 /* Registers the kind of task. NULL: out of memory. */
 struct node_backups *node_backups_open(const struct node_flows *flows, struct node_shared *shared);
-/* After node_tasks_close. NULL is allowed. */
+/* Call it after node_tasks_close. NULL is allowed. */
 void node_backups_close(struct node_backups *backups);
 
 const struct node_flows *node_backups_flows(const struct node_backups *backups);
@@ -50,19 +50,19 @@ struct node_restics *node_backups_restics(const struct node_backups *backups);
 struct node_backup_sources *node_backups_sources(const struct node_backups *backups);
 struct node_errand_host *node_backups_errands(const struct node_backups *backups);
 
-/* Fills in a task of this node, for node_task_begin, but for its id and asker. `name` must live as
- * long as the request. */
+/* Fills in the request for node_task_begin, except for its id and asker. `name` must live as long
+ * as the request. */
 void node_backup_describe(const struct ppn_request_id *vm, const char *name,
                           const struct restic_place *place, struct node_task_request *request);
 
 struct node_backup_outcome {
     struct ppn_request_id task, vm;
-    const char *place;                 /* its location */
+    const char *place;                 /* the repository's location */
     const char *snapshot;              /* NULL after a failure */
-    int64_t unix_ms;                   /* the moment whose data it has */
-    const struct ppn_failure *failure; /* NULL: it is complete */
+    int64_t unix_ms;                   /* when the data was captured */
+    const struct ppn_failure *failure; /* NULL: the backup is complete */
 };
-/* One listener hears of the end of each backup that this node ran. `ended` NULL: nobody. */
+/* Sets the one listener for the end of each backup that this node ran. NULL removes it. */
 void node_backups_listen(struct node_backups *backups,
                          void (*ended)(void *context, const struct node_backup_outcome *outcome),
                          void *context);

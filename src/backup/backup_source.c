@@ -26,7 +26,7 @@ _Static_assert(VM_TRACK_CHANGES == 0 && VM_TRACK_DIFFERENCES == 1 && VM_TRACK_FL
 struct node_backup_sources {
     const struct node_flows *flows;
     struct round *first;
-    char folder[NODE_PATH_MAX + 32]; /* for the sums of runners */
+    char folder[NODE_PATH_MAX + 32]; /* holds the runners' checksum files */
 };
 
 struct round {
@@ -36,10 +36,10 @@ struct round {
     struct ppn_request_id vm;
     struct node_backup_question question;
     char sink[VM_TRACK_SINK_MAX + 1];
-    char sums[OS_PATH_MAX]; /* that were pulled; "": none */
+    char sums[OS_PATH_MAX]; /* the pulled checksum file, or "" */
     struct node_pull *pull;
     struct vm_track_round *taking;
-    json_t *answer; /* once it is taken */
+    json_t *answer; /* set once the increment is taken */
     struct ppn_failure failure;
     struct ppn_instant heard;
     struct os_timer silence;
@@ -228,7 +228,7 @@ static enum ppn_error make_room(struct node_backup_sources *sources, const struc
     return PPN_OK;
 }
 
-/* An older runner would store the ciphertext as a plain disk, and without its lock. */
+/* An older runner would store the ciphertext as a plain disk, without the VM's sealed key. */
 static enum ppn_error check_runner(const struct round *wanted, struct ppn_failure *failure)
 {
     const struct node_flows *flows = wanted->sources->flows;

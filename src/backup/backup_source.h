@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The side of a backup on the VM's node. The runner asks again and again, with
- * POST /v1/vms/VM/increment or directly, and each answer says how far its round is.
+/* The source's side of a backup, on the VM's node. The runner polls it, with POST
+ * /v1/vms/VM/increment or by a direct call, and each answer says how far the round has come.
  *
- *   begin --> [pull the runner's sums] --> vm_track_take --> ready: the files are on offer --> end
+ *   begin --> [pull the runner's checksums] --> take the increment --> ready to pull --> end
  *
  * Nothing is stored. A round that is lost answers STALE, and the runner begins another. */
 
@@ -17,7 +17,7 @@
 struct node_backup_sources;
 
 enum {
-    NODE_BACKUP_PATIENCE_S = 120, /* for a runner or a source that is silent */
+    NODE_BACKUP_PATIENCE_S = 120, /* how long a silent runner or source is waited for */
     NODE_BACKUP_ROUNDS_MAX = 64
 };
 
@@ -26,7 +26,7 @@ enum node_backup_file { NODE_BACKUP_INCREMENT, NODE_BACKUP_PACK, NODE_BACKUP_SUM
 
 struct node_backup_question {
     enum node_backup_verb verb;
-    struct ppn_request_id round; /* random */
+    struct ppn_request_id round; /* a random id */
     char place[RESTIC_PLACE_KEY_TEXT];
     enum vm_track_kind kind;
     struct ppn_request_id point;
@@ -38,10 +38,10 @@ bool node_backup_question_read(const json_t *object, struct node_backup_question
 struct ppn_hash node_backup_file_key(const struct ppn_request_id *round,
                                      enum node_backup_file file);
 
-/* The caller has checked that the runner may read the VM. `sums` is the table of a runner on this
- * node, or NULL. The answer has "state": "working", "unknown-point" or "ready"; then also "point",
- * "manifest", and "increment" and "pack" if there are such files: true, or for this node their paths.
- * NULL: see the failure. BUSY: another runner is at work. */
+/* Answers a runner, which the caller has authorized. `sums` is a local runner's checksum file, or
+ * NULL. "state" is "working", "unknown-point" or "ready". A ready answer has "point", "manifest",
+ * and for each existing file "increment" or "pack": true, or the path for a local runner. Returns
+ * NULL on failure; BUSY means that another runner is at work. */
 json_t *node_backup_source_answer(struct node_backup_sources *sources,
                                   const struct ppn_node_id *runner, const struct ppn_request_id *vm,
                                   const struct node_backup_question *question, const char *sums,

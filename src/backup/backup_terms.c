@@ -54,7 +54,7 @@ bool node_backup_terms(const struct node_pool *pool, const struct node_vm *vm,
 {
     if (node_shared_trusted(pool, &vm->node) && node_vm_trusted(pool, vm))
         return false;
-    /* The list has these two with a signature. */
+    /* Name and group come from the VM list, where they are signed. */
     node_backup_name(pool, vm, config->name);
     memcpy(config->group, vm->info.config.group, sizeof(config->group));
     if (is_rented(pool, &vm->node)) {

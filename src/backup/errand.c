@@ -15,7 +15,7 @@
 enum { WORKING_MS = 300, PULLING_MS = 2000 };
 
 struct node_errand {
-    struct node_errand_config config; /* without what it points to */
+    struct node_errand_config config; /* its pointers to data are not kept valid */
     struct ppn_request_id id;
     struct ppn_node_id node;
     char directory[OS_PATH_MAX];
@@ -46,8 +46,6 @@ static void give_up(const struct node_errand *errand, const char *what)
                    node_member_name(errand->config.flows->pool, &errand->node, scratch), what);
     fail(errand, &failure);
 }
-
-/* ---- the files ---- */
 
 static void pull_next(struct node_errand *errand);
 
@@ -110,8 +108,6 @@ static void stop_pulling(struct node_errand *errand)
     errand->file = VM_MANIFEST_DISK;
 }
 
-/* ---- the questions ---- */
-
 static uint64_t bytes_of(const json_t *answer, const char *key)
 {
     json_int_t bytes = json_integer_value(json_object_get(answer, key));
@@ -129,7 +125,7 @@ static void on_answer(void *context, const json_t *answer, const struct ppn_fail
         errand->heard = now;
     if (failure != NULL && failure->code != PPN_ERROR_CLOSED) {
         struct ppn_failure cause = *failure;
-        /* Callers would blame this machine's disk. */
+        /* NO_SPACE is not passed on, because callers would blame this machine's disk. */
         cause.code = cause.code == PPN_ERROR_NO_SPACE ? PPN_ERROR_IO : cause.code;
         fail(errand, &cause);
     } else if (state == NULL) {

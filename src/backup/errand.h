@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A folder can be opened only by its own machine. So another machine of the owner that wants to read
- * a backup there sends it on an *errand*: to list, describe or fetch (restic.h). This is the side that
- * asks; errand_host.h is the other. It repeats POST /v1/backup-errands, always with the same body,
- * until the answer is there and the files of a fetch are pulled.
+/* The client side of a remote restic job (errand_host.h is the server side). Only its own machine
+ * can open a folder repository, so another of the owner's machines asks it to list, describe or
+ * fetch (restic.h). The client repeats the same POST /v1/backup-errands until the answer is ready
+ * and the files of a fetch are pulled.
  *
  *   ask --> "begun", "working" ... --> "ready" --> pull the files --> tell "end"
  *
- * Invariants: an errand only reads the place. Neither side stores it. No path comes from a member.
+ * Invariants: a remote job only reads the repository. Neither side stores it. No path comes from a
+ * member.
  *
- *   what fails                       then
- *   restic, the place, its disk      the errand fails with that cause
- *   the folder's machine restarts    the next question begins it again, NODE_ERRAND_BEGINS_MAX times
- *   that machine, or the link        TIMEOUT after NODE_BACKUP_PATIENCE_S
- *   the machine that asks            the other deletes its files after the same time */
+ *   what fails                        then
+ *   restic, the repository, its disk  the job fails with that cause
+ *   the folder's machine restarts     the next poll restarts it, NODE_REMOTE_JOB_BEGINS_MAX times
+ *   that machine, or the link         TIMEOUT after NODE_BACKUP_PATIENCE_S
+ *   the machine that asks             the other deletes its files after the same time */
 
 #include <jansson.h>
 
@@ -35,13 +36,13 @@ struct node_errand_config {
     size_t answer_max;     /* bytes */
     void *context;
     void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
-    /* Once, from the loop, with the answer of ppn-backup or a failure. It must close the errand. */
+    /* Called once, from the loop, with ppn-backup's answer or a failure. It must close the job. */
     void (*done)(void *context, const json_t *answer, const struct ppn_failure *failure);
 };
 
-/* It copies the place and the texts. NULL: out of memory. */
+/* Copies what it needs of `config`. Returns NULL if memory runs out. */
 struct node_errand *node_errand_open(const struct node_errand_config *config);
-/* At any time. NULL is allowed. */
+/* May be called at any time. NULL is allowed. */
 void node_errand_close(struct node_errand *errand);
 
 struct ppn_hash node_errand_file_key(const struct ppn_request_id *id, enum vm_manifest_file file);

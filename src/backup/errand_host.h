@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The side of an errand (errand.h) on the machine that has the folder. The files of a fetch wait in
- * STATE/backup/errands/ID until the asker says "end" or falls silent, or the daemon starts again. */
+/* The server side of a remote restic job (errand.h), on the machine with the folder. Fetched files wait
+ * in STATE/backup/errands/ID until the client says "end" or falls silent, or the daemon restarts. */
 
 #include "backup/restic.h"
 
@@ -33,7 +33,7 @@ json_t *node_errand_host_answer(struct node_errand_host *host,
                                 const struct node_errand_request *request,
                                 struct ppn_failure *failure);
 
-/* Both must stay valid. NULL: out of memory. */
+/* Both arguments must stay valid. Returns NULL if memory runs out. */
 struct node_errand_host *node_errand_host_open(const struct node_flows *flows,
                                                struct node_restics *restics);
 /* NULL is allowed. */

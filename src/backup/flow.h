@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What backup.c and place.c share. */
+/* The state of the backup service, which backup.c and place.c share. */
 
 #include "node/pool/flows.h"
 
@@ -14,7 +14,7 @@ struct node_backups {
     struct node_backup_sources *sources;
     struct node_errand_host *errands;
     struct node_place_change *changes;
-    struct node_backup *first; /* the one that runs; the others wait in their order */
+    struct node_backup *first; /* the running backup, followed by the waiting ones */
     void (*ended)(void *context, const struct node_backup_outcome *outcome);
     void *ended_context;
 };

@@ -180,8 +180,8 @@ struct node_place_change {
     struct restic_place place;
     enum stage stage;
     bool create, created;
-    char given[RESTIC_SECRET_MAX + 1]; /* the password of the request, or "" */
-    unsigned spelling;                 /* the next one of it to try */
+    char given[RESTIC_SECRET_MAX + 1]; /* the request's password, or "" */
+    unsigned spelling;                 /* the next spelling of it to try */
     struct node_restic *job;
     node_place_fn *done;
     void *context;
@@ -335,7 +335,7 @@ static uint32_t count_places(const struct node_backups *backups)
     return count;
 }
 
-/* An S3 server keeps what the request leaves out: its keys, or its certificate. */
+/* Validates the credentials. S3 keys or a certificate that the request omits keep their old values. */
 static enum ppn_error settle_keys(struct restic_place *place, const struct restic_place *known,
                                   struct ppn_failure *failure)
 {
@@ -384,7 +384,7 @@ enum ppn_error node_place_add(struct node_backups *backups, const struct restic_
         free_change(change);
         return failure->code;
     }
-    /* Where a repository was, a missing one means the wrong disk. */
+    /* A known repository is never created again: if it is missing, the wrong disk is mounted. */
     change->create = create && !ready;
     memcpy(change->given, place->password, sizeof(change->given));
     bool given = change->given[0] != '\0';

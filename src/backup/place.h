@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The places that the pool knows. Each is a shared setting that only the owner's machines with
- * `operate` get, because it opens the backups of all VMs. A struct restic_place holds secrets: only
- * location.text may be shown. */
+/* The backup repositories ("places" in commands) that the pool knows. Each is a shared setting that
+ * only the owner's machines with `operate` get, because it opens the backups of all VMs. A struct
+ * restic_repository holds secrets: only location.text may be shown. */
 
 #include "backup/restic/restic_place.h"
 #include "node/pool/pool.h"
@@ -12,46 +12,45 @@ struct node_backups;
 
 enum { NODE_PLACES_MAX = 16 };
 
-/* `text` is a location as people write it, or its key (restic_place_key); "": the only place.
- * NOT_FOUND, INVALID, or UNAUTHORIZED on a machine that gets no places. */
+/* `text` is a location as people write it, its key (restic_repository_key), or "" for the only one.
+ * Fails with NOT_FOUND, INVALID, or UNAUTHORIZED on a machine that may not know repositories. */
 enum ppn_error node_place_find(const struct node_backups *backups, const char *text,
                                struct restic_place *place, struct ppn_failure *failure) PPN_CHECK;
-/* All that have a repository: start with *cursor = 0; false at the end. */
+/* Iterates over the initialized repositories. Start with *cursor = 0; false means the end. */
 bool node_place_next(const struct node_backups *backups, uint32_t *cursor,
                      struct restic_place *place);
 
 /* UNAUTHORIZED for a member that is rented or lacks `operate`. */
 enum ppn_error node_place_check_asker(const struct node_pool *pool, const struct ppn_node_id *asker,
                                       struct ppn_failure *failure) PPN_CHECK;
-/* Whether this member may run restic for the place, if it is alive: it has `operate`, is not
+/* Whether this member may run restic for the repository, if it is alive: it has `operate`, is not
  * rented, has the feature `backups`, and the folder is its own. The failure says what it lacks. */
 enum ppn_error node_place_check_runner(const struct node_pool *pool,
                                        const struct restic_place *place,
                                        const struct ppn_node_id *member,
                                        struct ppn_failure *failure) PPN_CHECK;
-/* Whether this member may restore from the place: as a runner, or through the machine that has the
- * folder (errand.h), which must be on. */
+/* Whether this member may restore from the repository: as a runner, or through the machine that has
+ * the folder (errand.h), which must be on. */
 enum ppn_error node_place_check_reader(const struct node_pool *pool,
                                        const struct restic_place *place,
                                        const struct ppn_node_id *member,
                                        struct ppn_failure *failure) PPN_CHECK;
-/* The member with the folder; for other places `wished` (may be NULL) if it can, else this node. */
+/* Chooses who runs restic: a folder's own machine, else `wished` (or NULL) if able, else this node. */
 enum ppn_error node_place_runner(const struct node_pool *pool, const struct restic_place *place,
                                  const struct ppn_node_id *wished, struct ppn_node_id *runner,
                                  struct ppn_failure *failure) PPN_CHECK;
 
-/* Called once, from the loop. `created`: nobody has seen its page yet. */
+/* Called once, from the loop. `created`: the repository is new, so its page is yet to be printed. */
 typedef void node_place_fn(void *context, const struct restic_place *place, bool created,
                            const struct ppn_failure *failure);
 
-/* On a runner of the place: opens its repository, or with `create` makes one if there is none, and
- * tells the pool. Without a password in `place` it takes the known one, or a new one. That is durable
- * before the repository exists. UNAUTHORIZED: there is one with another password. After an error
- * `done` is not called. */
+/* On a machine that may run restic for it: opens the repository, or with `create` initializes a missing
+ * one, and tells the pool. Without a password it uses the known one or generates one, which is durable
+ * before the repository exists. UNAUTHORIZED: wrong password. After an error, `done` is not called. */
 enum ppn_error node_place_add(struct node_backups *backups, const struct restic_place *place,
                               bool create, node_place_fn *done, void *context,
                               struct ppn_failure *failure) PPN_CHECK;
-/* The pool forgets the place and its password; the repository stays. `done` gets no place. */
+/* The pool forgets the location and the password; the backups stay. `done` gets no repository. */
 enum ppn_error node_place_forget(struct node_backups *backups, const struct restic_place *place,
                                  node_place_fn *done, void *context,
                                  struct ppn_failure *failure) PPN_CHECK;

@@ -25,7 +25,7 @@ struct proof {
     struct node_task *task;
     struct restic_place place;
     char snapshot[RESTIC_ID_TEXT];
-    bool reports; /* its guest has cloud-init */
+    bool reports; /* the guest has cloud-init, and reports its boot */
     struct node_restic *job;
     struct vm_manifest manifest;
     struct os_timer key_timer;
@@ -36,7 +36,7 @@ struct proof {
     struct ppn_failure failure;
 };
 
-/* What binds the VM to certain machines is left out. Its rule on isolation stays. */
+/* Removes what ties the VM to certain machines, but keeps its isolation requirement. */
 static void unbind(struct ppn_vm_config *config)
 {
     vm_config_of_copy(config);
@@ -49,8 +49,6 @@ static void unbind(struct ppn_vm_config *config)
     config->demand.disk_default = false;
     config->no_network = true;
 }
-
-/* ---- the end ---- */
 
 static void stop_work(struct proof *proof)
 {
@@ -228,7 +226,7 @@ static enum ppn_error make_arrival(struct proof *proof, const struct vm_manifest
     order = (struct node_copy_order){.manifest = *manifest,
                                      .assignment.owner = flows->pool->identity.id};
     unbind(&order.manifest.config);
-    /* The VM's present rule counts, and not the one that it had then. */
+    /* The VM's present isolation rule counts, not the one stored in the backup. */
     demand->allow_emulation = vm.info.config.demand.allow_emulation;
     demand->kvm_required = vm.info.config.demand.kvm_required;
     demand->isolation_min = vm.info.config.demand.isolation_min;
@@ -302,8 +300,6 @@ static void on_listed(void *context, const struct node_restic_result *result,
         fail(proof, &no_memory);
 }
 
-/* ---- the kind ---- */
-
 static struct proof *take_up(struct node_proofs *proofs, struct node_task *task)
 {
     const char *vm = json_string_value(json_object_get(node_task_state(task), "vm"));
@@ -336,7 +332,7 @@ static void start_proof(void *context, struct node_task *task)
         fail(proof, &failure);
 }
 
-/* It is not repeated at once, because the proof may be what brought the machine down. */
+/* The test is not resumed, because it may be what brought the machine down. */
 static void resume_proof(void *context, struct node_task *task)
 {
     struct proof *proof = take_up(context, task);
@@ -379,7 +375,7 @@ void node_proof_describe(const struct ppn_vm_info *vm, const struct restic_place
         .state = json_pack("{s:s, s:s}", "vm", id, "place", place->location.text)};
 }
 
-/* ---- the prover ---- */
+/* ---- choosing the machine ---- */
 
 static bool runs(const struct node_pool *pool, const struct ppn_node_id *id)
 {

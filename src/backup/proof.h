@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The task `proof`: it restores a VM's newest backup as `ppn restore` would, boots it, and throws it
- * away. It lives on the *prover*, a machine that may read the place. The guest is an arrival
- * (vm/move/vm_trial.h) with the task's id, the name "proof", new keys, and no network card.
+/* The restore test (task kind `proof`) restores a VM's newest backup as `ppn restore` would, boots
+ * it, and throws it away. It runs on a machine that may read the repository. The guest is an
+ * arrival (vm/move/vm_trial.h) with the task's id, the name "proof", new keys, and no network card.
  *
  *   look -> fetch -> boot -> remove          a failure or a cancellation -> remove
  *
@@ -11,10 +11,10 @@
  * memory and disk are reserved as for a VM. When the task has ended, it has no process and no files.
  * Only a fault of the backup itself counts against the backup.
  *
- *   what fails                              then
- *   the backup is damaged, or does not boot it is disproven
- *   the place, the room, the key, QEMU      it is untried, and the schedule tries again
- *   the daemon or the power                 the next daemon removes the guest; nothing is reported */
+ *   what fails                               then
+ *   the backup is damaged, or does not boot  the test has failed
+ *   the repository, the room, the key, QEMU  there is no verdict, and the schedule tries again
+ *   the daemon or the power                  the next daemon removes the guest; nothing is reported */
 
 #include "backup/backup.h"
 #include "backup/core/backup_plan.h"
@@ -24,22 +24,22 @@ struct node_vm;
 
 #define NODE_PROOF_KIND "proof"
 
-/* The owner embeds it. It outlives the tasks. */
+/* The caller embeds this struct, which must outlive the tasks. */
 struct node_proofs {
     const struct node_backups *backups;
-    /* `event` lacks its time. Without a place it is not to be reported. */
+    /* `event` has no time yet. An event that names no repository must not be reported. */
     void (*ended)(void *context, const struct report_event *event);
     void *context;
 };
 
 void node_proofs_register(struct node_proofs *proofs);
 
-/* The machine that should prove this VM's backup. NO_CANDIDATE says why there is none. */
+/* Chooses the machine that tests this VM's backup. NO_CANDIDATE says why there is none. */
 enum ppn_error node_proof_choose(const struct node_backups *backups,
                                  const struct restic_place *place, const struct node_vm *vm,
                                  enum backup_urge urge, struct ppn_node_id *prover,
                                  struct ppn_failure *failure) PPN_CHECK;
 
-/* Fills in a task of this node, but for its id and asker. `vm` must live as long as the request. */
+/* Fills in the task request, except for its id and asker. `vm` must live as long as the request. */
 void node_proof_describe(const struct ppn_vm_info *vm, const struct restic_place *place,
                          struct node_task_request *request);

@@ -7,11 +7,11 @@
 
 #include "node/peers/peers.h"
 
-/* Its owner embeds it, zeroed, and sets the fields of the first group. */
+/* The caller embeds this struct, zeroed, and sets the fields of the first group. */
 struct node_question {
     size_t answer_max; /* bytes */
     void *context;
-    /* Once, from the loop. With neither `answer` nor `failure`, no whole answer came. */
+    /* Called once, from the loop. If both arguments are NULL, no complete answer came. */
     void (*answered)(void *context, const json_t *answer, const struct ppn_failure *failure);
 
     struct node_exchange exchange;
@@ -19,12 +19,12 @@ struct node_question {
     size_t size;
 };
 
-/* `body` is taken over. False: it was not sent, and `answered` does not come. */
+/* Takes over `body`. Returns false if nothing was sent; `answered` is then not called. */
 bool node_question_ask(struct node_question *question, struct node_peers *peers,
                        const struct ppn_node_id *to, const char *path, json_t *body);
-/* `answered` does not come. Repeatable. */
+/* Cancels the request, and `answered` is not called. It may be called twice. */
 void node_question_close(struct node_question *question);
-/* The same, but the member still handles the request. */
+/* Like node_question_close, but the member still handles the request. */
 void node_question_leave(struct node_question *question);
 
 /* Reads an error's name and its text from these keys. False: there is no error. */

@@ -20,8 +20,8 @@ struct node_report {
     struct node_shared_watch watch;
     void (*changed)(void *context);
     void *context;
-    bool wrote; /* from then on own events may be newer here than in the settings */
-    struct report_event *events; /* by VM */
+    bool wrote; /* once set, this node's events here may be newer than the settings */
+    struct report_event *events; /* sorted by VM */
     size_t count, capacity;
 };
 
@@ -60,8 +60,6 @@ static void sort(struct node_report *report)
     if (report->count > 0)
         qsort(report->events, report->count, sizeof(*report->events), by_vm);
 }
-
-/* ---- reading ---- */
 
 static void read_kind(struct node_report *report, enum report_kind kind)
 {
@@ -140,8 +138,6 @@ bool node_report_empty(const struct node_report *report)
     return report->count == 0;
 }
 
-/* ---- writing ---- */
-
 struct search {
     const struct node_report *report;
     bool *listed; /* for each event */
@@ -155,7 +151,7 @@ static bool mark_listed(void *context, const struct node_vm *vm)
     return true;
 }
 
-/* Drops the own events of its kind that `event` replaces, or whose VM is not even in a trash. */
+/* Drops this node's events of that kind which `event` replaces, or whose VM is gone for good. */
 static void make_way(struct node_report *report, const struct report_event *event)
 {
     struct search search = {report, calloc(report->count + 1, sizeof(bool))};

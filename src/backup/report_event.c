@@ -58,7 +58,7 @@ void report_note(char note[static PPN_PROTECTION_NOTE_MAX + 1], const char *form
     size_t size = strnlen(text, PPN_PROTECTION_NOTE_MAX);
     while (size > 0 && ((uint8_t)text[size] & 0xc0) == 0x80)
         size--;
-    /* A child's words may be anything, and a list with such a text would not be sent. */
+    /* A child process may print invalid UTF-8, which would keep the VM list from being sent. */
     json_t *unicode = json_stringn(text, size);
     for (size_t i = 0; i < size; i++) {
         uint8_t byte = (uint8_t)text[i];

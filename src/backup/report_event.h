@@ -10,18 +10,18 @@
 #include "base/vm.h"
 #include "vm/core/vm_proof.h"
 
-/* Their words are stored. */
+/* The names in report_kind_words are stored, and must not change. */
 enum report_kind {
     REPORT_MADE,
-    REPORT_FAILED, /* without a VM: the place is at fault */
+    REPORT_FAILED, /* without a VM: the repository is at fault */
     REPORT_PROVEN,
     REPORT_DISPROVEN,
-    REPORT_UNTRIED, /* a proof came to no verdict */
-    /* Of a place; a note says that it failed: */
+    REPORT_UNTRIED, /* a restore test reached no verdict */
+    /* These are about a repository. If the event has a note, the work failed. */
     REPORT_THINNED, /* retention ran */
-    REPORT_FORGOT,  /* and it forgot backups */
+    REPORT_FORGOT,  /* retention deleted backups */
     REPORT_PRUNED,
-    REPORT_WAITED, /* for a shorter retention: of the schedule, or of a VM that was left out */
+    REPORT_WAITED, /* the time that a shorter retention, or a VM included again, has waited */
     REPORT_KINDS
 };
 extern const char *const report_kind_words[REPORT_KINDS];
@@ -34,7 +34,7 @@ struct report_event {
     char place[RESTIC_PLACE_KEY_TEXT];
     uint64_t order;
     int64_t at_ms;    /* by the writer's clock */
-    int64_t data_ms;  /* MADE, PROVEN: the moment whose data the backup has. WAITED: how long */
+    int64_t data_ms;  /* MADE, TEST_PASSED: when the data was captured. WAITED: the time waited */
     int64_t first_ms; /* MADE: at_ms of the VM's first backup there. WAITED: since when */
     char snapshot[REPORT_SNAPSHOT_TEXT];
     uint32_t boot_s;
@@ -43,7 +43,7 @@ struct report_event {
     bool own; /* this node wrote it; not stored */
 };
 
-/* Without its kind, which is in the name of the setting. NULL: out of memory. */
+/* Omits the kind, which is in the name of the setting. Returns NULL if memory runs out. */
 json_t *report_event_json(const struct report_event *event);
 bool report_event_read(const json_t *object, enum report_kind kind, struct report_event *event);
 

@@ -21,7 +21,7 @@ enum {
     LIGHT_AT_ONCE = 2,
     JOBS_MAX = 1024,
     PROGRESS_MS = 500,
-    OOM_SCORE = 900, /* before any guest */
+    OOM_SCORE = 900, /* the kernel kills restic before any guest */
     ANSWER_MAX = RESTIC_SNAPSHOTS_MAX * 2 * RESTIC_TAGS_TEXT
 };
 
@@ -40,10 +40,10 @@ struct node_restic {
     struct node_restics *restics;
     struct node_restic_request request;
     json_t *order;
-    bool light; /* it does not wait for its turn */
+    bool light; /* it skips the queue */
     struct os_child *child;
     int progress;
-    struct node_errand *errand; /* in place of the child */
+    struct node_errand *errand; /* a remote job has no child */
 };
 
 static void free_job(struct node_restics *restics, struct node_restic *job)
@@ -93,13 +93,13 @@ static enum ppn_error read_manifest(const json_t *object, struct vm_manifest *ma
         return ppn_fail(failure, PPN_ERROR_CORRUPT, "the manifest of the backup is damaged: %s",
                         wrong);
     manifest->no_cloud_init = json_is_true(json_object_get(object, "no_cloud_init"));
-    /* That of an encrypted VM is the size of its volume, and the guest's disk grows to the config's. */
+    /* For an encrypted VM disk_bytes is the LUKS volume's size, so the config's own size stays. */
     if (!manifest->config.demand.encrypted)
         manifest->config.demand.disk_bytes = (uint64_t)disk_bytes;
     return PPN_OK;
 }
 
-/* A fetch makes all files, and gives the disk to restic's user for a while. */
+/* Takes the fetched disk back from restic's user, and removes firmware files that the backup lacks. */
 static enum ppn_error take_files(const json_t *order, const json_t *answer,
                                  struct ppn_failure *failure)
 {
@@ -116,7 +116,7 @@ static enum ppn_error take_files(const json_t *order, const json_t *answer,
     return error;
 }
 
-/* A prune beside it may have moved what it read. */
+/* Queues a light job as a normal one, since a concurrent prune may have moved what it read. */
 static void wait_for_turn(struct node_restic *job)
 {
     struct node_restic **at = &job->restics->first;
@@ -202,7 +202,7 @@ static enum ppn_error spawn(struct node_restic *job, struct ppn_failure *failure
     return error;
 }
 
-/* A callback may change the list, so each turn makes only one. */
+/* Starts the jobs whose turn has come. It makes at most one callback, which may change the list. */
 static void go_on(void *context)
 {
     struct node_restics *restics = context;
@@ -273,7 +273,7 @@ struct node_restic *node_restic_order(struct node_restics *restics,
     return job;
 }
 
-/* Turns a job that has not begun into an errand, if the folder is another machine's. */
+/* Turns a job that has not begun into a remote job, if the folder is another machine's. */
 static struct node_restic *send_away(struct node_restic *job, const struct restic_place *place,
                                      const char *directory)
 {

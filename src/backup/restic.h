@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Work on a place, on a node that may run restic for it (place.h). Each job is one run of the
- * program ppn-backup (src/restic), which gives up root and runs restic. A node runs one job at a time,
- * so that restic's memory is needed once; only lists do not wait for their turn. To list, describe or
- * fetch, the place may also be a folder of another machine (errand.h).
+/* Runs restic jobs, on a node that may run restic for the repository (place.h). Each job is one run
+ * of ppn-backup (src/backup/restic), which gives up root and runs restic. A node runs one job at a
+ * time, so that restic's memory is needed once; only light jobs such as lists skip the queue. List,
+ * describe and fetch also work on a folder of another machine (errand.h).
  *
- *   failure        means
- *   UNREACHABLE    the place is away: not mounted, switched off, or without its repository
- *   UNAUTHORIZED   the password or the keys are refused
- *   REFUSED        the server refuses for another reason, such as a cap on downloads
- *   READ_ONLY      the folder is
- *   BUSY           another restic kept its lock for long; locks of dead ones are removed
- *   NO_SPACE       the place or this machine's disk is full, or the account's quota is
- *   CORRUPT        the backup or the repository is damaged
- *   UNSUPPORTED    restic is not installed
- *   VERSION        a newer PPN made the backup
+ *   failure       means
+ *   UNREACHABLE   the repository is not mounted, switched off, or missing
+ *   UNAUTHORIZED  the password or the keys are refused
+ *   REFUSED       the server refuses for another reason, such as a cap on downloads
+ *   READ_ONLY     the folder is read-only
+ *   BUSY          another restic kept its lock for long; stale locks are removed
+ *   NO_SPACE      the repository or this machine's disk is full, or the account's quota is
+ *   CORRUPT       the backup or the repository is damaged
+ *   UNSUPPORTED   restic is not installed
+ *   VERSION       a newer PPN made the backup
  *
  * Each function copies its arguments. It returns NULL if it is out of memory; else `done` comes once,
  * from the loop, and the job is freed by then. */
@@ -32,7 +32,7 @@ struct node_restic_result {
     const json_t *answer;                    /* of ppn-backup */
     const struct restic_snapshot *snapshots; /* list: of all pools, oldest first */
     size_t count;
-    /* fetch: the whole config, with group and ports. It has no sizes and hashes. */
+    /* describe, fetch: the whole config with group and ports, but no sizes or hashes. */
     const struct vm_manifest *manifest;
 };
 
@@ -51,9 +51,9 @@ struct node_restic *node_restic_list(struct node_restics *restics,
 struct node_restic *node_restic_run(struct node_restics *restics,
                                     const struct node_restic_request *request,
                                     const char *const *arguments);
-/* Writes disk.qcow2, which needs no other file, and the small files into `directory`, which
- * exists and only root can enter. At success they are durable and match their checksums. After a
- * failure the caller deletes them. It can be repeated. */
+/* Writes disk.qcow2, which needs no other file, and the firmware state files into `directory`,
+ * which exists and only root can enter. At success they are durable and match their checksums.
+ * After a failure the caller deletes them. It can be repeated. */
 struct node_restic *node_restic_fetch(struct node_restics *restics,
                                       const struct node_restic_request *request,
                                       const char *snapshot, const char *directory);
@@ -61,7 +61,7 @@ struct node_restic *node_restic_fetch(struct node_restics *restics,
 struct node_restic *node_restic_describe(struct node_restics *restics,
                                          const struct node_restic_request *request,
                                          const char *snapshot);
-/* Any order of src/backup/restic/restic_order.h, which is taken over. */
+/* Runs any request of restic/restic_order.h, and takes over `order`. */
 struct node_restic *node_restic_order(struct node_restics *restics,
                                       const struct node_restic_request *request, json_t *order);
 /* `done` does not come. NULL is allowed. */

@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "node/vms/directory.h"
 
-/* Files without any used data are always deleted. Of the others it rewrites only this much. */
+/* Prune always deletes wholly unused pack files. These options limit how much it repacks. */
 static const char *const prune[] = {"prune", "--max-unused", "10%", "--max-repack-size", "2G",
                                     NULL};
 
@@ -19,7 +19,7 @@ bool retention_waits(const struct report_event *waited)
     return waited->order != 0 && waited->data_ms < SCHEDULE_WAIT_MS;
 }
 
-/* They are written before restic runs too, so that a power cut hides no deletion. */
+/* History entries are also written before restic runs, so that a power cut hides no deletion. */
 static void write_entries(struct node_retention *retention, bool running, bool failed)
 {
     for (size_t i = 0; i < retention->entry_count; i++) {
@@ -77,7 +77,7 @@ struct choice {
     size_t spared_count;
 };
 
-/* Fills choice->items with the VM's backups and their fate. Returns their number. */
+/* Fills choice->items with the VM's backups, marks those to delete, and returns their number. */
 static size_t judge(struct choice *choice, const struct ppn_request_id *vm)
 {
     struct node_retention *retention = choice->retention;
@@ -121,7 +121,7 @@ static bool choose(void *context, const struct node_vm *vm)
     struct choice *choice = context;
     struct node_retention *retention = choice->retention;
     const struct ppn_request_id *id = &vm->info.id;
-    /* A place that refuses each deletion must not push all else out of the history. */
+    /* After a refusal only one deletion is tried, so that failures do not flood the history. */
     size_t most = retention->refused ? 1 : RETENTION_FORGET_MAX;
     if (vm->info.status.state == PPN_VM_TRASHED ||
         retention_waits(node_report_find(retention->report, id, REPORT_WAITED, NULL)))

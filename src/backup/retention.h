@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Applies the schedule's retention to its place (backup/core/backup_keep.h), and prunes. It touches only
- * complete snapshots that this pool made of VMs that the schedule covers. So a VM that was removed
- * or left out keeps all its backups, as do other pools and other users of the repository. The last
- * backup that was proven stays too. Snapshots are forgotten by their ids.
+/* Deletes the backups that the schedule's rule no longer keeps (core/backup_keep.h), and prunes. It
+ * touches only complete snapshots that this pool made of VMs that the schedule covers. So a removed
+ * or excluded VM keeps all its backups, as do other pools and other users of the repository. The
+ * last backup that passed a restore test stays too. Snapshots are forgotten by id.
  *
  * If a VM that was left out has backups that the rule would forget, it is spared until it has been
  * in the schedule again for SCHEDULE_WAIT_DAYS (schedule_change.c counts them). */
@@ -18,12 +18,12 @@ enum {
     RETENTION_NOTE_MAX = 255
 };
 
-/* An entry of the history, for what the schedule does by itself. */
+/* An entry in the pool's history, for an action that the schedule takes by itself. */
 struct retention_entry {
     const char *action;
     char vm[PPN_NAME_MAX + 1], note[RETENTION_NOTE_MAX + 1];
     bool running, failed;
-    /* The history sets them, and finds the entry again by them. */
+    /* The history sets these two, and uses them to find the entry again. */
     uint64_t number;
     int64_t unix_ms;
 };
@@ -33,12 +33,12 @@ struct retention_history {
     void *context;
 };
 
-/* The owner embeds it, and sets the first five. */
+/* The caller embeds this struct, and sets the first five fields. */
 struct node_retention {
     struct retention_history history;
     const struct node_backups *backups;
     struct node_report *report;
-    /* The work has ended. BUSY and UNREACHABLE are not reported, and are to be tried again. */
+    /* Called when the work ends. BUSY and UNREACHABLE are not recorded; the caller tries again. */
     void (*ended)(void *context, enum ppn_error error);
     void *context;
 
@@ -46,14 +46,13 @@ struct node_retention {
     struct restic_place place;
     struct backup_retention rule;
     struct report_event event;
-    bool more;    /* than one run of restic forgets */
+    bool more;    /* more is due than one run of restic forgets */
     bool refused; /* the last try to forget failed */
     size_t entry_count;
-    struct retention_entry
-        entries[RETENTION_FORGET_MAX]; /* of the backups that are being forgotten */
+    struct retention_entry entries[RETENTION_FORGET_MAX]; /* one for each backup being deleted */
 };
 
-/* Whether this REPORT_WAITED says that days are left. */
+/* Whether the waiting period that this REPORT_WAITED event counts is still running. */
 bool retention_waits(const struct report_event *waited);
 
 /* Begins what is due: retention after a new backup, else a prune. */

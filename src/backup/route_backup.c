@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* Backups and their places. Only the owner's machines with `operate` may ask. A request about a
- * folder goes to that folder's machine. */
+/* The routes for backups and repositories. Only the owner's machines with `operate` may call them.
+ * A request about a folder is forwarded to that folder's machine. */
 
 #include <sodium.h>
 #include <stdlib.h>
@@ -21,7 +21,7 @@ struct arguments {
     struct node_backup_question question;
 };
 
-/* False: the request was answered. */
+/* If the caller is not trusted, this answers the request and returns false. */
 static bool is_trusted(const struct node_call *call)
 {
     struct ppn_failure failure;
@@ -31,7 +31,7 @@ static bool is_trusted(const struct node_call *call)
     return false;
 }
 
-/* The pool's place; or only its location, for a place that its runner may know already. */
+/* Finds the repository. If it is unknown here but its runner may know it, fills in only the location. */
 static enum ppn_error find_place(const struct node_call *call, const char *text,
                                  struct restic_place *place, struct ppn_failure *failure)
 {
@@ -48,7 +48,7 @@ static enum ppn_error find_place(const struct node_call *call, const char *text,
     return elsewhere ? PPN_OK : error;
 }
 
-/* False: the request was answered, or went to the runner. */
+/* Returns false after it has refused the request or forwarded it to the runner. */
 static bool runs_here(const struct node_call *call, const struct restic_place *place,
                       const struct ppn_node_id *wished)
 {
@@ -144,7 +144,7 @@ const struct node_action node_action_increment = {
     .read = read_increment,
     .run = run_increment};
 
-/* ---- an errand ---- */
+/* ---- a remote job ---- */
 
 struct errand_arguments {
     char text[RESTIC_LOCATION_MAX + 1];
@@ -281,7 +281,7 @@ const struct node_action node_action_backups = {
     .arguments_size = sizeof(struct arguments),
     .run = run_list};
 
-/* ---- places ---- */
+/* ---- repositories ---- */
 
 static json_t *place_json(const struct restic_place *place)
 {
@@ -383,7 +383,7 @@ const struct node_action node_action_place_forget = {
     .arguments_size = sizeof(struct arguments),
     .run = run_place_forget};
 
-/* The one answer that has secrets. */
+/* This is the only route whose answer contains the repository's secrets. */
 static void run_page(const struct node_call *call)
 {
     struct restic_place *place = &((struct arguments *)call->arguments)->place;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* POST /v1/restores. The machine that is asked reads the backup's config, and chooses a machine that
- * may read the place. That one reads it again, claims the name, signs for the new VM, and has the task. */
+/* POST /v1/restores. The machine that is asked reads the backup's config and chooses a machine that may
+ * read the repository. That one reads it again, claims the name, signs for the VM and runs the task. */
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -55,7 +55,7 @@ static void on_gone(void *context, struct api_request *request)
     struct restore *restore = context;
     (void)request;
     restore->request = NULL;
-    if (restore->job == NULL) /* the claim of the name ends it */
+    if (restore->job == NULL) /* on_name frees it */
         return;
     node_restic_cancel(restore->job);
     free(restore);
@@ -109,7 +109,7 @@ static void on_name(void *context, const struct ppn_failure *failure)
     free(restore);
 }
 
-/* Its old name if that is free, else NAME-restored, NAME-restored-2 and so on. */
+/* Keeps the old name if it is free, else tries NAME-restored, NAME-restored-2 and so on. */
 static void choose_name(const struct node_flows *flows, char name[static PPN_NAME_MAX + 1])
 {
     char stem[NAME_STEM_MAX + 1];
@@ -136,7 +136,7 @@ static enum ppn_error settle(struct restore *restore, const struct vm_manifest *
     node_restore_order(manifest, &restore->place, restore->arguments.backup, &restore->order);
     restore->order.stopped = restore->arguments.stopped;
     choose_name(flows, config->name);
-    /* A machine without a cable must not stand between the owner and the data. */
+    /* The LAN setting is dropped on a machine without a cable, so that it cannot block a restore. */
     config->demand.lan &= flows->pool->profile.link == PPN_LINK_CABLE;
     if (ppn_vm_config_change(config, &restore->arguments.change, failure) != PPN_OK)
         return failure->code;
@@ -151,7 +151,7 @@ static enum ppn_error settle(struct restore *restore, const struct vm_manifest *
     return PPN_OK;
 }
 
-/* A machine that opens the place itself needs no disk sent. */
+/* A machine that opens the repository itself needs no disk sent. */
 static unsigned merit_of(void *context, const struct ppn_node_id *node)
 {
     const struct restore *restore = context;
@@ -163,8 +163,8 @@ static unsigned merit_of(void *context, const struct ppn_node_id *node)
     return node_place_check_reader(pool, &restore->place, node, NULL) == PPN_OK;
 }
 
-/* A request is forwarded only once. If no machine seems to fit, the one that comes nearest decides by
- * its numbers of this moment, and says why. */
+/* A request is forwarded only once. If no machine seems to fit, it goes to the closest fit, which
+ * decides by its current load and gives the reason for a refusal. */
 static bool find_better_node(struct restore *restore, struct ppn_node_id *node)
 {
     const struct ppn_node_id *self = &restore->flows->pool->identity.id;

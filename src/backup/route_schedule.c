@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* The pool's schedule of backups, and a proof that a person asks for. */
+/* The routes for the backup schedule, and for a restore test on request. */
 
 #include <string.h>
 
@@ -10,8 +10,6 @@
 #include "node/membership/time.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
-
-/* ---- the schedule ---- */
 
 static void run_show(const struct node_call *call)
 {
@@ -66,7 +64,8 @@ static void read_schedule(struct api_fields *fields, void *context)
         json_decref(api_field_take(fields, words[i]));
 }
 
-/* Naming the second disk as the place swaps the two. Any other new place drops the second disk. */
+/* Naming the second disk as the repository swaps the two. Any other new repository drops the second
+ * disk. */
 static enum ppn_error choose_places(const struct node_call *call, struct schedule_setting *setting,
                                     struct ppn_failure *failure)
 {
@@ -109,7 +108,7 @@ static void run_set(const struct node_call *call)
         json_object_get(call->body, "keep") != NULL || json_object_get(call->body, "every") != NULL;
     struct schedule_setting last, setting = {.plan = backup_plan_default()};
     struct ppn_failure failure;
-    /* To end a schedule and begin it again must not delete what the last one kept. */
+    /* A schedule that is switched on again inherits the old retention, so that it deletes no more. */
     if (node_schedule_last(schedule, &last))
         setting = last;
     else if (last.place[0] != '\0')
@@ -143,7 +142,7 @@ const struct node_action node_action_schedule_off = {
     .no_vm = true,
     .run = run_off};
 
-/* ---- a proof ---- */
+/* ---- a restore test ---- */
 
 struct proof_arguments {
     char vm[PPN_NAME_MAX + 1], place[RESTIC_LOCATION_MAX + 1];

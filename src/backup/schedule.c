@@ -15,9 +15,9 @@
 
 enum {
     LOOK_S = 5,
-    SYNC_PATIENCE_S = 60, /* for the report of other members, after a start */
+    SYNC_PATIENCE_S = 60, /* to wait for the other members' reports after a start */
     FIRST_BOOT_S = 600,   /* a new VM may finish its first boot before its first backup */
-    HOUR_OF_FAILURES = 8  /* so many give the longest wait */
+    HOUR_OF_FAILURES = 8  /* this many failures give the longest back-off */
 };
 
 static const struct ppn_request_id no_vm;
@@ -32,9 +32,7 @@ static void look_soon(struct node_schedule *schedule)
     os_timer_after(&schedule->timer, ppn_ms(0));
 }
 
-/* ---- back-off ---- */
-
-/* The VM's entry, or else the one that has been over for longest. */
+/* Returns the VM's back-off entry, or else the entry that expired first, for reuse. */
 static struct schedule_wait *wait_of(struct node_schedule *schedule,
                                      const struct ppn_request_id *vm, bool proof)
 {
@@ -58,7 +56,7 @@ static bool must_wait(struct node_schedule *schedule, const struct ppn_request_i
     return wait->proof == proof && ppn_request_id_equal(&wait->vm, vm) && !is_over(schedule, wait);
 }
 
-/* failures 0: it has worked. */
+/* Adds to the count of failures and sets the wait. With 0 failures it resets both. */
 static void back_off(const struct node_schedule *schedule, struct schedule_wait *wait,
                      uint32_t failures)
 {
@@ -85,7 +83,7 @@ static void report(struct node_schedule *schedule, struct report_event event)
     node_own_vms_described(schedule->flows->own_vms, false);
 }
 
-/* Without the name of the VM, since it may be shown for others. */
+/* Strips the VM's name from the message, since the cause may be shown for other VMs too. */
 static const char *cause_of(const struct ppn_failure *failure)
 {
     static const char start[] = " failed: ";
@@ -107,7 +105,7 @@ static void backup_failed(struct node_schedule *schedule, const struct ppn_reque
     report(schedule, event);
     if (error != PPN_ERROR_UNREACHABLE && error != PPN_ERROR_UNAUTHORIZED)
         return;
-    /* It may be this VM's fault after all, so the next try is for another one. */
+    /* The repository gets the blame. In case it is this VM's fault, the next try takes another VM. */
     event.vm = no_vm;
     report(schedule, event);
     back_off(schedule, &schedule->place_wait, 1);
@@ -135,7 +133,7 @@ static void on_backup(void *context, const struct node_backup_outcome *outcome)
     report(schedule, event);
     if (!scheduled)
         return;
-    /* What waited for the place need not wait any longer. */
+    /* The repository works again, so the VMs that backed off may try at once. */
     if (schedule->place_wait.failures > 0)
         memset(schedule->waits, 0, sizeof(schedule->waits));
     back_off(schedule, &schedule->place_wait, 0);
@@ -227,7 +225,7 @@ static bool backup_is_due(const struct search *search, const struct node_vm *vm)
     const struct ppn_vm_status *status = &vm->info.status;
     const struct report_event *made =
         node_report_find(schedule->report, &vm->info.id, REPORT_MADE, schedule->key);
-    /* Also one that a person began, so that its alarm ends. */
+    /* A failed manual backup also makes the VM due, so that its alert clears. */
     bool failed = schedule_disks_find(schedule, &vm->info.id, REPORT_FAILED)->order >
                   schedule_disks_find(schedule, &vm->info.id, REPORT_MADE)->order;
     bool first_boot =
@@ -267,7 +265,7 @@ static bool back_up(struct node_schedule *schedule, struct backup_clock now)
     return true;
 }
 
-/* A VM that is due for a backup is proven after it, unless that backup fails. */
+/* If a backup of the VM is due, the restore test waits for it, unless that backup is failing. */
 static enum backup_urge proof_urge(const struct search *search, const struct node_vm *vm)
 {
     const struct node_schedule *schedule = search->schedule;
@@ -294,7 +292,7 @@ static bool find_proof(void *context, const struct node_vm *vm)
         return true;
     enum ppn_error error =
         node_proof_choose(schedule->backups, &schedule->place, vm, urge, &chosen, &search->failure);
-    /* That no machine can do it is said by the runner, and only when it has waited a day. */
+    /* Only the runner reports that no machine can run the test, and only after a day. */
     if (error != PPN_OK && (urge != BACKUP_PROOF_NOW || !schedule_runner(schedule, &chosen)))
         return true;
     if (!is_self(schedule, &chosen))
@@ -320,7 +318,7 @@ static void prove(struct node_schedule *schedule, struct backup_clock now)
     }
 }
 
-/* After a start the clock may still be set, and it is not known which members are alive. */
+/* Nothing runs just after a start, when the clock may still be corrected and liveness is unknown. */
 static bool may_work(const struct node_schedule *schedule)
 {
     const struct node_pool *pool = schedule->flows->pool;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Changes of the schedule. What would make backups go sooner waits, unless the owner asks for it.
+/* Changes to the schedule. One that deletes backups sooner is delayed, unless the owner asks for it.
  *
  *   none    -> waiting    a device asks, or a node of 0.3.0, which does not tell who asked
  *   waiting -> waiting    another such request; its days begin anew
@@ -22,9 +22,7 @@
 
 #define COUNT_MS ((int64_t)BACKUP_HOUR_S * 1000) /* how often the count is written */
 
-/* ---- requests ---- */
-
-/* `on`: the last schedule still runs. Else its places have kept everything since it ended. */
+/* `on` means that the last schedule still runs. Otherwise nothing was deleted since it ended. */
 static void change(const struct node_schedule *schedule, const struct schedule_setting *last,
                    bool on, struct schedule_request request, struct schedule_setting *setting)
 {
@@ -123,7 +121,7 @@ void schedule_change_remember(struct node_schedule *schedule)
         ppn_log(PPN_LOG_WARN, "backup-schedule", "cause=\"%s\"", failure.text);
 }
 
-/* ---- the days ---- */
+/* ---- the waiting period ---- */
 
 static const struct report_event *waited_for(const struct node_schedule *schedule,
                                              const struct ppn_vm_info *vm)
@@ -131,7 +129,7 @@ static const struct report_event *waited_for(const struct node_schedule *schedul
     return node_report_find(schedule->report, vm != NULL ? &vm->id : NULL, REPORT_WAITED, NULL);
 }
 
-/* Brings the count of the wait that began at first_ms up to now. True: it is worth writing. */
+/* Adds the time up to now to the wait that began at first_ms. Returns whether to store the count. */
 static bool count(struct report_event *waited, int64_t first_ms, int64_t now_ms)
 {
     bool begins = waited->first_ms != first_ms;
@@ -151,7 +149,7 @@ struct search {
     struct report_event waited;
 };
 
-/* The days of a VM begin when it is taken in, and are void when it is left out again. */
+/* A VM's wait begins when the schedule includes it again, and is reset when it is excluded. */
 static bool count_for_vm(void *context, const struct node_vm *vm)
 {
     struct search *search = context;
@@ -204,8 +202,8 @@ bool schedule_change_step(struct node_schedule *schedule)
     node_vm_each(schedule->flows->directory, count_for_vm, &search);
     if (search.found)
         node_report_add(schedule->report, search.waited);
-    /* The two differ if a node of 0.3.0 has shortened the retention or dropped the second disk. Then
-     * the corrected setting is stored, and else only its copy. */
+    /* The two settings differ if a node of 0.3.0 has shortened the retention or dropped the second
+     * disk. In that case the corrected setting is stored; otherwise only SCHEDULE_LAST_NAME is. */
     bool same = setting.waiting.asked_ms == schedule->setting.waiting.asked_ms &&
                 strcmp(setting.other_place, schedule->setting.other_place) == 0;
     bool waits = same && setting.waiting.asked_ms != 0;

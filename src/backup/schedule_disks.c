@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
-/* Disks that take turns. Only the machine that has them can see which one is there. To all others it
- * is the one with the last backup. */
+/* Rotating backup disks. Only their own machine can see which one is plugged in. All other machines
+ * assume that it is the disk with the latest backup. */
 
 #include <string.h>
 
 #include "backup/schedule_state.h"
 
-enum { FOUND_S = 5 }; /* how long the result of a search is trusted, for one backup or proof */
+enum { FOUND_S = 5 }; /* how long a search result is trusted */
 
 bool schedule_disks_have(const struct node_schedule *schedule, const char *key)
 {
@@ -47,8 +47,8 @@ static void add(struct node_schedule *schedule, const struct restic_place *place
         memcpy(schedule->disks.keys[schedule->disks.count++], key, sizeof(key));
 }
 
-/* Folders in one parent are on one disk, or on disks that are mounted there in turns. So none of
- * them can hide that the disk is missing, as a share elsewhere would. */
+/* Whether two folders share a parent, and so are on one disk or on disks mounted there in turn.
+ * Only such folders rotate: a share elsewhere would hide that the disk is missing. */
 static bool is_beside(const struct restic_place *a, const struct restic_place *b)
 {
     if (a->location.kind != RESTIC_FOLDER || b->location.kind != RESTIC_FOLDER || a->system_disk ||
@@ -108,7 +108,7 @@ static bool try_disk(struct node_schedule *schedule, uint32_t index)
     return disks->job != NULL;
 }
 
-/* If none is there, the work fails at the first, and says why. */
+/* If no disk is plugged in, the first is chosen, so that the work fails there with a reason. */
 static void on_listed(void *context, const struct node_restic_result *result,
                       const struct ppn_failure *failure)
 {

@@ -30,7 +30,7 @@ json_t *schedule_setting_json(const struct schedule_setting *setting)
                      setting->other_place, "waiting", waiting_json(&setting->waiting));
 }
 
-/* NULL: absent. What is no text reads as "", which no parser takes. */
+/* Returns NULL for a missing key. A value that is no string reads as "", which every parser refuses. */
 static const char *text_of(const json_t *object, const char *key)
 {
     const json_t *value = json_object_get(object, key);
@@ -52,7 +52,7 @@ enum ppn_error schedule_plan_change(const json_t *object, struct backup_plan *pl
     return PPN_OK;
 }
 
-/* One that cannot be read never comes into force. */
+/* A delayed change that cannot be read is dropped, and never comes into force. */
 static void read_waiting(const json_t *object, struct schedule_waiting *waiting)
 {
     struct backup_plan plan = {0};

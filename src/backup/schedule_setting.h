@@ -11,7 +11,7 @@
 #include "base/name.h"
 
 #define SCHEDULE_SETTING_NAME "backup-schedule"
-/* A copy, which outlives the end of the schedule and a change by a node of 0.3.0. */
+/* A duplicate of the setting, which survives switching the schedule off and a change by 0.3.0. */
 #define SCHEDULE_LAST_NAME "backup-last-schedule"
 
 enum { SCHEDULE_WAIT_DAYS = 7 };
@@ -19,7 +19,7 @@ enum { SCHEDULE_WAIT_DAYS = 7 };
 
 /* A shorter retention that is not in force yet. */
 struct schedule_waiting {
-    int64_t asked_ms; /* 0: there is none. It tells one request from the next */
+    int64_t asked_ms; /* identifies the request; 0: nothing waits */
     uint32_t every_s;
     struct backup_keep keep;
     char by[PPN_NAME_MAX + 1];
@@ -29,24 +29,25 @@ struct schedule_setting {
     char place[RESTIC_LOCATION_MAX + 1];
     char other_place[RESTIC_LOCATION_MAX + 1]; /* a second disk, or "" */
     struct backup_plan plan;
-    int64_t since_ms; /* when it was switched on for this place */
+    int64_t since_ms; /* when it was switched on for this repository */
     struct schedule_waiting waiting;
-    bool checked; /* it has passed schedule_setting_change; 0.3.0 writes none such */
+    bool checked; /* it passed schedule_setting_change, which 0.3.0 lacks */
 };
 
 /* NULL: out of memory. */
 json_t *schedule_setting_json(const struct schedule_setting *setting);
-/* Takes "every", "at", "keep" and "prove_every", as far as the object has them. INVALID. */
+/* Applies those of "every", "at", "keep" and "prove_every" that the object has, or fails with
+ * INVALID. */
 enum ppn_error schedule_plan_change(const json_t *object, struct backup_plan *plan,
                                     struct ppn_failure *failure) PPN_CHECK;
-/* False: there is none, or it is damaged or of a newer version. Then nothing is made or forgotten. */
+/* False if the setting is absent, damaged or too new. No backup is then made or deleted. */
 bool schedule_setting_read(const json_t *object, struct schedule_setting *setting);
 
 struct schedule_request {
-    const char *by;  /* a name, if it is not known to be the owner; else NULL */
+    const char *by;  /* who asks; NULL if it is known to be the owner */
     bool names_rule; /* it has "keep" or "every", and so replaces what waits */
-    bool new_place;  /* it names a place that no schedule names now */
-    bool untouched;  /* such a place has backups, of which none would go without this request */
+    bool new_place;  /* it names a repository that no schedule names now */
+    bool untouched;  /* that repository has backups, which nothing else would delete */
     int64_t now_ms;
 };
 

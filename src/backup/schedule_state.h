@@ -19,17 +19,17 @@ struct schedule_wait {
     struct ppn_instant until;
 };
 
-/* The places that take turns: the one or two that the setting names, then other folders beside the
- * first. Those get backups too, but retention never touches a place that nobody named. */
+/* The rotating repositories: the one or two that the setting names, then other folders beside the
+ * first. Those get backups too, but retention never touches a repository that nobody named. */
 struct schedule_disks {
     uint32_t count, named;
     char keys[NODE_PLACES_MAX][RESTIC_PLACE_KEY_TEXT];
     uint32_t present;
-    /* The runner's search for the one that is there: */
+    /* The runner's search for the disk that is plugged in. */
     struct node_restic *job;
     uint32_t trying;
     char found[RESTIC_PLACE_KEY_TEXT];
-    uint64_t found_order; /* of the last backup then; a later one knows better */
+    uint64_t found_order; /* the latest backup at that time; a later one overrides `found` */
     struct ppn_instant found_until;
 };
 
@@ -45,7 +45,7 @@ struct node_schedule {
     bool on; /* the next four are valid */
     struct schedule_setting setting;
     struct schedule_disks disks;
-    struct restic_place place; /* the present one */
+    struct restic_place place; /* the one in use */
     char key[RESTIC_PLACE_KEY_TEXT];
     uint32_t folder_count;
     struct {
@@ -53,9 +53,9 @@ struct node_schedule {
         struct ppn_node_id node;
     } folders[NODE_PLACES_MAX];
 
-    bool just_made; /* under this daemon, for a folder of this machine */
+    bool just_made; /* switched on since this daemon started, for a local folder */
     bool beginning; /* a task is being written */
-    bool changing;  /* what waited is being written, and then `change` goes into the history */
+    bool changing;  /* a delayed change is being stored; `change` then goes into the history */
     struct retention_entry change;
     bool full; /* the last backup found no room */
     struct schedule_wait place_wait, retention_wait, waits[SCHEDULE_WAITS_MAX];
@@ -63,16 +63,16 @@ struct node_schedule {
 
 struct backup_clock schedule_clock(const struct node_schedule *schedule);
 bool schedule_covers(const struct ppn_vm_info *vm);
-/* False: no machine that opens the place is alive. */
+/* False: no machine that opens the repository is alive. */
 bool schedule_runner(const struct node_schedule *schedule, struct ppn_node_id *runner);
-/* The last proof of the VM that came to a verdict. */
+/* The last restore test of the VM that came to a verdict. */
 const struct report_event *schedule_verdict(const struct node_schedule *schedule,
                                             const struct ppn_request_id *vm, const char *place);
-/* Fills the backup and proof fields of status.protection; the context is the schedule. */
+/* Fills the backup and restore test fields of status.protection; the context is the schedule. */
 void schedule_describe(void *context, struct node_vm *vm);
 void schedule_describe_own(void *context, struct ppn_vm_info *info);
 
-/* Fills `disks`, `place` and `key` from the setting. False: the pool does not know its place. */
+/* Fills `disks`, `place` and `key` from the setting. False: the pool does not know its repository. */
 bool schedule_disks_read(struct node_schedule *schedule);
 bool schedule_disks_have(const struct node_schedule *schedule, const char *key);
 /* As node_report_find and node_report_last_made, over all disks. */
@@ -80,11 +80,12 @@ const struct report_event *schedule_disks_find(const struct node_schedule *sched
                                                const struct ppn_request_id *vm,
                                                enum report_kind kind);
 uint64_t schedule_disks_last_made(const struct node_schedule *schedule);
-/* Before work on the place. True: this node first looks which disk is there, and then the timer fires. */
+/* Call it before using the repository. True: a search for the disk began, and the timer fires after
+ * it. */
 bool schedule_disks_search(struct node_schedule *schedule);
 
-/* Makes the copy of a schedule that 0.3.0 left, at once, so that its next change is noticed. */
+/* Duplicates a schedule that 0.3.0 left into SCHEDULE_LAST_NAME, so that its next change is noticed. */
 void schedule_change_remember(struct node_schedule *schedule);
-/* On the runner, before retention: counts the days of what waits, and brings it into force. False: the
- * setting is being replaced, and must not be acted on. */
+/* On the runner, before retention: counts the days of delayed changes, and applies one that is due.
+ * Returns false while the setting is being replaced and must not be acted on. */
 bool schedule_change_step(struct node_schedule *schedule);

@@ -176,7 +176,7 @@ static bool add_vm(void *context, const struct node_vm *vm)
     return true;
 }
 
-/* Why old backups are not removed; "": they are. */
+/* Returns why old backups cannot be removed, or "" if retention works. */
 static const char *retention_note(const struct node_schedule *schedule)
 {
     const char *note =
@@ -186,7 +186,7 @@ static const char *retention_note(const struct node_schedule *schedule)
                : node_report_find(schedule->report, NULL, REPORT_PRUNED, schedule->key)->note;
 }
 
-/* Of the nodes that make backups, only those of 0.3 delete a recent one. */
+/* Only a runner of 0.3 deletes recent backups, which later versions keep. */
 static bool is_outdated(const struct node_pool *pool, const struct ppn_node_id *runner)
 {
     struct ppn_profile profile;

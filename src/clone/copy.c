@@ -149,7 +149,7 @@ static void explain(struct copy *copy, const struct ppn_failure *cause)
         node_copy_explain(copy->task, copy->copies->flows->pool->name, cause, &copy->failure);
 }
 
-/* The files go before the step is written, because that may need their room. */
+/* The files are deleted before the step `undo` is stored, because storing it may need their room. */
 static void fail(struct copy *copy, const struct ppn_failure *cause)
 {
     explain(copy, cause);
@@ -301,7 +301,7 @@ static void on_taken(void *context, const struct ppn_failure *failure)
 static void take(void *context, const struct ppn_failure *unfetched)
 {
     struct copy *copy = context;
-    (void)unfetched; /* a CD that cannot be had is no reason to lose the disk */
+    (void)unfetched; /* a missing ISO is no reason to fail the task */
     node_copy_note_cds(copy->task, copy->copies->flows, &copy->order);
     node_copy_key_notes(copy->task, copy->copies->flows, &copy->order.manifest.config);
     vm_arrival_take(copy->arrival, 0, on_taken, copy);
@@ -352,9 +352,7 @@ static void start_vm(struct copy *copy)
                   : node_copy_result(&copy->order, copy->copies->flows->pool->name, &info));
 }
 
-/* ---- doing a step ---- */
-
-/* The folder for the copy. BUSY: try again. */
+/* Makes sure that the destination folder exists. BUSY means: try again. */
 static enum ppn_error need_folder(struct copy *copy, struct ppn_failure *failure)
 {
     if (copy->kind == NODE_EXPORT)
@@ -419,8 +417,6 @@ static void do_step(void *context)
             fail(copy, &failure);
     }
 }
-
-/* ---- the kinds ---- */
 
 static void take_up(struct node_copies *copies, struct node_task *task, bool resumed)
 {
@@ -501,8 +497,6 @@ void node_copy_describe(enum node_copy_kind kind, const struct node_copy_order *
         .name = steps[first].name, .text = steps[first].text, .state = node_copy_order_json(order)};
 }
 
-/* ---- the flow ---- */
-
 bool node_copies_busy_for(const struct node_copies *copies, const struct ppn_node_id *member)
 {
     for (const struct copy *copy = copies->first; copy != NULL; copy = copy->next)
@@ -538,7 +532,7 @@ static bool holds_name(void *context, const char *name, struct ppn_request_id *v
     return false;
 }
 
-/* A power cut can keep the end of a task and lose the deletion of its folder. */
+/* Deletes leftovers: after a power cut a task's end may be stored while its folder is still there. */
 static void discard_left_arrivals(const struct node_flows *flows)
 {
     struct ppn_request_id ids[VM_ARRIVALS_MAX];

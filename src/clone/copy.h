@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The tasks that copy a VM. Each lives on one node: that of the source, or for an import or
- * a restore that of the new VM. A new VM has the id of its task, and grows as an arrival (vm/move/vm_arrival.h).
+/* The clone tasks: clone, export, import and restore. The first two run on the source VM's node, the
+ * others on the new VM's. A new VM has its task's id, and is built as an arrival (vm/move/vm_arrival.h).
  *
  *   clone    snapshot -> copy -> tidy -> take -> accept -> start
  *   export   snapshot -> copy -> tidy -> sum; the files then wait (copy_exports.h)
@@ -30,13 +30,13 @@
 struct node_copies;
 struct node_name_claims;
 
-/* Registers the kinds. NULL: out of memory. */
+/* Registers the kinds of task. Returns NULL if memory runs out. */
 struct node_copies *node_copies_open(const struct node_flows *flows,
                                      struct node_name_claims *names);
-/* After node_tasks_close. NULL is allowed. */
+/* Call it after node_tasks_close. NULL is allowed. */
 void node_copies_close(struct node_copies *copies);
 
-/* The step `fetch`, which belongs to node/backup. `done` comes once, from the loop. */
+/* The step `fetch`, which src/backup implements. `done` is called once, from the loop. */
 struct node_copy_fetch {
     const struct node_copy_order *order;
     const char *folder;
@@ -46,11 +46,11 @@ struct node_copy_fetch {
 };
 struct node_copy_fetcher {
     void *context;
-    /* Returns what `cancel` takes until `done`, or NULL after a failure. */
+    /* Returns a handle for `cancel`, valid until `done`, or NULL after a failure. */
     void *(*begin)(void *context, const struct node_copy_fetch *fetch, struct ppn_failure *failure);
     void (*cancel)(void *job);
 };
-/* Before node_tasks_resume. */
+/* Sets who implements `fetch`. Call it before node_tasks_resume. */
 void node_copies_fetch_by(struct node_copies *copies, const struct node_copy_fetcher *fetcher);
 
 struct node_exports *node_copies_exports(struct node_copies *copies);
@@ -58,8 +58,8 @@ struct node_exports *node_copies_exports(struct node_copies *copies);
 /* Fills in the kind and the first step of a task. */
 void node_copy_describe(enum node_copy_kind kind, const struct node_copy_order *order,
                         struct node_task_request *request);
-/* Whether this member has a copy under way here, or an export that waits. */
+/* Whether this member has a clone task running here, or an export that waits to be downloaded. */
 bool node_copies_busy_for(const struct node_copies *copies, const struct ppn_node_id *member);
-/* The files that this task offers or waits for; NULL: none. *soon: it is about to wait for some. */
+/* The spool of this task's files, or NULL. *soon is set if the task is about to open one. */
 struct node_spool *node_copies_spool(const struct node_copies *copies,
                                      const struct ppn_request_id *task, bool *soon);

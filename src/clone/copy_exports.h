@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* STATE/exports/TASK: the files of an export. While its task runs they are that task's. Afterwards
- * they wait here, until the asker removes them or has fetched nothing for NODE_SPOOL_IDLE_S. */
+/* The files of exports, in STATE/exports/TASK. While the task runs, it owns them. Afterwards they
+ * wait there until the asker removes them or has fetched nothing for NODE_SPOOL_IDLE_S. */
 
 #include "clone/copy_spool.h"
 #include "node/pool/flows.h"
 #include "os/os_file.h"
 
-/* Its owner embeds it, and sets `flows`. */
+/* The caller embeds this struct, and sets `flows`. */
 struct node_exports {
     const struct node_flows *flows;
     struct node_export *first;
 };
 
-/* Offers again what waited before this start, and deletes what belongs to no task. */
+/* After a start: offers the finished exports again, and deletes files that belong to no task. */
 void node_exports_restore(struct node_exports *exports);
 void node_exports_close(struct node_exports *exports);
 
@@ -29,7 +29,7 @@ bool node_export_offer(struct node_exports *exports, const struct ppn_request_id
 /* Deletes the files, whether they are offered or not. */
 void node_export_remove(struct node_exports *exports, const struct ppn_request_id *task);
 
-/* NULL: none waits. */
+/* Returns NULL if that task has no export waiting. */
 struct node_spool *node_export_spool(const struct node_exports *exports,
                                      const struct ppn_request_id *task);
 bool node_exports_wait_for(const struct node_exports *exports, const struct ppn_node_id *asker);

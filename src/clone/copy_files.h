@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The jobs that go through all files of a copy. */
+/* Background jobs that flush, hash and check the files of a clone task. */
 
 #include "clone/copy_job.h"
 #include "os/os_file.h"
 #include "vm/json/vm_manifest.h"
 
-/* Comes once, and the job is freed then. `found` has the sizes and hashes, after node_files_sum. */
+/* Called once; the job is freed afterwards. After node_files_sum, `found` has sizes and hashes. */
 typedef void node_files_fn(void *context, const struct vm_manifest *found,
                            const struct ppn_failure *failure);
 
@@ -18,9 +18,9 @@ struct node_files_request {
     void *context;
 };
 
-/* Each returns NULL if it is out of memory. */
+/* Each function below returns NULL if memory runs out. */
 
-/* Copies the small files that such a VM has from its snapshot, and makes all files durable. */
+/* node_files_finish copies the firmware state from this snapshot, and makes all files durable. */
 struct node_files_source {
     char directory[OS_PATH_MAX];
     struct ppn_request_id snapshot;
@@ -32,5 +32,5 @@ struct node_job *node_files_finish(const struct node_files_request *request,
  * must be a whole qcow2 that needs no other file. */
 struct node_job *node_files_sum(const struct node_files_request *request,
                                 const struct vm_manifest *expected);
-/* Brings what the disk has so far out of the cache. */
+/* Flushes what was written of the disk so far, so that dirty pages do not pile up. */
 struct node_job *node_files_flush(const struct node_files_request *request);

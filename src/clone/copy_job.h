@@ -5,11 +5,11 @@
 
 #include "node/pool/pool.h"
 
-/* The first member of its owner's struct, which is from malloc. */
+/* This must be the first member of a struct from malloc, which node_job_drop frees. */
 struct node_job {
-    /* In a thread. It returns true for another turn. */
+    /* Runs in a worker thread, and returns true to get another turn. */
     bool (*run)(struct node_job *job);
-    /* In the loop, after the last turn or the first failure. It may start or drop the job. */
+    /* Runs in the loop, after the last turn or the first failure. It may restart or drop the job. */
     void (*done)(struct node_job *job);
     /* Frees what the struct holds. */
     void (*release)(struct node_job *job);

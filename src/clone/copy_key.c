@@ -29,8 +29,8 @@ static enum ppn_error needs_paper(const struct node_flows *flows, struct ppn_fai
                     flows->pool->name);
 }
 
-/* A lock of this pool is made anew too: a key that is here already says nothing about the sealed
- * one in a file, on which the VM would depend after the next power cut. */
+/* The key is sealed anew even if it is this pool's. That the key is in memory does not show that
+ * the sealed one from a file is valid, and the VM would depend on that after the next power cut. */
 enum ppn_error node_copy_key_need(const struct node_flows *flows, struct ppn_vm_config *config,
                                   struct ppn_failure *failure)
 {
@@ -48,7 +48,7 @@ enum ppn_error node_copy_key_need(const struct node_flows *flows, struct ppn_vm_
     return error;
 }
 
-/* The holder of a copy has disk and lock. It must not get them opened as a VM that it may log in to. */
+/* A replica's holder has the disk and the sealed key. It must not get them opened as its own VM. */
 static enum ppn_error check_asker(const struct node_flows *flows, const struct ppn_node_id *asker,
                                   struct ppn_failure *failure)
 {

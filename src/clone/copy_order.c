@@ -151,7 +151,7 @@ static void as_if_idle(struct ppn_load *load)
     load->memory_available_bytes = UINT64_MAX;
 }
 
-/* `favourite` may be NULL. */
+/* Picks the row with the highest merit. An eligible `favourite`, which may be NULL, always wins. */
 static bool choose(const struct placement_row *rows, size_t count,
                    const struct node_copy_wish *wish, const struct ppn_node_id *favourite,
                    struct ppn_node_id *node)
@@ -178,7 +178,8 @@ enum ppn_error node_copy_place(const struct node_flows *flows, const struct ppn_
                                         .arch = "",
                                         .asker_rights = node_rights(flows->pool),
                                         .features_required = PPN_FEATURE_VM_CHANGES};
-    /* The paper of another pool is typed where the person is. */
+    /* Another pool's recovery phrase is typed on the machine that was asked, so that one is
+     * preferred. */
     const struct ppn_node_id *favourite =
         node_copy_key_is_foreign(flows, &order->manifest.config) ? &flows->pool->identity.id : NULL;
     char why[PPN_FAILURE_TEXT_MAX];
@@ -190,7 +191,7 @@ enum ppn_error node_copy_place(const struct node_flows *flows, const struct ppn_
            sizeof(request.seed));
     for (size_t i = 0; rows != NULL && i < count; i++)
         if (order->stopped && nodes[i].load != NULL)
-            as_if_idle((struct ppn_load *)nodes[i].load); /* the view's own copy */
+            as_if_idle((struct ppn_load *)nodes[i].load); /* the view owns this load */
     size_t fitting = rows != NULL ? placement_rank(nodes, count, &request, rows) : 0;
     if (rows == NULL) {
         error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");

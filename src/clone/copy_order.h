@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a clone, an export or an import is to do, as its task stores it, and whether there is room
- * for that. */
+/* The parameters ("order") of a clone task as the task stores them, and the new VM's placement. */
 
 #include "node/pool/flows.h"
 #include "vm/json/vm_manifest.h"
@@ -12,13 +11,15 @@ enum node_copy_kind { NODE_CLONE, NODE_EXPORT, NODE_IMPORT, NODE_RESTORE, NODE_C
 struct node_task;
 
 struct node_copy_order {
-    /* The config is that of the new VM, whose id is the task's. Only an import has files yet. */
+    /* Holds the config of the new VM, whose id is the task's. Only an import lists files from the
+     * start. */
     struct vm_manifest manifest;
     char snapshot[PPN_NAME_MAX + 1]; /* of the source; "": its present state */
     struct ppn_vm_assignment assignment;
     enum ppn_isolation isolation;
     bool stopped;
-    /* Of a restore: where from, and what the original had published ("80:8080/tcp example.org"). */
+    /* For a restore: its source, and the ports that the original published ("80:8080/tcp
+     * example.org"). */
     char place[256], backup[65];
     char ports[PPN_PUBLICATIONS_OF_VM_MAX * (PPN_DOMAIN_MAX + 1)];
 };
@@ -29,12 +30,12 @@ bool node_copy_order_read(const json_t *state, struct node_copy_order *order);
 json_t *node_copy_assignment_json(const struct ppn_vm_assignment *assignment);
 bool node_copy_assignment_read(const json_t *object, struct ppn_vm_assignment *assignment);
 
-/* Says why a task of this node has failed. */
+/* Turns `cause` into the message that the failed task shows. */
 void node_copy_explain(const struct node_task *task, const char *node,
                        const struct ppn_failure *cause, struct ppn_failure *failure);
 /* Reads why a task is being undone. */
 void node_copy_failure_read(const json_t *state, struct ppn_failure *failure);
-/* Tells the asker what to know about the new VM. */
+/* Adds warnings about the new VM to the task: no cloud-init, or emulation. */
 void node_copy_add_notes(struct node_task *task, enum node_copy_kind kind,
                          const struct node_copy_order *order);
 /* Adds a note if the ISO of a CD is not on this node. */
@@ -44,18 +45,18 @@ void node_copy_note_cds(struct node_task *task, const struct node_flows *flows,
 json_t *node_copy_result(const struct node_copy_order *order, const char *node,
                          const struct ppn_vm_info *info);
 
-/* Counts before the rank of placement. A node with the merit 0 is never chosen. */
+/* A preference that outranks the placement score. A node with the merit 0 is never chosen. */
 struct node_copy_wish {
     void *context;
     unsigned (*merit)(void *context, const struct ppn_node_id *node);
 };
 
-/* At the node that is asked: the best node for an import or a restore. `wish` may be NULL.
- * NO_CANDIDATE says why there is none; with a wish, *node is then the nearest to fitting, if any. */
+/* On the node that is asked: chooses the node for an import or a restore. `wish` may be NULL.
+ * NO_CANDIDATE says why there is none; with a wish, *node is then the closest fit, if any. */
 enum ppn_error node_copy_place(const struct node_flows *flows, const struct ppn_request_id *id,
                                const struct node_copy_order *order,
                                const struct node_copy_wish *wish, struct ppn_node_id *node,
                                struct ppn_failure *failure) PPN_CHECK;
-/* At the new VM's node, against the numbers of this moment. It sets order->isolation. */
+/* On the new VM's node: checks against the current load that the VM fits, and sets order->isolation. */
 enum ppn_error node_copy_fit(const struct node_flows *flows, const struct ppn_request_id *id,
                              struct node_copy_order *order, struct ppn_failure *failure) PPN_CHECK;

@@ -166,7 +166,8 @@ static bool has_room(const struct node_source *source, uint64_t bytes)
            ppn_disk_spare(space.total_bytes, space.free_bytes) > bytes;
 }
 
-/* Too much for a disk with snapshots. Too little for a compressed image, which `watch` finds out. */
+/* An estimate: too high for a disk with snapshots, too low for a compressed image (`watch` sees
+ * that). */
 static uint64_t expected_bytes(const struct node_source *source, const struct vm_record *record)
 {
     const struct ppn_demand *demand = &record->config.demand;
@@ -175,7 +176,7 @@ static uint64_t expected_bytes(const struct node_source *source, const struct vm
     return all < most ? all : most;
 }
 
-/* The copy gives up before a guest finds the disk full, and never fills the cache. */
+/* Aborts the copy before guests find the disk full, and flushes it so that it cannot fill the cache. */
 static void watch(void *context)
 {
     struct node_source *source = context;
@@ -260,8 +261,6 @@ void node_source_copy(struct node_source *source, const char *directory)
     else
         os_timer_after(&source->watch, ppn_ms(WATCH_MS));
 }
-
-/* ---- open and close ---- */
 
 void node_source_cancel(struct node_source *source)
 {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads a VM for a clone or an export, while it runs or not: a snapshot, a copy of that snapshot
- * which needs no base image, and the removal of the snapshot if it was a temporary one. The VM may
- * stop and start meanwhile. After a crash each of the three may be repeated. */
+/* Reads a running or stopped VM for a clone or an export, in three steps: take a snapshot, copy it
+ * into a standalone image, and remove the snapshot if it was temporary. The VM may stop and start
+ * meanwhile. After a crash each step may be repeated. */
 
 #include "node/pool/flows.h"
 #include "node/tasks/tasks.h"
@@ -17,13 +17,13 @@ typedef void node_source_fn(void *context, const struct ppn_failure *failure);
 enum ppn_error node_source_open(const struct node_flows *flows, struct node_task *task,
                                 const char *snapshot, node_source_fn *done, void *context,
                                 struct node_source **source, struct ppn_failure *failure) PPN_CHECK;
-/* At any time; `done` does not come. NULL is allowed. */
+/* May be called at any time; `done` is not called afterwards. NULL is allowed. */
 void node_source_close(struct node_source *source);
 
 void node_source_snapshot(struct node_source *source);
-/* Writes the disk and the small files into this folder, durably. */
+/* Writes the disk and the firmware state files into this folder, durably. */
 void node_source_copy(struct node_source *source, const char *directory);
-/* It never fails: what it cannot remove, it names in a note. */
+/* Removes the temporary snapshot. It never fails: a snapshot that stays is named in a note. */
 void node_source_tidy(struct node_source *source);
 /* Makes `done` come soon, with or without a failure. */
 void node_source_cancel(struct node_source *source);

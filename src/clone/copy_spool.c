@@ -17,7 +17,7 @@
 enum {
     VERSION = 1,
     CHUNK_BYTES = 1024 * 1024,
-    /* After a power cut this much of a file's end may be other than it was written. */
+    /* After a power cut this much of a file's end may be garbage, so it is received again. */
     DOUBTFUL_BYTES = 4 * OS_SPARSE_FLUSH_BYTES,
     EXPECT_AGAIN_MS = 1000
 };
@@ -48,8 +48,7 @@ struct node_spool {
     uint8_t request[NODE_SPOOL_REQUEST_BYTES];
     size_t request_size;
     struct chunk *chunk;
-    bool
-        working; /* a thread has the chunk. The next connection waits, so that no write overtakes */
+    bool working; /* a thread has the chunk; the next connection waits, to keep writes in order */
 };
 
 struct ppn_hash node_spool_key(const struct ppn_request_id *task)
@@ -132,7 +131,7 @@ static void acknowledge(struct node_spool *spool)
     uint8_t bytes[NODE_SPOOL_ANSWER_BYTES];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     ppn_write_u64(&writer, spool->chunk->offset);
-    (void)!send(spool->fd, bytes, sizeof(bytes), MSG_NOSIGNAL); /* nothing else was sent */
+    (void)!send(spool->fd, bytes, sizeof(bytes), MSG_NOSIGNAL); /* the buffer is empty */
     hang_up(spool);
 }
 
@@ -329,8 +328,6 @@ static void expect(void *context)
     if (node_tunnel_expect(spool->config.transfers, &config, &spool->expected, &failure) != PPN_OK)
         os_timer_after(&spool->expect, ppn_ms(EXPECT_AGAIN_MS));
 }
-
-/* ---- open and close ---- */
 
 static void on_idle(void *context)
 {

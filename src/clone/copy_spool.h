@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The files of an export that wait to be fetched, or those of an import that wait to be filled.
- * They travel over a connection of their own: a tunnel from the member that asked, or a pair of
- * sockets for a person on this machine. A new connection replaces the old one, and may begin at any
- * byte that is there. So a cut or a restart loses little.
+/* A spool serves the files of an export, or receives those of an import, over its own connection: a
+ * tunnel from the member that asked, or a socket pair for a local client. A new connection replaces
+ * the old one and may resume at any byte that is there, so a cut or a restart loses little.
  *
  *   client   NODE_SPOOL_REQUEST_BYTES: 1 (the version), 0 to read or 1 to write, the file, the offset
  *   read     the spool sends the number of bytes that follow (8 bytes), and those
@@ -29,9 +28,9 @@ struct node_spool_config {
     uint64_t sizes[VM_MANIFEST_FILES];
     bool receives;
     void *context;
-    void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes); /* if it receives */
-    /* It must close the spool. failure NULL: all files have come, though not yet durably. TIMEOUT:
-     * no byte moved for NODE_SPOOL_IDLE_S. Else a file cannot be written. */
+    void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes); /* imports only */
+    /* Must close the spool. Without a failure all files have arrived, though not yet durably.
+     * TIMEOUT means that no byte moved for NODE_SPOOL_IDLE_S; any other failure is a file error. */
     void (*done)(void *context, const struct ppn_failure *failure);
 };
 
@@ -44,10 +43,10 @@ const struct ppn_node_id *node_spool_asker(const struct node_spool *spool);
 bool node_spool_receives(const struct node_spool *spool);
 /* The bytes of the file that are here. */
 uint64_t node_spool_size(const struct node_spool *spool, enum vm_manifest_file file);
-/* A connection for a person on this machine: non-blocking, and the caller's. -1: see errno. */
+/* Returns a non-blocking socket for a local client, which the caller owns, or -1 with errno. */
 int node_spool_connect(struct node_spool *spool);
 
-/* For the tunnel of a member. */
+/* The key with which another member opens its tunnel to the spool. */
 struct ppn_hash node_spool_key(const struct ppn_request_id *task);
 void node_spool_request(bool writes, enum vm_manifest_file file, uint64_t offset,
                         uint8_t bytes[static NODE_SPOOL_REQUEST_BYTES]);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* Clone, export and import. The node that is asked claims the new VM's name and signs that it is to
- * run on its node, as for `ppn run`. That node checks it all again, and has the task. */
+/* The routes for clone, export and import. As for `ppn run`, the node that is asked claims the new
+ * VM's name and signs its assignment. The assigned node checks it all again, and runs the task. */
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -26,7 +26,7 @@ struct arguments {
     struct ppn_vm_change change;
     struct ppn_node_id node; /* of an import, once it is placed */
     bool dry_run;
-    struct ppn_vm_spec named; /* for the claim */
+    struct ppn_vm_spec named; /* for claiming the name */
 };
 
 static const struct node_flows *flows_of(const struct node_call *call)
@@ -140,7 +140,7 @@ static void claim_name(struct node_call *call)
                     arguments->change.to.name[0] != '\0', on_name, call);
 }
 
-/* A share counts only the VMs that exist, so a member with one gets a copy at a time. */
+/* A member's quota counts only existing VMs, so a member with a quota gets one clone task at a time. */
 static enum ppn_error check_turn(const struct node_call *call, struct ppn_failure *failure)
 {
     const struct node_pool *pool = call->flows->pool;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
-/* The files of an export or an import, under /v1/tasks/ID/files. The node that is asked passes their
- * bytes between the request and a connection to the spool (clone/copy_spool.h). So they
- * take no room on its disk, and none in the queue of its requests to the task's node. */
+/* The routes for the files of an export or an import, under /v1/tasks/ID/files. The node that is
+ * asked streams them between the request and a connection to the spool (copy_spool.h), so they take
+ * no room on its disk or in its queue of requests to the task's node. */
 
 #include <errno.h>
 #include <stdlib.h>
@@ -23,7 +23,7 @@ struct address {
     bool here;
 };
 
-/* False: the request was answered. */
+/* Finds the task's id and node. On an error it answers the request and returns false. */
 static bool find_address(const struct node_call *call, struct address *address)
 {
     const struct node_pool *pool = call->flows->pool;
@@ -47,7 +47,7 @@ static bool find_address(const struct node_call *call, struct address *address)
     return false;
 }
 
-/* NULL: the request was answered. */
+/* Returns NULL after answering the request with an error. */
 static struct node_spool *find_spool(const struct node_call *call, const struct address *address)
 {
     struct node_copies *copies = call->flows->copies;
@@ -61,7 +61,7 @@ static struct node_spool *find_spool(const struct node_call *call, const struct 
     return NULL;
 }
 
-/* NULL: the request was answered, or goes to the task's node. */
+/* Returns NULL after answering the request, or forwarding it to the task's node. */
 static struct node_spool *find_or_forward(const struct node_call *call, struct address *address)
 {
     if (!find_address(call, address))
@@ -259,7 +259,7 @@ static void on_connected(void *context, int fd, const struct ppn_failure *failur
         (void)shutdown(fd, SHUT_WR);
 }
 
-/* False: the request was answered. */
+/* Reads the file name and the offset. On an error it answers the request and returns false. */
 static bool read_place(const struct node_call *call, uint8_t asked[static NODE_SPOOL_REQUEST_BYTES])
 {
     enum vm_manifest_file file = vm_manifest_file_named(api_request_segment(call->request, 1));

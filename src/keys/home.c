@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 
-/* Decides who is at home, this node included, and remembers where that is. */
+/* Decides which members, this node included, are at home (on their usual network), and remembers
+ * where that is. A verdict holds for one session of a member. */
 
 #include <string.h>
 
@@ -38,20 +39,20 @@ enum keys_place keys_said(const struct keys *keys, uint32_t index, uint32_t whom
     return KEYS_UNKNOWN;
 }
 
-/* A ping from before the visit may have been answered at another place. */
+/* A ping from before the present session may have been answered from another network. */
 static bool is_seen(const struct keys_peer *peer)
 {
     return !ppn_address_is_zero(peer->member.sight.address) &&
            (!peer->fresh || ppn_before(peer->visit_at, peer->member.sight.at));
 }
 
-/* The neighbours of a rented machine are strangers. */
+/* A rented machine's LAN has strangers on it, so being on that LAN shows nothing. */
 static bool is_on_lan(const struct keys *keys, const struct keys_peer *peer)
 {
     return peer->member.sight.on_link && !keys->peers[0].member.rented;
 }
 
-/* The second half of an IPv6 address changes by itself. */
+/* Keeps only the /64 of an IPv6 address, since the second half changes by itself. */
 static void site_of(const struct keys_sight *sight, uint8_t site[static 16])
 {
     memcpy(site, sight->address, 16);
@@ -78,7 +79,8 @@ static void learn_address(struct keys *keys, uint32_t index)
         site_of(&peer->member.sight, keys->stored.members[index].address);
 }
 
-/* A provider can read a rented machine, so its word does not count. */
+/* Whether another member at home says that this one is. Rented ones do not count: a provider can
+ * read them. */
 static bool is_vouched_for(const struct keys *keys, uint32_t index)
 {
     for (uint32_t i = 1; i < keys->stored.count; i++) {
@@ -104,7 +106,7 @@ void keys_welcome(struct keys *keys, const struct ppn_node_id *member, struct pp
     *oldest = (struct keys_welcome){*member, until};
 }
 
-/* A welcome is good for one visit. */
+/* Uses up the owner's approval of this member. It counts for one session, and only until it expires. */
 static bool use_welcome(struct keys *keys, uint32_t index, struct ppn_instant now)
 {
     for (uint32_t i = 0; i < KEYS_MEMBERS_MAX; i++) {
@@ -139,7 +141,7 @@ static void judge_self(struct keys *keys)
         kept->print = print;
 }
 
-/* Only its address tells where a member of an older release is. */
+/* A member of an older release sends no messages, so only its address shows where it is. */
 static enum keys_place judge_silent(const struct keys *keys, uint32_t index)
 {
     const struct keys_peer *peer = &keys->peers[index];
@@ -191,7 +193,7 @@ void keys_judge_news(struct keys *keys, uint32_t index, struct ppn_instant now)
                          peer->news.visit, &peer->news.pass)))
         come_home(keys, index);
     keys_judge(keys, now);
-    /* Only now: the message shows that the visit has not ended since the member was seen there. */
+    /* The address is learned only now, when a message shows that the session of the ping still lasts. */
     if (peer->place == KEYS_HOME)
         learn_address(keys, index);
 }

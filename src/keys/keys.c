@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* The turn of the core: takes messages and terms in, and gives the updates out. */
+/* The core's main loop: it takes in messages and settings, and gives out updates. */
 
 #include <sodium.h>
 #include <string.h>
@@ -45,10 +45,10 @@ void keys_want(struct keys *keys)
     keys->wanted = true;
 }
 
-/* ---- messages that come ---- */
+/* ---- incoming messages ---- */
 
-/* The first key is taken from a member that could have switched encryption on itself. After that,
- * only the paper of another key, typed here, makes this node take that one. */
+/* The first pool key is accepted from a member that could have switched encryption on itself. A
+ * different key is accepted later only while its recovery phrase is typed here. */
 static bool may_take_key(const struct keys *keys, const struct keys_peer *peer,
                          const struct keys_terms *terms)
 {
@@ -56,7 +56,7 @@ static bool may_take_key(const struct keys *keys, const struct keys_peer *peer,
            (keys->has_paper && keys_same_pool(&keys->paper_public, &terms->pool));
 }
 
-/* Returns whether the sender has the same pool key as this node. */
+/* Adopts newer signed settings. Returns whether the sender has the same pool key as this node. */
 static bool take_terms(struct keys *keys, const struct keys_peer *peer,
                        const struct keys_terms *terms)
 {
@@ -98,7 +98,7 @@ void keys_receive(struct keys *keys, const struct ppn_node_id *from,
         peer->first_heard_at = now;
         peer->visit_at = ppn_after(now, ppn_ms(-(int64_t)message->visit_ms));
         peer->due = true;
-        /* It may have started after the question was sent. */
+        /* The member may have restarted after the question was sent, so it is asked again. */
         if (peer->ask == KEYS_ASK_SENT && peer->news.visit != message->news.visit &&
             KEYS_NONE(&message->answered))
             peer->ask = KEYS_ASK_DUE;
@@ -125,7 +125,7 @@ static bool write_is_wanted(const struct keys *keys)
             !keys_same_bytes(&keys->stored, &keys->durable, sizeof(keys->stored)));
 }
 
-/* An order that cannot be written leaves nothing behind. */
+/* Rolls back a change of the settings that could not be written to the disk. */
 static void undo_change(struct keys *keys, enum ppn_error error)
 {
     struct keys_stored *stored = &keys->stored;
@@ -168,7 +168,7 @@ void keys_written(struct keys *keys, enum ppn_error error, struct ppn_instant no
     sodium_memzero(&keys->writing, sizeof(keys->writing));
 }
 
-/* ---- messages that go ---- */
+/* ---- outgoing messages ---- */
 
 static void gather_news(const struct keys *keys, struct keys_news *news)
 {
@@ -197,7 +197,7 @@ static void gather_news(const struct keys *keys, struct keys_news *news)
     }
 }
 
-/* News goes to all members, so changes that come close together are told together. */
+/* A new status goes to all members, so changes that come close together are sent together. */
 static void note_news(struct keys *keys, struct ppn_instant now)
 {
     gather_news(keys, &keys->message.news);
@@ -227,7 +227,8 @@ static bool next_message(struct keys *keys, struct ppn_instant now, struct keys_
         message->news = keys->told;
         int64_t lasted = ppn_to_ms(ppn_between(keys->visit_at, now));
         message->visit_ms = lasted < KEYS_VISIT_MS_MAX ? (uint32_t)lasted : KEYS_VISIT_MS_MAX;
-        /* Each fingerprint tells a little about the router, and a thief may admit many nodes. */
+        /* Only members once seen at home get a fingerprint. Each one leaks a little about the
+         * router, and a thief may admit many nodes. */
         message->print = kept->met ? keys_print(&keys->router, &kept->first) : 0;
         keys_give_exchange(keys, i, message, now);
         *update = (struct keys_update){.kind = KEYS_DO_SEND, .to = kept->id, .message = message};
@@ -235,8 +236,6 @@ static bool next_message(struct keys *keys, struct ppn_instant now, struct keys_
     }
     return false;
 }
-
-/* ---- the turn ---- */
 
 static bool is_alone(const struct keys *keys)
 {
@@ -261,7 +260,7 @@ static void follow_paper(struct keys *keys, struct ppn_instant now)
     }
 }
 
-/* The only machine of a pool keeps the key until a second one has joined: nothing else could make
+/* The only machine of a pool keeps the pool key until a second one joins: nothing else could make
  * their shares, and it has the keys of all VMs anyway. */
 static void let_secret_go(struct keys *keys, struct ppn_instant now)
 {

@@ -16,10 +16,10 @@ enum {
     KEYS_VISIT_MS_MAX = 30000,
     KEYS_BOX_SIZE = KEYS_SIZE + 16,
     KEYS_PRINT_MAX = 1 << 16, /* fingerprints of networks are 1..KEYS_PRINT_MAX; 0: none */
-    KEYS_GUESSES_MAX = 8      /* wrong fingerprints, after which the right one does not count */
+    KEYS_GUESSES_MAX = 8      /* after this many wrong fingerprints, the right one is refused too */
 };
 
-/* Of ristretto255. All zeros: none. */
+/* A ristretto255 point. All zeros means none. */
 struct keys_point {
     uint8_t bytes[KEYS_SIZE];
 };
@@ -32,7 +32,7 @@ struct keys_signature {
     uint8_t bytes[KEYS_SIGNATURE_SIZE];
 };
 
-/* The pool's key, locked to the release key of one helper. */
+/* The whole pool key, encrypted to the release key of one helper. */
 struct keys_share {
     struct keys_point helper; /* the public half of that key; zero: there is no share */
     struct keys_point point;
@@ -48,18 +48,18 @@ struct keys_terms {
     struct keys_signature signature;
 };
 
-/* What the sender thinks of a member's present visit. */
+/* Whether the sender sees a member at home in that member's present session. */
 struct keys_verdict {
     struct ppn_node_id member;
     uint64_t visit;
     bool home;
 };
 
-/* The part of a message that is the same for all receivers. It tells only what is on the disk. */
+/* The sender's status, the same for all receivers. It announces only keys and settings on its disk. */
 struct keys_news {
     struct keys_terms terms;
     uint64_t visit;             /* random; new after a start, a sleep and a change of the network */
-    struct keys_signature pass; /* of the pool's key, over the visit; zero: none */
+    struct keys_signature pass; /* the pool key's signature over the session; zero: none */
     struct keys_point release;
     struct keys_point earlier; /* the release key that it is replacing */
     uint32_t has_count;
@@ -75,10 +75,10 @@ struct keys_gift {
 
 struct keys_message {
     struct keys_news news;
-    uint32_t visit_ms;                  /* how long the visit has lasted, up to KEYS_VISIT_MS_MAX */
-    uint32_t print;                     /* of the sender's network, for this receiver */
-    struct keys_point ask_key, ask;     /* "multiply this point with that release key" */
-    struct keys_point answered, answer; /* the point that was asked; the product, or zero: no */
+    uint32_t visit_ms;              /* the session's age, up to KEYS_SESSION_MS_MAX */
+    uint32_t print;                 /* the fingerprint of the sender's network, for this receiver */
+    struct keys_point ask_key, ask; /* asks to multiply `ask` by the release key `ask_key` */
+    struct keys_point answered, answer; /* the question; the product, or zero if refused */
     uint32_t gift_count;
     struct keys_gift gifts[KEYS_MEMBERS_MAX];
 };
@@ -87,7 +87,7 @@ struct keys_message {
 struct keys_kept {
     struct ppn_node_id id, first;
     bool rented;
-    bool met; /* it was at home once */
+    bool met; /* it has been at home at least once */
     uint8_t address[16];
     uint32_t print, wrong_print;
     uint32_t wrong_count;

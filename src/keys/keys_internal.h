@@ -9,18 +9,18 @@ enum keys_ask {
     KEYS_ASK_NONE,
     KEYS_ASK_DUE,
     KEYS_ASK_SENT,
-    KEYS_ASK_EARLY, /* it said no, but has not decided yet where this node is */
+    KEYS_ASK_EARLY, /* refused, but the helper has not judged this node yet */
     KEYS_ASK_REFUSED
 };
 
 struct keys_peer {
     struct keys_member member;
-    struct keys_news news; /* its last; visit 0: none since this node started */
+    struct keys_news news; /* its last status; session 0: none since this node started */
     uint32_t print;
     bool fresh, rival;
     struct ppn_instant heard_at, first_heard_at, visit_at;
-    enum keys_place place; /* HOME lasts for the visit */
-    bool share_bad;        /* an answer did not open it */
+    enum keys_place place; /* HOME lasts for the session */
+    bool share_bad;        /* the helper's answer did not open the share */
 
     bool due, gifts_due;
     struct ppn_instant tell_at, gifts_at;
@@ -50,7 +50,7 @@ struct keys {
     struct keys_random random;
     bool inside, revoked, forgot, forget_due;
     bool at_home, has_news, is_writing, write_failed;
-    struct keys_stored stored, writing, durable; /* wanted; on its way; on the disk */
+    struct keys_stored stored, writing, durable; /* wanted, being written, on the disk */
     struct ppn_instant write_at;
     struct keys_point release, earlier; /* the public halves of those in `stored` */
     struct keys_point durable_release, durable_earlier;
@@ -70,7 +70,7 @@ struct keys {
     struct keys_pool_secret secret, paper;
     struct keys_pool_public paper_public;
     struct ppn_instant secret_until, paper_until;
-    uint64_t secret_visit, paper_visit; /* during which they came */
+    uint64_t secret_visit, paper_visit; /* the sessions in which the two were obtained */
 
     bool wanted, opening, refuse_due, retry_due;
     struct ppn_instant round_until, chore_at;
@@ -83,8 +83,8 @@ struct keys {
     enum keys_why order_why;
     struct ppn_instant order_until;
     struct keys_change change;   /* its named members are first identities */
-    struct ppn_node_id unlocked; /* zero: the order is a change of the terms */
-    struct keys_stored before;   /* of a change, for when it cannot be written */
+    struct ppn_node_id unlocked; /* the member to approve; zero: the settings change */
+    struct keys_stored before;   /* for rolling back a change that cannot be written */
 };
 
 static inline uint64_t keys_bit(uint32_t index)
@@ -103,8 +103,8 @@ static inline bool keys_same_pool(const struct keys_pool_public *a,
     return __builtin_memcmp(a, b, sizeof(*a)) == 0;
 }
 
-/* For structs that were zeroed before they were filled. A difference in their padding would only
- * cost a write or a message. */
+/* Compares structs that were zeroed before they were filled. A difference in their padding would
+ * only cost a write or a message. */
 static inline bool keys_same_bytes(const void *a, const void *b, size_t size)
 {
     return __builtin_memcmp(a, b, size) == 0;
@@ -115,9 +115,9 @@ static inline bool keys_same_bytes(const void *a, const void *b, size_t size)
 /* The index of another member, or 0. */
 uint32_t keys_find(const struct keys *keys, const struct ppn_node_id *id);
 bool keys_is_helper(const struct keys *keys, uint32_t index);
-/* Whether a message to it may arrive. */
+/* Whether a message to this member can be expected to arrive. */
 bool keys_may_hear(const struct keys *keys, uint32_t index);
-/* True for this node: the others decide whether they agree. */
+/* Always true for this node itself; the other members judge it on their own. */
 bool keys_is_home(const struct keys *keys, uint32_t index);
 bool keys_has_tag(const struct keys_news *news, const struct keys_point *release);
 void keys_know_own_keys(struct keys *keys);
@@ -126,28 +126,28 @@ void keys_end_order(struct keys *keys, enum ppn_error error);
 
 /* ---- members.c ---- */
 
-/* Erases and replaces what the terms and the members no longer allow. */
+/* Erases or replaces the keys and shares that the settings and the membership no longer allow. */
 void keys_tidy(struct keys *keys);
 
 /* ---- home.c ---- */
 
-/* What this member last said of the present visit of `whom`. */
+/* What member `index` last said about the present session of member `whom`. */
 enum keys_place keys_said(const struct keys *keys, uint32_t index, uint32_t whom);
 void keys_judge(struct keys *keys, struct ppn_instant now);
-/* After a message of this member. */
+/* Judges this member again after a message from it. */
 void keys_judge_news(struct keys *keys, uint32_t index, struct ppn_instant now);
 void keys_welcome(struct keys *keys, const struct ppn_node_id *member, struct ppn_instant until);
 bool keys_self_away(const struct keys *keys);
 
 /* ---- shares.c ---- */
 
-/* The helpers for which this member, or this node, should get a share now. */
+/* The set of helpers for which this member (or this node) lacks a share that it should have. */
 uint64_t keys_lacks(const struct keys *keys, uint32_t index);
 void keys_take_secret(struct keys *keys, const struct keys_pool_secret *secret,
                       struct ppn_instant until);
-/* Uses the pool's key if it is here, and else asks for it if it is needed. */
+/* Uses the pool key if it is here, or else asks the helpers for it if it is needed. */
 void keys_open(struct keys *keys, struct ppn_instant now);
-/* The question, the answer and the gifts of a message. */
+/* Handle the question, the answer and the delivered shares of a message. */
 void keys_take_exchange(struct keys *keys, uint32_t index, const struct keys_message *message,
                         struct ppn_instant now);
 void keys_give_exchange(struct keys *keys, uint32_t index, struct keys_message *message,
@@ -156,5 +156,5 @@ void keys_give_exchange(struct keys *keys, uint32_t index, struct keys_message *
 /* ---- orders.c ---- */
 
 void keys_follow_order(struct keys *keys, struct ppn_instant now);
-/* Whether all members that run have what the terms give them. */
+/* Whether all running members have the present settings and their shares. */
 bool keys_settled(const struct keys *keys);

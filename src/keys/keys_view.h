@@ -10,12 +10,13 @@
 #include "base/id.h"
 #include "base/vm_lock.h"
 
-/* Part of the refusals that `ppn` waits out. Earlier releases say the same, so the words stay. */
+/* `ppn` retries a refusal that contains this text. Earlier releases send it too, so it must not
+ * change. */
 #define KEYS_NOT_HOME_YET "has not shown yet that it is at home"
 
 enum {
     KEYS_MEMBERS_MAX = 64, /* further members neither help nor get help */
-    KEYS_NAMED_MAX = 8     /* helpers that the terms can name */
+    KEYS_NAMED_MAX = 8     /* helpers that the settings can name */
 };
 
 struct keys_view_member {
@@ -23,12 +24,12 @@ struct keys_view_member {
     bool self;
     bool rented;     /* it may help, and never gets a share or a key */
     bool old;        /* it lacks PPN_FEATURE_ENCRYPTION, and takes no part */
-    bool known;      /* it has told its state since this node started; else the sets are guesses */
-    bool helper;     /* the terms allow it to help, and it has a release key */
+    bool known;      /* heard since this node started; otherwise the sets are guesses */
+    bool helper;     /* the settings allow it to help, and it has a release key */
     bool away;       /* it waits for `ppn unlock NODE` */
     bool other_key;  /* it has a pool key that this node has not taken */
     uint64_t shares; /* the helpers for which it has a share: any one of them opens its disks */
-    uint64_t helped; /* those of them that would answer it now, if they run */
+    uint64_t helped; /* those of them that would answer it now, if running */
 };
 
 struct keys_view {
@@ -39,7 +40,7 @@ struct keys_view {
     /* 0: any other member helps. A named member may have been revoked since. */
     uint32_t named_count;
     struct ppn_node_id named[KEYS_NAMED_MAX];
-    uint32_t paper_s; /* for how long this node still holds a typed paper; 0: it holds none */
+    uint32_t paper_s; /* seconds for which a typed recovery phrase is still held, or 0 */
     uint32_t member_count;
     struct keys_view_member members[KEYS_MEMBERS_MAX];
 };
@@ -54,7 +55,7 @@ static inline int keys_view_find(const struct keys_view *view, const struct ppn_
     return -1;
 }
 
-/* Whether members[index] could open a disk without the paper, if the set `lost` were gone. */
+/* Whether members[index] could open a disk without the recovery phrase, if the set `lost` were gone. */
 static inline bool keys_view_opens(const struct keys_view *view, uint32_t index, uint64_t lost)
 {
     return (view->members[index].shares & ~lost) != 0;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 
-/* Follows the members and the terms: which shares and which release keys this node may keep. */
+/* Follows the membership and the settings, to decide which shares and release keys this node may
+ * keep. */
 
 #include <sodium.h>
 #include <string.h>
@@ -16,8 +17,9 @@ static void destroy_release_keys(struct keys *keys)
     keys_know_own_keys(keys);
 }
 
-/* Whether no member needs the earlier key any more; one that is off may. While no other way to the
- * pool's key is left, a machine that was revoked may come back with the last one. */
+/* Whether no member needs the earlier release key any more; one that is off still may. The key also
+ * stays while no other way to the pool key exists, since a revoked machine may rejoin with the last
+ * share. */
 static bool earlier_is_unused(const struct keys *keys)
 {
     bool has_way = false;
@@ -46,7 +48,8 @@ static void tidy_release_keys(struct keys *keys)
     bool replace = stored->stale && stored->used && KEYS_NONE(&stored->earlier);
     if (replace)
         stored->earlier = stored->release;
-    /* One that may not help has a key too, so that it can be named together with its shares. */
+    /* A node that is no helper has a release key too, so that naming it and making its shares is
+     * one step. */
     if (replace || KEYS_NONE(&stored->release)) {
         keys_random_scalar(&keys->random, &stored->release);
         stored->stale = false;
@@ -77,8 +80,8 @@ void keys_tidy(struct keys *keys)
     }
 }
 
-/* A revoked machine keeps its shares. Nobody answers them, but after `ppn-node --rejoin` and a new
- * admission they may be the only way that is left without the paper. */
+/* A revoked machine keeps its shares. No helper answers for them, but after `ppn-node --rejoin` and
+ * a new admission they may be the only way to the pool key without the recovery phrase. */
 void keys_outside(struct keys *keys, bool revoked)
 {
     keys->inside = false;
@@ -108,8 +111,8 @@ bool keys_members_have(const struct keys_members *members, const struct ppn_node
     return false;
 }
 
-/* Among the places from `from` on: the member's own, else that of the identity which it replaced,
- * else one that no member needs. */
+/* Finds the slot, from `from` on, for members->list[from]: its own, else that of the identity which
+ * it replaced, else one that no member needs. */
 static uint32_t place_for(const struct keys *keys, const struct keys_members *members,
                           uint32_t from)
 {
@@ -131,8 +134,8 @@ static uint32_t place_for(const struct keys *keys, const struct keys_members *me
     return found;
 }
 
-/* A new identity inherits the share for its machine's release key, but not its home: whoever has
- * the admin key could claim to replace any member. */
+/* A new identity inherits the share for its machine's release key, but not its home, because
+ * whoever has the admin key could claim to replace any member. */
 static void seat(struct keys *keys, uint32_t index, const struct keys_member *member)
 {
     struct keys_kept *kept = &keys->stored.members[index];

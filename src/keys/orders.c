@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* What the owner asks for: new terms, the unlocking of a member, and a typed paper. */
+/* The owner's requests: changing the settings, unlocking a member, and typing the recovery phrase. */
 
 #include <string.h>
 
@@ -15,7 +15,7 @@ static enum ppn_error check_order(const struct keys *keys, bool needs_secret)
     return needs_secret && keys->peers[0].member.rented ? PPN_ERROR_UNSUPPORTED : PPN_OK;
 }
 
-/* The terms and this node's shares under them go to the disk in one write. */
+/* The new settings and this node's shares under them go to the disk in one write. */
 static void sign_change(struct keys *keys, struct ppn_instant now)
 {
     const struct keys_change *change = &keys->change;
@@ -43,7 +43,7 @@ enum ppn_error keys_switch_on(struct keys *keys, const struct keys_pool_secret *
         return error;
     if (keys_on(keys) && !keys_same_pool(&pool, &keys->stored.terms.pool))
         return PPN_ERROR_EXISTS;
-    /* Only the first time: later, a member that runs may have been stolen. */
+    /* Running members are approved only the first time: later, one of them may have been stolen. */
     for (uint32_t i = 1; !keys_on(keys) && i < keys->stored.count; i++) {
         if (keys->peers[i].member.reachable)
             keys_welcome(keys, &keys->stored.members[i].id,
@@ -57,7 +57,7 @@ enum ppn_error keys_switch_on(struct keys *keys, const struct keys_pool_secret *
     return PPN_OK;
 }
 
-/* Its release key must be known, or the change would erase shares and make none. */
+/* A new helper's release key must be known, or the change would erase shares and make none. */
 static bool can_be_named(const struct keys *keys, uint32_t index)
 {
     const struct keys_peer *peer = &keys->peers[index];

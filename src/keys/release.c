@@ -15,7 +15,7 @@ enum {
 _Static_assert(KEYS_BOX_SIZE == KEYS_SIZE + crypto_secretbox_MACBYTES, "a secret box");
 _Static_assert(KEYS_SIGNATURE_SIZE == crypto_sign_BYTES, "an Ed25519 signature");
 
-/* Each key of a box is used once. */
+/* A zero nonce is safe, because each box has a key of its own. */
 static const uint8_t zero_nonce[crypto_secretbox_NONCEBYTES];
 
 static void draw(struct keys_random *random, uint8_t *bytes, size_t size)
@@ -49,7 +49,7 @@ bool keys_point_equal(const struct keys_point *a, const struct keys_point *b)
 
 bool keys_point_valid(const struct keys_point *point)
 {
-    /* libsodium 1.0.18 ignores the highest bit, and takes the identity. */
+    /* libsodium 1.0.18 ignores the highest bit and accepts the identity, so both are checked here. */
     return !KEYS_NONE(point) && (point->bytes[KEYS_SIZE - 1] & 0x80) == 0 &&
            crypto_core_ristretto255_is_valid_point(point->bytes) == 1;
 }

@@ -13,7 +13,7 @@
 #include "base/slice.h"
 #include "keys/keys_data.h"
 
-/* Each draw replaces the seed, so it does not tell earlier draws. */
+/* Each draw replaces the seed, so the state does not reveal earlier draws. */
 struct keys_random {
     uint8_t seed[KEYS_SIZE];
 };
@@ -24,9 +24,9 @@ void keys_random_scalar(struct keys_random *random, struct keys_scalar *scalar);
 #define KEYS_NONE(value) ppn_all_zero((value)->bytes, sizeof((value)->bytes))
 
 bool keys_point_equal(const struct keys_point *a, const struct keys_point *b);
-/* Canonical, and not the identity. */
+/* Whether the point is canonically encoded and not the identity. */
 bool keys_point_valid(const struct keys_point *point);
-/* Zero for a scalar of zeros. */
+/* The public point of a scalar, or zero for a scalar of zeros. */
 struct keys_point keys_point_of(const struct keys_scalar *scalar);
 uint64_t keys_point_tag(const struct keys_point *point);
 
@@ -44,10 +44,10 @@ bool keys_share_open(const struct keys_share *share, const struct keys_scalar *b
 void keys_terms_sign(const struct ppn_hash *network, const struct keys_pool_secret *secret,
                      struct keys_terms *terms);
 bool keys_terms_signed(const struct ppn_hash *network, const struct keys_terms *terms);
-/* Of terms with the same key: whether a replaces b. */
+/* Whether the settings `a` replace `b`. Both must have the same pool key. */
 bool keys_terms_higher(const struct keys_terms *a, const struct keys_terms *b);
 
-/* A pass proves that a member had the pool's key during a visit. */
+/* A pass proves that a member had the pool's key during a session. */
 struct keys_signature keys_pass_make(const struct ppn_hash *network,
                                      const struct keys_pool_secret *secret,
                                      const struct ppn_node_id *member, uint64_t visit);
@@ -55,7 +55,7 @@ bool keys_pass_valid(const struct ppn_hash *network, const struct keys_pool_publ
                      const struct ppn_node_id *member, uint64_t visit,
                      const struct keys_signature *pass);
 
-/* The fingerprint of a router for the member whose first identity is `salt`; 0 for a zero hash.
- * It is short on purpose: a stolen machine has those of its own office, and a long one would let the
- * thief search for the router's address, and so answer the other members. */
+/* The fingerprint of a router for the member whose first identity is `salt`; 0 for a zero hash. It
+ * is short on purpose: a stolen machine stores fingerprints of its home, and a long one would let
+ * the thief brute-force the router's address and so pass as being at home. */
 uint32_t keys_print(const struct ppn_hash *router, const struct ppn_node_id *salt);

@@ -7,7 +7,7 @@
 
 #include "keys/keys_internal.h"
 
-/* The release key of a member as it stands on its disk now. */
+/* The release key that a member has on its disk now. */
 static const struct keys_point *release_of(const struct keys *keys, uint32_t index)
 {
     return index == 0 ? &keys->told.release : &keys->peers[index].news.release;
@@ -74,7 +74,8 @@ void keys_take_secret(struct keys *keys, const struct keys_pool_secret *secret,
 {
     if (!keys->has_secret || ppn_before(keys->secret_until, until))
         keys->secret_until = until;
-    /* Only a key that stays is worth a pause between gifts. */
+    /* Deliveries of shares are rate-limited only while the key stays; a newly opened key is used at
+     * once. */
     for (uint32_t i = 1; !keys->has_secret && i < keys->stored.count; i++)
         keys->peers[i].gifts_at = (struct ppn_instant){0};
     keys->secret = *secret;
@@ -85,7 +86,7 @@ void keys_take_secret(struct keys *keys, const struct keys_pool_secret *secret,
 static void use_secret(struct keys *keys, struct ppn_instant now)
 {
     uint64_t lacks = keys_lacks(keys, 0);
-    /* A key that is kept from an earlier visit must not make a new place a home. */
+    /* A key kept from an earlier session gives no pass, or any new network would become home. */
     if (KEYS_NONE(&keys->pass) && keys->secret_visit == keys->visit)
         keys->pass =
             keys_pass_make(&keys->stored.network, &keys->secret, &keys->stored.self, keys->visit);
@@ -102,7 +103,7 @@ static void use_secret(struct keys *keys, struct ppn_instant now)
 
 /* ---- asking for it ---- */
 
-/* The helpers that would answer now. */
+/* The set of helpers that would answer this node now. */
 static uint64_t ways(const struct keys *keys)
 {
     uint64_t found = 0;
@@ -114,7 +115,7 @@ static uint64_t ways(const struct keys *keys)
     return found;
 }
 
-/* Whether the pool's key would let this node make a share, or a pass for one who doubts it. */
+/* Whether the pool key is needed to make a share, or a pass for a member that sees this node as away. */
 static bool has_chores(const struct keys *keys)
 {
     for (uint32_t i = 0; i < keys->stored.count; i++) {
@@ -267,7 +268,7 @@ static void take_answer(struct keys *keys, uint32_t index, const struct keys_mes
     sodium_memzero(&secret, sizeof(secret));
 }
 
-/* A share cannot be checked without its helper, so a gift never replaces one that may work. */
+/* A share cannot be checked without its helper, so a received one never replaces one that may work. */
 static void take_gift(struct keys *keys, const struct keys_gift *gift)
 {
     const struct keys_point *key = &gift->share.helper;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* Small questions and changes that all parts of the core need. */
+/* Small queries and changes that all parts of the core use. */
 
 #include <sodium.h>
 

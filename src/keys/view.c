@@ -28,7 +28,7 @@ static bool is_helper(const struct keys *keys, uint32_t index)
     return keys_is_helper(keys, index) && !member->old && !member->lapsed && !KEYS_NONE(key);
 }
 
-/* A member that has not been heard is taken to have all shares, if it was ever at home. */
+/* A member that was not heard yet is assumed to have all its shares, if it was ever at home. */
 static bool has_share(const struct keys *keys, uint32_t index, uint32_t helper)
 {
     const struct keys_news *news = news_of(keys, index), *helps = news_of(keys, helper);
@@ -70,7 +70,7 @@ void keys_view(const struct keys *keys, struct ppn_instant now, struct keys_view
     memset(view, 0, sizeof(*view));
     if (keys->has_paper && !ppn_due(keys->paper_until, now))
         view->paper_s = (uint32_t)((ppn_to_ms(ppn_between(now, keys->paper_until)) + 999) / 1000);
-    /* Those whose lease has ended come last. */
+    /* Members with an expired lease come last, and are left out. */
     while (keys->inside && view->member_count < keys->stored.count &&
            !keys->peers[view->member_count].member.lapsed) {
         describe(keys, view->member_count, &view->members[view->member_count]);

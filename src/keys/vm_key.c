@@ -8,7 +8,7 @@
 
 enum { POOL_FROM_PAPER = 1 };
 enum { POOL_BOX = 1, POOL_SIGN = 2 };
-enum { VM_KEY_ID = 1 }; /* beside enum vm_key_use */
+enum { VM_KEY_ID = 1 }; /* shares its numbers with enum vm_key_use */
 enum { NONCE = crypto_aead_xchacha20poly1305_ietf_NPUBBYTES };
 
 _Static_assert(PPN_SEALED_KEY_SIZE == KEYS_SIZE + crypto_box_SEALBYTES, "a sealed box");

@@ -20,11 +20,11 @@ struct keys_pool_secret {
 
 struct keys_pool_public {
     uint8_t box[KEYS_SIZE];  /* X25519: the keys of VMs are sealed to it */
-    uint8_t sign[KEYS_SIZE]; /* Ed25519: it checks the terms */
+    uint8_t sign[KEYS_SIZE]; /* Ed25519: it verifies the settings */
 };
 
-/* `seed` is the first half of the secret that admission_paper_key gives. The pool's key does not
- * tell that seed, so whoever opens disks cannot recover the pool. */
+/* `seed` is the first half of the secret that admission_paper_key gives. The derivation is one-way,
+ * so whoever can open disks still cannot use the recovery key. */
 void keys_pool_from_paper(const uint8_t seed[static KEYS_SIZE], struct keys_pool_secret *secret);
 struct keys_pool_public keys_pool_public(const struct keys_pool_secret *secret);
 void keys_pool_id(const struct keys_pool_public *key, uint8_t id[static PPN_POOL_KEY_ID_SIZE]);
@@ -36,13 +36,13 @@ struct vm_key {
 };
 
 void vm_key_new(struct vm_key *key);
-/* INVALID: that is no public key. */
+/* Seals the key to the pool's public key. INVALID means that `pool` is no valid key. */
 enum ppn_error vm_key_lock(const struct vm_key *key, const struct keys_pool_public *pool,
                            struct ppn_vm_lock *lock) PPN_CHECK;
-/* UNAUTHORIZED: it was locked with another pool key. CORRUPT. */
+/* UNAUTHORIZED: it was sealed to another pool key. CORRUPT: the sealed key is damaged. */
 enum ppn_error vm_key_unlock(const struct ppn_vm_lock *lock, const struct keys_pool_secret *pool,
                              struct vm_key *key, struct ppn_failure *failure) PPN_CHECK;
-/* Whether this is the key in that lock. */
+/* Whether this is the key that is sealed in `lock`. */
 bool vm_key_fits(const struct vm_key *key, const struct ppn_vm_lock *lock);
 
 /* Each use has its own derived key. Stored data depends on the numbers. */
@@ -57,10 +57,10 @@ enum vm_key_use {
 /* For QEMU and swtpm, which take a secret as text: 64 hex digits. */
 void vm_key_text(const struct vm_key *key, enum vm_key_use use, char text[static KEYS_TEXT]);
 
-/* `sealed` gets clear.size + PPN_SEAL_OVERHEAD bytes. */
+/* Encrypts and authenticates. `sealed` gets clear.size + PPN_SEAL_OVERHEAD bytes. */
 void vm_key_seal(const struct vm_key *key, enum vm_key_use use, struct ppn_slice clear,
                  uint8_t *sealed);
-/* `clear` gets sealed.size - PPN_SEAL_OVERHEAD bytes. CORRUPT: it was changed, cut off, or sealed
- * with another key or for another use. */
+/* `clear` gets sealed.size - PPN_SEAL_OVERHEAD bytes. CORRUPT: it was changed, cut off, or
+ * encrypted with another key or for another use. */
 enum ppn_error vm_key_open(const struct vm_key *key, enum vm_key_use use, struct ppn_slice sealed,
                            uint8_t *clear) PPN_CHECK;

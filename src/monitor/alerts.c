@@ -19,8 +19,8 @@ struct node_alerts {
     struct node_senders senders;
     struct node_health health;
     struct node_observer observer;
-    uint32_t channel_count; /* also those that are withheld */
-    uint64_t revisions;     /* their sum */
+    uint32_t channel_count; /* includes those withheld from this node */
+    uint64_t revisions;     /* the sum over all channels, to notice a change */
     bool news;              /* the channels have changed since the last step */
     struct node_outlet *outlets[NODE_ALERT_CHANNELS_MAX];
 };
@@ -92,7 +92,7 @@ static void set_finding(const struct node_alerts *alerts)
     }
 }
 
-/* True: the next step is needed soon. */
+/* Returns true if the next step is needed soon. */
 static bool step_outlets(struct node_alerts *alerts)
 {
     struct alert_view view = node_observe(&alerts->observer);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Tells the owner about troubles (docs/internals/monitoring.md). The rules are in monitor/core/teller.h. Each
- * shared setting "alerts/NAME" is a channel, and this node runs an outlet for each that it has. */
+/* Sends alerts to the owner (docs/internals/monitoring.md), by the rules of core/teller.h. Each shared
+ * setting "alerts/NAME" defines a channel, and this node runs each one that it can read (outlet.h). */
 
 #include "monitor/outlet.h"
 
@@ -26,7 +26,7 @@ struct node_alerts_config {
 struct node_alerts *node_alerts_open(const struct node_alerts_config *config);
 /* NULL is allowed. */
 void node_alerts_close(struct node_alerts *alerts);
-/* From now on these are told too. The source must outlive the alerts. */
+/* Adds delayed deletions of backups to what is reported. The source must outlive the alerts. */
 void node_alerts_observe_retention(struct node_alerts *alerts,
                                    const struct node_retention_source *source);
 

@@ -58,7 +58,7 @@ static void set_pair(struct figures_reading *reading, enum figure in, enum figur
     reading->source[in] = reading->source[out] = sum->names;
 }
 
-/* Partitions, RAID, bridges and tunnels would count the same bytes again. */
+/* Only hardware counts, since partitions, RAID, bridges and tunnels would repeat its bytes. */
 static bool is_hardware(const char *root, const char *class, const char *name)
 {
     char path[HOST_PATH_MAX];
@@ -66,7 +66,7 @@ static bool is_hardware(const char *root, const char *class, const char *name)
     return os_file_exists(path);
 }
 
-/* One of the paths to an NVMe disk, which is listed itself. */
+/* A hidden device is one path to a multipath NVMe disk, which has an entry of its own. */
 static bool is_hidden(const char *root, const char *disk)
 {
     char path[HOST_PATH_MAX];
@@ -98,7 +98,7 @@ void host_count_network(const char *root, struct figures_reading *reading, host_
         if (strcmp(interface.name, "lo") != 0 && strncmp(interface.name, "ppn", 3) != 0)
             add(is_hardware(root, "class/net", interface.name) ? &cards : &others, &interface);
     }
-    /* A container has no card. */
+    /* A container has no network card, so its virtual interfaces count instead. */
     set_pair(reading, FIGURE_RECEIVE, FIGURE_TRANSMIT, cards.count > 0 ? &cards : &others);
     free(table);
 }
@@ -111,7 +111,7 @@ struct sensors {
     bool numbered;
 };
 
-/* The best first. The sensors of disks are left alone, because a question may wake the disk. */
+/* In order of preference. Disk sensors are left out, because reading one may wake the disk. */
 static const struct sensors sensors[] = {
     {"/sys/class/hwmon", "name", " coretemp k10temp k8temp zenpower via_cputemp cpu_thermal ",
      true},

@@ -170,15 +170,13 @@ static bool list_vms(struct node_figures_view *view)
     node_vm_each(view->flows->directory, add_vm, &listing);
     if (view->vms != NULL)
         qsort(view->vms, view->vm_count, sizeof(*view->vms), vm_order);
-    /* A member may list a VM twice, and Prometheus refuses all for one series that is repeated. */
+    /* Drops duplicates: a member may list a VM twice, and Prometheus then refuses the whole scrape. */
     for (uint32_t i = 0; view->vms != NULL && i < view->vm_count; i++)
         if (kept == 0 || vm_order(&view->vms[kept - 1], &view->vms[i]) != 0)
             view->vms[kept++] = view->vms[i];
     view->vm_count = kept;
     return !listing.failed;
 }
-
-/* ---- a question ---- */
 
 static void on_gathered(void *context)
 {

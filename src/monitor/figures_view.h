@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The latest figures of all machines and VMs, for one answer. Names come from the log and the
+/* The latest metrics of all machines and VMs, for one answer. Names come from the log and the
  * directory, so a member can add numbers only to its own machine and to its own VMs. */
 
 #include "base/vm.h"
@@ -15,9 +15,9 @@ struct node_figures_machine {
     struct ppn_node_id id;
     const char *name;
     struct node_report report;
-    bool hidden; /* this node lacks the right to see its figures */
+    bool hidden; /* this node lacks the right to see its metrics */
     bool alive;
-    struct figures_machine machine; /* without a report, the little that gossip tells */
+    struct figures_machine machine; /* without a report, only what gossip has */
     enum ppn_power power;
     bool lid_closed, throttled;
 };

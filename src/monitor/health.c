@@ -11,7 +11,7 @@
 
 enum { REPEAT_S = 300 };
 
-/* The service of the daemon may not open disks, so ppn-disks.service asks smartctl. */
+/* The daemon may not open disks, so ppn-disks.service runs smartctl and leaves this report. */
 static struct alert_disks read_report(const struct node_pool *pool)
 {
     char path[OS_PATH_MAX];

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The state of this machine's disks, and what members have said about theirs. A machine tells the
- * senders, because it may have no channel itself, or no way to the outside. */
+/* The health of this machine's disks, and what members have reported about theirs. Each machine
+ * reports to the senders, because it may have no channel itself, or no route to the internet. */
 
 #include "monitor/core/trouble.h"
 #include "monitor/senders.h"
@@ -12,7 +12,7 @@ struct node_health_row {
     struct alert_health health;
 };
 
-/* Zero but for `pool` at first. */
+/* The caller zeroes it, and sets `pool`. */
 struct node_health {
     struct node_pool *pool;
     struct alert_health own;
@@ -24,9 +24,9 @@ struct node_health {
 
 void node_health_free(struct node_health *health);
 
-/* Looks at the own disks, and updates the finding for ppn doctor. */
+/* Checks this machine's disks, and updates the finding for ppn doctor. */
 void node_health_measure(struct node_health *health);
-/* Sends it to the fresh senders; to all if it has changed, if `all` is set, and now and then. */
+/* Sends this machine's health to new senders, or to all after a change, with `all`, and periodically. */
 void node_health_spread(struct node_health *health, const struct node_senders *senders, bool all);
 
 void node_health_hear(struct node_health *health, const struct ppn_node_id *from,

@@ -165,7 +165,7 @@ static bool is_current(const struct node_observer *observer, const struct node_v
                                          node_directory_confirm(observer->directory, &vm->node));
 }
 
-/* A partial list lacks the fields of the copy. Those of backups come from shared settings that only
+/* A partial list lacks the replica's fields. The backup fields come from shared settings that only
  * trusted members have. */
 static enum alert_verdict judge_vm(const struct node_pool *pool, enum alert_kind kind,
                                    const struct ppn_vm_info *info, struct alert_trouble *trouble)
@@ -237,7 +237,8 @@ static bool observe_vm(void *context, const struct node_vm *vm)
         if (judge_vm(observer->pool, kind, info, &trouble) == ALERT_TROUBLE)
             add(observer, &trouble);
     }
-    /* Of two nodes that list one VM, only one is believed. The search is slow, so it comes last. */
+    /* If two nodes list one VM, only the directory's choice counts. That lookup is slow, so it is
+     * last. */
     if (observer->count > before &&
         (node_vm_by_id(observer->directory, &info->id, &counted) != PPN_OK ||
          !ppn_node_id_equal(&counted.node, &vm->node)))
@@ -245,7 +246,7 @@ static bool observe_vm(void *context, const struct node_vm *vm)
     return observer->count < NODE_TROUBLES_MAX;
 }
 
-/* A VM that is in no list may be in one that this node has never had. */
+/* A VM counts as gone only when this node has the lists of all live members. */
 static bool has_all_lists(const struct node_observer *observer)
 {
     const struct node_pool *pool = observer->pool;

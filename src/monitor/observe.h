@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Finds the troubles in what this node knows: gossip, the members' disks, the lists of VMs and the
- * ownership records. Without `operate` it sees too little of the VMs, and leaves them to others. */
+/* Finds the alert conditions in what this node knows: gossip, the members' disks, the lists of VMs and
+ * the ownership records. Without `operate` it sees too little of the VMs, and leaves them to others. */
 
 #include "monitor/core/teller.h"
 
@@ -14,14 +14,14 @@ struct ppn_vm_info;
 
 enum { NODE_TROUBLES_MAX = 2 * ALERT_LEDGER_MAX };
 
-/* Whether a change waits to delete backups of this VM, or with NULL of all. It fills in the level and
- * the text. */
+/* `waits` says whether a delayed change will delete backups of this VM, or with NULL of all VMs. It
+ * fills in the level and the text. */
 struct node_retention_source {
     bool (*waits)(const void *context, const struct ppn_vm_info *vm, struct alert_trouble *trouble);
     const void *context;
 };
 
-/* Zero but for the first four at first. */
+/* The caller zeroes it, and sets the first four fields. */
 struct node_observer {
     const struct node_pool *pool;
     const struct node_directory *directory;
@@ -32,6 +32,6 @@ struct node_observer {
     uint32_t count, capacity;
 };
 
-/* The view lacks its rank, and is valid until the next call. */
+/* The caller must still set the view's rank. The view is valid until the next call. */
 struct alert_view node_observe(struct node_observer *observer);
 void node_observer_free(struct node_observer *observer);

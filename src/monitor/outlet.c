@@ -22,7 +22,7 @@ enum {
 };
 
 struct node_outlet_write {
-    struct node_outlet *outlet; /* NULL: it is closed */
+    struct node_outlet *outlet; /* NULL: the channel was closed */
     uint64_t digest;
 };
 
@@ -107,8 +107,8 @@ static void announce(const struct node_outlet *outlet, bool with_ledger)
         node_senders_send(senders, &senders->list[i].id, &alert, &outlet->teller.ledger);
 }
 
-/* With each fresh sender, and now and then with one. Returns the rank; that is NODE_SENDERS_MAX if
- * this node is no sender. */
+/* Sends the ledger's digest to each new sender, and periodically to a random one. Returns this
+ * node's rank, or NODE_SENDERS_MAX if it is no sender. */
 static uint32_t compare(struct node_outlet *outlet, struct ppn_instant now)
 {
     const struct node_senders *senders = outlet->senders;
@@ -192,7 +192,7 @@ static enum ppn_error spawn(struct node_outlet *outlet, const struct alert_messa
     return error;
 }
 
-/* "" after a success. */
+/* Writes why the delivery failed, or "" after a success. */
 static void cause_of(const struct os_child_result *result, char cause[static CAUSE_MAX + 1])
 {
     const char *text = result->err.size > 1 ? (const char *)result->err.data : result->text;
@@ -269,8 +269,6 @@ enum ppn_error node_outlet_test(struct node_outlet *outlet, node_outlet_tested_f
     alert_test_message(pool->network_name, pool->name, &message);
     return spawn(outlet, &message, json_array(), on_tested, &outlet->test, failure);
 }
-
-/* ---- opening and closing ---- */
 
 struct node_outlet *node_outlet_open(const struct node_senders *senders,
                                      const struct node_shared_entry *entry)

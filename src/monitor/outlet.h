@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* One channel on this node: it runs the teller, stores the ledger, exchanges it with the other
- * senders, and starts ppn-alert. */
+/* One alert channel on this node. It runs the notifier, stores the ledger, exchanges it with the
+ * other senders, and starts ppn-alert. */
 
 #include "monitor/send/channel.h"
 #include "monitor/senders.h"
@@ -31,10 +31,10 @@ struct node_outlet {
     struct alert_teller teller;
 };
 
-/* NULL: its value is withheld or not understood, or there is no memory. */
+/* Returns NULL if the setting is withheld or not understood, or memory runs out. */
 struct node_outlet *node_outlet_open(const struct node_senders *senders,
                                      const struct node_shared_entry *entry);
-/* `forget`: the channel is gone, so its ledger is deleted. A test that runs fails. */
+/* With `forget` the channel is gone for good, so its ledger is deleted. A running test fails. */
 void node_outlet_close(struct node_outlet *outlet, bool forget);
 
 void node_outlet_step(struct node_outlet *outlet, struct alert_view view);

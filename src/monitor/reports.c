@@ -22,7 +22,7 @@ struct source {
     struct ppn_node_id id;
     struct node_exchange exchange;
     struct ppn_instant asked_at, heard_at;
-    bool slow, failed; /* its last answer */
+    bool slow, failed; /* how its last answer went */
     struct figures_report *report;
 };
 
@@ -77,8 +77,8 @@ static bool is_asked_for_by(const struct node_reports *reports, const struct ppn
            node_vm_allows(reports->config.pool, &info, member);
 }
 
-/* The figures of a machine tell what the VMs of others do, so they need `operate`. NULL: out of
- * memory. */
+/* Builds the report that this member may see. A machine's metrics reveal what other members' VMs
+ * do, so they need `operate`. Returns NULL if memory runs out. */
 static struct figures_report *report_for(const struct node_reports *reports,
                                          const struct ppn_node_id *member)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The latest figures of all members (docs/internals/monitoring.md). Members are asked only when a
+/* The latest metrics of all members (docs/internals/monitoring.md). Members are asked only when a
  * person asks here, and their reports are forgotten a few minutes after the last question. */
 
 #include "base/error.h"
@@ -29,9 +29,9 @@ struct node_reports_config {
     const struct node_alerts *alerts;
 };
 
-/* Opens the sampler, too. NULL: out of memory. */
+/* Also opens the sampler. Returns NULL if memory runs out. */
 struct node_reports *node_reports_open(const struct node_reports_config *config);
-/* After all waits have ended. NULL is allowed. */
+/* Call it after all waits have ended. NULL is allowed. */
 void node_reports_close(struct node_reports *reports);
 
 const struct node_sampler *node_reports_sampler(const struct node_reports *reports);
@@ -62,10 +62,10 @@ struct node_report {
     int64_t age_ms;
 };
 
-/* For `done` to call, once for each member and for this node. A report may name any VM: look in it
- * only for those that the member is known to have. */
+/* Call it from `done`, for each member and for this node. A report may name any VM, so look up only
+ * those that the member is known to have. */
 struct node_report node_report_of(struct node_reports *reports, const struct ppn_node_id *member);
 
-/* FIGURES_WANT of a member. */
+/* Handles a member's request for metrics (the frame FIGURES_WANT). */
 void node_reports_frame(struct node_reports *reports, struct node_link *link,
                         const struct wire_peer_frame *frame);

@@ -70,9 +70,7 @@ static void list(const struct node_call *call)
 const struct node_action node_action_alerts = {
     .route = {.method = API_GET, .path = "alerts", .local = true}, .no_vm = true, .run = list};
 
-/* ---- adding and removing ---- */
-
-/* False: the request got an error. `count` is that of all channels. */
+/* Looks up the channel and counts all. For a bad name it answers the request and returns false. */
 static bool find(const struct node_call *call, char setting[static SETTING_TEXT], bool *exists,
                  uint32_t *count)
 {
@@ -173,8 +171,6 @@ const struct node_action node_action_alert_remove = {
     .route = {.method = API_DELETE, .path = "alerts/*", .local = true},
     .no_vm = true,
     .run = remove_channel};
-
-/* ---- the test ---- */
 
 /* True: this node sends it. Otherwise the request got an error, or was forwarded. */
 static bool is_for_this_node(const struct node_call *call)

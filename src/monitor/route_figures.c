@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* GET /v1/figures, and the day of one machine or VM. */
+/* GET /v1/figures, and the routes for the last day of one machine or VM. */
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -141,7 +141,7 @@ static void run_latest(const struct node_call *call)
 
 /* ---- a day ---- */
 
-/* 0: the request got an error. */
+/* Returns 0 after answering the request with an error. */
 static uint32_t read_minutes(struct api_request *request)
 {
     const char *text = api_request_parameter(request, "minutes");
@@ -228,7 +228,7 @@ static void run_node_day(const struct node_call *call)
         api_reply_failure(call->request, &failure);
         return;
     }
-    /* By its name also while this machine is no member. */
+    /* This machine answers to its own name even while it is no member. */
     if ((pool->phase == NODE_MEMBER || strcmp(who.text, pool->name) != 0) &&
         !node_serve_member(call->flows, call->request, &who, &member))
         return;

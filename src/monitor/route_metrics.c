@@ -10,7 +10,7 @@
 #include "monitor/figures_view.h"
 #include "node/api/action.h"
 
-/* What has a metric beside the figures. */
+/* The values that are exported in addition to those of enum metric. */
 enum fact {
     CPUS = FIGURES_OF_MACHINE,
     MEMORY_SIZE,
@@ -27,7 +27,7 @@ enum fact {
 };
 
 struct metric {
-    uint32_t fact; /* or a figure */
+    uint32_t fact; /* an enum fact or an enum metric */
     int decimals;  /* of the integer that holds the value */
     const char *name, *help;
 };
@@ -78,7 +78,7 @@ static uint64_t when(bool known, uint64_t value)
     return known ? value : FIGURE_UNKNOWN;
 }
 
-/* The last values of a silent machine would look like present ones. */
+/* A silent machine exports no values, because its last ones would look current. */
 static uint64_t machine_value(const struct node_figures_machine *row, uint32_t fact)
 {
     const struct figures_machine *machine = &row->machine;
@@ -163,7 +163,7 @@ static void add_sample(struct api_request *request, const struct metric *metric,
                      value % scale);
 }
 
-/* There is no value while this node cannot know it. */
+/* Exports whether the pool can lose a machine. There is no value while this node cannot know. */
 static void add_safety(struct api_request *request, const struct node_flows *flows)
 {
     static const struct metric of_pool = {UP, 0, "can_lose_any_node",

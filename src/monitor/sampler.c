@@ -21,7 +21,7 @@
 enum {
     THREADS = 2, /* so that a slow write delays no sample */
     QEMU_AGAIN_S = 3600,
-    QEMU_MS = 5000,       /* for its counters */
+    QEMU_MS = 5000,       /* how long QEMU has to answer */
     QEMU_HURRIED_MS = 200 /* the same while somebody waits */
 };
 
@@ -32,8 +32,8 @@ struct guest {
     uint64_t read_bytes, written_bytes;
 };
 
-/* The question to the QEMU in a slot. It outlives its sample, so that a QEMU that is frozen or hangs
- * gets no second one, and is not waited for again. */
+/* The pending query to the QEMU in a slot. It outlives its sample, so that a frozen or hung QEMU
+ * gets no second query and is not waited for again. */
 struct question {
     struct vm_qmp_call call;
     bool open;
@@ -65,9 +65,9 @@ struct node_sampler {
     uint64_t memory_bytes, disk_bytes;
 
     char path[NODE_PATH_MAX + 16];
-    bool newer_file; /* it is left as it is */
+    bool newer_file; /* a later release wrote it, so it is not overwritten */
     int64_t saved_minute;
-    struct ppn_writer saving; /* without data: no write is on its way */
+    struct ppn_writer saving; /* no data: no write is under way */
     enum ppn_error save_error, last_save_error;
 
     struct question questions[PPN_VMS_MAX];
@@ -96,7 +96,7 @@ static void load(struct node_sampler *sampler)
                 ppn_error_text(error));
 }
 
-/* False: nothing is to be written. On a full disk the VMs need the room more. */
+/* Returns false if nothing is to be written, as on a full disk, where the VMs need the room more. */
 static bool prepare_save(struct node_sampler *sampler)
 {
     const struct node_pool *pool = sampler->config.pool;
@@ -245,7 +245,7 @@ static void on_patience(void *context)
     finish_if_whole(sampler);
 }
 
-/* QEMU is asked, because /proc/PID/io needs the right to trace it, and misses what the cache had. */
+/* Disk I/O comes from QEMU, because /proc/PID/io needs ptrace rights and misses cache hits. */
 static void on_blockstats(void *context, json_t *disks, const struct ppn_failure *failure)
 {
     struct question *question = context;
@@ -310,7 +310,7 @@ static void begin_sample(struct node_sampler *sampler)
     sample->sampler = sampler;
     sample->begun = os_now(pool->loop);
     sample->machine = figures_reading_unknown();
-    /* host_facts.c reads the battery, which is slow hardware. */
+    /* The battery is slow to read, so the value from host_facts.c is reused. */
     if (pool->load.power != PPN_POWER_UNKNOWN && pool->load.battery_percent <= 100)
         sample->machine.value[FIGURE_BATTERY] = pool->load.battery_percent;
     sample->readings = calloc(room + 1, sizeof(*sample->readings));
@@ -344,7 +344,7 @@ bool node_sampler_refresh(struct node_sampler *sampler)
     sample_unless_fresh(sampler);
     if (sampler->sample == NULL)
         return false;
-    /* Late already: the worker hangs, and nobody should wait for it again. */
+    /* A sample that is already late means that the worker hangs, so nobody waits for it again. */
     if (sampler->sample->late)
         return false;
     os_timer_at(&sampler->patience, ppn_after(sampler->sample->begun, ppn_ms(QEMU_HURRIED_MS)));
@@ -387,7 +387,7 @@ struct node_sampler *node_sampler_open(const struct node_sampler_config *config)
     load(sampler);
     os_timer_init(&sampler->patience, loop, on_patience, sampler);
     os_timer_init(&sampler->minute, loop, on_minute, sampler);
-    /* tools/bench compares with a node that takes no sample. */
+    /* tools/bench switches sampling off to measure its cost. */
     if (getenv("PPN_LAB") == NULL || getenv("PPN_LAB_FIGURES") == NULL)
         os_timer_after(&sampler->minute, ppn_ms(0));
     return sampler;
@@ -405,7 +405,7 @@ void node_sampler_close(struct node_sampler *sampler)
     for (uint32_t i = 0; i < PPN_VMS_MAX; i++)
         if (sampler->questions[i].open)
             vm_qmp_cancel(&sampler->questions[i].call);
-    /* A start that failed has nothing to add. */
+    /* Without a sample, as after a failed start, there is nothing new to save. */
     if (sampler->sampled && prepare_save(sampler)) {
         write_file(sampler);
         on_saved(sampler, false);

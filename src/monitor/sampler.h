@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads the counters of this machine and its VMs into a book (monitor/core/book.h): at each full minute,
- * and when somebody asks. It keeps the book in STATE/figures. */
+/* Samples the counters of this machine and its VMs into the metrics store (core/book.h), at each
+ * full minute and on request. It saves the store in STATE/figures. */
 
 #include "monitor/core/book.h"
 
@@ -11,7 +11,7 @@ struct node_sampler;
 struct vm_host;
 
 enum {
-    NODE_SAMPLE_FRESH_MS = 1000, /* however often it is asked, it samples no more often */
+    NODE_SAMPLE_FRESH_MS = 1000, /* the least time between two samples */
     NODE_FIGURES_SAVE_MINUTES = 15
 };
 
@@ -27,9 +27,9 @@ struct node_sampler *node_sampler_open(const struct node_sampler_config *config)
 /* Writes the file. NULL is allowed. */
 void node_sampler_close(struct node_sampler *sampler);
 
-/* True: a sample is on its way, and `sampled` follows unless the machine's disk hangs. */
+/* Returns true if a sample is under way; `sampled` then follows unless the machine's disk hangs. */
 bool node_sampler_refresh(struct node_sampler *sampler);
 
 const struct figures_book *node_sampler_book(const struct node_sampler *sampler);
-/* The latest figures and the sizes of the machine, and their age. */
+/* Gets the machine's latest metrics and sizes, and returns their age in ms. */
 uint32_t node_sampler_machine(const struct node_sampler *sampler, struct figures_machine *machine);

@@ -23,11 +23,11 @@ struct node_senders {
     const struct node_pool *pool;
     struct node_peers *peers;
     uint32_t count;
-    struct node_sender list[NODE_SENDERS_MAX]; /* this node too, if its turn is early enough */
+    struct node_sender list[NODE_SENDERS_MAX]; /* includes this node if it ranks high enough */
 };
 
 void node_senders_update(struct node_senders *senders);
-/* Nothing is sent to this node itself. The ledger goes without VMs to a member that lacks
- * `operate`; it may be NULL for health. Delivery is not promised. */
+/* Sends a frame, which may be lost; nothing goes to this node itself. A member without `operate`
+ * gets the ledger without its VM entries. `ledger` may be NULL for a health report. */
 void node_senders_send(const struct node_senders *senders, const struct ppn_node_id *to,
                        struct wire_alert *alert, const struct alert_ledger *ledger);

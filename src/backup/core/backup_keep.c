@@ -5,11 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PLAUSIBLE_MS INT64_C(1735689600000) /* 2025-01-01: no backup is older */
+#define PLAUSIBLE_MS INT64_C(1735689600000) /* 2025-01-01: no real backup is older */
 
 static const char letters[BACKUP_PERIODS + 1] = "hdwmy";
-
-/* ---- words ---- */
 
 static enum ppn_error refuse(struct ppn_failure *failure, const char *cause)
 {
@@ -51,8 +49,6 @@ void backup_keep_text(const struct backup_keep *keep, char text[static BACKUP_KE
                                      size > 0 ? "," : "", keep->counts[i], letters[i]);
 }
 
-/* ---- two rules ---- */
-
 static const uint32_t period_max_s[BACKUP_PERIODS] = {BACKUP_HOUR_S, BACKUP_DAY_S, BACKUP_WEEK_S,
                                                       31 * BACKUP_DAY_S, 366 * BACKUP_DAY_S};
 
@@ -88,8 +84,6 @@ bool backup_keep_reaches_less(const struct backup_keep *keep, uint32_t every_bef
     return less && every_after_s < every_before_s;
 }
 
-/* ---- the calendar ---- */
-
 int64_t backup_local_s(backup_zone_fn *zone, int64_t unix_ms)
 {
     return unix_ms / 1000 + (zone != NULL ? zone(unix_ms) : 0);
@@ -118,10 +112,10 @@ static int64_t month_of(int64_t day)
     return year * 12 + month;
 }
 
-/* Stands for the schedule's interval where a kind of period is expected. */
+/* A pseudo period whose length is the schedule's interval. */
 #define INTERVALS BACKUP_PERIODS
 
-/* Later periods have higher numbers. */
+/* Numbers the period that a time falls into. Later periods have higher numbers. */
 static int64_t period_of(const struct backup_retention *retention, enum backup_period period,
                          int64_t unix_ms)
 {
@@ -140,7 +134,7 @@ static int64_t period_of(const struct backup_retention *retention, enum backup_p
     return period == BACKUP_MONTHS ? month_of(day) : month_of(day) / 12;
 }
 
-/* ---- dates that cannot be believed ---- */
+/* ---- dates that may be wrong ---- */
 
 static int compare(const void *left, const void *right)
 {
@@ -152,7 +146,7 @@ static int compare(const void *left, const void *right)
     return (a->index > b->index) - (a->index < b->index);
 }
 
-/* The backups between two neighbours may have been forgotten; their numbers tell how many. */
+/* Whether the clock jumped between two backups. Their sequence numbers allow for deleted ones. */
 static bool jumps(const struct backup_retention *retention, const struct backup_item *before,
                   const struct backup_item *after)
 {
@@ -163,7 +157,7 @@ static bool jumps(const struct backup_retention *retention, const struct backup_
             (uint64_t)gap_s / (steps > 0 ? steps : 1) > 2 * (uint64_t)retention->every_s);
 }
 
-/* The first backup after the oldest recent jump; `count` if there was none. */
+/* Returns the first backup after the oldest recent clock jump, or `count` if there was none. */
 static size_t first_on_trial(const struct backup_retention *retention,
                              const struct backup_item *items, size_t count)
 {
@@ -184,7 +178,7 @@ static void doubt(const struct backup_retention *retention, struct backup_item *
 {
     size_t first = first_on_trial(retention, items, count);
     int64_t newest_ms = items[count - 1].unix_ms, latest_ms = 0, earliest_ms = newest_ms;
-    /* Later dates than this are plainly wrong. A newest date that is on trial cannot show that. */
+    /* Dates after this limit are plainly wrong. A doubted newest date must not lower the limit. */
     int64_t limit_ms = newest_ms;
     for (size_t i = first - 1; i < count; i++)
         limit_ms = items[i].unix_ms > limit_ms ? items[i].unix_ms : limit_ms;
@@ -200,14 +194,12 @@ static void doubt(const struct backup_retention *retention, struct backup_item *
     }
 }
 
-/* ---- the rule ---- */
-
 static uint64_t interval_s(const struct backup_retention *retention)
 {
     return retention->every_s > 0 ? retention->every_s : 1;
 }
 
-/* Whether more time lies between two backups than those between them account for. */
+/* Whether two backups lie further apart than the number of backups between them explains. */
 static bool has_gap(const struct backup_retention *retention, const struct backup_item *before,
                     const struct backup_item *after)
 {
@@ -217,14 +209,13 @@ static bool has_gap(const struct backup_retention *retention, const struct backu
     return beyond_s > 0 && (uint64_t)(beyond_s - 1) / every_s >= after->sequence - before->sequence;
 }
 
-/* The last backup of a period, and what leads up to it. */
+/* The last backup of a period, with those of the periods before and after it. */
 struct period {
-    const struct backup_item *last, *before,
-        *after;       /* and those of its neighbours; `after` may be NULL */
-    uint64_t doubted; /* backups between `before` and `last` */
+    const struct backup_item *last, *before, *after; /* `after` may be NULL */
+    uint64_t doubted; /* the doubted backups between `before` and `last` */
 };
 
-/* Wrong dates that fall into a holiday contradict nothing, and may invent a period. */
+/* Wrong dates that fall into a pause between backups look valid, and may fake a whole period. */
 static bool may_be_invented(const struct backup_retention *retention, const struct period *period)
 {
     uint64_t steps = period->last->sequence - period->before->sequence;
@@ -235,7 +226,7 @@ static bool may_be_invented(const struct backup_retention *retention, const stru
                     (period->after != NULL && has_gap(retention, period->last, period->after)));
 }
 
-/* Returns the oldest item that it keeps, or 0 if it has room for more. */
+/* Keeps the last backup of `left` periods. Returns the oldest kept, or 0 if there were too few. */
 static size_t keep_periods(const struct backup_retention *retention, enum backup_period kind,
                            uint32_t left, struct backup_item *items, size_t count)
 {
@@ -293,8 +284,8 @@ size_t backup_retain(const struct backup_retention *retention, struct backup_ite
             continue;
         size_t reached = keep_periods(retention, period, wanted, items, count);
         oldest = reached < oldest ? reached : oldest;
-        /* Else seven backups by hand would push out the seven weeks that "7d" keeps of a weekly
-         * schedule. */
+        /* Also keep that many intervals. Otherwise seven manual backups would push out the seven
+         * weeks that "7d" keeps under a weekly schedule. */
         if (retention->every_s > period_max_s[period])
             reached = keep_periods(retention, INTERVALS, wanted, items, count);
         oldest = reached < oldest ? reached : oldest;

@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Retention: which backups of one VM may be forgotten. Pure, and it does not know the present time.
+/* Retention decides which backups of one VM may be deleted ("forgotten", in restic's word). It is
+ * pure, and does not know the present time.
  *
  * "7d" keeps the last backup of each of the last seven days that have one, so nothing expires while
- * no backups are made. restic's own --keep options count in the same way, but believe every date.
+ * no backups are made. restic's own --keep options count in the same way, but trust every date.
  * Here the order is that of the sequence numbers, and dates only sort backups into periods.
  *
- * Invariants: the newest backup, a pinned one, and all of the last BACKUP_RECENT_S before the newest
- * are kept. A backup with a doubted date is kept and fills no period, so it pushes no other one out.
- * Backups between those of the schedule do not shorten the time that the rule reaches back.
+ * Invariants: the newest backup, a pinned one, and all of the last BACKUP_RECENT_S before the newest are
+ * kept. A backup whose date is doubted (see below) is kept and fills no period, so it pushes no other
+ * one out. Extra backups between the scheduled ones do not shorten the time that the rule reaches back.
  *
- *   the clock                       then
- *   jumps, or the pool was off      backups from then on are doubted, until BACKUP_DOUBT_COUNT
- *                                   were made and BACKUP_DOUBT_DAYS have passed without a jump
- *   is wrong around a holiday       its dates may fit into the order, and invent a period. So a short
- *                                   period beside a gap is kept on top, up to twice the rule's count
- *   comes back                      dates that contradict the order stay doubted; those backups
- *                                   go when they are older than all that the rule keeps
- *   stays wrong for longer          its dates are believed: the jump counts as one period */
+ *   the clock                   then
+ *   jumps, or the pool was off  backups from then on are doubted, until BACKUP_DOUBT_COUNT
+ *                               were made and BACKUP_DOUBT_DAYS have passed without a jump
+ *   is wrong around a holiday   its dates may fit into the order, and invent a period. So a short
+ *                               period beside a gap is kept on top, up to twice the rule's count
+ *   comes back                  dates that contradict the order stay doubted; those backups
+ *                               go when they are older than all that the rule keeps
+ *   stays wrong for longer      its dates are accepted: the jump counts as one period */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,14 +30,14 @@
 enum backup_period {
     BACKUP_HOURS,
     BACKUP_DAYS,
-    BACKUP_WEEKS, /* from Monday on */
+    BACKUP_WEEKS, /* a week begins on Monday */
     BACKUP_MONTHS,
     BACKUP_YEARS,
     BACKUP_PERIODS
 };
 
 enum {
-    BACKUP_KEEP_MAX = 999, /* of each period */
+    BACKUP_KEEP_MAX = 999, /* the highest count for one period */
     BACKUP_KEEP_TEXT = 32,
     BACKUP_DOUBT_COUNT = 7,
     BACKUP_DOUBT_DAYS = 7,
@@ -49,19 +50,19 @@ enum {
 /* The end of the year 9999. No time in this module is negative or later. */
 #define BACKUP_TIME_MAX_MS INT64_C(253402300799000)
 
-/* All zeros: everything is kept. */
+/* How many periods of each kind keep a backup. With all counts zero, every backup is kept. */
 struct backup_keep {
     uint32_t counts[BACKUP_PERIODS];
 };
 
-/* "7d,4w,12m", with h, d, w, m and y in any order; or "all". INVALID says what is wrong. */
+/* Reads "7d,4w,12m" (h, d, w, m and y, in any order) or "all". INVALID says what is wrong. */
 enum ppn_error backup_keep_parse(const char *text, struct backup_keep *keep,
                                  struct ppn_failure *failure) PPN_CHECK;
 void backup_keep_text(const struct backup_keep *keep, char text[static BACKUP_KEEP_TEXT]);
 
 /* Whether some period has a lower count in `after`. */
 bool backup_keep_is_less(const struct backup_keep *before, const struct backup_keep *after);
-/* Keeps whatever one of the two keeps. */
+/* Returns a rule that keeps every backup which either of the two keeps. */
 struct backup_keep backup_keep_union(const struct backup_keep *a, const struct backup_keep *b);
 /* Whether more frequent backups would use the counts up sooner: "24h" reaches back 24 days while a
  * backup is made each day. */
@@ -73,12 +74,12 @@ typedef int32_t backup_zone_fn(int64_t unix_ms);
 /* Seconds since 1970 by the local clock. */
 int64_t backup_local_s(backup_zone_fn *zone, int64_t unix_ms);
 
-/* The time between two readings of a clock that may have jumped: from none to one day. */
+/* The time between two clock readings, clamped to 0..1 day because the clock may have jumped. */
 int64_t backup_step_ms(int64_t before_ms, int64_t after_ms);
 
 struct backup_retention {
     struct backup_keep keep;
-    uint32_t every_s;     /* of the schedule: a much longer gap is a jump */
+    uint32_t every_s;     /* the schedule's interval; a much longer gap is a clock jump */
     backup_zone_fn *zone; /* days begin at local midnight */
 };
 
@@ -87,9 +88,9 @@ struct backup_item {
     uint64_t sequence; /* rises with each backup of the VM */
     int64_t unix_ms;
     bool pinned;
-    uint32_t index; /* the caller's */
-    bool doubted;   /* out */
-    bool recent;    /* out: it is kept for its age alone */
+    uint32_t index; /* the caller's own index, which survives the sort */
+    bool doubted;   /* out: its date may be wrong */
+    bool recent;    /* out: it is kept only because it is recent */
     bool forget;    /* out */
 };
 

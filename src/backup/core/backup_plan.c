@@ -13,8 +13,6 @@ struct backup_plan backup_plan_default(void)
         .keep.counts = {[BACKUP_DAYS] = 7, [BACKUP_WEEKS] = 4, [BACKUP_MONTHS] = 12}};
 }
 
-/* ---- words ---- */
-
 static const struct {
     const char *word;
     uint32_t seconds;
@@ -79,12 +77,10 @@ void backup_hour_text(uint32_t at_s, char text[static BACKUP_WORD_TEXT])
                    at_s % BACKUP_HOUR_S / 60);
 }
 
-/* ---- when ---- */
+enum { SUNDAY_S = -4 * BACKUP_DAY_S }; /* a Sunday before 1970, so no slot is negative */
 
-enum { SUNDAY_S = -4 * BACKUP_DAY_S }; /* before 1970, so that no slot is negative */
-
-/* Each moment counts by the local time that it had, so daylight saving neither repeats a slot nor
- * skips one. Hourly slots would lose the hour that comes twice, and take the present offset. */
+/* Numbers the slot of a time by the UTC offset of that time, so daylight saving neither repeats nor
+ * skips a slot. Hourly slots use the present offset, or they would lose the repeated hour. */
 static int64_t slot_of(const struct backup_plan *plan, uint32_t length_s, struct backup_clock now,
                        int64_t unix_ms)
 {
@@ -94,7 +90,7 @@ static int64_t slot_of(const struct backup_plan *plan, uint32_t length_s, struct
     return (local_s - SUNDAY_S - plan->at_s) / length_s;
 }
 
-/* It steps by minutes around the expected start, since the offset may change before it. */
+/* Searches minute by minute around the expected start, since the UTC offset may change first. */
 int64_t backup_next_slot_ms(const struct backup_plan *plan, struct backup_clock now)
 {
     enum { SHIFT_MAX_MS = 2 * BACKUP_HOUR_S * 1000, MINUTE_MS = 60000 };
@@ -130,7 +126,7 @@ enum backup_urge backup_proof_due(const struct backup_plan *plan, struct backup_
                                   const struct backup_proof_past *past)
 {
     const int64_t day_ms = (int64_t)BACKUP_DAY_S * 1000;
-    /* A failure is tried again with a newer backup, but a boot each hour would be too much. */
+    /* A failed test is repeated on a newer backup, but at most daily: each test boots a VM. */
     bool again = past->failed && past->newer_backup && plan->prove_s > BACKUP_DAY_S;
     uint32_t length_s = again ? BACKUP_DAY_S : plan->prove_s;
     if (length_s == 0 || past->first_backup_ms == 0 ||
@@ -148,8 +144,6 @@ bool backup_prune_due(struct backup_clock now, int64_t last_ms, bool forgotten, 
     return (forgotten || full) &&
            (now.unix_ms >= last_ms + rest_ms || last_ms >= now.unix_ms + rest_ms);
 }
-
-/* ---- who ---- */
 
 static bool comes_first(const struct backup_machine *a, const struct backup_machine *b)
 {
@@ -170,8 +164,8 @@ static bool is_idle(const struct backup_machine *machine)
     return machine->load_per_mille < BACKUP_IDLE_PER_MILLE && !machine->on_battery;
 }
 
-/* Not by the load itself, which changes all the time. The machine with the place needs no disk sent.
- * A boot on another machine than the VM's proves more. */
+/* Ranks by idleness, because the exact load changes all the time. A machine that opens the
+ * repository needs no disk transfer, and a boot on a machine other than the VM's shows more. */
 static unsigned merit(const struct backup_machine *machine)
 {
     return 16U * is_idle(machine) + 8U * !machine->on_battery + 4U * machine->kvm +

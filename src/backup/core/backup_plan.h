@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The pool's schedule: when a backup, a proof or a prune is due, and which machine does it. Pure.
+/* Decides when a backup, a restore test or a prune is due, and which machine does it. Pure.
  *
- * Nothing remembers a missed hour. Time is cut into slots that begin at the schedule's hour, and a VM
+ * Missed runs are not recorded. Time is cut into slots that begin at the schedule's hour, and a VM
  * is due while its last backup is from another slot than the present one. So a pool that was off
  * catches up once, a new VM is due at once, and a clock that jumps either way costs one backup. */
 
@@ -13,24 +13,24 @@
 enum {
     BACKUP_EVERY_MAX_S = 366 * BACKUP_DAY_S,
     BACKUP_WORD_TEXT = 16,
-    BACKUP_IDLE_PER_MILLE = 500 /* the load of each CPU below which a machine is idle */
+    BACKUP_IDLE_PER_MILLE = 500 /* a machine is idle below this load per CPU */
 };
 
 struct backup_plan {
     uint32_t every_s; /* whole hours */
     uint32_t at_s;    /* after local midnight; slots of whole weeks begin on Sunday */
-    uint32_t prove_s; /* 0: never */
+    uint32_t prove_s; /* the interval of restore tests; 0: never */
     struct backup_keep keep;
 };
 
-/* Each day at 03:00, 7d,4w,12m, and a proof each week. */
+/* A backup each day at 03:00, the retention 7d,4w,12m, and a restore test each week. */
 struct backup_plan backup_plan_default(void);
 
-/* "hour", "day", "week", "6h", "2d", "4w"; if `never`, also "never", which is 0. INVALID. */
+/* Reads "hour", "day", "week", "6h", "2d" or "4w"; with `never` also "never" as 0. Else INVALID. */
 enum ppn_error backup_every_parse(const char *text, bool never, uint32_t *seconds,
                                   struct ppn_failure *failure) PPN_CHECK;
 void backup_every_text(uint32_t seconds, char text[static BACKUP_WORD_TEXT]);
-/* "03:00". INVALID. */
+/* Reads a time of day such as "03:00", or fails with INVALID. */
 enum ppn_error backup_hour_parse(const char *text, uint32_t *at_s,
                                  struct ppn_failure *failure) PPN_CHECK;
 void backup_hour_text(uint32_t at_s, char text[static BACKUP_WORD_TEXT]);
@@ -44,8 +44,8 @@ struct backup_clock {
 
 int64_t backup_next_slot_ms(const struct backup_plan *plan, struct backup_clock now);
 bool backup_due(const struct backup_plan *plan, struct backup_clock now, int64_t last_ms);
-/* Whether people should be told: a whole slot has passed without a backup. since_ms: the last
- * backup, or when the schedule first covered the VM. */
+/* Whether a whole slot has passed without a backup, which deserves a warning. `since_ms` is the
+ * time of the last backup, or when the schedule first covered the VM. */
 bool backup_overdue(const struct backup_plan *plan, struct backup_clock now, int64_t since_ms);
 
 enum backup_urge {
@@ -56,30 +56,30 @@ enum backup_urge {
 
 struct backup_proof_past {
     int64_t first_backup_ms;
-    int64_t tried_ms; /* the last proof that came to a verdict */
+    int64_t tried_ms; /* the last restore test that passed or failed */
     bool failed;
-    bool newer_backup; /* than the one of that proof */
+    bool newer_backup; /* a backup was made since that test */
 };
 enum backup_urge backup_proof_due(const struct backup_plan *plan, struct backup_clock now,
                                   const struct backup_proof_past *past);
 
-/* A prune frees the space of forgotten backups. It locks the repository and rewrites parts of it, so
- * it runs once a week, or once a day while the place is full. */
+/* A prune frees the space of forgotten backups. It locks the repository and rewrites parts of it,
+ * so it runs once a week, or once a day while the repository is full. */
 bool backup_prune_due(struct backup_clock now, int64_t last_ms, bool forgotten, bool full);
 
-/* A machine that may read the place. */
+/* A machine that may read the repository. */
 struct backup_machine {
     struct ppn_node_id id;
     bool alive;
-    /* For a proof: */
+    /* The fields below matter only for a restore test. */
     bool fits, kvm, on_battery;
     bool runs_vm;
     uint32_t load_per_mille;
-    bool has_place; /* else it reads through the machine with the folder */
+    bool has_place; /* it opens the repository itself, not through another machine */
 };
 
-/* Both return an index, or `count` if there is no such machine. Nodes that see the same choose the
- * same, in whatever order they list the machines. */
+/* Choose who runs restic, and who runs a restore test. Both return an index, or `count` if nobody
+ * can. The order of the list does not matter, so nodes with the same view agree. */
 size_t backup_choose_runner(const struct backup_machine *machines, size_t count);
 size_t backup_choose_prover(const struct backup_machine *machines, size_t count,
                             enum backup_urge urge);

@@ -92,7 +92,7 @@ static enum ppn_error obey(struct restic_job *job)
                     "ppn-backup does not understand ppn-node: restart ppn-node after an upgrade");
 }
 
-/* A text that was cut may end within a character. */
+/* Drops bytes from the end until the text is UTF-8, since a cut may have split a character. */
 static json_t *valid_text(char *text)
 {
     json_t *string = json_string(text);

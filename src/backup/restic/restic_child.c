@@ -32,7 +32,7 @@ enum {
 
 #define SSH_OPTION "--option=sftp.command="
 
-/* restic 0.14 sometimes loses the last words of ssh, so ssh writes them into a file. */
+/* restic 0.14 sometimes loses ssh's last error message, so ssh logs to a file. */
 static void ssh_log_path(const char *up, char path[static SSH_LOG_PATH])
 {
     (void)snprintf(path, SSH_LOG_PATH, "%stmp/ssh.%d", up, (int)getpid());
@@ -57,7 +57,7 @@ static void fill_environment(const struct restic_place *place, struct environmen
 {
     const struct restic_location *location = &place->location;
     char sftp[sizeof("sftp:server:") + RESTIC_LOCATION_MAX];
-    /* The command for ssh names the real server. */
+    /* "server" is a placeholder: the ssh command names the real host. */
     (void)snprintf(sftp, sizeof(sftp), "sftp:server:%s", location->path);
     set(environment, "RESTIC_REPOSITORY",
         location->kind == RESTIC_FOLDER ? "/proc/self/fd/4/."
@@ -73,7 +73,7 @@ static void fill_environment(const struct restic_place *place, struct environmen
     set(environment, "HOME", RESTIC_WORK "/tmp");
     set(environment, "TMPDIR", RESTIC_WORK "/tmp");
     set(environment, "TZ", "UTC");
-    /* restic takes buffers for each CPU, and Go lets the heap double. */
+    /* These limit memory: restic takes buffers for each CPU, and Go lets the heap double. */
     set(environment, "GOMAXPROCS", "2");
     set(environment, "GOGC", "50");
     set(environment, "GOMEMLIMIT", "384MiB");
@@ -96,7 +96,7 @@ static void ssh_command(const struct restic_location *location, const char *up,
                    log, up, up, (unsigned)location->port, location->user, location->host);
 }
 
-/* restic does not pass on what an account prints in the place of SFTP, so this logs in again. */
+/* Logs in again to capture what the account prints instead of speaking SFTP; restic hides that. */
 static void read_login(char *option, char login[static SSH_LOG_MAX])
 {
     const char *argv[VARIABLE_MAX / 2] = {NULL};
@@ -115,7 +115,7 @@ static void read_login(char *option, char login[static SSH_LOG_MAX])
 struct watch {
     const struct restic_place *place;
     bool patient, interrupted;
-    size_t judged; /* bytes of whole lines */
+    size_t judged; /* bytes of stderr already examined */
 };
 
 static bool is_final(void *context, struct ppn_slice errors)
@@ -140,7 +140,7 @@ static enum ppn_error explain(struct restic_job *job, const struct os_child_resu
     if (result->error == PPN_ERROR_TIMEOUT && result->err.size == 0)
         return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer in time",
                         job->place.location.text);
-    /* What restic says after an interruption is about that. */
+    /* Output after an interruption is only about the interruption, so it is ignored. */
     char *errors = strndup(result->err.size > 0 ? (const char *)result->err.data : result->text,
                            watch->interrupted ? watch->judged : SIZE_MAX);
     if (errors == NULL)

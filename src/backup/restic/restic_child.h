@@ -17,9 +17,9 @@ struct restic_call {
     bool in_tree; /* the current folder is vms/ID */
 };
 
-/* Removes stale locks, and waits for others. The errors are those of backup/restic.h, and
- * NOT_FOUND: the place has no repository; STALE: a backup could not read a file. At success the
- * caller frees `result`, which may be NULL. */
+/* Runs restic. It removes stale locks and waits for live ones. The errors are those of
+ * backup/restic.h, NOT_FOUND for a missing repository, and STALE if a backup could not read a file.
+ * On success the caller frees `result`, which may be NULL. */
 enum ppn_error restic_child_run(struct restic_job *job, const struct restic_call *call,
                                 struct os_child_result *result) PPN_CHECK;
 
@@ -27,9 +27,9 @@ enum ppn_error restic_child_run(struct restic_job *job, const struct restic_call
 enum ppn_error restic_child_list(struct restic_job *job, struct restic_snapshot **snapshots,
                                  size_t *count) PPN_CHECK;
 
-/* Tells ppn-node. */
+/* Reports the job's progress to ppn-node. */
 void restic_progress(uint64_t done_bytes, uint64_t total_bytes);
-/* For a failed system call on this machine's own disk. */
+/* Turns errno into the job's failure, after a system call failed on this machine's own disk. */
 enum ppn_error restic_local_failure(struct restic_job *job, const char *what);
-/* What may be written beside `fd` without the reserve of base/disk.h. */
+/* The bytes that may be written on the file system of `fd` before the reserve of base/disk.h. */
 uint64_t restic_spare_bytes(int fd);

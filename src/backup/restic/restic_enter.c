@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* The start of a job: all that needs root, and then the order of its work folder. */
+/* The start of a job: it does all that needs root, gives up root, and cleans the work folder. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -47,7 +47,7 @@ static void remove_unused(const char *folder)
     (void)left;
 }
 
-/* Root does nothing inside it. */
+/* Opens the repository's work folder. It belongs to restic's user, so root does nothing inside it. */
 static enum ppn_error open_work(struct restic_job *job, uid_t user)
 {
     const char *all = restic_job_text(job, "work");
@@ -93,7 +93,7 @@ static enum ppn_error open_files(struct restic_job *job, uid_t user)
     return PPN_OK;
 }
 
-/* The group is never that of a person, who thus cannot read restic's memory or environment. */
+/* The group is never a person's, so that no person can read restic's memory or environment. */
 static enum ppn_error give_up_root(struct restic_job *job, uid_t user, gid_t group)
 {
     pid_t daemon = getppid();
@@ -108,7 +108,7 @@ static enum ppn_error give_up_root(struct restic_job *job, uid_t user, gid_t gro
     return PPN_OK;
 }
 
-/* A list may run beside another job, so a file never is half written. */
+/* Replaces the file atomically, because a list job may read it at the same time. */
 static bool keep_file(const char *name, const char *before, const char *content)
 {
     char text[INPUT_CERTIFICATE_MAX + 2], old[sizeof(text)], part[64];
@@ -144,7 +144,7 @@ void restic_job_tidy(const struct restic_job *job)
 
 static enum ppn_error wait_and_tidy(struct restic_job *job)
 {
-    /* restic inherits the lock, so this also waits for that of a job that was killed. */
+    /* restic inherits the lock, so this also waits for the restic of a job that was killed. */
     if (flock(job->work, LOCK_EX) != 0)
         return restic_local_failure(job, PREPARE);
     remove_unused("vms");
@@ -156,7 +156,7 @@ static enum ppn_error wait_and_tidy(struct restic_job *job)
     return os_directory_remove(".", "scratch", &job->failure);
 }
 
-/* Newer versions of restic try a silent server for a quarter of an hour. */
+/* Tries to connect first, because newer versions of restic retry a silent server for 15 minutes. */
 static enum ppn_error check_server(struct restic_job *job)
 {
     const struct restic_location *location = &job->place.location;
@@ -191,7 +191,7 @@ enum ppn_error restic_job_enter(struct restic_job *job, bool alone)
     gid_t group = account != NULL ? account->pw_gid : NOBODY;
     uid_t user = !os_process_is_root() ? getuid() : account != NULL ? account->pw_uid : NOBODY;
     bool create = json_is_true(json_object_get(job->order, "create"));
-    /* Without keys, restic would ask the machine's surroundings for some. */
+    /* Without keys, restic would look for credentials elsewhere, such as a cloud metadata service. */
     if (place->location.kind == RESTIC_S3 &&
         (place->s3_key_id[0] == '\0' || place->s3_secret[0] == '\0'))
         return ppn_fail(&job->failure, PPN_ERROR_INVALID, "S3 needs a key id and its secret");

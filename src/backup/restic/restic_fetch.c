@@ -110,7 +110,7 @@ static enum ppn_error write_batch(struct fetch *fetch)
     return PPN_OK;
 }
 
-/* restic gives a piece the mode that it had when it was hollow. */
+/* The chmod is needed because restic may restore a piece with a placeholder's unreadable mode. */
 static bool read_piece(struct fetch *fetch, uint32_t number, const char *path)
 {
     size_t size = restic_piece_size(number);
@@ -174,8 +174,8 @@ static enum ppn_error make_disk(struct fetch *fetch)
     return error;
 }
 
-/* Only this machine uses a folder, one job at a time; so it needs no lock. A server that
- * is full or read-only takes none. */
+/* A folder needs no restic lock, since only this machine uses it, one job at a time. A server that
+ * is full or read-only cannot store a lock, so the restore is then repeated without one. */
 static enum ppn_error restore_pieces(struct restic_job *job)
 {
     static const char target[] = "--target=" RESTIC_WORK "/scratch";

@@ -41,7 +41,7 @@ static bool is_below(const struct restic_job *job, const char *folder)
     return strncmp(job->place.location.path, folder, strlen(folder)) == 0;
 }
 
-/* Where a path ends up when the disk that it should lead to is not mounted. */
+/* Whether the folder is on a system disk, as a mount point is while nothing is mounted on it. */
 static bool is_on_system_disk(const struct restic_job *job, int fd)
 {
     const char *const paths[] = {"/",     "/usr",     "/var",
@@ -80,7 +80,7 @@ static enum ppn_error cannot_use(struct restic_job *job)
                         place);
     if (errno == EROFS)
         return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY, "%s is read-only: " WRITABLE, place);
-    /* The service sees empty folders there. */
+    /* systemd hides the home folders from the service. */
     if (errno == ENOENT && (is_below(job, "/home/") || is_below(job, "/root/")))
         return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE, "%s is in a home folder: " WRITABLE,
                         place);
@@ -111,7 +111,7 @@ static enum ppn_error make_folder(struct restic_job *job)
 static const char *const parts[] = {"config", "keys", "locks", "index", "snapshots", "data"};
 enum { PARTS = sizeof(parts) / sizeof(parts[0]), DATA = PARTS - 1 };
 
-/* A first use that was cut leaves restic's folders without "config". */
+/* Finds files that are not restic's. An interrupted init leaves restic's folders without "config". */
 static bool note_stranger(void *context, const char *name)
 {
     bool *found = context;
@@ -140,7 +140,7 @@ static enum ppn_error check_content(struct restic_job *job, bool create)
     return PPN_OK;
 }
 
-/* True if something had another owner. It follows no link. */
+/* Gives a tree to `user`, following no link. Returns true if any owner was changed. */
 static bool hand_over(int parent, const char *name, uid_t user, int depth)
 {
     struct stat about;
@@ -162,9 +162,9 @@ static bool hand_over(int parent, const char *name, uid_t user, int depth)
     return changed;
 }
 
-/* The folder of a person stays theirs, and restic runs with their number: FAT, exFAT and NTFS have
- * one owner for all files. Else it goes to restic's user, also after a move to another machine, and
- * after root has run restic there. */
+/* A person's folder stays theirs and restic runs with their uid, because FAT, exFAT and NTFS have
+ * one owner for all files. Any other folder is given to restic's user, also after the disk came
+ * from another machine or root ran restic there. */
 static enum ppn_error choose_user(struct restic_job *job, uid_t *user)
 {
     struct stat about;

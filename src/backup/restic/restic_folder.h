@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The folder of a place, while ppn-backup is still root. */
+/* Opens a repository that is a local folder, while ppn-backup is still root. */
 
 #include <sys/types.h>
 

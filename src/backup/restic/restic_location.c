@@ -55,7 +55,7 @@ static bool take_port(const char **at, struct restic_location *location)
     return port > 0 && port <= UINT16_MAX;
 }
 
-/* Drops ".", and slashes that say nothing. It refuses "..", which would give a folder two names. */
+/* Normalizes a path by dropping "." and extra slashes. ".." is refused: a folder has one name. */
 static bool take_path(const char *at, char path[static RESTIC_LOCATION_MAX + 1])
 {
     size_t size = 0;
@@ -98,8 +98,8 @@ static bool spell(struct restic_location *location, const char *before, uint16_t
 #define BAD_PATH "the folder is missing, or has .."
 #define TOO_LONG "it is too long"
 
-/* Accounts of a directory are written me@example.org or DOMAIN\me. The user stands between quotes
- * in the command for ssh, so it cannot end in a backslash. */
+/* Directory-service accounts are written me@example.org or DOMAIN\me. The user name is quoted in
+ * the ssh command, so it cannot end in a backslash. */
 static const char *parse_user(const char **at, struct restic_location *location)
 {
     const char *end = memrchr(*at, '@', strcspn(*at, ":/["));
@@ -161,7 +161,7 @@ static const char *parse_s3(const char *at, struct restic_location *location)
     return spell(location, plain ? "s3:http://" : "s3:https://", usual_port, "") ? NULL : TOO_LONG;
 }
 
-/* What is wrong with a place that is written as for another program, or NULL. */
+/* Explains a location that is written in another program's syntax, or returns NULL. */
 static const char *explain_foreign_form(const char *at)
 {
     if (skip(&at, "\\\\") || skip(&at, "//") || skip(&at, "smb://") || skip(&at, "nfs://"))
@@ -193,7 +193,7 @@ static const char *parse_folder(const char *at, const char *node, struct restic_
     return spell(location, "", 0, location->host[0] != '\0' ? ":" : "") ? NULL : TOO_LONG;
 }
 
-/* A location is printed, and is sent as JSON. */
+/* A location must be printable UTF-8, because it is printed and sent as JSON. */
 static bool is_printable(const char *text)
 {
     bool plain = input_utf8_size(input_string(text)) == strlen(text);
@@ -202,7 +202,7 @@ static bool is_printable(const char *text)
     return plain;
 }
 
-/* A pasted place may bring quotes and blanks. A blank at the end alone is part of the folder. */
+/* Strips the quotes and blanks of a pasted location. A trailing blank alone is part of the folder. */
 static bool unwrap(const char *typed, char text[static RESTIC_LOCATION_MAX + 1])
 {
     struct ppn_slice all = input_string(typed), inner = input_unquote(input_trim(all));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The location of a place for backups, as people write it:
+/* The location of a backup repository, as people write it:
  *
  *   NODE:/media/usb/ppn                       a folder; without NODE, on the machine that is asked
  *   sftp:USER@HOST:PATH                       or sftp://USER@HOST:PORT/PATH, with //PATH from the root
@@ -21,7 +21,7 @@ enum restic_kind { RESTIC_FOLDER, RESTIC_SFTP, RESTIC_S3 };
 
 struct restic_location {
     enum restic_kind kind;
-    char text[RESTIC_LOCATION_MAX + 1]; /* one spelling for each place; it holds no secret */
+    char text[RESTIC_LOCATION_MAX + 1]; /* the canonical spelling; it holds no secret */
     char host[PPN_DOMAIN_MAX + 1];      /* of a folder: its node's name, or "" */
     char user[PPN_NAME_MAX + 1];        /* SFTP */
     uint16_t port;                      /* SFTP and S3 */
@@ -33,8 +33,8 @@ enum ppn_error restic_location_parse(const char *text, const char *node,
                                      struct restic_location *location,
                                      struct ppn_failure *failure) PPN_CHECK;
 
-/* For a valid `typed` at which a repository is about to be made. INVALID: it probably does not mean
- * what was read, and the failure shows how to write each meaning. */
+/* Checks a valid location before a repository is created there. INVALID: `typed` probably means
+ * something other than what was parsed, and the failure shows how to write each meaning. */
 enum ppn_error restic_location_check_new(const char *typed, const struct restic_location *location,
                                          struct ppn_failure *failure) PPN_CHECK;
 /* Whether `typed` is a URL with a path below the home folder, which looks like one from the root. */

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* ppn-backup does one order for ppn-node, and blocks meanwhile. The order is JSON on its standard
- * input, since it has secrets; the answer is JSON on its standard output, with "error" and "text"
- * after a failure. It opens the folder and the files of the order as root, and does all else as
- * another user.
+/* ppn-backup runs one request ("order") for ppn-node, and blocks meanwhile. The order is JSON on
+ * its standard input, since it has secrets; the answer is JSON on its standard output, with "error"
+ * and "text" after a failure. It opens the folder and the order's files as root, and does all else
+ * as another user.
  *
  * Each order has "verb", "place" (restic_place.h), "node" (this machine's name) and "work", a folder
  * that only root can enter.
@@ -14,10 +14,10 @@
  *   list                                                     snapshots, with id and tags
  *   describe   snapshot                                      manifest
  *   run        arguments
- *   sums       parent; output: the file for vm_sums.h
+ *   sums       parent; output: a checksum file
  *   store      parent, next, manifest, sweep, batch_pieces;  snapshot, stored_bytes
  *              increment and pack: files, if they exist
- *   fetch      snapshot; disk, uefi-vars.fd, tpm.state:      manifest; true for each small file
+ *   fetch      snapshot; disk, uefi-vars.fd, tpm.state:      manifest; true for each firmware file
  *              files to make                                 that it has
  *
  * "parent" and "next" are snapshots (restic_snapshot.h). STALE: the parent is of no use.
@@ -30,10 +30,10 @@
 #include "base/vm_small.h"
 
 enum {
-    RESTIC_PROGRESS_FD = 3,     /* a file with two uint64_t: the bytes done, and all */
+    RESTIC_PROGRESS_FD = 3,     /* a file with two uint64_t: bytes done and total bytes */
     RESTIC_BATCH_PIECES = 1024, /* staged for one run of restic, unless the order says otherwise */
     RESTIC_CACHE_MAX_MIB = 1024,
-    RESTIC_UNUSED_DAYS = 40 /* then the cache of a VM or a place is deleted */
+    RESTIC_UNUSED_DAYS = 40 /* then the cache of a VM or a repository is deleted */
 };
 
 enum restic_file {
@@ -41,7 +41,7 @@ enum restic_file {
     RESTIC_PACK = 1,
     RESTIC_OUTPUT = 2,
     RESTIC_DISK = 3,
-    RESTIC_SMALL = 4, /* the first of the small files */
+    RESTIC_SMALL = 4, /* the first firmware state file */
     RESTIC_FILES = RESTIC_SMALL + VM_SMALLS
 };
 
@@ -51,13 +51,13 @@ struct restic_job {
     struct restic_place place;
     const char *node;
     int work;                /* WORK/KEY; the current folder, except while a tree is stored */
-    int folder;              /* of the repository; -1: the place is no folder */
+    int folder;              /* of the repository; -1 if that is on a server */
     int files[RESTIC_FILES]; /* -1: the order does not name it */
     struct ppn_failure failure;
-    char words[RESTIC_WORDS_MAX + 1]; /* of restic, at its last failure */
+    char words[RESTIC_WORDS_MAX + 1]; /* restic's last error message */
 };
 
-/* Each returns the code of job->failure. */
+/* Each of these functions returns the code of job->failure. */
 
 /* As root: opens everything, and gives up root. `alone`: waits until no other job works there. */
 enum ppn_error restic_job_enter(struct restic_job *job, bool alone) PPN_CHECK;
@@ -66,7 +66,7 @@ enum ppn_error restic_job_store(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_describe(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_fetch(struct restic_job *job) PPN_CHECK;
 
-/* Returns to WORK/KEY, and deletes its folder "scratch". What stays, the next job deletes. */
+/* Returns to WORK/KEY and deletes its folder "scratch". The next job deletes any leftovers. */
 void restic_job_tidy(const struct restic_job *job);
 
 /* "" if the order has no such text. */

@@ -4,13 +4,13 @@
 /* A backup is a tree of files that are named after their content (docs/internals/backups.md):
  *
  *   disk/G/N.SUM     the Nth MiB of the guest's disk, unless it is zeros; G is N / 1024
- *   uefi-vars.SUM    and the other small files, each filled up with zeros to its largest size
+ *   uefi-vars.SUM    and the other firmware state, each file padded with zeros to its largest size
  *
- * In the tree that restic reads, a piece that the parent snapshot has is *hollow*: a sparse file with
- * the same size and time, which nobody may read. restic takes it from the parent without opening it.
- * If it ever does not, it fails, and so never stores a hollow piece as zeros.
+ * In the tree that restic reads, a piece that the parent snapshot has is a *placeholder*: a sparse
+ * file with the same size and time, which nobody may read. restic takes it from the parent without
+ * opening it. If it ever does not, it fails, and so never stores a placeholder as zeros.
  *
- * The functions with a tree block, and work in the current folder. They return 0 or an errno. */
+ * The restic_tree_ functions block, and work in the current folder. They return 0 or an errno. */
 
 #include "base/id.h"
 #include "base/slice.h"
@@ -23,14 +23,14 @@ enum {
     RESTIC_PIECE_BITS = 20,
     RESTIC_PIECE_BYTES = 1 << RESTIC_PIECE_BITS,
     RESTIC_PIECES_MAX = 4 * 1024 * 1024,    /* the largest disk */
-    RESTIC_SMALL_PIECE = RESTIC_PIECES_MAX, /* the number of the first small file */
+    RESTIC_SMALL_PIECE = RESTIC_PIECES_MAX, /* the first firmware state file */
     RESTIC_PIECES_END = RESTIC_SMALL_PIECE + VM_SMALLS,
     RESTIC_PIECE_PATH = 64
 };
 
-/* Its memory is touched only where the disk has data. */
+/* The checksum of each piece. The array is large, but is touched only where the disk has data. */
 struct restic_pieces {
-    uint32_t end; /* no piece of the disk from here on */
+    uint32_t end; /* one past the disk's last piece */
     struct vm_sum sums[RESTIC_PIECES_END];
 };
 
@@ -39,23 +39,23 @@ struct restic_pieces {
 void restic_pieces_set(struct restic_pieces *pieces, uint32_t number, const struct vm_sum *sum);
 /* Drops the pieces of the disk from `end` on. */
 void restic_pieces_cut(struct restic_pieces *pieces, uint32_t end);
-/* The first piece from *number on; false at the end. The small files come last. */
+/* Advances *number to the next piece that exists; false at the end. Firmware state comes last. */
 bool restic_pieces_next(const struct restic_pieces *pieces, uint32_t *number);
-/* Of all numbers and sums. `count` may be NULL. */
+/* Hashes the numbers and checksums of all pieces, and counts them. `count` may be NULL. */
 struct ppn_hash restic_pieces_digest(const struct restic_pieces *pieces, uint32_t *count);
 
 size_t restic_piece_size(uint32_t number);
 void restic_piece_path(uint32_t number, const struct vm_sum *sum,
                        char path[static RESTIC_PIECE_PATH]);
-/* False unless restic_piece_path would write this. */
+/* Accepts only a path that restic_piece_path would write. */
 bool restic_piece_parse(const char *path, uint32_t *number, struct vm_sum *sum);
 
 /* ---- the tree ---- */
 
 /* Adds the pieces that the tree names. */
 int restic_tree_read(struct restic_pieces *pieces);
-/* Afterwards the tree has these pieces, all hollow, and nothing else. Those that are right stay as
- * they are, so that restic finds their folders unchanged. */
+/* Leaves exactly these pieces in the tree, all as placeholders. Correct files are not touched, so
+ * that restic finds their folders unchanged. */
 int restic_tree_mend(const struct restic_pieces *pieces);
-/* Replaces the file. bytes NULL: by a hollow one. */
+/* Replaces the piece's file. With bytes NULL it writes a placeholder. */
 int restic_tree_put(uint32_t number, const struct vm_sum *sum, const uint8_t *bytes);

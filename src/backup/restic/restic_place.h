@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A place: a restic repository, and all that opens it. No I/O. */
+/* A restic repository ("place" in commands): its location and all its credentials. No I/O. */
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -20,9 +20,9 @@ enum {
 
 struct restic_place {
     struct restic_location location;
-    struct ppn_node_id node;         /* that has the folder */
+    struct ppn_node_id node;         /* the machine that has the folder */
     bool system_disk;                /* the owner allowed a folder on the system's own disk */
-    char repository[RESTIC_ID_TEXT]; /* "": it is being made */
+    char repository[RESTIC_ID_TEXT]; /* restic's id; "" until it is initialized */
     char password[RESTIC_SECRET_MAX + 1];
     char s3_key_id[RESTIC_SECRET_MAX + 1], s3_secret[RESTIC_SECRET_MAX + 1];
     char s3_region[PPN_NAME_MAX + 1];
@@ -31,13 +31,13 @@ struct restic_place {
     char ca[INPUT_CERTIFICATE_MAX + 1];     /* PEM, of an S3 server with its own certificate */
 };
 
-/* 1: PPN 0.3.0 can use it. 2: it has a certificate, or a location that 0.3.0 refuses. */
+/* Returns 1 if PPN 0.3.0 can use it, or 2 if it has a certificate or a location that 0.3.0 refuses. */
 int restic_place_version(const struct restic_place *place);
 
-/* With its secrets. NULL: out of memory. */
+/* The JSON includes the secrets. Returns NULL if memory runs out. */
 json_t *restic_place_json(const struct restic_place *place);
 /* False: it is damaged, or of a newer version. */
 bool restic_place_read(const json_t *object, struct restic_place *place);
-/* 16 hexadecimal digits for a location, to name files and settings. */
+/* A repository's key is a hash of its location in 16 hex digits, which names files and settings. */
 enum { RESTIC_PLACE_KEY_TEXT = 17 };
 void restic_place_key(const char *location, char key[static RESTIC_PLACE_KEY_TEXT]);

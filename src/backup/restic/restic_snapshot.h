@@ -17,14 +17,13 @@ struct restic_snapshot {
     struct ppn_hash pool; /* node_pool.network of the pool that made it */
     struct ppn_request_id vm;
     char name[PPN_NAME_MAX + 1]; /* of the VM, at that time */
-    int64_t unix_ms;             /* the moment whose data it has */
-    struct ppn_request_id point; /* of the increment that it ends with (vm_track.h) */
+    int64_t unix_ms;             /* when the data was captured */
+    struct ppn_request_id point; /* the increment point that it holds */
     struct ppn_hash sums;        /* the digest of its pieces (restic_pieces.h) */
     uint64_t data_bytes;         /* in these pieces */
-    uint64_t
-        sequence; /* counts the VM's backups there: it orders them, also if a clock was wrong */
+    uint64_t sequence; /* counts the VM's backups, and orders them even if a clock was wrong */
     uint32_t format;
-    bool complete; /* else it is under way or was cut: never offer or count it */
+    bool complete; /* false: running or interrupted, so never offer or count it */
 };
 
 /* An entry of `restic snapshots --json`; only "id" and "tags" are read. False: not one of PPN. */
@@ -33,5 +32,5 @@ bool restic_snapshot_read(const json_t *entry, struct restic_snapshot *snapshot)
 enum { RESTIC_TAGS_TEXT = 480 };
 void restic_snapshot_tags(const struct restic_snapshot *snapshot,
                           char tags[static RESTIC_TAGS_TEXT]);
-/* What restic_snapshot_read reads. NULL: out of memory. */
+/* Writes the form that restic_snapshot_read reads. Returns NULL if memory runs out. */
 json_t *restic_snapshot_json(const struct restic_snapshot *snapshot);

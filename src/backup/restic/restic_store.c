@@ -102,7 +102,7 @@ static enum ppn_error list_pieces(struct store *store, const struct restic_snaps
     return has_pieces_of(store, parent) ? PPN_OK : PPN_ERROR_CORRUPT;
 }
 
-/* The tree of the last run saves reading the parent's, if its digest is right. */
+/* Loads the parent's pieces. The last run's tree saves a `restic ls` if its digest matches. */
 static enum ppn_error load_parent(struct store *store, const struct restic_snapshot *parent)
 {
     (void)ppn_text_copy(store->parent, sizeof(store->parent), parent->id);
@@ -114,7 +114,7 @@ static enum ppn_error load_parent(struct store *store, const struct restic_snaps
     return error;
 }
 
-/* Without a parent the pieces are none. */
+/* Without a parent, the tree starts empty. */
 static enum ppn_error open_tree(struct store *store, const struct ppn_request_id *vm)
 {
     struct restic_snapshot parent;
@@ -166,8 +166,8 @@ enum ppn_error restic_job_sums(struct restic_job *job)
 
 /* ---- progress ---- */
 
-/* A batch may take restic a quarter of an hour, and its own words come only at its end. So a thread
- * counts the staged pieces that it has closed. Without that thread the progress moves by batches. */
+/* A batch may take restic 15 minutes, and restic reports only at its end. So a thread counts the
+ * staged pieces that restic has closed. If the thread cannot start, progress moves by batches. */
 struct reading {
     const struct store *store;
     int events, stop;
@@ -189,7 +189,7 @@ static void *count_closed(void *context)
 {
     const struct reading *reading = context;
     struct pollfd both[] = {{reading->events, POLLIN, 0}, {reading->stop, POLLIN, 0}};
-    struct inotify_event event; /* that of a watched file has no name */
+    struct inotify_event event; /* an event of a watched file carries no name */
     uint32_t closed = 0;
     while (poll(both, 2, -1) > 0 && both[1].revents == 0 &&
            read(reading->events, &event, sizeof(event)) > 0)
@@ -258,7 +258,7 @@ static bool read_snapshot_id(const char *lines, char id[static RESTIC_ID_TEXT])
     return id[0] != '\0';
 }
 
-/* The tree becomes the new parent. */
+/* Stores the tree as a snapshot, which becomes the parent of the next batch. */
 static enum ppn_error run_backup(struct store *store)
 {
     char tags[RESTIC_TAGS_TEXT], when[sizeof("2000-01-01 00:00:00")] = "";
@@ -282,7 +282,7 @@ static enum ppn_error run_backup(struct store *store)
     enum ppn_error error = run_in_tree(store, arguments, &result);
     end_reading(&reading);
     store->place_full = error == PPN_ERROR_NO_SPACE;
-    /* A backup reads only its parent, and the whole disk can be stored without that. */
+    /* A backup reads only its parent. STALE makes the task store the whole disk without one. */
     if (error == PPN_ERROR_CORRUPT && store->parent[0] != '\0')
         return store->job->failure.code = PPN_ERROR_STALE;
     if (error != PPN_OK)
@@ -303,7 +303,7 @@ static enum ppn_error run_backup(struct store *store)
     return PPN_OK;
 }
 
-/* bytes NULL: zeros. Each number comes once. */
+/* Stages a piece if it changed; bytes NULL means zeros. Each number is staged at most once. */
 static enum ppn_error stage(struct store *store, uint32_t number, const uint8_t *bytes)
 {
     const struct vm_sum *old = &store->pieces.sums[number];
@@ -334,7 +334,7 @@ static enum ppn_error bad_increment(struct store *store)
                     "the changes that the VM's machine sent are damaged; try again");
 }
 
-/* What the increment leaves out has not changed, and is known here only if it was zeros. */
+/* A partly covered piece is valid only if it was all zeros before, since its old bytes are not here. */
 static enum ppn_error finish_block(struct store *store)
 {
     uint64_t rest = store->disk_bytes - (store->block << RESTIC_PIECE_BITS),
@@ -424,7 +424,7 @@ static enum ppn_error take_small(struct store *store, const char *folder, enum v
     return error;
 }
 
-/* Of the pack only the small files are kept: a restored VM gets a new seed and login. */
+/* Only the pack's firmware state is backed up, because a restored VM gets a new seed and login. */
 static enum ppn_error take_pack(struct store *store)
 {
     static const char folder[] = "../../scratch";
@@ -467,9 +467,7 @@ static enum ppn_error write_manifest(struct store *store)
     return local_result(store, error);
 }
 
-/* ---- the end ---- */
-
-/* Forgets the incomplete snapshots of this VM, and old ones of any. The next run repeats it. */
+/* Forgets this VM's incomplete snapshots, and old ones of any VM. Errors are left to the next run. */
 static void sweep(struct store *store, const struct restic_snapshot *all, size_t count)
 {
     const char *arguments[FORGET_MAX + 3] = {"forget", "--quiet"};
@@ -503,7 +501,7 @@ static void list_and_sweep(struct store *store, bool prune)
     (void)left;
 }
 
-/* The tag gives the snapshot a new id. */
+/* Tags the snapshot complete. Tagging changes its id, so it is looked up again. */
 static enum ppn_error complete(struct store *store)
 {
     const char *const arguments[] = {"tag", "--quiet", "--add=complete", store->parent, NULL};
@@ -560,7 +558,7 @@ enum ppn_error restic_job_store(struct restic_job *job)
     struct ppn_failure failure = job->failure;
     if (error != PPN_OK && enter_tree(job, &store->next.vm) == PPN_OK)
         (void)restic_tree_mend(&store->pieces);
-    /* What does not fit must leave room for the backups of other VMs. */
+    /* A backup that does not fit is pruned away, to leave room for the backups of other VMs. */
     if (error != PPN_OK && store->place_full)
         list_and_sweep(store, true);
     restic_job_tidy(job);

@@ -9,7 +9,7 @@
 
 #define RETRY    "returned error, retrying after "
 #define NOT_SFTP "packet too long"
-/* restic passes on what the server prints, such as its banner, behind this. */
+/* restic puts this prefix before what the server prints, such as its banner. */
 #define PASSED_ON "subprocess ssh: "
 
 enum { IMPATIENT_PAUSE_S = 3, PLACE_SHOWN_MAX = 72 };
@@ -40,7 +40,7 @@ enum trouble {
 static const struct meaning {
     enum ppn_error error;
     bool final;       /* trying again at once does not help */
-    const char *text; /* follows the place */
+    const char *text; /* printed after the location */
     const char *step;
 } meanings[] = {
     [LOCKED] = {PPN_ERROR_BUSY, false, "is locked by another restic", "Try again later"},
@@ -70,8 +70,8 @@ static const struct meaning {
     [DAMAGED] = {PPN_ERROR_CORRUPT, true, "is damaged", ""},
     [UNKNOWN] = {PPN_ERROR_IO, false, "makes restic fail", ""}};
 
-/* The first sign that any line has decides. Damage comes late, because a failed transfer also makes
- * restic miss data. Each sign has a blank or a bracket, which the name of a bucket cannot have. */
+/* The first pattern that any line matches decides. Damage comes late, because a failed transfer also
+ * makes restic miss data. Each pattern has a blank or a bracket, so no bucket name can match. */
 static const struct sign {
     const char *words, *also;
     enum trouble trouble;
@@ -133,10 +133,10 @@ static bool has(struct ppn_slice line, const char *words)
     return input_find(line, words) < line.size;
 }
 
-/* SIGNS: the line has none. */
+/* Returns the index of the line's first matching pattern, or SIGNS if none matches. */
 static size_t sign_of(const struct restic_place *place, struct ppn_slice line)
 {
-    /* restic repeats the place on a line of its own. */
+    /* restic repeats the location on a line of its own. */
     if (input_begins(line, PASSED_ON) || input_begins(line, "sftp:server:"))
         return SIGNS;
     size_t i = 0;
@@ -184,7 +184,7 @@ static void search(const struct restic_place *place, const char *text, struct fi
     }
 }
 
-/* The last line that begins so, or `otherwise`. */
+/* Returns the rest of the last line that begins with `start`, or `otherwise`. */
 static struct ppn_slice last_line(const char *text, const char *start, struct ppn_slice otherwise)
 {
     for (struct ppn_slice rest = input_string(text); rest.size > 0;) {
@@ -195,7 +195,7 @@ static struct ppn_slice last_line(const char *text, const char *start, struct pp
     return otherwise;
 }
 
-/* restic puts its own steps before the cause, each with a colon. */
+/* Strips the context that restic puts before the cause, as in "Fatal: Stat: cause". */
 static struct ppn_slice without_steps(struct ppn_slice line, const char *sign, size_t room)
 {
     static const char *const steps[] = {"Fatal: ", "Stat: ", "Get \"",  "Head \"",
@@ -213,7 +213,7 @@ static struct ppn_slice without_steps(struct ppn_slice line, const char *sign, s
     return line;
 }
 
-/* A server could repeat a secret. */
+/* Makes a line safe to show. A line with a secret is withheld, since a server could echo one. */
 static void quote(const struct restic_place *place, struct ppn_slice line, size_t room,
                   char words[static RESTIC_WORDS_MAX + 1])
 {
@@ -227,7 +227,7 @@ static void quote(const struct restic_place *place, struct ppn_slice line, size_
         *at = (char)(*at >= ' ' && *at <= '~' ? *at : '?');
 }
 
-/* A long place would leave no room for the cause. */
+/* Shortens a long location, which would leave no room for the cause. */
 static void shorten(const char *text, char shown[static PLACE_SHOWN_MAX + sizeof("...")])
 {
     size_t size = input_utf8_size(ppn_slice(text, strnlen(text, PLACE_SHOWN_MAX)));

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What went wrong, from the words of restic (0.14 to 0.18), of ssh and of the server. No I/O. */
+/* Classifies a failure from the messages of restic (0.14 to 0.18), ssh and the server. No I/O. */
 
 #include "backup/restic/restic_place.h"
 
-/* How restic sees the work folder of a job, which lies below a folder that it cannot enter. */
+/* restic reaches the job's work folder by this path, since it may not enter the parent folder. */
 #define RESTIC_WORK "/proc/self/fd/3"
 
 enum { RESTIC_WORDS_MAX = 150 };
@@ -18,16 +18,16 @@ struct restic_said {
     const char *login;  /* what the SFTP account prints by itself, or "" */
 };
 
-/* Fills `failure` with an error of backup/restic.h, or NOT_FOUND: there is no repository.
- * `words` gets the quoted part of its text: printable, and without the place's secrets. */
+/* Fills `failure` with an error of backup/restic.h, or NOT_FOUND: there is no repository. `words`
+ * gets the quoted part of its text: printable, and without the repository's secrets. */
 enum ppn_error restic_trouble_explain(const struct restic_said *said,
                                       char words[static RESTIC_WORDS_MAX + 1],
                                       struct ppn_failure *failure);
 
-/* restic repeats a failed transfer for up to a quarter of an hour. True if this line announces a
- * repetition that is not worth waiting for: the server has refused, or, unless `patient`, the
- * transfer has failed several times. */
+/* restic retries a failed transfer for up to 15 minutes. Returns true if this line announces a
+ * retry that is not worth waiting for: the server has refused or, unless `patient`, the transfer
+ * has failed several times. */
 bool restic_trouble_is_final(const struct restic_place *place, struct ppn_slice line, bool patient);
 
-/* Whether something else than SFTP may have answered, so that "login" is worth fetching. */
+/* Whether the account may have answered with text instead of SFTP, so that `login` is needed. */
 bool restic_trouble_wants_login(const char *errors, const char *ssh);

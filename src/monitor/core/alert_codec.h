@@ -12,7 +12,7 @@ enum wire_alert_type { WIRE_ALERT_HEALTH, WIRE_ALERT_TELLER, WIRE_ALERT_LATER /*
 
 struct wire_alert {
     enum wire_alert_type type;
-    bool answer; /* it causes no further answer */
+    bool answer; /* this is a reply, and gets none */
     struct alert_health health;
 
     char channel[PPN_NAME_MAX + 1];
@@ -25,6 +25,6 @@ struct wire_alert {
 /* With has_ledger, it has the ledger's attempt and its first `count` entries. */
 enum ppn_error wire_alert_encode(const struct wire_alert *alert, const struct alert_ledger *ledger,
                                  uint32_t count, struct ppn_writer *writer) PPN_CHECK;
-/* The entries are in the order of the bytes, so this ledger serves only for a merge. */
+/* The entries are not sorted, so the decoded ledger may only be merged into another. */
 enum ppn_error wire_alert_decode(struct ppn_slice bytes, struct wire_alert *alert,
                                  struct alert_ledger *ledger) PPN_CHECK;

@@ -20,7 +20,7 @@ enum ppn_error figures_book_init(struct figures_book *book, struct ppn_instant n
                                  struct ppn_wall wall)
 {
     static const struct ppn_request_id no_vm;
-    /* Its minutes begin with those of the wall clock, and a stored day fits before the first. */
+    /* The origin aligns minutes with the wall clock's, and leaves room for a stored day before them. */
     int64_t start_ms = INT64_C(2) * FIGURES_DAY_MINUTES * FIGURES_MINUTE_MS +
                        since_1970_ms(wall) % FIGURES_MINUTE_MS;
     *book = (struct figures_book){.origin_ms = start_ms - now.ns / 1000000,
@@ -89,7 +89,7 @@ static void forget_others(struct figures_book *book, const struct figures_readin
     book->vm_count = kept;
 }
 
-/* Makes the minutes before `end` older. */
+/* Shifts the cells before the minute `end` into the past by `minutes`. */
 static void push_back(struct figures_meter *meter, int64_t end, int64_t minutes)
 {
     for (int64_t at = end - FIGURES_DAY_MINUTES; at < end; at++)

@@ -137,7 +137,7 @@ enum ppn_error figures_book_load(struct figures_book *book, struct ppn_slice fil
     book->file.loaded = true;
     book->file.minute = figures_book_minute(book, now);
     book->file.unix_minute = (int64_t)written;
-    book->file.off_minutes = off >= 0 ? off : 1; /* the clock was put back, so nobody knows */
+    book->file.off_minutes = off >= 0 ? off : 1; /* the clock went back: unknown */
     read_meters(book, meters.data, vm_count);
     return PPN_OK;
 }

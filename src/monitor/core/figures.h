@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What a machine or a VM uses, as plain data (docs/internals/monitoring.md). */
+/* The metrics of a machine or a VM, as plain data (docs/internals/monitoring.md). */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -9,7 +9,7 @@
 #include "base/id.h"
 #include "base/limits.h"
 
-/* The order is sent and stored. A counter is read as a total, and shown as a rate. */
+/* The order is sent and stored, so it must not change. A counter is read as a total, shown as a rate. */
 enum figure {
     FIGURE_CPU,       /* counter of ms; shown in thousandths of all its CPUs */
     FIGURE_MEMORY,    /* bytes */
@@ -63,7 +63,7 @@ static inline struct figures figures_unknown(void)
     return figures;
 }
 
-/* The numbers are sent. */
+/* The numbers are sent to other nodes, and must not change. */
 enum figures_health { FIGURES_HEALTH_UNKNOWN, FIGURES_HEALTH_GOOD, FIGURES_HEALTH_FAILING };
 
 enum { FIGURES_NOTE_MAX = 159 };

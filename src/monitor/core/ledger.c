@@ -40,8 +40,8 @@ static uint64_t hash_of(const struct alert_entry *entry)
     return ppn_hash64(key, ppn_slice(&entry->key, sizeof(entry->key)));
 }
 
-/* Two senders that were cut off may have used one sequence. An event is ordered by its level, or a
- * ledger that lacks the earlier events would lose against one that lacks the last. */
+/* Partitioned senders may have used the same sequence. A restart is ordered by its level (the epoch)
+ * first, or a ledger that lacks earlier restarts would lose against one that lacks the latest. */
 static bool is_higher(const struct alert_entry *a, const struct alert_entry *b)
 {
     if (a->key.kind == ALERT_RESTARTED && a->level != b->level)
@@ -95,7 +95,7 @@ void alert_ledger_attempted(struct alert_ledger *ledger, const char *by, const c
                             struct ppn_wall now)
 {
     struct alert_attempt *attempt = &ledger->attempt;
-    /* The sender of the last one may have a clock that is ahead. */
+    /* The time never goes back, though the last attempt's sender may have a fast clock. */
     bool ahead = attempt->unix_ms >= now.unix_ms && !is_far_ahead(attempt, now);
     *attempt = (struct alert_attempt){.sequence = attempt->sequence + 1,
                                       .unix_ms = ahead ? attempt->unix_ms : now.unix_ms};
@@ -109,7 +109,7 @@ static bool is_within_reach(uint64_t sequence, uint64_t had)
     return sequence <= had + ALERT_SEQUENCE_STEP_MAX;
 }
 
-/* A sender that was cut off has counted many failures, and they say little about the present. */
+/* Time decides before sequence: a partitioned sender has counted many failures that are now stale. */
 static bool is_later(const struct alert_attempt *a, const struct alert_attempt *b)
 {
     return a->unix_ms != b->unix_ms ? a->unix_ms > b->unix_ms : a->sequence > b->sequence;

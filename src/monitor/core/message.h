@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The words of a message. All of it is printable ASCII, but for the newlines of the body, whatever
- * members have put into names and notes. */
+/* The text of an alert message. It is printable ASCII, except for the newlines of the body,
+ * whatever members have put into names and notes. */
 
 #include "monitor/core/teller.h"
 
@@ -15,16 +15,17 @@ enum {
 struct alert_message {
     char subject[ALERT_SUBJECT_MAX + 1];
     char body[ALERT_BODY_MAX + 1];
-    bool urgent; /* something is not over */
+    bool urgent; /* at least one condition still holds */
 };
 
-/* The word for programs: "silent", "disk-full". NULL for a kind of a later version. */
+/* The kind's name for programs, such as "disk-full". NULL for a kind of a later version. */
 const char *alert_kind_name(const struct alert_key *key);
 /* "web has no copy", or "over: web had no copy". The kind must have a name. */
 void alert_headline(const struct alert_key *key, uint64_t level, const char *name, bool over,
                     char text[static ALERT_HEADLINE_MAX + 1]);
 
-/* Of the chosen news, of which there must be some. What does not fit is counted. */
+/* Writes the message for the chosen changes, of which there must be one. Any overflow is only
+ * counted. */
 void alert_message_of(const struct alert_teller *teller, const char *pool, const char *sender,
                       struct alert_message *message);
 void alert_test_message(const char *pool, const char *sender, struct alert_message *message);

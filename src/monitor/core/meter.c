@@ -6,8 +6,8 @@
 
 #include "base/assert.h"
 
-/* A cell is a float without a sign: 6 bits of exponent, and 11 of mantissa with the first one
- * implied. Half floats end at 65504, and disks have terabytes. */
+/* A cell is an unsigned float: 6 bits of exponent, and 11 of mantissa with the first one implied. A
+ * standard half float ends at 65504, which is too little for disks of terabytes. */
 enum { MANTISSA_BITS = 10, MANTISSA_ONE = 1 << MANTISSA_BITS, SHIFT_MAX = 43 };
 
 uint16_t figures_cell(uint64_t value)
@@ -127,7 +127,7 @@ void figures_meter_take(struct figures_meter *meter, const struct figures_readin
         return;
     int64_t window_ms = meter->read_ms != 0 && passed_ms <= FIGURES_GAP_MS ? passed_ms : 0;
     double weight = window_ms > 0 ? (double)window_ms : 1;
-    /* A reading comes just after each full minute, and tells of the minute before. */
+    /* A reading comes just after each full minute, and belongs to the minute before. */
     int64_t minute = (now_ms - window_ms / 2) / FIGURES_MINUTE_MS;
     meter->read_ms = now_ms;
     meter->figures.window_ms = (uint32_t)window_ms;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The figures of one machine or VM: it turns readings into rates, and keeps a day of minutes.
- * Its time is in ms on any scale that is positive, never jumps and counts sleep. */
+/* The time series of one machine or VM. It turns counter readings into rates, and keeps one mean per
+ * minute for a day. Its time is in ms on any scale that is positive, never jumps and counts sleep. */
 
 #include <stddef.h>
 
@@ -11,7 +11,7 @@
 enum {
     FIGURES_MINUTE_MS = 60000,
     FIGURES_DAY_MINUTES = 1440,
-    FIGURES_GAP_MS = 90000 /* readings that are further apart give no rate: the machine slept */
+    FIGURES_GAP_MS = 90000 /* readings further apart give no rate: the machine slept */
 };
 
 #define FIGURES_NO_CELL UINT16_MAX
@@ -20,7 +20,7 @@ struct figures_reading {
     struct ppn_request_id id; /* of a VM */
     uint32_t cpus;
     uint64_t value[FIGURES_OF_MACHINE]; /* or FIGURE_UNKNOWN */
-    /* What a counter counts: a process, a set of disks. Values of two sources give no rate. */
+    /* Identifies what a counter counts, such as a process. No rate is computed across a change of it. */
     uint64_t source[FIGURES_OF_MACHINE];
 };
 
@@ -49,12 +49,12 @@ struct figures_meter *figures_meter_new(const struct ppn_request_id *id, uint32_
 void figures_meter_take(struct figures_meter *meter, const struct figures_reading *reading,
                         int64_t now_ms);
 
-/* A cell is a mean, exact up to 2047 and within a thousandth above. */
+/* Compresses a mean into 16 bits: exact up to 2047, and within a thousandth above. */
 uint16_t figures_cell(uint64_t value);
 /* FIGURE_UNKNOWN for FIGURES_NO_CELL. */
 uint64_t figures_cell_value(uint16_t cell);
 
 /* FIGURES_NO_CELL for a gap, and outside the day that ends with the newest minute. */
 uint16_t figures_meter_get(const struct figures_meter *meter, int64_t minute, uint32_t figure);
-/* A later minute becomes the newest. One before the day is ignored. */
+/* A minute after the newest advances the ring. One that is more than a day old is ignored. */
 void figures_meter_put(struct figures_meter *meter, int64_t minute, uint32_t figure, uint16_t cell);

@@ -8,7 +8,7 @@
 
 enum { FIGURES_DEVICE_MAX = 31 };
 
-/* /proc/stat. Time that waits for a disk, or that a hypervisor took, is not busy. */
+/* Parses /proc/stat. I/O wait and time stolen by a hypervisor do not count as busy. */
 bool figures_read_cpu(const char *text, uint64_t *busy_ticks, uint32_t *cpus);
 
 struct figures_process {

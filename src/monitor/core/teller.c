@@ -19,7 +19,7 @@ static int64_t at_most(int64_t value, int64_t most)
     return value < most ? value : most;
 }
 
-/* An owner who allows a long silence still wants to hear the rest soon. */
+/* The base delay is capped: an owner who tolerates long silences still wants other alerts soon. */
 static int64_t base_s(const struct alert_teller *teller)
 {
     return at_most(teller->silent_s, ALERT_SILENT_DEFAULT_S);
@@ -30,8 +30,8 @@ static int64_t turn_s(const struct alert_teller *teller)
     return base_s(teller) / 20 > TURN_MIN_S ? base_s(teller) / 20 : TURN_MIN_S;
 }
 
-/* How long it must last. A copy falls behind whenever its holder reboots, so it waits as long as
- * a silent machine does. */
+/* How long news must last before it is sent. A replica falls behind whenever its holder reboots, so
+ * it gets as long as a silent machine. */
 static int64_t hold_s(const struct alert_teller *teller, const struct alert_news *news)
 {
     if (news->over) {
@@ -72,7 +72,7 @@ static uint32_t count_needed(const struct alert_ledger *ledger, struct ppn_wall 
     return needed;
 }
 
-/* What the ledger could not keep would be told again and again, so it is left out. */
+/* A condition that the ledger has no room for would be sent again and again, so it is left out. */
 static uint32_t find_troubles(const struct alert_ledger *ledger, const struct alert_view *view,
                               struct alert_news *found)
 {
@@ -116,7 +116,7 @@ static const struct alert_news *find_same(const struct alert_news *news,
     return same != NULL && same->over == news->over ? same : NULL;
 }
 
-/* The list must stay as it is while its message is sent, but what pauses must begin anew. */
+/* While a message is being sent the list is frozen, but news that lapses restarts its hold time. */
 static void update_news(struct alert_teller *teller, const struct alert_view *view)
 {
     struct alert_news *found = teller->news + teller->news_count;
@@ -136,7 +136,7 @@ static void update_news(struct alert_teller *teller, const struct alert_view *vi
     teller->news_count = count;
 }
 
-/* True: some news is due. All that has lasted long enough goes into the same message. */
+/* Marks all news that has lasted long enough for one message. Returns true if it is this node's turn. */
 static bool choose(struct alert_teller *teller, const struct alert_view *view)
 {
     struct ppn_duration wait = ppn_seconds(turn_s(teller) * at_most(view->rank, RANK_MAX));
@@ -149,8 +149,6 @@ static bool choose(struct alert_teller *teller, const struct alert_view *view)
     }
     return due;
 }
-
-/* ---- the phases ---- */
 
 bool alert_teller_step(struct alert_teller *teller, const struct alert_view *view)
 {
@@ -201,7 +199,7 @@ void alert_teller_sent(struct alert_teller *teller, const char *by, const char *
     alert_ledger_attempted(&teller->ledger, by, error, wall);
     teller->phase = ALERT_IDLE;
     teller->failures = failed ? (uint32_t)at_most(teller->failures + 1, DOUBLINGS_MAX) : 0;
-    /* After a failure it rests at least two turns, so that the next sender gets one. */
+    /* After a failure the notifier pauses at least two turns, so that the next sender gets one. */
     int64_t rest_s = failed ? turn_s(teller) << teller->failures : base_s(teller) / 10;
     teller->rest_until = ppn_after(now, ppn_seconds(at_most(rest_s, RETRY_MAX_S)));
 }

@@ -1,30 +1,31 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Decides when this node sends a message through one channel (docs/internals/monitoring.md). Every
- * member that has the channel runs a teller. There is no leader: a teller waits longer the more
- * senders rank before it, announces a claim, and sends what its ledger still lacks.
+/* The notifier decides when this node sends a message through one channel
+ * (docs/internals/monitoring.md). Every member that has the channel runs one. There is no leader: a
+ * notifier waits one turn for each sender that ranks before it, announces a claim, and sends the
+ * changes ("news") that its ledger still lacks.
  *
- *   IDLE      -> CLAIMING   news has lasted long enough, and no other teller is busy
- *   CLAIMING  -> IDLE       the ledger has the news now, or a teller sends, or one with a lower id
+ *   IDLE      -> CLAIMING   news has lasted long enough, and no other notifier is busy
+ *   CLAIMING  -> IDLE       the ledger has the news now, or a notifier sends, or one with a lower id
  *                           claims
  *   CLAIMING  -> SENDING    after ALERT_CLAIM_S
  *   SENDING   -> IDLE       alert_teller_sent; after a success the ledger has the news
  *
  * Invariants:
  *   1. The ledger has only what a server has accepted.
- *   2. While the senders reach each other, nothing is told twice.
- *   3. A trouble is told only after it has lasted, and "over" only for what is known to be well.
- *   4. Each return of a trouble within a day makes its "over" wait four times as long, up to a day.
+ *   2. While the senders reach each other, nothing is sent twice.
+ *   3. A condition is sent only after it has lasted, and "over" only once that is known.
+ *   4. Each return of a condition within a day makes its "over" wait four times as long, up to a day.
  *
- *   failure                              result
- *   the first sender is dead             the next one sends, also about that death
- *   it dies while it sends               the next one sends after ALERT_BUSY_S, maybe a second time
- *   it cannot reach the server           the next one tries; each retries, at last once an hour
- *   a daemon starts again                its ledger is stored, and a claim brings it the others'
- *   the senders are cut in two           each side tells what it sees; the ledgers merge later
- *   two senders disagree for ever        that is flapping: at last two messages a day
- *   more troubles than the ledger holds  the others are told when there is room */
+ *   failure                                result
+ *   the first sender is dead               the next one sends, also about that death
+ *   it dies while it sends                 the next one sends after ALERT_BUSY_S, maybe a second time
+ *   it cannot reach the server             the next one tries; each retries, in the end hourly
+ *   a daemon starts again                  its ledger is stored, and a claim brings it the others'
+ *   the senders are partitioned            each side sends what it sees; the ledgers merge later
+ *   two senders disagree for ever          that is flapping: in the end two messages a day
+ *   more conditions than the ledger holds  the others are sent when there is room */
 
 #include "monitor/core/ledger.h"
 
@@ -33,18 +34,18 @@ enum {
     ALERT_SILENT_MIN_S = 5,
     ALERT_SILENT_MAX_S = 7 * 24 * 3600,
     ALERT_CLAIM_S = 2,
-    ALERT_SEND_S = 45,               /* the longest try */
-    ALERT_BUSY_S = ALERT_SEND_S + 10 /* how long the claim of another teller counts */
+    ALERT_SEND_S = 45,               /* the timeout of one delivery */
+    ALERT_BUSY_S = ALERT_SEND_S + 10 /* how long the claim of another notifier counts */
 };
 
-/* The numbers are sent. */
+/* The numbers are sent to other nodes, and must not change. */
 enum alert_phase { ALERT_IDLE, ALERT_CLAIMING, ALERT_SENDING };
 
-/* A difference between the world and the ledger. */
+/* A condition that has begun or ended, which the ledger does not have yet. */
 struct alert_news {
     struct alert_key key;
     bool over;
-    bool chosen; /* for the message that is being sent */
+    bool chosen; /* it is in the message being sent */
     uint64_t level;
     char name[PPN_NAME_MAX + 1];
     const char *text; /* borrowed from the view of the last step; "" if it is over */
@@ -53,14 +54,14 @@ struct alert_news {
 
 struct alert_teller {
     struct ppn_node_id self;
-    uint32_t silent_s; /* all other waits follow from it */
+    uint32_t silent_s; /* all other delays derive from this one */
     enum alert_phase phase;
     struct ppn_instant claim_until, rest_until, other_until;
     struct ppn_node_id other;
     uint32_t failures;
     uint32_t news_count;
     struct alert_ledger ledger;
-    struct alert_news news[2 * ALERT_LEDGER_MAX]; /* by key; the second half is for a step */
+    struct alert_news news[2 * ALERT_LEDGER_MAX]; /* sorted by key; the second half is scratch */
 };
 
 struct alert_view {
@@ -70,7 +71,7 @@ struct alert_view {
     const struct alert_trouble *troubles;
     uint32_t trouble_count;
     const void *context;
-    /* False also if this node cannot know. */
+    /* Whether the condition is known to have ended. It is false if this node cannot know. */
     bool (*is_well)(const void *context, const struct alert_key *key);
 };
 
@@ -78,12 +79,12 @@ struct alert_view {
 void alert_teller_init(struct alert_teller *teller, const struct ppn_node_id *self,
                        uint32_t silent_s, struct ppn_instant now);
 
-/* Call it every few seconds. True: the phase has changed, and the other senders must hear it. If it
- * is ALERT_SENDING now, send the chosen news, and call alert_teller_sent within ALERT_SEND_S. */
+/* Call it every few seconds. It returns true if the phase changed, which the other senders must
+ * hear. In ALERT_SENDING, send the chosen news and call alert_notifier_sent within ALERT_SEND_S. */
 bool alert_teller_step(struct alert_teller *teller, const struct alert_view *view);
 /* `error` is "" after a success. The other senders must then get the phase and the ledger. */
 void alert_teller_sent(struct alert_teller *teller, const char *by, const char *error,
                        struct ppn_instant now, struct ppn_wall wall);
-/* The phase of another sender. True: the other senders must hear ours. */
+/* Takes in another sender's phase. Returns true if the other senders must hear ours. */
 bool alert_teller_hear(struct alert_teller *teller, const struct ppn_node_id *from,
                        enum alert_phase phase, struct ppn_instant now);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the owner is told about, and the rules that find it in what a node knows. */
+/* The conditions that raise an alert, and the rules that detect them in what a node knows. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,20 +23,20 @@ enum alert_kind {
     ALERT_BACKUP,
     ALERT_PROOF,
     ALERT_LOCKED,
-    ALERT_AWAY,      /* its subject is a node, but it is kept and spread like the troubles of VMs */
-    ALERT_RETENTION, /* a change waits to delete backups; without a VM, those of all */
+    ALERT_AWAY,      /* about a node, but stored and shared like a VM's condition */
+    ALERT_RETENTION, /* a delayed change will delete backups of a VM, or of all */
     ALERT_KINDS
 };
 
-enum { ALERT_COPY_OLD = 1, ALERT_COPY_MISSING, ALERT_COPY_DAMAGED }; /* its levels */
+enum { ALERT_COPY_OLD = 1, ALERT_COPY_MISSING, ALERT_COPY_DAMAGED }; /* the levels */
 
-/* The numbers are sent. */
+/* The numbers are sent to other nodes, and must not change. */
 enum alert_verdict { ALERT_UNKNOWN, ALERT_WELL, ALERT_TROUBLE };
 
 enum {
     ALERT_TEXT_MAX = 399,
     ALERT_NOTE_MAX = 159,
-    ALERT_EVENT_S = 24 * 3600 /* an older event is no news */
+    ALERT_EVENT_S = 24 * 3600 /* an older event is not reported */
 };
 
 struct alert_key {
@@ -46,7 +46,7 @@ struct alert_key {
 
 struct alert_trouble {
     struct alert_key key;
-    uint64_t level; /* a higher one is news again */
+    uint64_t level; /* a rise is reported again */
     char name[PPN_NAME_MAX + 1];
     char text[ALERT_TEXT_MAX + 1]; /* details, and what to do */
 };
@@ -65,8 +65,8 @@ static inline bool alert_is_about_vm(const struct alert_key *key)
 struct alert_key alert_node_key(enum alert_kind kind, const struct ppn_node_id *node);
 struct alert_key alert_vm_key(enum alert_kind kind, const struct ppn_request_id *vm);
 
-/* For ALERT_COPY, ALERT_BACKUP and ALERT_PROOF. With ALERT_TROUBLE it fills in the level and the
- * text; the name must be there before. */
+/* Judges a VM's replica, backup or restore test. If the condition holds, it fills in the level and
+ * the text; the caller must have set the name. */
 enum alert_verdict alert_judge_vm(enum alert_kind kind, const struct ppn_protection *asked,
                                   const struct ppn_protection_status *status, struct ppn_wall now,
                                   struct alert_trouble *trouble);
@@ -75,7 +75,8 @@ enum alert_verdict alert_judge_vm(enum alert_kind kind, const struct ppn_protect
 enum alert_verdict alert_judge_key(const struct ppn_vm_status *status,
                                    struct alert_trouble *trouble);
 
-/* Nearly full is less than a tenth and less than 20 GiB free. A disk that was needs a fifth more. */
+/* Nearly full means under a tenth and under 20 GiB free. A disk that `was` needs a fifth more to
+ * clear. */
 bool alert_is_nearly_full(uint64_t total_bytes, uint64_t free_bytes, bool was);
 
 /* Replaces all but printable ASCII by '?'. */

@@ -61,7 +61,7 @@ static bool is_address(const char *text)
     return domain[0] != '\0' && domain[strspn(domain, LETTERS ".-")] == '\0';
 }
 
-/* What follows the host and the port. NULL: it has neither scheme, or no proper host. */
+/* Returns what follows the host and port, or NULL if the scheme or the host is wrong. */
 static const char *path_of(const char *url, const char *plain, const char *secure)
 {
     const char *scheme = strncmp(url, plain, strlen(plain)) == 0 ? plain : secure;

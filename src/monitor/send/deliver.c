@@ -19,7 +19,7 @@
 enum {
     CONNECT_S = 10, /* for TCP alone: a mail server may delay its greeting, against spam */
     HOST_MAX = 255,
-    TOTAL_S = ALERT_SEND_S - 3, /* so that curl names the cause before the daemon ends this */
+    TOTAL_S = ALERT_SEND_S - 3, /* so that curl names the cause before it is killed */
     HEADER_MAX = ALERT_SECRET_MAX + 64,
     MAIL_MAX = 2 * ALERT_BODY_MAX + 2048
 };
@@ -73,7 +73,7 @@ static size_t on_body(char *bytes, size_t size, size_t count, void *context)
     return size * count;
 }
 
-/* Only its trace has the words of a mail server. */
+/* curl shows a mail server's replies only in its debug trace. */
 static int on_trace(CURL *curl, curl_infotype type, char *bytes, size_t size, void *context)
 {
     (void)curl;
@@ -91,7 +91,7 @@ static curl_off_t elapsed_ms(const struct delivery *delivery, CURLINFO until)
     return (us + 999) / 1000;
 }
 
-/* curl's own limit for connecting includes the greeting and the login. */
+/* Limits the TCP connect alone, since curl's own limit includes the greeting and the login. */
 static int on_tick(void *context, curl_off_t down_total, curl_off_t down, curl_off_t up_total,
                    curl_off_t up)
 {
@@ -120,7 +120,7 @@ static void set_mail_url(struct delivery *delivery)
     SET(delivery, CURLOPT_URL, url);
 }
 
-/* curl doubles a dot at the start of a line. */
+/* Dots need no escaping here: curl doubles a dot at the start of a line. */
 static void write_mail(struct delivery *delivery)
 {
     const struct alert_channel *channel = &delivery->channel;
@@ -299,7 +299,7 @@ static enum ppn_error explain(const struct delivery *delivery, struct ppn_failur
     (void)curl_easy_getinfo(delivery->curl, CURLINFO_RESPONSE_CODE, &status);
     if (status / 100 == 2)
         return PPN_OK;
-    if (status / 100 == 3) /* its words may name the new URL, with another key */
+    if (status / 100 == 3) /* the body may name the new URL, and so a secret */
         return ppn_fail(failure, PPN_ERROR_REFUSED,
                         "the server answers with status %ld, and a redirect is not followed",
                         status);
@@ -307,7 +307,7 @@ static enum ppn_error explain(const struct delivery *delivery, struct ppn_failur
                     words[0] != '\0' ? ": " : "", words);
 }
 
-/* The daemon has cleaned the texts. This is the place where it matters, so it is done again. */
+/* The daemon has sanitized the texts, but they go into headers here, so it is done again. */
 static bool read_message(const json_t *object, struct alert_message *message)
 {
     const char *subject = json_string_value(json_object_get(object, "subject"));

@@ -31,8 +31,8 @@ static bool file_begins(const struct check *check, const char *name, const char 
     return os_file_read_text(path, text, sizeof(text)) == PPN_OK && begins(text, start);
 }
 
-/* smartctl is told the type, because its own probing may wake the disk. So may any question through
- * a USB bridge. NULL: the disk is left alone. */
+/* Returns the device type for smartctl, whose own probing may wake the disk. So may any query
+ * through a USB bridge, so for such a disk it returns NULL, and the disk is skipped. */
 static const char *type_of(const struct check *check, const char *name)
 {
     char path[OS_PATH_MAX];

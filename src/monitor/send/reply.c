@@ -98,7 +98,7 @@ static struct ppn_slice title_of(struct ppn_slice page)
 /* All secrets are marked before any is replaced, since one may be part of another. */
 struct marks {
     const char *words;
-    bool cut; /* by ALERT_REPLY_MAX, perhaps within a secret */
+    bool cut; /* the text was cut off, perhaps within a secret */
     bool hidden[ALERT_REPLY_MAX];
 };
 
@@ -123,7 +123,7 @@ static void replace_hidden(char *words, const bool *hidden)
     *to = '\0';
 }
 
-/* Piece by piece, since a server may repeat only the key, or decode it. */
+/* Masks each piece of the URL's path separately, since a server may echo only the key, or decode it. */
 static void hide_path(struct marks *marks, const char *url)
 {
     const char *at = strstr(url, "://") + 3;

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A server's refusal in its own words. Every member and every viewer sees them, so what the server
- * repeats of the channel's secrets is hidden. Pure. */
+/* Extracts the text of a server's refusal. Every member and viewer sees it, so any of the channel's
+ * secrets that the server echoes are masked. Pure. */
 
 #include "base/slice.h"
 #include "monitor/send/channel.h"
 
 enum { ALERT_REPLY_MAX = 4095 }; /* what follows is dropped */
 
-/* Zero at the start. */
+/* The caller zeroes it before use. */
 struct alert_reply {
     char text[ALERT_REPLY_MAX + 1];
     size_t size;
-    /* Of SMTP, where `text` is the reply to the last command before QUIT: */
+    /* The rest is for SMTP, where `text` is the reply to the last command before QUIT. */
     const char *step; /* what that command asked for, such as "the sender"; NULL: none was sent */
     bool heard, tried_login, quit;
     char mechanisms[128];           /* of AUTH, as the server offers them */
@@ -22,7 +22,7 @@ struct alert_reply {
 
 /* A piece of the body of an HTTP response. */
 void alert_reply_add(struct alert_reply *reply, struct ppn_slice bytes);
-/* One command of ours, and whole lines of the server's. */
+/* Record one SMTP command that was sent, and whole lines that the server answered. */
 void alert_reply_smtp_sent(struct alert_reply *reply, struct ppn_slice command);
 void alert_reply_smtp_heard(struct alert_reply *reply, struct ppn_slice lines);
 bool alert_reply_smtp_refuses(const struct alert_reply *reply);

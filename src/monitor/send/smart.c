@@ -17,7 +17,7 @@ static const json_t *inner(const json_t *object, const char *outer, const char *
     return json_object_get(json_object_get(object, outer), key);
 }
 
-/* By name, because smartctl renames the attribute for disks that count something else in it. */
+/* Looks the attribute up by name, because smartctl renames it on disks where it means something else. */
 static json_int_t unreadable_sectors(const json_t *answer)
 {
     const json_t *table = inner(answer, "ata_smart_attributes", "table");

@@ -25,7 +25,7 @@ enum {
 json_t *alert_smart_row(const char *name, struct ppn_slice output, const json_t *before);
 
 struct alert_disks {
-    enum alert_verdict verdict; /* unknown without a report, and while a disk has only slept */
+    enum alert_verdict verdict; /* unknown without a report, or if a disk was always asleep */
     bool smartctl;
     uint32_t count, good;
     char note[ALERT_NOTE_MAX + 1]; /* about the first failing disk */

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The JSON that a webhook gets. A chat service that needs a form of its own is known by its URL, so
- * a stored channel has no field for it. Pure. */
+/* The JSON that a webhook gets. A chat service with a format of its own is recognized by its URL,
+ * so a stored channel needs no field for it. Pure. */
 
 #include <jansson.h>
 

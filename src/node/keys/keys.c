@@ -74,7 +74,7 @@ static void tell_members(struct node_keys *keys)
     members.network = pool->network;
     members.count = 0;
     describe(keys, &member, add_member(pool, &member.id, &members));
-    /* Those that it knows come first, so that in a large pool no newcomer takes their places. */
+    /* Known members come first, so that in a large pool no newcomer takes their slots. */
     const struct ppn_node_id *id;
     for (uint32_t cursor = 0; (id = keys_remembered(keys->core, &cursor)) != NULL;) {
         if (members.count < KEYS_MEMBERS_MAX && !ppn_node_id_equal(id, &pool->identity.id) &&
@@ -123,7 +123,7 @@ void node_keys_resumed(struct node_keys *keys)
     take_turn_soon(keys);
 }
 
-/* A VM with a foreign lock is here from the start, or its key came by a paper. */
+/* A VM whose key is sealed to another pool can be relocked at the start, or while a phrase is held. */
 static void on_tick(void *context)
 {
     struct node_keys *keys = context;
@@ -169,7 +169,7 @@ static void open_lock(struct node_keys *keys, const struct ppn_vm_lock *lock,
     sodium_memzero(&key, sizeof(key));
 }
 
-/* Answers may make the VMs ask again, so each lock leaves the list first. */
+/* An answer may make the VM ask again, so its lock is removed from the list first. */
 static struct ppn_vm_lock take_wanted(struct node_keys *keys, uint32_t index)
 {
     struct ppn_vm_lock lock = keys->wanted[index];
@@ -177,7 +177,7 @@ static struct ppn_vm_lock take_wanted(struct node_keys *keys, uint32_t index)
     return lock;
 }
 
-/* Answers the locks for which no helper is needed, or of no use. */
+/* Answers the requests that no helper is needed for: a typed phrase opens them, or they are foreign. */
 static void sort_wanted(struct node_keys *keys)
 {
     const struct keys_pool_secret *paper = keys_paper(keys->core);
@@ -259,8 +259,6 @@ static void on_written(void *context, bool cancelled)
     keys_written(keys->core, keys->write_failure.code, now_of(keys));
     take_turn_soon(keys);
 }
-
-/* ---- the turn ---- */
 
 static void send_message(struct node_keys *keys, const struct keys_update *update)
 {
@@ -361,7 +359,7 @@ static void take_turn(void *context)
     struct keys_update update;
     if (keys->host == NULL)
         return;
-    /* No message may claim a visit that has ended. */
+    /* The network is checked first, so that no message claims a session that has ended. */
     if (keys_terms(keys->core) != NULL)
         look_at_router(keys, false);
     sort_wanted(keys);
@@ -375,8 +373,6 @@ static void take_turn(void *context)
         os_timer_at(&keys->tick, at);
     }
 }
-
-/* ---- open and close ---- */
 
 void node_keys_view(const struct node_keys *keys, struct keys_view *view)
 {

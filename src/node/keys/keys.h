@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The pool's key on this node: the shell of keys/keys_core.h (docs/internals/encryption.md). It is
- * flows.keys. It does not check who asks: the API does. Secrets are copied; the caller wipes its own. */
+/* The daemon's side of the pool key: the shell of keys/keys_core.h (docs/internals/encryption.md).
+ * It does not check who asks; the API does. Secrets are copied, and the caller wipes its own. */
 
 #include "base/error.h"
 #include "keys/keys_view.h"
@@ -16,9 +16,9 @@ struct node_pool;
 struct vm_host;
 struct wire_peer_frame;
 
-enum { NODE_KEYS_PAPER_S = 30 * 60 }; /* how long a typed paper is held */
+enum { NODE_KEYS_PAPER_S = 30 * 60 }; /* how long a typed phrase is held */
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 /* False: the pool has no key. `key` may be NULL. */
 bool node_keys_public(const struct node_keys *keys, struct keys_pool_public *key);
@@ -26,19 +26,19 @@ bool node_keys_public(const struct node_keys *keys, struct keys_pool_public *key
 bool node_keys_default(const struct node_keys *keys);
 /* Whether this member, which may be this node, waits for `ppn unlock`. */
 bool node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member);
-/* Whether it has shown that it is at home. For a moment after its start it is neither. */
+/* Whether the member has shown that it is at home. Just after its start it is neither home nor away. */
 bool node_keys_at_home(const struct node_keys *keys, const struct ppn_node_id *member);
-/* Whether this member may handle encrypted VMs here, or send one. UNAUTHORIZED: it is away, and the
- * text has the command. This node itself always may. A rented node asks too: a thief with the admin
- * key can make any machine rented for a while. */
+/* Whether this member may handle encrypted VMs here, or send one. This node itself always may.
+ * UNAUTHORIZED: the member is away, and the text names the command. A rented node checks too,
+ * because a thief with the admin key can mark any machine as rented for a while. */
 enum ppn_error node_keys_allows(const struct node_keys *keys, const struct ppn_node_id *member,
                                 struct ppn_failure *failure) PPN_CHECK;
 void node_keys_view(const struct node_keys *keys, struct keys_view *view);
 
 /* ---- what the owner does; one at a time (BUSY). After an error `done` is not called ---- */
 
-/* Called once, from the loop, within seconds. failure NULL: it is on this disk, and the members
- * that are alive had a moment to take it over; the view tells who did. */
+/* Called once, from the loop, within seconds. Without a failure the change is on this disk, and
+ * live members had a moment to adopt it; the view shows which did. */
 typedef void node_keys_done_fn(void *context, const struct ppn_failure *failure);
 
 /* Gives the pool its key. All present members count as at home. With the key that the pool has, it
@@ -54,8 +54,8 @@ struct node_keys_change {
     struct ppn_node_id named[KEYS_NAMED_MAX];
 };
 
-/* Signs new terms. That takes the pool's key: a helper or a held paper gives it, or `done` gets
- * UNAUTHORIZED. CONFLICT: the pool has no key. INVALID: a named member cannot help. */
+/* Signs new settings with the pool key, which a helper or a typed recovery phrase must supply, or
+ * `done` gets UNAUTHORIZED. CONFLICT: the pool has no key. INVALID: a named member cannot help. */
 enum ppn_error node_keys_change(struct node_keys *keys, const struct node_keys_change *change,
                                 node_keys_done_fn *done, void *context,
                                 struct ppn_failure *failure) PPN_CHECK;
@@ -66,9 +66,9 @@ enum ppn_error node_keys_unlock(struct node_keys *keys, const struct ppn_node_id
                                 node_keys_done_fn *done, void *context,
                                 struct ppn_failure *failure) PPN_CHECK;
 
-/* Holds the secret of a paper for NODE_KEYS_PAPER_S, in place of an earlier one, and opens what waits
- * for it. If it is this pool's, the machine is at home from now on. Any paper is taken: it may be that
- * of an earlier pool. *own: it is this pool's. UNSUPPORTED: this machine is rented. */
+/* Holds the key of a typed recovery phrase for NODE_KEYS_PHRASE_S, replacing an earlier one, and
+ * unlocks the VMs that wait for it. Any pool's phrase is accepted. *own is set if it is this
+ * pool's, and the machine is then at home. UNSUPPORTED: this machine is rented. */
 enum ppn_error node_keys_hold(struct node_keys *keys, const struct keys_pool_secret *secret,
                               bool *own, struct ppn_failure *failure) PPN_CHECK;
 
@@ -90,19 +90,19 @@ struct node_keys_config {
     void (*changed)(void *context);
 };
 
-/* Before the VMs, which ask for keys while they load. */
+/* Call it before the VMs load, since they ask for their keys then. */
 enum ppn_error node_keys_open(const struct node_keys_config *config, struct node_keys **keys,
                               struct ppn_failure *failure) PPN_CHECK;
-/* NULL: the VMs close. */
+/* Sets the host whose VMs get keys. Pass NULL when the VMs close. */
 void node_keys_serve(struct node_keys *keys, struct vm_host *host);
-/* After the worker is closed. NULL is allowed. */
+/* Call it after the worker is closed. NULL is allowed. */
 void node_keys_close(struct node_keys *keys);
 
-/* The hook want_key of vm_host.h. */
+/* Implements the hook want_key of vm_host.h. */
 void node_keys_want(struct node_keys *keys, const struct ppn_vm_lock *lock);
-/* Members, their rights, their profiles or their liveness changed. */
+/* Call it when members, their rights, their profiles or their liveness have changed. */
 void node_keys_members(struct node_keys *keys);
-/* The machine has slept. */
+/* Call it after the machine has slept. */
 void node_keys_resumed(struct node_keys *keys);
 enum ppn_error node_keys_frame(struct node_keys *keys, struct node_link *link,
                                const struct wire_peer_frame *frame) PPN_CHECK;

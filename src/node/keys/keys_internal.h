@@ -10,7 +10,7 @@
 #include "node/keys/router.h"
 #include "os/os_loop.h"
 
-enum { NODE_KEYS_WANTED_MAX = 2 * PPN_VMS_MAX }; /* VMs, and as many that arrive */
+enum { NODE_KEYS_WANTED_MAX = 2 * PPN_VMS_MAX }; /* the VMs, and as many arriving ones */
 
 struct node_keys {
     struct node_keys_config config;
@@ -23,7 +23,7 @@ struct node_keys {
 
     struct node_release_file file;
     const struct keys_stored *writing;
-    struct ppn_failure write_result;  /* the worker's */
+    struct ppn_failure write_result;  /* set by the worker thread */
     struct ppn_failure write_failure; /* of the last write that has ended */
 
     uint32_t wanted_count;
@@ -36,7 +36,7 @@ struct node_keys {
     void *done_context;
     struct ppn_node_id unlocking;
 
-    struct keys_view view; /* as last told */
+    struct keys_view view; /* as last announced through `changed` */
     bool told_rival;
 };
 

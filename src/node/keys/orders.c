@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* What other flows and the owner ask of the core, and its errors as sentences. */
+/* What other services and the owner ask of the core, and its errors as sentences. */
 
 #include <string.h>
 

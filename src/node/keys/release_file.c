@@ -25,7 +25,7 @@ static void sum_of(const uint8_t half[static HALF_SIZE], uint8_t sum[static SUM_
     crypto_generichash(sum, SUM_SIZE, half + SUM_SIZE, HALF_SIZE - SUM_SIZE, NULL, 0);
 }
 
-/* 0: it is damaged, or was never written. */
+/* Returns 0 for a half that is damaged or was never written. */
 static uint64_t generation_of(const uint8_t half[static HALF_SIZE])
 {
     uint8_t sum[SUM_SIZE];

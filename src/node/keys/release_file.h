@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* STATE/release: the terms, this machine's release key and its shares. It belongs to the machine, not
- * to its identity, so `ppn-node --rejoin` leaves no second one behind.
+/* STATE/release: the settings, this machine's release key and its shares. It belongs to the
+ * machine, not to its identity, so `ppn-node --rejoin` leaves no second one behind.
  *
  * The file has two halves of a fixed size with the same content. Each is overwritten in place and
  * synced before the other. So a change needs no free space, survives a power cut, and leaves no
@@ -21,10 +21,10 @@ struct node_release_file {
     bool whole;     /* both halves have this generation */
 };
 
-/* NOT_FOUND: there is none. CORRUPT: both halves are damaged. VERSION: a later release wrote it.
- * After the first two it may be written. */
+/* NOT_FOUND: there is no file. CORRUPT: both halves are damaged. VERSION: a later release wrote it.
+ * After the first two errors the file may still be written. */
 enum ppn_error node_release_read(struct node_release_file *file, const char *state_dir,
                                  struct keys_stored *stored, struct ppn_failure *failure) PPN_CHECK;
-/* It blocks. OK as soon as one half is on the disk. */
+/* Blocks. It returns OK if at least one half reached the disk. */
 enum ppn_error node_release_write(struct node_release_file *file, const struct keys_stored *stored,
                                   struct ppn_failure *failure) PPN_CHECK;
