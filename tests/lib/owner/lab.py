@@ -14,6 +14,9 @@ from model import NODES, PLACES, SETTINGS
 # Only a test that fails waits this long.
 PATIENCE_S = 600
 SUSPICION_S = 3
+# As in patience.sh: a daemon that gets no CPU for a second is taken for dead, until it answers again.
+TAKEN_FOR_DEAD = re.compile("cannot be reached|it is dead;|does not answer|it left the pool|has not reported its "
+                            "resources|not heard yet")
 CRASHES = (-4, -6, -7, -8, -11)
 
 
@@ -87,11 +90,12 @@ class Lab:
             self.succeeded.add(line.split()[0])
         return process.returncode, output, messages
 
-    def type(self, node, line):
+    def type(self, node, line, undisturbed=True):
         """Returns the exit code and all that was said. The owner follows the advice of a daemon that just started."""
         def attempt():
             code, output, messages = self.ppn(node, line)
             need(code == 0 or "at home (try again soon)" not in output + messages, messages)
+            need(code == 0 or not undisturbed or not TAKEN_FOR_DEAD.search(messages), messages)
             return code, output + messages
         return until(attempt)
 

@@ -96,6 +96,7 @@ class Game:
             self.lab.must(node, line)
         self.expect(what, until(lambda: self.lab.ask_guest(node, "probe")), expected)
         self.lab.must(node, "rm probe --yes")
+        until(lambda: need("probe" in [vm["name"] for vm in self.lab.get(node, "trash")["vms"]], "no trashed probe"))
         self.lab.must(node, "trash empty probe --yes")
         self.settle()
 
@@ -131,10 +132,10 @@ class Game:
 
     # ---- one step ----
 
-    def perform(self, node, command):
+    def perform(self, node, command, undisturbed):
         """Returns the exit code and what was said."""
         if not command.perform:
-            return self.lab.type(node, command.line)
+            return self.lab.type(node, command.line, undisturbed)
         try:
             command.perform(self.lab, node)
             return 0, ""
@@ -193,7 +194,8 @@ class Game:
         for command in commands:
             command.before(self)
         with ThreadPoolExecutor() as pool:
-            running = [pool.submit(self.perform, node, command) for node, command in zip(typed_on, commands)]
+            running = [pool.submit(self.perform, node, command, not accident)
+                       for node, command in zip(typed_on, commands)]
             damage = self.strike(accident, typed_on, commands, running) if accident else nothing
             results = [one.result() for one in running]
         self.worlds = outcomes(outcomes(self.worlds, self.judge(commands, results, accident)), [[damage]])
