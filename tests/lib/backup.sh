@@ -40,7 +40,8 @@ disk_of() { # NAME
 writes() { # NAME QEMU-IO-COMMAND...
     local commands=() command
     for command in "${@:2}"; do commands+=(-c "$command"); done
-    qemu-io "${commands[@]}" "$(disk_of "$1")" >/dev/null || fail "qemu-io"
+    # The daemon's helper may have the disk for a moment after a backup.
+    within 30 qemu-io "${commands[@]}" "$(disk_of "$1")" || fail "qemu-io"
 }
 switch_off() { # NAME
     does kill "$1"
@@ -48,7 +49,7 @@ switch_off() { # NAME
 }
 keep_disk() { qemu-img convert -U -O raw "$(disk_of "$1")" "$2" || fail "qemu-img convert"; } # NAME FILE
 is_restored_as() { # NAME RAW-FILE
-    within 30 folder_of "$1" || fail "$1 is not listed"
+    within 30 field_of "$1" id || fail "$1 is not listed"
     qemu-img compare -q -U -f qcow2 -F raw "$(folder_of "$1")/disk.qcow2" "$2" || fail "$1 has another disk than $2"
 }
 
@@ -65,6 +66,6 @@ nothing_is_staged() { within 150 has_nothing_staged || fail "left behind: $(stag
 keeps_secret() { # FILE
     local node
     for node in $(seq -f 'n%g' "$nodes"); do
-        ! { lab logs "$node"; on "$node" ppn tasks --json; } 2>&1 | grep -qFf "$1" || fail "$node shows a secret"
+        ! { lab logs "$node"; on "$node" ppn tasks --json; } 2>&1 | contains -Ff "$1" || fail "$node shows a secret"
     done
 }

@@ -10,7 +10,8 @@ import { promisify } from "node:util";
 import { type Browser, type BrowserContextOptions, errors, type Locator, type Page } from "playwright-core";
 import { launch, settled, SIZES } from "./chromium";
 
-const WAIT_MS = 120_000;
+/** Only a test that fails waits this long. On a busy machine a guest needs minutes to boot. */
+const WAIT_MS = 400_000;
 const POLL_MS = 500;
 
 const bin = process.env.PPN_BIN ?? "";

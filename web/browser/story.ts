@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Page } from "playwright-core";
 import type { Vm } from "../src/api/types";
 import { SIZES } from "./chromium";
@@ -31,11 +32,9 @@ function ask(page: Page, method: string, url: string): Promise<[number, string]>
   }, { method, url });
 }
 
-async function openVm(page: Page, kind: "Serial console" | "Screen"): Promise<void> {
+async function openVm(page: Page): Promise<void> {
   await go(page, "VMs");
   await page.getByRole("link", { name: "web" }).first().click();
-  await button(page, kind).click();
-  await terminal(page).getByText("Connected", { exact: true }).waitFor();
 }
 
 let commands = 0;
@@ -89,6 +88,8 @@ async function firstVm(page: Page): Promise<void> {
 }
 
 async function consoles(page: Page): Promise<void> {
+  // To ask the daemon is cheaper than to watch the page.
+  await until("the guest has booted", async () => (await ppn("n1", "logs", "web").catch(() => "")).includes("PPN-TINY ready"));
   await type(page, "printf '<%s src=x onerror=alert(1)><%s>bold\\n' img b");
   await terminal(page).getByText("<img src=x onerror=alert(1)><b>bold").waitFor();
   await assertNoMarkup(page);
@@ -102,23 +103,31 @@ async function consoles(page: Page): Promise<void> {
   await until("the screen shows a prompt", litPixels);
   const before = await litPixels();
   await screen.click();
-  await page.keyboard.type("touch /tmp/typed-on-screen\n", { delay: 60 });
+  // A key that is held while the machine stalls would repeat, so the pauses are between the keys.
+  for (const key of "touch /tmp/typed-on-screen\n") {
+    await page.keyboard.type(key);
+    await sleep(60);
+  }
   await until("the screen shows what was typed", async () => (await litPixels()) > before + 200);
   await button(page, "Serial console").click();
-  await type(page, "ls /tmp");
-  await terminal(page).getByText("typed-on-screen").waitFor();
+  await type(page, "until ls /tmp/typed-*; do sleep 1; done");
+  await terminal(page).getByText("typed-on-screen").last().waitFor();
 }
 
+/** The guest stays off afterwards. Its disk shows after the takeover what the revert did. */
 async function snapshot(page: Page): Promise<void> {
-  await type(page, "echo early >/disk/kept; sync");
+  await openVm(page);
+  await button(page, "Serial console").click();
+  await type(page, "echo kept-early >/disk/kept; sync");
   await button(page, "Take snapshot").click();
   await page.getByRole("dialog").getByLabel("Name").fill("one");
   await confirm(page, "Take snapshot");
-  await type(page, "echo late >/disk/kept; sync");
+  await type(page, "echo kept-late >/disk/kept; sync");
+  await button(page, "Stop").click();
+  await confirm(page, "Stop");
+  await button(page, "Start").waitFor();
   await button(page, "Revert to one").click();
   await confirm(page, "Revert");
-  await type(page, "echo reverted-$(cat /disk/kept)");
-  assert.match(await terminal(page).innerText(), /reverted-early/);
 }
 
 async function otherScreens(page: Page): Promise<void> {
@@ -187,7 +196,7 @@ async function lookOnly(here: Visit, owner: Page): Promise<void> {
   assert.equal(await button(phone, /^(Stop|Serial console|Take snapshot)$/).count(), 0);
   const refused = [["POST", "/v1/vms/web/kill"], ["GET", "/v1/vms/web/logs"], ["POST", "/web/tickets"], ["POST", "/v1/invites"], ["POST", "/web/commands/device-right"]] as const;
   for (const [method, url] of refused) assert.equal((await ask(phone, method, url))[0], 403, url);
-  assert.equal((await vm())?.state, "running");
+  await until("the VM still runs", async () => (await vm())?.state === "running");
 
   await button(owner, "Change the right of phone").click();
   await owner.getByRole("radio", { name: "Reach VMs" }).check();
@@ -197,9 +206,7 @@ async function lookOnly(here: Visit, owner: Page): Promise<void> {
 }
 
 async function takeover(page: Page): Promise<void> {
-  const since = Date.now();
-  await ppn("n1", "protect", "web", "--every", "2s");
-  await until("the copy is new", async () => ((await vm())?.copy_unix_ms ?? 0) > since);
+  await until("the copy is new", () => ppn("n1", "protect", "web").then(() => true, () => false));
   await go(page, "Home");
   await heading(page, "If n1 fails");
   // The devices' tunnels and the only admin key stand in the way.
@@ -213,10 +220,13 @@ async function takeover(page: Page): Promise<void> {
   await assertAccessible(page);
   await button(page, "Take over").click();
   await confirm(page, "Take over 1 VM");
-  assert.equal((await vm())?.node, "n1");
-  await openVm(page, "Serial console");
-  await type(page, "echo survived-$(cat /disk/kept)");
-  assert.match(await terminal(page).innerText(), /survived-early/);
+  await until("n1 has the VM", async () => (await vm())?.node === "n1");
+  const disk = `/run/ppn-lab/${process.env.PPN_LAB_NAME ?? ""}/nodes/n1/state/vms/${(await vm())?.id ?? ""}/disk.qcow2`;
+  await run("qemu-img", "convert", "-U", "-O", "raw", disk, join(folder, "disk.raw"));
+  assert.equal(await run("grep", "-aoE", "kept-(early|late)", join(folder, "disk.raw")), "kept-early\n");
+  await openVm(page);
+  await button(page, "Start").click();
+  await until("the VM runs again", async () => (await vm())?.state === "running");
 }
 
 await visit("n1", async (here) => {
@@ -234,10 +244,10 @@ await visit("n1", async (here) => {
   await here.step("a machine is admitted by its six words", () => admit(page));
   await here.step("the first VM, from an upload", () => firstVm(page));
   await here.step("typing in both consoles", () => consoles(page));
-  await here.step("snapshot and revert", () => snapshot(page));
   await here.step("another site is refused", () => foreignOrigin(here, page));
   await here.step("the other screens, and markup in a label", () => otherScreens(page));
   await here.step("a device gets its code", () => addDevice(page));
   await here.step("a device that may only look", () => lookOnly(here, page));
+  await here.step("snapshot, stop and revert", () => snapshot(page));
   await here.step("a machine dies and is taken over", () => takeover(page));
 });
