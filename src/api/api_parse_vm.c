@@ -223,7 +223,7 @@ static enum ppn_error parse(const struct api_call *call, struct api_run *run, bo
     struct ppn_failure cause;
     demand->memory_bytes = memory_bytes_default;
     demand->vcpus = 1;
-    spec->config.protection.copy = PPN_COPY_OWN;
+    spec->config.protection.copy = PPN_REPLICA_OWN;
     (void)ppn_text_copy(spec->config.user, sizeof(spec->config.user), "ppn");
     read_id(&fields, &spec->id, !question);
     if (!api_fields_has(&fields, "image") && !api_fields_has(&fields, "iso"))

@@ -51,7 +51,7 @@ struct api_vm_view {
     const char *asked_by;  /* the machine on which somebody asked for it */
     bool by_id_only;       /* no machine with `operate` stands for its name */
     bool node_down;        /* its node is dead: info is the last that was heard */
-    int64_t clock_lead_ms; /* taken off copy_unix_ms, because its node's clock is ahead */
+    int64_t clock_lead_ms; /* taken off replica_unix_ms, because its node's clock is ahead */
 };
 
 /* A published port. */

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "backup/backup_link.h"
-#include "backup/backup_terms.h"
+#include "backup/backup_validate.h"
 #include "backup/flow.h"
 #include "base/features.h"
 #include "base/log.h"
@@ -48,16 +48,16 @@ struct node_backup {
     enum step step;
     struct os_timer timer;
     struct ppn_instant until;
-    struct restic_place place;
+    struct restic_repository repo;
     struct restic_snapshot parent, made; /* the parent is complete, or there is none */
     bool sweep, stepping;
-    enum vm_track_kind kind;
+    enum vm_increment_kind kind;
     uint32_t rounds;
     struct node_backup_link link;
     struct node_vm listed; /* the VM's list entry when the round began */
     json_t *taken;         /* the source's answer */
     enum node_backup_file pulled;
-    char paths[NODE_BACKUP_SUMS + 1][FILE_PATH];
+    char paths[NODE_BACKUP_CHECKSUMS + 1][FILE_PATH];
     struct node_restic *job;
     struct node_pull *pull;
 };
@@ -104,7 +104,7 @@ static void close_backup(void *context, struct node_task *task)
         at = &(*at)->next;
     *at = backup->next;
     node_task_set_work(task, NULL);
-    sodium_memzero(&backup->place, sizeof(backup->place));
+    sodium_memzero(&backup->repo, sizeof(backup->repo));
     free(backup);
 }
 
@@ -119,11 +119,11 @@ static void end(struct node_backup *backup, const struct ppn_failure *failure, j
     struct node_backups *backups = backup->backups;
     struct node_task *task = backup->task;
     struct restic_snapshot made = backup->made;
-    char place[RESTIC_LOCATION_MAX + 1];
+    char repo[RESTIC_LOCATION_MAX + 1];
     struct node_backup_outcome outcome = {
-        *node_task_id(task), made.vm, place, failure == NULL ? made.id : NULL,
+        *node_task_id(task), made.vm, repo, failure == NULL ? made.id : NULL,
         made.unix_ms,        failure};
-    (void)ppn_text_copy(place, sizeof(place), location_of(task));
+    (void)ppn_text_copy(repo, sizeof(repo), location_of(task));
     close_backup(backups, task);
     node_task_end(task, failure, result);
     if (backups->ended != NULL)
@@ -182,7 +182,7 @@ static void try_again(struct node_backup *backup, const struct ppn_failure *caus
     if (whole) {
         node_task_note(backup->task, "The last backup is damaged, so the whole disk is read.");
         backup->parent.complete = false;
-        backup->kind = VM_TRACK_FLAT;
+        backup->kind = VM_INCREMENT_FLAT;
     }
     go_to(backup, TAKE);
 }
@@ -208,14 +208,14 @@ static void choose_parent(struct node_backup *backup, const struct node_restic_r
             backup->parent = *snapshot;
     }
     backup->made.sequence = backup->parent.sequence + 1;
-    backup->kind = backup->parent.complete ? VM_TRACK_CHANGES : VM_TRACK_FLAT;
+    backup->kind = backup->parent.complete ? VM_INCREMENT_CHANGES : VM_INCREMENT_FLAT;
 }
 
 static void succeed(struct node_backup *backup, const json_t *answer)
 {
     struct restic_snapshot *made = &backup->made;
     json_int_t stored = json_integer_value(json_object_get(answer, "stored_bytes"));
-    const char *place = backup->place.location.text;
+    const char *repo = backup->repo.location.text;
     struct restic_snapshot listed;
     if (!restic_snapshot_read(json_object_get(answer, "snapshot"), &listed)) {
         fail(backup, &(struct ppn_failure){PPN_ERROR_IO, "ppn-backup named no snapshot"});
@@ -225,8 +225,8 @@ static void succeed(struct node_backup *backup, const json_t *answer)
     end(backup, NULL,
         json_pack("{s:o, s:{s:s, s:s, s:I, s:I, s:I}}", "message",
                   json_sprintf("%s is backed up to %s: %" PRId64 " of %" PRIu64 " MiB were new.",
-                               made->name, place, (int64_t)stored >> 20, made->data_bytes >> 20),
-                  "backup", "id", made->id, "place", place, "time_unix_ms",
+                               made->name, repo, (int64_t)stored >> 20, made->data_bytes >> 20),
+                  "backup", "id", made->id, "place", repo, "time_unix_ms",
                   (json_int_t)made->unix_ms, "data_bytes", (json_int_t)made->data_bytes,
                   "new_bytes", stored));
 }
@@ -251,7 +251,7 @@ static void on_restic(void *context, const struct node_restic_result *result,
 
 static void run_restic(struct node_backup *backup, json_t *order)
 {
-    struct node_restic_request request = {&backup->place, backup, on_restic, on_progress};
+    struct node_restic_request request = {&backup->repo, backup, on_restic, on_progress};
     if (backup->parent.complete &&
         json_object_set_new(order, "parent", restic_snapshot_json(&backup->parent)) != 0) {
         json_decref(order);
@@ -344,10 +344,10 @@ static bool read_taken(struct node_backup *backup, const json_t *answer)
     backup->made.format = (uint32_t)vm_manifest_version(&config);
     if (vm_manifest_contradiction(backup->made.format, &config) != NULL)
         return false;
-    if (node_backup_terms(backup->backups->flows->pool, &backup->listed, &config) &&
+    if (node_backup_validate_config(backup->backups->flows->pool, &backup->listed, &config) &&
         json_object_set_new(manifest, "config", vm_config_to_json(&config)) != 0)
         return false;
-    return backup->kind == VM_TRACK_CHANGES || path_of(backup, NODE_BACKUP_INCREMENT) != NULL;
+    return backup->kind == VM_INCREMENT_CHANGES || path_of(backup, NODE_BACKUP_INCREMENT) != NULL;
 }
 
 static void on_news(void *context, const json_t *answer, const struct ppn_failure *failure)
@@ -362,9 +362,9 @@ static void on_news(void *context, const json_t *answer, const struct ppn_failur
             try_again(backup, failure, false);
         else
             fail(backup, failure);
-    } else if (strcmp(state, "unknown-point") == 0 && backup->kind == VM_TRACK_CHANGES) {
+    } else if (strcmp(state, "unknown-point") == 0 && backup->kind == VM_INCREMENT_CHANGES) {
         node_backup_link_close(&backup->link);
-        backup->kind = VM_TRACK_DIFFERENCES;
+        backup->kind = VM_INCREMENT_DIFFERENCES;
         go_to(backup, SUMS);
     } else if (strcmp(state, "ready") == 0 && read_taken(backup, answer)) {
         go_to(backup, is_local(backup) ? STORE : FETCH);
@@ -391,7 +391,7 @@ static void drop_plain_parent(struct node_backup *backup, const struct node_vm *
     node_task_note(backup->task, "The VM is encrypted now, so its whole disk is stored. The "
                                  "password of the place alone still opens its earlier backups.");
     backup->parent.complete = false;
-    backup->kind = VM_TRACK_FLAT;
+    backup->kind = VM_INCREMENT_FLAT;
 }
 
 static void take(struct node_backup *backup)
@@ -423,12 +423,12 @@ static void take(struct node_backup *backup)
     drop_plain_parent(backup, &vm);
     struct node_backup_question question = {.kind = backup->kind, .point = backup->parent.point};
     const char *sums =
-        backup->kind == VM_TRACK_DIFFERENCES ? backup->paths[NODE_BACKUP_SUMS] : NULL;
+        backup->kind == VM_INCREMENT_DIFFERENCES ? backup->paths[NODE_BACKUP_CHECKSUMS] : NULL;
     /* The time is read before the source acts, so the data is never older than its date. */
     backup->made.unix_ms = os_clock_wall().unix_ms;
     backup->listed = vm;
     node_backup_name(flows->pool, &vm, backup->made.name);
-    restic_place_key(backup->place.location.text, question.place);
+    restic_repository_key(backup->repo.location.text, question.repo);
     if (node_backup_link_open(&backup->link, &vm.node, &backup->made.vm, &question, sums, &failure))
         fail(backup, &failure);
 }
@@ -441,13 +441,14 @@ static void begin_work(struct node_backup *backup)
     const struct node_pool *pool = backups->flows->pool;
     struct ppn_failure failure;
     char folder[FILE_PATH];
-    if (node_place_find(backups, location_of(backup->task), &backup->place, &failure) != PPN_OK ||
-        node_place_check_runner(pool, &backup->place, &pool->identity.id, &failure) != PPN_OK) {
+    if (node_repository_find(backups, location_of(backup->task), &backup->repo, &failure) !=
+            PPN_OK ||
+        node_repository_check_runner(pool, &backup->repo, &pool->identity.id, &failure) != PPN_OK) {
         wait_or_fail(backup, &failure);
         return;
     }
     folder_of(backups, folder);
-    for (enum node_backup_file file = 0; file <= NODE_BACKUP_SUMS; file++)
+    for (enum node_backup_file file = 0; file <= NODE_BACKUP_CHECKSUMS; file++)
         (void)snprintf(backup->paths[file], FILE_PATH, "%.*s/%s", FILE_PATH - 16, folder,
                        file_names[file]);
     backup->made.pool = pool->network;
@@ -466,7 +467,7 @@ static void do_step(void *context)
         run_restic(backup, json_pack("{s:s}", "verb", "list"));
     else if (backup->step == SUMS)
         run_restic(backup, json_pack("{s:s, s:s}", "verb", "sums", "output",
-                                     backup->paths[NODE_BACKUP_SUMS]));
+                                     backup->paths[NODE_BACKUP_CHECKSUMS]));
     else if (backup->step == TAKE)
         take(backup);
     else if (backup->step == FETCH)
@@ -515,7 +516,7 @@ static const struct node_task_kind kind = {.name = NODE_BACKUP_KIND,
                                            .close = close_backup};
 
 void node_backup_describe(const struct ppn_request_id *vm, const char *name,
-                          const struct restic_place *place, struct node_task_request *request)
+                          const struct restic_repository *repo, struct node_task_request *request)
 {
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(vm, id);
@@ -525,7 +526,7 @@ void node_backup_describe(const struct ppn_request_id *vm, const char *name,
     request->step = (struct node_task_step){
         .name = steps[WAIT].name,
         .text = steps[WAIT].text,
-        .state = json_pack("{s:s, s:s}", "vm", id, "place", place->location.text)};
+        .state = json_pack("{s:s, s:s}", "vm", id, "place", repo->location.text)};
 }
 
 struct node_backups *node_backups_open(const struct node_flows *flows, struct node_shared *shared)
@@ -537,8 +538,8 @@ struct node_backups *node_backups_open(const struct node_flows *flows, struct no
     backups->shared = shared;
     backups->restics = node_restics_open(backups->flows);
     backups->sources = node_backup_sources_open(backups->flows);
-    backups->errands = node_errand_host_open(backups->flows, backups->restics);
-    if (backups->restics == NULL || backups->sources == NULL || backups->errands == NULL) {
+    backups->remote_jobs = node_remote_job_host_open(backups->flows, backups->restics);
+    if (backups->restics == NULL || backups->sources == NULL || backups->remote_jobs == NULL) {
         node_backups_close(backups);
         return NULL;
     }
@@ -551,8 +552,8 @@ void node_backups_close(struct node_backups *backups)
 {
     if (backups == NULL)
         return;
-    node_places_close(backups);
-    node_errand_host_close(backups->errands);
+    node_repositories_close(backups);
+    node_remote_job_host_close(backups->remote_jobs);
     node_restics_close(backups->restics);
     node_backup_sources_close(backups->sources);
     free(backups);
@@ -573,9 +574,9 @@ struct node_backup_sources *node_backups_sources(const struct node_backups *back
     return backups->sources;
 }
 
-struct node_errand_host *node_backups_errands(const struct node_backups *backups)
+struct node_remote_job_host *node_backups_remote_jobs(const struct node_backups *backups)
 {
-    return backups->errands;
+    return backups->remote_jobs;
 }
 
 void node_backups_listen(struct node_backups *backups,

@@ -30,8 +30,8 @@
  *   any disk involved is full       the task fails, and what it wrote is removed */
 
 #include "backup/backup_source.h"
-#include "backup/errand_host.h"
-#include "backup/place.h"
+#include "backup/remote_job_host.h"
+#include "backup/repository.h"
 #include "backup/restic.h"
 #include "node/pool/flows.h"
 #include "node/tasks/tasks.h"
@@ -48,16 +48,16 @@ void node_backups_close(struct node_backups *backups);
 const struct node_flows *node_backups_flows(const struct node_backups *backups);
 struct node_restics *node_backups_restics(const struct node_backups *backups);
 struct node_backup_sources *node_backups_sources(const struct node_backups *backups);
-struct node_errand_host *node_backups_errands(const struct node_backups *backups);
+struct node_remote_job_host *node_backups_remote_jobs(const struct node_backups *backups);
 
 /* Fills in the request for node_task_begin, except for its id and asker. `name` must live as long
  * as the request. */
 void node_backup_describe(const struct ppn_request_id *vm, const char *name,
-                          const struct restic_place *place, struct node_task_request *request);
+                          const struct restic_repository *repo, struct node_task_request *request);
 
 struct node_backup_outcome {
     struct ppn_request_id task, vm;
-    const char *place;                 /* the repository's location */
+    const char *repo;                  /* the repository's location */
     const char *snapshot;              /* NULL after a failure */
     int64_t unix_ms;                   /* when the data was captured */
     const struct ppn_failure *failure; /* NULL: the backup is complete */

@@ -85,7 +85,7 @@ enum ppn_error node_backup_link_open(struct node_backup_link *link,
     link->question.verb = NODE_BACKUP_BEGIN;
     os_random_bytes(&link->question.round, sizeof(link->question.round));
     link->sums = sums;
-    struct ppn_hash key = node_backup_file_key(&link->question.round, NODE_BACKUP_SUMS);
+    struct ppn_hash key = node_backup_file_key(&link->question.round, NODE_BACKUP_CHECKSUMS);
     if (sums != NULL && !is_local(link) &&
         node_transfer_offer(link->flows->transfers, &key, source, sums, failure) != PPN_OK)
         return failure->code;
@@ -101,7 +101,7 @@ enum ppn_error node_backup_link_open(struct node_backup_link *link,
 
 void node_backup_link_close(struct node_backup_link *link)
 {
-    struct ppn_hash key = node_backup_file_key(&link->question.round, NODE_BACKUP_SUMS);
+    struct ppn_hash key = node_backup_file_key(&link->question.round, NODE_BACKUP_CHECKSUMS);
     struct ppn_failure unheard;
     if (!link->open)
         return;

@@ -20,7 +20,7 @@ enum {
 
 static const char *const verbs[] = {"begin", "look", "end", NULL};
 static const char *const kinds[] = {"changes", "differences", "overlay", "flat", NULL};
-_Static_assert(VM_TRACK_CHANGES == 0 && VM_TRACK_DIFFERENCES == 1 && VM_TRACK_FLAT == 3,
+_Static_assert(VM_INCREMENT_CHANGES == 0 && VM_INCREMENT_DIFFERENCES == 1 && VM_INCREMENT_FLAT == 3,
                "as above");
 
 struct node_backup_sources {
@@ -35,10 +35,10 @@ struct round {
     struct ppn_node_id runner;
     struct ppn_request_id vm;
     struct node_backup_question question;
-    char sink[VM_TRACK_SINK_MAX + 1];
+    char consumer[VM_INCREMENT_CONSUMER_MAX + 1];
     char sums[OS_PATH_MAX]; /* the pulled checksum file, or "" */
     struct node_pull *pull;
-    struct vm_track_round *taking;
+    struct vm_increment_round *taking;
     json_t *answer; /* set once the increment is taken */
     struct ppn_failure failure;
     struct ppn_instant heard;
@@ -51,7 +51,7 @@ json_t *node_backup_question_json(const struct node_backup_question *question)
     ppn_request_id_text(&question->round, round);
     ppn_request_id_text(&question->point, point);
     return json_pack("{s:s, s:s, s:s, s:s, s:s}", "verb", verbs[question->verb], "round", round,
-                     "place", question->place, "kind", kinds[question->kind], "point", point);
+                     "place", question->repo, "kind", kinds[question->kind], "point", point);
 }
 
 static int index_of(const char *const *words, const char *word)
@@ -66,7 +66,7 @@ bool node_backup_question_read(const json_t *object, struct node_backup_question
 {
     const char *texts[5];
     static const char *const keys[] = {"verb", "kind", "round", "point", "place"};
-    uint8_t key[RESTIC_PLACE_KEY_TEXT / 2];
+    uint8_t key[RESTIC_REPOSITORY_KEY_TEXT / 2];
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         texts[i] = json_string_value(json_object_get(object, keys[i]));
         if (texts[i] == NULL)
@@ -74,12 +74,12 @@ bool node_backup_question_read(const json_t *object, struct node_backup_question
     }
     int verb = index_of(verbs, texts[0]), kind = index_of(kinds, texts[1]);
     question->verb = (enum node_backup_verb)verb;
-    question->kind = (enum vm_track_kind)kind;
-    return verb >= 0 && kind >= 0 && kind != VM_TRACK_OVERLAY &&
+    question->kind = (enum vm_increment_kind)kind;
+    return verb >= 0 && kind >= 0 && kind != VM_INCREMENT_OVERLAY &&
            ppn_request_id_parse(texts[2], &question->round) == PPN_OK &&
            ppn_request_id_parse(texts[3], &question->point) == PPN_OK &&
            ppn_unhex(texts[4], key, sizeof(key)) == PPN_OK &&
-           ppn_text_copy(question->place, sizeof(question->place), texts[4]);
+           ppn_text_copy(question->repo, sizeof(question->repo), texts[4]);
 }
 
 struct ppn_hash node_backup_file_key(const struct ppn_request_id *round, enum node_backup_file file)
@@ -92,7 +92,7 @@ static bool is_local(const struct round *round)
     return ppn_node_id_equal(&round->runner, &round->sources->flows->pool->identity.id);
 }
 
-static void remove_sums(struct round *round)
+static void remove_checksums(struct round *round)
 {
     struct ppn_failure failure;
     if (round->sums[0] != '\0' && os_file_remove(round->sums, &failure) != PPN_OK)
@@ -113,9 +113,9 @@ static void end_round(void *context)
     }
     os_timer_stop(&round->silence);
     node_pull_forget(round->pull);
-    vm_track_cancel(round->taking);
-    vm_track_discard(flows->host, &round->vm, round->sink);
-    remove_sums(round);
+    vm_increment_cancel(round->taking);
+    vm_increment_discard(flows->host, &round->vm, round->consumer);
+    remove_checksums(round);
     json_decref(round->answer);
     free(round);
 }
@@ -139,10 +139,10 @@ static void on_taken(void *context, const struct vm_increment *increment,
     struct ppn_vm_info info;
     char point[PPN_UUID_TEXT];
     round->taking = NULL;
-    remove_sums(round);
+    remove_checksums(round);
     if (failure != NULL) {
         round->failure = *failure;
-    } else if (increment->outcome == VM_TRACK_UNKNOWN_POINT) {
+    } else if (increment->outcome == VM_INCREMENT_UNKNOWN_POINT) {
         round->answer = json_pack("{s:s}", "state", "unknown-point");
     } else if (vm_host_find(round->sources->flows->host, &round->vm, &info)) {
         ppn_request_id_text(&increment->point, point);
@@ -151,7 +151,7 @@ static void on_taken(void *context, const struct vm_increment *increment,
             "disk_bytes", (json_int_t)increment->disk_bytes, "frozen", increment->frozen, "stopped",
             info.status.state == PPN_VM_STOPPED, "no_cloud_init", info.status.no_cloud_init,
             "config", vm_config_to_json(&info.config));
-        if (increment->outcome == VM_TRACK_TAKEN) {
+        if (increment->outcome == VM_INCREMENT_TAKEN) {
             add_file(round, "increment", NODE_BACKUP_INCREMENT, increment->path);
             add_file(round, "pack", NODE_BACKUP_PACK, increment->pack_path);
         }
@@ -162,21 +162,21 @@ static void on_taken(void *context, const struct vm_increment *increment,
 
 static void take(struct round *round, const char *sums)
 {
-    struct vm_track_request request = {.vm = round->vm,
-                                       .sink = round->sink,
-                                       .block_bytes = RESTIC_PIECE_BYTES,
-                                       .kind = round->question.kind,
-                                       .point = round->question.point,
-                                       .sums_path = sums,
-                                       .freeze = true,
-                                       .patience = ppn_seconds(OCCUPIED_S),
-                                       .done = on_taken,
-                                       .context = round};
-    if (vm_track_take(round->sources->flows->host, &request, &round->taking, &round->failure))
+    struct vm_increment_request request = {.vm = round->vm,
+                                           .consumer = round->consumer,
+                                           .block_bytes = RESTIC_PIECE_BYTES,
+                                           .kind = round->question.kind,
+                                           .point = round->question.point,
+                                           .checksums_path = sums,
+                                           .freeze = true,
+                                           .patience = ppn_seconds(OCCUPIED_S),
+                                           .done = on_taken,
+                                           .context = round};
+    if (vm_increment_take(round->sources->flows->host, &request, &round->taking, &round->failure))
         round->taking = NULL;
 }
 
-static void on_sums(void *context, const struct ppn_failure *failure)
+static void on_checksums(void *context, const struct ppn_failure *failure)
 {
     struct round *round = context;
     round->pull = NULL;
@@ -186,20 +186,20 @@ static void on_sums(void *context, const struct ppn_failure *failure)
         take(round, round->sums);
 }
 
-static void pull_sums(struct round *round)
+static void pull_checksums(struct round *round)
 {
     const struct node_backup_sources *sources = round->sources;
     char name[PPN_UUID_TEXT];
     ppn_request_id_text(&round->question.round, name);
     (void)snprintf(round->sums, sizeof(round->sums), "%s/%s", sources->folder, name);
     struct node_pull_config config = {
-        .key = node_backup_file_key(&round->question.round, NODE_BACKUP_SUMS),
+        .key = node_backup_file_key(&round->question.round, NODE_BACKUP_CHECKSUMS),
         .from = round->runner,
         .path = round->sums,
         .patience = ppn_seconds(NODE_BACKUP_PATIENCE_S),
-        .max_bytes = 2 * vm_sums_offset(RESTIC_PIECES_MAX),
+        .max_bytes = 2 * vm_checksums_offset(RESTIC_PIECES_MAX),
         .context = round,
-        .done = on_sums};
+        .done = on_checksums};
     if (os_directory_make_all(sources->folder, 0700, &round->failure) != PPN_OK ||
         node_pull_start(sources->flows->transfers, &config, &round->pull, &round->failure) !=
             PPN_OK)
@@ -214,8 +214,8 @@ static enum ppn_error make_room(struct node_backup_sources *sources, const struc
     char scratch[PPN_FINGERPRINT_TEXT];
     uint32_t count = 0;
     for (struct round *round = sources->first, *next; round != NULL; round = next) {
-        bool rival =
-            ppn_request_id_equal(&round->vm, &wanted->vm) && strcmp(round->sink, wanted->sink) == 0;
+        bool rival = ppn_request_id_equal(&round->vm, &wanted->vm) &&
+                     strcmp(round->consumer, wanted->consumer) == 0;
         bool silent = !is_local(round) &&
                       ppn_due(ppn_after(round->heard, ppn_seconds(RIVAL_S)), os_now(pool->loop));
         next = round->next;
@@ -258,8 +258,8 @@ static struct round *begin(struct node_backup_sources *sources, const struct rou
     round->next = sources->first;
     sources->first = round;
     os_timer_init(&round->silence, sources->flows->pool->loop, end_round, round);
-    if (round->question.kind == VM_TRACK_DIFFERENCES && sums == NULL)
-        pull_sums(round);
+    if (round->question.kind == VM_INCREMENT_DIFFERENCES && sums == NULL)
+        pull_checksums(round);
     else
         take(round, sums);
     return round;
@@ -275,7 +275,7 @@ json_t *node_backup_source_answer(struct node_backup_sources *sources,
     while (round != NULL && !(ppn_request_id_equal(&round->question.round, &question->round) &&
                               ppn_node_id_equal(&round->runner, runner)))
         round = round->next;
-    (void)snprintf(wanted.sink, sizeof(wanted.sink), "backup-%s", question->place);
+    (void)snprintf(wanted.consumer, sizeof(wanted.consumer), "backup-%s", question->repo);
     (void)ppn_fail(failure, PPN_ERROR_STALE, "%s has lost the changes that it had collected",
                    sources->flows->pool->name);
     if (round == NULL && question->verb == NODE_BACKUP_BEGIN)

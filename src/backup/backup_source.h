@@ -10,9 +10,9 @@
 
 #include <jansson.h>
 
-#include "backup/restic/restic_place.h"
+#include "backup/restic/restic_repository.h"
 #include "node/pool/flows.h"
-#include "vm/increment/vm_track.h"
+#include "vm/increment/vm_increment.h"
 
 struct node_backup_sources;
 
@@ -22,13 +22,13 @@ enum {
 };
 
 enum node_backup_verb { NODE_BACKUP_BEGIN, NODE_BACKUP_LOOK, NODE_BACKUP_END };
-enum node_backup_file { NODE_BACKUP_INCREMENT, NODE_BACKUP_PACK, NODE_BACKUP_SUMS };
+enum node_backup_file { NODE_BACKUP_INCREMENT, NODE_BACKUP_PACK, NODE_BACKUP_CHECKSUMS };
 
 struct node_backup_question {
     enum node_backup_verb verb;
     struct ppn_request_id round; /* a random id */
-    char place[RESTIC_PLACE_KEY_TEXT];
-    enum vm_track_kind kind;
+    char repo[RESTIC_REPOSITORY_KEY_TEXT];
+    enum vm_increment_kind kind;
     struct ppn_request_id point;
 };
 

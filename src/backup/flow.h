@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The state of the backup service, which backup.c and place.c share. */
+/* The state of the backup service, which backup.c and repository.c share. */
 
 #include "node/pool/flows.h"
 
@@ -12,8 +12,8 @@ struct node_backups {
     struct node_shared *shared;
     struct node_restics *restics;
     struct node_backup_sources *sources;
-    struct node_errand_host *errands;
-    struct node_place_change *changes;
+    struct node_remote_job_host *remote_jobs;
+    struct node_repository_change *changes;
     struct node_backup *first; /* the running backup, followed by the waiting ones */
     void (*ended)(void *context, const struct node_backup_outcome *outcome);
     void *ended_context;

@@ -100,7 +100,7 @@ static void on_changed(void *context)
 
 const struct report_event *node_report_find(const struct node_report *report,
                                             const struct ppn_request_id *vm, enum report_kind kind,
-                                            const char *place)
+                                            const char *repo)
 {
     static const struct report_event none;
     const struct report_event *found = &none;
@@ -116,18 +116,18 @@ const struct report_event *node_report_find(const struct node_report *report,
     for (; low < report->count && by_vm(&report->events[low], &key) == 0; low++) {
         const struct report_event *event = &report->events[low];
         if (event->kind == kind && event->order > found->order &&
-            (place == NULL || strcmp(event->place, place) == 0))
+            (repo == NULL || strcmp(event->repo, repo) == 0))
             found = event;
     }
     return found;
 }
 
-uint64_t node_report_last_made(const struct node_report *report, const char *place)
+uint64_t node_report_last_made(const struct node_report *report, const char *repo)
 {
     uint64_t last = 0;
     for (size_t i = 0; i < report->count; i++) {
         const struct report_event *event = &report->events[i];
-        if (event->kind == REPORT_MADE && event->order > last && strcmp(event->place, place) == 0)
+        if (event->kind == REPORT_MADE && event->order > last && strcmp(event->repo, repo) == 0)
             last = event->order;
     }
     return last;
@@ -162,7 +162,7 @@ static void make_way(struct node_report *report, const struct report_event *even
         const struct report_event *old = &report->events[i];
         bool gone =
             search.listed != NULL && !search.listed[i] && !ppn_request_id_equal(&old->vm, &no_vm);
-        bool replaced = by_vm(old, event) == 0 && strcmp(old->place, event->place) == 0;
+        bool replaced = by_vm(old, event) == 0 && strcmp(old->repo, event->repo) == 0;
         if (!old->own || old->kind != event->kind || !(gone || replaced))
             report->events[kept++] = *old;
     }

@@ -28,7 +28,7 @@ void node_report_add(struct node_report *report, struct report_event event);
  * and a NULL key about any repository. The result is valid until the next add or loop turn. */
 const struct report_event *node_report_find(const struct node_report *report,
                                             const struct ppn_request_id *vm, enum report_kind kind,
-                                            const char *place);
+                                            const char *repo);
 /* The order of the latest backup of any VM at this repository; 0: there is none. */
-uint64_t node_report_last_made(const struct node_report *report, const char *place);
+uint64_t node_report_last_made(const struct node_report *report, const char *repo);
 bool node_report_empty(const struct node_report *report);

@@ -17,14 +17,15 @@ const char *const report_kind_words[REPORT_KINDS] = {
 
 static const struct ppn_field rows[] = {
     {EVENT(vm, "vm", BYTES)},
-    {EVENT(place, "place", TEXT)},
+    {EVENT(repo, "place", TEXT)},
     {EVENT(order, "order", NUMBER), .max = INT64_MAX},
     {EVENT(at_ms, "at", NUMBER), .max = BACKUP_TIME_MAX_MS},
     {EVENT(data_ms, "data", NUMBER), .max = BACKUP_TIME_MAX_MS},
     {EVENT(first_ms, "first", NUMBER), .max = BACKUP_TIME_MAX_MS},
     {EVENT(snapshot, "snapshot", TEXT)},
     {EVENT(boot_s, "boot_s", NUMBER), .max = UINT32_MAX},
-    {EVENT(sign, "sign", WORD), .max = VM_PROOF_CLOUD_INIT, .words = vm_proof_sign_words},
+    {EVENT(sign, "sign", WORD), .max = VM_BOOT_VERDICT_CLOUD_INIT,
+     .words = vm_boot_verdict_sign_words},
     {EVENT(note, "note", TEXT)},
 };
 static const struct ppn_fields fields = {rows, sizeof(rows) / sizeof(rows[0])};

@@ -5,18 +5,18 @@
 
 #include <jansson.h>
 
-#include "backup/restic/restic_place.h"
+#include "backup/restic/restic_repository.h"
 #include "base/id.h"
 #include "base/vm.h"
-#include "vm/core/vm_proof.h"
+#include "vm/core/vm_boot_verdict.h"
 
 /* The names in report_kind_words are stored, and must not change. */
 enum report_kind {
     REPORT_MADE,
     REPORT_FAILED, /* without a VM: the repository is at fault */
-    REPORT_PROVEN,
-    REPORT_DISPROVEN,
-    REPORT_UNTRIED, /* a restore test reached no verdict */
+    REPORT_TEST_PASSED,
+    REPORT_TEST_FAILED,
+    REPORT_TEST_INCONCLUSIVE, /* a restore test reached no verdict */
     /* These are about a repository. If the event has a note, the work failed. */
     REPORT_THINNED, /* retention ran */
     REPORT_FORGOT,  /* retention deleted backups */
@@ -31,14 +31,14 @@ enum { REPORT_SNAPSHOT_TEXT = 17 }; /* the start of a snapshot's id */
 struct report_event {
     struct ppn_request_id vm;
     enum report_kind kind;
-    char place[RESTIC_PLACE_KEY_TEXT];
+    char repo[RESTIC_REPOSITORY_KEY_TEXT];
     uint64_t order;
     int64_t at_ms;    /* by the writer's clock */
     int64_t data_ms;  /* MADE, TEST_PASSED: when the data was captured. WAITED: the time waited */
     int64_t first_ms; /* MADE: at_ms of the VM's first backup there. WAITED: since when */
     char snapshot[REPORT_SNAPSHOT_TEXT];
     uint32_t boot_s;
-    enum vm_proof_sign sign;
+    enum vm_boot_verdict_sign sign;
     char note[PPN_PROTECTION_NOTE_MAX + 1];
     bool own; /* this node wrote it; not stored */
 };

@@ -9,8 +9,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "backup/errand.h"
 #include "backup/question.h"
+#include "backup/remote_job.h"
 #include "backup/restic/restic_order.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
@@ -43,7 +43,7 @@ struct node_restic {
     bool light; /* it skips the queue */
     struct os_child *child;
     int progress;
-    struct node_errand *errand; /* a remote job has no child */
+    struct node_remote_job *remote; /* a remote job has no child */
 };
 
 static void free_job(struct node_restics *restics, struct node_restic *job)
@@ -55,7 +55,7 @@ static void free_job(struct node_restics *restics, struct node_restic *job)
     os_timer_after(&restics->timer, ppn_ms(0));
     if (job->progress >= 0)
         close(job->progress);
-    node_errand_close(job->errand);
+    node_remote_job_close(job->remote);
     json_decref(job->order);
     free(job);
 }
@@ -107,8 +107,8 @@ static enum ppn_error take_files(const json_t *order, const json_t *answer,
     enum ppn_error error = PPN_OK;
     if (disk != NULL && lchown(disk, geteuid(), getegid()) != 0)
         return ppn_fail(failure, os_errno(errno), "%s: %s", disk, strerror(errno));
-    for (enum vm_small small = 0; error == PPN_OK && small < VM_SMALLS; small++) {
-        const char *name = vm_small_kind(small)->name;
+    for (enum vm_firmware_state small = 0; error == PPN_OK && small < VM_FIRMWARE_STATES; small++) {
+        const char *name = vm_firmware_state_kind(small)->name;
         const char *path = json_string_value(json_object_get(order, name));
         if (path != NULL && !json_is_true(json_object_get(answer, name)))
             error = os_file_remove(path, failure);
@@ -211,7 +211,7 @@ static void go_on(void *context)
     uint64_t bytes[2];
     unsigned light = 0;
     for (struct node_restic *job = restics->first; job != NULL; job = job->next) {
-        if (job->errand != NULL)
+        if (job->remote != NULL)
             continue;
         if (job->light ? light++ >= LIGHT_AT_ONCE : heavy != NULL)
             continue;
@@ -228,7 +228,7 @@ static void go_on(void *context)
         heavy->request.progress(heavy->request.context, bytes[0], bytes[1]);
 }
 
-static void on_errand(void *context, const json_t *answer, const struct ppn_failure *failure)
+static void on_remote_done(void *context, const json_t *answer, const struct ppn_failure *failure)
 {
     if (failure != NULL)
         finish(context, NULL, failure);
@@ -236,7 +236,7 @@ static void on_errand(void *context, const json_t *answer, const struct ppn_fail
         take_answer(context, answer);
 }
 
-static void on_errand_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+static void on_remote_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
 {
     const struct node_restic_request *request = &((struct node_restic *)context)->request;
     if (request->progress != NULL)
@@ -253,7 +253,7 @@ struct node_restic *node_restic_order(struct node_restics *restics,
         count++;
     struct node_restic *job = verb != NULL && count < JOBS_MAX ? calloc(1, sizeof(*job)) : NULL;
     if (job == NULL ||
-        json_object_set_new(order, "place", restic_place_json(request->place)) != 0 ||
+        json_object_set_new(order, "place", restic_repository_json(request->repo)) != 0 ||
         json_object_set_new(order, "node", json_string(restics->pool->name)) != 0 ||
         json_object_set_new(order, "work", json_string(restics->work)) != 0) {
         json_decref(order);
@@ -267,31 +267,31 @@ struct node_restic *node_restic_order(struct node_restics *restics,
                              .light = strcmp(verb, "list") == 0 || strcmp(verb, "prepare") == 0 ||
                                       strcmp(verb, "describe") == 0,
                              .progress = -1};
-    job->request.place = NULL;
+    job->request.repo = NULL;
     *last = job;
     os_timer_after(&restics->timer, ppn_ms(0));
     return job;
 }
 
 /* Turns a job that has not begun into a remote job, if the folder is another machine's. */
-static struct node_restic *send_away(struct node_restic *job, const struct restic_place *place,
-                                     const char *directory)
+static struct node_restic *run_remotely(struct node_restic *job,
+                                        const struct restic_repository *repo, const char *directory)
 {
-    if (job == NULL || place->location.kind != RESTIC_FOLDER ||
-        strcmp(place->location.host, job->restics->pool->name) == 0)
+    if (job == NULL || repo->location.kind != RESTIC_FOLDER ||
+        strcmp(repo->location.host, job->restics->pool->name) == 0)
         return job;
     job->light = false;
-    job->errand = node_errand_open(&(struct node_errand_config){
+    job->remote = node_remote_job_open(&(struct node_remote_job_config){
         .flows = job->restics->flows,
-        .place = place,
+        .repo = repo,
         .verb = json_string_value(json_object_get(job->order, "verb")),
         .snapshot = json_string_value(json_object_get(job->order, "snapshot")),
         .directory = directory,
         .answer_max = ANSWER_MAX,
         .context = job,
-        .progress = on_errand_progress,
-        .done = on_errand});
-    if (job->errand != NULL)
+        .progress = on_remote_progress,
+        .done = on_remote_done});
+    if (job->remote != NULL)
         return job;
     node_restic_cancel(job);
     return NULL;
@@ -301,7 +301,7 @@ struct node_restic *node_restic_list(struct node_restics *restics,
                                      const struct node_restic_request *request)
 {
     json_t *order = json_pack("{s:s}", "verb", "list");
-    return send_away(node_restic_order(restics, request, order), request->place, NULL);
+    return run_remotely(node_restic_order(restics, request, order), request->repo, NULL);
 }
 
 struct node_restic *node_restic_run(struct node_restics *restics,
@@ -325,11 +325,11 @@ struct node_restic *node_restic_fetch(struct node_restics *restics,
 {
     json_t *order = json_pack("{s:s, s:s, s:s++}", "verb", "fetch", "snapshot", snapshot, "disk",
                               directory, "/", vm_manifest_file_name(VM_MANIFEST_DISK));
-    for (enum vm_small small = 0; small < VM_SMALLS; small++) {
-        const char *name = vm_small_kind(small)->name;
+    for (enum vm_firmware_state small = 0; small < VM_FIRMWARE_STATES; small++) {
+        const char *name = vm_firmware_state_kind(small)->name;
         (void)json_object_set_new(order, name, json_pack("s++", directory, "/", name));
     }
-    return send_away(node_restic_order(restics, request, order), request->place, directory);
+    return run_remotely(node_restic_order(restics, request, order), request->repo, directory);
 }
 
 struct node_restic *node_restic_describe(struct node_restics *restics,
@@ -337,7 +337,7 @@ struct node_restic *node_restic_describe(struct node_restics *restics,
                                          const char *snapshot)
 {
     json_t *order = json_pack("{s:s, s:s}", "verb", "describe", "snapshot", snapshot);
-    return send_away(node_restic_order(restics, request, order), request->place, NULL);
+    return run_remotely(node_restic_order(restics, request, order), request->repo, NULL);
 }
 
 struct node_restics *node_restics_open(const struct node_flows *flows)

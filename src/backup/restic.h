@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Runs restic jobs, on a node that may run restic for the repository (place.h). Each job is one run
+/* Runs restic jobs, on a node that may run restic for the repository (repository.h). Each job is one run
  * of ppn-backup (src/backup/restic), which gives up root and runs restic. A node runs one job at a
  * time, so that restic's memory is needed once; only light jobs such as lists skip the queue. List,
- * describe and fetch also work on a folder of another machine (errand.h).
+ * describe and fetch also work on a folder of another machine (remote_job.h).
  *
  *   failure       means
  *   UNREACHABLE   the repository is not mounted, switched off, or missing
@@ -37,7 +37,7 @@ struct node_restic_result {
 };
 
 struct node_restic_request {
-    const struct restic_place *place;
+    const struct restic_repository *repo;
     void *context;
     /* One of `result` and `failure` is NULL. */
     void (*done)(void *context, const struct node_restic_result *result,
@@ -61,7 +61,7 @@ struct node_restic *node_restic_fetch(struct node_restics *restics,
 struct node_restic *node_restic_describe(struct node_restics *restics,
                                          const struct node_restic_request *request,
                                          const char *snapshot);
-/* Runs any request of restic/restic_order.h, and takes over `order`. */
+/* Runs any request of backup/restic/restic_order.h, and takes over `order`. */
 struct node_restic *node_restic_order(struct node_restics *restics,
                                       const struct node_restic_request *request, json_t *order);
 /* `done` does not come. NULL is allowed. */

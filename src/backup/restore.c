@@ -6,32 +6,32 @@
 #include <string.h>
 
 struct fetching {
-    struct node_copy_fetch fetch;
+    struct node_clone_fetch fetch;
     struct node_restic *job;
 };
 
 static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
 {
-    const struct node_copy_fetch *fetch = &((struct fetching *)context)->fetch;
+    const struct node_clone_fetch *fetch = &((struct fetching *)context)->fetch;
     fetch->progress(fetch->context, done_bytes, total_bytes);
 }
 
 static void on_done(void *context, const struct node_restic_result *result,
                     const struct ppn_failure *failure)
 {
-    struct node_copy_fetch fetch = ((struct fetching *)context)->fetch;
+    struct node_clone_fetch fetch = ((struct fetching *)context)->fetch;
     (void)result;
     free(context);
     fetch.done(fetch.context, failure);
 }
 
-static void *begin(void *context, const struct node_copy_fetch *fetch, struct ppn_failure *failure)
+static void *begin(void *context, const struct node_clone_fetch *fetch, struct ppn_failure *failure)
 {
-    struct restic_place place;
-    if (node_place_find(context, fetch->order->place, &place, failure) != PPN_OK)
+    struct restic_repository repo;
+    if (node_repository_find(context, fetch->order->repo, &repo, failure) != PPN_OK)
         return NULL;
     struct fetching *fetching = calloc(1, sizeof(*fetching));
-    struct node_restic_request request = {&place, fetching, on_done, on_progress};
+    struct node_restic_request request = {&repo, fetching, on_done, on_progress};
     if (fetching != NULL) {
         fetching->fetch = *fetch;
         fetching->job = node_restic_fetch(node_backups_restics(context), &request,
@@ -50,18 +50,18 @@ static void cancel(void *job)
     free(job);
 }
 
-void node_restore_register(struct node_backups *backups, struct node_copies *copies)
+void node_restore_register(struct node_backups *backups, struct node_clones *copies)
 {
-    node_copies_fetch_by(copies, &(struct node_copy_fetcher){backups, begin, cancel});
+    node_clones_fetch_by(copies, &(struct node_clone_fetcher){backups, begin, cancel});
 }
 
-void node_restore_order(const struct vm_manifest *manifest, const struct restic_place *place,
-                        const char *backup, struct node_copy_order *order)
+void node_restore_order(const struct vm_manifest *manifest, const struct restic_repository *repo,
+                        const char *backup, struct node_clone_order *order)
 {
     struct ppn_vm_config *config = &order->manifest.config;
     size_t size = 0;
     order->manifest = *manifest;
-    (void)ppn_text_copy(order->place, sizeof(order->place), place->location.text);
+    (void)ppn_text_copy(order->repo, sizeof(order->repo), repo->location.text);
     (void)ppn_text_copy(order->backup, sizeof(order->backup), backup);
     for (uint32_t i = 0; i < config->publication_count && size < sizeof(order->ports); i++) {
         const struct ppn_publication *port = &config->publications[i];
@@ -72,7 +72,7 @@ void node_restore_order(const struct vm_manifest *manifest, const struct restic_
                                  i > 0 ? " " : "", port->domain[0] != '\0' ? port->domain : text);
     }
     vm_config_of_copy(config);
-    memset(config->protection.copy_on, 0, sizeof(config->protection.copy_on));
+    memset(config->protection.replica_on, 0, sizeof(config->protection.replica_on));
     memset(config->demand.labels, 0, sizeof(config->demand.labels));
     config->demand.label_count = 0;
     config->demand.disk_default = false;

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A restore is an import whose disk comes from a backup (clone/copy.h has its steps and failures).
+/* A restore is an import whose disk comes from a backup (clone/clone.h has its steps and failures).
  * It makes a new VM, with its own id, address and keys, and never touches an existing one. It runs
  * on a machine that may read the repository. */
 
 #include "backup/backup.h"
-#include "clone/copy.h"
+#include "clone/clone.h"
 
 /* Call it before node_tasks_resume. */
-void node_restore_register(struct node_backups *backups, struct node_copies *copies);
+void node_restore_register(struct node_backups *backups, struct node_clones *copies);
 
 /* Fills in the order from the manifest of a backup. The VM keeps its config, except for its
  * published ports and the settings that name a machine. */
-void node_restore_order(const struct vm_manifest *manifest, const struct restic_place *place,
-                        const char *backup, struct node_copy_order *order);
+void node_restore_order(const struct vm_manifest *manifest, const struct restic_repository *repo,
+                        const char *backup, struct node_clone_order *order);

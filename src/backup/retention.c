@@ -83,7 +83,8 @@ static size_t judge(struct choice *choice, const struct ppn_request_id *vm)
     struct node_retention *retention = choice->retention;
     const struct ppn_hash *pool = &node_backups_flows(retention->backups)->pool->network;
     const char *proven =
-        node_report_find(retention->report, vm, REPORT_PROVEN, retention->event.place)->snapshot;
+        node_report_find(retention->report, vm, REPORT_TEST_PASSED, retention->event.repo)
+            ->snapshot;
     size_t count = 0;
     for (uint32_t i = 0; i < choice->listed->count; i++) {
         const struct restic_snapshot *snapshot = &choice->listed->snapshots[i];
@@ -113,7 +114,7 @@ static void add_entry(struct node_retention *retention, const struct node_vm *vm
     *entry = (struct retention_entry){.action = "delete backup"};
     memcpy(entry->vm, vm->info.config.name, sizeof(entry->vm));
     (void)snprintf(entry->note, sizeof(entry->note), "%.8s of %s, in %.150s; the schedule keeps %s",
-                   snapshot->id, when, retention->place.location.text, keep);
+                   snapshot->id, when, retention->repo.location.text, keep);
 }
 
 static bool choose(void *context, const struct node_vm *vm)
@@ -164,7 +165,7 @@ static void on_listed(void *context, const struct node_restic_result *result,
     free(choice.spared);
     if (retention->entry_count > 0) {
         struct node_restic_request request = {
-            .place = &retention->place, .context = retention, .done = on_forgotten};
+            .repo = &retention->repo, .context = retention, .done = on_forgotten};
         retention->job =
             node_restic_run(node_backups_restics(retention->backups), &request, choice.arguments);
         failure = &no_memory;
@@ -175,18 +176,18 @@ static void on_listed(void *context, const struct node_restic_result *result,
         end(retention, REPORT_THINNED, failure);
 }
 
-void node_retention_work(struct node_retention *retention, const struct restic_place *place,
+void node_retention_work(struct node_retention *retention, const struct restic_repository *repo,
                          const struct backup_plan *plan, struct backup_clock now, bool full)
 {
     const struct node_report *report = retention->report;
     struct node_restics *restics = node_backups_restics(retention->backups);
-    struct node_restic_request request = {.place = &retention->place, .context = retention};
-    const char *key = retention->event.place;
-    retention->place = *place;
+    struct node_restic_request request = {.repo = &retention->repo, .context = retention};
+    const char *key = retention->event.repo;
+    retention->repo = *repo;
     retention->rule = (struct backup_retention){plan->keep, plan->every_s, now.zone};
     retention->event = (struct report_event){.at_ms = now.unix_ms};
     retention->more = false;
-    restic_place_key(place->location.text, retention->event.place);
+    restic_repository_key(repo->location.text, retention->event.repo);
     const struct report_event *pruned = node_report_find(report, NULL, REPORT_PRUNED, key);
     bool forgotten = node_report_find(report, NULL, REPORT_FORGOT, key)->order > pruned->order ||
                      pruned->note[0] != '\0';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Deletes the backups that the schedule's rule no longer keeps (core/backup_keep.h), and prunes. It
+/* Deletes the backups that the schedule's rule no longer keeps (backup/core/backup_keep.h), and prunes. It
  * touches only complete snapshots that this pool made of VMs that the schedule covers. So a removed
  * or excluded VM keeps all its backups, as do other pools and other users of the repository. The
  * last backup that passed a restore test stays too. Snapshots are forgotten by id.
@@ -43,7 +43,7 @@ struct node_retention {
     void *context;
 
     struct node_restic *job; /* NULL: it is idle */
-    struct restic_place place;
+    struct restic_repository repo;
     struct backup_retention rule;
     struct report_event event;
     bool more;    /* more is due than one run of restic forgets */
@@ -56,6 +56,6 @@ struct node_retention {
 bool retention_waits(const struct report_event *waited);
 
 /* Begins what is due: retention after a new backup, else a prune. */
-void node_retention_work(struct node_retention *retention, const struct restic_place *place,
+void node_retention_work(struct node_retention *retention, const struct restic_repository *repo,
                          const struct backup_plan *plan, struct backup_clock now, bool full);
 void node_retention_cancel(struct node_retention *retention);

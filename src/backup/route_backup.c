@@ -16,7 +16,7 @@ static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory
 struct arguments {
     char vm[PPN_NAME_MAX + 1];
     char text[RESTIC_LOCATION_MAX + 1];
-    struct restic_place place;
+    struct restic_repository repo;
     bool create;
     struct node_backup_question question;
 };
@@ -25,39 +25,39 @@ struct arguments {
 static bool is_trusted(const struct node_call *call)
 {
     struct ppn_failure failure;
-    if (node_place_check_asker(call->flows->pool, &call->asker, &failure) == PPN_OK)
+    if (node_repository_check_asker(call->flows->pool, &call->asker, &failure) == PPN_OK)
         return true;
     api_reply_failure(call->request, &failure);
     return false;
 }
 
 /* Finds the repository. If it is unknown here but its runner may know it, fills in only the location. */
-static enum ppn_error find_place(const struct node_call *call, const char *text,
-                                 struct restic_place *place, struct ppn_failure *failure)
+static enum ppn_error find_repository(const struct node_call *call, const char *text,
+                                      struct restic_repository *repo, struct ppn_failure *failure)
 {
     const struct node_pool *pool = call->flows->pool;
-    enum ppn_error error = node_place_find(call->flows->backups, text, place, failure);
+    enum ppn_error error = node_repository_find(call->flows->backups, text, repo, failure);
     if (error != PPN_ERROR_NOT_FOUND)
         return error;
-    memset(place, 0, sizeof(*place));
-    if (restic_location_parse(text, pool->name, &place->location, NULL) != PPN_OK)
+    memset(repo, 0, sizeof(*repo));
+    if (restic_location_parse(text, pool->name, &repo->location, NULL) != PPN_OK)
         return error;
-    bool elsewhere = place->location.kind == RESTIC_FOLDER
-                         ? strcmp(place->location.host, pool->name) != 0
+    bool elsewhere = repo->location.kind == RESTIC_FOLDER
+                         ? strcmp(repo->location.host, pool->name) != 0
                          : !api_request_asker(call->request).local;
     return elsewhere ? PPN_OK : error;
 }
 
 /* Returns false after it has refused the request or forwarded it to the runner. */
-static bool runs_here(const struct node_call *call, const struct restic_place *place,
+static bool runs_here(const struct node_call *call, const struct restic_repository *repo,
                       const struct ppn_node_id *wished)
 {
     const struct node_pool *pool = call->flows->pool;
     struct ppn_node_id runner = pool->identity.id;
     struct ppn_failure failure;
     if ((api_request_asker(call->request).local
-             ? node_place_runner(pool, place, wished, &runner, &failure)
-             : node_place_check_runner(pool, place, &runner, &failure)) != PPN_OK)
+             ? node_repository_runner(pool, repo, wished, &runner, &failure)
+             : node_repository_check_runner(pool, repo, &runner, &failure)) != PPN_OK)
         api_reply_failure(call->request, &failure);
     else if (!ppn_node_id_equal(&runner, &pool->identity.id))
         node_remote_forward(call->flows->remote, call->request, &runner);
@@ -87,7 +87,7 @@ static void run_backup(const struct node_call *call)
     if (!is_trusted(call))
         return;
     if (api_vm_ref_parse(arguments->vm, &ref, &failure) != PPN_OK ||
-        find_place(call, arguments->text, &arguments->place, &failure) != PPN_OK) {
+        find_repository(call, arguments->text, &arguments->repo, &failure) != PPN_OK) {
         api_reply_failure(call->request, &failure);
         return;
     }
@@ -96,11 +96,11 @@ static void run_backup(const struct node_call *call)
     if (node_check_features(call->flows->pool, &vm.node, PPN_FEATURE_BACKUPS, &failure) != PPN_OK) {
         api_reply_failure(call->request, &failure);
     } else if (json_object_set_new(call->body, "place",
-                                   json_string(arguments->place.location.text)) != 0 ||
+                                   json_string(arguments->repo.location.text)) != 0 ||
                !api_request_set_body(call->request, call->body)) {
         api_reply_failure(call->request, &no_memory);
-    } else if (runs_here(call, &arguments->place, &vm.node)) {
-        node_backup_describe(&vm.info.id, vm.info.config.name, &arguments->place, &task);
+    } else if (runs_here(call, &arguments->repo, &vm.node)) {
+        node_backup_describe(&vm.info.id, vm.info.config.name, &arguments->repo, &task);
         node_serve_begin_task(call->flows, call->request, &task);
     }
 }
@@ -146,43 +146,43 @@ const struct node_action node_action_increment = {
 
 /* ---- a remote job ---- */
 
-struct errand_arguments {
+struct remote_job_arguments {
     char text[RESTIC_LOCATION_MAX + 1];
-    struct node_errand_request request;
+    struct node_remote_job_request request;
 };
 
-static void read_errand(struct api_fields *fields, void *context)
+static void read_remote_job(struct api_fields *fields, void *context)
 {
     static const char *const verbs[] = {"list", "describe", "fetch", "end"};
-    struct errand_arguments *arguments = context;
-    struct node_errand_request *request = &arguments->request;
+    struct remote_job_arguments *arguments = context;
+    struct node_remote_job_request *request = &arguments->request;
     char id[PPN_UUID_TEXT] = "", verb[sizeof("describe")] = "";
     api_field_text(fields, "errand", id, sizeof(id));
     api_field_text(fields, "verb", verb, sizeof(verb));
     api_field_text(fields, "place", arguments->text, sizeof(arguments->text));
     api_field_text(fields, "backup", request->snapshot, sizeof(request->snapshot));
-    while (request->verb < NODE_ERRAND_END && strcmp(verb, verbs[request->verb]) != 0)
+    while (request->verb < NODE_REMOTE_JOB_END && strcmp(verb, verbs[request->verb]) != 0)
         request->verb++;
     if (ppn_request_id_parse(id, &request->id) != PPN_OK || strcmp(verb, verbs[request->verb]) != 0)
         api_fields_fail(fields, "field \"errand\" or \"verb\" is missing or malformed");
 }
 
-static void run_errand(const struct node_call *call)
+static void run_remote_job(const struct node_call *call)
 {
-    struct errand_arguments *arguments = call->arguments;
+    struct remote_job_arguments *arguments = call->arguments;
     const struct node_pool *pool = call->flows->pool;
     struct ppn_failure failure = {PPN_ERROR_REFUSED, "this route is for the reader of a backup"};
-    struct restic_place place;
+    struct restic_repository repo;
     json_t *answer = NULL;
     if (!is_trusted(call))
         return;
     arguments->request.asker = call->asker;
-    arguments->request.place = &place;
+    arguments->request.repo = &repo;
     if (!api_request_asker(call->request).local &&
-        node_place_find(call->flows->backups, arguments->text, &place, &failure) == PPN_OK &&
-        node_place_check_runner(pool, &place, &pool->identity.id, &failure) == PPN_OK)
-        answer = node_errand_host_answer(node_backups_errands(call->flows->backups),
-                                         &arguments->request, &failure);
+        node_repository_find(call->flows->backups, arguments->text, &repo, &failure) == PPN_OK &&
+        node_repository_check_runner(pool, &repo, &pool->identity.id, &failure) == PPN_OK)
+        answer = node_remote_job_host_answer(node_backups_remote_jobs(call->flows->backups),
+                                             &arguments->request, &failure);
     if (answer != NULL)
         api_reply_json(call->request, answer);
     else
@@ -192,9 +192,9 @@ static void run_errand(const struct node_call *call)
 const struct node_action node_action_errand = {
     .route = {.method = API_POST, .path = "backup-errands"},
     .no_vm = true,
-    .arguments_size = sizeof(struct errand_arguments),
-    .read = read_errand,
-    .run = run_errand};
+    .arguments_size = sizeof(struct remote_job_arguments),
+    .read = read_remote_job,
+    .run = run_remote_job};
 
 /* ---- the list ---- */
 
@@ -202,7 +202,7 @@ struct listing {
     struct api_request *request;
     struct node_restic *job;
     struct ppn_hash pool;
-    char place[RESTIC_LOCATION_MAX + 1];
+    char repo[RESTIC_LOCATION_MAX + 1];
 };
 
 static json_t *backup_json(const struct restic_snapshot *snapshot, const struct ppn_hash *pool)
@@ -231,7 +231,7 @@ static void on_listed(void *context, const struct node_restic_result *result,
         api_reply_failure(listing->request, failure);
     else
         api_reply_json(listing->request,
-                       json_pack("{s:s, s:O}", "place", listing->place, "backups", list));
+                       json_pack("{s:s, s:O}", "place", listing->repo, "backups", list));
     json_decref(list);
     free(listing);
 }
@@ -246,25 +246,25 @@ static void on_asker_gone(void *context, struct api_request *request)
 
 static void run_list(const struct node_call *call)
 {
-    struct restic_place *place = &((struct arguments *)call->arguments)->place;
+    struct restic_repository *repo = &((struct arguments *)call->arguments)->repo;
     const char *text = api_request_parameter(call->request, "place");
     struct ppn_failure failure;
     if (!is_trusted(call))
         return;
-    if (node_place_find(call->flows->backups, text != NULL ? text : "", place, &failure) !=
+    if (node_repository_find(call->flows->backups, text != NULL ? text : "", repo, &failure) !=
         PPN_OK) {
         api_reply_failure(call->request, &failure);
         return;
     }
-    if (!runs_here(call, place, NULL))
+    if (!runs_here(call, repo, NULL))
         return;
     struct listing *listing = calloc(1, sizeof(*listing));
     if (listing != NULL) {
         *listing = (struct listing){.request = call->request, .pool = call->flows->pool->network};
-        (void)ppn_text_copy(listing->place, sizeof(listing->place), place->location.text);
+        (void)ppn_text_copy(listing->repo, sizeof(listing->repo), repo->location.text);
         listing->job =
             node_restic_list(node_backups_restics(call->flows->backups),
-                             &(struct node_restic_request){place, listing, on_listed, NULL});
+                             &(struct node_restic_request){repo, listing, on_listed, NULL});
     }
     if (listing != NULL && listing->job != NULL) {
         api_request_watch(call->request,
@@ -283,23 +283,23 @@ const struct node_action node_action_backups = {
 
 /* ---- repositories ---- */
 
-static json_t *place_json(const struct restic_place *place)
+static json_t *repo_json(const struct restic_repository *repo)
 {
     static const char *const kinds[] = {"folder", "sftp", "s3"};
-    char key[RESTIC_PLACE_KEY_TEXT];
-    restic_place_key(place->location.text, key);
-    return json_pack("{s:s, s:s, s:s, s:s}", "key", key, "location", place->location.text, "kind",
-                     kinds[place->location.kind], "repository", place->repository);
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
+    restic_repository_key(repo->location.text, key);
+    return json_pack("{s:s, s:s, s:s, s:s}", "key", key, "location", repo->location.text, "kind",
+                     kinds[repo->location.kind], "repository", repo->repository);
 }
 
 static void run_places(const struct node_call *call)
 {
-    struct restic_place *place = &((struct arguments *)call->arguments)->place;
+    struct restic_repository *repo = &((struct arguments *)call->arguments)->repo;
     if (!is_trusted(call))
         return;
     json_t *list = json_array();
-    for (uint32_t cursor = 0; node_place_next(call->flows->backups, &cursor, place);)
-        (void)json_array_append_new(list, place_json(place));
+    for (uint32_t cursor = 0; node_repository_next(call->flows->backups, &cursor, repo);)
+        (void)json_array_append_new(list, repo_json(repo));
     api_reply_json(call->request,
                    json_pack("{s:s, s:o}", "node", call->flows->pool->name, "places", list));
 }
@@ -310,15 +310,15 @@ const struct node_action node_action_places = {
     .arguments_size = sizeof(struct arguments),
     .run = run_places};
 
-#define READ_TEXT(member) api_field_text(fields, #member, place->member, sizeof(place->member))
+#define READ_TEXT(member) api_field_text(fields, #member, repo->member, sizeof(repo->member))
 
 static void read_place(struct api_fields *fields, void *context)
 {
     struct arguments *arguments = context;
-    struct restic_place *place = &arguments->place;
+    struct restic_repository *repo = &arguments->repo;
     api_field_text(fields, "place", arguments->text, sizeof(arguments->text));
     api_field_bool(fields, "create", &arguments->create);
-    api_field_bool(fields, "system_disk", &place->system_disk);
+    api_field_bool(fields, "system_disk", &repo->system_disk);
     READ_TEXT(password);
     READ_TEXT(s3_key_id);
     READ_TEXT(s3_secret);
@@ -328,34 +328,34 @@ static void read_place(struct api_fields *fields, void *context)
     READ_TEXT(ca);
 }
 
-static void on_changed(void *context, const struct restic_place *place, bool created,
+static void on_changed(void *context, const struct restic_repository *repo, bool created,
                        const struct ppn_failure *failure)
 {
     if (failure != NULL)
         api_reply_failure(context, failure);
-    else if (place == NULL)
+    else if (repo == NULL)
         api_reply_json(context, json_object());
     else
         api_reply_json(context,
-                       json_pack("{s:o, s:b}", "place", place_json(place), "created", created));
+                       json_pack("{s:o, s:b}", "place", repo_json(repo), "created", created));
 }
 
 static void run_place_add(const struct node_call *call)
 {
     struct arguments *arguments = call->arguments;
-    struct restic_place *place = &arguments->place;
+    struct restic_repository *repo = &arguments->repo;
     struct ppn_failure failure;
     if (!is_trusted(call))
         return;
     /* Without a watch the request lives until it is answered. */
     api_request_watch(call->request, &(struct api_watch){.context = NULL});
-    if (restic_location_parse(arguments->text, call->flows->pool->name, &place->location,
+    if (restic_location_parse(arguments->text, call->flows->pool->name, &repo->location,
                               &failure) != PPN_OK ||
-        (runs_here(call, place, NULL) &&
-         node_place_add(call->flows->backups, place, arguments->create, on_changed, call->request,
-                        &failure) != PPN_OK))
+        (runs_here(call, repo, NULL) &&
+         node_repository_add(call->flows->backups, repo, arguments->create, on_changed,
+                             call->request, &failure) != PPN_OK))
         api_reply_failure(call->request, &failure);
-    sodium_memzero(place, sizeof(*place));
+    sodium_memzero(repo, sizeof(*repo));
 }
 
 const struct node_action node_action_place_add = {
@@ -367,13 +367,13 @@ const struct node_action node_action_place_add = {
 
 static void run_place_forget(const struct node_call *call)
 {
-    struct restic_place *place = &((struct arguments *)call->arguments)->place;
+    struct restic_repository *repo = &((struct arguments *)call->arguments)->repo;
     struct node_backups *backups = call->flows->backups;
     struct ppn_failure failure;
     api_request_watch(call->request, &(struct api_watch){.context = NULL});
-    if (node_place_find(backups, api_request_segment(call->request, 0), place, &failure) !=
+    if (node_repository_find(backups, api_request_segment(call->request, 0), repo, &failure) !=
             PPN_OK ||
-        node_place_forget(backups, place, on_changed, call->request, &failure) != PPN_OK)
+        node_repository_forget(backups, repo, on_changed, call->request, &failure) != PPN_OK)
         api_reply_failure(call->request, &failure);
 }
 
@@ -386,19 +386,18 @@ const struct node_action node_action_place_forget = {
 /* This is the only route whose answer contains the repository's secrets. */
 static void run_page(const struct node_call *call)
 {
-    struct restic_place *place = &((struct arguments *)call->arguments)->place;
+    struct restic_repository *repo = &((struct arguments *)call->arguments)->repo;
     struct ppn_failure failure;
-    if (node_place_find(call->flows->backups, api_request_segment(call->request, 0), place,
-                        &failure) != PPN_OK) {
+    if (node_repository_find(call->flows->backups, api_request_segment(call->request, 0), repo,
+                             &failure) != PPN_OK) {
         api_reply_failure(call->request, &failure);
         return;
     }
     api_reply_json(call->request,
                    json_pack("{s:s, s:o, s:s, s:s, s:s, s:s, s:s}", "pool",
-                             call->flows->pool->network_name, "place", place_json(place),
-                             "password", place->password, "s3_key_id", place->s3_key_id,
-                             "s3_secret", place->s3_secret, "s3_region", place->s3_region, "ca",
-                             place->ca));
+                             call->flows->pool->network_name, "place", repo_json(repo), "password",
+                             repo->password, "s3_key_id", repo->s3_key_id, "s3_secret",
+                             repo->s3_secret, "s3_region", repo->s3_region, "ca", repo->ca));
 }
 
 const struct node_action node_action_page = {

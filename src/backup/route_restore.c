@@ -9,7 +9,7 @@
 
 #include "backup/restore.h"
 #include "base/vm_fields.h"
-#include "clone/copy_key.h"
+#include "clone/clone_key.h"
 #include "node/api/action.h"
 #include "node/api/remote.h"
 #include "node/vms/directory.h"
@@ -22,7 +22,7 @@
 enum { NAME_TRIES = 99, NAME_STEM_MAX = PPN_NAME_MAX - (int)sizeof("-restored-99") + 1 };
 
 struct arguments {
-    char place[RESTIC_LOCATION_MAX + 1], backup[RESTIC_ID_TEXT];
+    char repo[RESTIC_LOCATION_MAX + 1], backup[RESTIC_ID_TEXT];
     bool stopped, as_it_was;
     struct ppn_vm_change change;
 };
@@ -32,16 +32,16 @@ struct restore {
     struct api_request *request; /* NULL: the asker has gone */
     struct ppn_node_id asker;
     struct arguments arguments;
-    struct restic_place place;
+    struct restic_repository repo;
     struct node_restic *job;
-    struct node_copy_order order;
+    struct node_clone_order order;
     struct ppn_vm_spec named;
 };
 
 static void read_restore(struct api_fields *fields, void *context)
 {
     struct arguments *arguments = context;
-    api_field_text(fields, "place", arguments->place, sizeof(arguments->place));
+    api_field_text(fields, "place", arguments->repo, sizeof(arguments->repo));
     api_field_text(fields, "backup", arguments->backup, sizeof(arguments->backup));
     if (strspn(arguments->backup, "0123456789abcdef") != RESTIC_ID_TEXT - 1)
         api_fields_fail(fields, "field \"backup\" must be the whole id of a backup");
@@ -99,12 +99,12 @@ static void on_name(void *context, const struct ppn_failure *failure)
     node_ownership_first(flows->pool, id, config->name, config->group, &flows->pool->identity.id,
                          &first);
     restore->order.assignment = first.assignment;
-    if (node_copy_fit(flows, id, &restore->order, &cause) != PPN_OK ||
-        node_copy_key_check(flows, &restore->asker, config, &cause) != PPN_OK) {
+    if (node_clone_fit(flows, id, &restore->order, &cause) != PPN_OK ||
+        node_clone_key_check(flows, &restore->asker, config, &cause) != PPN_OK) {
         refuse(restore, &cause);
         return;
     }
-    node_copy_describe(NODE_RESTORE, &restore->order, &task);
+    node_clone_describe(NODE_RESTORE, &restore->order, &task);
     node_serve_begin_task(flows, release(restore), &task);
     free(restore);
 }
@@ -133,7 +133,7 @@ static enum ppn_error settle(struct restore *restore, const struct vm_manifest *
     const struct node_flows *flows = restore->flows;
     struct ppn_vm_config *config = &restore->order.manifest.config;
     struct ppn_vm_info other;
-    node_restore_order(manifest, &restore->place, restore->arguments.backup, &restore->order);
+    node_restore_order(manifest, &restore->repo, restore->arguments.backup, &restore->order);
     restore->order.stopped = restore->arguments.stopped;
     choose_name(flows, config->name);
     /* The LAN setting is dropped on a machine without a cable, so that it cannot block a restore. */
@@ -158,9 +158,9 @@ static unsigned merit_of(void *context, const struct ppn_node_id *node)
     const struct node_pool *pool = restore->flows->pool;
     if (!ppn_node_id_equal(node, &pool->identity.id) && !node_member_may_hear(pool, node))
         return 0;
-    if (node_place_check_runner(pool, &restore->place, node, NULL) == PPN_OK)
+    if (node_repository_check_runner(pool, &restore->repo, node, NULL) == PPN_OK)
         return 2;
-    return node_place_check_reader(pool, &restore->place, node, NULL) == PPN_OK;
+    return node_repository_check_reader(pool, &restore->repo, node, NULL) == PPN_OK;
 }
 
 /* A request is forwarded only once. If no machine seems to fit, it goes to the closest fit, which
@@ -168,11 +168,11 @@ static unsigned merit_of(void *context, const struct ppn_node_id *node)
 static bool find_better_node(struct restore *restore, struct ppn_node_id *node)
 {
     const struct ppn_node_id *self = &restore->flows->pool->identity.id;
-    struct node_copy_wish wish = {restore, merit_of};
+    struct node_clone_wish wish = {restore, merit_of};
     *node = *self;
     if (api_request_asker(restore->request).local)
-        (void)!node_copy_place(restore->flows, &restore->named.id, &restore->order, &wish, node,
-                               NULL);
+        (void)!node_clone_place(restore->flows, &restore->named.id, &restore->order, &wish, node,
+                                NULL);
     return !ppn_node_id_equal(node, self);
 }
 
@@ -197,11 +197,11 @@ static void on_described(void *context, const struct node_restic_result *result,
     }
 }
 
-static void describe(const struct node_call *call, const struct restic_place *place)
+static void describe(const struct node_call *call, const struct restic_repository *repo)
 {
     const struct arguments *arguments = call->arguments;
     struct restore *restore = calloc(1, sizeof(*restore));
-    struct node_restic_request request = {.place = place, .context = restore, .done = on_described};
+    struct node_restic_request request = {.repo = repo, .context = restore, .done = on_described};
     if (restore != NULL)
         restore->job = node_restic_describe(node_backups_restics(call->flows->backups), &request,
                                             arguments->backup);
@@ -214,7 +214,7 @@ static void describe(const struct node_call *call, const struct restic_place *pl
     restore->request = call->request;
     restore->asker = call->asker;
     restore->arguments = *arguments;
-    restore->place = *place;
+    restore->repo = *repo;
     restore->named.id = call->task;
     api_request_watch(call->request, &(struct api_watch){.context = restore, .gone = on_gone});
 }
@@ -223,21 +223,21 @@ static void run_restore(const struct node_call *call)
 {
     const struct arguments *arguments = call->arguments;
     const struct node_pool *pool = call->flows->pool;
-    struct restic_place place;
+    struct restic_repository repo;
     struct ppn_failure failure;
     struct node_vm other;
-    enum ppn_error error = node_place_check_asker(pool, &call->asker, &failure);
+    enum ppn_error error = node_repository_check_asker(pool, &call->asker, &failure);
     if (error == PPN_OK)
-        error = node_place_find(call->flows->backups, arguments->place, &place, &failure);
+        error = node_repository_find(call->flows->backups, arguments->repo, &repo, &failure);
     if (error == PPN_OK)
-        error = node_place_check_reader(pool, &place, &pool->identity.id, &failure);
+        error = node_repository_check_reader(pool, &repo, &pool->identity.id, &failure);
     if (error != PPN_OK)
         api_reply_failure(call->request, &failure);
     else if (node_vm_by_id(call->flows->directory, &call->task, &other) == PPN_OK)
         api_reply_error(call->request, PPN_ERROR_CONFLICT,
                         "a VM has this id already; choose a new UUID");
     else
-        describe(call, &place);
+        describe(call, &repo);
 }
 
 const struct node_action node_action_restore = {.route = {.method = API_POST, .path = "restores"},

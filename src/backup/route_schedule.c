@@ -51,52 +51,53 @@ static void await(const struct node_call *call, enum ppn_error error,
 }
 
 struct schedule_arguments {
-    char place[RESTIC_LOCATION_MAX + 1], other_place[RESTIC_LOCATION_MAX + 1];
+    char repo[RESTIC_LOCATION_MAX + 1], other_repo[RESTIC_LOCATION_MAX + 1];
 };
 
 static void read_schedule(struct api_fields *fields, void *context)
 {
     static const char *const words[] = {"every", "at", "keep", "prove_every"};
     struct schedule_arguments *arguments = context;
-    api_field_text(fields, "place", arguments->place, sizeof(arguments->place));
-    api_field_text(fields, "other_place", arguments->other_place, sizeof(arguments->other_place));
+    api_field_text(fields, "place", arguments->repo, sizeof(arguments->repo));
+    api_field_text(fields, "other_place", arguments->other_repo, sizeof(arguments->other_repo));
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
         json_decref(api_field_take(fields, words[i]));
 }
 
 /* Naming the second disk as the repository swaps the two. Any other new repository drops the second
  * disk. */
-static enum ppn_error choose_places(const struct node_call *call, struct schedule_setting *setting,
-                                    struct ppn_failure *failure)
+static enum ppn_error choose_repositories(const struct node_call *call,
+                                          struct schedule_setting *setting,
+                                          struct ppn_failure *failure)
 {
     const struct schedule_arguments *named = call->arguments;
     const struct node_backups *backups = call->flows->backups;
-    struct restic_place place, other;
-    enum ppn_error error = node_place_find(
-        backups, named->place[0] != '\0' ? named->place : setting->place, &place, failure);
+    struct restic_repository repo, other;
+    enum ppn_error error = node_repository_find(
+        backups, named->repo[0] != '\0' ? named->repo : setting->repo, &repo, failure);
     if (error != PPN_OK)
         return error;
-    if (strcmp(setting->other_place, place.location.text) == 0) {
-        memcpy(setting->other_place, setting->place, sizeof(setting->place));
-    } else if (strcmp(setting->place, place.location.text) != 0) {
+    if (strcmp(setting->other_repo, repo.location.text) == 0) {
+        memcpy(setting->other_repo, setting->repo, sizeof(setting->repo));
+    } else if (strcmp(setting->repo, repo.location.text) != 0) {
         setting->since_ms = node_time_now(call->flows->time).unix_ms;
-        setting->other_place[0] = '\0';
+        setting->other_repo[0] = '\0';
     }
-    memcpy(setting->place, place.location.text, sizeof(setting->place));
+    memcpy(setting->repo, repo.location.text, sizeof(setting->repo));
     if (json_object_get(call->body, "other_place") != NULL)
-        setting->other_place[0] = '\0';
-    if (named->other_place[0] == '\0')
+        setting->other_repo[0] = '\0';
+    if (named->other_repo[0] == '\0')
         return PPN_OK;
-    error = node_place_find(backups, named->other_place, &other, failure);
+    error = node_repository_find(backups, named->other_repo, &other, failure);
     if (error != PPN_OK)
         return error;
-    if (place.location.kind != RESTIC_FOLDER || other.location.kind != RESTIC_FOLDER ||
-        strcmp(place.location.host, other.location.host) != 0 ||
-        strcmp(place.location.text, other.location.text) == 0)
+    if (repo.location.kind != RESTIC_FOLDER || other.location.kind != RESTIC_FOLDER ||
+        strcmp(repo.location.host, other.location.host) != 0 ||
+        strcmp(repo.location.text, other.location.text) == 0)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "only two different folders of one machine can take turns, such as "
                         "/media/usb/ppn-a and /media/usb/ppn-b");
-    memcpy(setting->other_place, other.location.text, sizeof(setting->other_place));
+    memcpy(setting->other_repo, other.location.text, sizeof(setting->other_repo));
     return PPN_OK;
 }
 
@@ -111,11 +112,11 @@ static void run_set(const struct node_call *call)
     /* A schedule that is switched on again inherits the old retention, so that it deletes no more. */
     if (node_schedule_last(schedule, &last))
         setting = last;
-    else if (last.place[0] != '\0')
+    else if (last.repo[0] != '\0')
         setting.plan.keep = last.plan.keep;
     enum ppn_error error = schedule_plan_change(call->body, &setting.plan, &failure);
     if (error == PPN_OK)
-        error = choose_places(call, &setting, &failure);
+        error = choose_repositories(call, &setting, &failure);
     if (error == PPN_OK)
         error = node_schedule_set(schedule, &setting,
                                   strcmp(actor.via, "device") == 0 ? actor.who : NULL, names_rule,
@@ -145,7 +146,7 @@ const struct node_action node_action_schedule_off = {
 /* ---- a restore test ---- */
 
 struct proof_arguments {
-    char vm[PPN_NAME_MAX + 1], place[RESTIC_LOCATION_MAX + 1];
+    char vm[PPN_NAME_MAX + 1], repo[RESTIC_LOCATION_MAX + 1];
 };
 
 static void read_proof(struct api_fields *fields, void *context)
@@ -154,34 +155,34 @@ static void read_proof(struct api_fields *fields, void *context)
     if (!api_fields_has(fields, "vm"))
         api_fields_fail(fields, "field \"vm\" is missing");
     api_field_text(fields, "vm", arguments->vm, sizeof(arguments->vm));
-    api_field_text(fields, "place", arguments->place, sizeof(arguments->place));
+    api_field_text(fields, "place", arguments->repo, sizeof(arguments->repo));
 }
 
-static enum ppn_error find_prover(const struct node_call *call, const struct node_vm *vm,
-                                  struct restic_place *place, struct ppn_node_id *prover,
+static enum ppn_error find_tester(const struct node_call *call, const struct node_vm *vm,
+                                  struct restic_repository *repo, struct ppn_node_id *tester,
                                   struct ppn_failure *failure)
 {
     const struct node_flows *flows = call->flows;
-    const char *named = ((struct proof_arguments *)call->arguments)->place;
-    *prover = flows->pool->identity.id;
-    if (node_place_check_asker(flows->pool, &call->asker, failure) != PPN_OK ||
-        node_place_find(flows->backups,
-                        named[0] != '\0' ? named : node_schedule_place(flows->schedule), place,
-                        failure) != PPN_OK)
+    const char *named = ((struct proof_arguments *)call->arguments)->repo;
+    *tester = flows->pool->identity.id;
+    if (node_repository_check_asker(flows->pool, &call->asker, failure) != PPN_OK ||
+        node_repository_find(flows->backups,
+                             named[0] != '\0' ? named : node_schedule_repository(flows->schedule),
+                             repo, failure) != PPN_OK)
         return failure->code;
-    enum ppn_error error = node_place_check_reader(flows->pool, place, prover, failure);
+    enum ppn_error error = node_repository_check_reader(flows->pool, repo, tester, failure);
     if (error != PPN_OK || !api_request_asker(call->request).local)
         return error;
-    return node_proof_choose(flows->backups, place, vm, BACKUP_PROOF_NOW, prover, failure);
+    return node_restore_test_choose(flows->backups, repo, vm, BACKUP_TEST_NOW, tester, failure);
 }
 
 static void run_proof(const struct node_call *call)
 {
     const struct node_flows *flows = call->flows;
     struct node_task_request task = {.id = call->task, .asker = call->asker};
-    struct restic_place place;
+    struct restic_repository repo;
     struct ppn_failure failure;
-    struct ppn_node_id prover;
+    struct ppn_node_id tester;
     struct api_vm_ref ref;
     struct node_vm vm;
     if (api_vm_ref_parse(((struct proof_arguments *)call->arguments)->vm, &ref, &failure) !=
@@ -191,12 +192,12 @@ static void run_proof(const struct node_call *call)
     }
     if (!node_serve_which(flows, call->request, &ref, &vm))
         return;
-    if (find_prover(call, &vm, &place, &prover, &failure) != PPN_OK) {
+    if (find_tester(call, &vm, &repo, &tester, &failure) != PPN_OK) {
         api_reply_failure(call->request, &failure);
-    } else if (!ppn_node_id_equal(&prover, &flows->pool->identity.id)) {
-        node_remote_forward(flows->remote, call->request, &prover);
+    } else if (!ppn_node_id_equal(&tester, &flows->pool->identity.id)) {
+        node_remote_forward(flows->remote, call->request, &tester);
     } else {
-        node_proof_describe(&vm.info, &place, &task);
+        node_restore_test_describe(&vm.info, &repo, &task);
         node_serve_begin_task(flows, call->request, &task);
     }
 }

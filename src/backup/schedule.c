@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/backup_terms.h"
+#include "backup/backup_validate.h"
 #include "backup/schedule_state.h"
 #include "base/log.h"
 #include "base/retry.h"
@@ -34,11 +34,11 @@ static void look_soon(struct node_schedule *schedule)
 
 /* Returns the VM's back-off entry, or else the entry that expired first, for reuse. */
 static struct schedule_wait *wait_of(struct node_schedule *schedule,
-                                     const struct ppn_request_id *vm, bool proof)
+                                     const struct ppn_request_id *vm, bool test)
 {
     struct schedule_wait *oldest = schedule->waits;
     for (struct schedule_wait *wait = oldest; wait < schedule->waits + SCHEDULE_WAITS_MAX; wait++) {
-        if (wait->proof == proof && ppn_request_id_equal(&wait->vm, vm))
+        if (wait->test == test && ppn_request_id_equal(&wait->vm, vm))
             return wait;
         oldest = ppn_before(wait->until, oldest->until) ? wait : oldest;
     }
@@ -50,10 +50,10 @@ static bool is_over(const struct node_schedule *schedule, const struct schedule_
     return ppn_due(wait->until, now_of(schedule));
 }
 
-static bool must_wait(struct node_schedule *schedule, const struct ppn_request_id *vm, bool proof)
+static bool must_wait(struct node_schedule *schedule, const struct ppn_request_id *vm, bool test)
 {
-    const struct schedule_wait *wait = wait_of(schedule, vm, proof);
-    return wait->proof == proof && ppn_request_id_equal(&wait->vm, vm) && !is_over(schedule, wait);
+    const struct schedule_wait *wait = wait_of(schedule, vm, test);
+    return wait->test == test && ppn_request_id_equal(&wait->vm, vm) && !is_over(schedule, wait);
 }
 
 /* Adds to the count of failures and sets the wait. With 0 failures it resets both. */
@@ -65,12 +65,12 @@ static void back_off(const struct node_schedule *schedule, struct schedule_wait 
                                : (struct ppn_instant){0};
 }
 
-static void back_off_vm(struct node_schedule *schedule, const struct ppn_request_id *vm, bool proof,
+static void back_off_vm(struct node_schedule *schedule, const struct ppn_request_id *vm, bool test,
                         uint32_t failures)
 {
-    struct schedule_wait *wait = wait_of(schedule, vm, proof);
-    if (wait->proof != proof || !ppn_request_id_equal(&wait->vm, vm))
-        *wait = (struct schedule_wait){.vm = *vm, .proof = proof};
+    struct schedule_wait *wait = wait_of(schedule, vm, test);
+    if (wait->test != test || !ppn_request_id_equal(&wait->vm, vm))
+        *wait = (struct schedule_wait){.vm = *vm, .test = test};
     back_off(schedule, wait, failures);
 }
 
@@ -100,7 +100,7 @@ static void backup_failed(struct node_schedule *schedule, const struct ppn_reque
     if (error == PPN_ERROR_CANCELLED)
         return;
     schedule->full |= error == PPN_ERROR_NO_SPACE;
-    memcpy(event.place, schedule->key, sizeof(event.place));
+    memcpy(event.repo, schedule->key, sizeof(event.repo));
     report_note(event.note, "%s", cause_of(failure));
     report(schedule, event);
     if (error != PPN_ERROR_UNREACHABLE && error != PPN_ERROR_UNAUTHORIZED)
@@ -108,15 +108,15 @@ static void backup_failed(struct node_schedule *schedule, const struct ppn_reque
     /* The repository gets the blame. In case it is this VM's fault, the next try takes another VM. */
     event.vm = no_vm;
     report(schedule, event);
-    back_off(schedule, &schedule->place_wait, 1);
+    back_off(schedule, &schedule->repo_wait, 1);
 }
 
 static void on_backup(void *context, const struct node_backup_outcome *outcome)
 {
     struct node_schedule *schedule = context;
     struct report_event event = {.vm = outcome->vm, .kind = REPORT_MADE};
-    restic_place_key(outcome->place, event.place);
-    bool scheduled = schedule->on && schedule_disks_have(schedule, event.place);
+    restic_repository_key(outcome->repo, event.repo);
+    bool scheduled = schedule->on && schedule_disks_have(schedule, event.repo);
     look_soon(schedule);
     if (outcome->failure != NULL) {
         if (scheduled)
@@ -125,7 +125,7 @@ static void on_backup(void *context, const struct node_backup_outcome *outcome)
     }
     event.data_ms = outcome->unix_ms;
     event.first_ms =
-        node_report_find(schedule->report, &outcome->vm, REPORT_MADE, event.place)->first_ms;
+        node_report_find(schedule->report, &outcome->vm, REPORT_MADE, event.repo)->first_ms;
     int64_t now_ms = schedule_clock(schedule).unix_ms;
     if (event.first_ms == 0 || event.first_ms > now_ms)
         event.first_ms = now_ms;
@@ -134,9 +134,9 @@ static void on_backup(void *context, const struct node_backup_outcome *outcome)
     if (!scheduled)
         return;
     /* The repository works again, so the VMs that backed off may try at once. */
-    if (schedule->place_wait.failures > 0)
+    if (schedule->repo_wait.failures > 0)
         memset(schedule->waits, 0, sizeof(schedule->waits));
-    back_off(schedule, &schedule->place_wait, 0);
+    back_off(schedule, &schedule->repo_wait, 0);
     back_off_vm(schedule, &outcome->vm, false, 0);
     schedule->full = false;
 }
@@ -148,11 +148,11 @@ static void on_retention(void *context, enum ppn_error error)
     look_soon(schedule);
 }
 
-static void on_proof(void *context, const struct report_event *event)
+static void on_test_ended(void *context, const struct report_event *event)
 {
     struct node_schedule *schedule = context;
-    bool told = event->place[0] != '\0';
-    uint32_t failures = event->kind != REPORT_UNTRIED ? 0 : told ? 1 : HOUR_OF_FAILURES;
+    bool told = event->repo[0] != '\0';
+    uint32_t failures = event->kind != REPORT_TEST_INCONCLUSIVE ? 0 : told ? 1 : HOUR_OF_FAILURES;
     back_off_vm(schedule, &event->vm, true, failures);
     if (told)
         report(schedule, *event);
@@ -169,7 +169,7 @@ static void on_begun(void *context, struct node_task *task, const struct ppn_fai
     if (failure == NULL)
         return;
     ppn_log(PPN_LOG_WARN, "backup-schedule", "cause=\"%s\"", failure->text);
-    back_off(schedule, &schedule->place_wait, 1);
+    back_off(schedule, &schedule->repo_wait, 1);
 }
 
 static void begin(struct node_schedule *schedule, struct node_task_request *request)
@@ -190,7 +190,7 @@ static bool is_busy(const struct node_schedule *schedule)
     for (const struct node_task *task = NULL; (task = node_tasks_next(tasks, task)) != NULL;) {
         const char *kind = node_task_kind_name(task);
         if (!node_task_finished(task) &&
-            (strcmp(kind, NODE_BACKUP_KIND) == 0 || strcmp(kind, NODE_PROOF_KIND) == 0))
+            (strcmp(kind, NODE_BACKUP_KIND) == 0 || strcmp(kind, NODE_RESTORE_TEST_KIND) == 0))
             return true;
     }
     return schedule->beginning || schedule->retention.job != NULL || schedule->disks.job != NULL;
@@ -259,41 +259,40 @@ static bool back_up(struct node_schedule *schedule, struct backup_clock now)
         return false;
     if (schedule_disks_search(schedule))
         return true;
-    node_backup_describe(&search.vm.info.id, search.vm.info.config.name, &schedule->place,
-                         &request);
+    node_backup_describe(&search.vm.info.id, search.vm.info.config.name, &schedule->repo, &request);
     begin(schedule, &request);
     return true;
 }
 
 /* If a backup of the VM is due, the restore test waits for it, unless that backup is failing. */
-static enum backup_urge proof_urge(const struct search *search, const struct node_vm *vm)
+static enum backup_urgency test_urgency(const struct search *search, const struct node_vm *vm)
 {
     const struct node_schedule *schedule = search->schedule;
     const struct report_event *made =
         node_report_find(schedule->report, &vm->info.id, REPORT_MADE, schedule->key);
     const struct report_event *verdict = schedule_verdict(schedule, &vm->info.id, schedule->key);
-    struct backup_proof_past past = {.first_backup_ms = made->first_ms,
-                                     .tried_ms = verdict->at_ms,
-                                     .failed = verdict->kind == REPORT_DISPROVEN,
-                                     .newer_backup = made->order > verdict->order};
+    struct backup_test_history past = {.first_backup_ms = made->first_ms,
+                                       .tried_ms = verdict->at_ms,
+                                       .failed = verdict->kind == REPORT_TEST_FAILED,
+                                       .newer_backup = made->order > verdict->order};
     if (!schedule_covers(&vm->info) || node_backup_is_foreign(schedule->flows->pool, vm) ||
         (backup_is_due(search, vm) && vm->info.status.protection.backup_note[0] == '\0'))
-        return BACKUP_PROOF_NOT_DUE;
-    return backup_proof_due(&schedule->setting.plan, search->now, &past);
+        return BACKUP_TEST_NOT_DUE;
+    return backup_test_due(&schedule->setting.plan, search->now, &past);
 }
 
-static bool find_proof(void *context, const struct node_vm *vm)
+static bool find_test(void *context, const struct node_vm *vm)
 {
     struct search *search = context;
     struct node_schedule *schedule = search->schedule;
     struct ppn_node_id chosen;
-    enum backup_urge urge = proof_urge(search, vm);
-    if (urge == BACKUP_PROOF_NOT_DUE || must_wait(schedule, &vm->info.id, true))
+    enum backup_urgency urge = test_urgency(search, vm);
+    if (urge == BACKUP_TEST_NOT_DUE || must_wait(schedule, &vm->info.id, true))
         return true;
-    enum ppn_error error =
-        node_proof_choose(schedule->backups, &schedule->place, vm, urge, &chosen, &search->failure);
+    enum ppn_error error = node_restore_test_choose(schedule->backups, &schedule->repo, vm, urge,
+                                                    &chosen, &search->failure);
     /* Only the runner reports that no machine can run the test, and only after a day. */
-    if (error != PPN_OK && (urge != BACKUP_PROOF_NOW || !schedule_runner(schedule, &chosen)))
+    if (error != PPN_OK && (urge != BACKUP_TEST_NOW || !schedule_runner(schedule, &chosen)))
         return true;
     if (!is_self(schedule, &chosen))
         return true;
@@ -306,14 +305,14 @@ static void prove(struct node_schedule *schedule, struct backup_clock now)
 {
     struct search search = {.schedule = schedule, .now = now};
     struct node_task_request request = {0};
-    node_vm_each(schedule->flows->directory, find_proof, &search);
+    node_vm_each(schedule->flows->directory, find_test, &search);
     if (search.found && search.failure.code != PPN_OK) {
-        struct report_event event = {.vm = search.vm.info.id, .kind = REPORT_UNTRIED};
-        memcpy(event.place, schedule->key, sizeof(event.place));
+        struct report_event event = {.vm = search.vm.info.id, .kind = REPORT_TEST_INCONCLUSIVE};
+        memcpy(event.repo, schedule->key, sizeof(event.repo));
         report_note(event.note, "%s", search.failure.text);
-        on_proof(schedule, &event);
+        on_test_ended(schedule, &event);
     } else if (search.found && !schedule_disks_search(schedule)) {
-        node_proof_describe(&search.vm.info, &schedule->place, &request);
+        node_restore_test_describe(&search.vm.info, &schedule->repo, &request);
         begin(schedule, &request);
     }
 }
@@ -328,7 +327,7 @@ static bool may_work(const struct node_schedule *schedule)
         ppn_due(ppn_after(pool->started, ppn_seconds(SYNC_PATIENCE_S)), now_of(schedule));
     return pool->phase == NODE_MEMBER && !pool->stopping && settled && informed &&
            !vm_host_is_off(schedule->flows->host) && !is_busy(schedule) &&
-           node_place_check_reader(pool, &schedule->place, &pool->identity.id, NULL) == PPN_OK;
+           node_repository_check_reader(pool, &schedule->repo, &pool->identity.id, NULL) == PPN_OK;
 }
 
 static void look(void *context)
@@ -344,15 +343,15 @@ static void look(void *context)
     bool runs = schedule_runner(schedule, &runner) && is_self(schedule, &runner);
     bool may_thin =
         runs && schedule_change_step(schedule) && schedule->disks.present < schedule->disks.named;
-    if (!is_over(schedule, &schedule->place_wait))
+    if (!is_over(schedule, &schedule->repo_wait))
         return;
     struct backup_clock now = schedule_clock(schedule);
     if (runs) {
         if (back_up(schedule, now))
             return;
         if (may_thin && is_over(schedule, &schedule->retention_wait))
-            node_retention_work(&schedule->retention, &schedule->place, &schedule->setting.plan,
-                                now, schedule->full);
+            node_retention_work(&schedule->retention, &schedule->repo, &schedule->setting.plan, now,
+                                schedule->full);
     }
     if (schedule->retention.job == NULL)
         prove(schedule, now);
@@ -362,22 +361,22 @@ static void look(void *context)
 
 static void read_settings(struct node_schedule *schedule)
 {
-    struct restic_place place;
+    struct restic_repository repo;
     struct schedule_setting before = schedule->setting;
     schedule->on = schedule_setting_read(node_shared_get(schedule->shared, SCHEDULE_SETTING_NAME),
                                          &schedule->setting) &&
                    schedule_disks_read(schedule);
-    if (strcmp(before.place, schedule->setting.place) != 0) {
+    if (strcmp(before.repo, schedule->setting.repo) != 0) {
         memset(schedule->waits, 0, sizeof(schedule->waits));
-        back_off(schedule, &schedule->place_wait, 0);
+        back_off(schedule, &schedule->repo_wait, 0);
     }
     schedule->folder_count = 0;
-    for (uint32_t cursor = 0; schedule->folder_count < NODE_PLACES_MAX &&
-                              node_place_next(schedule->backups, &cursor, &place);) {
-        if (place.location.kind != RESTIC_FOLDER)
+    for (uint32_t cursor = 0; schedule->folder_count < NODE_REPOSITORIES_MAX &&
+                              node_repository_next(schedule->backups, &cursor, &repo);) {
+        if (repo.location.kind != RESTIC_FOLDER)
             continue;
-        restic_place_key(place.location.text, schedule->folders[schedule->folder_count].key);
-        schedule->folders[schedule->folder_count++].node = place.node;
+        restic_repository_key(repo.location.text, schedule->folders[schedule->folder_count].key);
+        schedule->folders[schedule->folder_count++].node = repo.node;
     }
 }
 
@@ -388,14 +387,14 @@ static void on_settings(void *context)
     read_settings(schedule);
     schedule->just_made |=
         schedule->on && !was_on &&
-        ppn_node_id_equal(&schedule->place.node, &schedule->flows->pool->identity.id);
+        ppn_node_id_equal(&schedule->repo.node, &schedule->flows->pool->identity.id);
     node_own_vms_described(schedule->flows->own_vms, false);
     look_soon(schedule);
 }
 
-const char *node_schedule_place(const struct node_schedule *schedule)
+const char *node_schedule_repository(const struct node_schedule *schedule)
 {
-    return schedule->on ? schedule->place.location.text : "";
+    return schedule->on ? schedule->repo.location.text : "";
 }
 
 struct node_schedule *node_schedule_open(struct node_backups *backups, struct node_shared *shared,
@@ -419,8 +418,8 @@ struct node_schedule *node_schedule_open(struct node_backups *backups, struct no
                                                   .report = schedule->report,
                                                   .ended = on_retention,
                                                   .context = schedule};
-    schedule->proofs = (struct node_proofs){backups, on_proof, schedule};
-    node_proofs_register(&schedule->proofs);
+    schedule->tests = (struct node_restore_tests){backups, on_test_ended, schedule};
+    node_restore_tests_register(&schedule->tests);
     node_backups_listen(backups, on_backup, schedule);
     node_own_vms_add_describer(flows->own_vms, schedule_describe_own, schedule);
     node_directory_describe(flows->directory, schedule_describe, schedule);

@@ -18,7 +18,7 @@
  *   the pool was off                   each VM is backed up once, when it is back
  *   the network is split               each side may have a runner; restic's locks keep them apart */
 
-#include "backup/proof.h"
+#include "backup/restore_test.h"
 #include "backup/retention.h"
 #include "backup/schedule_setting.h"
 #include "node/pool/shared_settings.h"
@@ -54,9 +54,9 @@ bool node_schedule_notice(const struct node_schedule *schedule, const struct ppn
 bool node_schedule_any_notice(const struct node_schedule *schedule, struct schedule_notice *notice);
 
 /* The current repository's location, or "" if there is no schedule or this machine may not know it. */
-const char *node_schedule_place(const struct node_schedule *schedule);
+const char *node_schedule_repository(const struct node_schedule *schedule);
 /* {"schedule": ... or null, "vms": [...]}, as in openapi.yaml. NULL: out of memory. */
 json_t *node_schedule_json(const struct node_schedule *schedule);
 /* Writes one sentence on failing backups or restore tests; false if all is well. NULL is allowed. */
-bool node_schedule_problem(const struct node_schedule *schedule, bool proofs, char *text,
+bool node_schedule_problem(const struct node_schedule *schedule, bool tests, char *text,
                            size_t capacity);

@@ -26,14 +26,14 @@
 static void change(const struct node_schedule *schedule, const struct schedule_setting *last,
                    bool on, struct schedule_request request, struct schedule_setting *setting)
 {
-    const char *places[] = {setting->place, setting->other_place};
-    char key[RESTIC_PLACE_KEY_TEXT];
+    const char *places[] = {setting->repo, setting->other_repo};
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
-        if (places[i][0] == '\0' || (on && (strcmp(places[i], last->place) == 0 ||
-                                            strcmp(places[i], last->other_place) == 0)))
+        if (places[i][0] == '\0' || (on && (strcmp(places[i], last->repo) == 0 ||
+                                            strcmp(places[i], last->other_repo) == 0)))
             continue;
-        restic_place_key(places[i], key);
-        request.new_place = true;
+        restic_repository_key(places[i], key);
+        request.new_repo = true;
         request.untouched |= node_report_last_made(schedule->report, key) != 0;
     }
     request.now_ms = schedule_clock(schedule).unix_ms;
@@ -59,8 +59,8 @@ bool node_schedule_last(const struct node_schedule *schedule, struct schedule_se
         return false;
     }
     if (had && !setting->checked) {
-        if (strcmp(setting->place, last.place) == 0)
-            memcpy(setting->other_place, last.other_place, sizeof(last.other_place));
+        if (strcmp(setting->repo, last.repo) == 0)
+            memcpy(setting->other_repo, last.other_repo, sizeof(last.other_repo));
         struct schedule_request request = {.by = signer_of_setting(schedule, scratch),
                                            .names_rule = true};
         change(schedule, &last, true, request, setting);
@@ -205,7 +205,7 @@ bool schedule_change_step(struct node_schedule *schedule)
     /* The two settings differ if a node of 0.3.0 has shortened the retention or dropped the second
      * disk. In that case the corrected setting is stored; otherwise only SCHEDULE_LAST_NAME is. */
     bool same = setting.waiting.asked_ms == schedule->setting.waiting.asked_ms &&
-                strcmp(setting.other_place, schedule->setting.other_place) == 0;
+                strcmp(setting.other_repo, schedule->setting.other_repo) == 0;
     bool waits = same && setting.waiting.asked_ms != 0;
     if (waits && count(&waited, setting.waiting.asked_ms, search.now_ms))
         node_report_add(schedule->report, waited);

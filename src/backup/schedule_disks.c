@@ -39,17 +39,17 @@ uint64_t schedule_disks_last_made(const struct node_schedule *schedule)
     return last;
 }
 
-static void add(struct node_schedule *schedule, const struct restic_place *place)
+static void add(struct node_schedule *schedule, const struct restic_repository *repo)
 {
-    char key[RESTIC_PLACE_KEY_TEXT];
-    restic_place_key(place->location.text, key);
-    if (schedule->disks.count < NODE_PLACES_MAX && !schedule_disks_have(schedule, key))
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
+    restic_repository_key(repo->location.text, key);
+    if (schedule->disks.count < NODE_REPOSITORIES_MAX && !schedule_disks_have(schedule, key))
         memcpy(schedule->disks.keys[schedule->disks.count++], key, sizeof(key));
 }
 
 /* Whether two folders share a parent, and so are on one disk or on disks mounted there in turn.
  * Only such folders rotate: a share elsewhere would hide that the disk is missing. */
-static bool is_beside(const struct restic_place *a, const struct restic_place *b)
+static bool is_beside(const struct restic_repository *a, const struct restic_repository *b)
 {
     if (a->location.kind != RESTIC_FOLDER || b->location.kind != RESTIC_FOLDER || a->system_disk ||
         b->system_disk)
@@ -75,21 +75,21 @@ bool schedule_disks_read(struct node_schedule *schedule)
 {
     struct schedule_disks *disks = &schedule->disks;
     const struct schedule_setting *setting = &schedule->setting;
-    struct restic_place place;
+    struct restic_repository repo;
     disks->count = 0;
-    if (node_place_find(schedule->backups, setting->place, &schedule->place, NULL) != PPN_OK)
+    if (node_repository_find(schedule->backups, setting->repo, &schedule->repo, NULL) != PPN_OK)
         return false;
-    add(schedule, &schedule->place);
-    if (setting->other_place[0] != '\0' &&
-        node_place_find(schedule->backups, setting->other_place, &place, NULL) == PPN_OK)
-        add(schedule, &place);
+    add(schedule, &schedule->repo);
+    if (setting->other_repo[0] != '\0' &&
+        node_repository_find(schedule->backups, setting->other_repo, &repo, NULL) == PPN_OK)
+        add(schedule, &repo);
     disks->named = disks->count;
-    for (uint32_t cursor = 0; node_place_next(schedule->backups, &cursor, &place);)
-        if (is_beside(&schedule->place, &place))
-            add(schedule, &place);
+    for (uint32_t cursor = 0; node_repository_next(schedule->backups, &cursor, &repo);)
+        if (is_beside(&schedule->repo, &repo))
+            add(schedule, &repo);
     disks->present = choose_present(schedule);
     memcpy(schedule->key, disks->keys[disks->present], sizeof(schedule->key));
-    return node_place_find(schedule->backups, schedule->key, &schedule->place, NULL) == PPN_OK;
+    return node_repository_find(schedule->backups, schedule->key, &schedule->repo, NULL) == PPN_OK;
 }
 
 static void on_listed(void *context, const struct node_restic_result *result,
@@ -98,13 +98,13 @@ static void on_listed(void *context, const struct node_restic_result *result,
 static bool try_disk(struct node_schedule *schedule, uint32_t index)
 {
     struct schedule_disks *disks = &schedule->disks;
-    struct restic_place place;
+    struct restic_repository repo;
     disks->trying = index;
     if (index < disks->count &&
-        node_place_find(schedule->backups, disks->keys[index], &place, NULL) == PPN_OK)
+        node_repository_find(schedule->backups, disks->keys[index], &repo, NULL) == PPN_OK)
         disks->job =
             node_restic_list(node_backups_restics(schedule->backups),
-                             &(struct node_restic_request){&place, schedule, on_listed, NULL});
+                             &(struct node_restic_request){&repo, schedule, on_listed, NULL});
     return disks->job != NULL;
 }
 
@@ -133,5 +133,5 @@ bool schedule_disks_search(struct node_schedule *schedule)
                  strcmp(disks->found, schedule->key) == 0;
     disks->found_until = (struct ppn_instant){0};
     return disks->count > 1 && !known &&
-           ppn_node_id_equal(&schedule->place.node, &pool->identity.id) && try_disk(schedule, 0);
+           ppn_node_id_equal(&schedule->repo.node, &pool->identity.id) && try_disk(schedule, 0);
 }

@@ -25,9 +25,9 @@ json_t *schedule_setting_json(const struct schedule_setting *setting)
     backup_keep_text(&setting->plan.keep, keep);
     backup_every_text(setting->plan.prove_s, prove);
     return json_pack("{s:i, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:o}", "version", VERSION, "place",
-                     setting->place, "every", every, "at", at, "keep", keep, "prove_every", prove,
+                     setting->repo, "every", every, "at", at, "keep", keep, "prove_every", prove,
                      "since_unix_ms", (json_int_t)setting->since_ms, "other_place",
-                     setting->other_place, "waiting", waiting_json(&setting->waiting));
+                     setting->other_repo, "waiting", waiting_json(&setting->waiting));
 }
 
 /* Returns NULL for a missing key. A value that is no string reads as "", which every parser refuses. */
@@ -69,15 +69,15 @@ static void read_waiting(const json_t *object, struct schedule_waiting *waiting)
 
 bool schedule_setting_read(const json_t *object, struct schedule_setting *setting)
 {
-    const char *place = text_of(object, "place"), *other = text_of(object, "other_place");
+    const char *repo = text_of(object, "place"), *other = text_of(object, "other_place");
     *setting = (struct schedule_setting){
         .since_ms = json_integer_value(json_object_get(object, "since_unix_ms")),
         .checked = json_object_get(object, "waiting") != NULL};
     read_waiting(json_object_get(object, "waiting"), &setting->waiting);
-    if (other != NULL && !ppn_text_copy(setting->other_place, sizeof(setting->other_place), other))
+    if (other != NULL && !ppn_text_copy(setting->other_repo, sizeof(setting->other_repo), other))
         return false;
-    return json_integer_value(json_object_get(object, "version")) == VERSION && place != NULL &&
-           place[0] != '\0' && ppn_text_copy(setting->place, sizeof(setting->place), place) &&
+    return json_integer_value(json_object_get(object, "version")) == VERSION && repo != NULL &&
+           repo[0] != '\0' && ppn_text_copy(setting->repo, sizeof(setting->repo), repo) &&
            schedule_plan_change(object, &setting->plan, NULL) == PPN_OK &&
            setting->plan.every_s != 0 && setting->since_ms >= 0 &&
            setting->since_ms <= BACKUP_TIME_MAX_MS;
@@ -89,20 +89,20 @@ void schedule_setting_change(const struct schedule_setting *last,
 {
     static const struct backup_keep all;
     const struct backup_plan asked = setting->plan;
-    const struct backup_keep *kept = request->untouched       ? &all
-                                     : last->place[0] != '\0' ? &last->plan.keep
-                                                              : &asked.keep;
+    const struct backup_keep *kept = request->untouched      ? &all
+                                     : last->repo[0] != '\0' ? &last->plan.keep
+                                                             : &asked.keep;
     bool sooner = backup_keep_reaches_less(kept, last->plan.every_s, asked.every_s);
     struct schedule_waiting *waiting = &setting->waiting;
     setting->checked = true;
     *waiting =
-        request->names_rule || request->new_place ? (struct schedule_waiting){0} : last->waiting;
+        request->names_rule || request->new_repo ? (struct schedule_waiting){0} : last->waiting;
     if (request->by == NULL || !(sooner || backup_keep_is_less(kept, &asked.keep)))
         return;
     setting->plan.keep = backup_keep_union(kept, &asked.keep);
     setting->plan.every_s = sooner ? last->plan.every_s : asked.every_s;
     *waiting = last->waiting;
-    if (waiting->asked_ms != 0 && !request->new_place && waiting->every_s == asked.every_s &&
+    if (waiting->asked_ms != 0 && !request->new_repo && waiting->every_s == asked.every_s &&
         memcmp(&waiting->keep, &asked.keep, sizeof(asked.keep)) == 0)
         return;
     /* Whatever the clock says, a new request must not inherit the days that the last one waited. */

@@ -7,7 +7,7 @@
 #include <jansson.h>
 
 #include "backup/core/backup_plan.h"
-#include "backup/restic/restic_place.h"
+#include "backup/restic/restic_repository.h"
 #include "base/name.h"
 
 #define SCHEDULE_SETTING_NAME "backup-schedule"
@@ -26,8 +26,8 @@ struct schedule_waiting {
 };
 
 struct schedule_setting {
-    char place[RESTIC_LOCATION_MAX + 1];
-    char other_place[RESTIC_LOCATION_MAX + 1]; /* a second disk, or "" */
+    char repo[RESTIC_LOCATION_MAX + 1];
+    char other_repo[RESTIC_LOCATION_MAX + 1]; /* a second disk, or "" */
     struct backup_plan plan;
     int64_t since_ms; /* when it was switched on for this repository */
     struct schedule_waiting waiting;
@@ -46,7 +46,7 @@ bool schedule_setting_read(const json_t *object, struct schedule_setting *settin
 struct schedule_request {
     const char *by;  /* who asks; NULL if it is known to be the owner */
     bool names_rule; /* it has "keep" or "every", and so replaces what waits */
-    bool new_place;  /* it names a repository that no schedule names now */
+    bool new_repo;   /* it names a repository that no schedule names now */
     bool untouched;  /* that repository has backups, which nothing else would delete */
     int64_t now_ms;
 };

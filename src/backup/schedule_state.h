@@ -4,7 +4,7 @@
 /* What the parts of the schedule share: schedule.c does the work, schedule_disks.c chooses between
  * disks, schedule_change.c changes the setting, and schedule_view.c says how it stands. */
 
-#include "backup/proof.h"
+#include "backup/restore_test.h"
 #include "backup/retention.h"
 #include "backup/schedule_setting.h"
 #include "node/vms/vm_owner.h"
@@ -14,7 +14,7 @@ enum { SCHEDULE_WAITS_MAX = 256 }; /* with more failing VMs, some are tried agai
 /* The back-off after failures. It is not stored: a new daemon tries at once. */
 struct schedule_wait {
     struct ppn_request_id vm;
-    bool proof;
+    bool test;
     uint32_t failures;
     struct ppn_instant until;
 };
@@ -23,12 +23,12 @@ struct schedule_wait {
  * first. Those get backups too, but retention never touches a repository that nobody named. */
 struct schedule_disks {
     uint32_t count, named;
-    char keys[NODE_PLACES_MAX][RESTIC_PLACE_KEY_TEXT];
+    char keys[NODE_REPOSITORIES_MAX][RESTIC_REPOSITORY_KEY_TEXT];
     uint32_t present;
     /* The runner's search for the disk that is plugged in. */
     struct node_restic *job;
     uint32_t trying;
-    char found[RESTIC_PLACE_KEY_TEXT];
+    char found[RESTIC_REPOSITORY_KEY_TEXT];
     uint64_t found_order; /* the latest backup at that time; a later one overrides `found` */
     struct ppn_instant found_until;
 };
@@ -39,26 +39,26 @@ struct node_schedule {
     struct node_shared *shared;
     struct node_report *report;
     struct node_retention retention;
-    struct node_proofs proofs;
+    struct node_restore_tests tests;
     struct os_timer timer;
 
     bool on; /* the next four are valid */
     struct schedule_setting setting;
     struct schedule_disks disks;
-    struct restic_place place; /* the one in use */
-    char key[RESTIC_PLACE_KEY_TEXT];
+    struct restic_repository repo; /* the one in use */
+    char key[RESTIC_REPOSITORY_KEY_TEXT];
     uint32_t folder_count;
     struct {
-        char key[RESTIC_PLACE_KEY_TEXT];
+        char key[RESTIC_REPOSITORY_KEY_TEXT];
         struct ppn_node_id node;
-    } folders[NODE_PLACES_MAX];
+    } folders[NODE_REPOSITORIES_MAX];
 
     bool just_made; /* switched on since this daemon started, for a local folder */
     bool beginning; /* a task is being written */
     bool changing;  /* a delayed change is being stored; `change` then goes into the history */
     struct retention_entry change;
     bool full; /* the last backup found no room */
-    struct schedule_wait place_wait, retention_wait, waits[SCHEDULE_WAITS_MAX];
+    struct schedule_wait repo_wait, retention_wait, waits[SCHEDULE_WAITS_MAX];
 };
 
 struct backup_clock schedule_clock(const struct node_schedule *schedule);
@@ -67,12 +67,12 @@ bool schedule_covers(const struct ppn_vm_info *vm);
 bool schedule_runner(const struct node_schedule *schedule, struct ppn_node_id *runner);
 /* The last restore test of the VM that came to a verdict. */
 const struct report_event *schedule_verdict(const struct node_schedule *schedule,
-                                            const struct ppn_request_id *vm, const char *place);
+                                            const struct ppn_request_id *vm, const char *repo);
 /* Fills the backup and restore test fields of status.protection; the context is the schedule. */
 void schedule_describe(void *context, struct node_vm *vm);
 void schedule_describe_own(void *context, struct ppn_vm_info *info);
 
-/* Fills `disks`, `place` and `key` from the setting. False: the pool does not know its repository. */
+/* Fills `disks`, `repo` and `key` from the setting. False: the pool does not know its repository. */
 bool schedule_disks_read(struct node_schedule *schedule);
 bool schedule_disks_have(const struct node_schedule *schedule, const char *key);
 /* As node_report_find and node_report_last_made, over all disks. */

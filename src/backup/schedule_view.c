@@ -32,7 +32,7 @@ bool schedule_runner(const struct node_schedule *schedule, struct ppn_node_id *r
         pair[1].id = member.id;
         if ((ppn_node_id_equal(&member.id, &pool->identity.id) ||
              node_member_alive(pool, &member.id)) &&
-            node_place_check_runner(pool, &schedule->place, &member.id, NULL) == PPN_OK)
+            node_repository_check_runner(pool, &schedule->repo, &member.id, NULL) == PPN_OK)
             pair[0] = pair[backup_choose_runner(pair, 2)];
     }
     *runner = pair[0].id;
@@ -45,10 +45,10 @@ static const struct report_event *later(const struct report_event *a, const stru
 }
 
 const struct report_event *schedule_verdict(const struct node_schedule *schedule,
-                                            const struct ppn_request_id *vm, const char *place)
+                                            const struct ppn_request_id *vm, const char *repo)
 {
-    return later(node_report_find(schedule->report, vm, REPORT_PROVEN, place),
-                 node_report_find(schedule->report, vm, REPORT_DISPROVEN, place));
+    return later(node_report_find(schedule->report, vm, REPORT_TEST_PASSED, repo),
+                 node_report_find(schedule->report, vm, REPORT_TEST_FAILED, repo));
 }
 
 /* When the waiting change comes into force for the VM, or with NULL for the schedule. 0: none waits. */
@@ -73,7 +73,7 @@ static void explain_overdue(const struct node_schedule *schedule, const struct p
     struct ppn_node_id runner;
     char scratch[PPN_FINGERPRINT_TEXT];
     if (!schedule_runner(schedule, &runner))
-        report_note(note, "overdue: no machine that opens %s is on", schedule->setting.place);
+        report_note(note, "overdue: no machine that opens %s is on", schedule->setting.repo);
     else if (!ppn_node_id_equal(node, &pool->identity.id) && !node_member_alive(pool, node))
         report_note(note, "overdue: its machine %s is off", node_member_name(pool, node, scratch));
     /* A pool that was off is about to catch up, and that is no fault. */
@@ -113,23 +113,23 @@ static void describe(const struct node_schedule *schedule, const struct ppn_node
     const struct report_event *made =
         node_report_find(schedule->report, &info->id, REPORT_MADE, NULL);
     const struct report_event *proven =
-        node_report_find(schedule->report, &info->id, REPORT_PROVEN, NULL);
+        node_report_find(schedule->report, &info->id, REPORT_TEST_PASSED, NULL);
     const struct report_event *untried =
-        node_report_find(schedule->report, &info->id, REPORT_UNTRIED,
+        node_report_find(schedule->report, &info->id, REPORT_TEST_INCONCLUSIVE,
                          schedule->disks.count > 1 ? schedule->key : NULL);
     const struct report_event *verdict = schedule_verdict(schedule, &info->id, NULL);
     status->backup_unix_ms = made->data_ms;
     status->backup_node[0] = status->backup_note[0] = '\0';
     for (uint32_t i = 0; i < schedule->folder_count; i++)
-        if (strcmp(schedule->folders[i].key, made->place) == 0 &&
+        if (strcmp(schedule->folders[i].key, made->repo) == 0 &&
             node_member_now(pool, &schedule->folders[i].node, &member))
             (void)ppn_text_copy(status->backup_node, sizeof(status->backup_node), member.name);
-    status->proof_unix_ms = proven->at_ms;
-    status->proof_boot_s = proven->boot_s;
+    status->restore_test_unix_ms = proven->at_ms;
+    status->restore_test_boot_s = proven->boot_s;
     bool covered = schedule->on && schedule_covers(info);
-    if (verdict->kind != REPORT_DISPROVEN && covered && schedule->setting.plan.prove_s != 0)
+    if (verdict->kind != REPORT_TEST_FAILED && covered && schedule->setting.plan.prove_s != 0)
         verdict = later(verdict, untried);
-    report_note(status->proof_note, "%s", verdict->note);
+    report_note(status->restore_test_note, "%s", verdict->note);
     if (covered)
         explain_backup(schedule, node, info);
 }
@@ -150,7 +150,7 @@ void schedule_describe_own(void *context, struct ppn_vm_info *info)
 struct view {
     const struct node_schedule *schedule;
     json_t *vms;
-    bool proofs;
+    bool tests;
     uint32_t count; /* of VMs with a note */
     char name[PPN_NAME_MAX + 1], note[PPN_PROTECTION_NOTE_MAX + 1];
 };
@@ -159,8 +159,8 @@ static bool add_vm(void *context, const struct node_vm *vm)
 {
     const struct view *view = context;
     const struct ppn_protection_status *status = &vm->info.status.protection;
-    enum vm_proof_sign sign =
-        node_report_find(view->schedule->report, &vm->info.id, REPORT_PROVEN, NULL)->sign;
+    enum vm_boot_verdict_sign sign =
+        node_report_find(view->schedule->report, &vm->info.id, REPORT_TEST_PASSED, NULL)->sign;
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(&vm->info.id, id);
     if (vm->info.status.state != PPN_VM_TRASHED)
@@ -169,9 +169,10 @@ static bool add_vm(void *context, const struct node_vm *vm)
             json_pack("{s:s, s:s, s:b, s:I, s:s, s:I, s:I, s:s, s:s, s:I}", "id", id, "name",
                       vm->info.config.name, "no_backup", vm->info.config.protection.no_backup,
                       "backup_unix_ms", (json_int_t)status->backup_unix_ms, "backup_note",
-                      status->backup_note, "proof_unix_ms", (json_int_t)status->proof_unix_ms,
-                      "proof_boot_s", (json_int_t)status->proof_boot_s, "proof_sign",
-                      vm_proof_sign_words[sign], "proof_note", status->proof_note,
+                      status->backup_note, "proof_unix_ms",
+                      (json_int_t)status->restore_test_unix_ms, "proof_boot_s",
+                      (json_int_t)status->restore_test_boot_s, "proof_sign",
+                      vm_boot_verdict_sign_words[sign], "proof_note", status->restore_test_note,
                       "thinning_unix_ms", (json_int_t)change_due_ms(view->schedule, &vm->info)));
     return true;
 }
@@ -197,10 +198,10 @@ static bool is_outdated(const struct node_pool *pool, const struct ppn_node_id *
 static json_t *unnamed_json(const struct node_schedule *schedule)
 {
     json_t *list = json_array();
-    struct restic_place place;
+    struct restic_repository repo;
     for (uint32_t i = schedule->disks.named; i < schedule->disks.count; i++)
-        if (node_place_find(schedule->backups, schedule->disks.keys[i], &place, NULL) == PPN_OK)
-            (void)json_array_append_new(list, json_string(place.location.text));
+        if (node_repository_find(schedule->backups, schedule->disks.keys[i], &repo, NULL) == PPN_OK)
+            (void)json_array_append_new(list, json_string(repo.location.text));
     return list;
 }
 
@@ -218,7 +219,7 @@ static json_t *setting_json(const struct node_schedule *schedule)
                                                    "next_unix_ms", (json_int_t)next_ms,
                                                    "retention_note", retention_note(schedule)));
     (void)json_object_update_new(
-        object, json_pack("{s:s, s:o, s:b}", "present_place", schedule->place.location.text,
+        object, json_pack("{s:s, s:o, s:b}", "present_place", schedule->repo.location.text,
                           "spare_places", unnamed_json(schedule), "runner_outdated",
                           name[0] != '\0' && is_outdated(schedule->flows->pool, &runner)));
     (void)json_object_set_new(json_object_get(object, "waiting"), "due_unix_ms",
@@ -238,7 +239,7 @@ static bool count_note(void *context, const struct node_vm *vm)
 {
     struct view *view = context;
     const struct ppn_protection_status *status = &vm->info.status.protection;
-    const char *note = view->proofs ? status->proof_note : status->backup_note;
+    const char *note = view->tests ? status->restore_test_note : status->backup_note;
     if (note[0] != '\0' && vm->info.status.state != PPN_VM_TRASHED && view->count++ == 0) {
         memcpy(view->name, vm->info.config.name, sizeof(view->name));
         memcpy(view->note, note, sizeof(view->note));
@@ -246,10 +247,10 @@ static bool count_note(void *context, const struct node_vm *vm)
     return true;
 }
 
-bool node_schedule_problem(const struct node_schedule *schedule, bool proofs, char *text,
+bool node_schedule_problem(const struct node_schedule *schedule, bool tests, char *text,
                            size_t capacity)
 {
-    struct view view = {.proofs = proofs};
+    struct view view = {.tests = tests};
     char others[32] = "";
     if (schedule == NULL || (!schedule->on && node_report_empty(schedule->report)))
         return false;
@@ -257,9 +258,9 @@ bool node_schedule_problem(const struct node_schedule *schedule, bool proofs, ch
     if (view.count > 1)
         (void)snprintf(others, sizeof(others), " and %u more", view.count - 1);
     if (view.count > 0)
-        (void)snprintf(text, capacity, "the %s of %s%s failed: %s", proofs ? "proof" : "backup",
+        (void)snprintf(text, capacity, "the %s of %s%s failed: %s", tests ? "proof" : "backup",
                        view.name, others, view.note);
-    else if (!proofs && schedule->on && retention_note(schedule)[0] != '\0')
+    else if (!tests && schedule->on && retention_note(schedule)[0] != '\0')
         (void)snprintf(text, capacity, "old backups cannot be removed: %s",
                        retention_note(schedule));
     else

@@ -18,17 +18,17 @@ enum ppn_feature {
     PPN_FEATURE_TRANSFER = 1 << 5, /* it sends and receives large files on their own connections */
     PPN_FEATURE_VM_CHANGES = 1 << 6,  /* tasks; resize, rename, snapshots, clone, export, import */
     PPN_FEATURE_MOVE = 1 << 7,        /* it gives VMs to other nodes, and receives them */
-    PPN_FEATURE_COPIES = 1 << 8,      /* it sends, holds and starts replicas */
+    PPN_FEATURE_REPLICAS = 1 << 8,    /* it sends, holds and starts replicas */
     PPN_FEATURE_LEASES = 1 << 9,      /* it is a voter, and honours leases */
     PPN_FEATURE_BACKUPS = 1 << 10,    /* it makes, restores and tests backups */
     PPN_FEATURE_ALERTS = 1 << 11,     /* it keeps the pool's shared settings, and sends alerts */
     PPN_FEATURE_SCREEN = 1 << 12,     /* it shows a VM's screen, and installs from an ISO */
     PPN_FEATURE_TPM = 1 << 13,        /* it keeps a VM's TPM, if its load says that it has swtpm */
-    PPN_FEATURE_FIGURES = 1 << 14,    /* it keeps a day of metrics, and a history of requests */
+    PPN_FEATURE_METRICS = 1 << 14,    /* it keeps a day of metrics, and a history of requests */
     PPN_FEATURE_WEB = 1 << 15,        /* it serves the page to devices that have the right */
     PPN_FEATURE_ENCRYPTION = 1 << 16, /* it runs and holds encrypted VMs, and helps to open them */
     PPN_FEATURE_CPU_TYPES = 1 << 17,  /* it gives a VM the CPU of its config */
-    PPN_FEATURE_BACKUP_PLACES = 1 << 18 /* it reads repositories of version 2 */
+    PPN_FEATURE_BACKUP_REPOSITORIES = 1 << 18 /* it reads repositories of version 2 */
 };
 
 enum { PPN_FEATURE_COUNT = 19, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };

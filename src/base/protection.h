@@ -11,38 +11,42 @@
 enum { PPN_PROTECTION_NOTE_MAX = 119 };
 
 /* Where a replica may be. The numbers are sent: a new one goes to the end. */
-enum ppn_copy_rule { PPN_COPY_OFF, PPN_COPY_OWN, PPN_COPY_ANY /* also on a rented machine */ };
+enum ppn_replica_rule {
+    PPN_REPLICA_OFF,
+    PPN_REPLICA_OWN,
+    PPN_REPLICA_ANY /* also on a rented machine */
+};
 
 /* All zeros means no replica, as for a VM of release 0.2.0. */
 struct ppn_protection {
-    enum ppn_copy_rule copy;
-    char copy_on[PPN_NAME_MAX + 1]; /* only this node, or "" */
-    uint32_t copy_every_s;          /* 0: chosen from the two machines' power source and link */
+    enum ppn_replica_rule copy;
+    char replica_on[PPN_NAME_MAX + 1]; /* only this node, or "" */
+    uint32_t replica_every_s;          /* 0: chosen from the two machines' power source and link */
     bool restart_elsewhere;
     bool no_backup; /* the pool's schedule leaves it out */
 };
 
 /* The numbers are sent, and an unknown one reads as the last. */
-enum ppn_copy_state {
-    PPN_COPY_NONE,
-    PPN_COPY_FIRST,   /* the first full transfer is running */
-    PPN_COPY_CURRENT, /* it can be started */
-    PPN_COPY_BEHIND,  /* it can be started, but is much older than it should be */
-    PPN_COPY_DAMAGED
+enum ppn_replica_state {
+    PPN_REPLICA_NONE,
+    PPN_REPLICA_FIRST,   /* the first full transfer is running */
+    PPN_REPLICA_CURRENT, /* it can be started */
+    PPN_REPLICA_BEHIND,  /* it can be started, but is much older than it should be */
+    PPN_REPLICA_DAMAGED
 };
 
 /* Times are in ms since 1970, and 0 for never. A note says what is wrong, or is "". */
 struct ppn_protection_status {
-    enum ppn_copy_state copy_state;
-    char copy_node[PPN_NAME_MAX + 1];
-    int64_t copy_unix_ms; /* the replica has all writes before this time */
-    char copy_note[PPN_PROTECTION_NOTE_MAX + 1];
+    enum ppn_replica_state replica_state;
+    char replica_node[PPN_NAME_MAX + 1];
+    int64_t replica_unix_ms; /* the replica has all writes before this time */
+    char replica_note[PPN_PROTECTION_NOTE_MAX + 1];
     bool automatic; /* it has voters, so it fails over without a person */
-    char keeper_note[PPN_PROTECTION_NOTE_MAX + 1];
+    char voter_note[PPN_PROTECTION_NOTE_MAX + 1];
     int64_t backup_unix_ms;             /* when the newest complete backup was taken */
     char backup_node[PPN_NAME_MAX + 1]; /* the only machine that reaches that backup, or "" */
     char backup_note[PPN_PROTECTION_NOTE_MAX + 1];
-    int64_t proof_unix_ms; /* when a backup last passed a restore test */
-    uint32_t proof_boot_s;
-    char proof_note[PPN_PROTECTION_NOTE_MAX + 1];
+    int64_t restore_test_unix_ms; /* when a backup last passed a restore test */
+    uint32_t restore_test_boot_s;
+    char restore_test_note[PPN_PROTECTION_NOTE_MAX + 1];
 };

@@ -28,8 +28,8 @@ static const char user_rule[] = "1 to 31 of a-z, 0-9, '_', '.' and '-', beginnin
 static const char *const firmwares[] = {"bios", "uefi"};
 static const char *const cpu_types[PPN_CPU_TYPES] = {
     "default", "host", "Nehalem", "Westmere", "SandyBridge", "IvyBridge", "Haswell", "Broadwell"};
-static const char *const copy_rules[] = {"off", "own", "any"};
-static const char *const copy_states[] = {"none", "first", "current", "behind", "damaged"};
+static const char *const replica_rules[] = {"off", "own", "any"};
+static const char *const replica_states[] = {"none", "first", "current", "behind", "damaged"};
 
 /* The bounds of numbers are those of a request. vm_record_check has the lower ones of a node. */
 static const struct ppn_field config_rows[] = {
@@ -74,10 +74,10 @@ static const struct ppn_field config_rows[] = {
      .max = PPN_RESTART_NEVER, .words = ppn_restart_words, .option = "restart",
      .heading = "restart"},
     {CONFIG(protection.copy, "copy", WORD), .flags = ADDED | ASKED | SHOWN,
-     .change = PPN_CHANGE_NOW, .tag = 11, .max = PPN_COPY_ANY, .words = copy_rules},
-    {CONFIG(protection.copy_on, "copy_on", TEXT), .flags = ADDED | ASKED | SHOWN | EMPTY,
+     .change = PPN_CHANGE_NOW, .tag = 11, .max = PPN_REPLICA_ANY, .words = replica_rules},
+    {CONFIG(protection.replica_on, "copy_on", TEXT), .flags = ADDED | ASKED | SHOWN | EMPTY,
      .change = PPN_CHANGE_NOW, .tag = 12, .valid = ppn_name_valid, .rule = name_rule},
-    {CONFIG(protection.copy_every_s, "copy_every_s", NUMBER), .flags = ADDED | ASKED | SHOWN,
+    {CONFIG(protection.replica_every_s, "copy_every_s", NUMBER), .flags = ADDED | ASKED | SHOWN,
      .change = PPN_CHANGE_NOW, .tag = 13, .max = 7ULL * 24 * 3600},
     {CONFIG(protection.restart_elsewhere, "restart_elsewhere", BOOL),
      .flags = ADDED | ASKED | SHOWN, .change = PPN_CHANGE_NOW, .tag = 14},
@@ -126,25 +126,25 @@ static const struct ppn_field status_rows[] = {
      .max = 64ULL << 40},
     {STATUS(outdated.vcpus, "outdated_vcpus", NUMBER), .flags = ADDED, .tag = 3, .max = 256},
     {STATUS(task, "task", TEXT), .flags = SHOWN | EMPTY, .tag = 4},
-    {STATUS(protection.copy_state, "copy_state", WORD), .flags = SHOWN, .tag = 5,
-     .max = PPN_COPY_DAMAGED, .words = copy_states},
-    {STATUS(protection.copy_node, "copy_node", TEXT), .flags = SHOWN | EMPTY, .tag = 6,
+    {STATUS(protection.replica_state, "copy_state", WORD), .flags = SHOWN, .tag = 5,
+     .max = PPN_REPLICA_DAMAGED, .words = replica_states},
+    {STATUS(protection.replica_node, "copy_node", TEXT), .flags = SHOWN | EMPTY, .tag = 6,
      .valid = ppn_name_valid, .rule = name_rule},
-    {STATUS(protection.copy_unix_ms, "copy_unix_ms", NUMBER), .flags = SHOWN, .tag = 7,
+    {STATUS(protection.replica_unix_ms, "copy_unix_ms", NUMBER), .flags = SHOWN, .tag = 7,
      .max = INT64_MAX},
-    {STATUS(protection.copy_note, "copy_note", TEXT), .flags = SHOWN | EMPTY, .tag = 8},
+    {STATUS(protection.replica_note, "copy_note", TEXT), .flags = SHOWN | EMPTY, .tag = 8},
     {STATUS(protection.automatic, "has_keepers", BOOL), .flags = SHOWN, .tag = 9},
     {STATUS(protection.backup_unix_ms, "backup_unix_ms", NUMBER), .flags = SHOWN, .tag = 10,
      .max = INT64_MAX},
     {STATUS(protection.backup_node, "backup_node", TEXT), .flags = SHOWN | EMPTY, .tag = 11,
      .valid = ppn_name_valid, .rule = name_rule},
     {STATUS(protection.backup_note, "backup_note", TEXT), .flags = SHOWN | EMPTY, .tag = 12},
-    {STATUS(protection.proof_unix_ms, "proof_unix_ms", NUMBER), .flags = SHOWN, .tag = 13,
+    {STATUS(protection.restore_test_unix_ms, "proof_unix_ms", NUMBER), .flags = SHOWN, .tag = 13,
      .max = INT64_MAX},
-    {STATUS(protection.proof_boot_s, "proof_boot_s", NUMBER), .flags = SHOWN, .tag = 14,
+    {STATUS(protection.restore_test_boot_s, "proof_boot_s", NUMBER), .flags = SHOWN, .tag = 14,
      .max = UINT32_MAX},
-    {STATUS(protection.proof_note, "proof_note", TEXT), .flags = SHOWN | EMPTY, .tag = 15},
-    {STATUS(protection.keeper_note, "keeper_note", TEXT), .flags = SHOWN | EMPTY, .tag = 20},
+    {STATUS(protection.restore_test_note, "proof_note", TEXT), .flags = SHOWN | EMPTY, .tag = 15},
+    {STATUS(protection.voter_note, "keeper_note", TEXT), .flags = SHOWN | EMPTY, .tag = 20},
     {STATUS(locked, "locked", BOOL), .flags = SHOWN, .tag = 21},
 };
 
@@ -189,7 +189,7 @@ enum ppn_error ppn_vm_config_settle(struct ppn_vm_config *config, uint64_t given
         memset(config->group, 0, sizeof(config->group));
     if (config->demand.lan && config->no_network)
         return ppn_fail(failure, PPN_ERROR_INVALID, "\"lan\" needs a network");
-    if (config->protection.restart_elsewhere && config->protection.copy == PPN_COPY_OFF)
+    if (config->protection.restart_elsewhere && config->protection.copy == PPN_REPLICA_OFF)
         return ppn_fail(failure, PPN_ERROR_INVALID, "\"restart_elsewhere\" needs a copy");
     /* A VM on the LAN must never run on a rented machine. */
     config->demand.private_only |= config->demand.lan;

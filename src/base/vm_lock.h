@@ -10,7 +10,7 @@ enum {
     PPN_POOL_KEY_ID_SIZE = 8,
     PPN_KEY_ID_SIZE = 16,
     PPN_SEALED_KEY_SIZE = 80,
-    PPN_SEAL_OVERHEAD = 40 /* nonce and tag, added by encrypting with a VM's key */
+    PPN_ENCRYPTION_OVERHEAD = 40 /* nonce and tag, added by encrypting with a VM's key */
 };
 
 struct ppn_vm_lock {

@@ -4,7 +4,7 @@
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
-#include "node/vms/returning.h"
+#include "node/vms/startup_wait.h"
 #include "replica/reply.h"
 
 /* Starting, stopping and removing a VM. Each answers when the VM's record is on the disk. */
@@ -65,7 +65,7 @@ const struct node_action node_action_kill = {
 static void run_start(const struct node_call *call)
 {
     char why[PPN_REASON_MAX + 1] = "";
-    node_returning_vouch(call->flows->returning, &call->vm.info.id);
+    node_startup_wait_skip(call->flows->startup_wait, &call->vm.info.id);
     if (refuse_frozen(call))
         return;
     enum node_moved_start copy = node_moved_start(call->flows->moved, &call->vm.info, why);

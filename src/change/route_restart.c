@@ -6,7 +6,7 @@
 #include "node/api/action.h"
 #include "node/api/vm_view.h"
 #include "node/vms/own_vms.h"
-#include "node/vms/returning.h"
+#include "node/vms/startup_wait.h"
 
 /* A restart is a task, so the VM comes back also if the asker or the daemon does not stay.
  *
@@ -173,7 +173,7 @@ static const struct node_task_kind restart_kind = {.name = "restart",
 
 static void run_restart(const struct node_call *call)
 {
-    node_returning_vouch(call->flows->returning, &call->vm.info.id);
+    node_startup_wait_skip(call->flows->startup_wait, &call->vm.info.id);
     node_call_begin_task(
         call, &restart_kind,
         &(struct node_task_step){.name = "stop", .text = "Waiting for the guest to shut down"});

@@ -18,7 +18,7 @@ enum { PATIENCE_S = 2, KEY_MAX = 64 };
 /* A completion rule. `choices` are words separated by spaces: "/v1/..." stands for the names that
  * this route lists, "!COMMAND" for those that the command lists, and "+" for the image catalog. */
 struct rule {
-    const char *places; /* the contexts, each between two '|' */
+    const char *contexts; /* the contexts, each between two '|' */
     const char *choices;
 };
 
@@ -154,8 +154,8 @@ static bool offer_at(const struct line *line, const struct rule *rules, const ch
     char key[KEY_MAX];
     (void)snprintf(key, sizeof(key), "|%.*s%s%s|", (int)strcspn(first, "="), first,
                    second[0] != '\0' ? " " : "", second);
-    for (; rules->places != NULL; rules++) {
-        if (strstr(rules->places, key) != NULL) {
+    for (; rules->contexts != NULL; rules++) {
+        if (strstr(rules->contexts, key) != NULL) {
             offer_choices(line, rules->choices);
             return true;
         }

@@ -19,7 +19,7 @@ static const char *const headings[CLI_GROUP_COUNT] = {
 static const struct {
     const char *words;
     const char *meant;
-} habits[] = {
+} synonyms[] = {
     {" list vm vms qm guest guests instance instances ", "ls"},
     {" info inspect describe ", "show VM"},
     {" images find ", "image ls"},
@@ -94,30 +94,30 @@ static size_t least(size_t a, size_t b)
 }
 
 /* The edit distance: how many letters must be added, dropped, changed or swapped. */
-static size_t slips_between(const char *a, const char *b)
+static size_t edit_distance(const char *a, const char *b)
 {
     size_t rows = strnlen(a, WORD_MAX), columns = strnlen(b, WORD_MAX);
-    size_t slips[WORD_MAX + 1][WORD_MAX + 1] = {{0}};
+    size_t edits[WORD_MAX + 1][WORD_MAX + 1] = {{0}};
     for (size_t i = 0; i <= rows; i++) {
         for (size_t k = 0; k <= columns; k++) {
             if (i == 0 || k == 0) {
-                slips[i][k] = i + k;
+                edits[i][k] = i + k;
                 continue;
             }
-            slips[i][k] = least(least(slips[i - 1][k], slips[i][k - 1]) + 1,
-                                slips[i - 1][k - 1] + (a[i - 1] != b[k - 1]));
+            edits[i][k] = least(least(edits[i - 1][k], edits[i][k - 1]) + 1,
+                                edits[i - 1][k - 1] + (a[i - 1] != b[k - 1]));
             if (i > 1 && k > 1 && a[i - 1] == b[k - 2] && a[i - 2] == b[k - 1])
-                slips[i][k] = least(slips[i][k], slips[i - 2][k - 2] + 1);
+                edits[i][k] = least(edits[i][k], edits[i - 2][k - 2] + 1);
         }
     }
-    return slips[rows][columns];
+    return edits[rows][columns];
 }
 
 /* A prefix of three or more letters is at most one edit away from the name. */
 static size_t distance(const char *word, const char *name)
 {
-    size_t size = strlen(word), slips = slips_between(word, name);
-    return size >= 3 && strncmp(word, name, size) == 0 ? least(slips, 1) : slips;
+    size_t size = strlen(word), edits = edit_distance(word, name);
+    return size >= 3 && strncmp(word, name, size) == 0 ? least(edits, 1) : edits;
 }
 
 /* Fills `guesses` for the lower-case `word`, and returns their number. */
@@ -126,20 +126,20 @@ static size_t guess(const char *word, const char *guesses[static GUESSES_MAX])
     char spaced[WORD_MAX + 2];
     (void)snprintf(spaced, sizeof(spaced), " %s ", word);
     size_t count = 0, best = strlen(word) > 5 ? 2 : 1;
-    for (size_t i = 0; i < sizeof(habits) / sizeof(habits[0]) && count < GUESSES_MAX; i++) {
-        if (strstr(habits[i].words, spaced) != NULL)
-            guesses[count++] = habits[i].meant;
+    for (size_t i = 0; i < sizeof(synonyms) / sizeof(synonyms[0]) && count < GUESSES_MAX; i++) {
+        if (strstr(synonyms[i].words, spaced) != NULL)
+            guesses[count++] = synonyms[i].meant;
     }
     if (count > 0)
         return count;
     for (size_t at = 0; cli_commands[at] != NULL; at++) {
         const struct cli_command *command = cli_commands[at];
-        size_t slips = distance(word, command->name);
-        if (slips < best) {
-            best = slips;
+        size_t edits = distance(word, command->name);
+        if (edits < best) {
+            best = edits;
             count = 0;
         }
-        if (slips == best && count < GUESSES_MAX)
+        if (edits == best && count < GUESSES_MAX)
             guesses[count++] = command->name;
     }
     return count;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 /* The routes for the files of an export or an import, under /v1/tasks/ID/files. The node that is
- * asked streams them between the request and a connection to the spool (copy_spool.h), so they take
+ * asked streams them between the request and a connection to the spool (clone_spool.h), so they take
  * no room on its disk or in its queue of requests to the task's node. */
 
 #include <errno.h>
@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "clone/copy.h"
+#include "clone/clone.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
 #include "node/api/remote.h"
@@ -50,9 +50,9 @@ static bool find_address(const struct node_call *call, struct address *address)
 /* Returns NULL after answering the request with an error. */
 static struct node_spool *find_spool(const struct node_call *call, const struct address *address)
 {
-    struct node_copies *copies = call->flows->copies;
+    struct node_clones *copies = call->flows->copies;
     bool soon;
-    struct node_spool *spool = node_copies_spool(copies, &address->task, &soon);
+    struct node_spool *spool = node_clones_spool(copies, &address->task, &soon);
     if (spool != NULL && (api_request_asker(call->request).local ||
                           ppn_node_id_equal(node_spool_asker(spool), &call->asker)))
         return spool;
@@ -100,7 +100,7 @@ static void run_remove(const struct node_call *call)
         api_reply_error(call->request, PPN_ERROR_CONFLICT, "this is an import; cancel its task");
         return;
     }
-    node_export_remove(node_copies_exports(call->flows->copies), &address.task);
+    node_export_remove(node_clones_exports(call->flows->copies), &address.task);
     api_reply_done(call->request, "the files are removed");
 }
 

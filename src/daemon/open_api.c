@@ -3,11 +3,11 @@
 
 #include "backup/schedule.h"
 #include "daemon/api/action_table.h"
+#include "daemon/api/event_poller.h"
 #include "daemon/api/events.h"
 #include "daemon/api/history.h"
 #include "daemon/api/history_requests.h"
 #include "daemon/api/page.h"
-#include "daemon/api/pulse.h"
 #include "daemon/api/serve.h"
 #include "daemon/node.h"
 #include "monitor/alerts.h"
@@ -15,7 +15,7 @@
 #include "node/api/remote.h"
 
 static bool describe_notice(const void *context, const struct ppn_vm_info *vm,
-                            struct alert_trouble *trouble)
+                            struct alert_condition *trouble)
 {
     struct schedule_notice notice;
     if (!node_schedule_notice(context, vm, &notice))
@@ -37,8 +37,8 @@ enum ppn_error node_open_api(struct node *node, struct ppn_failure *failure)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     flows->history = node_history_open(flows);
     flows->requests = node_requests_open(flows);
-    flows->pulse = node_pulse_open(flows);
-    if (flows->history == NULL || flows->requests == NULL || flows->pulse == NULL)
+    flows->poller = node_event_poller_open(flows);
+    if (flows->history == NULL || flows->requests == NULL || flows->poller == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     enum ppn_error error = node_serve_open(flows, &node_actions, &node->serve, failure);
     if (error != PPN_OK)
@@ -56,8 +56,8 @@ void node_close_api(struct node *node)
     flows->page = NULL;
     node_serve_close(node->serve);
     node_remote_close(flows->remote);
-    node_pulse_close(flows->pulse);
-    flows->pulse = NULL;
+    node_event_poller_close(flows->poller);
+    flows->poller = NULL;
     node_history_close(flows->history);
     flows->history = NULL;
 }

@@ -2,7 +2,7 @@
 #include "backup/backup.h"
 #include "backup/restore.h"
 #include "backup/schedule.h"
-#include "clone/copy.h"
+#include "clone/clone.h"
 #include "daemon/api/history.h"
 #include "daemon/node.h"
 

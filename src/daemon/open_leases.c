@@ -17,7 +17,7 @@ static bool find_holder(void *context, const struct ppn_request_id *vm, struct p
     if (!vm_host_find(node_own_vms_host(node->flows.own_vms), vm, &info))
         return false;
     node_replicas_mark(node->flows.replicas, &info);
-    return info.status.protection.copy_state == PPN_COPY_CURRENT &&
+    return info.status.protection.replica_state == PPN_REPLICA_CURRENT &&
            node_replicas_holder(node->flows.replicas, vm, holder);
 }
 

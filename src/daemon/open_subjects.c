@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "clone/copy.h"
+#include "clone/clone.h"
 #include "daemon/api/action_table.h"
 #include "daemon/api/events.h"
 #include "daemon/api/history.h"
@@ -53,10 +53,10 @@ static enum ppn_error open_growth(struct node *node, struct ppn_failure *failure
     return node->flows.growth ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
-static enum ppn_error open_moves_and_copies(struct node *node, struct ppn_failure *failure)
+static enum ppn_error open_moves_and_clones(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
-    flows->copies = node_copies_open(flows, node_spawn_origin_names(flows->spawn_origin));
+    flows->copies = node_clones_open(flows, node_spawn_origin_names(flows->spawn_origin));
     if (flows->copies == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return node_moves_open(flows, &flows->moves, failure);
@@ -77,7 +77,7 @@ static enum ppn_error open_alerts(struct node *node, struct ppn_failure *failure
     return flows->alerts ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
-static enum ppn_error open_figures(struct node *node, struct ppn_failure *failure)
+static enum ppn_error open_metrics(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
     struct node_reports_config config = {&node->pool, flows->peers, flows->own_vms, flows->alerts};
@@ -96,8 +96,8 @@ typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* The subjects, in the order of opening. Each registers its kinds of tasks. */
 static open_fn *const openers[] = {
-    open_growth,       open_replicas, open_moves_and_copies, open_takeovers,
-    node_open_backups, open_alerts,   open_figures,          NULL,
+    open_growth,       open_replicas, open_moves_and_clones, open_takeovers,
+    node_open_backups, open_alerts,   open_metrics,          NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -125,7 +125,7 @@ void node_close_subjects(struct node *node)
     node_tasks_close(node->flows.tasks);
     node->flows.tasks = NULL;
     node_close_backups(node);
-    node_copies_close(node->flows.copies);
+    node_clones_close(node->flows.copies);
     node->flows.copies = NULL;
     node_moves_close(node->flows.moves);
     node->flows.moves = NULL;

@@ -22,7 +22,7 @@
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
-#include "node/vms/returning.h"
+#include "node/vms/startup_wait.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_origin.h"
 #include "node/vms/spawn/spawn_room.h"
@@ -52,8 +52,8 @@ static enum ppn_error open_ownership(struct node *node, struct ppn_failure *fail
     enum ppn_error error = node_ownership_open(&config, &node->flows.ownership, failure);
     if (error != PPN_OK)
         return error;
-    node->flows.returning = node_returning_open(&node->pool, node->flows.ownership);
-    return node->flows.returning != NULL ? PPN_OK
+    node->flows.startup_wait = node_startup_wait_open(&node->pool, node->flows.ownership);
+    return node->flows.startup_wait != NULL ? PPN_OK
                                          : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
@@ -68,7 +68,7 @@ static bool has_room(void *context, const struct vm_record *record, char why[PPN
     const struct node_replicas *replicas = node->flows.replicas;
     const struct ppn_node_id *holder;
     for (uint32_t i = 0; (holder = node_replicas_earlier(replicas, &record->id, i)) != NULL; i++)
-        if (node_returning_waits(node->flows.returning, &record->id, holder, why))
+        if (node_startup_wait_applies(node->flows.startup_wait, &record->id, holder, why))
             return false;
     if (node->pool.battery_low) {
         (void)ppn_text_copy(why, PPN_REASON_MAX + 1, NODE_BATTERY_LOW_TEXT);
@@ -145,7 +145,7 @@ static void on_others_vm(void *context, const struct node_vm *vm, bool removed)
     if (!removed && ppn_vm_epoch(&vm->info.ownership) > (record != NULL ? record->epoch : 1))
         node_ownership_meet(node->flows.ownership, &vm->node);
     /* Its clock may have been set since it was last read. */
-    if (!removed && vm->info.status.protection.copy_unix_ms != 0)
+    if (!removed && vm->info.status.protection.replica_unix_ms != 0)
         node_time_ask(node->flows.time, &vm->node);
     node_events_vm(node->flows.events, vm, removed);
     node_groups_changed(node->flows.groups);
@@ -397,7 +397,7 @@ void node_close_vms(struct node *node)
     node_spawn_close(node->flows.spawn);
     node_groups_close(node->flows.groups);
     node_directory_close(node->flows.directory);
-    node_returning_close(node->flows.returning);
+    node_startup_wait_close(node->flows.startup_wait);
     node_ownership_close(node->flows.ownership);
     node->flows.ownership = NULL;
     node_images_close(node->flows.images);

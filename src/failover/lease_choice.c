@@ -25,18 +25,18 @@ static bool is_able(const struct node_pool *pool, const struct ppn_node_id *id)
 
 /* The choice is random, so a bad witness is not asked for ever. The last to fail ranks lowest. */
 static void choose_witness(const struct node_pool *pool, const struct lease_owner *core,
-                           struct lease_term *term)
+                           struct lease *lease)
 {
     struct node_member member;
     uint64_t best = 0;
     for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
-        if (ppn_node_id_equal(&member.id, &term->owner) ||
-            ppn_node_id_equal(&member.id, &term->holder) || !is_able(pool, &member.id))
+        if (ppn_node_id_equal(&member.id, &lease->owner) ||
+            ppn_node_id_equal(&member.id, &lease->holder) || !is_able(pool, &member.id))
             continue;
         bool failed = core->troubled && ppn_node_id_equal(&member.id, &core->trouble);
         uint64_t rank = failed ? 1 : os_random_u64() | 2;
         if (rank > best)
-            term->witness = member.id;
+            lease->witness = member.id;
         best = rank > best ? rank : best;
     }
 }
@@ -64,8 +64,8 @@ static const char *own_obstacle(const struct node_lease_side *side, const struct
     return hooks->moves(hooks->context, &info->id) ? "it is being moved" : NULL;
 }
 
-static bool choose_keepers(const struct node_lease_side *side, const struct lease_owner *core,
-                           struct lease_term *term, char note[static NOTE_SIZE])
+static bool choose_voters(const struct node_lease_side *side, const struct lease_owner *core,
+                          struct lease *lease, char note[static NOTE_SIZE])
 {
     const struct node_pool *pool = side->config.pool;
     const struct node_leases_hooks *hooks = &side->config.hooks;
@@ -73,8 +73,8 @@ static bool choose_keepers(const struct node_lease_side *side, const struct leas
     if (core->state == LEASE_FREE && !has_two_others(pool))
         (void)ppn_text_copy(note, NOTE_SIZE,
                             "it needs a third machine that is on and has this version of PPN");
-    else if (!hooks->holder(hooks->context, &term->vm, &term->holder) ||
-             !node_member_by_id(pool, &term->holder, &holder))
+    else if (!hooks->holder(hooks->context, &lease->vm, &lease->holder) ||
+             !node_member_by_id(pool, &lease->holder, &holder))
         (void)ppn_text_copy(note, NOTE_SIZE, "it has no current copy");
     else if ((holder.rights & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) != PPN_RIGHT_OPERATE)
         (void)snprintf(note, NOTE_SIZE, "its copy is on %.32s, which %s and never takes a VM",
@@ -85,20 +85,19 @@ static bool choose_keepers(const struct node_lease_side *side, const struct leas
     else if (!is_able(pool, &holder.id))
         (void)snprintf(note, NOTE_SIZE, "%.32s, which has its copy, does not answer", holder.name);
     else
-        choose_witness(pool, core, term);
+        choose_witness(pool, core, lease);
     return note[0] == '\0';
 }
 
-struct lease_term node_lease_choose(const struct node_lease_side *side,
-                                    const struct ppn_vm_info *info, const struct lease_owner *core,
-                                    char note[static NOTE_SIZE])
+struct lease node_lease_choose(const struct node_lease_side *side, const struct ppn_vm_info *info,
+                               const struct lease_owner *core, char note[static NOTE_SIZE])
 {
-    struct lease_term term = {.vm = info->id,
-                              .epoch = ppn_vm_epoch(&info->ownership),
-                              .owner = side->config.pool->identity.id};
+    struct lease lease = {.vm = info->id,
+                          .epoch = ppn_vm_epoch(&info->ownership),
+                          .owner = side->config.pool->identity.id};
     const char *obstacle = own_obstacle(side, info);
     (void)ppn_text_copy(note, NOTE_SIZE, obstacle != NULL ? obstacle : "");
-    if (obstacle == NULL && choose_keepers(side, core, &term, note))
-        term.id = os_random_u64() | 1;
-    return term;
+    if (obstacle == NULL && choose_voters(side, core, &lease, note))
+        lease.id = os_random_u64() | 1;
+    return lease;
 }

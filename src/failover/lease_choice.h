@@ -11,6 +11,6 @@
 
 bool node_lease_asked_for(const struct ppn_vm_info *info);
 /* Returns the value for lease_owner_facts.wanted. If its id is 0, `note` says why. */
-struct lease_term node_lease_choose(const struct node_lease_side *side,
-                                    const struct ppn_vm_info *info, const struct lease_owner *core,
-                                    char note[static PPN_PROTECTION_NOTE_MAX + 1]);
+struct lease node_lease_choose(const struct node_lease_side *side, const struct ppn_vm_info *info,
+                               const struct lease_owner *core,
+                               char note[static PPN_PROTECTION_NOTE_MAX + 1]);

@@ -32,7 +32,7 @@ struct node_owned_vm {
     struct lease_owner core;
     struct vm_fence fence;
     struct shown shown;
-    struct lease_term logged; /* the lease whose beginning was logged last */
+    struct lease logged; /* the lease whose beginning was logged last */
 };
 
 static struct vm_host *host_of(const struct node_owned *owned)
@@ -63,7 +63,7 @@ static struct node_owned_vm *add(struct node_owned *owned, const struct ppn_requ
     *vm = (struct node_owned_vm){.entry.vm = *id, .next = owned->first, .owned = owned};
     owned->first = vm;
     lease_owner_init(&vm->core, row, owned->side->config.pool->boot, os_clock_boottime());
-    vm->logged = vm->core.row.term;
+    vm->logged = vm->core.row.lease;
     vm_fence_open(&vm->fence, host_of(owned), id, on_fence, vm);
     return vm;
 }
@@ -72,11 +72,11 @@ static struct node_owned_vm *add(struct node_owned *owned, const struct ppn_requ
 bool node_owned_load(struct node_owned *owned, const struct ppn_request_id *vm,
                      const struct lease_row *row)
 {
-    struct lease_row unknown = {.term = {*vm, 1, 1, owned->side->config.pool->identity.id,
-                                         .holder.bytes = {1}, .witness.bytes = {2}}};
+    struct lease_row unknown = {.lease = {*vm, 1, 1, owned->side->config.pool->identity.id,
+                                          .holder.bytes = {1}, .witness.bytes = {2}}};
     struct ppn_vm_info info;
     if (vm_host_find(host_of(owned), vm, &info))
-        unknown.term.epoch = ppn_vm_epoch(&info.ownership);
+        unknown.lease.epoch = ppn_vm_epoch(&info.ownership);
     return add(owned, vm, row != NULL ? row : &unknown) != NULL;
 }
 
@@ -92,7 +92,7 @@ static void set_fence(struct node_owned_vm *vm, const struct ppn_vm_info *info)
 {
     char why[PPN_REASON_MAX + 1];
     if (info != NULL && lease_owner_bound(&vm->core) &&
-        vm->core.row.term.epoch >= ppn_vm_epoch(&info->ownership))
+        vm->core.row.lease.epoch >= ppn_vm_epoch(&info->ownership))
         vm_fence_hold(&vm->fence, vm->core.until);
     else if (info == NULL || !vm_fence_guards(&vm->fence) ||
              node_ownership_may_run(vm->owned->side->config.ownership, &info->id, &info->config,
@@ -107,7 +107,7 @@ static void describe(void *context, struct ppn_vm_info *info)
     if (vm == NULL || status->state == PPN_VM_TRASHED)
         return;
     status->protection.automatic = vm->shown.in_force;
-    memcpy(status->protection.keeper_note, vm->shown.note, sizeof(vm->shown.note));
+    memcpy(status->protection.voter_note, vm->shown.note, sizeof(vm->shown.note));
     if (vm->shown.frozen && status->state != PPN_VM_STOPPING)
         status->state = PPN_VM_PAUSED;
     if (vm->shown.stall[0] != '\0')
@@ -146,7 +146,7 @@ static void explain_stall(const struct node_owned_vm *vm, const struct ppn_vm_in
                           struct ppn_instant now, struct shown *shown)
 {
     const struct node_pool *pool = vm->owned->side->config.pool;
-    const struct lease_term *term = &vm->core.row.term;
+    const struct lease *lease = &vm->core.row.lease;
     char scratch[2][PPN_FINGERPRINT_TEXT];
     bool waits = (info->status.state == PPN_VM_WAITING || info->status.state == PPN_VM_STARTING) &&
                  !vm_fence_guards(&vm->fence) &&
@@ -159,19 +159,19 @@ static void explain_stall(const struct node_owned_vm *vm, const struct ppn_vm_in
                        "%s until %.32s or %.32s confirms that it was not started elsewhere; if "
                        "they are off, use ppn thaw",
                        shown->frozen ? "frozen" : "waits",
-                       node_member_name(pool, &term->holder, scratch[0]),
-                       node_member_name(pool, &term->witness, scratch[1]));
+                       node_member_name(pool, &lease->holder, scratch[0]),
+                       node_member_name(pool, &lease->witness, scratch[1]));
 }
 
-static void explain_keepers(const struct node_owned_vm *vm, bool encrypted, char *note, size_t size)
+static void explain_voters(const struct node_owned_vm *vm, bool encrypted, char *note, size_t size)
 {
     const struct node_leases_config *config = &vm->owned->side->config;
     char scratch[2][PPN_FINGERPRINT_TEXT];
     if (vm->core.row.forced)
         (void)snprintf(note, size,
                        "it was thawed by force, and gets keepers when %.24s or %.24s is back",
-                       node_member_name(config->pool, &vm->core.row.term.holder, scratch[0]),
-                       node_member_name(config->pool, &vm->core.row.term.witness, scratch[1]));
+                       node_member_name(config->pool, &vm->core.row.lease.holder, scratch[0]),
+                       node_member_name(config->pool, &vm->core.row.lease.witness, scratch[1]));
     else if (note[0] != '\0')
         return;
     else if (lease_owner_in_force(&vm->core))
@@ -190,16 +190,16 @@ static void explain_keepers(const struct node_owned_vm *vm, bool encrypted, char
 static void log_changes(struct node_owned_vm *vm, const struct shown *shown)
 {
     const struct node_lease_side *side = vm->owned->side;
-    const struct lease_term *term = &vm->core.row.term;
+    const struct lease *lease = &vm->core.row.lease;
     if (shown->frozen != vm->shown.frozen)
         node_lease_log(side, &vm->logged, shown->frozen ? "frozen" : "not-frozen");
-    if (vm->logged.id != term->id && vm->logged.id != 0)
+    if (vm->logged.id != lease->id && vm->logged.id != 0)
         node_lease_log(side, &vm->logged, "ended");
-    if (vm->logged.id != term->id && term->id != 0)
-        node_lease_log(side, term, "arming");
+    if (vm->logged.id != lease->id && lease->id != 0)
+        node_lease_log(side, lease, "arming");
     if (shown->in_force && !vm->shown.in_force)
-        node_lease_log(side, term, "armed");
-    vm->logged = *term;
+        node_lease_log(side, lease, "armed");
+    vm->logged = *lease;
 }
 
 static void show(struct node_owned_vm *vm, const struct ppn_vm_info *info, struct ppn_instant now,
@@ -209,7 +209,7 @@ static void show(struct node_owned_vm *vm, const struct ppn_vm_info *info, struc
     if (info != NULL)
         explain_stall(vm, info, now, shown);
     if (info != NULL && node_lease_asked_for(info))
-        explain_keepers(vm, info->config.demand.encrypted, shown->note, sizeof(shown->note));
+        explain_voters(vm, info->config.demand.encrypted, shown->note, sizeof(shown->note));
     log_changes(vm, shown);
     if (shown->in_force == vm->shown.in_force && shown->frozen == vm->shown.frozen &&
         strcmp(shown->note, vm->shown.note) == 0 && strcmp(shown->stall, vm->shown.stall) == 0)
@@ -228,8 +228,8 @@ static void doubt_links(struct node_owned_vm *vm, struct ppn_instant now)
         ppn_before(now, ppn_after(core->until, ppn_seconds(DOUBT_S - LEASE_HOLD_S))))
         return;
     vm->entry.doubt_at = ppn_after(now, ppn_seconds(DOUBT_AGAIN_S));
-    node_peers_doubt(peers, &core->row.term.holder);
-    node_peers_doubt(peers, &core->row.term.witness);
+    node_peers_doubt(peers, &core->row.lease.holder);
+    node_peers_doubt(peers, &core->row.lease.witness);
 }
 
 /* Returns false if nothing is left to do for this VM. */
@@ -245,8 +245,8 @@ static bool step(struct node_owned_vm *vm, struct ppn_instant now)
     struct lease_updates updates;
     struct lease_owner_facts facts = {
         .fenced = vm->fence.holds,
-        .later = node_lease_later(side, &core->row.term),
-        .holder_removed = !node_member_now(side->config.pool, &core->row.term.holder, &holder)};
+        .later = node_lease_later(side, &core->row.lease),
+        .holder_removed = !node_member_now(side->config.pool, &core->row.lease.holder, &holder)};
     bool unfenced = lease_owner_in_force(core) && vm->fence.failure.code != PPN_OK;
     if (info != NULL && node_lease_asked_for(info) && !unfenced)
         facts.wanted = node_lease_choose(side, info, core, shown.note);
@@ -279,7 +279,7 @@ struct ppn_instant node_owned_step(struct node_owned *owned, struct ppn_instant 
 void node_owned_hear(struct node_owned *owned, const struct ppn_node_id *from,
                      const struct lease_message *message)
 {
-    struct node_owned_vm *vm = find(owned, &message->term.vm);
+    struct node_owned_vm *vm = find(owned, &message->lease.vm);
     struct ppn_instant now = os_clock_boottime();
     struct lease_updates updates;
     if (vm == NULL)
@@ -311,7 +311,7 @@ void node_owned_force(struct node_owned *owned, const struct ppn_request_id *id)
 {
     struct node_owned_vm *vm = find(owned, id);
     struct ppn_instant now = os_clock_boottime();
-    node_lease_log(owned->side, &vm->core.row.term, "forced");
+    node_lease_log(owned->side, &vm->core.row.lease, "forced");
     lease_owner_force(&vm->core, now);
     (void)step(vm, now);
 }

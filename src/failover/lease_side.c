@@ -64,7 +64,7 @@ static void store(struct node_lease_side *side, const struct node_lease_entry *e
     memcpy(key + PREFIX_SIZE, entry->vm.bytes, PPN_REQUEST_ID_SIZE);
     memcpy(key + PREFIX_SIZE + PPN_REQUEST_ID_SIZE, entry->owner.bytes, PPN_ID_SIZE);
     store_batch_init(&batch);
-    if (row->term.id == 0) {
+    if (row->lease.id == 0) {
         store_batch_delete(&batch, STORE_META, ppn_slice(key, KEY_SIZE));
     } else {
         enum ppn_error error = wire_lease_row_encode(row, &writer);
@@ -136,13 +136,13 @@ enum ppn_error node_lease_load(const struct node_lease_side *side, node_lease_ro
                                       ppn_error_text(error));
 }
 
-enum lease_later node_lease_later(const struct node_lease_side *side, const struct lease_term *term)
+enum lease_later node_lease_later(const struct node_lease_side *side, const struct lease *lease)
 {
-    const struct ppn_ownership_record *record = node_owner_highest(side->config.pool, &term->vm);
-    if (term->id == 0 || record == NULL || record->epoch <= term->epoch)
+    const struct ppn_ownership_record *record = node_owner_highest(side->config.pool, &lease->vm);
+    if (lease->id == 0 || record == NULL || record->epoch <= lease->epoch)
         return LEASE_NO_LATER;
-    return node_ownership_stored(side->config.ownership, &term->vm) ? LEASE_LATER_STORED
-                                                                    : LEASE_LATER_KNOWN;
+    return node_ownership_stored(side->config.ownership, &lease->vm) ? LEASE_LATER_STORED
+                                                                     : LEASE_LATER_KNOWN;
 }
 
 bool node_lease_leaves(const struct node_lease_side *side)
@@ -150,14 +150,13 @@ bool node_lease_leaves(const struct node_lease_side *side)
     return side->leaving || vm_host_is_off(node_own_vms_host(side->config.own_vms));
 }
 
-void node_lease_log(const struct node_lease_side *side, const struct lease_term *term,
-                    const char *what)
+void node_lease_log(const struct node_lease_side *side, const struct lease *lease, const char *what)
 {
     const struct node_pool *pool = side->config.pool;
     char vm[PPN_UUID_TEXT], scratch[3][PPN_FINGERPRINT_TEXT];
-    ppn_request_id_text(&term->vm, vm);
+    ppn_request_id_text(&lease->vm, vm);
     ppn_log(PPN_LOG_INFO, "vm-keepers", "step=%s vm=%s owner=%s holder=%s witness=%s", what, vm,
-            node_member_name(pool, &term->owner, scratch[0]),
-            node_member_name(pool, &term->holder, scratch[1]),
-            node_member_name(pool, &term->witness, scratch[2]));
+            node_member_name(pool, &lease->owner, scratch[0]),
+            node_member_name(pool, &lease->holder, scratch[1]),
+            node_member_name(pool, &lease->witness, scratch[2]));
 }

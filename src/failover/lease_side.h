@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the owner's side (lease_owned.c) and the voter's side (lease_kept.c) share: storing rows,
+/* What the owner's side (lease_owned.c) and the voter's side (lease_voters.c) share: storing rows,
  * sending messages, and looking up facts about the pool. */
 
 #include "base/vm.h"
@@ -39,10 +39,9 @@ typedef bool node_lease_row_fn(void *context, const struct node_lease_entry *ent
 enum ppn_error node_lease_load(const struct node_lease_side *side, node_lease_row_fn *fn,
                                void *context, struct ppn_failure *failure) PPN_CHECK;
 
-enum lease_later node_lease_later(const struct node_lease_side *side,
-                                  const struct lease_term *term);
+enum lease_later node_lease_later(const struct node_lease_side *side, const struct lease *lease);
 /* Whether this daemon or its machine is about to stop. */
 bool node_lease_leaves(const struct node_lease_side *side);
 /* Logs the event "vm-keepers" with step=WHAT and the lease's voters. */
-void node_lease_log(const struct node_lease_side *side, const struct lease_term *term,
+void node_lease_log(const struct node_lease_side *side, const struct lease *lease,
                     const char *what);

@@ -5,8 +5,8 @@
 
 #include "base/name.h"
 #include "failover/core/lease_codec.h"
-#include "failover/lease_kept.h"
 #include "failover/lease_owned.h"
+#include "failover/lease_voters.h"
 #include "node/pool/pool.h"
 #include "os/os_clock.h"
 #include "wire/peer.h"
@@ -17,14 +17,14 @@ enum { LINGER_MS = 5 * LEASE_HURRY_MS };
 struct node_leases {
     struct node_lease_side side;
     struct node_owned owned;
-    struct node_kept kept;
+    struct node_voters voters;
     struct os_timer timer, leave;
     bool lingers;
 };
 
-static bool has_terms(const struct node_leases *leases)
+static bool has_leases(const struct node_leases *leases)
 {
-    return node_owned_any(&leases->owned) || node_kept_any(&leases->kept);
+    return node_owned_any(&leases->owned) || node_voters_any(&leases->voters);
 }
 
 static void step(void *context)
@@ -32,10 +32,10 @@ static void step(void *context)
     struct node_leases *leases = context;
     struct ppn_instant now = os_clock_boottime();
     struct ppn_instant due = node_owned_step(&leases->owned, now);
-    due = ppn_earlier(due, node_kept_step(&leases->kept, now));
+    due = ppn_earlier(due, node_voters_step(&leases->voters, now));
     if (due.ns != PPN_NEVER.ns && !os_timer_armed(&leases->timer))
         os_timer_after(&leases->timer, ppn_ns(ppn_before(now, due) ? due.ns - now.ns : 0));
-    if (leases->side.leaving && !leases->lingers && !has_terms(leases)) {
+    if (leases->side.leaving && !leases->lingers && !has_leases(leases)) {
         leases->lingers = true;
         os_timer_after(&leases->leave, ppn_ms(LINGER_MS));
     }
@@ -45,7 +45,7 @@ static bool load(void *context, const struct node_lease_entry *entry, const stru
 {
     struct node_leases *leases = context;
     return ppn_node_id_is_zero(&entry->owner) ? node_owned_load(&leases->owned, &entry->vm, row)
-                                              : node_kept_load(&leases->kept, entry, row);
+                                              : node_voters_load(&leases->voters, entry, row);
 }
 
 enum ppn_error node_leases_open(const struct node_leases_config *config, struct node_leases **out,
@@ -56,7 +56,7 @@ enum ppn_error node_leases_open(const struct node_leases_config *config, struct 
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     *out = leases;
     leases->side = (struct node_lease_side){.config = *config, .timer = &leases->timer};
-    leases->owned.side = leases->kept.side = &leases->side;
+    leases->owned.side = leases->voters.side = &leases->side;
     os_timer_init(&leases->timer, config->pool->loop, step, leases);
     enum ppn_error error = node_lease_load(&leases->side, load, leases, failure);
     if (error != PPN_OK)
@@ -75,7 +75,7 @@ void node_leases_close(struct node_leases *leases)
         os_timer_stop(&leases->leave);
     node_lease_forget_writes(&leases->side);
     node_owned_close(&leases->owned);
-    node_kept_close(&leases->kept);
+    node_voters_close(&leases->voters);
     free(leases);
 }
 
@@ -89,12 +89,12 @@ void node_leases_not_taken(struct node_leases *leases, const struct ppn_request_
                            const struct ppn_failure *failure)
 {
     if (leases != NULL)
-        node_kept_not_taken(&leases->kept, vm, failure);
+        node_voters_not_taken(&leases->voters, vm, failure);
 }
 
 bool node_leases_leave(struct node_leases *leases, os_fn *done, void *context)
 {
-    if (leases == NULL || leases->side.leaving || !has_terms(leases))
+    if (leases == NULL || leases->side.leaving || !has_leases(leases))
         return false;
     leases->side.leaving = true;
     os_timer_init(&leases->leave, leases->side.config.pool->loop, done, context);
@@ -111,10 +111,10 @@ enum ppn_error node_leases_frame(struct node_leases *leases, const struct ppn_no
     enum ppn_error error = wire_lease_decode(frame->lease, &message);
     if (error != PPN_OK)
         return error == PPN_ERROR_VERSION ? PPN_ERROR_UNSUPPORTED : error;
-    if (node_member_was(pool, &pool->identity.id, &message.term.owner))
+    if (node_member_was(pool, &pool->identity.id, &message.lease.owner))
         node_owned_hear(&leases->owned, from, &message);
     else
-        node_kept_hear(&leases->kept, from, &message);
+        node_voters_hear(&leases->voters, from, &message);
     return PPN_OK;
 }
 

@@ -36,18 +36,18 @@ struct reporting {
     const struct node_flows *flows;
     struct api_request *request;
     struct ppn_node_id dead;
-    struct node_knock *knock;
+    struct node_life_probe *probe;
 };
 
 static void on_reporting_gone(void *context, struct api_request *request)
 {
     struct reporting *reporting = context;
     (void)request;
-    node_knock_cancel(reporting->knock);
+    node_life_probe_cancel(reporting->probe);
     free(reporting);
 }
 
-static void on_report_knocked(void *context, enum node_life life)
+static void on_report_probed(void *context, enum node_life life)
 {
     struct reporting *reporting = context;
     const struct node_flows *flows = reporting->flows;
@@ -60,9 +60,9 @@ static void run_report(const struct node_call *call)
     struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
     struct reporting *reporting = calloc(1, sizeof(*reporting));
     if (reporting != NULL && find_dead(call, &reporting->dead, &failure) == PPN_OK)
-        reporting->knock =
-            node_knock(call->flows->pool, &reporting->dead, on_report_knocked, reporting);
-    if (reporting == NULL || reporting->knock == NULL) {
+        reporting->probe =
+            node_life_probe(call->flows->pool, &reporting->dead, on_report_probed, reporting);
+    if (reporting == NULL || reporting->probe == NULL) {
         free(reporting);
         api_reply_failure(call->request, &failure);
         return;
@@ -127,12 +127,12 @@ struct arguments {
 struct asking {
     const struct node_flows *flows;
     struct api_request *request; /* NULL: the client has gone while `beginning` is set */
-    struct node_takeover_wish wish;
+    struct node_takeover_params params;
     char dead_name[PPN_NAME_MAX + 1];
     bool dry_run, beginning;
     struct node_takeover_survey heard;
     struct node_survey *survey;
-    struct node_knock *knock;
+    struct node_life_probe *probe;
     json_t *vms, *rows;
     size_t next; /* the row whose order is being sent */
     char task[PPN_UUID_TEXT];
@@ -142,7 +142,7 @@ static void free_asking(struct asking *asking)
 {
     if (asking->survey != NULL)
         node_survey_cancel(asking->survey);
-    node_knock_cancel(asking->knock);
+    node_life_probe_cancel(asking->probe);
     json_decref(asking->heard.offers);
     json_decref(asking->heard.silent);
     json_decref(asking->vms);
@@ -165,7 +165,7 @@ static void answer(struct asking *asking)
         (void)json_object_del(json_array_get(asking->rows, i), "offer");
     api_reply_json(asking->request,
                    json_pack("{ss so sb sO sO}", "node", asking->dead_name, "node_id",
-                             node_takeover_hex(asking->wish.dead.bytes, PPN_ID_SIZE), "dry_run",
+                             node_takeover_hex(asking->params.dead.bytes, PPN_ID_SIZE), "dry_run",
                              asking->dry_run, "vms", asking->rows, "silent", asking->heard.silent));
     free_asking(asking);
 }
@@ -228,7 +228,7 @@ static enum ppn_error send_order(struct asking *asking, const json_t *row,
 {
     struct node_takeover_order order;
     enum ppn_error error =
-        node_takeover_sign(asking->flows, &asking->wish.dead, row, &order, failure);
+        node_takeover_sign(asking->flows, &asking->params.dead, row, &order, failure);
     const struct ppn_node_id *holder = &order.grant.record.node;
     if (error != PPN_OK)
         return error;
@@ -273,12 +273,12 @@ static void order_next(struct asking *asking)
 static void plan_when_heard(struct asking *asking)
 {
     struct ppn_failure failure;
-    if (asking->survey != NULL || asking->knock != NULL)
+    if (asking->survey != NULL || asking->probe != NULL)
         return;
     if (node_life_check(asking->heard.life, asking->dead_name, asking->heard.witness, &failure) ==
             PPN_OK &&
-        node_takeover_plan(asking->flows, &asking->wish, &asking->heard, &asking->rows, &failure) ==
-            PPN_OK) {
+        node_takeover_plan(asking->flows, &asking->params, &asking->heard, &asking->rows,
+                           &failure) == PPN_OK) {
         order_next(asking);
         return;
     }
@@ -289,7 +289,7 @@ static void plan_when_heard(struct asking *asking)
 static bool on_report(void *context, const struct ppn_node_id *member, json_t *report)
 {
     struct asking *asking = context;
-    if (!ppn_node_id_equal(member, &asking->wish.dead))
+    if (!ppn_node_id_equal(member, &asking->params.dead))
         node_takeover_hear(asking->flows->pool, &asking->heard, member, report);
     return true;
 }
@@ -301,11 +301,11 @@ static void on_surveyed(void *context)
     plan_when_heard(asking);
 }
 
-static void on_knocked(void *context, enum node_life life)
+static void on_probed(void *context, enum node_life life)
 {
     struct asking *asking = context;
-    json_t *report = node_takeover_report(asking->flows, &asking->wish.dead, life);
-    asking->knock = NULL;
+    json_t *report = node_takeover_report(asking->flows, &asking->params.dead, life);
+    asking->probe = NULL;
     (void)on_report(asking, &asking->flows->pool->identity.id, report);
     json_decref(report);
     plan_when_heard(asking);
@@ -350,17 +350,18 @@ static enum ppn_error check_asker(const struct node_call *call, struct ppn_node_
 static void ask_all(struct asking *asking)
 {
     char path[PATH_SIZE], id[2 * PPN_ID_SIZE + 1];
-    ppn_hex(asking->wish.dead.bytes, PPN_ID_SIZE, id);
+    ppn_hex(asking->params.dead.bytes, PPN_ID_SIZE, id);
     (void)snprintf(path, sizeof(path), "/v1/nodes/%s/takeover", id);
-    asking->knock = node_knock(asking->flows->pool, &asking->wish.dead, on_knocked, asking);
-    asking->survey = node_survey_begin(&(struct node_survey_config){.flows = asking->flows,
-                                                                    .path = path,
-                                                                    .query = "",
-                                                                    .features = PPN_FEATURE_COPIES,
-                                                                    .context = asking,
-                                                                    .answered = on_report,
-                                                                    .done = on_surveyed});
-    if (asking->knock != NULL && asking->survey != NULL) {
+    asking->probe = node_life_probe(asking->flows->pool, &asking->params.dead, on_probed, asking);
+    asking->survey =
+        node_survey_begin(&(struct node_survey_config){.flows = asking->flows,
+                                                       .path = path,
+                                                       .query = "",
+                                                       .features = PPN_FEATURE_REPLICAS,
+                                                       .context = asking,
+                                                       .answered = on_report,
+                                                       .done = on_surveyed});
+    if (asking->probe != NULL && asking->survey != NULL) {
         api_request_watch(asking->request, &(struct api_watch){.context = asking, .gone = on_gone});
         return;
     }
@@ -383,7 +384,7 @@ static void run_takeover(const struct node_call *call)
     json_t *vms = json_incref(json_object_get(call->body, "vms"));
     *asking = (struct asking){.flows = call->flows,
                               .request = call->request,
-                              .wish = {dead, asking->dead_name, vms, arguments->stopped},
+                              .params = {dead, asking->dead_name, vms, arguments->stopped},
                               .dry_run = arguments->dry_run,
                               .heard = {.offers = json_array(), .silent = json_array()},
                               .vms = vms};

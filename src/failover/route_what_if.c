@@ -91,13 +91,13 @@ static bool add_vm(struct survey *s, const struct node_vm *vm, const struct ppn_
     s->failed = info == NULL;
     if (s->failed)
         return false;
-    int64_t copied_ms = status->protection.copy_unix_ms;
+    int64_t copied_ms = status->protection.replica_unix_ms;
     int64_t lead_ms = copied_ms - node_time_local_ms(s->flows->time, &vm->node, copied_ms);
     (void)node_member_now(s->flows->pool, ppn_vm_requester(&info->ownership), &requester);
     s->vms[s->pool.vm_count++] =
         (struct what_if_vm){.info = info,
                             .node = index_of(s, &vm->node),
-                            .copy_node = index_by_name(s, status->protection.copy_node),
+                            .replica_node = index_by_name(s, status->protection.replica_node),
                             .backup_node = index_by_name(s, status->protection.backup_node),
                             .requester_rights = requester.rights,
                             .clock_lead_ms = lead_ms};
@@ -251,7 +251,7 @@ static json_t *effect_json(const struct what_if_effect *e)
     json_t *json =
         json_pack("{ss sb ss ss}", e->vm != NULL ? "fate" : "kind", what_if_kind_name(e->kind),
                   "blocks", e->blocks, "text", e->text, "fix", e->fix);
-    if (e->needs_paper)
+    if (e->needs_recovery_phrase)
         (void)json_object_set_new(json, "needs_paper", json_true());
     if (e->vm == NULL)
         return json;
@@ -331,15 +331,15 @@ static int judge(struct survey *s, uint32_t index, json_t **row)
     const struct what_if_effect *worst = NULL;
     uint32_t count = lose(s, index);
     char sentence[WHAT_IF_SENTENCE];
-    bool needs_paper = false;
+    bool needs_recovery_phrase = false;
     for (uint32_t i = 0; i < count; i++) {
         const struct what_if_effect *effect = &s->effects[i];
-        needs_paper |= effect->needs_paper;
+        needs_recovery_phrase |= effect->needs_recovery_phrase;
         if (weight(node, effect) > (worst != NULL ? weight(node, worst) : 0))
             worst = effect;
     }
     *row = json_pack("{ss sb}", "node", node->name, "safe", worst == NULL);
-    if (needs_paper)
+    if (needs_recovery_phrase)
         (void)json_object_set_new(*row, "needs_paper", json_true());
     if (worst == NULL)
         return 0;

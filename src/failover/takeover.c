@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "failover/takeover_key.h"
 #include "failover/takeover_life.h"
 #include "failover/takeover_offer.h"
 #include "failover/takeover_order.h"
 #include "failover/takeover_ports.h"
-#include "failover/takeover_secret.h"
 #include "node/pool/owners.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
@@ -46,7 +46,7 @@ struct takeover {
     const struct node_flows *flows;
     struct node_task *task;
     struct node_takeover_order order;
-    struct node_knock *knock;
+    struct node_life_probe *probe;
     struct os_timer timer;
     struct ppn_instant accepted_at;
     bool seized, accepting;
@@ -102,7 +102,7 @@ static void close_task(void *context, struct node_task *task)
     if (takeover->seized)
         node_replicas_release(takeover->flows->replicas, vm_of(takeover));
     node_ownership_forget(takeover->flows->ownership, takeover);
-    node_knock_cancel(takeover->knock);
+    node_life_probe_cancel(takeover->probe);
     os_timer_stop(&takeover->timer);
     node_task_set_work(task, NULL);
     free(takeover);
@@ -161,7 +161,7 @@ static enum ppn_error check_order(const struct node_flows *flows,
     error =
         node_ownership_check_takeover(pool, &order->grant, config->name, config->group, failure);
     if (error == PPN_OK)
-        error = node_takeover_check_terms(pool, &offer->replica, record, failure);
+        error = node_takeover_check_grant(pool, &offer->replica, record, failure);
     if (error != PPN_OK || !by_person(order))
         return error;
     return node_life_check(node_life_heard(pool, &order->dead),
@@ -212,7 +212,7 @@ static void accept_arrival(struct takeover *takeover, struct vm_arrival *arrival
     const struct node_pool *pool = takeover->flows->pool;
     if (config.demand.encrypted && is_rented(pool)) {
         node_takeover_ports_wait(takeover->flows, &takeover->order.dead, &config, takeover->task);
-        memset(config.demand.cds, 0, sizeof(config.demand.cds)); /* see vm_terms.h */
+        memset(config.demand.cds, 0, sizeof(config.demand.cds)); /* see vm_verify.h */
     } else {
         node_takeover_ports(takeover->flows, &takeover->order.dead, &config, takeover->task);
     }
@@ -336,13 +336,13 @@ static void write_record(struct takeover *takeover)
         fail(takeover, &failure);
 }
 
-static void on_knocked(void *context, enum node_life life)
+static void on_probed(void *context, enum node_life life)
 {
     struct takeover *takeover = context;
     const struct node_pool *pool = takeover->flows->pool;
     char scratch[PPN_FINGERPRINT_TEXT];
     struct ppn_failure failure;
-    takeover->knock = NULL;
+    takeover->probe = NULL;
     if (node_life_check(life, node_member_name(pool, &takeover->order.dead, scratch), pool->name,
                         &failure) != PPN_OK)
         fail(takeover, &failure);
@@ -360,9 +360,9 @@ static void on_own_step(void *context, struct node_task *task, const struct ppn_
         return;
     }
     if (failure == NULL)
-        takeover->knock =
-            node_knock(takeover->flows->pool, &takeover->order.dead, on_knocked, takeover);
-    if (takeover->knock == NULL)
+        takeover->probe =
+            node_life_probe(takeover->flows->pool, &takeover->order.dead, on_probed, takeover);
+    if (takeover->probe == NULL)
         fail(takeover, failure != NULL ? failure : &no_memory);
 }
 
@@ -534,7 +534,7 @@ static enum ppn_error sign_failover(const struct node_flows *flows, const struct
         return error;
     struct ppn_vm_info info = node_takeover_info(&offer.replica);
     *order = (struct node_takeover_order){.dead = offer.owner, .start = true};
-    error = node_takeover_believe(flows, &offer.replica.source, &info, failure);
+    error = node_takeover_validate(flows, &offer.replica.source, &info, failure);
     if (error == PPN_OK)
         error =
             node_ownership_grant_takeover(flows->pool, &info, PPN_OWNERSHIP_FAILOVER,

@@ -8,12 +8,12 @@
 
 const char *const node_life_words[NODE_LIFE_KINDS] = {"none", "unsure", "machine", "daemon"};
 
-struct node_knock {
+struct node_life_probe {
     const struct node_pool *pool;
     struct ppn_node_id node;
     struct os_stream *stream;
     struct os_timer timer;
-    node_knock_fn *done;
+    node_life_probe_fn *done;
     void *context;
 };
 
@@ -31,28 +31,28 @@ enum node_life node_life_heard(const struct node_pool *pool, const struct ppn_no
     return NODE_LIFE_NONE;
 }
 
-void node_knock_cancel(struct node_knock *knock)
+void node_life_probe_cancel(struct node_life_probe *probe)
 {
-    if (knock == NULL)
+    if (probe == NULL)
         return;
-    if (knock->stream != NULL)
-        os_stream_close(knock->stream);
-    os_timer_stop(&knock->timer);
-    free(knock);
+    if (probe->stream != NULL)
+        os_stream_close(probe->stream);
+    os_timer_stop(&probe->timer);
+    free(probe);
 }
 
-static void finish(struct node_knock *knock, enum node_life life)
+static void finish(struct node_life_probe *probe, enum node_life life)
 {
-    node_knock_fn *done = knock->done;
-    void *context = knock->context;
-    node_knock_cancel(knock);
+    node_life_probe_fn *done = probe->done;
+    void *context = probe->context;
+    node_life_probe_cancel(probe);
     done(context, life);
 }
 
 static void on_silence(void *context)
 {
-    struct node_knock *knock = context;
-    finish(knock, node_life_heard(knock->pool, &knock->node) == NODE_LIFE_NONE ? NODE_LIFE_NONE
+    struct node_life_probe *probe = context;
+    finish(probe, node_life_heard(probe->pool, &probe->node) == NODE_LIFE_NONE ? NODE_LIFE_NONE
                                                                                : NODE_LIFE_UNSURE);
 }
 
@@ -69,36 +69,38 @@ static size_t on_read(void *context, struct ppn_slice bytes)
 
 static void on_close(void *context, enum ppn_error reason, const char *text)
 {
-    struct node_knock *knock = context;
+    struct node_life_probe *probe = context;
     (void)text;
-    knock->stream = NULL;
+    probe->stream = NULL;
     if (reason == PPN_ERROR_REFUSED)
-        finish(knock, NODE_LIFE_MACHINE);
+        finish(probe, NODE_LIFE_MACHINE);
     else
-        on_silence(knock);
+        on_silence(probe);
 }
 
-struct node_knock *node_knock(const struct node_pool *pool, const struct ppn_node_id *node,
-                              node_knock_fn *done, void *context)
+struct node_life_probe *node_life_probe(const struct node_pool *pool,
+                                        const struct ppn_node_id *node, node_life_probe_fn *done,
+                                        void *context)
 {
     static const struct os_stream_handler handler = {
         .on_connect = on_connect, .on_read = on_read, .on_close = on_close};
     struct os_stream_target target = {.to.port = PPN_PORT_PEER};
     struct ppn_failure failure;
     struct node_member member;
-    struct node_knock *knock = malloc(sizeof(*knock));
-    if (knock == NULL)
+    struct node_life_probe *probe = malloc(sizeof(*probe));
+    if (probe == NULL)
         return NULL;
-    *knock = (struct node_knock){.pool = pool, .node = *node, .done = done, .context = context};
-    struct os_stream_config config = {.handler = &handler, .context = knock};
+    *probe =
+        (struct node_life_probe){.pool = pool, .node = *node, .done = done, .context = context};
+    struct os_stream_config config = {.handler = &handler, .context = probe};
     memcpy(target.from.address, pool->mesh_address, sizeof(target.from.address));
     bool asked =
         node_member_now(pool, node, &member) &&
         node_member_address(pool, &member.id, target.to.address) &&
-        os_stream_connect(pool->loop, &target, &config, &knock->stream, &failure) == PPN_OK;
-    os_timer_init(&knock->timer, pool->loop, on_silence, knock);
-    os_timer_after(&knock->timer, ppn_ms(asked ? NODE_KNOCK_MS : 0));
-    return knock;
+        os_stream_connect(pool->loop, &target, &config, &probe->stream, &failure) == PPN_OK;
+    os_timer_init(&probe->timer, pool->loop, on_silence, probe);
+    os_timer_after(&probe->timer, ppn_ms(asked ? NODE_LIFE_PROBE_MS : 0));
+    return probe;
 }
 
 enum ppn_error node_life_check(enum node_life life, const char *node, const char *witness,

@@ -6,7 +6,7 @@
 
 #include "node/pool/pool.h"
 
-struct node_knock;
+struct node_life_probe;
 
 /* The signs of life, weakest first. Their names in node_life_words go over the wire. */
 enum node_life {
@@ -23,12 +23,13 @@ enum node_life node_life_heard(const struct node_pool *pool, const struct ppn_no
 
 /* Connects to the node's mesh address, and combines the result with gossip. `done` comes once, from
  * the loop, within NODE_LIFE_PROBE_MS, after the probe is freed. NULL: out of memory. */
-enum { NODE_KNOCK_MS = 1500 };
-typedef void node_knock_fn(void *context, enum node_life life);
-struct node_knock *node_knock(const struct node_pool *pool, const struct ppn_node_id *node,
-                              node_knock_fn *done, void *context);
+enum { NODE_LIFE_PROBE_MS = 1500 };
+typedef void node_life_probe_fn(void *context, enum node_life life);
+struct node_life_probe *node_life_probe(const struct node_pool *pool,
+                                        const struct ppn_node_id *node, node_life_probe_fn *done,
+                                        void *context);
 /* NULL is allowed. */
-void node_knock_cancel(struct node_knock *knock);
+void node_life_probe_cancel(struct node_life_probe *probe);
 
 /* Returns OK for NONE, BUSY for UNSURE, and else CONFLICT. `witness` saw the sign of life. */
 enum ppn_error node_life_check(enum node_life life, const char *node, const char *witness,

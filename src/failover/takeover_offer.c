@@ -14,7 +14,7 @@
 #include "ownership/record.h"
 #include "placement/placement.h"
 #include "vm/move/vm_arrival.h"
-#include "vm/move/vm_terms.h"
+#include "vm/move/vm_verify.h"
 
 struct ppn_vm_info node_takeover_info(const struct node_replica *replica)
 {
@@ -93,9 +93,9 @@ static void find_problem(const struct node_flows *flows, struct node_takeover_of
     const char *why = "";
     if (!find_runner(flows, offer, nowhere))
         why = nowhere;
-    if (offer->replica.state == PPN_COPY_FIRST)
+    if (offer->replica.state == PPN_REPLICA_FIRST)
         why = "its first copy was not finished";
-    else if (offer->replica.state == PPN_COPY_DAMAGED)
+    else if (offer->replica.state == PPN_REPLICA_DAMAGED)
         why = "its copy is damaged";
     else if (vm_host_is_off(flows->host))
         why = VM_HOST_OFF_TEXT;
@@ -167,9 +167,9 @@ static bool has_its_address(const struct node_flows *flows, const struct ppn_nod
     return node_member_was(pool, source, &home) || node_member_was(pool, &home, source);
 }
 
-enum ppn_error node_takeover_believe(const struct node_flows *flows,
-                                     const struct ppn_node_id *source, struct ppn_vm_info *info,
-                                     struct ppn_failure *failure)
+enum ppn_error node_takeover_validate(const struct node_flows *flows,
+                                      const struct ppn_node_id *source, struct ppn_vm_info *info,
+                                      struct ppn_failure *failure)
 {
     const struct node_pool *pool = flows->pool;
     const struct ppn_ownership_record *record = node_owner_of(pool, &info->id);
@@ -189,17 +189,17 @@ enum ppn_error node_takeover_believe(const struct node_flows *flows,
     return PPN_OK;
 }
 
-enum ppn_error node_takeover_check_terms(const struct node_pool *pool,
+enum ppn_error node_takeover_check_grant(const struct node_pool *pool,
                                          const struct node_replica *replica,
                                          const struct ppn_ownership_record *grant,
                                          struct ppn_failure *failure)
 {
     struct admission_vm numbered = {.home = grant->home, .number = grant->number};
-    struct vm_terms terms = {.address.ipv4_range = (uint8_t)admission_guest_range(pool->log).bits,
-                             .from_rented = true};
+    struct vm_granted terms = {.address.ipv4_range = (uint8_t)admission_guest_range(pool->log).bits,
+                               .from_rented = true};
     if (!was_rented(pool, &replica->source))
         return PPN_OK;
     ownership_key_id(grant, terms.key_id);
     (void)admission_vm_addresses(pool->log, &numbered, terms.address.ipv4, terms.address.ipv6);
-    return vm_terms_check(&terms, replica->record, failure);
+    return vm_verify_record(&terms, replica->record, failure);
 }

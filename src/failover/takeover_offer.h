@@ -30,11 +30,11 @@ struct ppn_vm_info node_takeover_info(const struct node_replica *replica);
 /* Validates a replica's record, which a rented machine may have forged. It keeps in *info only the
  * addresses that are known to be the VM's. UNAUTHORIZED: nobody with the right has signed the VM's
  * name and group. */
-enum ppn_error node_takeover_believe(const struct node_flows *flows,
-                                     const struct ppn_node_id *source, struct ppn_vm_info *info,
-                                     struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error node_takeover_validate(const struct node_flows *flows,
+                                      const struct ppn_node_id *source, struct ppn_vm_info *info,
+                                      struct ppn_failure *failure) PPN_CHECK;
 /* REFUSED: the record from a rented machine claims more than the grant gives. */
-enum ppn_error node_takeover_check_terms(const struct node_pool *pool,
+enum ppn_error node_takeover_check_grant(const struct node_pool *pool,
                                          const struct node_replica *replica,
                                          const struct ppn_ownership_record *grant,
                                          struct ppn_failure *failure) PPN_CHECK;

@@ -40,14 +40,14 @@ static bool look(void *context, const struct node_vm *vm)
     struct node_member holder;
     if (vm->info.status.state != PPN_VM_TRASHED && node_vm_has_copy(vm) &&
         is_gone(pool, &vm->node) &&
-        node_member_by_name(pool, vm->info.status.protection.copy_node, &holder) &&
+        node_member_by_name(pool, vm->info.status.protection.replica_node, &holder) &&
         (ppn_node_id_equal(&holder.id, &pool->identity.id) || node_member_alive(pool, &holder.id)))
         count(search, &vm->node, vm->info.config.name);
     return true;
 }
 
 /* The list of a revoked machine is forgotten, so only the holders know its VMs. */
-static void look_at_copies(struct search *search, const struct node_flows *flows)
+static void look_at_replicas(struct search *search, const struct node_flows *flows)
 {
     struct node_replica replica;
     struct node_takeover_offer offer;
@@ -64,7 +64,7 @@ bool node_takeover_holds_orphan(const struct node_flows *flows, struct node_orph
 {
     struct node_orphans orphans[NODE_ORPHANS_MAX] = {0};
     struct search search = {flows->pool, orphans, 0};
-    look_at_copies(&search, flows);
+    look_at_replicas(&search, flows);
     *first = orphans[0];
     return search.count > 0;
 }
@@ -74,6 +74,6 @@ uint32_t node_takeover_orphans(const struct node_flows *flows,
 {
     struct search search = {flows->pool, orphans, 0};
     node_vm_each(flows->directory, look, &search);
-    look_at_copies(&search, flows);
+    look_at_replicas(&search, flows);
     return search.count;
 }

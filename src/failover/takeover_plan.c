@@ -7,9 +7,9 @@
 
 #include "base/endpoint.h"
 #include "failover/takeover.h"
+#include "failover/takeover_key.h"
 #include "failover/takeover_losses.h"
 #include "failover/takeover_offer.h"
-#include "failover/takeover_secret.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
 #include "vm/replica/vm_replica.h"
@@ -114,7 +114,7 @@ void node_takeover_hear(const struct node_pool *pool, struct node_takeover_surve
 
 struct planning {
     const struct node_flows *flows;
-    const struct node_takeover_wish *wish;
+    const struct node_takeover_params *params;
     json_t *rows;  /* by the VM's id */
     json_t *words; /* the requested VMs, with ids for the names that the dead machine listed */
 };
@@ -136,7 +136,7 @@ static bool resolve_names(void *context, const struct node_vm *vm)
     char id[PPN_UUID_TEXT];
     const char *node;
     if (vm->info.status.state == PPN_VM_TRASHED ||
-        !ppn_node_id_equal(&vm->node, &planning->wish->dead))
+        !ppn_node_id_equal(&vm->node, &planning->params->dead))
         return true;
     ppn_request_id_text(&vm->info.id, id);
     for (size_t i = 0; i < json_array_size(planning->words); i++) {
@@ -174,11 +174,12 @@ static void explain_lack(json_t *row, const struct ppn_vm_info *info)
                        ? "it has a backup: ppn restore %s"
                        : "%s runs again when its machine, or that machine's disk, is back",
                    info->config.name);
-    if (status->copy_state == PPN_COPY_CURRENT || status->copy_state == PPN_COPY_BEHIND) {
+    if (status->replica_state == PPN_REPLICA_CURRENT ||
+        status->replica_state == PPN_REPLICA_BEHIND) {
         (void)snprintf(problem, sizeof(problem),
-                       "its copy was on %s, which is away or cannot read it", status->copy_node);
+                       "its copy was on %s, which is away or cannot read it", status->replica_node);
         (void)snprintf(fix, sizeof(fix), "try again when %s is on, or see ppn copies there",
-                       status->copy_node);
+                       status->replica_node);
     }
     refuse(row, problem, fix);
 }
@@ -189,7 +190,7 @@ static bool add_listed(void *context, const struct node_vm *vm)
     char id[PPN_UUID_TEXT];
     const char *node;
     if (vm->info.status.state == PPN_VM_TRASHED ||
-        !ppn_node_id_equal(&vm->node, &planning->wish->dead))
+        !ppn_node_id_equal(&vm->node, &planning->params->dead))
         return true;
     ppn_request_id_text(&vm->info.id, id);
     json_t *row = row_for(planning, id, vm->info.config.name, &node);
@@ -219,7 +220,7 @@ static bool is_elsewhere(const struct planning *planning, const json_t *offer)
     struct node_vm vm;
     return ppn_request_id_parse(text_of(offer, "id"), &id) != PPN_OK ||
            (node_vm_by_id(planning->flows->directory, &id, &vm) == PPN_OK &&
-            !ppn_node_id_equal(&vm.node, &planning->wish->dead) &&
+            !ppn_node_id_equal(&vm.node, &planning->params->dead) &&
             node_vm_trusted(planning->flows->pool, &vm));
 }
 
@@ -239,11 +240,11 @@ static void add_offer(struct planning *planning, json_t *offer)
 }
 
 static const char *warning_for(const struct node_flows *flows, const struct ppn_vm_info *offered,
-                               const struct ppn_vm_info *believed)
+                               const struct ppn_vm_info *validated)
 {
     struct node_vm other;
     if (!ppn_address_is_zero(offered->status.address.ipv6) &&
-        ppn_address_is_zero(believed->status.address.ipv6))
+        ppn_address_is_zero(validated->status.address.ipv6))
         return "other machines will not reach it, because its addresses are not its own any more; "
                "a clone gets new ones";
     if (node_vm_by_name(flows->directory, offered->config.name, &other) == PPN_OK &&
@@ -262,7 +263,7 @@ static void add_warning(json_t *row, const char *text)
 static void warn_of_key(json_t *row, enum node_key_outlook outlook, const char *runner)
 {
     char text[TEXT_MAX];
-    if (outlook == NODE_KEY_PAPER)
+    if (outlook == NODE_KEY_PHRASE)
         (void)snprintf(text, sizeof(text),
                        "it is encrypted, and starts only with the paper. On %s: ppn unlock --paper",
                        runner);
@@ -274,7 +275,7 @@ static void warn_of_key(json_t *row, enum node_key_outlook outlook, const char *
         (void)snprintf(text, sizeof(text),
                        "it is encrypted, and waits until a helper of %s is on; see ppn encryption",
                        runner);
-    (void)json_object_set_new(row, "needs_paper", json_boolean(outlook == NODE_KEY_PAPER));
+    (void)json_object_set_new(row, "needs_paper", json_boolean(outlook == NODE_KEY_PHRASE));
     if (outlook != NODE_KEY_COMES)
         add_warning(row, text);
 }
@@ -287,17 +288,17 @@ static bool judge_encryption(const struct planning *planning, json_t *row,
     const json_t *offer = json_object_get(row, "offer");
     bool rented = json_is_true(json_object_get(offer, "rented"));
     bool moves = info->config.demand.encrypted && (rented || has(offer, "onward"));
-    enum vm_copy_verdict verdict =
-        node_takeover_judge_copy(flows, &planning->wish->dead, info, rented);
+    enum vm_replica_verdict verdict =
+        node_takeover_judge_replica(flows, &planning->params->dead, info, rented);
     struct node_member runner;
     (void)json_object_set_new(row, "encrypted", json_boolean(info->config.demand.encrypted));
-    if (verdict == VM_COPY_REFUSED) {
+    if (verdict == VM_REPLICA_REFUSED) {
         refuse(row,
                "its copy is not encrypted as the VM was, and a rented machine may have changed it",
                "see ppn backups");
         return false;
     }
-    if (verdict == VM_COPY_PLAIN)
+    if (verdict == VM_REPLICA_PLAIN)
         add_warning(row, "its copy is from before it was encrypted: repeat ppn encrypt afterwards");
     if (!info->config.demand.encrypted)
         return true;
@@ -309,9 +310,9 @@ static bool judge_encryption(const struct planning *planning, json_t *row,
     }
     if (moves)
         (void)json_object_set_new(row, "onward", json_string(runner.name));
-    warn_of_key(row,
-                node_takeover_outlook(flows, &info->config.lock, &runner.id, &planning->wish->dead),
-                runner.name);
+    warn_of_key(
+        row, node_takeover_outlook(flows, &info->config.lock, &runner.id, &planning->params->dead),
+        runner.name);
     return true;
 }
 
@@ -330,7 +331,7 @@ static json_t *losses(const struct planning *planning, const struct ppn_request_
                       const json_t *offer)
 {
     const struct node_directory *directory = planning->flows->directory;
-    struct node_vm vm = {.node = planning->wish->dead};
+    struct node_vm vm = {.node = planning->params->dead};
     if (!node_directory_listed(directory, &vm.node, id, &vm.info))
         return json_array();
     vm.info.config.publication_count = 0;
@@ -343,7 +344,7 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
 {
     const json_t *offer = json_object_get(row, "offer");
     const char *node = text_of(offer, "node"), *no_room = text_of(offer, "no_room");
-    bool start = json_is_true(json_object_get(offer, "wanted")) && !planning->wish->stopped;
+    bool start = json_is_true(json_object_get(offer, "wanted")) && !planning->params->stopped;
     int64_t need = number_of(offer, "need_bytes");
     char problem[TEXT_MAX], fix[TEXT_MAX];
     struct ppn_vm_info offered, info;
@@ -352,7 +353,7 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
     if (offer == NULL || !node_takeover_offer_read(offer, &offered, &source))
         return;
     info = offered;
-    enum ppn_error error = node_takeover_believe(planning->flows, &source, &info, &failure);
+    enum ppn_error error = node_takeover_validate(planning->flows, &source, &info, &failure);
     (void)json_object_update_new(
         row,
         json_pack("{ss sO sO sI sb ss ss ss}", "node", node, "node_id",
@@ -375,7 +376,7 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
         (void)snprintf(fix, sizeof(fix),
                        "stop other VMs on %s. Or take it without a start, and then resize or move "
                        "it: ppn takeover %s %s --stopped",
-                       runner, planning->wish->dead_name, info.config.name);
+                       runner, planning->params->dead_name, info.config.name);
         refuse(row, problem, fix);
     } else if (start) {
         (void)json_object_set_new(used, runner, json_integer(taken + need));
@@ -411,8 +412,8 @@ static json_t *judge_all(const struct planning *planning)
     return rows;
 }
 
-static enum ppn_error check_wish(const struct planning *planning, const json_t *rows,
-                                 struct ppn_failure *failure)
+static enum ppn_error check_requested(const struct planning *planning, const json_t *rows,
+                                      struct ppn_failure *failure)
 {
     for (size_t i = 0; i < json_array_size(planning->words); i++) {
         const json_t *word = json_array_get(planning->words, i);
@@ -424,19 +425,19 @@ static enum ppn_error check_wish(const struct planning *planning, const json_t *
         if (!found)
             return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
                             "%s has no VM %.*s, or it was taken over already; see ppn ps",
-                            planning->wish->dead_name, (int)strcspn(json_string_value(word), "@"),
+                            planning->params->dead_name, (int)strcspn(json_string_value(word), "@"),
                             json_string_value(word));
     }
     return PPN_OK;
 }
 
 enum ppn_error node_takeover_plan(const struct node_flows *flows,
-                                  const struct node_takeover_wish *wish,
+                                  const struct node_takeover_params *params,
                                   const struct node_takeover_survey *survey, json_t **rows,
                                   struct ppn_failure *failure)
 {
-    struct planning planning = {flows, wish, json_object(), json_deep_copy(wish->vms)};
-    if (wish->vms != NULL && planning.words == NULL) {
+    struct planning planning = {flows, params, json_object(), json_deep_copy(params->vms)};
+    if (params->vms != NULL && planning.words == NULL) {
         json_decref(planning.rows);
         *rows = NULL;
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
@@ -447,7 +448,7 @@ enum ppn_error node_takeover_plan(const struct node_flows *flows,
     node_vm_each(flows->directory, add_listed, &planning);
     *rows = planning.rows != NULL ? judge_all(&planning) : NULL;
     json_decref(planning.rows);
-    enum ppn_error error = *rows != NULL ? check_wish(&planning, *rows, failure)
+    enum ppn_error error = *rows != NULL ? check_requested(&planning, *rows, failure)
                                          : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     json_decref(planning.words);
     return error;
@@ -465,7 +466,7 @@ enum ppn_error node_takeover_sign(const struct node_flows *flows, const struct p
     if (!node_takeover_offer_read(json_object_get(row, "offer"), &info, &source) ||
         !node_takeover_unhex(row, "node_id", holder.bytes, PPN_ID_SIZE))
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    enum ppn_error error = node_takeover_believe(flows, &source, &info, failure);
+    enum ppn_error error = node_takeover_validate(flows, &source, &info, failure);
     return error != PPN_OK
                ? error
                : node_ownership_grant_takeover(flows->pool, &info, PPN_OWNERSHIP_TAKEOVER, &holder,

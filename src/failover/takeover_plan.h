@@ -15,7 +15,7 @@
 json_t *node_takeover_report(const struct node_flows *flows, const struct ppn_node_id *dead,
                              enum node_life life);
 
-struct node_takeover_wish {
+struct node_takeover_params {
     struct ppn_node_id dead;
     const char *dead_name;
     const json_t *vms; /* each is "VM" or "VM@NODE"; NULL means all VMs */
@@ -36,7 +36,7 @@ void node_takeover_hear(const struct node_pool *pool, struct node_takeover_surve
 /* *rows gets one object for each VM, the smallest first; the caller releases it. The field "offer"
  * is only for node_takeover_sign. NOT_FOUND: the machine did not have a requested VM. */
 enum ppn_error node_takeover_plan(const struct node_flows *flows,
-                                  const struct node_takeover_wish *wish,
+                                  const struct node_takeover_params *params,
                                   const struct node_takeover_survey *survey, json_t **rows,
                                   struct ppn_failure *failure) PPN_CHECK;
 

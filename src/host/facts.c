@@ -190,5 +190,5 @@ void host_fill_load(const char *root, const char *vm_path, struct ppn_load *load
     load->throttled = host_throttled(root);
     load->ovmf = exists(root, PPN_OVMF_CODE) && exists(root, PPN_OVMF_VARS);
     load->swtpm = exists(root, PPN_SWTPM);
-    load->clear_swap = host_has_clear_swap(root);
+    load->clear_swap = host_has_unencrypted_swap(root);
 }

@@ -206,7 +206,7 @@ static bool cannot_swap(const char *root)
     return access(path, F_OK) == 0;
 }
 
-bool host_swaps_clear(const char *root, struct host_swaps *clear)
+bool host_swaps_unencrypted(const char *root, struct host_swaps *clear)
 {
     char text[HOST_TEXT_MAX];
     uint32_t kept = 0;
@@ -222,8 +222,8 @@ bool host_swaps_clear(const char *root, struct host_swaps *clear)
     return true;
 }
 
-bool host_has_clear_swap(const char *root)
+bool host_has_unencrypted_swap(const char *root)
 {
     struct host_swaps clear;
-    return !host_swaps_clear(root, &clear) || clear.count > 0;
+    return !host_swaps_unencrypted(root, &clear) || clear.count > 0;
 }

@@ -26,6 +26,6 @@ bool host_swaps_parse(const char *text, struct host_swaps *swaps);
 
 /* Lists the swap areas that are not encrypted. zram without a backing device is safe, as is all
  * that lies wholly on dm-crypt. False: the list could not be read. */
-bool host_swaps_clear(const char *root, struct host_swaps *clear);
+bool host_swaps_unencrypted(const char *root, struct host_swaps *clear);
 
-bool host_has_clear_swap(const char *root);
+bool host_has_unencrypted_swap(const char *root);

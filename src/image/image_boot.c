@@ -198,7 +198,7 @@ static bool reads_disk(const uint8_t *sector)
 }
 
 /* Whether the sector has no code, or only the stub of mkfs that prints "not bootable". */
-static bool is_idle(const uint8_t *sector)
+static bool has_no_boot_code(const uint8_t *sector)
 {
     return ppn_all_zero(sector, CODE_BYTES) ||
            (!reads_disk(sector) &&
@@ -224,11 +224,11 @@ static bool starts_active_partition(const struct scan *scan)
 
 static bool bios_boots(struct scan *scan)
 {
-    if (!has_signature(scan->head) || is_idle(scan->head))
+    if (!has_signature(scan->head) || has_no_boot_code(scan->head))
         return false;
     if (starts_active_partition(scan)) {
         const uint8_t *next = scan->active != 0 ? sectors(scan, scan->active, SECTOR) : NULL;
-        return next != NULL && !is_idle(next);
+        return next != NULL && !has_no_boot_code(next);
     }
     /* Code that loads nothing may be a whole program, but not beside an EFI system partition. */
     return reads_disk(scan->head) || !scan->has_esp;
@@ -330,7 +330,7 @@ struct image_boot image_boot_classify(const struct image_reader *disk)
     return boot;
 }
 
-static const char *cause_and_cure(enum image_boot_kind kind)
+static const char *cause_and_advice(enum image_boot_kind kind)
 {
     switch (kind) {
     case IMAGE_BOOT_BIOS:
@@ -359,7 +359,7 @@ static const char *cause_and_cure(enum image_boot_kind kind)
 enum ppn_error image_boot_check(const struct image_boot *boot, struct ppn_failure *failure)
 {
     static const char anyway[] = "To add it anyway: --no-boot-check (API: boot=unchecked)";
-    const char *cause = cause_and_cure(boot->kind);
+    const char *cause = cause_and_advice(boot->kind);
     if (boot->table_bytes > boot->disk_bytes)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the image is incomplete: its partition table needs %llu bytes, and the "

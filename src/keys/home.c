@@ -13,8 +13,8 @@ void keys_network(struct keys *keys, const struct ppn_hash *router, bool moved)
     bool known = !KEYS_NONE(router);
     if (moved ||
         (known && !KEYS_NONE(&keys->last_router) && !ppn_hash_equal(router, &keys->last_router))) {
-        keys->visit = keys_random_number(&keys->random);
-        keys->visit_at = (struct ppn_instant){0};
+        keys->session = keys_random_number(&keys->random);
+        keys->session_at = (struct ppn_instant){0};
         keys->pass = (struct keys_signature){0};
         keys->last_router = (struct ppn_hash){0};
         keys->at_home = false;
@@ -29,10 +29,10 @@ void keys_network(struct keys *keys, const struct ppn_hash *router, bool moved)
 enum keys_place keys_said(const struct keys *keys, uint32_t index, uint32_t whom)
 {
     const struct keys_peer *peer = &keys->peers[index];
-    uint64_t visit = whom == 0 ? keys->visit : keys->peers[whom].news.visit;
-    for (uint32_t i = 0; peer->fresh && i < peer->news.verdict_count; i++) {
-        const struct keys_verdict *verdict = &peer->news.verdicts[i];
-        if (verdict->visit == visit &&
+    uint64_t session = whom == 0 ? keys->session : keys->peers[whom].status.session;
+    for (uint32_t i = 0; peer->fresh && i < peer->status.verdict_count; i++) {
+        const struct keys_verdict *verdict = &peer->status.verdicts[i];
+        if (verdict->session == session &&
             ppn_node_id_equal(&verdict->member, &keys->stored.members[whom].id))
             return verdict->home ? KEYS_HOME : KEYS_AWAY;
     }
@@ -43,7 +43,7 @@ enum keys_place keys_said(const struct keys *keys, uint32_t index, uint32_t whom
 static bool is_seen(const struct keys_peer *peer)
 {
     return !ppn_address_is_zero(peer->member.sight.address) &&
-           (!peer->fresh || ppn_before(peer->visit_at, peer->member.sight.at));
+           (!peer->fresh || ppn_before(peer->session_at, peer->member.sight.at));
 }
 
 /* A rented machine's LAN has strangers on it, so being on that LAN shows nothing. */
@@ -81,7 +81,7 @@ static void learn_address(struct keys *keys, uint32_t index)
 
 /* Whether another member at home says that this one is. Rented ones do not count: a provider can
  * read them. */
-static bool is_vouched_for(const struct keys *keys, uint32_t index)
+static bool is_home_by_others(const struct keys *keys, uint32_t index)
 {
     for (uint32_t i = 1; i < keys->stored.count; i++) {
         if (i != index && keys_is_home(keys, i) && !keys->peers[i].member.rented &&
@@ -91,29 +91,29 @@ static bool is_vouched_for(const struct keys *keys, uint32_t index)
     return false;
 }
 
-void keys_welcome(struct keys *keys, const struct ppn_node_id *member, struct ppn_instant until)
+void keys_approval(struct keys *keys, const struct ppn_node_id *member, struct ppn_instant until)
 {
-    struct keys_welcome *oldest = &keys->welcomes[0];
+    struct keys_approval *oldest = &keys->approvals[0];
     for (uint32_t i = 0; i < KEYS_MEMBERS_MAX; i++) {
-        struct keys_welcome *welcome = &keys->welcomes[i];
-        if (ppn_node_id_equal(&welcome->member, member)) {
-            oldest = welcome;
+        struct keys_approval *approval = &keys->approvals[i];
+        if (ppn_node_id_equal(&approval->member, member)) {
+            oldest = approval;
             break;
         }
-        if (ppn_before(welcome->until, oldest->until))
-            oldest = welcome;
+        if (ppn_before(approval->until, oldest->until))
+            oldest = approval;
     }
-    *oldest = (struct keys_welcome){*member, until};
+    *oldest = (struct keys_approval){*member, until};
 }
 
 /* Uses up the owner's approval of this member. It counts for one session, and only until it expires. */
-static bool use_welcome(struct keys *keys, uint32_t index, struct ppn_instant now)
+static bool use_approval(struct keys *keys, uint32_t index, struct ppn_instant now)
 {
     for (uint32_t i = 0; i < KEYS_MEMBERS_MAX; i++) {
-        struct keys_welcome *welcome = &keys->welcomes[i];
-        if (!ppn_due(welcome->until, now) &&
-            ppn_node_id_equal(&welcome->member, &keys->stored.members[index].id)) {
-            *welcome = (struct keys_welcome){0};
+        struct keys_approval *approval = &keys->approvals[i];
+        if (!ppn_due(approval->until, now) &&
+            ppn_node_id_equal(&approval->member, &keys->stored.members[index].id)) {
+            *approval = (struct keys_approval){0};
             return true;
         }
     }
@@ -122,7 +122,7 @@ static bool use_welcome(struct keys *keys, uint32_t index, struct ppn_instant no
 
 static void come_home(struct keys *keys, uint32_t index)
 {
-    struct keys_kept *kept = &keys->stored.members[index];
+    struct keys_stored_member *kept = &keys->stored.members[index];
     keys->peers[index].place = KEYS_HOME;
     kept->met = true;
     kept->wrong_count = kept->wrong_print = 0;
@@ -132,8 +132,8 @@ static void come_home(struct keys *keys, uint32_t index)
 
 static void judge_self(struct keys *keys)
 {
-    struct keys_kept *kept = &keys->stored.members[0];
-    uint32_t print = keys_print(&keys->router, &keys->stored.first);
+    struct keys_stored_member *kept = &keys->stored.members[0];
+    uint32_t print = keys_fingerprint(&keys->router, &keys->stored.first);
     keys->at_home |= kept->print == 0 || kept->print == print || !KEYS_NONE(&keys->pass);
     for (uint32_t i = 1; i < keys->stored.count; i++)
         keys->at_home |= keys_is_home(keys, i) && keys_said(keys, i, 0) == KEYS_HOME;
@@ -162,8 +162,8 @@ void keys_judge(struct keys *keys, struct ppn_instant now)
             peer->fresh = false;
         if (!peer->fresh)
             peer->place = judge_silent(keys, i);
-        else if (use_welcome(keys, i, now) || peer->place == KEYS_HOME ||
-                 is_seen_at_home(keys, i) || is_vouched_for(keys, i))
+        else if (use_approval(keys, i, now) || peer->place == KEYS_HOME ||
+                 is_seen_at_home(keys, i) || is_home_by_others(keys, i))
             come_home(keys, i);
         else if (ppn_due(ppn_after(peer->first_heard_at, ppn_seconds(KEYS_PENDING_S)), now))
             peer->place = KEYS_AWAY;
@@ -173,7 +173,7 @@ void keys_judge(struct keys *keys, struct ppn_instant now)
 
 static bool shows_its_print(struct keys *keys, uint32_t index)
 {
-    struct keys_kept *kept = &keys->stored.members[index];
+    struct keys_stored_member *kept = &keys->stored.members[index];
     uint32_t print = keys->peers[index].print;
     if (print == 0 || kept->print == 0 || kept->wrong_count >= KEYS_GUESSES_MAX)
         return false;
@@ -184,13 +184,13 @@ static bool shows_its_print(struct keys *keys, uint32_t index)
     return print == kept->print;
 }
 
-void keys_judge_news(struct keys *keys, uint32_t index, struct ppn_instant now)
+void keys_judge_status(struct keys *keys, uint32_t index, struct ppn_instant now)
 {
     struct keys_peer *peer = &keys->peers[index];
     if (peer->place != KEYS_HOME &&
         (shows_its_print(keys, index) ||
-         keys_pass_valid(&keys->stored.network, &keys->stored.terms.pool, &peer->member.id,
-                         peer->news.visit, &peer->news.pass)))
+         keys_pass_valid(&keys->stored.network, &keys->stored.settings.pool, &peer->member.id,
+                         peer->status.session, &peer->status.pass)))
         come_home(keys, index);
     keys_judge(keys, now);
     /* The address is learned only now, when a message shows that the session of the ping still lasts. */

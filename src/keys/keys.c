@@ -18,7 +18,7 @@ void keys_init(struct keys *keys, const struct keys_stored *stored, bool rewrite
     memset(keys, 0, sizeof(*keys));
     keys->random = *seed;
     keys->write_failed = rewrite;
-    keys->visit = keys_random_number(&keys->random);
+    keys->session = keys_random_number(&keys->random);
     if (stored != NULL) {
         memcpy(&keys->stored, stored, sizeof(*stored));
         memcpy(&keys->durable, stored, sizeof(*stored));
@@ -28,16 +28,16 @@ void keys_init(struct keys *keys, const struct keys_stored *stored, bool rewrite
     keys->durable_earlier = keys->earlier;
 }
 
-const struct keys_terms *keys_terms(const struct keys *keys)
+const struct keys_settings *keys_settings(const struct keys *keys)
 {
-    const struct keys_terms *terms =
-        keys->order == KEYS_ORDER_WRITING ? &keys->before.terms : &keys->stored.terms;
-    return terms->revision != 0 ? terms : NULL;
+    const struct keys_settings *settings =
+        keys->order == KEYS_ORDER_WRITING ? &keys->before.settings : &keys->stored.settings;
+    return settings->revision != 0 ? settings : NULL;
 }
 
-const struct keys_pool_secret *keys_paper(const struct keys *keys)
+const struct keys_pool_secret *keys_phrase(const struct keys *keys)
 {
-    return keys->has_paper ? &keys->paper : NULL;
+    return keys->has_phrase ? &keys->phrase : NULL;
 }
 
 void keys_want(struct keys *keys)
@@ -50,23 +50,24 @@ void keys_want(struct keys *keys)
 /* The first pool key is accepted from a member that could have switched encryption on itself. A
  * different key is accepted later only while its recovery phrase is typed here. */
 static bool may_take_key(const struct keys *keys, const struct keys_peer *peer,
-                         const struct keys_terms *terms)
+                         const struct keys_settings *settings)
 {
     return (!keys_on(keys) && peer->member.operates && !peer->member.rented) ||
-           (keys->has_paper && keys_same_pool(&keys->paper_public, &terms->pool));
+           (keys->has_phrase && keys_same_pool(&keys->phrase_public, &settings->pool));
 }
 
 /* Adopts newer signed settings. Returns whether the sender has the same pool key as this node. */
-static bool take_terms(struct keys *keys, const struct keys_peer *peer,
-                       const struct keys_terms *terms)
+static bool take_settings(struct keys *keys, const struct keys_peer *peer,
+                          const struct keys_settings *settings)
 {
     struct keys_stored *stored = &keys->stored;
-    bool same = keys_on(keys) && keys_same_pool(&terms->pool, &stored->terms.pool);
-    if (same ? !keys_terms_higher(terms, &stored->terms) : !may_take_key(keys, peer, terms))
+    bool same = keys_on(keys) && keys_same_pool(&settings->pool, &stored->settings.pool);
+    if (same ? !keys_settings_higher(settings, &stored->settings)
+             : !may_take_key(keys, peer, settings))
         return same;
-    if (keys->order == KEYS_ORDER_WRITING || !keys_terms_signed(&stored->network, terms))
+    if (keys->order == KEYS_ORDER_WRITING || !keys_settings_signed(&stored->network, settings))
         return same;
-    stored->terms = *terms;
+    stored->settings = *settings;
     if (!same) {
         keys_drop_secret(keys);
         keys->pass = (struct keys_signature){0};
@@ -84,35 +85,35 @@ void keys_receive(struct keys *keys, const struct ppn_node_id *from,
 {
     uint32_t index = keys_find(keys, from);
     struct keys_peer *peer = &keys->peers[index];
-    if (index == 0 || message->news.visit == 0)
+    if (index == 0 || message->status.session == 0)
         return;
-    bool same = take_terms(keys, peer, &message->news.terms);
-    peer->rival = !same && message->news.terms.revision != 0;
+    bool same = take_settings(keys, peer, &message->status.settings);
+    peer->rival = !same && message->status.settings.revision != 0;
     if (!same) {
         peer->fresh = false;
         return;
     }
     keys_judge(keys, now);
-    if (!peer->fresh || peer->news.visit != message->news.visit) {
+    if (!peer->fresh || peer->status.session != message->status.session) {
         peer->place = KEYS_UNKNOWN;
         peer->first_heard_at = now;
-        peer->visit_at = ppn_after(now, ppn_ms(-(int64_t)message->visit_ms));
+        peer->session_at = ppn_after(now, ppn_ms(-(int64_t)message->session_ms));
         peer->due = true;
         /* The member may have restarted after the question was sent, so it is asked again. */
-        if (peer->ask == KEYS_ASK_SENT && peer->news.visit != message->news.visit &&
+        if (peer->ask == KEYS_ASK_SENT && peer->status.session != message->status.session &&
             KEYS_NONE(&message->answered))
             peer->ask = KEYS_ASK_DUE;
     }
-    peer->news = message->news;
+    peer->status = message->status;
     peer->print = message->print;
     peer->fresh = true;
     peer->heard_at = now;
-    if (!keys_point_equal(&peer->news.release, &keys->stored.members[index].release) &&
-        !keys_point_valid(&peer->news.release))
-        peer->news.release = (struct keys_point){0};
-    keys_judge_news(keys, index, now);
-    if (peer->place == KEYS_HOME && !KEYS_NONE(&peer->news.release))
-        keys->stored.members[index].release = peer->news.release;
+    if (!keys_point_equal(&peer->status.release, &keys->stored.members[index].release) &&
+        !keys_point_valid(&peer->status.release))
+        peer->status.release = (struct keys_point){0};
+    keys_judge_status(keys, index, now);
+    if (peer->place == KEYS_HOME && !KEYS_NONE(&peer->status.release))
+        keys->stored.members[index].release = peer->status.release;
     keys_take_exchange(keys, index, message, now);
 }
 
@@ -120,7 +121,7 @@ void keys_receive(struct keys *keys, const struct ppn_node_id *from,
 
 static bool write_is_wanted(const struct keys *keys)
 {
-    return (keys_on(keys) || keys->durable.terms.revision != 0) &&
+    return (keys_on(keys) || keys->durable.settings.revision != 0) &&
            (keys->write_failed ||
             !keys_same_bytes(&keys->stored, &keys->durable, sizeof(keys->stored)));
 }
@@ -130,7 +131,7 @@ static void undo_change(struct keys *keys, enum ppn_error error)
 {
     struct keys_stored *stored = &keys->stored;
     const struct keys_stored *before = &keys->before;
-    stored->terms = before->terms;
+    stored->settings = before->settings;
     if (!keys->revoked) {
         stored->release = before->release;
         stored->earlier = before->earlier;
@@ -145,7 +146,7 @@ static void undo_change(struct keys *keys, enum ppn_error error)
         }
     }
     if (!keys_on(keys)) {
-        memset(keys->welcomes, 0, sizeof(keys->welcomes));
+        memset(keys->approvals, 0, sizeof(keys->approvals));
         keys->pass = (struct keys_signature){0};
     }
     keys_know_own_keys(keys);
@@ -170,43 +171,44 @@ void keys_written(struct keys *keys, enum ppn_error error, struct ppn_instant no
 
 /* ---- outgoing messages ---- */
 
-static void gather_news(const struct keys *keys, struct keys_news *news)
+static void gather_status(const struct keys *keys, struct keys_status *status)
 {
     const struct keys_stored *durable = &keys->durable;
-    memset(news, 0, sizeof(*news));
+    memset(status, 0, sizeof(*status));
     if (!ppn_hash_equal(&durable->network, &keys->stored.network))
         return;
-    memcpy(&news->terms, &durable->terms, sizeof(news->terms));
-    news->visit = keys->visit;
-    news->pass = keys->pass;
-    news->release = keys->durable_release;
-    news->earlier = keys->durable_earlier;
+    memcpy(&status->settings, &durable->settings, sizeof(status->settings));
+    status->session = keys->session;
+    status->pass = keys->pass;
+    status->release = keys->durable_release;
+    status->earlier = keys->durable_earlier;
     for (uint32_t i = 1; i < durable->count; i++) {
-        const struct keys_kept *kept = &durable->members[i];
+        const struct keys_stored_member *kept = &durable->members[i];
         if (!KEYS_NONE(&kept->share.helper) && !keys->peers[keys_find(keys, &kept->id)].share_bad)
-            news->has[news->has_count++] = keys_point_tag(&kept->share.helper);
+            status->has[status->has_count++] = keys_point_tag(&kept->share.helper);
     }
     for (uint32_t i = 1; i < keys->stored.count; i++) {
         const struct keys_peer *peer = &keys->peers[i];
         if (!peer->fresh || peer->place == KEYS_UNKNOWN)
             continue;
-        struct keys_verdict *verdict = &news->verdicts[news->verdict_count++];
+        struct keys_verdict *verdict = &status->verdicts[status->verdict_count++];
         verdict->member = peer->member.id;
-        verdict->visit = peer->news.visit;
+        verdict->session = peer->status.session;
         verdict->home = peer->place == KEYS_HOME;
     }
 }
 
 /* A new status goes to all members, so changes that come close together are sent together. */
-static void note_news(struct keys *keys, struct ppn_instant now)
+static void note_status(struct keys *keys, struct ppn_instant now)
 {
-    gather_news(keys, &keys->message.news);
-    keys->has_news |= !keys_same_bytes(&keys->message.news, &keys->told, sizeof(keys->told));
-    memcpy(&keys->told, &keys->message.news, sizeof(keys->told));
-    if (!keys->has_news || !ppn_due(keys->news_at, now))
+    gather_status(keys, &keys->message.status);
+    keys->status_changed |=
+        !keys_same_bytes(&keys->message.status, &keys->told, sizeof(keys->told));
+    memcpy(&keys->told, &keys->message.status, sizeof(keys->told));
+    if (!keys->status_changed || !ppn_due(keys->status_at, now))
         return;
-    keys->has_news = false;
-    keys->news_at = ppn_after(now, ppn_ms(KEYS_EAGER_MS));
+    keys->status_changed = false;
+    keys->status_at = ppn_after(now, ppn_ms(KEYS_EAGER_MS));
     for (uint32_t i = 1; i < keys->stored.count; i++)
         keys->peers[i].due = true;
 }
@@ -214,22 +216,22 @@ static void note_news(struct keys *keys, struct ppn_instant now)
 static bool next_message(struct keys *keys, struct ppn_instant now, struct keys_update *update)
 {
     struct keys_message *message = &keys->message;
-    for (uint32_t i = 1; keys->told.terms.revision != 0 && i < keys->stored.count; i++) {
+    for (uint32_t i = 1; keys->told.settings.revision != 0 && i < keys->stored.count; i++) {
         struct keys_peer *peer = &keys->peers[i];
-        const struct keys_kept *kept = &keys->stored.members[i];
+        const struct keys_stored_member *kept = &keys->stored.members[i];
         if (!keys_may_hear(keys, i) ||
-            !(peer->due || peer->gifts_due || peer->ask == KEYS_ASK_DUE ||
+            !(peer->due || peer->shares_due || peer->ask == KEYS_ASK_DUE ||
               !KEYS_NONE(&peer->answered) || ppn_due(peer->tell_at, now)))
             continue;
         peer->due = false;
         peer->tell_at = ppn_after(now, ppn_seconds(peer->fresh ? KEYS_TELL_S : KEYS_AGAIN_S));
         memset(message, 0, sizeof(*message));
-        message->news = keys->told;
-        int64_t lasted = ppn_to_ms(ppn_between(keys->visit_at, now));
-        message->visit_ms = lasted < KEYS_VISIT_MS_MAX ? (uint32_t)lasted : KEYS_VISIT_MS_MAX;
+        message->status = keys->told;
+        int64_t lasted = ppn_to_ms(ppn_between(keys->session_at, now));
+        message->session_ms = lasted < KEYS_SESSION_MS_MAX ? (uint32_t)lasted : KEYS_SESSION_MS_MAX;
         /* Only members once seen at home get a fingerprint. Each one leaks a little about the
          * router, and a thief may admit many nodes. */
-        message->print = kept->met ? keys_print(&keys->router, &kept->first) : 0;
+        message->print = kept->met ? keys_fingerprint(&keys->router, &kept->first) : 0;
         keys_give_exchange(keys, i, message, now);
         *update = (struct keys_update){.kind = KEYS_DO_SEND, .to = kept->id, .message = message};
         return true;
@@ -246,17 +248,17 @@ static bool is_alone(const struct keys *keys)
     return true;
 }
 
-static void follow_paper(struct keys *keys, struct ppn_instant now)
+static void follow_phrase(struct keys *keys, struct ppn_instant now)
 {
-    if (keys->has_paper && ppn_due(keys->paper_until, now)) {
-        sodium_memzero(&keys->paper, sizeof(keys->paper));
-        keys->has_paper = false;
+    if (keys->has_phrase && ppn_due(keys->phrase_until, now)) {
+        sodium_memzero(&keys->phrase, sizeof(keys->phrase));
+        keys->has_phrase = false;
     }
-    if (keys->has_paper && keys->inside && keys_on(keys) &&
-        keys_same_pool(&keys->paper_public, &keys->stored.terms.pool)) {
-        keys_take_secret(keys, &keys->paper, now);
-        if (keys->paper_visit == keys->visit)
-            keys->secret_visit = keys->visit;
+    if (keys->has_phrase && keys->inside && keys_on(keys) &&
+        keys_same_pool(&keys->phrase_public, &keys->stored.settings.pool)) {
+        keys_take_secret(keys, &keys->phrase, now);
+        if (keys->phrase_session == keys->session)
+            keys->secret_session = keys->session;
     }
 }
 
@@ -267,7 +269,7 @@ static void let_secret_go(struct keys *keys, struct ppn_instant now)
     if (!keys->has_secret || keys->order == KEYS_ORDER_WRITING)
         return;
     if (is_alone(keys))
-        keys->secret_until = ppn_after(now, ppn_seconds(KEYS_WELCOME_S));
+        keys->secret_until = ppn_after(now, ppn_seconds(KEYS_APPROVAL_S));
     else if (ppn_due(keys->secret_until, now) || keys_settled(keys))
         keys_drop_secret(keys);
 }
@@ -301,14 +303,14 @@ static bool next_answer(struct keys *keys, struct keys_update *update)
 
 bool keys_next(struct keys *keys, struct ppn_instant now, struct keys_update *update)
 {
-    if (keys->visit_at.ns == 0)
-        keys->visit_at = now;
-    follow_paper(keys, now);
+    if (keys->session_at.ns == 0)
+        keys->session_at = now;
+    follow_phrase(keys, now);
     keys_follow_order(keys, now);
     keys_tidy(keys);
     keys_judge(keys, now);
     keys_open(keys, now);
-    note_news(keys, now);
+    note_status(keys, now);
     if (!keys->is_writing && ppn_due(keys->write_at, now) && write_is_wanted(keys)) {
         keys->is_writing = true;
         memcpy(&keys->writing, &keys->stored, sizeof(keys->writing));
@@ -323,12 +325,12 @@ bool keys_next(struct keys *keys, struct ppn_instant now, struct keys_update *up
 
 struct ppn_duration keys_pause(const struct keys *keys, struct ppn_instant now)
 {
-    bool eager = keys->opening || keys->has_news || keys->order != KEYS_ORDER_NONE ||
-                 (keys->chore_pause.ns != 0 &&
-                  ppn_between(now, keys->chore_at).ns < ppn_ms(KEYS_TICK_MS).ns);
+    bool eager = keys->opening || keys->status_changed || keys->order != KEYS_ORDER_NONE ||
+                 (keys->retry_delay.ns != 0 &&
+                  ppn_between(now, keys->retry_at).ns < ppn_ms(KEYS_TICK_MS).ns);
     for (uint32_t i = 1; i < keys->stored.count; i++)
         eager |= keys->peers[i].fresh && keys->peers[i].place == KEYS_UNKNOWN;
     if (eager)
         return ppn_ms(KEYS_EAGER_MS);
-    return ppn_ms(keys_on(keys) || keys->has_paper || write_is_wanted(keys) ? KEYS_TICK_MS : 0);
+    return ppn_ms(keys_on(keys) || keys->has_phrase || write_is_wanted(keys) ? KEYS_TICK_MS : 0);
 }

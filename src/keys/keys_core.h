@@ -14,18 +14,18 @@
 
 enum {
     KEYS_TICK_MS = 2000,
-    KEYS_EAGER_MS = 100,   /* the tick while work is under way */
-    KEYS_GIFTS_MS = 250,   /* the least time between two deliveries of shares to one member */
-    KEYS_TELL_S = 10,      /* the interval of messages when nothing changes */
-    KEYS_FRESH_S = 35,     /* a verdict lasts this long after the member's last message */
-    KEYS_PENDING_S = 12,   /* how long a member has to show that it is at home */
-    KEYS_ROUND_S = 8,      /* how long helpers have to answer */
-    KEYS_AGAIN_S = 2,      /* until a write or a question is repeated */
-    KEYS_CHORE_MAX_S = 16, /* the longest retry delay for making missing shares */
-    KEYS_SPREAD_S = 8,     /* how long the owner waits for members to adopt a change */
-    KEYS_SETTLE_S = 120,   /* the longest that the pool key is kept to make their shares */
-    KEYS_WELCOME_S = 600,  /* how long the approval of a newly admitted member lasts */
-    KEYS_PAPER_S = 1800
+    KEYS_EAGER_MS = 100,       /* the tick while work is under way */
+    KEYS_SEND_SHARES_MS = 250, /* the least time between two deliveries of shares to one member */
+    KEYS_TELL_S = 10,          /* the interval of messages when nothing changes */
+    KEYS_FRESH_S = 35,         /* a verdict lasts this long after the member's last message */
+    KEYS_PENDING_S = 12,       /* how long a member has to show that it is at home */
+    KEYS_ROUND_S = 8,          /* how long helpers have to answer */
+    KEYS_AGAIN_S = 2,          /* until a write or a question is repeated */
+    KEYS_RETRY_MAX_S = 16,     /* the longest retry delay for making missing shares */
+    KEYS_SPREAD_S = 8,         /* how long the owner waits for members to adopt a change */
+    KEYS_SETTLE_S = 120,       /* the longest that the pool key is kept to make their shares */
+    KEYS_APPROVAL_S = 600,     /* how long the approval of a newly admitted member lasts */
+    KEYS_PHRASE_S = 1800
 };
 
 /* The address from which a member answered a direct (not relayed) ping. */
@@ -132,7 +132,7 @@ enum ppn_error keys_change(struct keys *keys, const struct keys_change *change, 
 enum ppn_error keys_unlock(struct keys *keys, const struct ppn_node_id *member,
                            struct ppn_instant now) PPN_CHECK;
 /* Holds the key from a typed recovery phrase for KEYS_PHRASE_S. UNSUPPORTED: this node is rented. */
-enum ppn_error keys_hold(struct keys *keys, const struct keys_pool_secret *paper,
+enum ppn_error keys_hold(struct keys *keys, const struct keys_pool_secret *phrase,
                          struct ppn_instant now) PPN_CHECK;
 /* Approves a node that the owner has just admitted here. It need not be a member yet. */
 void keys_admitted(struct keys *keys, const struct ppn_node_id *member, struct ppn_instant now);
@@ -140,9 +140,9 @@ void keys_admitted(struct keys *keys, const struct ppn_node_id *member, struct p
 /* ---- queries ---- */
 
 /* NULL: the pool has no key. */
-const struct keys_terms *keys_terms(const struct keys *keys);
+const struct keys_settings *keys_settings(const struct keys *keys);
 /* The key from the typed recovery phrase, or NULL if none is held. */
-const struct keys_pool_secret *keys_paper(const struct keys *keys);
+const struct keys_pool_secret *keys_phrase(const struct keys *keys);
 enum keys_place keys_place(const struct keys *keys, const struct ppn_node_id *member);
 enum keys_why keys_why(const struct keys *keys);
 /* The members as they were last stored: start with *cursor = 0; NULL at the end. */

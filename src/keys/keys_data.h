@@ -13,10 +13,11 @@
 
 enum {
     KEYS_SIGNATURE_SIZE = 64,
-    KEYS_VISIT_MS_MAX = 30000,
+    KEYS_SESSION_MS_MAX = 30000,
     KEYS_BOX_SIZE = KEYS_SIZE + 16,
-    KEYS_PRINT_MAX = 1 << 16, /* fingerprints of networks are 1..KEYS_PRINT_MAX; 0: none */
-    KEYS_GUESSES_MAX = 8      /* after this many wrong fingerprints, the right one is refused too */
+    KEYS_FINGERPRINT_MAX =
+        1 << 16,         /* fingerprints of networks are 1..KEYS_FINGERPRINT_MAX; 0: none */
+    KEYS_GUESSES_MAX = 8 /* after this many wrong fingerprints, the right one is refused too */
 };
 
 /* A ristretto255 point. All zeros means none. */
@@ -39,7 +40,7 @@ struct keys_share {
     uint8_t box[KEYS_BOX_SIZE];
 };
 
-struct keys_terms {
+struct keys_settings {
     uint64_t revision; /* 0: the pool has no key */
     struct keys_pool_public pool;
     bool by_default;
@@ -51,14 +52,14 @@ struct keys_terms {
 /* Whether the sender sees a member at home in that member's present session. */
 struct keys_verdict {
     struct ppn_node_id member;
-    uint64_t visit;
+    uint64_t session;
     bool home;
 };
 
 /* The sender's status, the same for all receivers. It announces only keys and settings on its disk. */
-struct keys_news {
-    struct keys_terms terms;
-    uint64_t visit;             /* random; new after a start, a sleep and a change of the network */
+struct keys_status {
+    struct keys_settings settings;
+    uint64_t session;           /* random; new after a start, a sleep and a change of the network */
     struct keys_signature pass; /* the pool key's signature over the session; zero: none */
     struct keys_point release;
     struct keys_point earlier; /* the release key that it is replacing */
@@ -68,23 +69,23 @@ struct keys_news {
     struct keys_verdict verdicts[KEYS_MEMBERS_MAX];
 };
 
-struct keys_gift {
+struct keys_sent_share {
     struct ppn_node_id helper;
     struct keys_share share;
 };
 
 struct keys_message {
-    struct keys_news news;
-    uint32_t visit_ms;              /* the session's age, up to KEYS_SESSION_MS_MAX */
+    struct keys_status status;
+    uint32_t session_ms;            /* the session's age, up to KEYS_SESSION_MS_MAX */
     uint32_t print;                 /* the fingerprint of the sender's network, for this receiver */
     struct keys_point ask_key, ask; /* asks to multiply `ask` by the release key `ask_key` */
     struct keys_point answered, answer; /* the question; the product, or zero if refused */
-    uint32_t gift_count;
-    struct keys_gift gifts[KEYS_MEMBERS_MAX];
+    uint32_t sent_count;
+    struct keys_sent_share sent_shares[KEYS_MEMBERS_MAX];
 };
 
 /* What a node remembers of a member. Of itself, only the ids and `print`. */
-struct keys_kept {
+struct keys_stored_member {
     struct ppn_node_id id, first;
     bool rented;
     bool met; /* it has been at home at least once */
@@ -98,10 +99,10 @@ struct keys_kept {
 struct keys_stored {
     struct ppn_hash network;
     struct ppn_node_id self, first; /* `first` is the salt of all fingerprints here */
-    struct keys_terms terms;
+    struct keys_settings settings;
     struct keys_scalar release, earlier;
     bool used;  /* there may be shares for `release` */
     bool stale; /* a machine that left may have such a share, or `release` itself */
     uint32_t count;
-    struct keys_kept members[KEYS_MEMBERS_MAX];
+    struct keys_stored_member members[KEYS_MEMBERS_MAX];
 };

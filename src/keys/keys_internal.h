@@ -15,15 +15,15 @@ enum keys_ask {
 
 struct keys_peer {
     struct keys_member member;
-    struct keys_news news; /* its last status; session 0: none since this node started */
+    struct keys_status status; /* its last status; session 0: none since this node started */
     uint32_t print;
     bool fresh, rival;
-    struct ppn_instant heard_at, first_heard_at, visit_at;
+    struct ppn_instant heard_at, first_heard_at, session_at;
     enum keys_place place; /* HOME lasts for the session */
     bool share_bad;        /* the helper's answer did not open the share */
 
-    bool due, gifts_due;
-    struct ppn_instant tell_at, gifts_at;
+    bool due, shares_due;
+    struct ppn_instant tell_at, shares_at;
     struct keys_point answered, answer;
 
     enum keys_ask ask;
@@ -41,7 +41,7 @@ enum keys_order {
     KEYS_ORDER_ENDED
 };
 
-struct keys_welcome {
+struct keys_approval {
     struct ppn_node_id member;
     struct ppn_instant until;
 };
@@ -49,7 +49,7 @@ struct keys_welcome {
 struct keys {
     struct keys_random random;
     bool inside, revoked, forgot, forget_due;
-    bool at_home, has_news, is_writing, write_failed;
+    bool at_home, status_changed, is_writing, write_failed;
     struct keys_stored stored, writing, durable; /* wanted, being written, on the disk */
     struct ppn_instant write_at;
     struct keys_point release, earlier; /* the public halves of those in `stored` */
@@ -57,24 +57,24 @@ struct keys {
     struct keys_peer peers[KEYS_MEMBERS_MAX];
 
     struct ppn_hash router, last_router;
-    uint64_t visit;
-    struct ppn_instant visit_at; /* zero until the next turn */
+    uint64_t session;
+    struct ppn_instant session_at; /* zero until the next turn */
     struct keys_signature pass;
-    struct keys_welcome welcomes[KEYS_MEMBERS_MAX];
+    struct keys_approval approvals[KEYS_MEMBERS_MAX];
 
-    struct keys_news told;
-    struct ppn_instant news_at;
+    struct keys_status told;
+    struct ppn_instant status_at;
     struct keys_message message;
 
-    bool has_secret, has_paper;
-    struct keys_pool_secret secret, paper;
-    struct keys_pool_public paper_public;
-    struct ppn_instant secret_until, paper_until;
-    uint64_t secret_visit, paper_visit; /* the sessions in which the two were obtained */
+    bool has_secret, has_phrase;
+    struct keys_pool_secret secret, phrase;
+    struct keys_pool_public phrase_public;
+    struct ppn_instant secret_until, phrase_until;
+    uint64_t secret_session, phrase_session; /* the sessions in which the two were obtained */
 
     bool wanted, opening, refuse_due, retry_due;
-    struct ppn_instant round_until, chore_at;
-    struct ppn_duration chore_pause;
+    struct ppn_instant round_until, retry_at;
+    struct ppn_duration retry_delay;
     uint64_t ways;
     enum keys_why why;
 
@@ -94,7 +94,7 @@ static inline uint64_t keys_bit(uint32_t index)
 
 static inline bool keys_on(const struct keys *keys)
 {
-    return keys->stored.terms.revision != 0;
+    return keys->stored.settings.revision != 0;
 }
 
 static inline bool keys_same_pool(const struct keys_pool_public *a,
@@ -119,7 +119,7 @@ bool keys_is_helper(const struct keys *keys, uint32_t index);
 bool keys_may_hear(const struct keys *keys, uint32_t index);
 /* Always true for this node itself; the other members judge it on their own. */
 bool keys_is_home(const struct keys *keys, uint32_t index);
-bool keys_has_tag(const struct keys_news *news, const struct keys_point *release);
+bool keys_has_tag(const struct keys_status *status, const struct keys_point *release);
 void keys_know_own_keys(struct keys *keys);
 void keys_drop_secret(struct keys *keys);
 void keys_end_order(struct keys *keys, enum ppn_error error);
@@ -135,8 +135,8 @@ void keys_tidy(struct keys *keys);
 enum keys_place keys_said(const struct keys *keys, uint32_t index, uint32_t whom);
 void keys_judge(struct keys *keys, struct ppn_instant now);
 /* Judges this member again after a message from it. */
-void keys_judge_news(struct keys *keys, uint32_t index, struct ppn_instant now);
-void keys_welcome(struct keys *keys, const struct ppn_node_id *member, struct ppn_instant until);
+void keys_judge_status(struct keys *keys, uint32_t index, struct ppn_instant now);
+void keys_approval(struct keys *keys, const struct ppn_node_id *member, struct ppn_instant until);
 bool keys_self_away(const struct keys *keys);
 
 /* ---- shares.c ---- */

@@ -33,14 +33,14 @@ struct keys_view_member {
 };
 
 struct keys_view {
-    bool on; /* false: the pool has no key, and only `paper_s` and the members are filled */
+    bool on; /* false: the pool has no key, and only `phrase_s` and the members are filled */
     uint8_t pool_key_id[PPN_POOL_KEY_ID_SIZE];
     uint64_t revision;
     bool by_default; /* new VMs are encrypted */
     /* 0: any other member helps. A named member may have been revoked since. */
     uint32_t named_count;
     struct ppn_node_id named[KEYS_NAMED_MAX];
-    uint32_t paper_s; /* seconds for which a typed recovery phrase is still held, or 0 */
+    uint32_t phrase_s; /* seconds for which a typed recovery phrase is still held, or 0 */
     uint32_t member_count;
     struct keys_view_member members[KEYS_MEMBERS_MAX];
 };

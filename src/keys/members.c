@@ -28,7 +28,7 @@ static bool earlier_is_unused(const struct keys *keys)
     for (uint32_t i = 1; i < keys->stored.count; i++) {
         const struct keys_peer *peer = &keys->peers[i];
         bool never_had = peer->member.old && KEYS_NONE(&keys->stored.members[i].release);
-        if (!peer->member.rented && !never_had && !keys_has_tag(&peer->news, &keys->release))
+        if (!peer->member.rented && !never_had && !keys_has_tag(&peer->status, &keys->release))
             return false;
         has_way |= (!peer->member.rented && !never_had) ||
                    (!KEYS_NONE(&keys->stored.members[i].share.helper) && !peer->share_bad);
@@ -63,8 +63,8 @@ void keys_tidy(struct keys *keys)
     bool rented = keys->inside && keys->peers[0].member.rented;
     if (rented || keys->revoked) {
         if (!keys->forgot || rented) {
-            sodium_memzero(&keys->paper, sizeof(keys->paper));
-            keys->has_paper = false;
+            sodium_memzero(&keys->phrase, sizeof(keys->phrase));
+            keys->has_phrase = false;
         }
         keys->forget_due |= !keys->forgot;
     }
@@ -113,8 +113,7 @@ bool keys_members_have(const struct keys_members *members, const struct ppn_node
 
 /* Finds the slot, from `from` on, for members->list[from]: its own, else that of the identity which
  * it replaced, else one that no member needs. */
-static uint32_t place_for(const struct keys *keys, const struct keys_members *members,
-                          uint32_t from)
+static uint32_t slot_for(const struct keys *keys, const struct keys_members *members, uint32_t from)
 {
     const struct keys_member *member = &members->list[from];
     uint32_t found = KEYS_MEMBERS_MAX;
@@ -123,7 +122,7 @@ static uint32_t place_for(const struct keys *keys, const struct keys_members *me
             return i;
     }
     for (uint32_t i = from; i < KEYS_MEMBERS_MAX; i++) {
-        const struct keys_kept *kept = &keys->stored.members[i];
+        const struct keys_stored_member *kept = &keys->stored.members[i];
         if (keys_members_have(members, &kept->id))
             continue;
         if (ppn_node_id_equal(&kept->first, &member->first))
@@ -138,10 +137,10 @@ static uint32_t place_for(const struct keys *keys, const struct keys_members *me
  * whoever has the admin key could claim to replace any member. */
 static void seat(struct keys *keys, uint32_t index, const struct keys_member *member)
 {
-    struct keys_kept *kept = &keys->stored.members[index];
+    struct keys_stored_member *kept = &keys->stored.members[index];
     struct keys_peer *peer = &keys->peers[index];
     if (!ppn_node_id_equal(&kept->id, &member->id)) {
-        struct keys_kept was = *kept;
+        struct keys_stored_member was = *kept;
         memset(kept, 0, sizeof(*kept));
         sodium_memzero(peer, sizeof(*peer));
         kept->id = member->id;
@@ -166,7 +165,7 @@ static void seat(struct keys *keys, uint32_t index, const struct keys_member *me
 static bool somebody_left(const struct keys *keys, const struct keys_members *members)
 {
     for (uint32_t i = 0; i < keys->stored.count; i++) {
-        const struct keys_kept *kept = &keys->stored.members[i];
+        const struct keys_stored_member *kept = &keys->stored.members[i];
         bool stays = kept->rented;
         for (uint32_t j = 0; j < members->count; j++)
             stays |= ppn_node_id_equal(&members->list[j].id, &kept->id) && !members->list[j].rented;
@@ -203,9 +202,10 @@ void keys_members(struct keys *keys, const struct keys_members *members, struct 
     follow_identity(keys, members);
     stored->stale |= stored->used && somebody_left(keys, members);
     for (uint32_t i = 0; i < members->count; i++) {
-        uint32_t from = place_for(keys, members, i);
+        uint32_t from = slot_for(keys, members, i);
         if (from != i) {
-            swap_bytes(&stored->members[i], &stored->members[from], sizeof(struct keys_kept));
+            swap_bytes(&stored->members[i], &stored->members[from],
+                       sizeof(struct keys_stored_member));
             swap_bytes(&keys->peers[i], &keys->peers[from], sizeof(struct keys_peer));
         }
         seat(keys, i, &members->list[i]);
@@ -214,7 +214,7 @@ void keys_members(struct keys *keys, const struct keys_members *members, struct 
     for (uint32_t i = members->count; i < KEYS_MEMBERS_MAX; i++) {
         if (KEYS_NONE(&stored->members[i].id))
             continue;
-        memset(&stored->members[i], 0, sizeof(struct keys_kept));
+        memset(&stored->members[i], 0, sizeof(struct keys_stored_member));
         sodium_memzero(&keys->peers[i], sizeof(struct keys_peer));
     }
     keys_tidy(keys);

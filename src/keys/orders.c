@@ -19,16 +19,16 @@ static enum ppn_error check_order(const struct keys *keys, bool needs_secret)
 static void sign_change(struct keys *keys, struct ppn_instant now)
 {
     const struct keys_change *change = &keys->change;
-    struct keys_terms *terms = &keys->stored.terms;
+    struct keys_settings *settings = &keys->stored.settings;
     memcpy(&keys->before, &keys->stored, sizeof(keys->before));
-    terms->revision++;
+    settings->revision++;
     if (change->sets_default)
-        terms->by_default = change->by_default;
+        settings->by_default = change->by_default;
     if (change->sets_helpers) {
-        terms->named_count = change->named_count;
-        memcpy(terms->named, change->named, sizeof(terms->named));
+        settings->named_count = change->named_count;
+        memcpy(settings->named, change->named, sizeof(settings->named));
     }
-    keys_terms_sign(&keys->stored.network, &keys->secret, terms);
+    keys_settings_sign(&keys->stored.network, &keys->secret, settings);
     keys_take_secret(keys, &keys->secret, ppn_after(now, ppn_seconds(KEYS_SETTLE_S)));
     keys->order = KEYS_ORDER_WRITING;
     keys->write_at = now;
@@ -41,18 +41,18 @@ enum ppn_error keys_switch_on(struct keys *keys, const struct keys_pool_secret *
     enum ppn_error error = check_order(keys, true);
     if (error != PPN_OK)
         return error;
-    if (keys_on(keys) && !keys_same_pool(&pool, &keys->stored.terms.pool))
+    if (keys_on(keys) && !keys_same_pool(&pool, &keys->stored.settings.pool))
         return PPN_ERROR_EXISTS;
     /* Running members are approved only the first time: later, one of them may have been stolen. */
     for (uint32_t i = 1; !keys_on(keys) && i < keys->stored.count; i++) {
         if (keys->peers[i].member.reachable)
-            keys_welcome(keys, &keys->stored.members[i].id,
-                         ppn_after(now, ppn_seconds(KEYS_SETTLE_S)));
+            keys_approval(keys, &keys->stored.members[i].id,
+                          ppn_after(now, ppn_seconds(KEYS_SETTLE_S)));
     }
     keys->change = (struct keys_change){.sets_default = true, .by_default = by_default};
     keys->unlocked = (struct ppn_node_id){0};
     keys_take_secret(keys, secret, now);
-    keys->secret_visit = keys->visit;
+    keys->secret_session = keys->session;
     sign_change(keys, now);
     return PPN_OK;
 }
@@ -61,8 +61,8 @@ enum ppn_error keys_switch_on(struct keys *keys, const struct keys_pool_secret *
 static bool can_be_named(const struct keys *keys, uint32_t index)
 {
     const struct keys_peer *peer = &keys->peers[index];
-    return peer->fresh && peer->place == KEYS_HOME && !KEYS_NONE(&peer->news.release) &&
-           !keys_terms_higher(&keys->stored.terms, &peer->news.terms);
+    return peer->fresh && peer->place == KEYS_HOME && !KEYS_NONE(&peer->status.release) &&
+           !keys_settings_higher(&keys->stored.settings, &peer->status.settings);
 }
 
 enum ppn_error keys_change(struct keys *keys, const struct keys_change *change, uint32_t *culprit,
@@ -112,27 +112,27 @@ enum ppn_error keys_unlock(struct keys *keys, const struct ppn_node_id *member,
     keys->order = KEYS_ORDER_SPREADING;
     keys->order_until = ppn_after(now, ppn_seconds(KEYS_SPREAD_S));
     keys->peers[index].due = true;
-    keys_welcome(keys, member, keys->order_until);
+    keys_approval(keys, member, keys->order_until);
     return PPN_OK;
 }
 
-enum ppn_error keys_hold(struct keys *keys, const struct keys_pool_secret *paper,
+enum ppn_error keys_hold(struct keys *keys, const struct keys_pool_secret *phrase,
                          struct ppn_instant now)
 {
     if (keys->stored.members[0].rented)
         return PPN_ERROR_UNSUPPORTED;
-    keys->paper = *paper;
-    keys->paper_public = keys_pool_public(paper);
-    keys->paper_until = ppn_after(now, ppn_seconds(KEYS_PAPER_S));
-    keys->paper_visit = keys->visit;
-    keys->has_paper = keys->retry_due = true;
+    keys->phrase = *phrase;
+    keys->phrase_public = keys_pool_public(phrase);
+    keys->phrase_until = ppn_after(now, ppn_seconds(KEYS_PHRASE_S));
+    keys->phrase_session = keys->session;
+    keys->has_phrase = keys->retry_due = true;
     return PPN_OK;
 }
 
 void keys_admitted(struct keys *keys, const struct ppn_node_id *member, struct ppn_instant now)
 {
     if (keys->inside && keys_on(keys) && keys->at_home && !keys_self_away(keys))
-        keys_welcome(keys, member, ppn_after(now, ppn_seconds(KEYS_WELCOME_S)));
+        keys_approval(keys, member, ppn_after(now, ppn_seconds(KEYS_APPROVAL_S)));
 }
 
 bool keys_settled(const struct keys *keys)
@@ -145,9 +145,9 @@ bool keys_settled(const struct keys *keys)
         if (peer->member.old || peer->member.lapsed || (!peer->fresh && !peer->member.reachable) ||
             peer->place == KEYS_AWAY)
             continue;
-        if (!peer->fresh || peer->place != KEYS_HOME || KEYS_NONE(&peer->news.release) ||
-            keys_terms_higher(&keys->stored.terms, &peer->news.terms) || keys_lacks(keys, i) != 0 ||
-            keys_said(keys, i, 0) != KEYS_HOME)
+        if (!peer->fresh || peer->place != KEYS_HOME || KEYS_NONE(&peer->status.release) ||
+            keys_settings_higher(&keys->stored.settings, &peer->status.settings) ||
+            keys_lacks(keys, i) != 0 || keys_said(keys, i, 0) != KEYS_HOME)
             return false;
     }
     return true;
@@ -167,8 +167,8 @@ void keys_follow_order(struct keys *keys, struct ppn_instant now)
     if (keys->order == KEYS_ORDER_OPENING && keys->has_secret)
         sign_change(keys, now);
     if (keys->order == KEYS_ORDER_WRITING &&
-        !keys_terms_higher(&keys->stored.terms, &keys->durable.terms) &&
-        keys_same_pool(&keys->stored.terms.pool, &keys->durable.terms.pool)) {
+        !keys_settings_higher(&keys->stored.settings, &keys->durable.settings) &&
+        keys_same_pool(&keys->stored.settings.pool, &keys->durable.settings.pool)) {
         keys->order = KEYS_ORDER_SPREADING;
         keys->order_until = ppn_after(now, ppn_seconds(KEYS_SPREAD_S));
     }

@@ -9,7 +9,7 @@
 enum {
     WIDE_SIZE = crypto_core_ristretto255_NONREDUCEDSCALARBYTES,
     DOMAIN_MAX = 32,
-    TRANSCRIPT_MAX = DOMAIN_MAX + PPN_HASH_SIZE + sizeof(struct keys_terms)
+    TRANSCRIPT_MAX = DOMAIN_MAX + PPN_HASH_SIZE + sizeof(struct keys_settings)
 };
 
 _Static_assert(KEYS_BOX_SIZE == KEYS_SIZE + crypto_secretbox_MACBYTES, "a secret box");
@@ -170,37 +170,38 @@ static struct ppn_writer transcript(const char *domain, const struct ppn_hash *n
     return writer;
 }
 
-static struct ppn_slice terms_text(const struct ppn_hash *network, const struct keys_terms *terms,
-                                   uint8_t to[static TRANSCRIPT_MAX])
+static struct ppn_slice settings_text(const struct ppn_hash *network,
+                                      const struct keys_settings *settings,
+                                      uint8_t to[static TRANSCRIPT_MAX])
 {
     struct ppn_writer writer = transcript("ppn-keys-terms-1", network, to);
-    ppn_write_u64(&writer, terms->revision);
-    ppn_write(&writer, ppn_slice(terms->pool.box, KEYS_SIZE));
-    ppn_write(&writer, ppn_slice(terms->pool.sign, KEYS_SIZE));
-    ppn_write_u8(&writer, terms->by_default);
-    ppn_write_u32(&writer, terms->named_count);
-    for (uint32_t i = 0; i < terms->named_count; i++)
-        ppn_write(&writer, ppn_slice(terms->named[i].bytes, PPN_ID_SIZE));
+    ppn_write_u64(&writer, settings->revision);
+    ppn_write(&writer, ppn_slice(settings->pool.box, KEYS_SIZE));
+    ppn_write(&writer, ppn_slice(settings->pool.sign, KEYS_SIZE));
+    ppn_write_u8(&writer, settings->by_default);
+    ppn_write_u32(&writer, settings->named_count);
+    for (uint32_t i = 0; i < settings->named_count; i++)
+        ppn_write(&writer, ppn_slice(settings->named[i].bytes, PPN_ID_SIZE));
     PPN_ASSERT(!writer.overflow);
     return ppn_written(&writer);
 }
 
-void keys_terms_sign(const struct ppn_hash *network, const struct keys_pool_secret *secret,
-                     struct keys_terms *terms)
+void keys_settings_sign(const struct ppn_hash *network, const struct keys_pool_secret *secret,
+                        struct keys_settings *settings)
 {
     uint8_t buffer[TRANSCRIPT_MAX];
-    terms->pool = keys_pool_public(secret);
-    terms->signature = sign(secret, terms_text(network, terms, buffer));
+    settings->pool = keys_pool_public(secret);
+    settings->signature = sign(secret, settings_text(network, settings, buffer));
 }
 
-bool keys_terms_signed(const struct ppn_hash *network, const struct keys_terms *terms)
+bool keys_settings_signed(const struct ppn_hash *network, const struct keys_settings *settings)
 {
     uint8_t buffer[TRANSCRIPT_MAX];
-    return terms->revision != 0 &&
-           verify(&terms->pool, terms_text(network, terms, buffer), &terms->signature);
+    return settings->revision != 0 &&
+           verify(&settings->pool, settings_text(network, settings, buffer), &settings->signature);
 }
 
-bool keys_terms_higher(const struct keys_terms *a, const struct keys_terms *b)
+bool keys_settings_higher(const struct keys_settings *a, const struct keys_settings *b)
 {
     if (a->revision != b->revision)
         return a->revision > b->revision;
@@ -208,35 +209,35 @@ bool keys_terms_higher(const struct keys_terms *a, const struct keys_terms *b)
 }
 
 static struct ppn_slice pass_text(const struct ppn_hash *network, const struct ppn_node_id *member,
-                                  uint64_t visit, uint8_t to[static TRANSCRIPT_MAX])
+                                  uint64_t session, uint8_t to[static TRANSCRIPT_MAX])
 {
     struct ppn_writer writer = transcript("ppn-keys-pass-1", network, to);
     ppn_write(&writer, ppn_slice(member->bytes, PPN_ID_SIZE));
-    ppn_write_u64(&writer, visit);
+    ppn_write_u64(&writer, session);
     return ppn_written(&writer);
 }
 
 struct keys_signature keys_pass_make(const struct ppn_hash *network,
                                      const struct keys_pool_secret *secret,
-                                     const struct ppn_node_id *member, uint64_t visit)
+                                     const struct ppn_node_id *member, uint64_t session)
 {
     uint8_t buffer[TRANSCRIPT_MAX];
-    return sign(secret, pass_text(network, member, visit, buffer));
+    return sign(secret, pass_text(network, member, session, buffer));
 }
 
 bool keys_pass_valid(const struct ppn_hash *network, const struct keys_pool_public *pool,
-                     const struct ppn_node_id *member, uint64_t visit,
+                     const struct ppn_node_id *member, uint64_t session,
                      const struct keys_signature *pass)
 {
     uint8_t buffer[TRANSCRIPT_MAX];
-    return !KEYS_NONE(pass) && verify(pool, pass_text(network, member, visit, buffer), pass);
+    return !KEYS_NONE(pass) && verify(pool, pass_text(network, member, session, buffer), pass);
 }
 
-uint32_t keys_print(const struct ppn_hash *router, const struct ppn_node_id *salt)
+uint32_t keys_fingerprint(const struct ppn_hash *router, const struct ppn_node_id *salt)
 {
     uint8_t hash[crypto_generichash_BYTES];
     if (KEYS_NONE(router))
         return 0;
     crypto_generichash(hash, sizeof(hash), salt->bytes, PPN_ID_SIZE, router->bytes, PPN_HASH_SIZE);
-    return ppn_read_u32(hash) % KEYS_PRINT_MAX + 1;
+    return ppn_read_u32(hash) % KEYS_FINGERPRINT_MAX + 1;
 }

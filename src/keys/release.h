@@ -41,21 +41,21 @@ bool keys_share_answer(const struct keys_scalar *release, const struct keys_poin
 bool keys_share_open(const struct keys_share *share, const struct keys_scalar *blind,
                      const struct keys_point *answer, struct keys_pool_secret *secret);
 
-void keys_terms_sign(const struct ppn_hash *network, const struct keys_pool_secret *secret,
-                     struct keys_terms *terms);
-bool keys_terms_signed(const struct ppn_hash *network, const struct keys_terms *terms);
+void keys_settings_sign(const struct ppn_hash *network, const struct keys_pool_secret *secret,
+                        struct keys_settings *settings);
+bool keys_settings_signed(const struct ppn_hash *network, const struct keys_settings *settings);
 /* Whether the settings `a` replace `b`. Both must have the same pool key. */
-bool keys_terms_higher(const struct keys_terms *a, const struct keys_terms *b);
+bool keys_settings_higher(const struct keys_settings *a, const struct keys_settings *b);
 
 /* A pass proves that a member had the pool's key during a session. */
 struct keys_signature keys_pass_make(const struct ppn_hash *network,
                                      const struct keys_pool_secret *secret,
-                                     const struct ppn_node_id *member, uint64_t visit);
+                                     const struct ppn_node_id *member, uint64_t session);
 bool keys_pass_valid(const struct ppn_hash *network, const struct keys_pool_public *pool,
-                     const struct ppn_node_id *member, uint64_t visit,
+                     const struct ppn_node_id *member, uint64_t session,
                      const struct keys_signature *pass);
 
 /* The fingerprint of a router for the member whose first identity is `salt`; 0 for a zero hash. It
  * is short on purpose: a stolen machine stores fingerprints of its home, and a long one would let
  * the thief brute-force the router's address and so pass as being at home. */
-uint32_t keys_print(const struct ppn_hash *router, const struct ppn_node_id *salt);
+uint32_t keys_fingerprint(const struct ppn_hash *router, const struct ppn_node_id *salt);

@@ -10,18 +10,18 @@
 /* The release key that a member has on its disk now. */
 static const struct keys_point *release_of(const struct keys *keys, uint32_t index)
 {
-    return index == 0 ? &keys->told.release : &keys->peers[index].news.release;
+    return index == 0 ? &keys->told.release : &keys->peers[index].status.release;
 }
 
 /* A machine that rejoined has the release key of its old identity, which may still be a member. */
 static bool is_key_of(const struct keys *keys, uint32_t index, const struct keys_point *key)
 {
-    const struct keys_news *news = &keys->peers[index].news;
+    const struct keys_status *status = &keys->peers[index].status;
     if (index == 0)
         return keys_point_equal(key, &keys->release) || keys_point_equal(key, &keys->earlier) ||
                keys_point_equal(key, &keys->told.release) ||
                keys_point_equal(key, &keys->told.earlier);
-    return keys_point_equal(key, &news->release) || keys_point_equal(key, &news->earlier);
+    return keys_point_equal(key, &status->release) || keys_point_equal(key, &status->earlier);
 }
 
 static bool has_good_share(const struct keys *keys, uint32_t index)
@@ -46,7 +46,7 @@ uint64_t keys_lacks(const struct keys *keys, uint32_t index)
         if (i == index || !keys_is_helper(keys, i) || !keys_is_home(keys, i) || KEYS_NONE(key) ||
             is_key_of(keys, index, key))
             continue;
-        if (index == 0 ? !has_share_for(keys, i, key) : !keys_has_tag(&peer->news, key))
+        if (index == 0 ? !has_share_for(keys, i, key) : !keys_has_tag(&peer->status, key))
             lacks |= keys_bit(i);
     }
     return lacks;
@@ -77,7 +77,7 @@ void keys_take_secret(struct keys *keys, const struct keys_pool_secret *secret,
     /* Deliveries of shares are rate-limited only while the key stays; a newly opened key is used at
      * once. */
     for (uint32_t i = 1; !keys->has_secret && i < keys->stored.count; i++)
-        keys->peers[i].gifts_at = (struct ppn_instant){0};
+        keys->peers[i].shares_at = (struct ppn_instant){0};
     keys->secret = *secret;
     keys->has_secret = true;
     end_round(keys);
@@ -87,17 +87,17 @@ static void use_secret(struct keys *keys, struct ppn_instant now)
 {
     uint64_t lacks = keys_lacks(keys, 0);
     /* A key kept from an earlier session gives no pass, or any new network would become home. */
-    if (KEYS_NONE(&keys->pass) && keys->secret_visit == keys->visit)
+    if (KEYS_NONE(&keys->pass) && keys->secret_session == keys->session)
         keys->pass =
-            keys_pass_make(&keys->stored.network, &keys->secret, &keys->stored.self, keys->visit);
+            keys_pass_make(&keys->stored.network, &keys->secret, &keys->stored.self, keys->session);
     for (uint32_t i = 1; i < keys->stored.count; i++) {
         struct keys_peer *peer = &keys->peers[i];
         struct keys_share share;
         if ((lacks & keys_bit(i)) != 0 &&
             keys_share_make(&keys->secret, release_of(keys, i), &keys->random, &share))
             keep_share(keys, i, &share);
-        if (ppn_due(peer->gifts_at, now) && keys_lacks(keys, i) != 0)
-            peer->gifts_due = true;
+        if (ppn_due(peer->shares_at, now) && keys_lacks(keys, i) != 0)
+            peer->shares_due = true;
     }
 }
 
@@ -116,7 +116,7 @@ static uint64_t ways(const struct keys *keys)
 }
 
 /* Whether the pool key is needed to make a share, or a pass for a member that sees this node as away. */
-static bool has_chores(const struct keys *keys)
+static bool needs_pool_key(const struct keys *keys)
 {
     for (uint32_t i = 0; i < keys->stored.count; i++) {
         if (keys_lacks(keys, i) != 0 ||
@@ -126,18 +126,18 @@ static bool has_chores(const struct keys *keys)
     return false;
 }
 
-static bool chore_is_due(struct keys *keys, struct ppn_instant now)
+static bool retry_is_due(struct keys *keys, struct ppn_instant now)
 {
-    if (keys->ways == 0 || !has_chores(keys)) {
-        keys->chore_pause = (struct ppn_duration){0};
+    if (keys->ways == 0 || !needs_pool_key(keys)) {
+        keys->retry_delay = (struct ppn_duration){0};
         return false;
     }
-    if (keys->chore_pause.ns != 0 && !ppn_due(keys->chore_at, now))
+    if (keys->retry_delay.ns != 0 && !ppn_due(keys->retry_at, now))
         return false;
-    if (keys->chore_pause.ns < ppn_seconds(KEYS_CHORE_MAX_S).ns)
-        keys->chore_pause.ns =
-            keys->chore_pause.ns == 0 ? ppn_ms(250).ns : 2 * keys->chore_pause.ns;
-    keys->chore_at = ppn_after(now, keys->chore_pause);
+    if (keys->retry_delay.ns < ppn_seconds(KEYS_RETRY_MAX_S).ns)
+        keys->retry_delay.ns =
+            keys->retry_delay.ns == 0 ? ppn_ms(250).ns : 2 * keys->retry_delay.ns;
+    keys->retry_at = ppn_after(now, keys->retry_delay);
     return true;
 }
 
@@ -217,7 +217,7 @@ void keys_open(struct keys *keys, struct ppn_instant now)
         return;
     }
     if (!keys->opening &&
-        (keys->wanted || keys->order == KEYS_ORDER_OPENING || chore_is_due(keys, now))) {
+        (keys->wanted || keys->order == KEYS_ORDER_OPENING || retry_is_due(keys, now))) {
         keys->opening = true;
         keys->round_until = ppn_after(now, ppn_seconds(KEYS_ROUND_S));
     }
@@ -256,11 +256,11 @@ static void take_answer(struct keys *keys, uint32_t index, const struct keys_mes
     bool opened = keys_share_open(&peer->asked_share, &peer->blind, &message->answer, &secret);
     if (opened) {
         struct keys_pool_public pool = keys_pool_public(&secret);
-        opened = keys_same_pool(&pool, &keys->stored.terms.pool);
+        opened = keys_same_pool(&pool, &keys->stored.settings.pool);
     }
     if (opened) {
         keys_take_secret(keys, &secret, now);
-        keys->secret_visit = keys->visit;
+        keys->secret_session = keys->session;
     } else {
         peer->ask = KEYS_ASK_REFUSED;
         peer->share_bad = true;
@@ -269,17 +269,17 @@ static void take_answer(struct keys *keys, uint32_t index, const struct keys_mes
 }
 
 /* A share cannot be checked without its helper, so a received one never replaces one that may work. */
-static void take_gift(struct keys *keys, const struct keys_gift *gift)
+static void take_share(struct keys *keys, const struct keys_sent_share *sent)
 {
-    const struct keys_point *key = &gift->share.helper;
-    uint32_t index = keys_find(keys, &gift->helper);
+    const struct keys_point *key = &sent->share.helper;
+    uint32_t index = keys_find(keys, &sent->helper);
     if (index == 0 || !keys_is_helper(keys, index) || is_key_of(keys, 0, key) ||
-        !keys_point_valid(key) || !keys_point_valid(&gift->share.point))
+        !keys_point_valid(key) || !keys_point_valid(&sent->share.point))
         return;
     bool replaces = keys->peers[index].fresh && keys_point_equal(key, release_of(keys, index)) &&
                     !has_share_for(keys, index, key);
     if (replaces || !has_good_share(keys, index))
-        keep_share(keys, index, &gift->share);
+        keep_share(keys, index, &sent->share);
 }
 
 void keys_take_exchange(struct keys *keys, uint32_t index, const struct keys_message *message,
@@ -293,8 +293,8 @@ void keys_take_exchange(struct keys *keys, uint32_t index, const struct keys_mes
         take_answer(keys, index, message, now);
     if (!keys_is_home(keys, index) || keys->peers[index].member.rented)
         return;
-    for (uint32_t i = 0; i < message->gift_count; i++)
-        take_gift(keys, &message->gifts[i]);
+    for (uint32_t i = 0; i < message->sent_count; i++)
+        take_share(keys, &message->sent_shares[i]);
 }
 
 void keys_give_exchange(struct keys *keys, uint32_t index, struct keys_message *message,
@@ -310,16 +310,16 @@ void keys_give_exchange(struct keys *keys, uint32_t index, struct keys_message *
         peer->ask = KEYS_ASK_SENT;
         peer->asked_at = now;
     }
-    uint64_t lacks = peer->gifts_due && keys->has_secret ? keys_lacks(keys, index) : 0;
+    uint64_t lacks = peer->shares_due && keys->has_secret ? keys_lacks(keys, index) : 0;
     for (uint32_t i = 0; i < keys->stored.count; i++) {
-        struct keys_gift *gift = &message->gifts[message->gift_count];
+        struct keys_sent_share *sent = &message->sent_shares[message->sent_count];
         if ((lacks & keys_bit(i)) == 0 ||
-            !keys_share_make(&keys->secret, release_of(keys, i), &keys->random, &gift->share))
+            !keys_share_make(&keys->secret, release_of(keys, i), &keys->random, &sent->share))
             continue;
-        gift->helper = keys->stored.members[i].id;
-        message->gift_count++;
+        sent->helper = keys->stored.members[i].id;
+        message->sent_count++;
     }
-    if (peer->gifts_due)
-        peer->gifts_at = ppn_after(now, ppn_ms(KEYS_GIFTS_MS));
-    peer->gifts_due = false;
+    if (peer->shares_due)
+        peer->shares_at = ppn_after(now, ppn_ms(KEYS_SEND_SHARES_MS));
+    peer->shares_due = false;
 }

@@ -17,12 +17,12 @@ uint32_t keys_find(const struct keys *keys, const struct ppn_node_id *id)
 
 bool keys_is_helper(const struct keys *keys, uint32_t index)
 {
-    const struct keys_terms *terms = &keys->stored.terms;
-    for (uint32_t i = 0; i < terms->named_count; i++) {
-        if (ppn_node_id_equal(&terms->named[i], &keys->stored.members[index].first))
+    const struct keys_settings *settings = &keys->stored.settings;
+    for (uint32_t i = 0; i < settings->named_count; i++) {
+        if (ppn_node_id_equal(&settings->named[i], &keys->stored.members[index].first))
             return true;
     }
-    return keys_on(keys) && terms->named_count == 0;
+    return keys_on(keys) && settings->named_count == 0;
 }
 
 bool keys_may_hear(const struct keys *keys, uint32_t index)
@@ -38,10 +38,10 @@ void keys_know_own_keys(struct keys *keys)
     keys->earlier = keys_point_of(&keys->stored.earlier);
 }
 
-bool keys_has_tag(const struct keys_news *news, const struct keys_point *release)
+bool keys_has_tag(const struct keys_status *status, const struct keys_point *release)
 {
-    for (uint32_t i = 0; i < news->has_count; i++) {
-        if (news->has[i] == keys_point_tag(release))
+    for (uint32_t i = 0; i < status->has_count; i++) {
+        if (status->has[i] == keys_point_tag(release))
             return !KEYS_NONE(release);
     }
     return false;

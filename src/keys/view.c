@@ -15,9 +15,9 @@ const struct ppn_node_id *keys_rival(const struct keys *keys)
     return NULL;
 }
 
-static const struct keys_news *news_of(const struct keys *keys, uint32_t index)
+static const struct keys_status *status_of(const struct keys *keys, uint32_t index)
 {
-    return index == 0 ? &keys->told : &keys->peers[index].news;
+    return index == 0 ? &keys->told : &keys->peers[index].status;
 }
 
 static bool is_helper(const struct keys *keys, uint32_t index)
@@ -31,16 +31,16 @@ static bool is_helper(const struct keys *keys, uint32_t index)
 /* A member that was not heard yet is assumed to have all its shares, if it was ever at home. */
 static bool has_share(const struct keys *keys, uint32_t index, uint32_t helper)
 {
-    const struct keys_news *news = news_of(keys, index), *helps = news_of(keys, helper);
+    const struct keys_status *status = status_of(keys, index), *helps = status_of(keys, helper);
     if (index == helper || !is_helper(keys, helper) || keys->peers[index].member.rented ||
         keys->peers[index].member.old)
         return false;
-    if (news->visit == 0)
+    if (status->session == 0)
         return keys->stored.members[index].met;
-    if (helps->visit == 0)
-        return keys_has_tag(news, &keys->stored.members[helper].release) ||
-               keys_has_tag(news, &keys->stored.members[helper].share.helper);
-    return keys_has_tag(news, &helps->release) || keys_has_tag(news, &helps->earlier);
+    if (helps->session == 0)
+        return keys_has_tag(status, &keys->stored.members[helper].release) ||
+               keys_has_tag(status, &keys->stored.members[helper].share.helper);
+    return keys_has_tag(status, &helps->release) || keys_has_tag(status, &helps->earlier);
 }
 
 static void describe(const struct keys *keys, uint32_t index, struct keys_view_member *seen)
@@ -50,7 +50,7 @@ static void describe(const struct keys *keys, uint32_t index, struct keys_view_m
     seen->self = index == 0;
     seen->rented = peer->member.rented;
     seen->old = peer->member.old;
-    seen->known = index == 0 || peer->news.visit != 0;
+    seen->known = index == 0 || peer->status.session != 0;
     seen->other_key = peer->rival;
     seen->helper = is_helper(keys, index);
     seen->away = !seen->old && keys_place(keys, &seen->id) == KEYS_AWAY;
@@ -66,27 +66,27 @@ static void describe(const struct keys *keys, uint32_t index, struct keys_view_m
 
 void keys_view(const struct keys *keys, struct ppn_instant now, struct keys_view *view)
 {
-    const struct keys_terms *terms = keys_terms(keys);
+    const struct keys_settings *settings = keys_settings(keys);
     memset(view, 0, sizeof(*view));
-    if (keys->has_paper && !ppn_due(keys->paper_until, now))
-        view->paper_s = (uint32_t)((ppn_to_ms(ppn_between(now, keys->paper_until)) + 999) / 1000);
+    if (keys->has_phrase && !ppn_due(keys->phrase_until, now))
+        view->phrase_s = (uint32_t)((ppn_to_ms(ppn_between(now, keys->phrase_until)) + 999) / 1000);
     /* Members with an expired lease come last, and are left out. */
     while (keys->inside && view->member_count < keys->stored.count &&
            !keys->peers[view->member_count].member.lapsed) {
         describe(keys, view->member_count, &view->members[view->member_count]);
         view->member_count++;
     }
-    if (terms == NULL)
+    if (settings == NULL)
         return;
     view->on = true;
-    keys_pool_id(&terms->pool, view->pool_key_id);
-    view->revision = terms->revision;
-    view->by_default = terms->by_default;
-    view->named_count = terms->named_count;
-    for (uint32_t i = 0; i < terms->named_count; i++) {
-        view->named[i] = terms->named[i];
+    keys_pool_id(&settings->pool, view->pool_key_id);
+    view->revision = settings->revision;
+    view->by_default = settings->by_default;
+    view->named_count = settings->named_count;
+    for (uint32_t i = 0; i < settings->named_count; i++) {
+        view->named[i] = settings->named[i];
         for (uint32_t j = 0; j < keys->stored.count; j++) {
-            if (ppn_node_id_equal(&keys->stored.members[j].first, &terms->named[i]))
+            if (ppn_node_id_equal(&keys->stored.members[j].first, &settings->named[i]))
                 view->named[i] = keys->stored.members[j].id;
         }
     }

@@ -6,13 +6,14 @@
 
 #include "base/assert.h"
 
-enum { POOL_FROM_PAPER = 1 };
+enum { POOL_FROM_PHRASE = 1 };
 enum { POOL_BOX = 1, POOL_SIGN = 2 };
 enum { VM_KEY_ID = 1 }; /* shares its numbers with enum vm_key_use */
 enum { NONCE = crypto_aead_xchacha20poly1305_ietf_NPUBBYTES };
 
 _Static_assert(PPN_SEALED_KEY_SIZE == KEYS_SIZE + crypto_box_SEALBYTES, "a sealed box");
-_Static_assert(PPN_SEAL_OVERHEAD == NONCE + crypto_aead_xchacha20poly1305_ietf_ABYTES, "and tag");
+_Static_assert(PPN_ENCRYPTION_OVERHEAD == NONCE + crypto_aead_xchacha20poly1305_ietf_ABYTES,
+               "and tag");
 
 /* `context` has 8 letters. */
 static void derive(const uint8_t from[static KEYS_SIZE], const char *context, uint64_t number,
@@ -22,9 +23,9 @@ static void derive(const uint8_t from[static KEYS_SIZE], const char *context, ui
     PPN_ASSERT(result == 0);
 }
 
-void keys_pool_from_paper(const uint8_t seed[static KEYS_SIZE], struct keys_pool_secret *secret)
+void keys_pool_from_phrase(const uint8_t seed[static KEYS_SIZE], struct keys_pool_secret *secret)
 {
-    derive(seed, "ppnpaper", POOL_FROM_PAPER, secret->bytes, KEYS_SIZE);
+    derive(seed, "ppnpaper", POOL_FROM_PHRASE, secret->bytes, KEYS_SIZE);
 }
 
 void keys_pool_sign_seed(const struct keys_pool_secret *secret, uint8_t seed[static KEYS_SIZE])
@@ -120,8 +121,8 @@ void vm_key_text(const struct vm_key *key, enum vm_key_use use, char text[static
     sodium_memzero(derived, sizeof derived);
 }
 
-void vm_key_seal(const struct vm_key *key, enum vm_key_use use, struct ppn_slice clear,
-                 uint8_t *sealed)
+void vm_key_encrypt(const struct vm_key *key, enum vm_key_use use, struct ppn_slice clear,
+                    uint8_t *sealed)
 {
     uint8_t derived[KEYS_SIZE];
     derive_for_vm(key, use, derived, sizeof derived);
@@ -131,10 +132,10 @@ void vm_key_seal(const struct vm_key *key, enum vm_key_use use, struct ppn_slice
     sodium_memzero(derived, sizeof derived);
 }
 
-enum ppn_error vm_key_open(const struct vm_key *key, enum vm_key_use use, struct ppn_slice sealed,
-                           uint8_t *clear)
+enum ppn_error vm_key_decrypt(const struct vm_key *key, enum vm_key_use use,
+                              struct ppn_slice sealed, uint8_t *clear)
 {
-    if (sealed.size < PPN_SEAL_OVERHEAD)
+    if (sealed.size < PPN_ENCRYPTION_OVERHEAD)
         return PPN_ERROR_CORRUPT;
     uint8_t derived[KEYS_SIZE];
     derive_for_vm(key, use, derived, sizeof derived);

@@ -25,7 +25,7 @@ struct keys_pool_public {
 
 /* `seed` is the first half of the secret that admission_paper_key gives. The derivation is one-way,
  * so whoever can open disks still cannot use the recovery key. */
-void keys_pool_from_paper(const uint8_t seed[static KEYS_SIZE], struct keys_pool_secret *secret);
+void keys_pool_from_phrase(const uint8_t seed[static KEYS_SIZE], struct keys_pool_secret *secret);
 struct keys_pool_public keys_pool_public(const struct keys_pool_secret *secret);
 void keys_pool_id(const struct keys_pool_public *key, uint8_t id[static PPN_POOL_KEY_ID_SIZE]);
 /* The seed of the pair whose public half is `sign`. */
@@ -57,10 +57,10 @@ enum vm_key_use {
 /* For QEMU and swtpm, which take a secret as text: 64 hex digits. */
 void vm_key_text(const struct vm_key *key, enum vm_key_use use, char text[static KEYS_TEXT]);
 
-/* Encrypts and authenticates. `sealed` gets clear.size + PPN_SEAL_OVERHEAD bytes. */
-void vm_key_seal(const struct vm_key *key, enum vm_key_use use, struct ppn_slice clear,
-                 uint8_t *sealed);
-/* `clear` gets sealed.size - PPN_SEAL_OVERHEAD bytes. CORRUPT: it was changed, cut off, or
+/* Encrypts and authenticates. `sealed` gets clear.size + PPN_ENCRYPTION_OVERHEAD bytes. */
+void vm_key_encrypt(const struct vm_key *key, enum vm_key_use use, struct ppn_slice clear,
+                    uint8_t *sealed);
+/* `clear` gets sealed.size - PPN_ENCRYPTION_OVERHEAD bytes. CORRUPT: it was changed, cut off, or
  * encrypted with another key or for another use. */
-enum ppn_error vm_key_open(const struct vm_key *key, enum vm_key_use use, struct ppn_slice sealed,
-                           uint8_t *clear) PPN_CHECK;
+enum ppn_error vm_key_decrypt(const struct vm_key *key, enum vm_key_use use,
+                              struct ppn_slice sealed, uint8_t *clear) PPN_CHECK;

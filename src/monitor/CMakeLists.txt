@@ -1,5 +1,5 @@
 ppn_subject(monitor LINK ppn_failover ppn_alert_json ppn_host)
-ppn_starts_helpers(outlet.c)
+ppn_starts_helpers(alert_channel.c)
 
 ppn_library(alert_json SOURCES send/channel.c send/reply.c send/smart.c send/webhook.c
     LINK ppn_monitor_core ppn_input PkgConfig::JANSSON)

@@ -22,18 +22,18 @@ struct node_alerts {
     uint32_t channel_count; /* includes those withheld from this node */
     uint64_t revisions;     /* the sum over all channels, to notice a change */
     bool news;              /* the channels have changed since the last step */
-    struct node_outlet *outlets[NODE_ALERT_CHANNELS_MAX];
+    struct node_channel *channels[NODE_ALERT_CHANNELS_MAX];
 };
 
-static struct node_outlet *take_outlet(struct node_outlet **outlets,
-                                       const struct node_shared_entry *entry)
+static struct node_channel *take_channel(struct node_channel **channels,
+                                         const struct node_shared_entry *entry)
 {
     for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && entry->value != NULL; i++) {
-        struct node_outlet *outlet = outlets[i];
-        if (outlet != NULL && outlet->revision == entry->revision &&
-            strcmp(outlet->name, entry->name + strlen(NODE_ALERTS_PREFIX)) == 0) {
-            outlets[i] = NULL;
-            return outlet;
+        struct node_channel *channel = channels[i];
+        if (channel != NULL && channel->revision == entry->revision &&
+            strcmp(channel->name, entry->name + strlen(NODE_ALERTS_PREFIX)) == 0) {
+            channels[i] = NULL;
+            return channel;
         }
     }
     return NULL;
@@ -42,25 +42,25 @@ static struct node_outlet *take_outlet(struct node_outlet **outlets,
 static void read_channels(void *context)
 {
     struct node_alerts *alerts = context;
-    struct node_outlet *before[NODE_ALERT_CHANNELS_MAX];
+    struct node_channel *before[NODE_ALERT_CHANNELS_MAX];
     struct node_shared_entry entry;
     uint32_t cursor = 0, count = 0;
     uint64_t revisions = 0;
-    memcpy((void *)before, (const void *)alerts->outlets, sizeof(before));
-    memset((void *)alerts->outlets, 0, sizeof(before));
+    memcpy((void *)before, (const void *)alerts->channels, sizeof(before));
+    memset((void *)alerts->channels, 0, sizeof(before));
     alerts->channel_count = 0;
     while (count < NODE_ALERT_CHANNELS_MAX &&
            node_shared_next(alerts->config.shared, NODE_ALERTS_PREFIX, &cursor, &entry)) {
-        struct node_outlet *outlet = take_outlet(before, &entry);
-        alerts->outlets[count] =
-            outlet != NULL ? outlet : node_outlet_open(&alerts->senders, &entry);
-        count += alerts->outlets[count] != NULL;
+        struct node_channel *channel = take_channel(before, &entry);
+        alerts->channels[count] =
+            channel != NULL ? channel : node_channel_open(&alerts->senders, &entry);
+        count += alerts->channels[count] != NULL;
         alerts->channel_count++;
         revisions += entry.revision;
     }
     for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX; i++) {
         if (before[i] != NULL)
-            node_outlet_close(before[i], true);
+            node_channel_close(before[i], true);
     }
     if (revisions != alerts->revisions)
         os_timer_after(&alerts->timer, ppn_ms(0));
@@ -77,30 +77,30 @@ static void set_finding(const struct node_alerts *alerts)
         *finding =
             (struct ppn_finding){"no-alerts", "hint", "ppn alerts --help shows how to add one",
                                  "the pool has no channel to tell you when something fails"};
-    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->outlets[i] != NULL; i++) {
-        const struct node_outlet *outlet = alerts->outlets[i];
-        const struct alert_attempt *attempt = &outlet->teller.ledger.attempt;
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->channels[i] != NULL; i++) {
+        const struct node_channel *channel = alerts->channels[i];
+        const struct alert_attempt *attempt = &channel->notifier.ledger.attempt;
         *finding = (struct ppn_finding){"alerts", "ok", "", "no channel for alerts has failed"};
         if (attempt->error[0] == '\0')
             continue;
         *finding = (struct ppn_finding){"alerts-failing", "problem",
                                         "mend the cause, then run: ppn alerts test", ""};
         (void)snprintf(finding->text, sizeof(finding->text),
-                       "%s could not send alerts through %s: %s", attempt->by, outlet->name,
+                       "%s could not send alerts through %s: %s", attempt->by, channel->name,
                        attempt->error);
         return;
     }
 }
 
 /* Returns true if the next step is needed soon. */
-static bool step_outlets(struct node_alerts *alerts)
+static bool step_channels(struct node_alerts *alerts)
 {
     struct alert_view view = node_observe(&alerts->observer);
     bool soon = false;
-    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->outlets[i] != NULL; i++) {
-        const struct alert_teller *teller = &alerts->outlets[i]->teller;
-        node_outlet_step(alerts->outlets[i], view);
-        soon = soon || teller->phase != ALERT_IDLE || teller->silent_s < IMPATIENT_S;
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->channels[i] != NULL; i++) {
+        const struct alert_notifier *notifier = &alerts->channels[i]->notifier;
+        node_channel_step(alerts->channels[i], view);
+        soon = soon || notifier->phase != ALERT_IDLE || notifier->silent_s < IMPATIENT_S;
     }
     return soon;
 }
@@ -115,17 +115,17 @@ static void step(void *context)
         node_senders_update(&alerts->senders);
         node_health_spread(&alerts->health, &alerts->senders, alerts->news);
         alerts->news = false;
-        soon = alerts->outlets[0] != NULL && step_outlets(alerts);
+        soon = alerts->channels[0] != NULL && step_channels(alerts);
     }
     set_finding(alerts);
     os_timer_after(&alerts->timer, ppn_ms(soon ? QUICK_MS : SLOW_MS));
 }
 
-struct node_outlet *node_alerts_outlet(struct node_alerts *alerts, const char *name)
+struct node_channel *node_alerts_channel(struct node_alerts *alerts, const char *name)
 {
-    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->outlets[i] != NULL; i++) {
-        if (strcmp(alerts->outlets[i]->name, name) == 0)
-            return alerts->outlets[i];
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->channels[i] != NULL; i++) {
+        if (strcmp(alerts->channels[i]->name, name) == 0)
+            return alerts->channels[i];
     }
     return NULL;
 }
@@ -145,10 +145,10 @@ enum ppn_error node_alerts_frame(struct node_alerts *alerts, const struct ppn_no
         return error == PPN_ERROR_VERSION ? PPN_ERROR_UNSUPPORTED : error;
     if (alert.type == WIRE_ALERT_HEALTH)
         node_health_hear(&alerts->health, from, &alert.health);
-    struct node_outlet *outlet =
-        alert.type == WIRE_ALERT_TELLER ? node_alerts_outlet(alerts, alert.channel) : NULL;
-    if (outlet != NULL && outlet->revision == alert.revision)
-        node_outlet_hear(outlet, from, &alert, &ledger);
+    struct node_channel *channel =
+        alert.type == WIRE_ALERT_NOTIFIER ? node_alerts_channel(alerts, alert.channel) : NULL;
+    if (channel != NULL && channel->revision == alert.revision)
+        node_channel_hear(channel, from, &alert, &ledger);
     return PPN_OK;
 }
 
@@ -178,8 +178,8 @@ void node_alerts_close(struct node_alerts *alerts)
         return;
     node_shared_unwatch(alerts->config.shared, &alerts->watch);
     os_timer_stop(&alerts->timer);
-    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->outlets[i] != NULL; i++)
-        node_outlet_close(alerts->outlets[i], false);
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->channels[i] != NULL; i++)
+        node_channel_close(alerts->channels[i], false);
     node_observer_free(&alerts->observer);
     node_health_free(&alerts->health);
     free(alerts);

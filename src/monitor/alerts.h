@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Sends alerts to the owner (docs/internals/monitoring.md), by the rules of core/teller.h. Each shared
- * setting "alerts/NAME" defines a channel, and this node runs each one that it can read (outlet.h). */
+/* Sends alerts to the owner (docs/internals/monitoring.md), by the rules of monitor/core/notifier.h. Each shared
+ * setting "alerts/NAME" defines a channel, and this node runs each one that it can read (alert_channel.h). */
 
-#include "monitor/outlet.h"
+#include "monitor/alert_channel.h"
 
 struct node_alerts;
 struct node_directory;
@@ -32,7 +32,7 @@ void node_alerts_observe_retention(struct node_alerts *alerts,
 
 /* NULL: this node cannot send through a channel of that name. Valid until the caller returns to
  * the loop. */
-struct node_outlet *node_alerts_outlet(struct node_alerts *alerts, const char *name);
+struct node_channel *node_alerts_channel(struct node_alerts *alerts, const char *name);
 
 /* The state of this machine's disks. */
 const struct alert_health *node_alerts_health(const struct node_alerts *alerts);

@@ -39,7 +39,7 @@ struct sum {
     uint64_t names; /* changes when a device comes or goes */
 };
 
-static void add(struct sum *sum, const struct figures_device *device)
+static void add(struct sum *sum, const struct metrics_device *device)
 {
     sum->count++;
     sum->in_bytes += device->in_bytes;
@@ -48,7 +48,7 @@ static void add(struct sum *sum, const struct figures_device *device)
         ppn_hash64((struct ppn_hash_key){0, 0}, ppn_slice(device->name, strlen(device->name)));
 }
 
-static void set_pair(struct figures_reading *reading, enum figure in, enum figure out,
+static void set_pair(struct metrics_reading *reading, enum metric in, enum metric out,
                      const struct sum *sum)
 {
     if (sum->count == 0)
@@ -75,31 +75,31 @@ static bool is_hidden(const char *root, const char *disk)
     return host_read_number(root, path, &hidden) && hidden != 0;
 }
 
-static void count_disks(const char *root, struct figures_reading *reading)
+static void count_disks(const char *root, struct metrics_reading *reading)
 {
     char *table = read_table(root, "diskstats");
-    struct figures_device disk;
+    struct metrics_device disk;
     struct sum sum = {0};
-    for (const char *at = table; at != NULL && figures_next_disk(&at, &disk);)
+    for (const char *at = table; at != NULL && metrics_next_disk(&at, &disk);)
         if (is_hardware(root, "block", disk.name) && !is_hidden(root, disk.name))
             add(&sum, &disk);
-    set_pair(reading, FIGURE_DISK_READ, FIGURE_DISK_WRITE, &sum);
+    set_pair(reading, METRIC_DISK_READ, METRIC_DISK_WRITE, &sum);
     free(table);
 }
 
-void host_count_network(const char *root, struct figures_reading *reading, host_interface_fn *each,
+void host_count_network(const char *root, struct metrics_reading *reading, host_interface_fn *each,
                         void *context)
 {
     char *table = read_table(root, "net/dev");
-    struct figures_device interface;
+    struct metrics_device interface;
     struct sum cards = {0}, others = {0};
-    for (const char *at = table; at != NULL && figures_next_interface(&at, &interface);) {
+    for (const char *at = table; at != NULL && metrics_next_interface(&at, &interface);) {
         each(context, &interface);
         if (strcmp(interface.name, "lo") != 0 && strncmp(interface.name, "ppn", 3) != 0)
             add(is_hardware(root, "class/net", interface.name) ? &cards : &others, &interface);
     }
     /* A container has no network card, so its virtual interfaces count instead. */
-    set_pair(reading, FIGURE_RECEIVE, FIGURE_TRANSMIT, cards.count > 0 ? &cards : &others);
+    set_pair(reading, METRIC_RECEIVE, METRIC_TRANSMIT, cards.count > 0 ? &cards : &others);
     free(table);
 }
 
@@ -143,35 +143,35 @@ static uint64_t hottest(const char *root, const struct sensors *class)
                 (void)snprintf(file, sizeof(file), "temp%u_input", n);
             (void)snprintf(path, sizeof(path), "%s/%s/%s", class->folder, names.names[i], file);
             if (host_read_number(root, path, &milli) && milli / 100 > most &&
-                milli / 100 <= figure_max(FIGURE_TEMPERATURE))
+                milli / 100 <= metric_max(METRIC_TEMPERATURE))
                 most = milli / 100;
         }
     }
     return most;
 }
 
-void host_count_machine(const char *root, struct figures_reading *reading)
+void host_count_machine(const char *root, struct metrics_reading *reading)
 {
     char *table = read_table(root, "stat");
     uint64_t ticks = 0, tenths = 0;
-    if (table != NULL && figures_read_cpu(table, &ticks, &reading->cpus))
-        reading->value[FIGURE_CPU] = ticks_to_ms(ticks);
+    if (table != NULL && metrics_read_cpu(table, &ticks, &reading->cpus))
+        reading->value[METRIC_CPU] = ticks_to_ms(ticks);
     free(table);
     count_disks(root, reading);
     for (size_t i = 0; tenths == 0 && i < sizeof(sensors) / sizeof(sensors[0]); i++)
         tenths = hottest(root, &sensors[i]);
     if (tenths != 0)
-        reading->value[FIGURE_TEMPERATURE] = tenths;
+        reading->value[METRIC_TEMPERATURE] = tenths;
 }
 
-void host_count_process(const char *root, pid_t pid, struct figures_reading *reading)
+void host_count_process(const char *root, pid_t pid, struct metrics_reading *reading)
 {
     char path[64], text[HOST_TEXT_MAX];
-    struct figures_process process;
+    struct metrics_process process;
     (void)snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
-    if (!host_read(root, path, text) || !figures_read_process(text, &process))
+    if (!host_read(root, path, text) || !metrics_read_process(text, &process))
         return;
-    reading->value[FIGURE_CPU] = ticks_to_ms(process.busy_ticks);
-    reading->source[FIGURE_CPU] = process.start_ticks;
-    reading->value[FIGURE_MEMORY] = process.resident_pages * (uint64_t)sysconf(_SC_PAGESIZE);
+    reading->value[METRIC_CPU] = ticks_to_ms(process.busy_ticks);
+    reading->source[METRIC_CPU] = process.start_ticks;
+    reading->value[METRIC_MEMORY] = process.resident_pages * (uint64_t)sysconf(_SC_PAGESIZE);
 }

@@ -6,16 +6,16 @@
 
 #include <sys/types.h>
 
-#include "monitor/core/meter.h"
 #include "monitor/core/proc.h"
+#include "monitor/core/series.h"
 
 /* CPU and disk I/O of the whole machine, and the temperature of its processor. */
-void host_count_machine(const char *root, struct figures_reading *reading);
+void host_count_machine(const char *root, struct metrics_reading *reading);
 
 /* CPU and resident memory. */
-void host_count_process(const char *root, pid_t pid, struct figures_reading *reading);
+void host_count_process(const char *root, pid_t pid, struct metrics_reading *reading);
 
 /* The traffic of the machine's network cards. `each` is called for every interface. */
-typedef void host_interface_fn(void *context, const struct figures_device *interface);
-void host_count_network(const char *root, struct figures_reading *reading, host_interface_fn *each,
+typedef void host_interface_fn(void *context, const struct metrics_device *interface);
+void host_count_network(const char *root, struct metrics_reading *reading, host_interface_fn *each,
                         void *context);

@@ -32,7 +32,7 @@ static struct alert_disks read_report(const struct node_pool *pool)
 static void set_finding(struct ppn_finding *finding, const struct alert_disks *disks)
 {
     *finding = (struct ppn_finding){0};
-    if (disks->verdict == ALERT_TROUBLE) {
+    if (disks->verdict == ALERT_BAD) {
         *finding = (struct ppn_finding){
             "disk-failing", "problem", "move the VMs away (ppn drain), then replace that disk", ""};
         (void)snprintf(finding->text, sizeof(finding->text), "a disk is failing: %s", disks->note);
@@ -52,12 +52,12 @@ static void measure_room(const struct node_pool *pool, bool was, struct alert_he
         char path[OS_PATH_MAX];
         struct os_space space;
         (void)snprintf(path, sizeof(path), "%s%s", pool->options.state_dir, folders[i]);
-        if (own->full == ALERT_TROUBLE || os_file_space(path, &space, NULL) != PPN_OK)
+        if (own->full == ALERT_BAD || os_file_space(path, &space, NULL) != PPN_OK)
             continue;
-        own->full = ALERT_WELL;
+        own->full = ALERT_GOOD;
         if (!alert_is_nearly_full(space.total_bytes, space.free_bytes, was))
             continue;
-        own->full = ALERT_TROUBLE;
+        own->full = ALERT_BAD;
         (void)snprintf(own->full_note, sizeof(own->full_note), "%llu MiB are free for %.100s",
                        (unsigned long long)(space.free_bytes >> 20), path);
     }
@@ -70,11 +70,11 @@ void node_health_measure(struct node_health *health)
     struct alert_health own = {.failing = disks.verdict};
     memcpy(own.failing_note, disks.note, sizeof(own.failing_note));
     if (store_disk_error(pool->store) != PPN_OK) {
-        own.failing = ALERT_TROUBLE;
+        own.failing = ALERT_BAD;
         (void)ppn_text_copy(own.failing_note, sizeof(own.failing_note),
                             "its disk cannot be written");
     }
-    measure_room(pool, health->own.full == ALERT_TROUBLE, &own);
+    measure_room(pool, health->own.full == ALERT_BAD, &own);
     set_finding(&pool->findings[NODE_FINDING_DISKS], &disks);
     health->changed =
         health->changed || own.full != health->own.full || own.failing != health->own.failing;

@@ -4,7 +4,7 @@
 /* The health of this machine's disks, and what members have reported about theirs. Each machine
  * reports to the senders, because it may have no channel itself, or no route to the internet. */
 
-#include "monitor/core/trouble.h"
+#include "monitor/core/condition.h"
 #include "monitor/senders.h"
 
 struct node_health_row {

@@ -15,20 +15,20 @@
 
 enum { NAMES_TEXT = 120 };
 
-static void add(struct node_observer *observer, const struct alert_trouble *trouble)
+static void add(struct node_observer *observer, const struct alert_condition *condition)
 {
     if (observer->count == observer->capacity) {
         uint32_t capacity = observer->capacity > 0 ? 2 * observer->capacity : 8;
-        struct alert_trouble *troubles =
-            capacity <= NODE_TROUBLES_MAX
-                ? reallocarray(observer->troubles, capacity, sizeof(*troubles))
+        struct alert_condition *conditions =
+            capacity <= NODE_CONDITIONS_MAX
+                ? reallocarray(observer->conditions, capacity, sizeof(*conditions))
                 : NULL;
-        if (troubles == NULL)
+        if (conditions == NULL)
             return;
-        observer->troubles = troubles;
+        observer->conditions = conditions;
         observer->capacity = capacity;
     }
-    observer->troubles[observer->count++] = *trouble;
+    observer->conditions[observer->count++] = *condition;
 }
 
 static bool is_alive(const struct node_pool *pool, const struct ppn_node_id *id)
@@ -44,25 +44,25 @@ static enum alert_verdict judge_node(const struct node_observer *observer, enum 
     struct gossip_member seen;
     struct node_member member;
     if (!node_member_by_id(observer->pool, id, &member))
-        return ALERT_WELL;
+        return ALERT_GOOD;
     if (node_gossip_member(observer->pool, id, &seen) != PPN_OK)
         return ALERT_UNKNOWN;
     bool alive = is_alive(observer->pool, id);
     if (kind == ALERT_SILENT && (alive || seen.state == GOSSIP_LEFT))
-        return ALERT_WELL;
+        return ALERT_GOOD;
     if (kind == ALERT_SILENT)
-        return seen.state == GOSSIP_SUSPECT ? ALERT_UNKNOWN : ALERT_TROUBLE;
+        return seen.state == GOSSIP_SUSPECT ? ALERT_UNKNOWN : ALERT_BAD;
     if (kind == ALERT_AWAY && node_keys_away(observer->keys, id))
-        return ALERT_TROUBLE;
+        return ALERT_BAD;
     if (kind == ALERT_AWAY)
-        return alive ? ALERT_WELL : ALERT_UNKNOWN;
+        return alive ? ALERT_GOOD : ALERT_UNKNOWN;
     const struct alert_health *health = node_health_of(observer->health, id);
     enum alert_verdict verdict = kind == ALERT_DISK_FULL ? health->full : health->failing;
     /* A daemon whose disk fails ends within seconds, and says why in its load. */
     struct ppn_load load;
     if (kind == ALERT_DISK_FAILING && node_member_load(&seen, &load) && load.disk_failed)
-        return ALERT_TROUBLE;
-    return alive || verdict == ALERT_TROUBLE ? verdict : ALERT_UNKNOWN;
+        return ALERT_BAD;
+    return alive || verdict == ALERT_BAD ? verdict : ALERT_UNKNOWN;
 }
 
 struct stranded {
@@ -87,7 +87,7 @@ static bool name_vm(void *context, const struct node_vm *vm)
 }
 
 static void describe_silent(const struct node_observer *observer, const struct node_member *member,
-                            struct alert_trouble *trouble)
+                            struct alert_condition *condition)
 {
     const struct node_pool *pool = observer->pool;
     struct stranded stranded = {.node = &member->id};
@@ -100,15 +100,15 @@ static void describe_silent(const struct node_observer *observer, const struct n
                        stranded.unnamed > 0 ? " and more" : "");
     if (node_gossip_member(pool, &member->id, &seen) == PPN_OK &&
         seen.cause == GOSSIP_CAUSE_REFUSED)
-        (void)snprintf(trouble->text, sizeof(trouble->text),
+        (void)snprintf(condition->text, sizeof(condition->text),
                        "When it was last reached, the machine was on but ppn-node did not run; its "
                        "VMs may still run. %sIf it is off for good: ppn takeover %s",
                        vms, member->name);
     else if (knows && stranded.count == 0)
-        (void)snprintf(trouble->text, sizeof(trouble->text),
+        (void)snprintf(condition->text, sizeof(condition->text),
                        "It is off, or cut off from the sender. No VM depends on it to run.");
     else
-        (void)snprintf(trouble->text, sizeof(trouble->text),
+        (void)snprintf(condition->text, sizeof(condition->text),
                        "It is off, or cut off from the sender. %sIf it does not come back, start "
                        "its VMs from their copies: ppn takeover %s",
                        vms, member->name);
@@ -118,41 +118,41 @@ static void observe_node(struct node_observer *observer, const struct node_membe
 {
     const struct alert_health *health = node_health_of(observer->health, &member->id);
     for (enum alert_kind kind = ALERT_SILENT; kind <= ALERT_DISK_FULL; kind++) {
-        if (observer->count == NODE_TROUBLES_MAX ||
-            judge_node(observer, kind, &member->id) != ALERT_TROUBLE)
+        if (observer->count == NODE_CONDITIONS_MAX ||
+            judge_node(observer, kind, &member->id) != ALERT_BAD)
             continue;
-        struct alert_trouble trouble = {.key = alert_node_key(kind, &member->id), .level = 1};
-        (void)ppn_text_copy(trouble.name, sizeof(trouble.name), member->name);
+        struct alert_condition condition = {.key = alert_node_key(kind, &member->id), .level = 1};
+        (void)ppn_text_copy(condition.name, sizeof(condition.name), member->name);
         if (kind == ALERT_SILENT)
-            describe_silent(observer, member, &trouble);
+            describe_silent(observer, member, &condition);
         else if (kind == ALERT_DISK_FULL)
-            (void)snprintf(trouble.text, sizeof(trouble.text),
+            (void)snprintf(condition.text, sizeof(condition.text),
                            "It says: %s. A VM that cannot write is paused. Make room there, or "
                            "move a VM away: ppn move VM",
                            health->full_note);
         else
-            (void)snprintf(trouble.text, sizeof(trouble.text),
+            (void)snprintf(condition.text, sizeof(condition.text),
                            "It says: %s. Replace that disk, but first move the VMs away: "
                            "ppn drain %s",
                            health->failing_note[0] != '\0' ? health->failing_note
                                                            : "its disk cannot be written",
                            member->name);
-        add(observer, &trouble);
+        add(observer, &condition);
     }
 }
 
 static void observe_away(struct node_observer *observer, const struct node_member *member)
 {
-    struct alert_trouble trouble = {.key = alert_node_key(ALERT_AWAY, &member->id), .level = 1};
-    if (judge_node(observer, ALERT_AWAY, &member->id) != ALERT_TROUBLE)
+    struct alert_condition condition = {.key = alert_node_key(ALERT_AWAY, &member->id), .level = 1};
+    if (judge_node(observer, ALERT_AWAY, &member->id) != ALERT_BAD)
         return;
-    (void)ppn_text_copy(trouble.name, sizeof(trouble.name), member->name);
+    (void)ppn_text_copy(condition.name, sizeof(condition.name), member->name);
     (void)snprintf(
-        trouble.text, sizeof(trouble.text),
+        condition.text, sizeof(condition.text),
         "It gets no keys for encrypted VMs there. If it is in your hands, run on another "
         "machine: ppn unlock %s. If it was stolen: ppn revoke %s",
         member->name, member->name);
-    add(observer, &trouble);
+    add(observer, &condition);
 }
 
 /* ---- VMs ---- */
@@ -168,18 +168,19 @@ static bool is_current(const struct node_observer *observer, const struct node_v
 /* A partial list lacks the replica's fields. The backup fields come from shared settings that only
  * trusted members have. */
 static enum alert_verdict judge_vm(const struct node_pool *pool, enum alert_kind kind,
-                                   const struct ppn_vm_info *info, struct alert_trouble *trouble)
+                                   const struct ppn_vm_info *info,
+                                   struct alert_condition *condition)
 {
     if (kind == ALERT_LOCKED)
-        return alert_judge_key(&info->status, trouble);
-    if (kind == ALERT_COPY ? info->partial : !node_shared_trusted(pool, &pool->identity.id))
+        return alert_judge_key(&info->status, condition);
+    if (kind == ALERT_REPLICA ? info->partial : !node_shared_trusted(pool, &pool->identity.id))
         return ALERT_UNKNOWN;
     return alert_judge_vm(kind, &info->config.protection, &info->status.protection, os_clock_wall(),
-                          trouble);
+                          condition);
 }
 
 static void observe_restart(struct node_observer *observer, const struct node_vm *vm,
-                            struct alert_trouble *trouble)
+                            struct alert_condition *condition)
 {
     const struct ppn_ownership_record *record = node_owner_of(observer->pool, &vm->info.id);
     char scratch[PPN_FINGERPRINT_TEXT];
@@ -187,55 +188,55 @@ static void observe_restart(struct node_observer *observer, const struct node_vm
         (record->kind != PPN_OWNERSHIP_FAILOVER && record->kind != PPN_OWNERSHIP_TAKEOVER) ||
         record->granted_unix_ms < os_clock_wall().unix_ms - (int64_t)ALERT_EVENT_S * 1000)
         return;
-    trouble->key = alert_vm_key(ALERT_RESTARTED, &vm->info.id);
-    trouble->level = record->epoch;
-    (void)snprintf(trouble->text, sizeof(trouble->text),
+    condition->key = alert_vm_key(ALERT_RESTARTED, &vm->info.id);
+    condition->level = record->epoch;
+    (void)snprintf(condition->text, sizeof(condition->text),
                    "%s has it now, from its copy, because %s. What it wrote after that copy is "
                    "only on its former machine. To see more: ppn show %s",
                    node_member_name(observer->pool, &record->node, scratch),
                    record->kind == PPN_OWNERSHIP_TAKEOVER ? "somebody ran ppn takeover"
                                                           : "its machine stopped answering",
-                   trouble->name);
-    add(observer, trouble);
+                   condition->name);
+    add(observer, condition);
 }
 
 static const struct ppn_request_id all_vms;
 
 /* vm NULL: the schedule itself. */
 static bool retention_waits(const struct node_observer *observer, const struct ppn_vm_info *vm,
-                            struct alert_trouble *trouble)
+                            struct alert_condition *condition)
 {
     return observer->retention.waits != NULL &&
-           observer->retention.waits(observer->retention.context, vm, trouble);
+           observer->retention.waits(observer->retention.context, vm, condition);
 }
 
 static void observe_retention(struct node_observer *observer, const struct ppn_vm_info *vm)
 {
-    struct alert_trouble trouble = {
+    struct alert_condition condition = {
         .key = alert_vm_key(ALERT_RETENTION, vm != NULL ? &vm->id : &all_vms)};
-    (void)ppn_text_copy(trouble.name, sizeof(trouble.name),
+    (void)ppn_text_copy(condition.name, sizeof(condition.name),
                         vm != NULL ? vm->config.name : "all VMs");
-    if (retention_waits(observer, vm, &trouble))
-        add(observer, &trouble);
+    if (retention_waits(observer, vm, &condition))
+        add(observer, &condition);
 }
 
 static bool observe_vm(void *context, const struct node_vm *vm)
 {
     struct node_observer *observer = context;
     const struct ppn_vm_info *info = &vm->info;
-    struct alert_trouble trouble = {0};
+    struct alert_condition condition = {0};
     struct node_vm counted;
     if (info->status.state == PPN_VM_TRASHED || info->status.state == PPN_VM_PREPARED ||
         !is_current(observer, vm) || node_vm_disowned(observer->pool, vm))
         return true;
     uint32_t before = observer->count;
-    memcpy(trouble.name, info->config.name, sizeof(trouble.name));
-    observe_restart(observer, vm, &trouble);
+    memcpy(condition.name, info->config.name, sizeof(condition.name));
+    observe_restart(observer, vm, &condition);
     observe_retention(observer, info);
-    for (enum alert_kind kind = ALERT_COPY; kind <= ALERT_LOCKED; kind++) {
-        trouble.key = alert_vm_key(kind, &info->id);
-        if (judge_vm(observer->pool, kind, info, &trouble) == ALERT_TROUBLE)
-            add(observer, &trouble);
+    for (enum alert_kind kind = ALERT_REPLICA; kind <= ALERT_LOCKED; kind++) {
+        condition.key = alert_vm_key(kind, &info->id);
+        if (judge_vm(observer->pool, kind, info, &condition) == ALERT_BAD)
+            add(observer, &condition);
     }
     /* If two nodes list one VM, only the directory's choice counts. That lookup is slow, so it is
      * last. */
@@ -243,7 +244,7 @@ static bool observe_vm(void *context, const struct node_vm *vm)
         (node_vm_by_id(observer->directory, &info->id, &counted) != PPN_OK ||
          !ppn_node_id_equal(&counted.node, &vm->node)))
         observer->count = before;
-    return observer->count < NODE_TROUBLES_MAX;
+    return observer->count < NODE_CONDITIONS_MAX;
 }
 
 /* A VM counts as gone only when this node has the lists of all live members. */
@@ -263,14 +264,14 @@ static bool has_all_lists(const struct node_observer *observer)
 static bool is_well(const void *context, const struct alert_key *key)
 {
     const struct node_observer *observer = context;
-    struct alert_trouble unused = {0};
+    struct alert_condition unused = {0};
     struct ppn_node_id node;
     struct ppn_request_id id;
     struct node_vm vm;
     memcpy(node.bytes, key->subject, sizeof(node.bytes));
     memcpy(id.bytes, key->subject, sizeof(id.bytes));
     if (!alert_is_about_vm(key) || key->kind == ALERT_AWAY)
-        return judge_node(observer, key->kind, &node) == ALERT_WELL;
+        return judge_node(observer, key->kind, &node) == ALERT_GOOD;
     if (key->kind == ALERT_RESTARTED ||
         !node_member_operates(observer->pool, &observer->pool->identity.id))
         return false;
@@ -281,7 +282,7 @@ static bool is_well(const void *context, const struct alert_key *key)
     if (error != PPN_OK)
         return error == PPN_ERROR_NOT_FOUND && has_all_lists(observer);
     return is_current(observer, &vm) &&
-           judge_vm(observer->pool, key->kind, &vm.info, &unused) == ALERT_WELL;
+           judge_vm(observer->pool, key->kind, &vm.info, &unused) == ALERT_GOOD;
 }
 
 struct alert_view node_observe(struct node_observer *observer)
@@ -300,13 +301,13 @@ struct alert_view node_observe(struct node_observer *observer)
     }
     return (struct alert_view){.now = os_now(pool->loop),
                                .wall = os_clock_wall(),
-                               .troubles = observer->troubles,
-                               .trouble_count = observer->count,
+                               .conditions = observer->conditions,
+                               .condition_count = observer->count,
                                .context = observer,
                                .is_well = is_well};
 }
 
 void node_observer_free(struct node_observer *observer)
 {
-    free(observer->troubles);
+    free(observer->conditions);
 }

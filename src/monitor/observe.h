@@ -4,7 +4,7 @@
 /* Finds the alert conditions in what this node knows: gossip, the members' disks, the lists of VMs and
  * the ownership records. Without `operate` it sees too little of the VMs, and leaves them to others. */
 
-#include "monitor/core/teller.h"
+#include "monitor/core/notifier.h"
 
 struct node_directory;
 struct node_health;
@@ -12,12 +12,13 @@ struct node_keys;
 struct node_pool;
 struct ppn_vm_info;
 
-enum { NODE_TROUBLES_MAX = 2 * ALERT_LEDGER_MAX };
+enum { NODE_CONDITIONS_MAX = 2 * ALERT_LEDGER_MAX };
 
 /* `waits` says whether a delayed change will delete backups of this VM, or with NULL of all VMs. It
  * fills in the level and the text. */
 struct node_retention_source {
-    bool (*waits)(const void *context, const struct ppn_vm_info *vm, struct alert_trouble *trouble);
+    bool (*waits)(const void *context, const struct ppn_vm_info *vm,
+                  struct alert_condition *condition);
     const void *context;
 };
 
@@ -28,7 +29,7 @@ struct node_observer {
     const struct node_health *health;
     const struct node_keys *keys;
     struct node_retention_source retention; /* may be zeros */
-    struct alert_trouble *troubles;
+    struct alert_condition *conditions;
     uint32_t count, capacity;
 };
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "monitor/alerts.h"
-#include "monitor/core/figures_codec.h"
+#include "monitor/core/metrics_codec.h"
 #include "monitor/sampler.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
@@ -13,7 +13,7 @@
 
 enum { PATIENCE_S = 3, KEEP_S = 300 };
 
-_Static_assert((int)FIGURES_NOTE_MAX == (int)ALERT_NOTE_MAX, "a note is copied whole");
+_Static_assert((int)METRICS_NOTE_MAX == (int)ALERT_NOTE_MAX, "a note is copied whole");
 
 /* A member that this node asks. */
 struct source {
@@ -23,7 +23,7 @@ struct source {
     struct node_exchange exchange;
     struct ppn_instant asked_at, heard_at;
     bool slow, failed; /* how its last answer went */
-    struct figures_report *report;
+    struct metrics_report *report;
 };
 
 /* A member that waits for the next sample. node_peers bounds their number. */
@@ -38,7 +38,7 @@ struct node_reports {
     struct node_reports_config config;
     struct node_sampler *sampler;
     bool sampling;
-    struct figures_report *own;
+    struct metrics_report *own;
     struct source *sources;
     uint32_t source_count;
     struct asker *askers;
@@ -48,7 +48,7 @@ struct node_reports {
 
 static size_t report_size(uint32_t vm_count)
 {
-    return sizeof(struct figures_report) + vm_count * sizeof(struct figures_vm);
+    return sizeof(struct metrics_report) + vm_count * sizeof(struct metrics_vm);
 }
 
 static int64_t ms_since(const struct node_reports *reports, struct ppn_instant then)
@@ -58,13 +58,13 @@ static int64_t ms_since(const struct node_reports *reports, struct ppn_instant t
 
 /* ---- this node's report ---- */
 
-static void add_health(const struct node_reports *reports, struct figures_machine *machine)
+static void add_health(const struct node_reports *reports, struct metrics_machine *machine)
 {
     const struct alert_health *health = node_alerts_health(reports->config.alerts);
     if (health->failing != ALERT_UNKNOWN)
         machine->disk_health =
-            health->failing == ALERT_WELL ? FIGURES_HEALTH_GOOD : FIGURES_HEALTH_FAILING;
-    machine->disk_nearly_full = health->full == ALERT_TROUBLE;
+            health->failing == ALERT_GOOD ? METRICS_HEALTH_GOOD : METRICS_HEALTH_FAILING;
+    machine->disk_nearly_full = health->full == ALERT_BAD;
     memcpy(machine->disk_note, health->failing_note, sizeof(machine->disk_note));
     alert_clean(machine->disk_note);
 }
@@ -79,22 +79,22 @@ static bool is_asked_for_by(const struct node_reports *reports, const struct ppn
 
 /* Builds the report that this member may see. A machine's metrics reveal what other members' VMs
  * do, so they need `operate`. Returns NULL if memory runs out. */
-static struct figures_report *report_for(const struct node_reports *reports,
+static struct metrics_report *report_for(const struct node_reports *reports,
                                          const struct ppn_node_id *member)
 {
     const struct node_pool *pool = reports->config.pool;
-    const struct figures_book *book = node_sampler_book(reports->sampler);
-    struct figures_report *report = calloc(1, report_size(book->vm_count));
+    const struct metrics_store *store = node_sampler_store(reports->sampler);
+    struct metrics_report *report = calloc(1, report_size(store->vm_count));
     if (report == NULL)
         return NULL;
     report->has_machine =
         ppn_node_id_equal(member, &pool->identity.id) || node_member_operates(pool, member);
     report->age_ms = node_sampler_machine(reports->sampler, &report->machine);
     add_health(reports, &report->machine);
-    for (uint32_t i = 0; i < book->vm_count; i++) {
-        const struct figures_meter *vm = book->vms[i];
+    for (uint32_t i = 0; i < store->vm_count; i++) {
+        const struct metrics_series *vm = store->vms[i];
         if (report->has_machine || is_asked_for_by(reports, &vm->id, member))
-            report->vms[report->vm_count++] = (struct figures_vm){vm->id, vm->figures};
+            report->vms[report->vm_count++] = (struct metrics_vm){vm->id, vm->metrics};
     }
     return report;
 }
@@ -111,13 +111,13 @@ static void forget_asker(struct asker *asker)
 static void answer_newest(struct node_reports *reports)
 {
     struct asker *asker = reports->askers;
-    struct figures_report *report = report_for(reports, &asker->id);
-    struct ppn_writer writer = ppn_writer(malloc(WIRE_FIGURES_MAX), WIRE_FIGURES_MAX);
+    struct metrics_report *report = report_for(reports, &asker->id);
+    struct ppn_writer writer = ppn_writer(malloc(WIRE_METRICS_MAX), WIRE_METRICS_MAX);
     struct wire_peer_frame frame = {.kind = WIRE_PEER_FIGURES};
     enum ppn_error error = report != NULL && writer.data != NULL
-                               ? wire_figures_encode(report, &writer)
+                               ? wire_metrics_encode(report, &writer)
                                : PPN_ERROR_NO_MEMORY;
-    frame.figures = ppn_written(&writer);
+    frame.metrics = ppn_written(&writer);
     if (error == PPN_OK)
         error = node_exchange_send(&asker->exchange, &frame);
     node_exchange_close(&asker->exchange, error != PPN_OK, error, ppn_error_text(error));
@@ -199,9 +199,9 @@ static void on_no_report(void *context, enum ppn_error reason, const char *text)
 static void on_report(void *context, const struct wire_peer_frame *frame)
 {
     struct source *source = context;
-    struct figures_report *whole = malloc(report_size(PPN_VMS_MAX)), *kept = NULL;
+    struct metrics_report *whole = malloc(report_size(PPN_VMS_MAX)), *kept = NULL;
     if (whole != NULL && frame->kind == WIRE_PEER_FIGURES &&
-        wire_figures_decode(frame->figures, whole) == PPN_OK)
+        wire_metrics_decode(frame->metrics, whole) == PPN_OK)
         kept = realloc(source->report, report_size(whole->vm_count));
     if (kept != NULL) {
         memcpy(kept, whole, report_size(whole->vm_count));
@@ -266,7 +266,7 @@ static void forget_all(void *context)
 static bool is_old(const struct node_pool *pool, const struct ppn_node_id *id)
 {
     struct ppn_profile profile;
-    return node_profile_by_id(pool, id, &profile) && (profile.features & PPN_FEATURE_FIGURES) == 0;
+    return node_profile_by_id(pool, id, &profile) && (profile.features & PPN_FEATURE_METRICS) == 0;
 }
 
 static void ask(struct node_reports *reports, const struct ppn_node_id *id)

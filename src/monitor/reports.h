@@ -5,7 +5,7 @@
  * person asks here, and their reports are forgotten a few minutes after the last question. */
 
 #include "base/error.h"
-#include "monitor/core/figures.h"
+#include "monitor/core/metrics.h"
 #include "os/os_loop.h"
 
 struct node_alerts;
@@ -58,7 +58,7 @@ enum node_report_status {
 
 struct node_report {
     enum node_report_status status;
-    const struct figures_report *report; /* or NULL; valid until the caller returns to the loop */
+    const struct metrics_report *report; /* or NULL; valid until the caller returns to the loop */
     int64_t age_ms;
 };
 

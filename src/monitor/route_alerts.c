@@ -12,7 +12,7 @@ enum { SETTING_TEXT = sizeof(NODE_ALERTS_PREFIX) + PPN_NAME_MAX };
 
 /* ---- the list ---- */
 
-static json_t *open_troubles(const struct alert_ledger *ledger)
+static json_t *open_conditions(const struct alert_ledger *ledger)
 {
     json_t *list = json_array();
     for (uint32_t i = 0; i < ledger->count; i++) {
@@ -31,21 +31,21 @@ static json_t *open_troubles(const struct alert_ledger *ledger)
 static json_t *channel_json(const struct node_flows *flows, const struct node_shared_entry *entry)
 {
     const char *name = entry->name + strlen(NODE_ALERTS_PREFIX);
-    const struct node_outlet *outlet = node_alerts_outlet(flows->alerts, name);
+    const struct node_channel *channel = node_alerts_channel(flows->alerts, name);
     bool private = entry->audience == NODE_SHARED_PRIVATE;
     char where[ALERT_WHERE_MAX + 1];
-    if (outlet == NULL)
+    if (channel == NULL)
         return json_pack("{s:s,s:b}", "name", name, "private", private);
-    const struct alert_attempt *last = &outlet->teller.ledger.attempt;
+    const struct alert_attempt *last = &channel->notifier.ledger.attempt;
     json_t *attempt = last->sequence == 0
                           ? NULL
                           : json_pack("{s:I,s:s,s:s}", "unix_ms", (json_int_t)last->unix_ms, "node",
                                       last->by, "error", last->error);
-    alert_channel_where(&outlet->channel, where);
+    alert_channel_where(&channel->channel, where);
     return json_pack("{s:s,s:b,s:s,s:s,s:i,s:o*,s:o}", "name", name, "private", private, "type",
-                     outlet->channel.type_name, "where", where, "silent_after_s",
-                     (int)outlet->channel.silent_s, "last_try", attempt, "open",
-                     open_troubles(&outlet->teller.ledger));
+                     channel->channel.type_name, "where", where, "silent_after_s",
+                     (int)channel->channel.silent_s, "last_try", attempt, "open",
+                     open_conditions(&channel->notifier.ledger));
 }
 
 static void list(const struct node_call *call)
@@ -204,14 +204,14 @@ static void test(const struct node_call *call)
     struct ppn_failure failure;
     if (!find_existing(call, setting) || !is_for_this_node(call))
         return;
-    struct node_outlet *outlet = node_alerts_outlet(call->flows->alerts, name);
+    struct node_channel *channel = node_alerts_channel(call->flows->alerts, name);
     api_request_watch(call->request, &(struct api_watch){.context = NULL});
-    if (outlet == NULL)
+    if (channel == NULL)
         api_reply_error(call->request, PPN_ERROR_REFUSED,
                         "%s does not send through %s: that channel is private, or of a later "
                         "version",
                         call->flows->pool->name, name);
-    else if (node_outlet_test(outlet, answer, call->request, &failure) != PPN_OK)
+    else if (node_channel_test(channel, answer, call->request, &failure) != PPN_OK)
         api_reply_failure(call->request, &failure);
 }
 

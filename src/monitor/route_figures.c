@@ -8,7 +8,7 @@
 
 #include "api/api_text.h"
 #include "base/vm_fields.h"
-#include "monitor/figures_view.h"
+#include "monitor/metrics_view.h"
 #include "monitor/sampler.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
@@ -16,7 +16,7 @@
 #include "node/membership/time.h"
 #include "os/os_clock.h"
 
-static const char *const keys[FIGURES_OF_MACHINE] = {"cpu_percent",
+static const char *const keys[METRICS_OF_MACHINE] = {"cpu_percent",
                                                      "memory_used_bytes",
                                                      "disk_used_bytes",
                                                      "disk_read_bytes_per_s",
@@ -26,11 +26,11 @@ static const char *const keys[FIGURES_OF_MACHINE] = {"cpu_percent",
                                                      "temperature_celsius",
                                                      "battery_percent"};
 
-static void add_value(struct api_request *request, uint32_t figure, uint64_t value)
+static void add_value(struct api_request *request, uint32_t metric, uint64_t value)
 {
-    if (value == FIGURE_UNKNOWN)
+    if (value == METRIC_UNKNOWN)
         api_text_add(request, "null");
-    else if (figure == FIGURE_CPU || figure == FIGURE_TEMPERATURE)
+    else if (metric == METRIC_CPU || metric == METRIC_TEMPERATURE)
         api_text_add(request, "%" PRIu64 ".%" PRIu64, value / 10, value % 10);
     else
         api_text_add(request, "%" PRIu64, value);
@@ -42,7 +42,7 @@ static void add_sizes(struct api_request *request, uint32_t cpus, uint64_t memor
     api_text_add(
         request,
         ",\"cpus\":%" PRIu32 ",\"memory_total_bytes\":%" PRIu64 ",\"disk_total_bytes\":%" PRIu64,
-        cpus, memory < FIGURE_MAX ? memory : FIGURE_MAX, disk < FIGURE_MAX ? disk : FIGURE_MAX);
+        cpus, memory < METRIC_MAX ? memory : METRIC_MAX, disk < METRIC_MAX ? disk : METRIC_MAX);
 }
 
 static void add_text(struct api_request *request, const char *key, const char *text)
@@ -58,15 +58,15 @@ static void add_flag(struct api_request *request, const char *key, bool flag)
 
 /* ---- the latest ---- */
 
-static void add_figures(struct api_request *request, const struct figures *figures)
+static void add_metrics(struct api_request *request, const struct metrics *metrics)
 {
-    if (figures->window_ms != 0)
-        api_text_add(request, ",\"window_ms\":%" PRIu32, figures->window_ms);
-    for (uint32_t i = 0; i < FIGURES_OF_MACHINE; i++) {
-        if (figures->now[i] == FIGURE_UNKNOWN)
+    if (metrics->window_ms != 0)
+        api_text_add(request, ",\"window_ms\":%" PRIu32, metrics->window_ms);
+    for (uint32_t i = 0; i < METRICS_OF_MACHINE; i++) {
+        if (metrics->now[i] == METRIC_UNKNOWN)
             continue;
         api_text_add(request, ",\"%s\":", keys[i]);
-        add_value(request, i, figures->now[i] < FIGURE_MAX ? figures->now[i] : FIGURE_MAX);
+        add_value(request, i, metrics->now[i] < METRIC_MAX ? metrics->now[i] : METRIC_MAX);
     }
 }
 
@@ -78,29 +78,29 @@ static void add_status(struct api_request *request, const struct node_report *re
         api_text_add(request, ",\"age_ms\":%" PRId64, report->age_ms);
 }
 
-static void add_machine(struct api_request *request, const struct node_figures_machine *row)
+static void add_machine(struct api_request *request, const struct node_metrics_machine *row)
 {
     static const char *const powers[] = {"unknown", "mains", "battery"};
     static const char *const healths[] = {"unknown", "good", "failing"};
-    const struct figures_machine *machine = &row->machine;
+    const struct metrics_machine *machine = &row->machine;
     char id[PPN_HEX_MAX];
     ppn_hex(row->id.bytes, sizeof(row->id.bytes), id);
     api_text_add(request, "{\"id\":\"%s\"", id);
     add_text(request, "name", row->name);
     add_status(request, &row->report, row->hidden);
     add_sizes(request, machine->cpus, machine->memory_bytes, machine->disk_bytes);
-    add_figures(request, &machine->figures);
+    add_metrics(request, &machine->metrics);
     add_text(request, "power", powers[row->power <= PPN_POWER_BATTERY ? row->power : 0]);
     add_flag(request, "lid_closed", row->lid_closed);
     add_flag(request, "throttled", row->throttled);
     add_text(request, "disk_health", healths[machine->disk_health]);
-    if (machine->disk_health == FIGURES_HEALTH_FAILING && machine->disk_note[0] != '\0')
+    if (machine->disk_health == METRICS_HEALTH_FAILING && machine->disk_note[0] != '\0')
         add_text(request, "disk_note", machine->disk_note);
     add_flag(request, "disk_nearly_full", machine->disk_nearly_full);
     api_text_add(request, "}");
 }
 
-static void add_vm(struct api_request *request, const struct node_figures_vm *row)
+static void add_vm(struct api_request *request, const struct node_metrics_vm *row)
 {
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(&row->id, id);
@@ -110,12 +110,12 @@ static void add_vm(struct api_request *request, const struct node_figures_vm *ro
     add_text(request, "state", ppn_vm_state_name(row->state));
     add_status(request, &row->on->report, false);
     add_sizes(request, row->sizes.vcpus, row->sizes.memory_bytes, row->sizes.disk_bytes);
-    if (row->figures != NULL)
-        add_figures(request, row->figures);
+    if (row->metrics != NULL)
+        add_metrics(request, row->metrics);
     api_text_add(request, "}");
 }
 
-static void answer_latest(const struct node_figures_view *view, struct api_request *request)
+static void answer_latest(const struct node_metrics_view *view, struct api_request *request)
 {
     api_text_add(request, "{\"schema\":%d,\"time_unix_ms\":%" PRId64, API_SCHEMA,
                  os_clock_wall().unix_ms);
@@ -136,7 +136,7 @@ static void answer_latest(const struct node_figures_view *view, struct api_reque
 
 static void run_latest(const struct node_call *call)
 {
-    node_figures_serve(call->flows, call->request, answer_latest);
+    node_metrics_serve(call->flows, call->request, answer_latest);
 }
 
 /* ---- a day ---- */
@@ -146,25 +146,26 @@ static uint32_t read_minutes(struct api_request *request)
 {
     const char *text = api_request_parameter(request, "minutes");
     if (text == NULL)
-        return FIGURES_DAY_MINUTES;
+        return METRICS_DAY_MINUTES;
     unsigned long minutes = text[strspn(text, "0123456789")] == '\0' ? strtoul(text, NULL, 10) : 0;
-    if (minutes >= 1 && minutes <= FIGURES_DAY_MINUTES)
+    if (minutes >= 1 && minutes <= METRICS_DAY_MINUTES)
         return (uint32_t)minutes;
     api_reply_error(request, PPN_ERROR_INVALID,
                     "parameter \"minutes\" must be a number from 1 to %d; only a day is kept",
-                    FIGURES_DAY_MINUTES);
+                    METRICS_DAY_MINUTES);
     return 0;
 }
 
-/* `meter` is NULL for a VM that was never sampled. */
+/* `series` is NULL for a VM that was never sampled. */
 static void answer_day(const struct node_call *call, const char *name, struct ppn_vm_sizes sizes,
-                       const struct figures_meter *meter)
+                       const struct metrics_series *series)
 {
     struct api_request *request = call->request;
-    const struct figures_book *book = node_sampler_book(node_reports_sampler(call->flows->reports));
+    const struct metrics_store *store =
+        node_sampler_store(node_reports_sampler(call->flows->reports));
     struct ppn_instant now = os_now(call->flows->pool->loop);
-    int64_t present = figures_book_minute(book, now);
-    int64_t unix_minute = figures_book_unix_minute(book, now, node_time_now(call->flows->time));
+    int64_t present = metrics_store_minute(store, now);
+    int64_t unix_minute = metrics_store_unix_minute(store, now, node_time_now(call->flows->time));
     int64_t minutes = read_minutes(request);
     if (minutes == 0)
         return;
@@ -174,12 +175,12 @@ static void answer_day(const struct node_call *call, const char *name, struct pp
     api_text_add(request, ",\"time\":[");
     for (int64_t age = minutes - 1; age >= 0; age--)
         api_text_add(request, "%" PRId64 "%s", (unix_minute - age) * 60, age > 0 ? "," : "]");
-    for (uint32_t i = 0; i < (meter != NULL ? meter->columns : FIGURES_OF_VM); i++) {
+    for (uint32_t i = 0; i < (series != NULL ? series->columns : METRICS_OF_VM); i++) {
         api_text_add(request, ",%s\"%s\":[", i == 0 ? "\"columns\":{" : "", keys[i]);
         for (int64_t age = minutes - 1; age >= 0; age--) {
             uint16_t cell =
-                meter != NULL ? figures_meter_get(meter, present - age, i) : FIGURES_NO_CELL;
-            add_value(request, i, figures_cell_value(cell));
+                series != NULL ? metrics_series_get(series, present - age, i) : METRICS_NO_CELL;
+            add_value(request, i, metrics_cell_value(cell));
             api_text_add(request, "%s", age > 0 ? "," : "]");
         }
     }
@@ -190,9 +191,10 @@ static void answer_day(const struct node_call *call, const char *name, struct pp
 static void run_vm_day(const struct node_call *call)
 {
     const struct ppn_vm_info *info = &call->vm.info;
-    const struct figures_book *book = node_sampler_book(node_reports_sampler(call->flows->reports));
+    const struct metrics_store *store =
+        node_sampler_store(node_reports_sampler(call->flows->reports));
     answer_day(call, info->config.name, ppn_vm_sizes_now(&info->config, &info->status),
-               figures_book_vm(book, &info->id));
+               metrics_store_vm(store, &info->id));
 }
 
 static enum ppn_error check_forward(const struct node_call *call, const struct node_member *member,
@@ -206,16 +208,16 @@ static enum ppn_error check_forward(const struct node_call *call, const struct n
                         "%s keeps its figures itself, and cannot be reached; try again when it is "
                         "back",
                         member->name);
-    return node_check_features(pool, &member->id, PPN_FEATURE_FIGURES, failure);
+    return node_check_features(pool, &member->id, PPN_FEATURE_METRICS, failure);
 }
 
 static void answer_own_day(const struct node_call *call)
 {
     const struct node_sampler *sampler = node_reports_sampler(call->flows->reports);
-    struct figures_machine machine;
+    struct metrics_machine machine;
     (void)node_sampler_machine(sampler, &machine);
     struct ppn_vm_sizes sizes = {machine.memory_bytes, machine.disk_bytes, machine.cpus};
-    answer_day(call, call->flows->pool->name, sizes, node_sampler_book(sampler)->machine);
+    answer_day(call, call->flows->pool->name, sizes, node_sampler_store(sampler)->machine);
 }
 
 static void run_node_day(const struct node_call *call)
@@ -256,6 +258,6 @@ const struct node_action node_action_node_figures = {
     .run = run_node_day};
 const struct node_action node_action_vm_figures = {
     .route = {.method = API_GET, .path = "vms/*/figures", .query = "minutes"},
-    .feature = PPN_FEATURE_FIGURES,
+    .feature = PPN_FEATURE_METRICS,
     .while_held = true,
     .run = run_vm_day};

@@ -7,12 +7,12 @@
 
 #include "api/api_text.h"
 #include "failover/route_what_if.h"
-#include "monitor/figures_view.h"
+#include "monitor/metrics_view.h"
 #include "node/api/action.h"
 
 /* The values that are exported in addition to those of enum metric. */
 enum fact {
-    CPUS = FIGURES_OF_MACHINE,
+    CPUS = METRICS_OF_MACHINE,
     MEMORY_SIZE,
     DISK_SIZE,
     UP,
@@ -26,62 +26,62 @@ enum fact {
     BACKUP_AGE
 };
 
-struct metric {
+struct family {
     uint32_t fact; /* an enum fact or an enum metric */
     int decimals;  /* of the integer that holds the value */
     const char *name, *help;
 };
 
-static const struct metric of_machines[] = {
+static const struct family of_machines[] = {
     {UP, 0, "up", "Whether the machine answers."},
     {REPORTING, 0, "reporting", "Whether the machine sends its figures."},
     {CPUS, 0, "cpus", "Logical processors."},
-    {FIGURE_CPU, 3, "cpu_seconds_total", "Time that all processors together were busy."},
+    {METRIC_CPU, 3, "cpu_seconds_total", "Time that all processors together were busy."},
     {MEMORY_SIZE, 0, "memory_size_bytes", "Memory."},
-    {FIGURE_MEMORY, 0, "memory_used_bytes", "Memory that is not available."},
+    {METRIC_MEMORY, 0, "memory_used_bytes", "Memory that is not available."},
     {DISK_SIZE, 0, "disk_size_bytes", "Size of the file system that holds the VMs."},
-    {FIGURE_DISK, 0, "disk_used_bytes", "Space of that file system that is not available."},
-    {FIGURE_DISK_READ, 0, "disk_read_bytes_total", "Bytes read from all disks."},
-    {FIGURE_DISK_WRITE, 0, "disk_written_bytes_total", "Bytes written to all disks."},
-    {FIGURE_RECEIVE, 0, "network_receive_bytes_total", "Bytes received by all network cards."},
-    {FIGURE_TRANSMIT, 0, "network_transmit_bytes_total", "Bytes sent by all network cards."},
-    {FIGURE_TEMPERATURE, 1, "temperature_celsius", "Temperature of the processor."},
-    {FIGURE_BATTERY, 2, "battery_ratio", "Charge of the battery, from 0 to 1."},
+    {METRIC_DISK, 0, "disk_used_bytes", "Space of that file system that is not available."},
+    {METRIC_DISK_READ, 0, "disk_read_bytes_total", "Bytes read from all disks."},
+    {METRIC_DISK_WRITE, 0, "disk_written_bytes_total", "Bytes written to all disks."},
+    {METRIC_RECEIVE, 0, "network_receive_bytes_total", "Bytes received by all network cards."},
+    {METRIC_TRANSMIT, 0, "network_transmit_bytes_total", "Bytes sent by all network cards."},
+    {METRIC_TEMPERATURE, 1, "temperature_celsius", "Temperature of the processor."},
+    {METRIC_BATTERY, 2, "battery_ratio", "Charge of the battery, from 0 to 1."},
     {ON_BATTERY, 0, "on_battery", "Whether it runs on its battery."},
     {LID_CLOSED, 0, "lid_closed", "Whether its lid is closed."},
     {THROTTLED, 0, "throttled", "Whether heat slows its processors down."},
     {DISK_FAILING, 0, "disk_failing", "Whether a disk reports a fault or cannot be written."},
     {DISK_NEARLY_FULL, 0, "disk_nearly_full", "Whether its disk is nearly full."}};
 
-static const struct metric of_vms[] = {
+static const struct family of_vms[] = {
     {UP, 0, "running", "Whether the VM runs."},
     {CPUS, 0, "cpus", "Virtual processors."},
-    {FIGURE_CPU, 3, "cpu_seconds_total", "Processor time that it took of its machine."},
+    {METRIC_CPU, 3, "cpu_seconds_total", "Processor time that it took of its machine."},
     {MEMORY_SIZE, 0, "memory_size_bytes", "Memory that the guest sees."},
-    {FIGURE_MEMORY, 0, "memory_used_bytes", "Memory that it takes of its machine."},
+    {METRIC_MEMORY, 0, "memory_used_bytes", "Memory that it takes of its machine."},
     {DISK_SIZE, 0, "disk_size_bytes", "Size of the disk that the guest sees."},
-    {FIGURE_DISK, 0, "disk_used_bytes", "Space that its disk takes of its machine."},
-    {FIGURE_DISK_READ, 0, "disk_read_bytes_total", "Bytes that the guest read."},
-    {FIGURE_DISK_WRITE, 0, "disk_written_bytes_total", "Bytes that the guest wrote."},
-    {FIGURE_RECEIVE, 0, "network_receive_bytes_total", "Bytes that the guest received."},
-    {FIGURE_TRANSMIT, 0, "network_transmit_bytes_total", "Bytes that the guest sent."},
+    {METRIC_DISK, 0, "disk_used_bytes", "Space that its disk takes of its machine."},
+    {METRIC_DISK_READ, 0, "disk_read_bytes_total", "Bytes that the guest read."},
+    {METRIC_DISK_WRITE, 0, "disk_written_bytes_total", "Bytes that the guest wrote."},
+    {METRIC_RECEIVE, 0, "network_receive_bytes_total", "Bytes that the guest received."},
+    {METRIC_TRANSMIT, 0, "network_transmit_bytes_total", "Bytes that the guest sent."},
     {COPY_AGE, 3, "copy_age_seconds", "Age of its copy on a second machine."},
     {BACKUP_AGE, 3, "backup_age_seconds", "Age of the data in its newest backup."}};
 
-static uint64_t figure_of(const struct figures *figures, uint32_t figure)
+static uint64_t value_of(const struct metrics *metrics, uint32_t metric)
 {
-    return figure_is_counter(figure) ? figures->total[figure] : figures->now[figure];
+    return metric_is_counter(metric) ? metrics->total[metric] : metrics->now[metric];
 }
 
 static uint64_t when(bool known, uint64_t value)
 {
-    return known ? value : FIGURE_UNKNOWN;
+    return known ? value : METRIC_UNKNOWN;
 }
 
 /* A silent machine exports no values, because its last ones would look current. */
-static uint64_t machine_value(const struct node_figures_machine *row, uint32_t fact)
+static uint64_t machine_value(const struct node_metrics_machine *row, uint32_t fact)
 {
-    const struct figures_machine *machine = &row->machine;
+    const struct metrics_machine *machine = &row->machine;
     bool silent = row->report.status == NODE_REPORT_SILENT;
     bool reporting = row->report.status == NODE_REPORT_OK && !row->hidden;
     switch (fact) {
@@ -102,16 +102,16 @@ static uint64_t machine_value(const struct node_figures_machine *row, uint32_t f
     case THROTTLED:
         return when(row->alive, row->throttled);
     case DISK_FAILING:
-        return when(!silent && machine->disk_health != FIGURES_HEALTH_UNKNOWN,
-                    machine->disk_health == FIGURES_HEALTH_FAILING);
+        return when(!silent && machine->disk_health != METRICS_HEALTH_UNKNOWN,
+                    machine->disk_health == METRICS_HEALTH_FAILING);
     case DISK_NEARLY_FULL:
         return when(reporting, machine->disk_nearly_full);
     default:
-        return when(!silent, figure_of(&machine->figures, fact));
+        return when(!silent, value_of(&machine->metrics, fact));
     }
 }
 
-static uint64_t vm_value(const struct node_figures_vm *row, uint32_t fact)
+static uint64_t vm_value(const struct node_metrics_vm *row, uint32_t fact)
 {
     switch (fact) {
     case UP:
@@ -127,29 +127,29 @@ static uint64_t vm_value(const struct node_figures_vm *row, uint32_t fact)
     case BACKUP_AGE:
         return when(row->backup_age_ms >= 0, (uint64_t)row->backup_age_ms);
     default:
-        return row->figures != NULL && row->on->report.status == NODE_REPORT_OK
-                   ? figure_of(row->figures, fact)
-                   : FIGURE_UNKNOWN;
+        return row->metrics != NULL && row->on->report.status == NODE_REPORT_OK
+                   ? value_of(row->metrics, fact)
+                   : METRIC_UNKNOWN;
     }
 }
 
-static void add_head(struct api_request *request, const char *kind, const struct metric *metric)
+static void add_head(struct api_request *request, const char *kind, const struct family *family)
 {
-    api_text_add(request, "# HELP ppn_%s_%s %s\n# TYPE ppn_%s_%s %s\n", kind, metric->name,
-                 metric->help, kind, metric->name,
-                 figure_is_counter(metric->fact) ? "counter" : "gauge");
+    api_text_add(request, "# HELP ppn_%s_%s %s\n# TYPE ppn_%s_%s %s\n", kind, family->name,
+                 family->help, kind, family->name,
+                 metric_is_counter(family->fact) ? "counter" : "gauge");
 }
 
 /* `vm` is NULL for a machine. */
-static void add_sample(struct api_request *request, const struct metric *metric, const char *node,
-                       const struct node_figures_vm *vm, uint64_t value)
+static void add_sample(struct api_request *request, const struct family *family, const char *node,
+                       const struct node_metrics_vm *vm, uint64_t value)
 {
     static const uint64_t scales[] = {1, 10, 100, 1000};
-    uint64_t scale = scales[metric->decimals];
+    uint64_t scale = scales[family->decimals];
     char id[PPN_UUID_TEXT];
-    if (value == FIGURE_UNKNOWN)
+    if (value == METRIC_UNKNOWN)
         return;
-    api_text_add(request, "ppn_%s_%s{node=", vm != NULL ? "vm" : "node", metric->name);
+    api_text_add(request, "ppn_%s_%s{node=", vm != NULL ? "vm" : "node", family->name);
     api_text_add_quoted(request, node);
     if (vm != NULL) {
         ppn_request_id_text(&vm->id, id);
@@ -159,16 +159,16 @@ static void add_sample(struct api_request *request, const struct metric *metric,
     if (scale == 1)
         api_text_add(request, "} %" PRIu64 "\n", value);
     else
-        api_text_add(request, "} %" PRIu64 ".%0*" PRIu64 "\n", value / scale, metric->decimals,
+        api_text_add(request, "} %" PRIu64 ".%0*" PRIu64 "\n", value / scale, family->decimals,
                      value % scale);
 }
 
 /* Exports whether the pool can lose a machine. There is no value while this node cannot know. */
 static void add_safety(struct api_request *request, const struct node_flows *flows)
 {
-    static const struct metric of_pool = {UP, 0, "can_lose_any_node",
+    static const struct family of_pool = {UP, 0, "can_lose_any_node",
                                           "Whether the pool can lose any one machine."};
-    static const struct metric of_node = {UP, 0, "can_be_lost",
+    static const struct family of_node = {UP, 0, "can_be_lost",
                                           "Whether the pool can lose this machine."};
     json_t *answer = node_what_if_pool(flows), *nodes = json_object_get(answer, "nodes");
     add_head(request, "pool", &of_pool);
@@ -185,7 +185,7 @@ static void add_safety(struct api_request *request, const struct node_flows *flo
     json_decref(answer);
 }
 
-static void answer(const struct node_figures_view *view, struct api_request *request)
+static void answer(const struct node_metrics_view *view, struct api_request *request)
 {
     add_safety(request, view->flows);
     for (size_t m = 0; m < sizeof(of_machines) / sizeof(of_machines[0]); m++) {
@@ -205,7 +205,7 @@ static void answer(const struct node_figures_view *view, struct api_request *req
 
 static void run(const struct node_call *call)
 {
-    node_figures_serve(call->flows, call->request, answer);
+    node_metrics_serve(call->flows, call->request, answer);
 }
 
 const struct node_action node_action_metrics = {

@@ -46,17 +46,17 @@ struct sample {
     bool counted, late;
     uint32_t unanswered;
     struct ppn_instant begun, at;
-    struct figures_reading machine;
+    struct metrics_reading machine;
     uint64_t memory_bytes, disk_bytes;
     uint32_t count;
-    struct figures_reading *readings;
+    struct metrics_reading *readings;
     struct guest guests[];
 };
 
 struct node_sampler {
     struct node_sampler_config config;
     struct os_worker *worker;
-    struct figures_book book;
+    struct metrics_store store;
     struct os_timer minute, patience;
     struct sample *sample; /* NULL: none is on its way */
     struct ppn_instant sampled_at;
@@ -79,10 +79,10 @@ static void load(struct node_sampler *sampler)
 {
     uint8_t *bytes = NULL;
     size_t size = 0;
-    enum ppn_error error = os_file_read(sampler->path, FIGURES_FILE_MAX, &bytes, &size, NULL);
+    enum ppn_error error = os_file_read(sampler->path, METRICS_FILE_MAX, &bytes, &size, NULL);
     if (error == PPN_OK)
-        error = figures_book_load(&sampler->book, ppn_slice(bytes, size),
-                                  os_now(sampler->config.pool->loop), os_clock_wall());
+        error = metrics_store_load(&sampler->store, ppn_slice(bytes, size),
+                                   os_now(sampler->config.pool->loop), os_clock_wall());
     free(bytes);
     sampler->newer_file = error == PPN_ERROR_VERSION;
     if (sampler->newer_file)
@@ -100,13 +100,13 @@ static void load(struct node_sampler *sampler)
 static bool prepare_save(struct node_sampler *sampler)
 {
     const struct node_pool *pool = sampler->config.pool;
-    size_t size = figures_file_size(&sampler->book);
+    size_t size = metrics_file_size(&sampler->store);
     if (sampler->newer_file || pool->disk_low || sampler->saving.data != NULL)
         return false;
     sampler->saving = ppn_writer(malloc(size), size);
     if (sampler->saving.data == NULL)
         return false;
-    figures_book_write(&sampler->book, os_now(pool->loop), os_clock_wall(), &sampler->saving);
+    metrics_store_write(&sampler->store, os_now(pool->loop), os_clock_wall(), &sampler->saving);
     return true;
 }
 
@@ -116,7 +116,7 @@ static void write_file(void *context)
     char other[sizeof(sampler->path) + 8];
     /* A second file with a fixed name, so that no crash leaves a temporary one behind. */
     (void)snprintf(other, sizeof(other), "%s.old", sampler->path);
-    figures_file_seal(&sampler->saving);
+    metrics_file_add_checksum(&sampler->saving);
     sampler->save_error =
         os_file_exchange(sampler->path, other, ppn_written(&sampler->saving), 0600, NULL);
 }
@@ -134,8 +134,8 @@ static void on_saved(void *context, bool cancelled)
 
 static void save_if_due(struct node_sampler *sampler)
 {
-    int64_t minute = figures_book_minute(&sampler->book, sampler->sampled_at);
-    if (minute - sampler->saved_minute < NODE_FIGURES_SAVE_MINUTES)
+    int64_t minute = metrics_store_minute(&sampler->store, sampler->sampled_at);
+    if (minute - sampler->saved_minute < NODE_METRICS_SAVE_MINUTES)
         return;
     sampler->saved_minute = minute;
     if (prepare_save(sampler) &&
@@ -152,11 +152,11 @@ static bool is_card(const char *name, const char *prefix, uint64_t *slot)
 
 static void add_to(uint64_t *value, uint64_t more)
 {
-    *value = (*value != FIGURE_UNKNOWN ? *value : 0) + more;
+    *value = (*value != METRIC_UNKNOWN ? *value : 0) + more;
 }
 
 /* What the machine receives from a tap, the guest has sent. */
-static void count_tap(void *context, const struct figures_device *interface)
+static void count_tap(void *context, const struct metrics_device *interface)
 {
     struct sample *sample = context;
     uint64_t slot = 0;
@@ -166,8 +166,8 @@ static void count_tap(void *context, const struct figures_device *interface)
     for (uint32_t i = 0; i < sample->count; i++) {
         if (sample->guests[i].slot != slot || sample->guests[i].pid == 0)
             continue;
-        add_to(&sample->readings[i].value[FIGURE_RECEIVE], interface->out_bytes);
-        add_to(&sample->readings[i].value[FIGURE_TRANSMIT], interface->in_bytes);
+        add_to(&sample->readings[i].value[METRIC_RECEIVE], interface->out_bytes);
+        add_to(&sample->readings[i].value[METRIC_TRANSMIT], interface->in_bytes);
     }
 }
 
@@ -180,11 +180,11 @@ static void count(void *context)
     (void)snprintf(vms, sizeof(vms), "%s/vms", sample->sampler->config.pool->options.state_dir);
     if (host_disk(vms, &disk) == PPN_OK && disk.free_bytes <= disk.total_bytes) {
         sample->disk_bytes = disk.total_bytes;
-        sample->machine.value[FIGURE_DISK] = disk.total_bytes - disk.free_bytes;
+        sample->machine.value[METRIC_DISK] = disk.total_bytes - disk.free_bytes;
     }
     if (host_memory("", &memory) == PPN_OK) {
         sample->memory_bytes = memory.total_bytes;
-        sample->machine.value[FIGURE_MEMORY] = memory.total_bytes - memory.available_bytes;
+        sample->machine.value[METRIC_MEMORY] = memory.total_bytes - memory.available_bytes;
     }
     sample->at = os_clock_boottime();
     host_count_network("", &sample->machine, count_tap, sample);
@@ -213,11 +213,11 @@ static void finish_if_whole(struct node_sampler *sampler)
     if (!sample->counted || (sample->unanswered > 0 && !sample->late))
         return;
     for (uint32_t i = 0; i < sample->count; i++) {
-        sample->readings[i].value[FIGURE_DISK_READ] = sample->guests[i].read_bytes;
-        sample->readings[i].value[FIGURE_DISK_WRITE] = sample->guests[i].written_bytes;
+        sample->readings[i].value[METRIC_DISK_READ] = sample->guests[i].read_bytes;
+        sample->readings[i].value[METRIC_DISK_WRITE] = sample->guests[i].written_bytes;
     }
-    figures_book_take(&sampler->book, &sample->machine, sample->readings, sample->count, sample->at,
-                      os_clock_wall());
+    metrics_store_take(&sampler->store, &sample->machine, sample->readings, sample->count,
+                       sample->at, os_clock_wall());
     sampler->sampled = true;
     sampler->sampled_at = sample->at;
     sampler->cpus = sample->machine.cpus;
@@ -269,7 +269,7 @@ static void on_blockstats(void *context, json_t *disks, const struct ppn_failure
 static void add_guest(struct sample *sample, const struct vm_footprint *vm)
 {
     struct guest *guest = &sample->guests[sample->count];
-    struct figures_reading *reading = &sample->readings[sample->count++];
+    struct metrics_reading *reading = &sample->readings[sample->count++];
     PPN_ASSERT(vm->slot < PPN_VMS_MAX);
     struct question *question = &sample->sampler->questions[vm->slot];
     struct vm_qmp_command command = {.name = "query-blockstats",
@@ -279,14 +279,14 @@ static void add_guest(struct sample *sample, const struct vm_footprint *vm)
     *guest = (struct guest){.sample = sample,
                             .slot = vm->slot,
                             .pid = vm->pid,
-                            .read_bytes = FIGURE_UNKNOWN,
-                            .written_bytes = FIGURE_UNKNOWN};
-    *reading = figures_reading_unknown();
+                            .read_bytes = METRIC_UNKNOWN,
+                            .written_bytes = METRIC_UNKNOWN};
+    *reading = metrics_reading_unknown();
     reading->id = vm->id;
     reading->cpus = vm->vcpus;
     if (vm->disk_used_bytes != 0)
-        reading->value[FIGURE_DISK] = vm->disk_used_bytes;
-    for (uint32_t i = 0; i < FIGURES_OF_VM; i++)
+        reading->value[METRIC_DISK] = vm->disk_used_bytes;
+    for (uint32_t i = 0; i < METRICS_OF_VM; i++)
         reading->source[i] = (uint64_t)vm->pid;
     if (vm->pid == 0 || vm->qmp == NULL || question->open)
         return;
@@ -309,10 +309,10 @@ static void begin_sample(struct node_sampler *sampler)
     sampler->sample = sample;
     sample->sampler = sampler;
     sample->begun = os_now(pool->loop);
-    sample->machine = figures_reading_unknown();
+    sample->machine = metrics_reading_unknown();
     /* The battery is slow to read, so the value from host_facts.c is reused. */
     if (pool->load.power != PPN_POWER_UNKNOWN && pool->load.battery_percent <= 100)
-        sample->machine.value[FIGURE_BATTERY] = pool->load.battery_percent;
+        sample->machine.value[METRIC_BATTERY] = pool->load.battery_percent;
     sample->readings = calloc(room + 1, sizeof(*sample->readings));
     for (uint32_t cursor = 0;
          sample->readings != NULL && vm_footprint_next(sampler->config.host, &cursor, &vm);)
@@ -336,7 +336,7 @@ static void on_minute(void *context)
     struct node_sampler *sampler = context;
     struct ppn_instant now = os_now(sampler->config.pool->loop);
     sample_unless_fresh(sampler);
-    os_timer_at(&sampler->minute, figures_book_minute_end(&sampler->book, now));
+    os_timer_at(&sampler->minute, metrics_store_minute_end(&sampler->store, now));
 }
 
 bool node_sampler_refresh(struct node_sampler *sampler)
@@ -351,17 +351,17 @@ bool node_sampler_refresh(struct node_sampler *sampler)
     return true;
 }
 
-const struct figures_book *node_sampler_book(const struct node_sampler *sampler)
+const struct metrics_store *node_sampler_store(const struct node_sampler *sampler)
 {
-    return &sampler->book;
+    return &sampler->store;
 }
 
-uint32_t node_sampler_machine(const struct node_sampler *sampler, struct figures_machine *machine)
+uint32_t node_sampler_machine(const struct node_sampler *sampler, struct metrics_machine *machine)
 {
     const struct node_pool *pool = sampler->config.pool;
     struct ppn_instant since = sampler->sampled ? sampler->sampled_at : pool->started;
     int64_t age_ms = ppn_to_ms(ppn_between(since, os_now(pool->loop)));
-    *machine = (struct figures_machine){.figures = sampler->book.machine->figures,
+    *machine = (struct metrics_machine){.metrics = sampler->store.machine->metrics,
                                         .cpus = sampler->cpus,
                                         .memory_bytes = sampler->memory_bytes,
                                         .disk_bytes = sampler->disk_bytes};
@@ -374,14 +374,14 @@ struct node_sampler *node_sampler_open(const struct node_sampler_config *config)
     struct node_sampler *sampler = calloc(1, sizeof(*sampler));
     if (sampler == NULL)
         return NULL;
-    if (figures_book_init(&sampler->book, os_now(loop), os_clock_wall()) != PPN_OK ||
+    if (metrics_store_init(&sampler->store, os_now(loop), os_clock_wall()) != PPN_OK ||
         os_worker_open(loop, THREADS, &sampler->worker, NULL) != PPN_OK) {
-        figures_book_free(&sampler->book);
+        metrics_store_free(&sampler->store);
         free(sampler);
         return NULL;
     }
     sampler->config = *config;
-    sampler->saved_minute = figures_book_minute(&sampler->book, os_now(loop));
+    sampler->saved_minute = metrics_store_minute(&sampler->store, os_now(loop));
     (void)snprintf(sampler->path, sizeof(sampler->path), "%s/figures",
                    config->pool->options.state_dir);
     load(sampler);
@@ -410,6 +410,6 @@ void node_sampler_close(struct node_sampler *sampler)
         write_file(sampler);
         on_saved(sampler, false);
     }
-    figures_book_free(&sampler->book);
+    metrics_store_free(&sampler->store);
     free(sampler);
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Samples the counters of this machine and its VMs into the metrics store (core/book.h), at each
+/* Samples the counters of this machine and its VMs into the metrics store (monitor/core/metrics_store.h), at each
  * full minute and on request. It saves the store in STATE/figures. */
 
-#include "monitor/core/book.h"
+#include "monitor/core/metrics_store.h"
 
 struct node_pool;
 struct node_sampler;
@@ -12,7 +12,7 @@ struct vm_host;
 
 enum {
     NODE_SAMPLE_FRESH_MS = 1000, /* the least time between two samples */
-    NODE_FIGURES_SAVE_MINUTES = 15
+    NODE_METRICS_SAVE_MINUTES = 15
 };
 
 struct node_sampler_config {
@@ -30,6 +30,6 @@ void node_sampler_close(struct node_sampler *sampler);
 /* Returns true if a sample is under way; `sampled` then follows unless the machine's disk hangs. */
 bool node_sampler_refresh(struct node_sampler *sampler);
 
-const struct figures_book *node_sampler_book(const struct node_sampler *sampler);
+const struct metrics_store *node_sampler_store(const struct node_sampler *sampler);
 /* Gets the machine's latest metrics and sizes, and returns their age in ms. */
-uint32_t node_sampler_machine(const struct node_sampler *sampler, struct figures_machine *machine);
+uint32_t node_sampler_machine(const struct node_sampler *sampler, struct metrics_machine *machine);

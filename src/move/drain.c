@@ -253,13 +253,13 @@ static bool allows(const struct drain *drain, const char *consent)
 
 static void ask_for_move(struct drain *drain)
 {
-    struct move_wish wish = {.vm = id_in(json_object_get(drain->state, "vm"), "id"),
-                             .may_restart = allows(drain, "may_restart"),
-                             .may_rent = allows(drain, "may_rent")};
+    struct move_params params = {.vm = id_in(json_object_get(drain->state, "vm"), "id"),
+                                 .may_restart = allows(drain, "may_restart"),
+                                 .may_rent = allows(drain, "may_rent")};
     struct ppn_request_id id = id_in(drain->state, "move");
     struct ppn_failure failure;
     drain->asking = true;
-    if (node_move_start(drain->flows->moves, &wish, &id, on_move, drain, &failure) != PPN_OK)
+    if (node_move_start(drain->flows->moves, &params, &id, on_move, drain, &failure) != PPN_OK)
         on_move(drain, NULL, &failure);
 }
 

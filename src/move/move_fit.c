@@ -17,7 +17,7 @@
 #include "replica/replicas.h"
 #include "vm/host/vm_file.h"
 #include "vm/move/vm_arrival.h"
-#include "vm/move/vm_terms.h"
+#include "vm/move/vm_verify.h"
 
 void node_move_measure(const struct node_flows *flows, const struct vm_departure *departure,
                        const struct ppn_demand *demand, struct wire_move_vm *vm)
@@ -67,7 +67,7 @@ static void as_if_idle(struct ppn_load *load)
 
 /* A replica on the target is deleted when the VM arrives, so the VM may count on the space that is
  * reserved for the replica to grow. */
-static void credit_copy(struct ppn_demand *demand, const struct wire_move_vm *vm)
+static void credit_replica(struct ppn_demand *demand, const struct wire_move_vm *vm)
 {
     if (vm->disk_bytes < demand->disk_bytes)
         demand->disk_bytes = vm->disk_bytes > 0 ? vm->disk_bytes : 1;
@@ -147,7 +147,7 @@ node_move_rank(const struct node_flows *flows, const struct vm_record *record,
     struct ppn_node_id holder;
     if (members == 1 && node_replicas_holder(flows->replicas, &record->id, &holder) &&
         ppn_node_id_equal(&holder, &nodes->id))
-        credit_copy(&demand, vm);
+        credit_replica(&demand, vm);
     size_t fitting = placement_rank(nodes, members, &request, rows);
     for (*count = 0; *count < fitting && *count < NODE_MOVE_CANDIDATES_MAX; ++*count)
         candidates[*count] = (struct node_move_candidate){
@@ -177,7 +177,7 @@ static bool has_room(const struct node_flows *flows, const struct wire_move_vm *
     struct node_replica copy;
     if (node_replicas_find(flows->replicas, &record->id, &copy) &&
         copy.disk_bytes >= record->config.demand.disk_bytes)
-        credit_copy(&demand, vm);
+        credit_replica(&demand, vm);
     node_spawn_target_describe(flows->spawn_target, &self, &profile, &load);
     /* The load is a moment old, and may lack an arrival that has just begun. */
     uint64_t unused = vm_host_disk_free(flows->host);
@@ -236,13 +236,14 @@ enum ppn_error node_move_check_home(const struct node_flows *flows,
     return node_keys_allows(flows->keys, member, failure);
 }
 
-enum ppn_error node_move_check_terms(const struct node_flows *flows,
+enum ppn_error node_move_check_grant(const struct node_flows *flows,
                                      const struct ppn_ownership_record *grant,
                                      const struct vm_record *record, struct ppn_failure *failure)
 {
     const struct node_pool *pool = flows->pool;
     struct admission_vm numbered = {.home = grant->home, .number = grant->number};
-    struct vm_terms terms = {.address.ipv4_range = (uint8_t)admission_guest_range(pool->log).bits};
+    struct vm_granted terms = {.address.ipv4_range =
+                                   (uint8_t)admission_guest_range(pool->log).bits};
     struct node_member source;
     terms.from_rented =
         !node_member_by_id(pool, &grant->from, &source) || (source.rights & PPN_RIGHT_RENTED) != 0;
@@ -252,7 +253,7 @@ enum ppn_error node_move_check_terms(const struct node_flows *flows,
         if (loan != NULL && !ppn_request_id_equal(&loan->vm, &grant->vm))
             terms.address = (struct vm_address){0};
     }
-    enum ppn_error error = vm_terms_check(&terms, record, failure);
+    enum ppn_error error = vm_verify_record(&terms, record, failure);
     if (error == PPN_OK)
         error = node_move_check_home(flows, &record->config, &grant->from, failure);
     return error != PPN_OK ? error

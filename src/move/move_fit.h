@@ -42,8 +42,8 @@ enum ppn_error node_move_check_home(const struct node_flows *flows,
                                     struct ppn_failure *failure) PPN_CHECK;
 
 /* At the target: runs node_move_check_home for the source and the issuer, and validates the record
- * against the grant (vm_terms.h). */
-enum ppn_error node_move_check_terms(const struct node_flows *flows,
+ * against the grant (vm_verify.h). */
+enum ppn_error node_move_check_grant(const struct node_flows *flows,
                                      const struct ppn_ownership_record *grant,
                                      const struct vm_record *record,
                                      struct ppn_failure *failure) PPN_CHECK;

@@ -426,7 +426,7 @@ static enum ppn_error check_offer(const struct node_move_ins *ins, const struct 
                         "for %s this move was asked for over a day ago; ask again, and if that "
                         "fails, set the clock of the machine where you ask",
                         pool->name);
-    return error != PPN_OK ? error : node_move_check_terms(ins->flows, offered, &record, failure);
+    return error != PPN_OK ? error : node_move_check_grant(ins->flows, offered, &record, failure);
 }
 
 static void take_offer(struct node_move_ins *ins, const struct ppn_node_id *from,

@@ -7,7 +7,7 @@
 #include "vm/host/vm_keys.h"
 #include "vm/move/vm_arrival.h"
 
-enum { POLL_MS = 20, CLAIM_SIZE = NODE_MOVE_PROOF_SIZE - PPN_SEAL_OVERHEAD };
+enum { POLL_MS = 20, CLAIM_SIZE = NODE_MOVE_PROOF_SIZE - PPN_ENCRYPTION_OVERHEAD };
 
 _Static_assert(NODE_MOVE_PROOF_SIZE + 0 <= WIRE_MOVE_PROOF_MAX, "a proof fits a message");
 
@@ -85,7 +85,7 @@ struct ppn_slice node_move_prove(struct vm_host *host, const struct ppn_ownershi
     struct vm_key key;
     if (find_key(host, &move->vm, &key) != PPN_OK)
         return (struct ppn_slice){0};
-    vm_key_seal(&key, VM_KEY_MOVE, claim(move, end, bytes), proof);
+    vm_key_encrypt(&key, VM_KEY_MOVE, claim(move, end, bytes), proof);
     sodium_memzero(&key, sizeof(key));
     return ppn_slice(proof, NODE_MOVE_PROOF_SIZE);
 }
@@ -98,14 +98,15 @@ bool node_move_proven(struct vm_host *host, const struct ppn_ownership_record *m
     enum ppn_error error = find_key(host, &move->vm, &key);
     if (error != PPN_OK)
         return error == PPN_ERROR_NOT_FOUND;
-    error = proof.size == NODE_MOVE_PROOF_SIZE ? vm_key_open(&key, VM_KEY_MOVE, proof, found)
+    error = proof.size == NODE_MOVE_PROOF_SIZE ? vm_key_decrypt(&key, VM_KEY_MOVE, proof, found)
                                                : PPN_ERROR_CORRUPT;
     sodium_memzero(&key, sizeof(key));
     return error == PPN_OK && memcmp(found, claim(move, end, expected).data, CLAIM_SIZE) == 0;
 }
 
-struct move_status node_move_believe(struct vm_host *host, const struct ppn_ownership_record *move,
-                                     const struct wire_move *message)
+struct move_status node_move_verify_status(struct vm_host *host,
+                                           const struct ppn_ownership_record *move,
+                                           const struct wire_move *message)
 {
     struct move_status status = message->status;
     if (status.state == MOVE_STATE_LISTENING &&

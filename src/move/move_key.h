@@ -32,7 +32,7 @@ void node_move_wait_begin(struct node_move_wait *wait, struct os_loop *loop, str
 bool node_move_wait_cancel(struct node_move_wait *wait);
 
 enum node_move_end { NODE_MOVE_SOURCE, NODE_MOVE_TARGET };
-enum { NODE_MOVE_PROOF_SIZE = 1 + PPN_ASSIGNMENT_SIGNATURE + PPN_SEAL_OVERHEAD };
+enum { NODE_MOVE_PROOF_SIZE = 1 + PPN_ASSIGNMENT_SIGNATURE + PPN_ENCRYPTION_OVERHEAD };
 
 /* Returns a slice of `proof`, which is empty if the VM is plain or this node lacks its key. */
 struct ppn_slice node_move_prove(struct vm_host *host, const struct ppn_ownership_record *move,
@@ -42,5 +42,6 @@ struct ppn_slice node_move_prove(struct vm_host *host, const struct ppn_ownershi
 bool node_move_proven(struct vm_host *host, const struct ppn_ownership_record *move,
                       enum node_move_end end, struct ppn_slice proof);
 /* At the source: returns the message's status. LISTENING without a proof becomes CANNOT_LISTEN. */
-struct move_status node_move_believe(struct vm_host *host, const struct ppn_ownership_record *move,
-                                     const struct wire_move *message);
+struct move_status node_move_verify_status(struct vm_host *host,
+                                           const struct ppn_ownership_record *move,
+                                           const struct wire_move *message);

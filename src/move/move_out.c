@@ -19,8 +19,8 @@
 enum {
     PROGRESS_MS = 100,
     SEND_BASE_S = 120, /* a live switch may take this long, plus its memory at SEND_BYTES_PER_S */
-    KEEPER_WAIT_MS = 20,
-    KEEPER_WAITS_MAX = 250,
+    LEASE_END_WAIT_MS = 20,
+    LEASE_END_WAITS_MAX = 250,
     SEND_BYTES_PER_S = 1 << 20
 };
 
@@ -34,8 +34,8 @@ struct move {
     struct vm_departure *departure; /* NULL: the VM is not here any more */
     struct node_move_tunnels tunnels;
     struct vm_machine machine;
-    struct os_timer timer, keepers;
-    uint32_t keeper_waits;
+    struct os_timer timer, lease_timer;
+    uint32_t lease_waits;
     char target[PPN_NAME_MAX + 1];
     uint32_t paused_ms;
     bool pumping, awaits_tunnels, sending;
@@ -169,7 +169,7 @@ static void seal(void *context, const struct ppn_failure *failure)
     if (failure != NULL)
         done(move, failure);
     else
-        vm_departure_seal(move->departure, done, move);
+        vm_departure_lock(move->departure, done, move);
 }
 
 static void halt(struct move *move, bool may_stop)
@@ -233,8 +233,8 @@ static void watch_sending(struct move *move)
     node_task_progress(move->task, status.sent_bytes, status.total_bytes);
     if (move->tunnels.settled && status.total_bytes > 0 &&
         status.sent_bytes + MOVE_SMALL_BYTES >= status.total_bytes) {
-        node_tunnel_hurry(move->tunnels.mirror.tunnel);
-        node_tunnel_hurry(move->tunnels.memory.tunnel);
+        node_tunnel_unthrottle(move->tunnels.mirror.tunnel);
+        node_tunnel_unthrottle(move->tunnels.memory.tunnel);
     }
 }
 
@@ -257,8 +257,8 @@ static void release(void *context)
     bool kept = vm_host_fenced(move->flows->host, &granted(move)->vm);
     struct ppn_vm_info info;
     struct ppn_failure failure;
-    if (kept && move->keeper_waits++ < KEEPER_WAITS_MAX) {
-        os_timer_after(&move->keepers, ppn_ms(KEEPER_WAIT_MS));
+    if (kept && move->lease_waits++ < LEASE_END_WAITS_MAX) {
+        os_timer_after(&move->lease_timer, ppn_ms(LEASE_END_WAIT_MS));
         return;
     }
     node_task_log_step(NODE_MOVE_KIND, "release", &granted(move)->task);
@@ -331,7 +331,7 @@ static void stay(struct move *move)
 static void free_move(struct move *move)
 {
     node_ownership_forget(move->flows->ownership, move);
-    os_timer_stop(&move->keepers);
+    os_timer_stop(&move->lease_timer);
     os_timer_stop(&move->timer);
     withdraw(move);
     vm_departure_close(move->departure);
@@ -526,7 +526,7 @@ static void start(void *context, struct node_task *task)
     move->tunnels = (struct node_move_tunnels){.ready = send_guest, .context = move};
     node_task_set_work(task, move);
     os_timer_init(&move->timer, flows->pool->loop, pump, move);
-    os_timer_init(&move->keepers, flows->pool->loop, release, move);
+    os_timer_init(&move->lease_timer, flows->pool->loop, release, move);
     (void)ppn_text_copy(move->target, sizeof(move->target),
                         node_member_name(flows->pool, &granted(move)->node, scratch));
     bool released =
@@ -576,8 +576,8 @@ void node_move_out_status(const struct node_flows *flows, const struct ppn_node_
                 strcmp(node_task_kind_name(task), NODE_MOVE_KIND) == 0;
     struct move *move = open ? node_task_work(task) : NULL;
     if (move != NULL && ppn_node_id_equal(from, &granted(move)->node)) {
-        struct move_status believed = node_move_believe(flows->host, granted(move), message);
-        move_source_status(&move->core, &believed, now(move));
+        struct move_status verified = node_move_verify_status(flows->host, granted(move), message);
+        move_source_status(&move->core, &verified, now(move));
         if (!move->sending && status->layers == move->core.record.layer && status->total_bytes > 0)
             node_task_progress(task, status->done_bytes, status->total_bytes);
         pump(move);

@@ -45,7 +45,7 @@ struct node_move_question {
     node_move_answer_fn *done;
     void *context;
 
-    struct vm_fitting *fitting;
+    struct vm_compat_check *fitting;
     struct node_move_wait key;
     bool asks_live;
 
@@ -70,7 +70,7 @@ static void finish(struct node_move_question *question, const struct ppn_failure
     while (*at != question)
         at = &(*at)->next;
     *at = question->next;
-    vm_fitting_cancel(question->fitting);
+    vm_compat_check_cancel(question->fitting);
     (void)node_move_wait_cancel(&question->key);
     vm_departure_close(question->departure);
     node_move_call_cancel(&question->call);
@@ -171,7 +171,7 @@ static bool answer_again(struct node_move_question *question)
         return false;
     bool same = strcmp(node_task_kind_name(task), NODE_MOVE_KIND) == 0 &&
                 (question->asked.kind == WIRE_MOVE_FIND ||
-                 ppn_request_id_equal(node_task_vm(task), &question->asked.wish.vm)) &&
+                 ppn_request_id_equal(node_task_vm(task), &question->asked.params.vm)) &&
                 (ppn_node_id_equal(node_task_asker(task), &question->asker) ||
                  node_member_operates(question->flows->pool, &question->asker));
     answer_with_task(question, task, same ? NULL : &other);
@@ -180,15 +180,15 @@ static bool answer_again(struct node_move_question *question)
 
 /* Works like node_task_begin, for a move whose plan and grant have been checked. */
 static enum ppn_error begin_task(const struct node_flows *flows, const struct ppn_vm_grant *grant,
-                                 const struct move_wish *wish, const struct move_plan *plan,
+                                 const struct move_params *params, const struct move_plan *plan,
                                  const char *vm_name, node_task_fn *begun, void *context,
                                  struct ppn_failure *failure)
 {
     char scratch[PPN_FINGERPRINT_TEXT], text[PPN_REASON_MAX + 1];
     struct node_move_state state = {
         .grant = *grant,
-        .record = {.live = plan->way == MOVE_WAY_LIVE, .may_restart = wish->may_restart},
-        .named = !ppn_node_id_is_zero(&wish->target),
+        .record = {.live = plan->way == MOVE_WAY_LIVE, .may_restart = params->may_restart},
+        .named = !ppn_node_id_is_zero(&params->target),
         .wanted = plan->way != MOVE_WAY_STOPPED};
     (void)snprintf(text, sizeof(text), "Reserving room on %s",
                    node_member_name(flows->pool, &plan->target, scratch));
@@ -213,13 +213,13 @@ static void conclude(struct node_move_question *question)
     struct ppn_failure failure;
     if (!question->chosen || asked->kind == WIRE_MOVE_PLAN) {
         finish(question, question->chosen ? NULL : &question->refusal);
-    } else if (plan->way == MOVE_WAY_RESTART && !asked->wish.may_restart) {
+    } else if (plan->way == MOVE_WAY_RESTART && !asked->params.may_restart) {
         (void)ppn_fail(&failure, PPN_ERROR_CONFLICT,
                        "%s would be restarted, because %.140s. Agree with --restart, or "
                        "\"allow_restart\" in the API",
                        name, plan->why);
         finish(question, &failure);
-    } else if (begin_task(question->flows, &asked->grant, &asked->wish, plan, name,
+    } else if (begin_task(question->flows, &asked->grant, &asked->params, plan, name,
                           answer_with_task, question, &failure) != PPN_OK) {
         finish(question, &failure);
     }
@@ -335,7 +335,7 @@ static enum ppn_error check_vm(struct node_move_question *question, struct ppn_f
     const struct ppn_ownership_record *granted = &asked->grant.record;
     struct ppn_vm_info *info = &question->vm.info;
     question->vm.node = pool->identity.id;
-    if (!vm_host_find(question->flows->host, &asked->wish.vm, info) ||
+    if (!vm_host_find(question->flows->host, &asked->params.vm, info) ||
         info->status.state == PPN_VM_TRASHED ||
         !(ppn_node_id_equal(&question->asker, &pool->identity.id) ||
           node_vm_allows(pool, info, &question->asker)))
@@ -346,14 +346,14 @@ static enum ppn_error check_vm(struct node_move_question *question, struct ppn_f
         error = node_move_check_home(question->flows, &info->config, &question->asker, failure);
     if (error != PPN_OK)
         return error;
-    if (ppn_node_id_equal(&asked->wish.target, &pool->identity.id))
+    if (ppn_node_id_equal(&asked->params.target, &pool->identity.id))
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s is on %s already", name, pool->name);
     struct node_member required;
-    if (ppn_node_id_is_zero(&asked->wish.target) &&
+    if (ppn_node_id_is_zero(&asked->params.target) &&
         node_member_by_name(pool, info->config.demand.node, &required) &&
         !ppn_node_id_equal(&required.id, &pool->identity.id))
-        question->asked.wish.target = required.id;
-    if (ppn_node_id_is_zero(&asked->wish.target) && info->config.demand.node[0] != '\0')
+        question->asked.params.target = required.id;
+    if (ppn_node_id_is_zero(&asked->params.target) && info->config.demand.node[0] != '\0')
         return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE,
                         "%s was placed with --node, so name its new node: ppn move %s NODE", name,
                         name);
@@ -364,8 +364,8 @@ static enum ppn_error check_vm(struct node_move_question *question, struct ppn_f
         return PPN_OK;
     if (!ppn_node_id_equal(&granted->issuer, &question->asker) ||
         !ppn_request_id_equal(&granted->task, &asked->id) ||
-        !(ppn_node_id_is_zero(&asked->wish.target) ||
-          ppn_node_id_equal(&asked->wish.target, &granted->node)))
+        !(ppn_node_id_is_zero(&asked->params.target) ||
+          ppn_node_id_equal(&asked->params.target, &granted->node)))
         return ppn_fail(failure, PPN_ERROR_INVALID, "the permission is for another move");
     return node_ownership_check_grant(pool, &asked->grant, &info->config, info, failure);
 }
@@ -375,7 +375,7 @@ static enum ppn_error read_vm(struct node_move_question *question, struct ppn_fa
     const struct node_flows *flows = question->flows;
     struct vm_record *record = &question->record;
     enum ppn_error error =
-        vm_departure_open(flows->host, &question->asked.wish.vm, &question->departure, failure);
+        vm_departure_open(flows->host, &question->asked.params.vm, &question->departure, failure);
     if (error != PPN_OK)
         return error;
     struct vm_departure_status status = vm_departure_status(question->departure);
@@ -398,7 +398,7 @@ static enum ppn_error read_vm(struct node_move_question *question, struct ppn_fa
                         record->config.name);
     question->runs = status.running;
     question->offered.record = ppn_slice(question->text, strlen(question->text));
-    question->offered.named = !ppn_node_id_is_zero(&question->asked.wish.target);
+    question->offered.named = !ppn_node_id_is_zero(&question->asked.params.target);
     node_move_measure(flows, question->departure, &record->config.demand, &question->offered);
     return PPN_OK;
 }
@@ -418,7 +418,7 @@ static void make_plan(struct node_move_question *question)
     static const struct ppn_failure asked_for = {PPN_ERROR_REFUSED, "a restart was asked for"};
     const struct wire_move *asked = &question->asked;
     const struct ppn_node_id *target =
-        asked->kind == WIRE_MOVE_START ? &asked->grant.record.node : &asked->wish.target;
+        asked->kind == WIRE_MOVE_START ? &asked->grant.record.node : &asked->params.target;
     struct ppn_failure failure;
     if (check_vm(question, &failure) != PPN_OK || read_vm(question, &failure) != PPN_OK ||
         node_move_rank(question->flows, &question->record, &question->offered, target,
@@ -427,7 +427,7 @@ static void make_plan(struct node_move_question *question)
         finish(question, &failure);
     else if (question->runs && lacks_key(question))
         on_described(question, &no_key);
-    else if (question->runs && !asked->wish.restart)
+    else if (question->runs && !asked->params.restart)
         vm_departure_describe(question->departure, &question->machine, on_described, question);
     else
         on_described(question, &asked_for);

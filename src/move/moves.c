@@ -20,7 +20,7 @@ enum {
 struct request {
     struct node_moves *moves;
     struct request *next;
-    struct move_wish wish;
+    struct move_params params;
     struct ppn_request_id id;
     bool starts;
     struct node_vm vm;
@@ -66,7 +66,7 @@ static void ask(struct request *request, const struct ppn_node_id *node, struct 
     int64_t patience_s = question->kind == WIRE_MOVE_FIND ? FIND_PATIENCE_S : PLAN_PATIENCE_S;
     struct ppn_failure failure;
     question->id = request->id;
-    question->wish = request->wish;
+    question->params = request->params;
     request->asking = question->kind;
     request->asked = *node;
     request->call.done = on_answer;
@@ -105,7 +105,7 @@ static enum ppn_error check_consent(const struct request *request, const struct 
     const struct node_pool *pool = request->moves->flows->pool;
     const char *vm = request->vm.info.config.name;
     char scratch[PPN_FINGERPRINT_TEXT];
-    if (request->wish.may_rent || !ppn_node_id_is_zero(&request->wish.target) ||
+    if (request->params.may_rent || !ppn_node_id_is_zero(&request->params.target) ||
         !node_move_rents(pool, &request->vm.node, target))
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_CONFLICT,
@@ -128,7 +128,7 @@ static void ask_to_start(struct request *request, const struct ppn_node_id *targ
 static void ask_source(struct request *request)
 {
     struct wire_move question = {.kind = WIRE_MOVE_PLAN};
-    const struct ppn_node_id *target = &request->wish.target;
+    const struct ppn_node_id *target = &request->params.target;
     if (request->starts && !ppn_node_id_is_zero(target) &&
         !ppn_node_id_equal(target, &request->vm.node))
         ask_to_start(request, target);
@@ -175,7 +175,7 @@ static void begin(void *context)
 {
     struct request *request = context;
     const struct ppn_ownership_record *last =
-        node_owner_of(request->moves->flows->pool, &request->wish.vm);
+        node_owner_of(request->moves->flows->pool, &request->params.vm);
     struct wire_move question = {.kind = WIRE_MOVE_FIND};
     if (request->starts && last != NULL && ppn_request_id_equal(&last->task, &request->id))
         ask(request, &last->from, &question);
@@ -203,12 +203,12 @@ static enum ppn_error check_source(const struct node_pool *pool, const struct no
     return PPN_OK;
 }
 
-static enum ppn_error add_request(struct node_moves *moves, const struct move_wish *wish,
+static enum ppn_error add_request(struct node_moves *moves, const struct move_params *params,
                                   const struct ppn_request_id *id, node_move_fn *done,
                                   void *context, struct ppn_failure *failure)
 {
     struct node_vm vm;
-    if (node_vm_by_id(moves->flows->directory, &wish->vm, &vm) != PPN_OK)
+    if (node_vm_by_id(moves->flows->directory, &params->vm, &vm) != PPN_OK)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "there is no such VM: see ppn ps");
     enum ppn_error error = check_source(moves->flows->pool, &vm, failure);
     if (error != PPN_OK)
@@ -219,7 +219,7 @@ static enum ppn_error add_request(struct node_moves *moves, const struct move_wi
         return ppn_fail(failure, PPN_ERROR_BUSY, "too many moves are being planned; try again");
     *request = (struct request){.moves = moves,
                                 .next = moves->requests,
-                                .wish = *wish,
+                                .params = *params,
                                 .id = id != NULL ? *id : (struct ppn_request_id){{0}},
                                 .starts = id != NULL,
                                 .vm = vm,
@@ -232,17 +232,17 @@ static enum ppn_error add_request(struct node_moves *moves, const struct move_wi
     return PPN_OK;
 }
 
-enum ppn_error node_move_plan(struct node_moves *moves, const struct move_wish *wish,
+enum ppn_error node_move_plan(struct node_moves *moves, const struct move_params *params,
                               node_move_fn *done, void *context, struct ppn_failure *failure)
 {
-    return add_request(moves, wish, NULL, done, context, failure);
+    return add_request(moves, params, NULL, done, context, failure);
 }
 
-enum ppn_error node_move_start(struct node_moves *moves, const struct move_wish *wish,
+enum ppn_error node_move_start(struct node_moves *moves, const struct move_params *params,
                                const struct ppn_request_id *id, node_move_fn *done, void *context,
                                struct ppn_failure *failure)
 {
-    return add_request(moves, wish, id, done, context, failure);
+    return add_request(moves, params, id, done, context, failure);
 }
 
 void node_moves_forget(struct node_moves *moves, const void *context)

@@ -33,12 +33,12 @@ typedef void node_move_fn(void *context, const struct node_move_answer *answer,
 /* The next two ask as this node, for a VM on any node. After an error `done` is not called. */
 
 /* What the move would do, or why it cannot be done. It changes nothing. */
-enum ppn_error node_move_plan(struct node_moves *moves, const struct move_wish *wish,
+enum ppn_error node_move_plan(struct node_moves *moves, const struct move_params *params,
                               node_move_fn *done, void *context,
                               struct ppn_failure *failure) PPN_CHECK;
 /* Plans the move, and begins the task `id` at the source. CONFLICT: it needs a restart that was not
  * allowed. The same id gives the same task again, until the VM has moved once more. */
-enum ppn_error node_move_start(struct node_moves *moves, const struct move_wish *wish,
+enum ppn_error node_move_start(struct node_moves *moves, const struct move_params *params,
                                const struct ppn_request_id *id, node_move_fn *done, void *context,
                                struct ppn_failure *failure) PPN_CHECK;
 /* Whether a move between these two leads from an unrented machine to a rented one. */

@@ -9,7 +9,7 @@
 
 struct arguments {
     char node[2 * PPN_ID_SIZE + 1];
-    struct move_wish wish;
+    struct move_params params;
     struct ppn_request_id id;
     bool dry_run;
 };
@@ -26,11 +26,11 @@ static void read_move(struct api_fields *fields, void *context)
     char id[PPN_UUID_TEXT] = "";
     api_field_text(fields, "node", arguments->node, sizeof(arguments->node));
     api_field_bool(fields, "dry_run", &arguments->dry_run);
-    api_field_bool(fields, "restart", &arguments->wish.restart);
-    api_field_bool(fields, "allow_restart", &arguments->wish.may_restart);
-    api_field_bool(fields, "allow_rented", &arguments->wish.may_rent);
+    api_field_bool(fields, "restart", &arguments->params.restart);
+    api_field_bool(fields, "allow_restart", &arguments->params.may_restart);
+    api_field_bool(fields, "allow_rented", &arguments->params.may_rent);
     api_field_text(fields, "id", id, sizeof(id));
-    arguments->wish.may_restart |= arguments->wish.restart;
+    arguments->params.may_restart |= arguments->params.restart;
     if (!arguments->dry_run && ppn_request_id_parse(id, &arguments->id) != PPN_OK)
         api_fields_fail(fields, "\"id\" must be a new UUID, which names the task");
 }
@@ -91,8 +91,8 @@ static bool find(const struct node_call *call, struct node_vm *vm)
     if (!node_serve_which(call->flows, call->request, &ref, vm) ||
         (named && !node_serve_member(call->flows, call->request, &who, &target)))
         return false;
-    arguments->wish.vm = vm->info.id;
-    arguments->wish.target = target.id;
+    arguments->params.vm = vm->info.id;
+    arguments->params.target = target.id;
     return true;
 }
 
@@ -106,8 +106,8 @@ static void run_move(const struct node_call *call)
         return;
     struct waiter *waiter = malloc(sizeof(*waiter));
     if (waiter == NULL ||
-        (arguments->dry_run ? node_move_plan(moves, &arguments->wish, on_answer, waiter, &failure)
-                            : node_move_start(moves, &arguments->wish, &arguments->id, on_answer,
+        (arguments->dry_run ? node_move_plan(moves, &arguments->params, on_answer, waiter, &failure)
+                            : node_move_start(moves, &arguments->params, &arguments->id, on_answer,
                                               waiter, &failure)) != PPN_OK) {
         api_reply_failure(call->request, &failure);
         free(waiter);

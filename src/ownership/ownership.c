@@ -33,7 +33,7 @@ static enum ownership_verdict judge_by_record(const struct ownership_copy *copy)
         return OWNERSHIP_TAKEN; /* the VM has come back, in a newer copy than this one */
     if (record->ended_unix_ms != 0)
         return OWNERSHIP_UNCLAIMED; /* a backup of a deleted VM: its addresses were given up */
-    if (!ownership_terms_known(record))
+    if (!ownership_extension_known(record))
         return OWNERSHIP_TOO_NEW;
     return OWNERSHIP_MAY_RUN;
 }

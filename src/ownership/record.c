@@ -81,11 +81,11 @@ struct ppn_hash ownership_naming(const char *name, const char *group)
     return hash;
 }
 
-enum { TERM_KEY = 1, TERM_KEY_SIZE = 1 + PPN_KEY_ID_SIZE };
+enum { EXTENSION_KEY = 1, EXTENSION_KEY_SIZE = 1 + PPN_KEY_ID_SIZE };
 
-static bool has_key_term(const struct ppn_ownership_record *record)
+static bool has_key_extension(const struct ppn_ownership_record *record)
 {
-    return record->extension_size == TERM_KEY_SIZE && record->extension[0] == TERM_KEY;
+    return record->extension_size == EXTENSION_KEY_SIZE && record->extension[0] == EXTENSION_KEY;
 }
 
 void ownership_set_key_id(struct ppn_ownership_record *record,
@@ -95,22 +95,22 @@ void ownership_set_key_id(struct ppn_ownership_record *record,
     record->extension_size = 0;
     if (ppn_all_zero(key_id, PPN_KEY_ID_SIZE))
         return;
-    record->extension[0] = TERM_KEY;
+    record->extension[0] = EXTENSION_KEY;
     memcpy(record->extension + 1, key_id, PPN_KEY_ID_SIZE);
-    record->extension_size = TERM_KEY_SIZE;
+    record->extension_size = EXTENSION_KEY_SIZE;
 }
 
 void ownership_key_id(const struct ppn_ownership_record *record,
                       uint8_t key_id[static PPN_KEY_ID_SIZE])
 {
     memset(key_id, 0, PPN_KEY_ID_SIZE);
-    if (record != NULL && has_key_term(record))
+    if (record != NULL && has_key_extension(record))
         memcpy(key_id, record->extension + 1, PPN_KEY_ID_SIZE);
 }
 
-bool ownership_terms_known(const struct ppn_ownership_record *record)
+bool ownership_extension_known(const struct ppn_ownership_record *record)
 {
-    return record->extension_size == 0 || has_key_term(record);
+    return record->extension_size == 0 || has_key_extension(record);
 }
 
 bool ownership_well_formed(const struct ppn_ownership_record *record)

@@ -30,7 +30,7 @@ void ownership_set_key_id(struct ppn_ownership_record *record,
 void ownership_key_id(const struct ppn_ownership_record *record,
                       uint8_t key_id[static PPN_KEY_ID_SIZE]);
 /* Returns false if a later version of PPN wrote an extension that this one cannot obey. */
-bool ownership_terms_known(const struct ppn_ownership_record *record);
+bool ownership_extension_known(const struct ppn_ownership_record *record);
 
 /* Whether the record's fields are in range and consistent with its kind. */
 bool ownership_well_formed(const struct ppn_ownership_record *record);

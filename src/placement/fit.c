@@ -33,9 +33,9 @@ void placement_features(const struct ppn_vm_spec *spec, struct placement_request
     request->features_required |= ppn_demand_features(&spec->config.demand);
     /* The default copy is no demand: ppn run says if there is none. */
     const struct ppn_protection *protection = &spec->config.protection;
-    if (protection->copy == PPN_COPY_ANY || protection->copy_on[0] != '\0' ||
-        protection->copy_every_s != 0 || protection->restart_elsewhere)
-        request->features_required |= PPN_FEATURE_COPIES;
+    if (protection->copy == PPN_REPLICA_ANY || protection->replica_on[0] != '\0' ||
+        protection->replica_every_s != 0 || protection->restart_elsewhere)
+        request->features_required |= PPN_FEATURE_REPLICAS;
     /* An older node takes any other request, but serves the guest worse
      * (docs/reference/versions.md). */
     request->features_preferred = PPN_FEATURES_ALL;

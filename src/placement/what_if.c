@@ -131,10 +131,11 @@ static bool any_opens(const struct loss *c)
 
 /* ---- VMs ---- */
 
-static bool has_copy(const struct loss *c, const struct what_if_vm *vm)
+static bool has_replica(const struct loss *c, const struct what_if_vm *vm)
 {
-    enum ppn_copy_state state = vm->info->status.protection.copy_state;
-    return (state == PPN_COPY_CURRENT || state == PPN_COPY_BEHIND) && remains(c, vm->copy_node);
+    enum ppn_replica_state state = vm->info->status.protection.replica_state;
+    return (state == PPN_REPLICA_CURRENT || state == PPN_REPLICA_BEHIND) &&
+           remains(c, vm->replica_node);
 }
 
 static bool stays_off(const struct ppn_vm_info *info)
@@ -156,8 +157,8 @@ static uint32_t destination(const struct loss *c, const struct what_if_vm *vm)
         .arch = "", .demand = &vm->info->config.demand, .asker_rights = vm->requester_rights};
     struct placement_verdict verdict;
     uint32_t found = WHAT_IF_NOWHERE;
-    if (!request.demand->encrypted || !gets_no_key(&nodes[vm->copy_node]))
-        return vm->copy_node;
+    if (!request.demand->encrypted || !gets_no_key(&nodes[vm->replica_node]))
+        return vm->replica_node;
     for (uint32_t i = 0; i < c->pool->node_count; i++) {
         if (!remains(c, i) || gets_no_key(&nodes[i]))
             continue;
@@ -179,7 +180,7 @@ static bool has_room(const struct loss *c, const struct what_if_vm *last,
     struct placement_request request = {.arch = ""};
     node.load = &load;
     for (const struct what_if_vm *vm = c->pool->vms; vm <= last; vm++) {
-        if (vm->node != c->lost || !has_copy(c, vm) || destination(c, vm) != target ||
+        if (vm->node != c->lost || !has_replica(c, vm) || destination(c, vm) != target ||
             stays_off(vm->info))
             continue;
         request.demand = &vm->info->config.demand;
@@ -194,40 +195,40 @@ static bool has_room(const struct loss *c, const struct what_if_vm *last,
     return verdict.reason == PLACEMENT_FITS;
 }
 
-static void from_sealed_copy(const struct loss *c, const struct what_if_vm *vm, const char *age,
-                             struct what_if_effect *e)
+static void from_locked_replica(const struct loss *c, const struct what_if_vm *vm, const char *age,
+                                struct what_if_effect *e)
 {
-    bool rented = (c->pool->nodes[vm->copy_node].rights & PPN_RIGHT_RENTED) != 0;
-    e->kind = WHAT_IF_SEALED;
-    e->needs_paper = !any_opens(c);
+    bool rented = (c->pool->nodes[vm->replica_node].rights & PPN_RIGHT_RENTED) != 0;
+    e->kind = WHAT_IF_NO_KEY;
+    e->needs_recovery_phrase = !any_opens(c);
     say(e->text, "%s would survive on %s, with data %s old, but %s%s", vm->info->config.name,
         e->node, age,
         rented ? "a rented machine cannot run it: it needs a new machine of yours"
                : "could not start there: its swap is not encrypted",
-        rented && e->needs_paper ? ", and the paper" : "");
+        rented && e->needs_recovery_phrase ? ", and the paper" : "");
     if (rented)
         say(e->fix, "add a second machine of your own: sudo ppn enroll USER@HOST");
     else
         say(e->fix, "on %s: sudo ppn setup --swap encrypt", e->node);
 }
 
-static void from_copy(struct loss *c, const struct what_if_vm *vm)
+static void from_replica(struct loss *c, const struct what_if_vm *vm)
 {
     const struct ppn_protection_status *status = &vm->info->status.protection;
     const char *name = vm->info->config.name;
     char age[AGE_TEXT], why[PPN_REASON_MAX + 1];
     struct what_if_effect *e = add(c, WHAT_IF_TAKEOVER, true);
     e->vm = vm->info;
-    e->node = c->pool->nodes[vm->copy_node].name;
-    e->data_age_ms = age_of(c, status->copy_unix_ms - vm->clock_lead_ms);
+    e->node = c->pool->nodes[vm->replica_node].name;
+    e->data_age_ms = age_of(c, status->replica_unix_ms - vm->clock_lead_ms);
     (void)age_text(e->data_age_ms, age);
     uint32_t target = destination(c, vm);
     if (target == WHAT_IF_NOWHERE) {
-        from_sealed_copy(c, vm, age, e);
+        from_locked_replica(c, vm, age, e);
         return;
     }
     const char *place = c->pool->nodes[target].name;
-    e->needs_paper = vm->info->config.demand.encrypted && !has_helper(c, target);
+    e->needs_recovery_phrase = vm->info->config.demand.encrypted && !has_helper(c, target);
     if (another(c, is_operator) == NULL) {
         e->kind = WHAT_IF_NO_OPERATOR;
         say(e->text, "%s has a copy on %s, but no machine of yours would be left to start it", name,
@@ -236,24 +237,26 @@ static void from_copy(struct loss *c, const struct what_if_vm *vm)
     } else if (!stays_off(vm->info) && !has_room(c, vm, why)) {
         e->kind = WHAT_IF_NO_ROOM;
         say(e->text, "%s has a copy on %s, but could not start %s%s: %s", name, e->node,
-            target == vm->copy_node ? "there" : "on ", target == vm->copy_node ? "" : place, why);
+            target == vm->replica_node ? "there" : "on ", target == vm->replica_node ? "" : place,
+            why);
         say(e->fix, "make room on %s, or keep the copy elsewhere: ppn protect %s --on NODE", place,
             name);
     } else {
-        bool itself = status->automatic && !stays_off(vm->info) && target == vm->copy_node;
-        e->kind = itself && !e->needs_paper ? WHAT_IF_RESTARTS : WHAT_IF_TAKEOVER;
-        e->blocks = status->copy_state == PPN_COPY_BEHIND;
+        bool itself = status->automatic && !stays_off(vm->info) && target == vm->replica_node;
+        e->kind = itself && !e->needs_recovery_phrase ? WHAT_IF_RESTARTS : WHAT_IF_TAKEOVER;
+        e->blocks = status->replica_state == PPN_REPLICA_BEHIND;
         say(e->text, "%s would %s on %s %s%s%s, with data %s old", name,
             stays_off(vm->info) ? "be, stopped," : "start", place,
             itself ? "by itself" : "after ppn takeover ", itself ? "" : c->name,
-            e->needs_paper ? " once you type the paper there (ppn unlock --paper)" : "", age);
+            e->needs_recovery_phrase ? " once you type the paper there (ppn unlock --paper)" : "",
+            age);
         if (e->blocks)
             say(e->fix, "see why its copy is behind: ppn show %s", name);
     }
 }
 
-static void say_how_to_copy(const struct loss *c, const struct what_if_vm *vm,
-                            char fix[static WHAT_IF_TEXT])
+static void say_how_to_replicate(const struct loss *c, const struct what_if_vm *vm,
+                                 char fix[static WHAT_IF_TEXT])
 {
     const struct ppn_protection_status *status = &vm->info->status.protection;
     const char *name = vm->info->config.name;
@@ -264,26 +267,26 @@ static void say_how_to_copy(const struct loss *c, const struct what_if_vm *vm,
         say(fix, "add a second machine: sudo ppn enroll USER@HOST");
     else if (vm->info->partial)
         say(fix, "upgrade %s, then: ppn protect %s", c->name, name);
-    else if (status->copy_state == PPN_COPY_FIRST && status->copy_note[0] != '\0')
-        say(fix, "its first copy is held up: %s", status->copy_note);
-    else if (status->copy_state == PPN_COPY_FIRST)
+    else if (status->replica_state == PPN_REPLICA_FIRST && status->replica_note[0] != '\0')
+        say(fix, "its first copy is held up: %s", status->replica_note);
+    else if (status->replica_state == PPN_REPLICA_FIRST)
         say(fix, "wait for its first copy: ppn protect %s", name);
-    else if (status->copy_state != PPN_COPY_DAMAGED && vm->copy_node != WHAT_IF_NOWHERE &&
-             !remains(c, vm->copy_node))
-        say(fix, "switch on %s, which has its copy", status->copy_node);
-    else if (vm->info->config.protection.copy != PPN_COPY_OFF && status->copy_note[0] != '\0')
-        say(fix, "%s; see ppn protect %s", status->copy_note, name);
+    else if (status->replica_state != PPN_REPLICA_DAMAGED && vm->replica_node != WHAT_IF_NOWHERE &&
+             !remains(c, vm->replica_node))
+        say(fix, "switch on %s, which has its copy", status->replica_node);
+    else if (vm->info->config.protection.copy != PPN_REPLICA_OFF && status->replica_note[0] != '\0')
+        say(fix, "%s; see ppn protect %s", status->replica_note, name);
     else
         say(fix, "ppn protect %s", name);
 }
 
-static void without_copy(struct loss *c, const struct what_if_vm *vm)
+static void without_replica(struct loss *c, const struct what_if_vm *vm)
 {
     const struct ppn_protection_status *status = &vm->info->status.protection;
     char age[AGE_TEXT];
     struct what_if_effect *e = add(c, WHAT_IF_LOST, true);
     e->vm = vm->info;
-    say_how_to_copy(c, vm, e->fix);
+    say_how_to_replicate(c, vm, e->fix);
     if (status->backup_unix_ms == 0) {
         say(e->text, "%s would be gone", vm->info->config.name);
     } else if (vm->backup_node == c->lost) {
@@ -292,17 +295,18 @@ static void without_copy(struct loss *c, const struct what_if_vm *vm)
     } else {
         e->kind = WHAT_IF_BACKUP;
         e->data_age_ms = age_of(c, status->backup_unix_ms);
-        e->needs_paper = vm->info->config.demand.encrypted && !any_opens(c);
+        e->needs_recovery_phrase = vm->info->config.demand.encrypted && !any_opens(c);
         say(e->text, "%s would have only its backup, with data %s old%s", vm->info->config.name,
-            age_text(e->data_age_ms, age), e->needs_paper ? ", which only the paper opens" : "");
+            age_text(e->data_age_ms, age),
+            e->needs_recovery_phrase ? ", which only the paper opens" : "");
     }
 }
 
 /* Whether the VM's machine is down already, and the lost machine holds its replica. */
-static bool has_only_this_copy(const struct loss *c, const struct what_if_vm *vm)
+static bool has_only_this_replica(const struct loss *c, const struct what_if_vm *vm)
 {
     const struct placement_node *nodes = c->pool->nodes;
-    return vm->copy_node == c->lost && nodes[c->lost].state <= PLACEMENT_STATE_SUSPECT &&
+    return vm->replica_node == c->lost && nodes[c->lost].state <= PLACEMENT_STATE_SUSPECT &&
            vm->node != WHAT_IF_NOWHERE && nodes[vm->node].state > PLACEMENT_STATE_SUSPECT;
 }
 
@@ -394,14 +398,15 @@ static void judge_duties(struct loss *c)
 
 static void judge_stores(struct loss *c)
 {
-    uint32_t copies = 0, backups = 0;
+    uint32_t replicas = 0, backups = 0;
     for (uint32_t i = 0; i < c->pool->vm_count; i++) {
-        copies += c->pool->vms[i].copy_node == c->lost && !has_only_this_copy(c, &c->pool->vms[i]);
+        replicas +=
+            c->pool->vms[i].replica_node == c->lost && !has_only_this_replica(c, &c->pool->vms[i]);
         backups += c->pool->vms[i].backup_node == c->lost;
     }
-    if (copies > 0)
-        say(add(c, WHAT_IF_COPIES, false)->text,
-            "copies of other machines' VMs would be made again where there is room: %u", copies);
+    if (replicas > 0)
+        say(add(c, WHAT_IF_REPLICAS, false)->text,
+            "copies of other machines' VMs would be made again where there is room: %u", replicas);
     if (backups > 0)
         say(add(c, WHAT_IF_BACKUPS, false)->text,
             "backups would stop, because only %s reaches their place", c->name);
@@ -420,7 +425,7 @@ static void judge_keys(struct loss *c)
     if (first == NULL)
         return;
     struct what_if_effect *e = add(c, WHAT_IF_KEYS, false);
-    e->needs_paper = true;
+    e->needs_recovery_phrase = true;
     say(e->text, "no helper would be left for %s: after a reboot, %s%s would wait for the paper",
         c->pool->nodes[first->node].name, first->info->config.name,
         count > 1 ? " and other encrypted VMs" : "");
@@ -477,10 +482,10 @@ uint32_t what_if(const struct what_if_pool *pool, uint32_t lost, struct what_if_
                      .effects = effects,
                      .capacity = capacity};
     for (const struct what_if_vm *vm = pool->vms; vm < pool->vms + pool->vm_count; vm++) {
-        if (vm->node == lost && has_copy(&c, vm))
-            from_copy(&c, vm);
-        else if (vm->node == lost || has_only_this_copy(&c, vm))
-            without_copy(&c, vm);
+        if (vm->node == lost && has_replica(&c, vm))
+            from_replica(&c, vm);
+        else if (vm->node == lost || has_only_this_replica(&c, vm))
+            without_replica(&c, vm);
     }
     judge_orphans(&c);
     judge_roles(&c);

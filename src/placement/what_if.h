@@ -17,7 +17,7 @@ enum { WHAT_IF_TEXT = 320, WHAT_IF_SENTENCE = 1024 };
 struct what_if_vm {
     const struct ppn_vm_info *info;
     /* Indices of nodes, or WHAT_IF_NOWHERE. `backup_node` is the only one that reaches its backup. */
-    uint32_t node, copy_node, backup_node;
+    uint32_t node, replica_node, backup_node;
     uint32_t requester_rights;
     int64_t clock_lead_ms; /* how far a wrong clock puts the replica's time ahead */
 };
@@ -48,7 +48,7 @@ enum what_if_kind {
     WHAT_IF_TAKEOVER,
     WHAT_IF_NO_ROOM,     /* its replica cannot start where it is */
     WHAT_IF_NO_OPERATOR, /* it has a replica, but no machine is left that may take it over */
-    WHAT_IF_SEALED,      /* it has a replica, but no machine is left that may get its key */
+    WHAT_IF_NO_KEY,      /* it has a replica, but no machine is left that may get its key */
     WHAT_IF_BACKUP,
     WHAT_IF_LOST,
     /* Effects on the pool. */
@@ -57,7 +57,7 @@ enum what_if_kind {
     WHAT_IF_RELAY,
     WHAT_IF_TUNNELS,
     WHAT_IF_PORTS,
-    WHAT_IF_COPIES,
+    WHAT_IF_REPLICAS,
     WHAT_IF_BACKUPS,
     WHAT_IF_KEYS,
     WHAT_IF_KINDS
@@ -66,7 +66,7 @@ enum what_if_kind {
 struct what_if_effect {
     enum what_if_kind kind;
     bool blocks;                  /* because of this, the machine cannot be lost */
-    bool needs_paper;             /* somebody would have to type the recovery phrase */
+    bool needs_recovery_phrase;   /* somebody would have to type the recovery phrase */
     const struct ppn_vm_info *vm; /* NULL: it is about the pool */
     const char *node;             /* where its replica is, or "" */
     int64_t data_age_ms;          /* -1: no data is left, or it is about the pool */

@@ -15,19 +15,19 @@
 #include "os/os_file.h"
 #include "replica/replica_fit.h"
 #include "vm/core/vm.h"
-#include "vm/increment/vm_track.h"
+#include "vm/increment/vm_increment.h"
 #include "wire/vm.h"
 
-#define SINK      "replica"
-#define SUMS_FILE "replica-sums"
+#define CONSUMER       "replica"
+#define CHECKSUMS_FILE "replica-sums"
 
 enum {
     CHOOSE_MS = 5000,
     /* After the VM changed hands, members get this long to report an old replica. */
     TELL_PATIENCE_MS = 3000,
-    SUMS_PATIENCE_S = 60,
-    SUMS_SHARE = 512, /* a table is smaller than the disk divided by this */
-    SUMS_MIN_BYTES = 1 << 20,
+    CHECKSUMS_PATIENCE_S = 60,
+    CHECKSUMS_SHARE = 512, /* a table is smaller than the disk divided by this */
+    CHECKSUMS_MIN_BYTES = 1 << 20,
     KEY_SIZE = sizeof(NODE_FEED_KEY) - 1 + PPN_REQUEST_ID_SIZE
 };
 
@@ -119,9 +119,9 @@ static void save(struct node_feed *feed)
                                    .good = core->good,
                                    .data_unix_ms = feed->data_unix_ms,
                                    .removed = feed->removed};
-    for (uint32_t i = 0; i < core->place_count; i++)
-        if (core->places[i].used)
-            row.places[row.place_count++] = core->places[i].node;
+    for (uint32_t i = 0; i < core->peer_count; i++)
+        if (core->peers[i].used)
+            row.peers[row.peer_count++] = core->peers[i].node;
     if (wire_replica_row_encode(&row, &writer) == PPN_OK)
         feed->write = malloc(sizeof(*feed->write));
     if (feed->write == NULL) {
@@ -136,18 +136,18 @@ static void save(struct node_feed *feed)
 
 /* ---- increments ---- */
 
-static void sums_path(const struct node_feed *feed, char path[static VM_PATH_MAX + 1])
+static void checksums_path(const struct node_feed *feed, char path[static VM_PATH_MAX + 1])
 {
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(&feed->vm, id);
-    (void)!snprintf(path, VM_PATH_MAX + 1, "%s/vms/%s/" SUMS_FILE,
+    (void)!snprintf(path, VM_PATH_MAX + 1, "%s/vms/%s/" CHECKSUMS_FILE,
                     feed->flows->pool->options.state_dir, id);
 }
 
-static void remove_sums(const struct node_feed *feed)
+static void remove_checksums(const struct node_feed *feed)
 {
     char path[VM_PATH_MAX + 1];
-    sums_path(feed, path);
+    checksums_path(feed, path);
     (void)!os_file_remove(path, NULL);
 }
 
@@ -160,7 +160,7 @@ static void withdraw(struct node_feed *feed)
         node_transfer_withdraw(feed->flows->transfers, &key);
     }
     feed->offered = (struct replica_point){{0}};
-    vm_track_discard(feed->flows->host, &feed->vm, SINK);
+    vm_increment_discard(feed->flows->host, &feed->vm, CONSUMER);
 }
 
 static enum ppn_error offer(struct node_feed *feed, const struct vm_increment *increment,
@@ -196,12 +196,12 @@ static void on_taken(void *context, const struct vm_increment *increment,
     int64_t now_ms = node_replica_now_ms();
     feed->round = NULL;
     if (feed->resync)
-        remove_sums(feed);
+        remove_checksums(feed);
     if (failure != NULL) {
         fail(feed, failure);
-    } else if (increment->outcome == VM_TRACK_UNKNOWN_POINT) {
-        replica_source_needs_sums(&feed->core, now_ms);
-    } else if (increment->outcome == VM_TRACK_UNCHANGED) {
+    } else if (increment->outcome == VM_INCREMENT_UNKNOWN_POINT) {
+        replica_source_needs_checksums(&feed->core, now_ms);
+    } else if (increment->outcome == VM_INCREMENT_UNCHANGED) {
         replica_source_taken(&feed->core, &feed->base, &feed->base, now_ms);
     } else if (offer(feed, increment, &cause) != PPN_OK) {
         fail(feed, &cause);
@@ -214,23 +214,23 @@ static void on_taken(void *context, const struct vm_increment *increment,
 
 static void take(struct node_feed *feed)
 {
-    char sums[VM_PATH_MAX + 1];
+    char checksums[VM_PATH_MAX + 1];
     struct ppn_failure failure;
     feed->base = feed->core.held;
-    feed->resync = feed->core.has_sums;
-    sums_path(feed, sums);
-    struct vm_track_request request = {.vm = feed->vm,
-                                       .sink = SINK,
-                                       .kind = feed->resync     ? VM_TRACK_DIFFERENCES
-                                               : is_usual(feed) ? VM_TRACK_CHANGES
-                                                                : VM_TRACK_OVERLAY,
-                                       .point = node_replica_point_id(&feed->base),
-                                       .sums_path = feed->resync ? sums : NULL,
-                                       .while_stopping = is_usual(feed) && !has_task(feed),
-                                       .done = on_taken,
-                                       .context = feed};
+    feed->resync = feed->core.has_checksums;
+    checksums_path(feed, checksums);
+    struct vm_increment_request request = {.vm = feed->vm,
+                                           .consumer = CONSUMER,
+                                           .kind = feed->resync     ? VM_INCREMENT_DIFFERENCES
+                                                   : is_usual(feed) ? VM_INCREMENT_CHANGES
+                                                                    : VM_INCREMENT_OVERLAY,
+                                           .point = node_replica_point_id(&feed->base),
+                                           .checksums_path = feed->resync ? checksums : NULL,
+                                           .while_stopping = is_usual(feed) && !has_task(feed),
+                                           .done = on_taken,
+                                           .context = feed};
     node_replica_log_step(feed->name, "take", is_usual(feed));
-    if (vm_track_take(feed->flows->host, &request, &feed->round, &failure) != PPN_OK)
+    if (vm_increment_take(feed->flows->host, &request, &feed->round, &failure) != PPN_OK)
         on_taken(feed, NULL, &failure);
 }
 
@@ -239,7 +239,7 @@ static void on_fetched(void *context, const struct ppn_failure *failure)
     struct node_feed *feed = context;
     feed->pull = NULL;
     if (failure != NULL) {
-        remove_sums(feed);
+        remove_checksums(feed);
         fail(feed, failure);
         return;
     }
@@ -251,15 +251,15 @@ static void fetch(struct node_feed *feed, const struct ppn_vm_info *info)
 {
     char path[VM_PATH_MAX + 1];
     struct ppn_failure failure;
-    sums_path(feed, path);
-    struct node_pull_config config = {.key = node_replica_key(NODE_REPLICA_SUMS, &feed->vm, NULL),
-                                      .from = feed->core.holder,
-                                      .path = path,
-                                      .patience = ppn_seconds(SUMS_PATIENCE_S),
-                                      .max_bytes = info->config.demand.disk_bytes / SUMS_SHARE +
-                                                   SUMS_MIN_BYTES,
-                                      .context = feed,
-                                      .done = on_fetched};
+    checksums_path(feed, path);
+    struct node_pull_config config = {
+        .key = node_replica_key(NODE_REPLICA_CHECKSUMS, &feed->vm, NULL),
+        .from = feed->core.holder,
+        .path = path,
+        .patience = ppn_seconds(CHECKSUMS_PATIENCE_S),
+        .max_bytes = info->config.demand.disk_bytes / CHECKSUMS_SHARE + CHECKSUMS_MIN_BYTES,
+        .context = feed,
+        .done = on_fetched};
     node_replica_log_step(feed->name, "fetch", false);
     if (node_pull_start(feed->flows->transfers, &config, &feed->pull, &failure) != PPN_OK)
         on_fetched(feed, &failure);
@@ -271,7 +271,7 @@ static void cancel(struct node_feed *feed)
     if (feed->pull != NULL) {
         node_pull_cancel(feed->pull);
     } else if (feed->round != NULL) {
-        vm_track_cancel(feed->round);
+        vm_increment_cancel(feed->round);
         on_taken(feed, NULL, &cancelled);
     }
 }
@@ -282,7 +282,7 @@ static void confirm(struct node_feed *feed)
     int64_t lasted_ms = node_replica_now_ms() - feed->offered_ms;
     if (replica_point_is_zero(&feed->offered))
         return;
-    feed->thin = replica_line_is_thin(feed->thin, feed->offered_bytes, lasted_ms);
+    feed->slow = replica_link_is_slow(feed->slow, feed->offered_bytes, lasted_ms);
     ppn_log(is_usual(feed) ? PPN_LOG_DEBUG : PPN_LOG_INFO, "copy-updated",
             "vm=%s on=%s kind=%s bytes=%" PRIu64 " ms=%" PRId64, feed->name,
             node_member_name(feed->flows->pool, &feed->core.good, scratch),
@@ -358,9 +358,9 @@ static void choose(struct node_feed *feed, const struct ppn_vm_info *info, int64
         !node_replica_survey(feed->flows, info, &before, &survey))
         return;
     core->grace_ms = (int64_t)pool->options.copy_grace_s * 1000;
-    core->every_ms = replica_every_ms(info->config.protection.copy_every_s,
+    core->every_ms = replica_every_ms(info->config.protection.replica_every_s,
                                       survey.battery || pool->load.power == PPN_POWER_BATTERY,
-                                      survey.degraded || feed->thin);
+                                      survey.degraded || feed->slow);
     replica_choose(core, survey.candidates, survey.count, now_ms);
     free(survey.candidates);
     memcpy(feed->why_none, survey.why_none, sizeof(feed->why_none));
@@ -368,7 +368,7 @@ static void choose(struct node_feed *feed, const struct ppn_vm_info *info, int64
     feed->choose_ms = now_ms + CHOOSE_MS;
     if (ppn_node_id_equal(&before, &core->holder))
         return;
-    feed->thin = false;
+    feed->slow = false;
     feed->choose_ms = now_ms;
     ppn_log(PPN_LOG_INFO, "copy-holder", "vm=%s on=%s", feed->name,
             ppn_node_id_is_zero(&core->holder) ? "-"
@@ -408,10 +408,10 @@ static void note(const struct node_feed *feed, char text[static PPN_PROTECTION_N
 
 void node_feed_describe(const struct node_feed *feed, struct ppn_protection_status *status)
 {
-    status->copy_state = feed->shown.copy_state;
-    status->copy_unix_ms = feed->shown.copy_unix_ms;
-    memcpy(status->copy_node, feed->shown.copy_node, sizeof(status->copy_node));
-    memcpy(status->copy_note, feed->shown.copy_note, sizeof(status->copy_note));
+    status->replica_state = feed->shown.replica_state;
+    status->replica_unix_ms = feed->shown.replica_unix_ms;
+    memcpy(status->replica_node, feed->shown.replica_node, sizeof(status->replica_node));
+    memcpy(status->replica_note, feed->shown.replica_note, sizeof(status->replica_note));
 }
 
 /* Corrects for a clock that was set back since stamp(). Whole seconds keep the result steady. */
@@ -427,26 +427,26 @@ static int64_t shown_unix_ms(const struct node_feed *feed)
 static void show(struct node_feed *feed, bool wanted, int64_t now_ms)
 {
     const struct replica_source *core = &feed->core;
-    struct ppn_protection_status next = {.copy_state = replica_shown(core, now_ms)};
+    struct ppn_protection_status next = {.replica_state = replica_shown(core, now_ms)};
     bool whole = !ppn_node_id_is_zero(&core->good);
     struct node_member member;
     stamp(feed);
-    next.copy_unix_ms = whole ? shown_unix_ms(feed) : 0;
-    if (next.copy_state != PPN_COPY_NONE &&
+    next.replica_unix_ms = whole ? shown_unix_ms(feed) : 0;
+    if (next.replica_state != PPN_REPLICA_NONE &&
         node_member_by_id(feed->flows->pool, whole ? &core->good : &core->holder, &member))
-        (void)ppn_text_copy(next.copy_node, sizeof(next.copy_node), member.name);
+        (void)ppn_text_copy(next.replica_node, sizeof(next.replica_node), member.name);
     if (wanted)
-        note(feed, next.copy_note);
-    bool noted = strcmp(next.copy_note, feed->shown.copy_note) != 0;
-    bool only_time = next.copy_state == feed->shown.copy_state && !noted &&
-                     strcmp(next.copy_node, feed->shown.copy_node) == 0;
-    if (only_time && next.copy_unix_ms == feed->shown.copy_unix_ms)
+        note(feed, next.replica_note);
+    bool noted = strcmp(next.replica_note, feed->shown.replica_note) != 0;
+    bool only_time = next.replica_state == feed->shown.replica_state && !noted &&
+                     strcmp(next.replica_node, feed->shown.replica_node) == 0;
+    if (only_time && next.replica_unix_ms == feed->shown.replica_unix_ms)
         return;
-    if (noted && next.copy_note[0] != '\0')
-        ppn_log(PPN_LOG_INFO, "copy-note", "vm=%s text=\"%s\"", feed->name, next.copy_note);
+    if (noted && next.replica_note[0] != '\0')
+        ppn_log(PPN_LOG_INFO, "copy-note", "vm=%s text=\"%s\"", feed->name, next.replica_note);
     feed->shown = next;
     node_own_vms_described(feed->flows->own_vms, only_time && feed->awaited_unix_ms == 0);
-    if (next.copy_unix_ms >= feed->awaited_unix_ms)
+    if (next.replica_unix_ms >= feed->awaited_unix_ms)
         feed->awaited_unix_ms = 0;
     else if (core->phase == REPLICA_RESTING)
         feed->core.hurry = true;
@@ -465,7 +465,7 @@ static void pump(void *context)
         while ((action = replica_source_next(&feed->core, now_ms)).work != REPLICA_SOURCE_NOTHING)
             act(feed, &action, &info);
     }
-    show(feed, info.config.protection.copy != PPN_COPY_OFF, now_ms);
+    show(feed, info.config.protection.copy != PPN_REPLICA_OFF, now_ms);
 }
 
 struct node_feed *node_feed_new(const struct node_flows *flows, const struct ppn_request_id *vm,
@@ -491,10 +491,10 @@ struct node_feed *node_feed_new(const struct node_flows *flows, const struct ppn
     feed->earlier[1] = core->holder = row->holder;
     feed->stamped_ms = core->data_ms = now_ms - (age_ms > 0 ? age_ms : 0);
     feed->data_unix_ms = row->data_unix_ms;
-    for (uint32_t i = 0; i < row->place_count; i++) {
-        struct replica_place *place = replica_source_place(core, &row->places[i], true);
-        place->used = true;
-        place->whole = ppn_node_id_equal(&place->node, &row->good);
+    for (uint32_t i = 0; i < row->peer_count; i++) {
+        struct replica_peer *peer = replica_source_peer(core, &row->peers[i], true);
+        peer->used = true;
+        peer->whole = ppn_node_id_equal(&peer->node, &row->good);
     }
     return feed;
 }
@@ -503,7 +503,7 @@ void node_feed_free(struct node_feed *feed, bool forget)
 {
     uint8_t key[KEY_SIZE];
     struct store_batch batch;
-    vm_track_cancel(feed->round);
+    vm_increment_cancel(feed->round);
     node_pull_forget(feed->pull);
     withdraw(feed);
     os_defer_cancel(feed->flows->pool->loop, &feed->pump);
@@ -512,8 +512,8 @@ void node_feed_free(struct node_feed *feed, bool forget)
     if (feed->write != NULL)
         feed->write->feed = NULL;
     if (forget) {
-        remove_sums(feed);
-        vm_track_forget(feed->flows->host, &feed->vm, SINK);
+        remove_checksums(feed);
+        vm_increment_forget(feed->flows->host, &feed->vm, CONSUMER);
         store_batch_init(&batch);
         store_batch_delete(&batch, STORE_META, key_of(feed, key));
         store_commit(feed->flows->pool->store, &batch, NULL, NULL);

@@ -29,13 +29,13 @@ struct node_feed {
     int64_t changed_ms;
 
     int64_t choose_ms, first_choice_ms;
-    bool thin;
+    bool slow;
     int64_t awaited_unix_ms; /* somebody waits for data from this time; 0: nobody */
     char why_none[PPN_PROTECTION_NOTE_MAX + 1], cannot_run[PPN_PROTECTION_NOTE_MAX + 1];
     int64_t stamped_ms, data_unix_ms; /* core.data_ms, and the same by the wall clock */
     struct ppn_protection_status shown;
 
-    struct vm_track_round *round;
+    struct vm_increment_round *round;
     struct node_pull *pull;
     struct replica_point base, offered; /* points of this round; `offered` is zero without a file */
     bool resync, has_pack;

@@ -90,7 +90,7 @@ static bool review(struct node_feed *feed)
     const struct vm_record *record = vm_host_record(flows->host, &feed->vm);
     if (standing == HERE && record != NULL)
         node_feed_notice(feed, record);
-    bool wanted = standing == HERE && info.config.protection.copy != PPN_COPY_OFF;
+    bool wanted = standing == HERE && info.config.protection.copy != PPN_REPLICA_OFF;
     return wanted || !replica_source_is_empty(&feed->core);
 }
 
@@ -99,7 +99,7 @@ static void add_wanted(struct node_feeds *feeds)
     static struct ppn_vm_info infos[PPN_VMS_MAX];
     uint32_t count = vm_host_list(feeds->flows->host, infos, PPN_VMS_MAX);
     for (const struct ppn_vm_info *info = infos; info < infos + count; info++) {
-        if (info->config.protection.copy == PPN_COPY_OFF ||
+        if (info->config.protection.copy == PPN_REPLICA_OFF ||
             node_feeds_find(feeds, &info->id) != NULL || standing_of(feeds->flows, info) != HERE)
             continue;
         struct wire_replica_row row = {.epoch = ppn_vm_epoch(&info->ownership)};

@@ -204,9 +204,9 @@ static void apply(struct node_held *held)
     struct ppn_failure failure;
     int64_t age_ms = replica_padded(node_replica_now_ms() - held->core.order_data_ms);
     struct vm_replica_increment increment = {
-        .kind = is_usual(held) ? VM_INCREMENT_CHANGES
-                : held->resync ? VM_INCREMENT_RESYNC
-                               : VM_INCREMENT_FULL,
+        .kind = is_usual(held) ? VM_REPLICA_APPLY_CHANGES
+                : held->resync ? VM_REPLICA_APPLY_RESYNC
+                               : VM_REPLICA_APPLY_FULL,
         .from = node_replica_point_id(&order->base),
         .origin = {.source = held->source,
                    .epoch = order->epoch,
@@ -237,23 +237,23 @@ static void sum(struct node_held *held)
         return;
     }
     node_replica_log_step(held->name, "sums", false);
-    vm_replica_offer_sums(replica_of(held), proceed, held);
+    vm_replica_offer_checksums(replica_of(held), proceed, held);
 }
 
-static void offer_sums(struct node_held *held)
+static void offer_checksums(struct node_held *held)
 {
     char path[VM_PATH_MAX + 1];
     struct ppn_failure failure;
-    struct ppn_hash key = node_replica_key(NODE_REPLICA_SUMS, &held->vm, NULL);
-    vm_replica_path(replica_of(held), VM_REPLICA_SUMS, path);
+    struct ppn_hash key = node_replica_key(NODE_REPLICA_CHECKSUMS, &held->vm, NULL);
+    vm_replica_path(replica_of(held), VM_REPLICA_CHECKSUMS, path);
     enum ppn_error error =
         node_transfer_offer(held->flows->transfers, &key, &held->source, path, &failure);
     proceed(held, error != PPN_OK ? &failure : NULL);
 }
 
-static void withdraw_sums(const struct node_held *held)
+static void withdraw_checksums(const struct node_held *held)
 {
-    struct ppn_hash key = node_replica_key(NODE_REPLICA_SUMS, &held->vm, NULL);
+    struct ppn_hash key = node_replica_key(NODE_REPLICA_CHECKSUMS, &held->vm, NULL);
     node_transfer_withdraw(held->flows->transfers, &key);
 }
 
@@ -268,7 +268,7 @@ static bool is_encrypted(const struct node_held *held)
 enum ppn_error node_held_drop(struct node_held *held, const char *why, struct ppn_failure *failure)
 {
     struct vm_replica *replica = replica_of(held);
-    withdraw_sums(held);
+    withdraw_checksums(held);
     enum ppn_error error = PPN_OK;
     if (replica != NULL)
         error = is_encrypted(held) ? vm_replica_remove_plain(replica, failure)
@@ -300,18 +300,18 @@ static void cancel(struct node_held *held)
 
 static void begin(struct node_held *held, enum replica_holder_work work)
 {
-    static step_fn *const summing[] = {fetch_image, sum, offer_sums, NULL};
+    static step_fn *const summing[] = {fetch_image, sum, offer_checksums, NULL};
     static step_fn *const receiving[] = {fetch_image, pull_increment, pull_pack, NULL};
     static step_fn *const applying[] = {apply, NULL};
     static step_fn *const dropping[] = {drop, NULL};
-    static step_fn *const *const steps[] = {[REPLICA_HOLDER_SUM] = summing,
+    static step_fn *const *const steps[] = {[REPLICA_HOLDER_HASH] = summing,
                                             [REPLICA_HOLDER_RECEIVE] = receiving,
                                             [REPLICA_HOLDER_APPLY] = applying,
                                             [REPLICA_HOLDER_DROP] = dropping};
     if (work == REPLICA_HOLDER_CANCEL) {
         cancel(held);
     } else if (work != REPLICA_HOLDER_NOTHING) {
-        withdraw_sums(held);
+        withdraw_checksums(held);
         held->steps = steps[work];
         proceed(held, NULL);
     }
@@ -334,7 +334,7 @@ void node_held_order(struct node_held *held, const struct ppn_node_id *from,
 
 void node_held_void(struct node_held *held)
 {
-    withdraw_sums(held);
+    withdraw_checksums(held);
     begin(held, replica_holder_void(&held->core));
     os_defer(held->flows->pool->loop, &held->settled);
 }
@@ -378,7 +378,7 @@ void node_held_free(struct node_held *held)
     if (held->fetching)
         node_files_cancel(held->flows->images, held);
     vm_replicas_detach(held->store, held);
-    withdraw_sums(held);
+    withdraw_checksums(held);
     os_defer_cancel(held->flows->pool->loop, &held->settled);
     free(held);
 }

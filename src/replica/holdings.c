@@ -61,7 +61,7 @@ static enum replica_right judge(const struct node_flows *flows, const struct nod
         claim.listed_elsewhere = !claim.listed;
     }
     if (held != NULL) {
-        claim.copy_epoch = held->epoch;
+        claim.replica_epoch = held->epoch;
         claim.is_source = node_member_was(pool, member, &held->source);
     }
     if (shown != NULL && record == NULL) {
@@ -178,7 +178,7 @@ void node_holdings_order(struct node_holdings *holdings, const struct ppn_node_i
                                    .state = {.answer = REPLICA_REFUSED, .round = order->round}};
     struct ppn_failure *failure = &refusal.state.failure;
     bool asks = order->kind == REPLICA_ASK;
-    bool brings_data = order->kind == REPLICA_SUMS || order->kind == REPLICA_UPDATE;
+    bool brings_data = order->kind == REPLICA_CHECKSUMS || order->kind == REPLICA_UPDATE;
     if (asks && !read_listed(message, &shown.info))
         return;
     enum replica_right right =

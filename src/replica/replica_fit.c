@@ -52,7 +52,7 @@ static void describe(const struct ppn_vm_info *info, uint64_t image_bytes, uint3
     wish->to_run = (struct placement_request){.demand = runs,
                                               .arch = "",
                                               .asker_rights = asker_rights,
-                                              .features_required = PPN_FEATURE_COPIES};
+                                              .features_required = PPN_FEATURE_REPLICAS};
     memcpy(&wish->to_run.seed, &info->id.bytes[PPN_REQUEST_ID_SIZE - sizeof(uint64_t)],
            sizeof(uint64_t));
     wish->to_store = wish->to_run;
@@ -82,15 +82,15 @@ static bool is_too_old(const struct ppn_vm_config *config, const struct placemen
 
 static bool is_forbidden(const struct ppn_vm_config *config, const struct placement_node *node)
 {
-    return config->protection.copy == PPN_COPY_OFF ||
-           (is_rented(node) && (config->protection.copy != PPN_COPY_ANY ||
+    return config->protection.copy == PPN_REPLICA_OFF ||
+           (is_rented(node) && (config->protection.copy != PPN_REPLICA_ANY ||
                                 config->demand.private_only || config->demand.lan));
 }
 
 static bool is_other_than_named(const struct ppn_vm_config *config,
                                 const struct placement_node *node)
 {
-    const char *named = config->protection.copy_on;
+    const char *named = config->protection.replica_on;
     return named[0] != '\0' && strcmp(named, node->name) != 0;
 }
 
@@ -180,13 +180,13 @@ static void list(const struct ppn_vm_config *config, const struct wish *wish,
     }
     if (survey->why_none[0] != '\0')
         return;
-    if (config->protection.copy_on[0] == '\0')
+    if (config->protection.replica_on[0] == '\0')
         (void)snprintf(survey->why_none, sizeof(survey->why_none),
                        "the pool has no second machine; see ppn help invite");
     else
         (void)snprintf(survey->why_none, sizeof(survey->why_none),
                        "no other machine is named %s; see ppn help protect",
-                       config->protection.copy_on);
+                       config->protection.replica_on);
 }
 
 bool node_replica_survey(const struct node_flows *flows, const struct ppn_vm_info *info,
@@ -197,8 +197,8 @@ bool node_replica_survey(const struct node_flows *flows, const struct ppn_vm_inf
     struct ppn_vm_config config = info->config;
     size_t members = 0;
     /* The VM has moved to the machine that was named for its replica. */
-    if (strcmp(config.protection.copy_on, flows->pool->name) == 0)
-        config.protection.copy_on[0] = '\0';
+    if (strcmp(config.protection.replica_on, flows->pool->name) == 0)
+        config.protection.replica_on[0] = '\0';
     struct placement_node *nodes = node_placement_view(flows->pool, flows->peers, &members);
     struct placement_row *rows = calloc(members + 1, sizeof(*rows));
     struct rating *ratings = calloc(members + 1, sizeof(*ratings));

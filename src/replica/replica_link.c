@@ -43,7 +43,7 @@ struct ppn_hash node_replica_key(enum node_replica_file file, const struct ppn_r
                                  const struct replica_point *point)
 {
     static const char *const purposes[] = {"replica-increment", "replica-pack", "replica-sums"};
-    struct ppn_request_id id = file == NODE_REPLICA_SUMS ? *vm : node_replica_point_id(point);
+    struct ppn_request_id id = file == NODE_REPLICA_CHECKSUMS ? *vm : node_replica_point_id(point);
     return node_transfer_key(purposes[file], &id, 0);
 }
 

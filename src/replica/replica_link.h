@@ -17,7 +17,7 @@ void node_replica_send(const struct node_flows *flows, const struct ppn_node_id 
                        const struct wire_replica *message);
 
 /* A transfer's key is made from the point for increment and pack, and from the VM for a table. */
-enum node_replica_file { NODE_REPLICA_INCREMENT, NODE_REPLICA_PACK, NODE_REPLICA_SUMS };
+enum node_replica_file { NODE_REPLICA_INCREMENT, NODE_REPLICA_PACK, NODE_REPLICA_CHECKSUMS };
 struct ppn_hash node_replica_key(enum node_replica_file file, const struct ppn_request_id *vm,
                                  const struct replica_point *point);
 

@@ -28,18 +28,19 @@ static bool describe_held(const struct node_held *held, struct node_replica *rep
         return false;
     struct vm_replica_status status = vm_replica_status(files);
     bool has_data = status.state == VM_REPLICA_GOOD || status.state == VM_REPLICA_DAMAGED;
-    *replica = (struct node_replica){.vm = held->vm,
-                                     .name = held->name,
-                                     .record = status.record,
-                                     .source = has_data ? status.origin.source : held->source,
-                                     .epoch = has_data ? status.origin.epoch : held->epoch,
-                                     .state = status.state == VM_REPLICA_GOOD    ? PPN_COPY_CURRENT
-                                              : status.state == VM_REPLICA_EMPTY ? PPN_COPY_FIRST
-                                                                                 : PPN_COPY_DAMAGED,
-                                     .disk_bytes = held->disk_bytes,
-                                     .used_bytes = status.used_bytes,
-                                     .problem = status.problem,
-                                     .seized = held->core.seized};
+    *replica =
+        (struct node_replica){.vm = held->vm,
+                              .name = held->name,
+                              .record = status.record,
+                              .source = has_data ? status.origin.source : held->source,
+                              .epoch = has_data ? status.origin.epoch : held->epoch,
+                              .state = status.state == VM_REPLICA_GOOD    ? PPN_REPLICA_CURRENT
+                                       : status.state == VM_REPLICA_EMPTY ? PPN_REPLICA_FIRST
+                                                                          : PPN_REPLICA_DAMAGED,
+                              .disk_bytes = held->disk_bytes,
+                              .used_bytes = status.used_bytes,
+                              .problem = status.problem,
+                              .seized = held->core.seized};
     if (!has_data)
         return true;
     /* The wall clock counts too, because it may have been wrong when the daemon started. */
@@ -73,7 +74,7 @@ struct vm_replicas *node_replicas_store(const struct node_replicas *replicas)
     return replicas->holdings.store;
 }
 
-static enum ppn_error no_copy(const struct node_replicas *replicas, struct ppn_failure *failure)
+static enum ppn_error no_replica(const struct node_replicas *replicas, struct ppn_failure *failure)
 {
     return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no whole copy of that VM",
                     replicas->flows->pool->name);
@@ -90,8 +91,8 @@ enum ppn_error node_replicas_seize(struct node_replicas *replicas, const struct 
 {
     struct node_held *held = node_holdings_find(&replicas->holdings, vm);
     struct node_replica replica;
-    if (!describe_held(held, &replica) || replica.state == PPN_COPY_FIRST)
-        return no_copy(replicas, failure);
+    if (!describe_held(held, &replica) || replica.state == PPN_REPLICA_FIRST)
+        return no_replica(replicas, failure);
     if (held->core.seized)
         return being_started(held, failure);
     held->core.seized = true;
@@ -119,7 +120,7 @@ enum ppn_error node_replicas_discard(struct node_replicas *replicas,
     struct node_held *held = node_holdings_find(&replicas->holdings, vm);
     struct node_member owner;
     if (held == NULL)
-        return no_copy(replicas, failure);
+        return no_replica(replicas, failure);
     if (held->core.seized)
         return being_started(held, failure);
     if (node_holdings_owner(held, &owner) && !ppn_node_id_equal(&owner.id, &pool->identity.id) &&
@@ -159,7 +160,7 @@ const struct ppn_node_id *node_replicas_earlier(const struct node_replicas *repl
 void node_replicas_mark(const struct node_replicas *replicas, struct ppn_vm_info *info)
 {
     const struct node_feed *feed = node_feeds_find(&replicas->feeds, &info->id);
-    if (feed != NULL && info->config.protection.copy != PPN_COPY_OFF &&
+    if (feed != NULL && info->config.protection.copy != PPN_REPLICA_OFF &&
         info->status.state != PPN_VM_TRASHED && feed->core.epoch == ppn_vm_epoch(&info->ownership))
         node_feed_describe(feed, &info->status.protection);
 }
@@ -178,7 +179,7 @@ int64_t node_replicas_hurry(struct node_replicas *replicas, const struct ppn_req
 static const char *obstacle(const struct node_feed *feed, const struct ppn_node_id *member)
 {
     const struct replica_source *core = &feed->core;
-    const char *note = feed->shown.copy_note;
+    const char *note = feed->shown.replica_note;
     if (!node_member_may_hear(feed->flows->pool, member))
         return "that machine does not answer";
     if (ppn_node_id_equal(member, &core->good) && !ppn_node_id_equal(member, &core->holder))
@@ -209,7 +210,7 @@ bool node_replicas_await(struct node_replicas *replicas, const struct ppn_reques
     const char *on = node_member_name(replicas->flows->pool, member, scratch);
     const struct vm_record *record = vm_host_record(replicas->flows->host, vm);
     struct ppn_failure told;
-    if (feed->removed || record == NULL || record->config.protection.copy == PPN_COPY_OFF)
+    if (feed->removed || record == NULL || record->config.protection.copy == PPN_REPLICA_OFF)
         (void)ppn_fail(&told, PPN_ERROR_TIMEOUT,
                        "%s still has a copy of %s, which a takeover could start (%.100s). It is "
                        "deleted as soon as possible.",

@@ -29,7 +29,7 @@ struct node_replica {
     const struct vm_record *record; /* as the source sent it, or NULL before the first one */
     struct ppn_node_id source;      /* the node that owned the VM at `epoch` */
     uint64_t epoch;
-    enum ppn_copy_state state; /* FIRST, CURRENT or DAMAGED */
+    enum ppn_replica_state state; /* FIRST, CURRENT or DAMAGED */
     /* The replica has all that the guest wrote before this time. Both are 0 for FIRST. The age is
      * counted by this machine's own clock, and may be too high, but never too low. */
     int64_t data_unix_ms, age_ms;
@@ -74,7 +74,7 @@ const struct ppn_node_id *node_replicas_earlier(const struct node_replicas *repl
 /* Fills the fields `copy_*` of info->status.protection, as node_own_vms_list does. */
 void node_replicas_mark(const struct node_replicas *replicas, struct ppn_vm_info *info);
 /* Begins a round now, for a person who waits or before a planned shutdown. Returns the time that
- * copy_unix_ms will have reached when the round has ended. */
+ * replica_unix_ms will have reached when the round has ended. */
 int64_t node_replicas_hurry(struct node_replicas *replicas, const struct ppn_request_id *vm);
 
 enum {

@@ -113,7 +113,7 @@ void node_serve_replicated(const struct node_flows *flows, struct api_request *r
     api_request_watch(request, &(struct api_watch){.context = waiting, .gone = on_gone});
     if (ppn_node_id_equal(&vm->node, &flows->pool->identity.id))
         look(waiting);
-    else if (vm->info.config.protection.copy != PPN_COPY_OFF)
+    else if (vm->info.config.protection.copy != PPN_REPLICA_OFF)
         ask(waiting, &vm->node);
     else
         reply(waiting);

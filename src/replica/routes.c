@@ -28,7 +28,7 @@ static void read_protect(struct api_fields *fields, void *context)
 static enum ppn_error check_holder(const struct node_pool *pool, const struct ppn_vm_config *next,
                                    struct ppn_failure *failure)
 {
-    const char *name = next->protection.copy_on;
+    const char *name = next->protection.replica_on;
     struct node_member member;
     if (!node_member_by_name(pool, name, &member))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "there is no node %s; see ppn nodes", name);
@@ -36,13 +36,14 @@ static enum ppn_error check_holder(const struct node_pool *pool, const struct pp
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "it runs on %s, and its copy needs another machine", name);
     bool encrypted = next->demand.encrypted;
-    if ((member.rights & PPN_RIGHT_RENTED) != 0 && next->protection.copy != PPN_COPY_ANY)
+    if ((member.rights & PPN_RIGHT_RENTED) != 0 && next->protection.copy != PPN_REPLICA_ANY)
         return ppn_fail(failure, PPN_ERROR_REFUSED,
                         "%s is rented, %s the copy; if you accept that, add --allow-rented", name,
                         encrypted ? "though its provider could not read"
                                   : "so its provider could read");
-    return node_check_features(
-        pool, &member.id, PPN_FEATURE_COPIES | (encrypted ? PPN_FEATURE_ENCRYPTION : 0u), failure);
+    return node_check_features(pool, &member.id,
+                               PPN_FEATURE_REPLICAS | (encrypted ? PPN_FEATURE_ENCRYPTION : 0u),
+                               failure);
 }
 
 static enum ppn_error settle(const struct node_call *call, struct ppn_vm_config *next,
@@ -51,17 +52,18 @@ static enum ppn_error settle(const struct node_call *call, struct ppn_vm_config 
     struct ppn_vm_change change = *(const struct ppn_vm_change *)call->arguments;
     uint64_t rule = ppn_vm_field_bit("copy");
     bool names = (change.fields & ppn_vm_field_bit("copy_on")) != 0;
-    if ((change.fields & rule) == 0 && next->protection.copy == PPN_COPY_OFF) {
+    if ((change.fields & rule) == 0 && next->protection.copy == PPN_REPLICA_OFF) {
         change.fields |= rule;
-        change.to.protection.copy =
-            next->demand.encrypted && !next->demand.private_only ? PPN_COPY_ANY : PPN_COPY_OWN;
+        change.to.protection.copy = next->demand.encrypted && !next->demand.private_only
+                                        ? PPN_REPLICA_ANY
+                                        : PPN_REPLICA_OWN;
     }
     if (ppn_vm_config_change(next, &change, failure) != PPN_OK)
         return failure->code;
-    if (change.to.protection.copy == PPN_COPY_ANY && next->demand.private_only)
+    if (change.to.protection.copy == PPN_REPLICA_ANY && next->demand.private_only)
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "it is private, so no rented machine gets its data; see ppn help change");
-    return names && next->protection.copy_on[0] != '\0'
+    return names && next->protection.replica_on[0] != '\0'
                ? check_holder(call->flows->pool, next, failure)
                : PPN_OK;
 }
@@ -88,7 +90,7 @@ static void protect(const struct node_call *call)
 
 const struct node_action node_action_protect = {
     .route = {.method = API_POST, .path = "vms/*/protect"},
-    .feature = PPN_FEATURE_COPIES,
+    .feature = PPN_FEATURE_REPLICAS,
     .arguments_size = sizeof(struct ppn_vm_change),
     .read = read_protect,
     .run = protect,
@@ -103,7 +105,7 @@ static void update(const struct node_call *call)
         node_serve_replicated(call->flows, call->request, &call->vm, json_pack("{sb}", "ok", true));
         return;
     }
-    if (info->config.protection.copy == PPN_COPY_OFF) {
+    if (info->config.protection.copy == PPN_REPLICA_OFF) {
         api_reply_error(call->request, PPN_ERROR_CONFLICT, "VM %s has no copy; run: ppn protect %s",
                         info->config.name, info->config.name);
         return;
@@ -114,7 +116,7 @@ static void update(const struct node_call *call)
 
 const struct node_action node_action_copy_update = {
     .route = {.method = API_POST, .path = "vms/*/copy", .query = "wait"},
-    .feature = PPN_FEATURE_COPIES,
+    .feature = PPN_FEATURE_REPLICAS,
     .while_held = true,
     .run = update,
 };
@@ -136,7 +138,7 @@ static bool is_for_this_node(const struct node_call *call)
             return false;
         if (ppn_node_id_equal(&member.id, &pool->identity.id))
             return true;
-        if (node_check_features(pool, &member.id, PPN_FEATURE_COPIES, &failure) == PPN_OK) {
+        if (node_check_features(pool, &member.id, PPN_FEATURE_REPLICAS, &failure) == PPN_OK) {
             node_remote_forward(call->flows->remote, call->request, &member.id);
             return false;
         }
@@ -157,7 +159,7 @@ static bool may_see(const struct node_call *call, const struct node_replica *rep
            node_member_was(pool, &call->asker, ppn_vm_requester(&replica->record->ownership));
 }
 
-static json_t *copy_json(const struct node_pool *pool, const struct node_replica *replica)
+static json_t *replica_json(const struct node_pool *pool, const struct node_replica *replica)
 {
     const struct ppn_field *state = ppn_field_by_key(&ppn_vm_status_fields, "copy_state");
     const struct ppn_demand *demand =
@@ -188,7 +190,7 @@ static void list(const struct node_call *call)
     json_t *copies = json_array();
     while (copies != NULL && node_replicas_next(call->flows->replicas, &cursor, &replica)) {
         if (may_see(call, &replica) &&
-            json_array_append_new(copies, copy_json(pool, &replica)) != 0) {
+            json_array_append_new(copies, replica_json(pool, &replica)) != 0) {
             json_decref(copies);
             copies = NULL;
         }

@@ -8,7 +8,7 @@ list(REMOVE_ITEM shell ${pure_net} ${CMAKE_CURRENT_SOURCE_DIR}/guest/freeze_main
 list(FILTER shell EXCLUDE REGEX "/vm_sums_(main|chain)\\.c$")
 ppn_library(vm_shell SOURCES ${shell}
     LINK ppn_vm ppn_vm_json ppn_vm_key ppn_image ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
-ppn_starts_helpers(disk/vm_img.c guest/vm_freeze.c host/vm_fence.c increment/vm_sums_run.c)
+ppn_starts_helpers(disk/vm_img.c guest/vm_freeze.c host/vm_fence.c increment/vm_checksums_run.c)
 
 add_executable(ppn-freeze guest/freeze_main.c guest/vm_agent.c)
 target_link_libraries(ppn-freeze PRIVATE ppn_os PkgConfig::JANSSON)
@@ -23,7 +23,7 @@ install(TARGETS ppn-fence RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
 pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp)
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 ppn_library(vm_chain SOURCES increment/vm_sums_chain.c LINK ppn_base PkgConfig::ZLIB)
-add_executable(ppn-sums increment/vm_sums_main.c increment/vm_sums.c ../unpack/confine.c)
+add_executable(ppn-sums increment/vm_sums_main.c increment/vm_checksums.c ../unpack/confine.c)
 target_link_libraries(ppn-sums PRIVATE ppn_vm_chain ppn_os ppn_os_sha256 PkgConfig::SECCOMP PkgConfig::SODIUM ${CMAKE_DL_LIBS})
 set_target_properties(ppn-sums PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-sums RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)

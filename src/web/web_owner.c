@@ -137,7 +137,7 @@ static void say_ssh(const struct web_server *server)
                   server->port, server->port, server->gate.accounts[0].visitor.name, host);
 }
 
-static void welcome(struct owner *owner)
+static void print_first_link(struct owner *owner)
 {
     struct web_secret local_code = print_link(owner);
     bool desktop = !is_set("SSH_CONNECTION") && (is_set("DISPLAY") || is_set("WAYLAND_DISPLAY"));
@@ -202,7 +202,7 @@ enum ppn_error web_owner_serve(struct web_server *server, const struct web_owner
     os_io_init(&owner.input, server->loop, STDIN_FILENO, on_input, &owner);
     os_timer_init(&owner.background, server->loop, watch_input, &owner);
     watch_input(&owner);
-    welcome(&owner);
+    print_first_link(&owner);
     os_loop_run(server->loop);
     os_io_stop(&owner.input);
     os_timer_stop(&owner.background);

@@ -15,7 +15,7 @@
 #include "os/os_process.h"
 #include "web/web_command.h"
 
-enum { SAID_MAX = 4096, EXIT_PROBLEMS = 8 /* of ppn doctor, which has done its work */ };
+enum { STDERR_MAX = 4096, EXIT_PROBLEMS = 8 /* of ppn doctor, which has done its work */ };
 
 void web_ppn_tell(json_t *line)
 {
@@ -102,13 +102,13 @@ static void write_line(struct ppn_writer *writer, const char *line, const char *
 }
 
 /* Reads the end of ppn's stderr, without hints for a terminal. True: it asks for --yes. */
-static bool read_said(int fd, const char *file_name, char said[static SAID_MAX + 1])
+static bool read_stderr(int fd, const char *file_name, char said[static STDERR_MAX + 1])
 {
-    char text[SAID_MAX + 1] = "", *rest = NULL;
-    struct ppn_writer writer = ppn_writer(said, SAID_MAX);
+    char text[STDERR_MAX + 1] = "", *rest = NULL;
+    struct ppn_writer writer = ppn_writer(said, STDERR_MAX);
     off_t size = lseek(fd, 0, SEEK_END);
     bool asks = false;
-    if (pread(fd, text, SAID_MAX, size > SAID_MAX ? size - SAID_MAX : 0) < 0)
+    if (pread(fd, text, STDERR_MAX, size > STDERR_MAX ? size - STDERR_MAX : 0) < 0)
         text[0] = '\0';
     for (char *line = strtok_r(text, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
@@ -126,8 +126,8 @@ static json_t *conclude(int status, json_t *last, int errors, const char *file_n
     /* By the exit codes of ppn(1). */
     static const char *const codes[] = {"io",      "io",        "invalid", "unreachable",
                                         "refused", "not_found", "timeout", "unsupported"};
-    char said[SAID_MAX + 1];
-    bool asks = read_said(errors, file_name, said);
+    char said[STDERR_MAX + 1];
+    bool asks = read_stderr(errors, file_name, said);
     size_t code = WIFEXITED(status) ? (size_t)WEXITSTATUS(status) : SIZE_MAX;
     if (code == EXIT_SUCCESS || code == EXIT_PROBLEMS)
         return web_ppn_done(json_incref(last), said);

@@ -32,39 +32,39 @@ static void share_fields(struct wire_codec *c, struct keys_share *share)
 }
 
 /* These fields are signed, so no later version can append one. */
-static void terms_fields(struct wire_codec *c, struct keys_terms *terms)
+static void terms_fields(struct wire_codec *c, struct keys_settings *settings)
 {
     wire_tuple(c, 6);
-    wire_u64(c, &terms->revision);
-    wire_bytes(c, terms->pool.box, KEYS_SIZE);
-    wire_bytes(c, terms->pool.sign, KEYS_SIZE);
-    wire_bool(c, &terms->by_default);
-    wire_list(c, &terms->named_count, KEYS_NAMED_MAX);
-    for (uint32_t i = 0; i < terms->named_count; i++)
-        BYTES(c, terms->named[i]);
+    wire_u64(c, &settings->revision);
+    wire_bytes(c, settings->pool.box, KEYS_SIZE);
+    wire_bytes(c, settings->pool.sign, KEYS_SIZE);
+    wire_bool(c, &settings->by_default);
+    wire_list(c, &settings->named_count, KEYS_NAMED_MAX);
+    for (uint32_t i = 0; i < settings->named_count; i++)
+        BYTES(c, settings->named[i]);
     wire_end(c);
-    BYTES(c, terms->signature);
+    BYTES(c, settings->signature);
     wire_end(c);
 }
 
-static void news_fields(struct wire_codec *c, struct keys_news *news)
+static void news_fields(struct wire_codec *c, struct keys_status *status)
 {
     wire_array(c, 7);
-    terms_fields(c, &news->terms);
-    wire_u64(c, &news->visit);
-    BYTES(c, news->pass);
-    BYTES(c, news->release);
-    BYTES(c, news->earlier);
-    wire_list(c, &news->has_count, KEYS_MEMBERS_MAX);
-    for (uint32_t i = 0; i < news->has_count; i++)
-        wire_u64(c, &news->has[i]);
+    terms_fields(c, &status->settings);
+    wire_u64(c, &status->session);
+    BYTES(c, status->pass);
+    BYTES(c, status->release);
+    BYTES(c, status->earlier);
+    wire_list(c, &status->has_count, KEYS_MEMBERS_MAX);
+    for (uint32_t i = 0; i < status->has_count; i++)
+        wire_u64(c, &status->has[i]);
     wire_end(c);
-    wire_list(c, &news->verdict_count, KEYS_MEMBERS_MAX);
-    for (uint32_t i = 0; i < news->verdict_count; i++) {
+    wire_list(c, &status->verdict_count, KEYS_MEMBERS_MAX);
+    for (uint32_t i = 0; i < status->verdict_count; i++) {
         wire_array(c, 3);
-        BYTES(c, news->verdicts[i].member);
-        wire_u64(c, &news->verdicts[i].visit);
-        wire_bool(c, &news->verdicts[i].home);
+        BYTES(c, status->verdicts[i].member);
+        wire_u64(c, &status->verdicts[i].session);
+        wire_bool(c, &status->verdicts[i].home);
         wire_end(c);
     }
     wire_end(c);
@@ -74,18 +74,18 @@ static void news_fields(struct wire_codec *c, struct keys_news *news)
 static void message_fields(struct wire_codec *c, struct keys_message *message)
 {
     wire_message(c, KEYS_MAJOR, 9);
-    news_fields(c, &message->news);
-    wire_range(c, &message->visit_ms, 0, KEYS_VISIT_MS_MAX);
-    wire_range(c, &message->print, 0, KEYS_PRINT_MAX);
+    news_fields(c, &message->status);
+    wire_range(c, &message->session_ms, 0, KEYS_SESSION_MS_MAX);
+    wire_range(c, &message->print, 0, KEYS_FINGERPRINT_MAX);
     BYTES(c, message->ask_key);
     BYTES(c, message->ask);
     BYTES(c, message->answered);
     BYTES(c, message->answer);
-    wire_list(c, &message->gift_count, KEYS_MEMBERS_MAX);
-    for (uint32_t i = 0; i < message->gift_count; i++) {
+    wire_list(c, &message->sent_count, KEYS_MEMBERS_MAX);
+    for (uint32_t i = 0; i < message->sent_count; i++) {
         wire_array(c, 2);
-        BYTES(c, message->gifts[i].helper);
-        share_fields(c, &message->gifts[i].share);
+        BYTES(c, message->sent_shares[i].helper);
+        share_fields(c, &message->sent_shares[i].share);
         wire_end(c);
     }
     wire_end(c);
@@ -107,7 +107,7 @@ enum ppn_error wire_keys_decode(struct ppn_slice bytes, struct keys_message *mes
     return wire_finish(&c);
 }
 
-static void kept_fields(struct wire_codec *c, struct keys_kept *kept)
+static void kept_fields(struct wire_codec *c, struct keys_stored_member *kept)
 {
     wire_array(c, 10);
     BYTES(c, kept->id);
@@ -115,8 +115,8 @@ static void kept_fields(struct wire_codec *c, struct keys_kept *kept)
     wire_bool(c, &kept->rented);
     wire_bool(c, &kept->met);
     wire_bytes(c, kept->address, sizeof(kept->address));
-    wire_range(c, &kept->print, 0, KEYS_PRINT_MAX);
-    wire_range(c, &kept->wrong_print, 0, KEYS_PRINT_MAX);
+    wire_range(c, &kept->print, 0, KEYS_FINGERPRINT_MAX);
+    wire_range(c, &kept->wrong_print, 0, KEYS_FINGERPRINT_MAX);
     wire_range(c, &kept->wrong_count, 0, KEYS_GUESSES_MAX);
     BYTES(c, kept->release);
     share_fields(c, &kept->share);
@@ -129,7 +129,7 @@ static void stored_fields(struct wire_codec *c, struct keys_stored *stored)
     BYTES(c, stored->network);
     BYTES(c, stored->self);
     BYTES(c, stored->first);
-    terms_fields(c, &stored->terms);
+    terms_fields(c, &stored->settings);
     BYTES(c, stored->release);
     BYTES(c, stored->earlier);
     wire_bool(c, &stored->used);

@@ -119,7 +119,7 @@ static void exchange_fields(struct wire_codec *c, struct wire_peer_frame *frame)
         wire_bin(c, &frame->images, 1, WIRE_IMAGE_LIST_MAX);
         return;
     case WIRE_PEER_FIGURES:
-        wire_bin(c, &frame->figures, 1, WIRE_OPAQUE_MAX);
+        wire_bin(c, &frame->metrics, 1, WIRE_OPAQUE_MAX);
         return;
     case WIRE_PEER_IMAGE_WANT:
         wire_bytes(c, frame->image_want.hash.bytes, PPN_HASH_SIZE);

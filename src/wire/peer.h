@@ -229,7 +229,7 @@ struct wire_peer_frame {
         struct ppn_slice alerts; /* monitor/core/alert_codec.h */
         struct ppn_slice lease;  /* failover/core/lease_codec.h */
         struct ppn_slice replica; /* replica/core/replica_codec.h */
-        struct ppn_slice figures; /* monitor/core/figures_codec.h */
+        struct ppn_slice metrics; /* monitor/core/metrics_codec.h */
         struct ppn_slice keys;    /* wire/keys.h */
         struct wire_join_note join;
         struct wire_transfer transfer;

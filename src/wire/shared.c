@@ -125,7 +125,7 @@ struct wire_shared_mark wire_shared_mark(const struct wire_shared *record)
     return mark;
 }
 
-bool wire_shared_is_news(const struct wire_shared_mark *mark, struct ppn_slice marks)
+bool wire_shared_is_newer(const struct wire_shared_mark *mark, struct ppn_slice marks)
 {
     for (size_t at = 0; at < marks.size; at += WIRE_SHARED_MARK_SIZE) {
         if (memcmp(mark->bytes, marks.data + at, PART_SIZE) == 0)

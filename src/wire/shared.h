@@ -50,7 +50,7 @@ struct wire_shared_mark {
 
 struct wire_shared_mark wire_shared_mark(const struct wire_shared *record);
 /* Whether `marks` has only a lower mark for this name, or none. */
-bool wire_shared_is_news(const struct wire_shared_mark *mark, struct ppn_slice marks);
+bool wire_shared_is_newer(const struct wire_shared_mark *mark, struct ppn_slice marks);
 
 struct wire_shared_summary {
     struct ppn_slice marks; /* back to back; borrowed */

@@ -29,7 +29,7 @@ static bool all_is_well(const void *context, const struct alert_key *key)
 static void fuzz_frame(struct ppn_slice input)
 {
     static struct alert_ledger ledger;
-    static struct alert_teller teller;
+    static struct alert_notifier notifier;
     static uint8_t bytes[WIRE_ALERT_MAX];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     struct alert_view view = {.wall = {1700000000000}, .is_well = all_is_well};
@@ -39,21 +39,21 @@ static void fuzz_frame(struct ppn_slice input)
         return;
     PPN_ASSERT(wire_alert_encode(&alert, &ledger, ledger.count, &writer) == PPN_OK);
     PPN_ASSERT(wire_alert_decode(ppn_written(&writer), &alert, &ledger) == PPN_OK);
-    memset(&teller, 0, offsetof(struct alert_teller, ledger.entries));
-    alert_teller_init(&teller, &(struct ppn_node_id){{1}}, ALERT_SILENT_DEFAULT_S, view.now);
+    memset(&notifier, 0, offsetof(struct alert_notifier, ledger.entries));
+    alert_notifier_init(&notifier, &(struct ppn_node_id){{1}}, ALERT_SILENT_DEFAULT_S, view.now);
     if (alert.has_ledger)
-        (void)alert_ledger_merge(&teller.ledger, &ledger, true, view.wall);
+        (void)alert_ledger_merge(&notifier.ledger, &ledger, true, view.wall);
     for (int day = 0; day < 3; day++) {
-        (void)alert_teller_step(&teller, &view);
+        (void)alert_notifier_step(&notifier, &view);
         view.now = ppn_after(view.now, ppn_seconds(ALERT_EVENT_S));
     }
-    if (teller.phase != ALERT_SENDING)
+    if (notifier.phase != ALERT_SENDING)
         return;
-    alert_message_of(&teller, "pool", "node", &message);
+    alert_message_of(&notifier, "pool", "node", &message);
     assert_one_line(message.subject);
-    alert_teller_sent(&teller, "node", "", view.now, view.wall);
-    (void)alert_teller_step(&teller, &view);
-    PPN_ASSERT(teller.news_count == 0);
+    alert_notifier_sent(&notifier, "node", "", view.now, view.wall);
+    (void)alert_notifier_step(&notifier, &view);
+    PPN_ASSERT(notifier.news_count == 0);
 }
 
 static void fuzz_json(struct ppn_slice input)

@@ -4,14 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/restic/restic_error.h"
 #include "backup/restic/restic_pieces.h"
 #include "backup/restic/restic_snapshot.h"
-#include "backup/restic/restic_trouble.h"
 #include "fuzz.h"
 
 static void read_json(const char *text)
 {
-    static struct restic_place place, place_again;
+    static struct restic_repository repo, place_again;
     struct restic_snapshot snapshot, again;
     json_t *object = json_loads(text, 0, NULL);
     if (restic_snapshot_read(object, &snapshot)) {
@@ -20,10 +20,10 @@ static void read_json(const char *text)
                    again.unix_ms == snapshot.unix_ms);
         json_decref(written);
     }
-    if (restic_place_read(object, &place)) {
-        json_t *written = restic_place_json(&place);
-        PPN_ASSERT(restic_place_read(written, &place_again) &&
-                   strcmp(place.password, place_again.password) == 0);
+    if (restic_repository_read(object, &repo)) {
+        json_t *written = restic_repository_json(&repo);
+        PPN_ASSERT(restic_repository_read(written, &place_again) &&
+                   strcmp(repo.password, place_again.password) == 0);
         json_decref(written);
     }
     json_decref(object);
@@ -31,19 +31,19 @@ static void read_json(const char *text)
 
 static void explain(const char *text)
 {
-    static const struct restic_place place = {.password = "hunter2"};
+    static const struct restic_repository repo = {.password = "hunter2"};
     struct ppn_failure failure;
     char words[RESTIC_WORDS_MAX + 1];
-    (void)restic_trouble_is_final(&place, ppn_slice(text, strlen(text)), false);
-    PPN_ASSERT(restic_trouble_explain(&(struct restic_said){&place, "n", text, "", text}, words,
-                                      &failure) != PPN_OK);
+    (void)restic_error_is_final(&repo, ppn_slice(text, strlen(text)), false);
+    PPN_ASSERT(restic_error_explain(&(struct restic_output){&repo, "n", text, "", text}, words,
+                                    &failure) != PPN_OK);
     PPN_ASSERT(strstr(failure.text, "hunter2") == NULL && strchr(failure.text, '\n') == NULL);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct restic_location location, again;
-    struct vm_sum sum;
+    struct vm_checksum sum;
     uint32_t number;
     char *text = strndup((const char *)data, size);
     if (restic_location_parse(text, "here", &location, NULL) == PPN_OK) {

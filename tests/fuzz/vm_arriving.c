@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "base/vm_small.h"
+#include "base/vm_firmware_state.h"
 #include "fuzz.h"
 #include "vm/core/vm_machine.h"
 #include "vm/disk/vm_layer.h"
@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct ppn_slice content;
     if (vm_pack_find(input, "record.json", &content))
         PPN_ASSERT(content.data > data && content.data + content.size < data + size);
-    PPN_ASSERT(vm_small_size(VM_SMALL_TPM, input) <= size);
+    PPN_ASSERT(vm_firmware_state_size(VM_FIRMWARE_STATE_TPM, input) <= size);
     (void)!vm_layer_check(input, &disk_bytes, NULL);
     return 0;
 }

@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "fuzz.h"
-#include "vm/increment/vm_track_bitmaps.h"
-#include "vm/increment/vm_track_file.h"
+#include "vm/increment/vm_increment_bitmaps.h"
+#include "vm/increment/vm_increment_file.h"
 
 /* The input is the start of each cluster of a file, so that a short one has tables. */
 enum { CLUSTER = 4096, PIECE = 128 };
@@ -39,7 +39,7 @@ static void as_file(const uint8_t *data, size_t size)
 static void as_node(const uint8_t *data, size_t size)
 {
     static const struct ppn_request_id point;
-    struct vm_bitmap_key key = {1, "copy", &point, VM_TRACK_BLOCK_MIN};
+    struct vm_bitmap_key key = {1, "copy", &point, VM_INCREMENT_BLOCK_MIN};
     json_t *node = json_loadb((const char *)data, size, JSON_ALLOW_NUL, NULL);
     const char *stale = vm_bitmap_stale(node, &key);
     PPN_ASSERT(!stale || vm_bitmap_named(node, stale));

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "fuzz.h"
-#include "vm/increment/vm_sums.h"
+#include "vm/increment/vm_checksums.h"
 #include "vm/increment/vm_sums_chain.h"
 #include "vm/replica/vm_replica_facts.h"
 #include "vm/replica/vm_replica_pack.h"
@@ -56,14 +56,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct vm_replica_pack pack;
     struct ppn_slice input = ppn_slice(data, size);
-    uint8_t header[VM_SUMS_HEADER];
+    uint8_t header[VM_CHECKSUMS_HEADER];
     uint32_t bits = 0;
     disk(input);
     state(input);
     if (!vm_replica_pack_parse(input, &id, &pack, NULL))
         PPN_ASSERT(pack.seed.data > data && pack.seed.data + pack.seed.size < data + size);
-    if (!vm_sums_header_parse(input, &bits)) {
-        vm_sums_header(bits, header);
+    if (!vm_checksums_header_parse(input, &bits)) {
+        vm_checksums_header(bits, header);
         PPN_ASSERT(memcmp(header, data, sizeof(header)) == 0);
     }
     return 0;

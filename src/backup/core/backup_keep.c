@@ -158,8 +158,8 @@ static bool jumps(const struct backup_retention *retention, const struct backup_
 }
 
 /* Returns the first backup after the oldest recent clock jump, or `count` if there was none. */
-static size_t first_on_trial(const struct backup_retention *retention,
-                             const struct backup_item *items, size_t count)
+static size_t first_after_jump(const struct backup_retention *retention,
+                               const struct backup_item *items, size_t count)
 {
     const struct backup_item *newest = &items[count - 1];
     size_t first = count;
@@ -176,7 +176,7 @@ static size_t first_on_trial(const struct backup_retention *retention,
 /* Of two dates in the wrong order both are doubted, unless one of them is plainly the wrong one. */
 static void doubt(const struct backup_retention *retention, struct backup_item *items, size_t count)
 {
-    size_t first = first_on_trial(retention, items, count);
+    size_t first = first_after_jump(retention, items, count);
     int64_t newest_ms = items[count - 1].unix_ms, latest_ms = 0, earliest_ms = newest_ms;
     /* Dates after this limit are plainly wrong. A doubted newest date must not lower the limit. */
     int64_t limit_ms = newest_ms;

@@ -122,8 +122,8 @@ bool backup_overdue(const struct backup_plan *plan, struct backup_clock now, int
            slot_of(plan, plan->every_s, now, now.unix_ms);
 }
 
-enum backup_urge backup_proof_due(const struct backup_plan *plan, struct backup_clock now,
-                                  const struct backup_proof_past *past)
+enum backup_urgency backup_test_due(const struct backup_plan *plan, struct backup_clock now,
+                                    const struct backup_test_history *past)
 {
     const int64_t day_ms = (int64_t)BACKUP_DAY_S * 1000;
     /* A failed test is repeated on a newer backup, but at most daily: each test boots a VM. */
@@ -131,11 +131,11 @@ enum backup_urge backup_proof_due(const struct backup_plan *plan, struct backup_
     uint32_t length_s = again ? BACKUP_DAY_S : plan->prove_s;
     if (length_s == 0 || past->first_backup_ms == 0 ||
         !in_other_slot(plan, length_s, now, past->tried_ms))
-        return BACKUP_PROOF_NOT_DUE;
+        return BACKUP_TEST_NOT_DUE;
     int64_t due_ms =
         past->tried_ms == 0 ? past->first_backup_ms : past->tried_ms + (int64_t)length_s * 1000;
     bool waited = now.unix_ms >= due_ms + day_ms || past->tried_ms > now.unix_ms;
-    return waited ? BACKUP_PROOF_NOW : BACKUP_PROOF_WHEN_IDLE;
+    return waited ? BACKUP_TEST_NOW : BACKUP_TEST_WHEN_IDLE;
 }
 
 bool backup_prune_due(struct backup_clock now, int64_t last_ms, bool forgotten, bool full)
@@ -169,16 +169,16 @@ static bool is_idle(const struct backup_machine *machine)
 static unsigned merit(const struct backup_machine *machine)
 {
     return 16U * is_idle(machine) + 8U * !machine->on_battery + 4U * machine->kvm +
-           2U * machine->has_place + !machine->runs_vm;
+           2U * machine->has_repo + !machine->runs_vm;
 }
 
-size_t backup_choose_prover(const struct backup_machine *machines, size_t count,
-                            enum backup_urge urge)
+size_t backup_choose_tester(const struct backup_machine *machines, size_t count,
+                            enum backup_urgency urge)
 {
     size_t best = count;
-    for (size_t i = 0; i < count && urge != BACKUP_PROOF_NOT_DUE; i++) {
+    for (size_t i = 0; i < count && urge != BACKUP_TEST_NOT_DUE; i++) {
         const struct backup_machine *machine = &machines[i];
-        if (!machine->alive || !machine->fits || (!is_idle(machine) && urge != BACKUP_PROOF_NOW))
+        if (!machine->alive || !machine->fits || (!is_idle(machine) && urge != BACKUP_TEST_NOW))
             continue;
         if (best == count || merit(machine) > merit(&machines[best]) ||
             (merit(machine) == merit(&machines[best]) && comes_first(machine, &machines[best])))

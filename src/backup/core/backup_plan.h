@@ -48,20 +48,20 @@ bool backup_due(const struct backup_plan *plan, struct backup_clock now, int64_t
  * time of the last backup, or when the schedule first covered the VM. */
 bool backup_overdue(const struct backup_plan *plan, struct backup_clock now, int64_t since_ms);
 
-enum backup_urge {
-    BACKUP_PROOF_NOT_DUE,
-    BACKUP_PROOF_WHEN_IDLE,
-    BACKUP_PROOF_NOW /* it has waited a day for an idle machine */
+enum backup_urgency {
+    BACKUP_TEST_NOT_DUE,
+    BACKUP_TEST_WHEN_IDLE,
+    BACKUP_TEST_NOW /* it has waited a day for an idle machine */
 };
 
-struct backup_proof_past {
+struct backup_test_history {
     int64_t first_backup_ms;
     int64_t tried_ms; /* the last restore test that passed or failed */
     bool failed;
     bool newer_backup; /* a backup was made since that test */
 };
-enum backup_urge backup_proof_due(const struct backup_plan *plan, struct backup_clock now,
-                                  const struct backup_proof_past *past);
+enum backup_urgency backup_test_due(const struct backup_plan *plan, struct backup_clock now,
+                                    const struct backup_test_history *past);
 
 /* A prune frees the space of forgotten backups. It locks the repository and rewrites parts of it,
  * so it runs once a week, or once a day while the repository is full. */
@@ -75,11 +75,11 @@ struct backup_machine {
     bool fits, kvm, on_battery;
     bool runs_vm;
     uint32_t load_per_mille;
-    bool has_place; /* it opens the repository itself, not through another machine */
+    bool has_repo; /* it opens the repository itself, not through another machine */
 };
 
 /* Choose who runs restic, and who runs a restore test. Both return an index, or `count` if nobody
  * can. The order of the list does not matter, so nodes with the same view agree. */
 size_t backup_choose_runner(const struct backup_machine *machines, size_t count);
-size_t backup_choose_prover(const struct backup_machine *machines, size_t count,
-                            enum backup_urge urge);
+size_t backup_choose_tester(const struct backup_machine *machines, size_t count,
+                            enum backup_urgency urge);

@@ -1,4 +1,4 @@
-ppn_library(restic SOURCES restic_location.c restic_place.c restic_snapshot.c restic_trouble.c
+ppn_library(restic SOURCES restic_location.c restic_repository.c restic_snapshot.c restic_error.c
     LINK ppn_input ppn_base PkgConfig::JANSSON)
 ppn_library(restic_job
     SOURCES restic_child.c restic_enter.c restic_fetch.c restic_folder.c restic_pieces.c restic_store.c

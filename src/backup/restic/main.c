@@ -23,7 +23,7 @@ static enum ppn_error read_config(struct restic_job *job)
     json_decref(config);
     os_child_result_free(&result);
     return failed ? ppn_fail(&job->failure, PPN_ERROR_CORRUPT, "the repository %s has no id",
-                             job->place.location.text)
+                             job->repo.location.text)
                   : PPN_OK;
 }
 
@@ -76,7 +76,7 @@ static const struct {
              {"list", list, false},
              {"describe", restic_job_describe, false},
              {"run", run, true},
-             {"sums", restic_job_sums, true},
+             {"sums", restic_job_checksums, true},
              {"store", restic_job_store, true},
              {"fetch", restic_job_fetch, true}};
 
@@ -85,7 +85,7 @@ static enum ppn_error obey(struct restic_job *job)
     job->node = restic_job_text(job, "node");
     for (size_t i = 0; i < sizeof(verbs) / sizeof(verbs[0]); i++)
         if (strcmp(verbs[i].name, restic_job_text(job, "verb")) == 0 &&
-            restic_place_read(json_object_get(job->order, "place"), &job->place))
+            restic_repository_read(json_object_get(job->order, "place"), &job->repo))
             return restic_job_enter(job, verbs[i].alone) != PPN_OK ? job->failure.code
                                                                    : verbs[i].run(job);
     return ppn_fail(&job->failure, PPN_ERROR_VERSION,

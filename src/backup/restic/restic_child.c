@@ -53,9 +53,9 @@ static void set(struct environment *environment, const char *name, const char *v
     environment->list[environment->count++] = text;
 }
 
-static void fill_environment(const struct restic_place *place, struct environment *environment)
+static void fill_environment(const struct restic_repository *repo, struct environment *environment)
 {
-    const struct restic_location *location = &place->location;
+    const struct restic_location *location = &repo->location;
     char sftp[sizeof("sftp:server:") + RESTIC_LOCATION_MAX];
     /* "server" is a placeholder: the ssh command names the real host. */
     (void)snprintf(sftp, sizeof(sftp), "sftp:server:%s", location->path);
@@ -63,12 +63,12 @@ static void fill_environment(const struct restic_place *place, struct environmen
         location->kind == RESTIC_FOLDER ? "/proc/self/fd/4/."
         : location->kind == RESTIC_SFTP ? sftp
                                         : location->text);
-    set(environment, "RESTIC_PASSWORD", place->password);
-    set(environment, "AWS_ACCESS_KEY_ID", place->s3_key_id);
-    set(environment, "AWS_SECRET_ACCESS_KEY", place->s3_secret);
-    set(environment, "AWS_DEFAULT_REGION", place->s3_region);
+    set(environment, "RESTIC_PASSWORD", repo->password);
+    set(environment, "AWS_ACCESS_KEY_ID", repo->s3_key_id);
+    set(environment, "AWS_SECRET_ACCESS_KEY", repo->s3_secret);
+    set(environment, "AWS_DEFAULT_REGION", repo->s3_region);
     /* Unlike --cacert this adds to the system's authorities, so the server may change to a public one. */
-    set(environment, "SSL_CERT_FILE", place->ca[0] != '\0' ? RESTIC_WORK "/ca.pem" : NULL);
+    set(environment, "SSL_CERT_FILE", repo->ca[0] != '\0' ? RESTIC_WORK "/ca.pem" : NULL);
     set(environment, "PATH", getenv("PATH"));
     set(environment, "HOME", RESTIC_WORK "/tmp");
     set(environment, "TMPDIR", RESTIC_WORK "/tmp");
@@ -113,7 +113,7 @@ static void read_login(char *option, char login[static SSH_LOG_MAX])
 }
 
 struct watch {
-    const struct restic_place *place;
+    const struct restic_repository *repo;
     bool patient, interrupted;
     size_t judged; /* bytes of stderr already examined */
 };
@@ -123,14 +123,13 @@ static bool is_final(void *context, struct ppn_slice errors)
     struct watch *watch = context;
     struct ppn_slice rest = input_after(errors, watch->judged);
     while (!watch->interrupted && memchr(rest.data, '\n', rest.size) != NULL)
-        watch->interrupted =
-            restic_trouble_is_final(watch->place, input_line(&rest), watch->patient);
+        watch->interrupted = restic_error_is_final(watch->repo, input_line(&rest), watch->patient);
     watch->judged = errors.size - rest.size;
     return watch->interrupted;
 }
 
 static enum ppn_error explain(struct restic_job *job, const struct os_child_result *result,
-                              const struct watch *watch, struct restic_said *said)
+                              const struct watch *watch, struct restic_output *said)
 {
     struct ppn_failure *failure = &job->failure;
     if (result->error == PPN_ERROR_NOT_FOUND)
@@ -139,18 +138,18 @@ static enum ppn_error explain(struct restic_job *job, const struct os_child_resu
                         job->node);
     if (result->error == PPN_ERROR_TIMEOUT && result->err.size == 0)
         return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer in time",
-                        job->place.location.text);
+                        job->repo.location.text);
     /* Output after an interruption is only about the interruption, so it is ignored. */
     char *errors = strndup(result->err.size > 0 ? (const char *)result->err.data : result->text,
                            watch->interrupted ? watch->judged : SIZE_MAX);
     if (errors == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     said->errors = errors;
-    enum ppn_error error = restic_trouble_explain(said, job->words, failure);
+    enum ppn_error error = restic_error_explain(said, job->words, failure);
     free(errors);
     if (result->error == PPN_ERROR_TIMEOUT)
         return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer in time: %s",
-                        job->place.location.text, job->words);
+                        job->repo.location.text, job->words);
     if (result->exit_code == EXIT_UNREAD && error != PPN_ERROR_NO_SPACE)
         return ppn_fail(failure, PPN_ERROR_STALE, "restic could not read a piece: %s", job->words);
     return error;
@@ -162,8 +161,8 @@ static enum ppn_error run_once(struct restic_job *job, const struct restic_call 
     struct environment environment = {0};
     const char *up = call->in_tree ? "../../" : "";
     char ssh[VARIABLE_MAX], log[SSH_LOG_PATH], ssh_words[SSH_LOG_MAX], login[SSH_LOG_MAX] = "";
-    struct restic_said said = {&job->place, job->node, "", ssh_words, login};
-    struct watch watch = {.place = &job->place, .patient = call->patience == RESTIC_LONG};
+    struct restic_output said = {&job->repo, job->node, "", ssh_words, login};
+    struct watch watch = {.repo = &job->repo, .patient = call->patience == RESTIC_LONG};
     size_t count = 0, used = 0;
     while (call->arguments[count] != NULL)
         count++;
@@ -172,12 +171,12 @@ static enum ppn_error run_once(struct restic_job *job, const struct restic_call 
         return ppn_fail(&job->failure, PPN_ERROR_NO_MEMORY, "out of memory");
     argv[used++] = "restic";
     argv[used++] = job->folder >= 0 ? "--no-cache" : "--cache-dir=" RESTIC_WORK "/cache";
-    if (job->place.location.kind == RESTIC_SFTP) {
-        ssh_command(&job->place.location, up, ssh);
+    if (job->repo.location.kind == RESTIC_SFTP) {
+        ssh_command(&job->repo.location, up, ssh);
         argv[used++] = ssh;
     }
     memcpy((void *)(argv + used), (const void *)call->arguments, count * sizeof(*argv));
-    fill_environment(&job->place, &environment);
+    fill_environment(&job->repo, &environment);
     struct os_child_config child = {
         .argv = argv,
         .environment = environment.list,
@@ -195,8 +194,8 @@ static enum ppn_error run_once(struct restic_job *job, const struct restic_call 
     ssh_log_path(up, log);
     if (os_file_read_text(log, ssh_words, sizeof(ssh_words)) != PPN_OK)
         ssh_words[0] = '\0';
-    if (job->place.location.kind == RESTIC_SFTP && result->err.size > 0 &&
-        restic_trouble_wants_login((const char *)result->err.data, ssh_words))
+    if (job->repo.location.kind == RESTIC_SFTP && result->err.size > 0 &&
+        restic_error_wants_login((const char *)result->err.data, ssh_words))
         read_login(ssh, login);
     (void)unlink(log);
     if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)
@@ -263,7 +262,7 @@ enum ppn_error restic_child_list(struct restic_job *job, struct restic_snapshot 
     json_decref(list);
     if (*snapshots == NULL)
         return ppn_fail(&job->failure, PPN_ERROR_IO, "restic's list of %s cannot be read",
-                        job->place.location.text);
+                        job->repo.location.text);
     qsort(*snapshots, *count, sizeof(**snapshots), by_time);
     return PPN_OK;
 }

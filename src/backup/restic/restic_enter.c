@@ -51,9 +51,9 @@ static void remove_unused(const char *folder)
 static enum ppn_error open_work(struct restic_job *job, uid_t user)
 {
     const char *all = restic_job_text(job, "work");
-    char key[RESTIC_PLACE_KEY_TEXT], path[OS_PATH_MAX];
+    char key[RESTIC_REPOSITORY_KEY_TEXT], path[OS_PATH_MAX];
     struct stat about;
-    restic_place_key(job->place.location.text, key);
+    restic_repository_key(job->repo.location.text, key);
     if (os_path_join(path, sizeof(path), all, key) != PPN_OK)
         return ppn_fail(&job->failure, PPN_ERROR_TOO_BIG, "the state directory's path is too long");
     if (lstat(path, &about) == 0 && about.st_uid != user && about.st_uid != 0 &&
@@ -70,11 +70,12 @@ static enum ppn_error open_work(struct restic_job *job, uid_t user)
 
 static enum ppn_error open_files(struct restic_job *job, uid_t user)
 {
-    static const char *const keys[RESTIC_SMALL] = {"increment", "pack", "output", "disk"};
+    static const char *const keys[RESTIC_FIRMWARE] = {"increment", "pack", "output", "disk"};
     for (enum restic_file file = 0; file < RESTIC_FILES; file++) {
-        const char *key = file < RESTIC_SMALL
-                              ? keys[file]
-                              : vm_small_kind((enum vm_small)(file - RESTIC_SMALL))->name;
+        const char *key =
+            file < RESTIC_FIRMWARE
+                ? keys[file]
+                : vm_firmware_state_kind((enum vm_firmware_state)(file - RESTIC_FIRMWARE))->name;
         const char *path = restic_job_text(job, key);
         bool made = file >= RESTIC_OUTPUT;
         if (path[0] == '\0')
@@ -159,7 +160,7 @@ static enum ppn_error wait_and_tidy(struct restic_job *job)
 /* Tries to connect first, because newer versions of restic retry a silent server for 15 minutes. */
 static enum ppn_error check_server(struct restic_job *job)
 {
-    const struct restic_location *location = &job->place.location;
+    const struct restic_location *location = &job->repo.location;
     const struct timeval patience = {.tv_sec = CONNECT_S};
     struct addrinfo *all = NULL;
     char port[sizeof("65535")];
@@ -186,16 +187,16 @@ static enum ppn_error check_server(struct restic_job *job)
 
 enum ppn_error restic_job_enter(struct restic_job *job, bool alone)
 {
-    const struct restic_place *place = &job->place;
+    const struct restic_repository *repo = &job->repo;
     const struct passwd *account = getpwnam("ppn-backup");
     gid_t group = account != NULL ? account->pw_gid : NOBODY;
     uid_t user = !os_process_is_root() ? getuid() : account != NULL ? account->pw_uid : NOBODY;
     bool create = json_is_true(json_object_get(job->order, "create"));
     /* Without keys, restic would look for credentials elsewhere, such as a cloud metadata service. */
-    if (place->location.kind == RESTIC_S3 &&
-        (place->s3_key_id[0] == '\0' || place->s3_secret[0] == '\0'))
+    if (repo->location.kind == RESTIC_S3 &&
+        (repo->s3_key_id[0] == '\0' || repo->s3_secret[0] == '\0'))
         return ppn_fail(&job->failure, PPN_ERROR_INVALID, "S3 needs a key id and its secret");
-    if ((place->location.kind == RESTIC_FOLDER &&
+    if ((repo->location.kind == RESTIC_FOLDER &&
          restic_folder_open(job, create, &user) != PPN_OK) ||
         open_work(job, user) != PPN_OK || open_files(job, user) != PPN_OK ||
         give_up_root(job, user, group) != PPN_OK || (alone && wait_and_tidy(job) != PPN_OK))
@@ -203,11 +204,11 @@ enum ppn_error restic_job_enter(struct restic_job *job, bool alone)
     if ((mkdir("tmp", 0700) != 0 && errno != EEXIST) ||
         (mkdir("vms", 0700) != 0 && errno != EEXIST))
         return restic_local_failure(job, PREPARE);
-    if (place->ca[0] != '\0' && !keep_file("ca.pem", "", place->ca))
+    if (repo->ca[0] != '\0' && !keep_file("ca.pem", "", repo->ca))
         return restic_local_failure(job, PREPARE);
-    if (place->location.kind == RESTIC_SFTP &&
-        (!keep_file("ssh-key", "", place->ssh_key) ||
-         !keep_file("known-hosts", "server ", place->host_key)))
+    if (repo->location.kind == RESTIC_SFTP &&
+        (!keep_file("ssh-key", "", repo->ssh_key) ||
+         !keep_file("known-hosts", "server ", repo->host_key)))
         return restic_local_failure(job, PREPARE);
-    return place->location.kind == RESTIC_S3 ? check_server(job) : PPN_OK;
+    return repo->location.kind == RESTIC_S3 ? check_server(job) : PPN_OK;
 }

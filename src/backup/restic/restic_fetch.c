@@ -33,7 +33,7 @@ static enum ppn_error damaged(struct restic_job *job, const char *why)
 {
     return ppn_fail(&job->failure, PPN_ERROR_CORRUPT,
                     "the backup %.8s in %s is damaged: %s. Try another one; see ppn backups",
-                    restic_job_text(job, "snapshot"), job->place.location.text, why);
+                    restic_job_text(job, "snapshot"), job->repo.location.text, why);
 }
 
 enum ppn_error restic_job_describe(struct restic_job *job)
@@ -120,21 +120,21 @@ static bool read_piece(struct fetch *fetch, uint32_t number, const char *path)
         return false;
     bool whole = read(fd, fetch->bytes, size + 1) == (ssize_t)size;
     close(fd);
-    struct vm_sum sum = vm_sum_of(ppn_slice(fetch->bytes, size));
-    return whole && vm_sum_matches(&sum, &fetch->pieces.sums[number]);
+    struct vm_checksum sum = vm_checksum_of(ppn_slice(fetch->bytes, size));
+    return whole && vm_checksum_matches(&sum, &fetch->pieces.sums[number]);
 }
 
-static enum ppn_error take_small(struct restic_job *job, enum vm_small small,
-                                 struct ppn_slice piece)
+static enum ppn_error take_firmware(struct restic_job *job, enum vm_firmware_state small,
+                                    struct ppn_slice piece)
 {
-    int fd = job->files[RESTIC_SMALL + small];
-    size_t size = vm_small_size(small, piece);
+    int fd = job->files[RESTIC_FIRMWARE + small];
+    size_t size = vm_firmware_state_size(small, piece);
     if (size == 0)
         return damaged(job, "its TPM state is cut off");
     errno = ENOSPC;
     if (write(fd, piece.data, size) != (ssize_t)size || fsync(fd) != 0)
         return restic_local_failure(job, RESTORE);
-    (void)json_object_set_new(job->answer, vm_small_kind(small)->name, json_true());
+    (void)json_object_set_new(job->answer, vm_firmware_state_kind(small)->name, json_true());
     return PPN_OK;
 }
 
@@ -146,11 +146,11 @@ static enum ppn_error take_piece(struct fetch *fetch, uint32_t number)
     size_t size = restic_piece_size(number);
     restic_piece_path(number, &fetch->pieces.sums[number], path);
     if (!read_piece(fetch, number, path) ||
-        (number < RESTIC_SMALL_PIECE && offset >= fetch->disk_bytes))
+        (number < RESTIC_FIRMWARE_PIECE && offset >= fetch->disk_bytes))
         return damaged(job, "a piece does not match its checksum");
-    if (number >= RESTIC_SMALL_PIECE)
-        return take_small(job, (enum vm_small)(number - RESTIC_SMALL_PIECE),
-                          ppn_slice(fetch->bytes, size));
+    if (number >= RESTIC_FIRMWARE_PIECE)
+        return take_firmware(job, (enum vm_firmware_state)(number - RESTIC_FIRMWARE_PIECE),
+                             ppn_slice(fetch->bytes, size));
     memcpy(fetch->paths[fetch->batch_count], path, sizeof(path));
     (void)snprintf(fetch->commands[fetch->batch_count++], COMMAND_MAX,
                    "write -q -s %s %" PRIu64 " %" PRIu64, path, offset,

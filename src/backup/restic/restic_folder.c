@@ -38,7 +38,7 @@ static bool is_in_private_tmp(int fd)
 
 static bool is_below(const struct restic_job *job, const char *folder)
 {
-    return strncmp(job->place.location.path, folder, strlen(folder)) == 0;
+    return strncmp(job->repo.location.path, folder, strlen(folder)) == 0;
 }
 
 /* Whether the folder is on a system disk, as a mount point is while nothing is mounted on it. */
@@ -60,41 +60,41 @@ static enum ppn_error check_disk(struct restic_job *job, int fd, bool create)
 {
     if (is_in_private_tmp(fd))
         return ppn_fail(&job->failure, PPN_ERROR_INVALID, "%s is a temporary folder: " WRITABLE,
-                        job->place.location.text);
-    if (job->place.system_disk || !is_on_system_disk(job, fd))
+                        job->repo.location.text);
+    if (job->repo.system_disk || !is_on_system_disk(job, fd))
         return PPN_OK;
     return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
                     "no disk is mounted for %s, so it is on that machine's own disk: mount the "
                     "disk%s",
-                    job->place.location.text,
+                    job->repo.location.text,
                     create ? ", or add --system-disk if you mean that" : "");
 }
 
 static enum ppn_error cannot_use(struct restic_job *job)
 {
-    const char *place = job->place.location.text;
+    const char *repo = job->repo.location.text;
     if (errno == EROFS &&
         (is_below(job, "/media/") || is_below(job, "/mnt/") || is_below(job, "/srv/")))
         return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY,
                         "%s is read-only: see how its disk is mounted, and sudo dmesg for errors",
-                        place);
+                        repo);
     if (errno == EROFS)
-        return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY, "%s is read-only: " WRITABLE, place);
+        return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY, "%s is read-only: " WRITABLE, repo);
     /* systemd hides the home folders from the service. */
     if (errno == ENOENT && (is_below(job, "/home/") || is_below(job, "/root/")))
         return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE, "%s is in a home folder: " WRITABLE,
-                        place);
+                        repo);
     if (errno == ENOENT)
         return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
-                        "%s does not exist; is its disk mounted?", place);
-    return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE, "%s cannot be used: %s", place,
+                        "%s does not exist; is its disk mounted?", repo);
+    return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE, "%s cannot be used: %s", repo,
                     strerror(errno));
 }
 
 static enum ppn_error make_folder(struct restic_job *job)
 {
     char above[RESTIC_LOCATION_MAX + 1];
-    const char *path = job->place.location.path, *name = strrchr(path, '/') + 1;
+    const char *path = job->repo.location.path, *name = strrchr(path, '/') + 1;
     (void)snprintf(above, sizeof(above), "%.*s", (int)(name - path), path);
     int parent = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (parent < 0)
@@ -112,7 +112,7 @@ static const char *const parts[] = {"config", "keys", "locks", "index", "snapsho
 enum { PARTS = sizeof(parts) / sizeof(parts[0]), DATA = PARTS - 1 };
 
 /* Finds files that are not restic's. An interrupted init leaves restic's folders without "config". */
-static bool note_stranger(void *context, const char *name)
+static bool find_foreign_file(void *context, const char *name)
 {
     bool *found = context;
     *found = strcmp(name, "lost+found") != 0;
@@ -123,7 +123,7 @@ static bool note_stranger(void *context, const char *name)
 
 static enum ppn_error check_content(struct restic_job *job, bool create)
 {
-    const char *place = job->place.location.text;
+    const char *repo = job->repo.location.text;
     char path[sizeof("/proc/self/fd/") + 10];
     struct stat about;
     bool stranger = false;
@@ -132,11 +132,11 @@ static enum ppn_error check_content(struct restic_job *job, bool create)
         return PPN_OK;
     if (!create)
         return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
-                        "%s has no repository; is the right disk mounted?", place);
+                        "%s has no repository; is the right disk mounted?", repo);
     (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", job->folder);
-    if (os_directory_each(path, note_stranger, &stranger, NULL) != PPN_OK || stranger)
+    if (os_directory_each(path, find_foreign_file, &stranger, NULL) != PPN_OK || stranger)
         return ppn_fail(&job->failure, PPN_ERROR_EXISTS,
-                        "%s has other files: name a new folder in it, such as ppn", place);
+                        "%s has other files: name a new folder in it, such as ppn", repo);
     return PPN_OK;
 }
 
@@ -181,7 +181,7 @@ static enum ppn_error choose_user(struct restic_job *job, uid_t *user)
         return ppn_fail(&job->failure, PPN_ERROR_PERMISSION,
                         "%s belongs to root and cannot change its owner, as on FAT: mount the disk "
                         "with -o uid=%u",
-                        job->place.location.text, (unsigned)*user);
+                        job->repo.location.text, (unsigned)*user);
     *user = about.st_uid;
     for (size_t i = 0; i < PARTS; i++)
         if ((i != DATA || changed) && hand_over(job->folder, parts[i], *user, 0))
@@ -192,9 +192,9 @@ static enum ppn_error choose_user(struct restic_job *job, uid_t *user)
 enum ppn_error restic_folder_open(struct restic_job *job, bool create, uid_t *user)
 {
     enum ppn_error error;
-    job->folder = open(job->place.location.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    job->folder = open(job->repo.location.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (job->folder >= 0)
-        error = check_disk(job, job->folder, job->place.repository[0] == '\0');
+        error = check_disk(job, job->folder, job->repo.repository[0] == '\0');
     else
         error = errno == ENOENT && create ? make_folder(job) : cannot_use(job);
     if (error == PPN_OK)

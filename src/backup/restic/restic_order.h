@@ -6,7 +6,7 @@
  * and "text" after a failure. It opens the folder and the order's files as root, and does all else
  * as another user.
  *
- * Each order has "verb", "place" (restic_place.h), "node" (this machine's name) and "work", a folder
+ * Each order has "verb", "place" (restic_repository.h), "node" (this machine's name) and "work", a folder
  * that only root can enter.
  *
  *   verb       further fields                                answer
@@ -25,9 +25,9 @@
  * WORK/KEY belongs to that user and is only a cache: restic's own, the keys for ssh, a certificate,
  * and vms/ID with the trees of restic_pieces.h. */
 
+#include "backup/restic/restic_error.h"
 #include "backup/restic/restic_snapshot.h"
-#include "backup/restic/restic_trouble.h"
-#include "base/vm_small.h"
+#include "base/vm_firmware_state.h"
 
 enum {
     RESTIC_PROGRESS_FD = 3,     /* a file with two uint64_t: bytes done and total bytes */
@@ -41,14 +41,14 @@ enum restic_file {
     RESTIC_PACK = 1,
     RESTIC_OUTPUT = 2,
     RESTIC_DISK = 3,
-    RESTIC_SMALL = 4, /* the first firmware state file */
-    RESTIC_FILES = RESTIC_SMALL + VM_SMALLS
+    RESTIC_FIRMWARE = 4, /* the first firmware state file */
+    RESTIC_FILES = RESTIC_FIRMWARE + VM_FIRMWARE_STATES
 };
 
 struct restic_job {
     const json_t *order;
     json_t *answer;
-    struct restic_place place;
+    struct restic_repository repo;
     const char *node;
     int work;                /* WORK/KEY; the current folder, except while a tree is stored */
     int folder;              /* of the repository; -1 if that is on a server */
@@ -61,7 +61,7 @@ struct restic_job {
 
 /* As root: opens everything, and gives up root. `alone`: waits until no other job works there. */
 enum ppn_error restic_job_enter(struct restic_job *job, bool alone) PPN_CHECK;
-enum ppn_error restic_job_sums(struct restic_job *job) PPN_CHECK;
+enum ppn_error restic_job_checksums(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_store(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_describe(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_fetch(struct restic_job *job) PPN_CHECK;

@@ -16,26 +16,26 @@
 enum { FOLDER_PIECES = 1024, PIECE_TIME = 1000000000, OPEN_FOLDERS = 4 };
 _Static_assert((uint64_t)RESTIC_PIECES_MAX *RESTIC_PIECE_BYTES >= IMAGE_VIRTUAL_MAX, "all fit");
 
-void restic_pieces_set(struct restic_pieces *pieces, uint32_t number, const struct vm_sum *sum)
+void restic_pieces_set(struct restic_pieces *pieces, uint32_t number, const struct vm_checksum *sum)
 {
     pieces->sums[number] = *sum;
-    if (number < RESTIC_SMALL_PIECE && number >= pieces->end)
+    if (number < RESTIC_FIRMWARE_PIECE && number >= pieces->end)
         pieces->end = number + 1;
 }
 
 void restic_pieces_cut(struct restic_pieces *pieces, uint32_t end)
 {
     for (; pieces->end > end; pieces->end--)
-        if (!vm_sum_is_zero(&pieces->sums[pieces->end - 1]))
-            pieces->sums[pieces->end - 1] = (struct vm_sum){0};
+        if (!vm_checksum_is_zero(&pieces->sums[pieces->end - 1]))
+            pieces->sums[pieces->end - 1] = (struct vm_checksum){0};
 }
 
 bool restic_pieces_next(const struct restic_pieces *pieces, uint32_t *number)
 {
     for (; *number < RESTIC_PIECES_END; ++*number) {
-        if (*number >= pieces->end && *number < RESTIC_SMALL_PIECE)
-            *number = RESTIC_SMALL_PIECE;
-        if (!vm_sum_is_zero(&pieces->sums[*number]))
+        if (*number >= pieces->end && *number < RESTIC_FIRMWARE_PIECE)
+            *number = RESTIC_FIRMWARE_PIECE;
+        if (!vm_checksum_is_zero(&pieces->sums[*number]))
             return true;
     }
     return false;
@@ -58,44 +58,44 @@ struct ppn_hash restic_pieces_digest(const struct restic_pieces *pieces, uint32_
     return digest;
 }
 
-static const struct vm_small_kind *kind_of(uint32_t number)
+static const struct vm_firmware_state_kind *kind_of(uint32_t number)
 {
-    return vm_small_kind((enum vm_small)(number - RESTIC_SMALL_PIECE));
+    return vm_firmware_state_kind((enum vm_firmware_state)(number - RESTIC_FIRMWARE_PIECE));
 }
 
 size_t restic_piece_size(uint32_t number)
 {
-    return number >= RESTIC_SMALL_PIECE ? kind_of(number)->bytes_max : RESTIC_PIECE_BYTES;
+    return number >= RESTIC_FIRMWARE_PIECE ? kind_of(number)->bytes_max : RESTIC_PIECE_BYTES;
 }
 
-void restic_piece_path(uint32_t number, const struct vm_sum *sum,
+void restic_piece_path(uint32_t number, const struct vm_checksum *sum,
                        char path[static RESTIC_PIECE_PATH])
 {
-    char hex[2 * VM_SUM_BYTES + 1];
+    char hex[2 * VM_CHECKSUM_BYTES + 1];
     ppn_hex(sum->bytes, sizeof(sum->bytes), hex);
-    if (number >= RESTIC_SMALL_PIECE)
+    if (number >= RESTIC_FIRMWARE_PIECE)
         (void)snprintf(path, RESTIC_PIECE_PATH, "%s.%s", kind_of(number)->piece, hex);
     else
         (void)snprintf(path, RESTIC_PIECE_PATH, "disk/%u/%u.%s", number / FOLDER_PIECES, number,
                        hex);
 }
 
-static uint32_t small_number(const char *path)
+static uint32_t firmware_number(const char *path)
 {
-    uint32_t number = RESTIC_SMALL_PIECE;
+    uint32_t number = RESTIC_FIRMWARE_PIECE;
     while (number < RESTIC_PIECES_END &&
            strncmp(path, kind_of(number)->piece, strlen(kind_of(number)->piece)) != 0)
         number++;
     return number;
 }
 
-bool restic_piece_parse(const char *path, uint32_t *number, struct vm_sum *sum)
+bool restic_piece_parse(const char *path, uint32_t *number, struct vm_checksum *sum)
 {
     const char *slash = strrchr(path, '/'), *dot = strrchr(path, '.');
-    unsigned long found = slash != NULL ? strtoul(slash + 1, NULL, 10) : small_number(path);
+    unsigned long found = slash != NULL ? strtoul(slash + 1, NULL, 10) : firmware_number(path);
     char again[RESTIC_PIECE_PATH];
     if (dot == NULL || found >= RESTIC_PIECES_END ||
-        ppn_unhex(dot + 1, sum->bytes, sizeof(sum->bytes)) != PPN_OK || vm_sum_is_zero(sum))
+        ppn_unhex(dot + 1, sum->bytes, sizeof(sum->bytes)) != PPN_OK || vm_checksum_is_zero(sum))
         return false;
     *number = (uint32_t)found;
     restic_piece_path(*number, sum, again);
@@ -120,7 +120,7 @@ static bool write_all(int fd, const uint8_t *bytes, size_t size)
     return true;
 }
 
-int restic_tree_put(uint32_t number, const struct vm_sum *sum, const uint8_t *bytes)
+int restic_tree_put(uint32_t number, const struct vm_checksum *sum, const uint8_t *bytes)
 {
     static const struct timespec times[] = {{.tv_sec = PIECE_TIME}, {.tv_sec = PIECE_TIME}};
     const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
@@ -130,7 +130,7 @@ int restic_tree_put(uint32_t number, const struct vm_sum *sum, const uint8_t *by
     restic_piece_path(number, sum, path);
     (void)unlink(path);
     int fd = open(path, flags, mode);
-    if (fd < 0 && errno == ENOENT && number < RESTIC_SMALL_PIECE && make_folders(path))
+    if (fd < 0 && errno == ENOENT && number < RESTIC_FIRMWARE_PIECE && make_folders(path))
         fd = open(path, flags, mode);
     if (fd < 0)
         return errno;
@@ -146,7 +146,7 @@ static const struct restic_pieces *being_mended;
 
 static int read_entry(const char *path, const struct stat *about, int kind, struct FTW *where)
 {
-    struct vm_sum sum;
+    struct vm_checksum sum;
     uint32_t number;
     (void)about;
     if (kind == FTW_F && where->level > 0 && restic_piece_parse(path + strlen("./"), &number, &sum))
@@ -162,7 +162,7 @@ int restic_tree_read(struct restic_pieces *pieces)
 
 static int mend_entry(const char *path, const struct stat *about, int kind, struct FTW *where)
 {
-    struct vm_sum sum;
+    struct vm_checksum sum;
     uint32_t number;
     if (where->level == 0)
         return 0;
@@ -171,13 +171,13 @@ static int mend_entry(const char *path, const struct stat *about, int kind, stru
         return 0;
     }
     bool right = kind == FTW_F && restic_piece_parse(path + strlen("./"), &number, &sum) &&
-                 vm_sum_matches(&sum, &being_mended->sums[number]) && about->st_mode == S_IFREG &&
-                 about->st_size == (off_t)restic_piece_size(number) &&
+                 vm_checksum_matches(&sum, &being_mended->sums[number]) &&
+                 about->st_mode == S_IFREG && about->st_size == (off_t)restic_piece_size(number) &&
                  about->st_mtim.tv_sec == PIECE_TIME && about->st_mtim.tv_nsec == 0;
     return right ? 0 : unlink(path);
 }
 
-int restic_tree_mend(const struct restic_pieces *pieces)
+int restic_tree_sync(const struct restic_pieces *pieces)
 {
     being_mended = pieces;
     int error = nftw(".", mend_entry, OPEN_FOLDERS, FTW_PHYS | FTW_DEPTH) == 0 ? 0 : errno;

@@ -14,29 +14,30 @@
 
 #include "base/id.h"
 #include "base/slice.h"
-#include "base/vm_small.h"
-#include "vm/increment/vm_sums.h"
+#include "base/vm_firmware_state.h"
+#include "vm/increment/vm_checksums.h"
 
 #define RESTIC_MANIFEST "manifest.json"
 
 enum {
     RESTIC_PIECE_BITS = 20,
     RESTIC_PIECE_BYTES = 1 << RESTIC_PIECE_BITS,
-    RESTIC_PIECES_MAX = 4 * 1024 * 1024,    /* the largest disk */
-    RESTIC_SMALL_PIECE = RESTIC_PIECES_MAX, /* the first firmware state file */
-    RESTIC_PIECES_END = RESTIC_SMALL_PIECE + VM_SMALLS,
+    RESTIC_PIECES_MAX = 4 * 1024 * 1024,       /* the largest disk */
+    RESTIC_FIRMWARE_PIECE = RESTIC_PIECES_MAX, /* the first firmware state file */
+    RESTIC_PIECES_END = RESTIC_FIRMWARE_PIECE + VM_FIRMWARE_STATES,
     RESTIC_PIECE_PATH = 64
 };
 
 /* The checksum of each piece. The array is large, but is touched only where the disk has data. */
 struct restic_pieces {
     uint32_t end; /* one past the disk's last piece */
-    struct vm_sum sums[RESTIC_PIECES_END];
+    struct vm_checksum sums[RESTIC_PIECES_END];
 };
 
 /* ---- pure ---- */
 
-void restic_pieces_set(struct restic_pieces *pieces, uint32_t number, const struct vm_sum *sum);
+void restic_pieces_set(struct restic_pieces *pieces, uint32_t number,
+                       const struct vm_checksum *sum);
 /* Drops the pieces of the disk from `end` on. */
 void restic_pieces_cut(struct restic_pieces *pieces, uint32_t end);
 /* Advances *number to the next piece that exists; false at the end. Firmware state comes last. */
@@ -45,10 +46,10 @@ bool restic_pieces_next(const struct restic_pieces *pieces, uint32_t *number);
 struct ppn_hash restic_pieces_digest(const struct restic_pieces *pieces, uint32_t *count);
 
 size_t restic_piece_size(uint32_t number);
-void restic_piece_path(uint32_t number, const struct vm_sum *sum,
+void restic_piece_path(uint32_t number, const struct vm_checksum *sum,
                        char path[static RESTIC_PIECE_PATH]);
 /* Accepts only a path that restic_piece_path would write. */
-bool restic_piece_parse(const char *path, uint32_t *number, struct vm_sum *sum);
+bool restic_piece_parse(const char *path, uint32_t *number, struct vm_checksum *sum);
 
 /* ---- the tree ---- */
 
@@ -56,6 +57,6 @@ bool restic_piece_parse(const char *path, uint32_t *number, struct vm_sum *sum);
 int restic_tree_read(struct restic_pieces *pieces);
 /* Leaves exactly these pieces in the tree, all as placeholders. Correct files are not touched, so
  * that restic finds their folders unchanged. */
-int restic_tree_mend(const struct restic_pieces *pieces);
+int restic_tree_sync(const struct restic_pieces *pieces);
 /* Replaces the piece's file. With bytes NULL it writes a placeholder. */
-int restic_tree_put(uint32_t number, const struct vm_sum *sum, const uint8_t *bytes);
+int restic_tree_put(uint32_t number, const struct vm_checksum *sum, const uint8_t *bytes);

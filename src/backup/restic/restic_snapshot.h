@@ -3,7 +3,7 @@
 
 /* A restic snapshot of PPN, as its tags describe it (docs/internals/backups.md). No I/O. */
 
-#include "backup/restic/restic_place.h"
+#include "backup/restic/restic_repository.h"
 
 enum {
     RESTIC_FORMAT_PLAIN = 1,

@@ -21,13 +21,13 @@
 #include "backup/restic/restic_pieces.h"
 #include "os/os_file.h"
 #include "vm/disk/vm_pack.h"
-#include "vm/increment/vm_track_file.h"
+#include "vm/increment/vm_increment_file.h"
 #include "vm/json/vm_manifest.h"
-#include "vm/qemu/vm_small_file.h"
+#include "vm/qemu/vm_firmware_file.h"
 
 enum {
     BATCH_MIN = 8,
-    PLACE_RESERVE_MIB = 32, /* for restic's index and locks, so that it can always prune */
+    REPOSITORY_RESERVE_MIB = 32, /* for restic's index and locks, so that it can always prune */
     PACK_MAX = 32 * 1024 * 1024,
     ABANDONED_MS = 7 * 86400 * 1000,
     FORGET_MAX = 1024
@@ -41,7 +41,7 @@ struct store {
     char parent[RESTIC_ID_TEXT]; /* "": none */
     uint64_t disk_bytes, stored_bytes, total_bytes, read_bytes;
     uint64_t done_bytes; /* of read_bytes, those before the present batch */
-    bool place_full;
+    bool repo_full;
     uint32_t staged[RESTIC_BATCH_PIECES], staged_count, room;
     uint64_t block, covered; /* the piece that is being read from the increment */
     uint8_t bytes[RESTIC_PIECE_BYTES];
@@ -84,14 +84,15 @@ static enum ppn_error list_pieces(struct store *store, const struct restic_snaps
     const char *const arguments[] = {"ls", "--no-lock", parent->id, NULL};
     struct os_child_result result;
     restic_pieces_cut(&store->pieces, 0);
-    memset(&store->pieces.sums[RESTIC_SMALL_PIECE], 0, VM_SMALLS * sizeof(struct vm_sum));
+    memset(&store->pieces.sums[RESTIC_FIRMWARE_PIECE], 0,
+           VM_FIRMWARE_STATES * sizeof(struct vm_checksum));
     enum ppn_error error = run_in_tree(store, arguments, &result);
     if (error != PPN_OK)
         return error;
     for (const char *line = (const char *)result.out.data; line != NULL && *line != '\0';) {
         char path[RESTIC_PIECE_PATH + 1];
         size_t length = strcspn(line, "\n");
-        struct vm_sum sum;
+        struct vm_checksum sum;
         uint32_t number;
         (void)snprintf(path, sizeof(path), "%.*s", (int)length, line);
         if (path[0] == '/' && restic_piece_parse(path + 1, &number, &sum))
@@ -122,21 +123,21 @@ static enum ppn_error open_tree(struct store *store, const struct ppn_request_id
     if (error == PPN_OK &&
         restic_snapshot_read(json_object_get(store->job->order, "parent"), &parent))
         error = load_parent(store, &parent);
-    return error != PPN_OK ? error : local_result(store, restic_tree_mend(&store->pieces));
+    return error != PPN_OK ? error : local_result(store, restic_tree_sync(&store->pieces));
 }
 
-static enum ppn_error write_sums(struct store *store)
+static enum ppn_error write_checksums(struct store *store)
 {
-    uint8_t header[VM_SUMS_HEADER];
+    uint8_t header[VM_CHECKSUMS_HEADER];
     int fd = store->job->files[RESTIC_OUTPUT];
-    vm_sums_header(RESTIC_PIECE_BITS, header);
+    vm_checksums_header(RESTIC_PIECE_BITS, header);
     errno = ENOSPC;
     bool written = pwrite(fd, header, sizeof(header), 0) == (ssize_t)sizeof(header);
     for (uint32_t number = 0;
-         written && restic_pieces_next(&store->pieces, &number) && number < RESTIC_SMALL_PIECE;
+         written && restic_pieces_next(&store->pieces, &number) && number < RESTIC_FIRMWARE_PIECE;
          number++)
-        written = pwrite(fd, &store->pieces.sums[number], VM_SUM_BYTES,
-                         (off_t)vm_sums_offset(number)) == VM_SUM_BYTES;
+        written = pwrite(fd, &store->pieces.sums[number], VM_CHECKSUM_BYTES,
+                         (off_t)vm_checksums_offset(number)) == VM_CHECKSUM_BYTES;
     return local_result(store, written ? 0 : errno);
 }
 
@@ -152,14 +153,14 @@ static struct store *new_store(struct restic_job *job, const char *key)
     return NULL;
 }
 
-enum ppn_error restic_job_sums(struct restic_job *job)
+enum ppn_error restic_job_checksums(struct restic_job *job)
 {
     struct store *store = new_store(job, "parent");
     if (store == NULL)
         return job->failure.code;
     enum ppn_error error = open_tree(store, &store->next.vm);
     if (error == PPN_OK)
-        error = write_sums(store);
+        error = write_checksums(store);
     free(store);
     return error;
 }
@@ -229,17 +230,17 @@ static enum ppn_error measure_room(struct store *store)
     struct restic_job *job = store->job;
     json_int_t wished = json_integer_value(json_object_get(job->order, "batch_pieces"));
     uint64_t room = restic_spare_bytes(job->work) >> RESTIC_PIECE_BITS >> 1;
-    struct statvfs place;
+    struct statvfs repo;
     if (room < BATCH_MIN)
         return local_result(store, ENOSPC);
-    if (job->folder >= 0 && fstatvfs(job->folder, &place) == 0) {
-        uint64_t free_mib = (uint64_t)place.f_bavail * place.f_frsize >> RESTIC_PIECE_BITS;
-        store->place_full = free_mib < PLACE_RESERVE_MIB + BATCH_MIN;
-        if (store->place_full)
+    if (job->folder >= 0 && fstatvfs(job->folder, &repo) == 0) {
+        uint64_t free_mib = (uint64_t)repo.f_bavail * repo.f_frsize >> RESTIC_PIECE_BITS;
+        store->repo_full = free_mib < REPOSITORY_RESERVE_MIB + BATCH_MIN;
+        if (store->repo_full)
             return ppn_fail(&job->failure, PPN_ERROR_NO_SPACE,
                             "%s is full: make room there, or keep fewer backups",
-                            job->place.location.text);
-        room = room < free_mib - PLACE_RESERVE_MIB ? room : free_mib - PLACE_RESERVE_MIB;
+                            job->repo.location.text);
+        room = room < free_mib - REPOSITORY_RESERVE_MIB ? room : free_mib - REPOSITORY_RESERVE_MIB;
     }
     uint64_t most =
         wished > 0 && wished < RESTIC_BATCH_PIECES ? (uint64_t)wished : RESTIC_BATCH_PIECES;
@@ -281,7 +282,7 @@ static enum ppn_error run_backup(struct store *store)
     begin_reading(store, &reading);
     enum ppn_error error = run_in_tree(store, arguments, &result);
     end_reading(&reading);
-    store->place_full = error == PPN_ERROR_NO_SPACE;
+    store->repo_full = error == PPN_ERROR_NO_SPACE;
     /* A backup reads only its parent. STALE makes the task store the whole disk without one. */
     if (error == PPN_ERROR_CORRUPT && store->parent[0] != '\0')
         return store->job->failure.code = PPN_ERROR_STALE;
@@ -306,21 +307,21 @@ static enum ppn_error run_backup(struct store *store)
 /* Stages a piece if it changed; bytes NULL means zeros. Each number is staged at most once. */
 static enum ppn_error stage(struct store *store, uint32_t number, const uint8_t *bytes)
 {
-    const struct vm_sum *old = &store->pieces.sums[number];
-    struct vm_sum sum = {0};
+    const struct vm_checksum *old = &store->pieces.sums[number];
+    struct vm_checksum sum = {0};
     char path[RESTIC_PIECE_PATH];
     if (bytes != NULL)
-        sum = vm_sum_of(ppn_slice(bytes, restic_piece_size(number)));
+        sum = vm_checksum_of(ppn_slice(bytes, restic_piece_size(number)));
     if (memcmp(&sum, old, sizeof(sum)) == 0)
         return PPN_OK;
     if (store->staged_count == store->room &&
         (run_backup(store) != PPN_OK || measure_room(store) != PPN_OK))
         return store->job->failure.code;
     restic_piece_path(number, old, path);
-    if (!vm_sum_is_zero(old) && unlink(path) != 0)
+    if (!vm_checksum_is_zero(old) && unlink(path) != 0)
         return local_result(store, errno);
     restic_pieces_set(&store->pieces, number, &sum);
-    if (vm_sum_is_zero(&sum))
+    if (vm_checksum_is_zero(&sum))
         return PPN_OK;
     store->staged[store->staged_count++] = number;
     return local_result(store, restic_tree_put(number, &sum, bytes));
@@ -343,7 +344,7 @@ static enum ppn_error finish_block(struct store *store)
     if (covered == 0)
         return PPN_OK;
     if (covered < (rest < RESTIC_PIECE_BYTES ? rest : RESTIC_PIECE_BYTES) &&
-        !vm_sum_is_zero(&store->pieces.sums[store->block]))
+        !vm_checksum_is_zero(&store->pieces.sums[store->block]))
         return bad_increment(store);
     return stage(store, (uint32_t)store->block, store->bytes);
 }
@@ -407,17 +408,18 @@ static enum ppn_error take_increment(struct store *store)
                                                               : finish_block(store);
 }
 
-static enum ppn_error take_small(struct store *store, const char *folder, enum vm_small small)
+static enum ppn_error take_firmware(struct store *store, const char *folder,
+                                    enum vm_firmware_state small)
 {
     uint8_t *bytes = NULL, *piece = NULL;
     size_t size = 0;
-    enum ppn_error error = vm_small_read(folder, small, &bytes, &size, NULL);
+    enum ppn_error error = vm_firmware_state_read(folder, small, &bytes, &size, NULL);
     if (error == PPN_ERROR_NOT_FOUND)
-        return stage(store, RESTIC_SMALL_PIECE + small, NULL);
+        return stage(store, RESTIC_FIRMWARE_PIECE + small, NULL);
     if (error != PPN_OK)
         return bad_increment(store);
-    piece = calloc(1, vm_small_kind(small)->bytes_max);
-    error = piece != NULL ? stage(store, RESTIC_SMALL_PIECE + small, memcpy(piece, bytes, size))
+    piece = calloc(1, vm_firmware_state_kind(small)->bytes_max);
+    error = piece != NULL ? stage(store, RESTIC_FIRMWARE_PIECE + small, memcpy(piece, bytes, size))
                           : local_result(store, ENOMEM);
     free(piece);
     free(bytes);
@@ -444,8 +446,8 @@ static enum ppn_error take_pack(struct store *store)
     free(record);
     if (error != PPN_OK)
         return error == PPN_ERROR_NO_SPACE ? local_result(store, ENOSPC) : bad_increment(store);
-    for (enum vm_small small = 0; error == PPN_OK && small < VM_SMALLS; small++)
-        error = take_small(store, folder, small);
+    for (enum vm_firmware_state small = 0; error == PPN_OK && small < VM_FIRMWARE_STATES; small++)
+        error = take_firmware(store, folder, small);
     return error;
 }
 
@@ -523,7 +525,7 @@ static enum ppn_error complete(struct store *store)
                               json_integer((json_int_t)store->stored_bytes));
     if (json_object_get(job->answer, "snapshot") == NULL)
         return ppn_fail(&job->failure, PPN_ERROR_IO, "%s does not list the new backup",
-                        job->place.location.text);
+                        job->repo.location.text);
     return PPN_OK;
 }
 
@@ -557,9 +559,9 @@ enum ppn_error restic_job_store(struct restic_job *job)
     enum ppn_error error = store_all(store);
     struct ppn_failure failure = job->failure;
     if (error != PPN_OK && enter_tree(job, &store->next.vm) == PPN_OK)
-        (void)restic_tree_mend(&store->pieces);
+        (void)restic_tree_sync(&store->pieces);
     /* A backup that does not fit is pruned away, to leave room for the backups of other VMs. */
-    if (error != PPN_OK && store->place_full)
+    if (error != PPN_OK && store->repo_full)
         list_and_sweep(store, true);
     restic_job_tidy(job);
     job->failure = failure;

@@ -11,7 +11,7 @@ json_t *cli_encryption_state(struct cli *cli);
 
 /* Creates the pool key from the recovery phrase, which the user types. If the pool has a key
  * already, this only sets the default for new VMs. Prints the result, and returns an exit code. */
-int cli_encryption_on(struct cli *cli, bool by_default, bool new_paper);
+int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase);
 
 /* Returns this machine's entry in the state's "nodes"; NULL while it is no member. */
 const json_t *cli_encryption_self(const json_t *state);

@@ -8,7 +8,7 @@
 #include "cli/admin/device_unlock.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
-#include "cli/sign/cli_paper.h"
+#include "cli/sign/cli_phrase.h"
 #include "keys/keys_view.h"
 
 enum { OPTION_DEFAULT = CLI_LONG, OPTION_NO_DEFAULT, OPTION_NEW_PAPER, OPTION_ANY, OPTION_PAPER };
@@ -37,7 +37,7 @@ static const json_t *find_node(const json_t *state, const char *who)
     return NULL;
 }
 
-static bool is_judged(const json_t *state, const char *who)
+static bool key_status_is_known(const json_t *state, const char *who)
 {
     const json_t *node = find_node(state, who);
     const char *opens = cli_text(node, "opens");
@@ -48,7 +48,7 @@ static bool is_judged(const json_t *state, const char *who)
 
 void cli_encryption_joined(struct cli *cli, const char *who)
 {
-    json_t *state = await_state(cli, cli_encryption_state(cli), is_judged, who);
+    json_t *state = await_state(cli, cli_encryption_state(cli), key_status_is_known, who);
     if (cli_flag(state, "on") && cli_flag(find_node(state, who), "known"))
         cli_encryption_warn_of(state, find_node(state, who), stderr);
     json_decref(state);
@@ -60,7 +60,7 @@ static int refuse(const struct cli *cli, const char *why)
     return CLI_REFUSED;
 }
 
-static int check_place(struct cli *cli, const json_t *state)
+static int check_not_rented(struct cli *cli, const json_t *state)
 {
     if (strcmp(cli_text(cli_encryption_self(state), "opens"), "rented") == 0)
         return refuse(cli, "this machine is rented: its provider could read the words, and with "
@@ -87,7 +87,7 @@ static uint32_t recovery_hashes(const struct admission *log,
 }
 
 /* Prefers the pool's existing recovery phrase, so that the owner has only one to keep. */
-static int take_paper(struct cli *cli, bool new_paper, struct cli_paper *paper)
+static int take_phrase(struct cli *cli, bool new_phrase, struct cli_phrase *phrase)
 {
     struct ppn_hash hashes[ADMISSION_RECOVERY_MAX];
     struct cli_admin admin;
@@ -96,15 +96,15 @@ static int take_paper(struct cli *cli, bool new_paper, struct cli_paper *paper)
     cli_admin_close(&admin);
     if (code != CLI_OK)
         return code;
-    if (new_paper || count == 0)
-        return cli_paper_new(cli, paper);
+    if (new_phrase || count == 0)
+        return cli_phrase_new(cli, phrase);
     (void)fputs("The recovery key that was shown when this pool was founded will also open its "
                 "disks.\nIf you do not have it on paper: ppn encryption on --new-paper\n",
                 stderr);
-    code = cli_paper_ask(cli, paper);
+    code = cli_phrase_ask(cli, phrase);
     if (code != CLI_OK)
         return code;
-    struct ppn_hash hash = admission_recovery_hash(admission_crypto_sodium(), &paper->key);
+    struct ppn_hash hash = admission_recovery_hash(admission_crypto_sodium(), &phrase->key);
     for (uint32_t i = 0; i < count; i++)
         if (memcmp(&hash, &hashes[i], sizeof(hash)) == 0)
             return CLI_OK;
@@ -112,32 +112,32 @@ static int take_paper(struct cli *cli, bool new_paper, struct cli_paper *paper)
                        "that paper is gone: ppn encryption on --new-paper");
 }
 
-static int give_key(struct cli *cli, const json_t *state, bool by_default, bool new_paper,
-                    json_t **answer)
+static int create_pool_key(struct cli *cli, const json_t *state, bool by_default, bool new_phrase,
+                           json_t **answer)
 {
-    struct cli_paper paper = {0};
+    struct cli_phrase phrase = {0};
     if (cli_encryption_self(state) == NULL)
         return refuse(cli, "this machine is in no pool yet; see ppn status");
-    int code = check_place(cli, state);
+    int code = check_not_rented(cli, state);
     /* A second key would split the pool, and would open none of its disks. */
-    if (code == CLI_OK && !new_paper && cli_encryption_other_key(state) != NULL)
+    if (code == CLI_OK && !new_phrase && cli_encryption_other_key(state) != NULL)
         return refuse(cli, "another member says that this pool has a key already. Type its paper "
                            "here: ppn unlock --paper. Only if the pool never had one: ppn "
                            "encryption on --new-paper");
-    (void)sodium_mlock(&paper, sizeof(paper));
+    (void)sodium_mlock(&phrase, sizeof(phrase));
     if (code == CLI_OK)
-        code = take_paper(cli, new_paper, &paper);
+        code = take_phrase(cli, new_phrase, &phrase);
     if (code == CLI_OK)
-        code = cli_paper_send(
-            cli, &paper,
+        code = cli_phrase_send(
+            cli, &phrase,
             by_default ? "/v1/encryption/key?default=1" : "/v1/encryption/key?default=0", answer);
-    (void)sodium_munlock(&paper, sizeof(paper));
+    (void)sodium_munlock(&phrase, sizeof(phrase));
     if (*answer != NULL && cli->json)
         cli_print_json(json_incref(*answer));
     return code;
 }
 
-int cli_encryption_on(struct cli *cli, bool by_default, bool new_paper)
+int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase)
 {
     json_t *answer = NULL;
     int code = CLI_OK;
@@ -145,8 +145,8 @@ int cli_encryption_on(struct cli *cli, bool by_default, bool new_paper)
     if (state == NULL)
         return code;
     if (!cli_flag(state, "on"))
-        code = give_key(cli, state, by_default, new_paper, &answer);
-    else if (new_paper)
+        code = create_pool_key(cli, state, by_default, new_phrase, &answer);
+    else if (new_phrase)
         code =
             refuse(cli, "this pool has its key already, and its disks open only with that "
                         "paper. See \"A lost paper\" in /usr/share/doc/ppn/manual/encryption.md");
@@ -194,12 +194,12 @@ static int name_helpers(struct cli *cli, bool any, int count, char **names)
 }
 
 /* Without an option, a pool that has a key keeps its default. */
-static int switch_on(struct cli *cli, int wish, bool new_paper)
+static int switch_on(struct cli *cli, int wish, bool new_phrase)
 {
-    json_t *state = wish == 0 && !new_paper ? cli_encryption_state(cli) : NULL;
+    json_t *state = wish == 0 && !new_phrase ? cli_encryption_state(cli) : NULL;
     bool on = cli_flag(state, "on");
     json_decref(state);
-    return on ? show(cli, NULL) : cli_encryption_on(cli, wish != OPTION_NO_DEFAULT, new_paper);
+    return on ? show(cli, NULL) : cli_encryption_on(cli, wish != OPTION_NO_DEFAULT, new_phrase);
 }
 
 static int run_encryption(struct cli *cli, int argc, char **argv)
@@ -211,12 +211,12 @@ static int run_encryption(struct cli *cli, int argc, char **argv)
                                             CLI_COMMON_OPTIONS};
     int wish = 0;
     bool any = false;
-    bool new_paper = false;
+    bool new_phrase = false;
     for (int option; (option = cli_getopt(cli, argc, argv, "h", options)) != -1;) {
         if (option == OPTION_ANY)
             any = true;
         else if (option == OPTION_NEW_PAPER)
-            new_paper = true;
+            new_phrase = true;
         else if (wish != 0 && wish != option)
             return cli_usage(cli, "say --default or --no-default, not both");
         else
@@ -226,11 +226,11 @@ static int run_encryption(struct cli *cli, int argc, char **argv)
         return cli->exit;
     int count = argc - optind;
     const char *word = count > 0 ? argv[optind] : "";
-    bool for_on = wish != 0 || new_paper;
+    bool for_on = wish != 0 || new_phrase;
     if (count == 0 && !any && !for_on)
         return cli_finish(show(cli, NULL));
     if (count == 1 && strcmp(word, "on") == 0 && !any)
-        return cli_finish(switch_on(cli, wish, new_paper));
+        return cli_finish(switch_on(cli, wish, new_phrase));
     if (strcmp(word, "helpers") == 0 && !for_on)
         return cli_finish(name_helpers(cli, any, count - 1, argv + optind + 1));
     if (strcmp(word, "off") == 0)
@@ -275,19 +275,19 @@ static bool takes_key(struct cli *cli, json_t *answer)
     return taken;
 }
 
-static int unlock_with_paper(struct cli *cli, const json_t *state, const char *who)
+static int unlock_with_phrase(struct cli *cli, const json_t *state, const char *who)
 {
-    struct cli_paper paper = {0};
+    struct cli_phrase phrase = {0};
     json_t *answer = NULL;
     if (who != NULL && strcmp(who, cli_text(cli_encryption_self(state), "name")) != 0)
         return cli_usage(cli, "the paper unlocks only the machine on which you type it");
-    int code = check_place(cli, state);
-    (void)sodium_mlock(&paper, sizeof(paper));
+    int code = check_not_rented(cli, state);
+    (void)sodium_mlock(&phrase, sizeof(phrase));
     if (code == CLI_OK)
-        code = cli_paper_ask(cli, &paper);
+        code = cli_phrase_ask(cli, &phrase);
     if (code == CLI_OK)
-        code = cli_paper_send(cli, &paper, "/v1/encryption/paper", &answer);
-    (void)sodium_munlock(&paper, sizeof(paper));
+        code = cli_phrase_send(cli, &phrase, "/v1/encryption/paper", &answer);
+    (void)sodium_munlock(&phrase, sizeof(phrase));
     int64_t held_s = cli_number(answer, "paper_seconds", 0);
     bool own = cli_flag(answer, "own_paper") || takes_key(cli, answer);
     (void)json_object_set_new(answer, "own_paper", json_boolean(own));
@@ -321,18 +321,18 @@ static int run_unlock(struct cli *cli, int argc, char **argv)
 {
     static const struct option options[] = {{"paper", no_argument, NULL, OPTION_PAPER},
                                             CLI_COMMON_OPTIONS};
-    bool paper = false;
+    bool phrase = false;
     int code = CLI_OK;
     while (cli_getopt(cli, argc, argv, "h", options) != -1)
-        paper = true;
+        phrase = true;
     if (!cli_arguments(cli, argc, 0, 1))
         return cli->exit;
     const char *who = optind < argc ? argv[optind] : NULL;
-    if (who != NULL && !paper)
+    if (who != NULL && !phrase)
         return cli_finish(unlock_node(cli, who));
     json_t *state = cli_call(cli, API_GET, "/v1/encryption", NULL, NULL, &code);
-    if (state != NULL && paper) {
-        code = unlock_with_paper(cli, state, who);
+    if (state != NULL && phrase) {
+        code = unlock_with_phrase(cli, state, who);
     } else if (state != NULL) {
         cli_encryption_warn(state, stderr);
         code = cli_usage(cli, "name the machine that is away, or say --paper for this one");

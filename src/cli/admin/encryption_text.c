@@ -137,7 +137,7 @@ void cli_encryption_print(const struct cli *cli, const json_t *state)
     static const char *const heads[] = {"NODE", "HELPS", "HELPED BY",
                                         "ITS ENCRYPTED VMS START AFTER A REBOOT"};
     const json_t *nodes = json_object_get(state, "nodes");
-    int64_t paper_s = cli_number(state, "paper_seconds", 0);
+    int64_t phrase_s = cli_number(state, "paper_seconds", 0);
     char names[CLI_CELL_MAX];
     struct cli_table table;
     if (!cli_flag(state, "on") && cli_encryption_other_key(state) != NULL) {
@@ -160,9 +160,9 @@ void cli_encryption_print(const struct cli *cli, const json_t *state)
         cli_fact(cli, "helpers", CLI_PLAIN, "%s%s", names[0] != '\0' ? "only " : "any other member",
                  names);
     }
-    if (paper_s > 0)
+    if (phrase_s > 0)
         cli_fact(cli, "paper", CLI_YELLOW, "this machine holds its key for %lld more min",
-                 (long long)((paper_s + SECONDS_A_MINUTE - 1) / SECONDS_A_MINUTE));
+                 (long long)((phrase_s + SECONDS_A_MINUTE - 1) / SECONDS_A_MINUTE));
     if (cli_flag(state, "on")) {
         (void)putchar('\n');
         cli_table_init(&table, heads, sizeof(heads) / sizeof(*heads));

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/backup/cli_place.h"
+#include "cli/backup/cli_repository.h"
 #include "cli/common/cli_print.h"
 #include "input/secret.h"
 
@@ -71,15 +71,15 @@ static void print_page(FILE *out, const json_t *page, const struct restic_locati
         has_ca ? "\nFILE is the certificate of the server." : "");
 }
 
-int cli_place_page(struct cli *cli, const char *location, FILE *out)
+int cli_repository_page(struct cli *cli, const char *location, FILE *out)
 {
-    char key[RESTIC_PLACE_KEY_TEXT], target[128];
+    char key[RESTIC_REPOSITORY_KEY_TEXT], target[128];
     struct restic_location parsed;
     struct ppn_failure failure;
     int code = CLI_OK;
     if (restic_location_parse(location, "", &parsed, &failure) != PPN_OK)
         return cli_admin_failed(cli, failure.code, &failure);
-    restic_place_key(parsed.text, key);
+    restic_repository_key(parsed.text, key);
     (void)snprintf(target, sizeof(target), "/v1/backup-places/%s/page", key);
     json_t *page = cli_call(cli, API_POST, target, NULL, NULL, &code);
     if (page != NULL && cli->json && out == stdout)

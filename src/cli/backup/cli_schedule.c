@@ -32,10 +32,10 @@ static void print_disks(const struct cli *cli, const json_t *schedule)
     if (cli_text(schedule, "other_place")[0] != '\0')
         cli_fact(cli, "or to", CLI_PLAIN, "%s", cli_text(schedule, "other_place"));
     for (size_t i = 0; i < json_array_size(spares); i++) {
-        const char *place = json_string_value(json_array_get(spares, i));
-        if (place != NULL)
+        const char *repo = json_string_value(json_array_get(spares, i));
+        if (repo != NULL)
             cli_fact(cli, "or to", CLI_PLAIN,
-                     "%s, where all are kept until you name it with ppn backup --or", place);
+                     "%s, where all are kept until you name it with ppn backup --or", repo);
     }
 }
 
@@ -81,7 +81,8 @@ static void print_setting(const struct cli *cli, const json_t *schedule)
 
 static void add_row(struct cli_table *table, const json_t *vm)
 {
-    const char *backup_note = cli_text(vm, "backup_note"), *proof_note = cli_text(vm, "proof_note");
+    const char *backup_note = cli_text(vm, "backup_note"),
+               *restore_test_note = cli_text(vm, "proof_note");
     int64_t backup_ms = cli_number(vm, "backup_unix_ms", 0);
     int64_t proof_ms = cli_number(vm, "proof_unix_ms", 0);
     char when[CLI_TEXT_MAX];
@@ -90,7 +91,7 @@ static void add_row(struct cli_table *table, const json_t *vm)
     cli_cell(table, backup_note[0] != '\0' ? CLI_RED : CLI_PLAIN, "%s%s",
              backup_ms != 0 ? when : "none", cli_flag(vm, "no_backup") ? " (left out)" : "");
     cli_when_text(proof_ms, when);
-    if (proof_note[0] != '\0')
+    if (restore_test_note[0] != '\0')
         cli_cell(table, CLI_RED, "failed%s%s", proof_ms != 0 ? "; last proven " : "",
                  proof_ms != 0 ? when : "");
     else if (proof_ms != 0)
@@ -184,7 +185,7 @@ void cli_schedule_take(struct cli_schedule *schedule, int letter)
     schedule->on |= letter == CLI_SCHEDULE_ON;
 }
 
-static bool has_words(const struct cli_schedule *schedule)
+static bool has_settings(const struct cli_schedule *schedule)
 {
     return schedule->every != NULL || schedule->at != NULL || schedule->keep != NULL ||
            schedule->prove_every != NULL || schedule->other_place != NULL;
@@ -192,11 +193,11 @@ static bool has_words(const struct cli_schedule *schedule)
 
 bool cli_schedule_given(const struct cli_schedule *schedule)
 {
-    return has_words(schedule) || schedule->off || schedule->on;
+    return has_settings(schedule) || schedule->off || schedule->on;
 }
 
 /* Checks the options first, so that no repository is created for a command that then fails. */
-static int check_words(struct cli *cli, const struct cli_schedule *given)
+static int check_options(struct cli *cli, const struct cli_schedule *given)
 {
     struct backup_plan plan;
     struct ppn_failure failure;
@@ -233,26 +234,26 @@ static int confirm_keep(struct cli *cli, const char *keep, bool yes)
     return code;
 }
 
-static bool names_place(const struct cli_place *place)
+static bool names_repository(const struct cli_repository *repo)
 {
-    return place->text != NULL || place->ca != NULL || place->new_keys;
+    return repo->text != NULL || repo->ca != NULL || repo->new_keys;
 }
 
-static int set(struct cli *cli, const struct cli_schedule *given, const struct cli_place *place)
+static int set(struct cli *cli, const struct cli_schedule *given, const struct cli_repository *repo)
 {
     char location[RESTIC_LOCATION_MAX + 1] = "", other[RESTIC_LOCATION_MAX + 1] = "";
-    struct cli_place second = *place;
+    struct cli_repository second = *repo;
     json_t *answer = NULL;
-    int code = check_words(cli, given);
+    int code = check_options(cli, given);
     if (code == CLI_OK && given->keep != NULL)
-        code = confirm_keep(cli, given->keep, place->yes);
-    if (code == CLI_OK && names_place(place))
-        code = cli_place_resolve(cli, place, location);
-    if (place->text == NULL)
+        code = confirm_keep(cli, given->keep, repo->yes);
+    if (code == CLI_OK && names_repository(repo))
+        code = cli_repository_resolve(cli, repo, location);
+    if (repo->text == NULL)
         location[0] = '\0'; /* the schedule keeps its repository */
     second.text = given->other_place;
     if (code == CLI_OK && second.text != NULL && strcmp(second.text, "none") != 0)
-        code = cli_place_resolve(cli, &second, other);
+        code = cli_repository_resolve(cli, &second, other);
     if (code != CLI_OK)
         return code;
     json_t *body = json_pack("{s:s, s:s*, s:s*, s:s*, s:s*, s:s*}", "place", location, "every",
@@ -283,9 +284,9 @@ static int leave_out(struct cli *cli, const char *vm, bool out)
 }
 
 int cli_schedule_run(struct cli *cli, const struct cli_schedule *schedule, const char *vm,
-                     const struct cli_place *place)
+                     const struct cli_repository *repo)
 {
-    bool more = has_words(schedule) || names_place(place);
+    bool more = has_settings(schedule) || names_repository(repo);
     if ((schedule->on && schedule->off) || ((schedule->on || schedule->off) && more))
         return cli_usage(cli, "--on and --off go with no other option");
     if (vm != NULL && more)
@@ -295,7 +296,7 @@ int cli_schedule_run(struct cli *cli, const struct cli_schedule *schedule, const
     if (schedule->on)
         return cli_usage(cli, "--on needs a VM; a schedule begins with --to PLACE --every day");
     if (!schedule->off)
-        return set(cli, schedule, place);
+        return set(cli, schedule, repo);
     int code = cli_simple(cli, API_DELETE, TARGET, NULL, NULL);
     if (code == CLI_OK && !cli->json)
         (void)puts("The schedule is off. All backups are kept.");

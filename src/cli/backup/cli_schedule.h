@@ -3,7 +3,7 @@
 
 /* The schedule's part of `ppn backup` and `ppn backups`. */
 
-#include "cli/backup/cli_place.h"
+#include "cli/backup/cli_repository.h"
 #include "cli/common/cli_print.h"
 
 /* The schedule's options as typed. Starts as all zeros. */
@@ -47,7 +47,7 @@ void cli_schedule_take(struct cli_schedule *schedule, int letter);
 bool cli_schedule_given(const struct cli_schedule *schedule);
 /* Does what the options say. `vm` may be NULL. Returns the exit code. */
 int cli_schedule_run(struct cli *cli, const struct cli_schedule *schedule, const char *vm,
-                     const struct cli_place *place);
+                     const struct cli_repository *repo);
 
 /* Prints the schedule, and each VM's (or only `vm`'s) last backup, restore test and errors. */
 void cli_schedule_print(struct cli *cli, const char *vm);

@@ -4,7 +4,7 @@
 /* Gets the client key and the host key for an SFTP repository, with OpenSSH's own programs. Both
  * functions return an exit code, and have printed any error. */
 
-#include "backup/restic/restic_place.h"
+#include "backup/restic/restic_repository.h"
 #include "cli/common/cli.h"
 
 /* Adds "ssh_key" and "host_key" to `body`. The first is made once, and kept in ~/.config/ppn. The

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
-#include "cli/backup/cli_place.h"
+#include "cli/backup/cli_repository.h"
 #include "cli/backup/cli_schedule.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
@@ -34,13 +34,13 @@ static int check_vm(struct cli *cli, const char *text)
     return cli_admin_failed(cli, failure.code, &failure);
 }
 
-static int back_up(struct cli *cli, const struct cli_task *task, const struct cli_place *place,
+static int back_up(struct cli *cli, const struct cli_task *task, const struct cli_repository *repo,
                    const char *vm)
 {
     char location[RESTIC_LOCATION_MAX + 1];
     int code = check_vm(cli, vm);
     if (code == CLI_OK)
-        code = cli_place_resolve(cli, place, location);
+        code = cli_repository_resolve(cli, repo, location);
     if (code != CLI_OK)
         return code;
     return cli_task_run(cli, task, "/v1/backups",
@@ -49,29 +49,29 @@ static int back_up(struct cli *cli, const struct cli_task *task, const struct cl
 
 static int run(struct cli *cli, int argc, char **argv)
 {
-    struct cli_place place = {.create = true};
+    struct cli_repository repo = {.create = true};
     struct cli_task task = {0};
     struct cli_schedule schedule = {0};
     for (int option; (option = cli_task_getopt(cli, &task, argc, argv, "", options)) != -1;) {
         if (option == TO)
-            place.text = optarg;
+            repo.text = optarg;
         else if (option == SYSTEM_DISK)
-            place.system_disk = true;
+            repo.system_disk = true;
         else if (option == NEW_KEYS)
-            place.new_keys = true;
+            repo.new_keys = true;
         else if (option == CA)
-            place.ca = optarg;
+            repo.ca = optarg;
         else if (option == PASSWORD_FILE)
-            place.password_file = optarg;
+            repo.password_file = optarg;
         else
             cli_schedule_take(&schedule, option);
     }
-    place.yes = task.yes;
+    repo.yes = task.yes;
     if (!cli_arguments(cli, argc, !cli_schedule_given(&schedule), 1))
         return cli->exit;
     if (cli_schedule_given(&schedule))
-        return cli_finish(cli_schedule_run(cli, &schedule, argv[optind], &place));
-    return back_up(cli, &task, &place, argv[optind]);
+        return cli_finish(cli_schedule_run(cli, &schedule, argv[optind], &repo));
+    return back_up(cli, &task, &repo, argv[optind]);
 }
 
 const struct cli_command cli_backup = {
@@ -83,7 +83,7 @@ const struct cli_command cli_backup = {
         "                   s3:https://HOST/BUCKET; without it, the schedule's or the only one\n"
         "  --system-disk    allow a new folder on a machine's own disk\n"
         "  --new-keys       the keys of an S3 or SFTP server have changed\n" CLI_SCHEDULE_HELP
-            CLI_PLACE_PASSWORD_HELP CLI_YES_HELP CLI_DETACH_HELP,
+            CLI_REPOSITORY_PASSWORD_HELP CLI_YES_HELP CLI_DETACH_HELP,
     .run = run,
     .group = CLI_GROUP_VMS,
     .examples = "ppn backup web --to /media/usb/ppn\nppn backup web --to sftp:anna@nas:backups\n"

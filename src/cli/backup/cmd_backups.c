@@ -3,7 +3,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "cli/backup/cli_place.h"
+#include "cli/backup/cli_repository.h"
 #include "cli/backup/cli_schedule.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
@@ -19,29 +19,29 @@ static const struct option options[] = {{"from", required_argument, NULL, FROM},
                                         CLI_COMMON_OPTIONS};
 
 /* The disks that the schedule rotates. An absent one is no error while another is attached. */
-struct turns {
-    json_t *places;
+struct rotation {
+    json_t *repos;
     size_t away;
 };
 
-static bool takes_turns(const struct turns *turns, const json_t *location)
+static bool is_in_rotation(const struct rotation *rotation, const json_t *location)
 {
-    for (size_t i = 0; i < json_array_size(turns->places); i++)
-        if (json_equal(json_array_get(turns->places, i), location))
+    for (size_t i = 0; i < json_array_size(rotation->repos); i++)
+        if (json_equal(json_array_get(rotation->repos, i), location))
             return true;
     return false;
 }
 
 /* Appends the backups of one repository to `all`; only those of `vm`, unless that is NULL. */
-static int gather(struct cli *cli, const json_t *place, const char *vm, struct turns *turns,
+static int gather(struct cli *cli, const json_t *repo, const char *vm, struct rotation *rotation,
                   json_t *all)
 {
     struct api_client_failure failure;
     char *text = NULL, line[sizeof(failure.failure.text)];
-    if (cli_place_list(cli, cli_text(place, "location"), &text, &failure) != PPN_OK) {
+    if (cli_repository_list(cli, cli_text(repo, "location"), &text, &failure) != PPN_OK) {
         if (failure.failure.code != PPN_ERROR_UNREACHABLE ||
-            !takes_turns(turns, json_object_get(place, "location")) ||
-            ++turns->away == json_array_size(turns->places))
+            !is_in_rotation(rotation, json_object_get(repo, "location")) ||
+            ++rotation->away == json_array_size(rotation->repos))
             return cli_failed(cli, &failure);
         (void)ppn_text_copy(line, sizeof(line), failure.failure.text);
         cli_clean(line);
@@ -60,7 +60,7 @@ static int gather(struct cli *cli, const json_t *place, const char *vm, struct t
         if (vm != NULL && strcmp(vm, cli_text(backup, "name")) != 0 &&
             strcmp(vm, cli_text(backup, "vm")) != 0)
             continue;
-        (void)json_object_set(backup, "place", json_object_get(place, "location"));
+        (void)json_object_set(backup, "place", json_object_get(repo, "location"));
         (void)json_array_append(all, backup);
     }
     json_decref(answer);
@@ -99,29 +99,29 @@ static int show(struct cli *cli, const char *only, const char *vm, bool pages)
 {
     int code = CLI_OK;
     json_t *answer = cli_call(cli, API_GET, "/v1/backup-places", NULL, NULL, &code);
-    json_t *places = json_object_get(answer, "places"), *all = json_array();
-    bool several = !pages && only[0] == '\0' && json_array_size(places) > 1;
-    struct turns turns = {.places = several ? cli_place_scheduled(cli) : NULL};
-    for (size_t i = 0; i < json_array_size(places); i++) {
-        const json_t *place = json_array_get(places, i);
-        const char *location = cli_text(place, "location");
+    json_t *repos = json_object_get(answer, "places"), *all = json_array();
+    bool several = !pages && only[0] == '\0' && json_array_size(repos) > 1;
+    struct rotation rotation = {.repos = several ? cli_repository_scheduled(cli) : NULL};
+    for (size_t i = 0; i < json_array_size(repos); i++) {
+        const json_t *repo = json_array_get(repos, i);
+        const char *location = cli_text(repo, "location");
         if (only[0] != '\0' && strcmp(only, location) != 0)
             continue;
-        int one =
-            pages ? cli_place_page(cli, location, stdout) : gather(cli, place, vm, &turns, all);
+        int one = pages ? cli_repository_page(cli, location, stdout)
+                        : gather(cli, repo, vm, &rotation, all);
         code = code != CLI_OK ? code : one;
     }
     if (answer != NULL && !pages && cli->json)
         cli_print_json(cli_schedule_add(cli, json_pack("{s:O, s:O, s:O}", "schema",
                                                        json_object_get(answer, "schema"), "places",
-                                                       places, "backups", all)));
+                                                       repos, "backups", all)));
     else if (json_array_size(all) > 0)
         print_backups(cli, all);
-    else if (code == CLI_OK && turns.away == 0 && (!pages || json_array_size(places) == 0))
+    else if (code == CLI_OK && rotation.away == 0 && (!pages || json_array_size(repos) == 0))
         (void)fputs("There is no backup yet. Make one: ppn backup VM --to PLACE\n", stderr);
-    if (!pages && !cli->json && json_array_size(places) > 0)
+    if (!pages && !cli->json && json_array_size(repos) > 0)
         cli_schedule_print(cli, vm);
-    json_decref(turns.places);
+    json_decref(rotation.repos);
     json_decref(all);
     json_decref(answer);
     return code;
@@ -129,7 +129,7 @@ static int show(struct cli *cli, const char *only, const char *vm, bool pages)
 
 static int forget(struct cli *cli, const char *text, bool yes)
 {
-    char key[RESTIC_PLACE_KEY_TEXT], target[128];
+    char key[RESTIC_REPOSITORY_KEY_TEXT], target[128];
     struct restic_location location;
     struct ppn_failure failure;
     int code = CLI_OK;
@@ -144,7 +144,7 @@ static int forget(struct cli *cli, const char *text, bool yes)
                        "Forget %s and its password? Its backups stay, but only its printed page "
                        "opens them then.",
                        location.text);
-    restic_place_key(location.text, key);
+    restic_repository_key(location.text, key);
     (void)snprintf(target, sizeof(target), "/v1/backup-places/%s", key);
     return code != CLI_OK ? code : cli_simple(cli, API_DELETE, target, NULL, NULL);
 }
@@ -152,31 +152,31 @@ static int forget(struct cli *cli, const char *text, bool yes)
 static int run(struct cli *cli, int argc, char **argv)
 {
     char location[RESTIC_LOCATION_MAX + 1] = "";
-    struct cli_place place = {0};
+    struct cli_repository repo = {0};
     const char *forgotten = NULL;
     bool pages = false;
     for (int option; (option = cli_getopt(cli, argc, argv, "", options)) != -1;) {
         if (option == FROM)
-            place.text = optarg;
+            repo.text = optarg;
         else if (option == PAGE)
             pages = true;
         else if (option == FORGET)
             forgotten = optarg;
         else if (option == CA)
-            place.ca = optarg;
+            repo.ca = optarg;
         else if (option == PASSWORD_FILE)
-            place.password_file = optarg;
+            repo.password_file = optarg;
         else if (option == CLI_OPTION_YES)
-            place.yes = true;
+            repo.yes = true;
     }
     if (!cli_arguments(cli, argc, 0, pages || forgotten != NULL ? 0 : 1))
         return cli->exit;
-    if (forgotten != NULL && (pages || place.text != NULL))
+    if (forgotten != NULL && (pages || repo.text != NULL))
         return cli_usage(cli, "--forget goes with neither --page nor --from");
     if (forgotten != NULL)
-        return forget(cli, forgotten, place.yes);
-    int code =
-        place.text != NULL || place.ca != NULL ? cli_place_resolve(cli, &place, location) : CLI_OK;
+        return forget(cli, forgotten, repo.yes);
+    int code = repo.text != NULL || repo.ca != NULL ? cli_repository_resolve(cli, &repo, location)
+                                                    : CLI_OK;
     return code != CLI_OK ? code : show(cli, location, argv[optind], pages);
 }
 
@@ -184,11 +184,10 @@ const struct cli_command cli_backups = {
     .name = "backups",
     .synopsis = "[VM] [--from PLACE] [--page | --forget PLACE]",
     .summary = "Lists the complete backups, the schedule and the proofs",
-    .options =
-        "  --from PLACE     only those in this place\n"
-        "  --page           print the page with the password, to restore after a fire\n"
-        "  --forget PLACE   the pool forgets this place; its backups stay\n" CLI_PLACE_PASSWORD_HELP
-            CLI_YES_HELP,
+    .options = "  --from PLACE     only those in this place\n"
+               "  --page           print the page with the password, to restore after a fire\n"
+               "  --forget PLACE   the pool forgets this place; its backups "
+               "stay\n" CLI_REPOSITORY_PASSWORD_HELP CLI_YES_HELP,
     .run = run,
     .group = CLI_GROUP_VMS,
     .examples = "ppn backups web\nppn backups --page\n",

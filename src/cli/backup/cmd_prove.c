@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "cli/backup/cli_place.h"
+#include "cli/backup/cli_repository.h"
 #include "cli/common/cli_task.h"
 
 static int run(struct cli *cli, int argc, char **argv)
@@ -7,13 +7,13 @@ static int run(struct cli *cli, int argc, char **argv)
     static const struct option options[] = {{"from", required_argument, NULL, CLI_LONG},
                                             CLI_TASK_OPTIONS};
     char location[RESTIC_LOCATION_MAX + 1] = "";
-    struct cli_place place = {0};
+    struct cli_repository repo = {0};
     struct cli_task task = {0};
     while (cli_task_getopt(cli, &task, argc, argv, "h", options) == CLI_LONG)
-        place.text = optarg;
+        repo.text = optarg;
     if (!cli_arguments(cli, argc, 1, 1))
         return cli->exit;
-    int code = place.text != NULL ? cli_place_resolve(cli, &place, location) : CLI_OK;
+    int code = repo.text != NULL ? cli_repository_resolve(cli, &repo, location) : CLI_OK;
     if (code != CLI_OK)
         return code;
     json_t *body = json_pack("{s:s, s:s}", "vm", argv[optind], "place", location);

@@ -7,7 +7,7 @@
 #include "cli/backup/cli_schedule.h"
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_publish.h"
-#include "cli/vm/copy_link.h"
+#include "cli/vm/clone_link.h"
 
 enum { ID_MIN = 8 }; /* digits of a backup's id, as `ppn backups` shows them */
 #define RETIRED_MS (INT64_C(1000) * BACKUP_WEEK_S)
@@ -15,7 +15,7 @@ enum { ID_MIN = 8 }; /* digits of a backup's id, as `ppn backups` shows them */
 struct restore {
     struct cli *cli;
     struct cli_task task;
-    struct cli_place place;
+    struct cli_repository repo;
     char location[RESTIC_LOCATION_MAX + 1];
     bool all;
     const char *id;   /* --at: a prefix of a backup's id, or "" */
@@ -60,11 +60,11 @@ static int read_options(struct restore *restore, int argc, char **argv)
     while (code == CLI_OK &&
            (letter = cli_task_getopt(cli, &restore->task, argc, argv, "hm:", options.list)) != -1) {
         if (letter == FROM)
-            restore->place.text = optarg;
+            restore->repo.text = optarg;
         else if (letter == CA)
-            restore->place.ca = optarg;
+            restore->repo.ca = optarg;
         else if (letter == PASSWORD)
-            restore->place.password_file = optarg;
+            restore->repo.password_file = optarg;
         else if (letter == ALL)
             restore->all = true;
         else if (letter == STOPPED)
@@ -75,7 +75,7 @@ static int read_options(struct restore *restore, int argc, char **argv)
             code = cli_usage(cli, "--at takes 2026-01-31, \"2026-01-31 14:00\", or the id of a "
                                   "backup; see ppn backups");
     }
-    restore->place.yes = restore->task.yes;
+    restore->repo.yes = restore->task.yes;
     if (code != CLI_OK)
         return code;
     if (!cli_arguments(cli, argc, !restore->all, !restore->all))
@@ -199,7 +199,7 @@ static int restore_one(const struct restore *restore, const json_t *backup, bool
     (void)json_object_set_new(body, "place", json_string(restore->location));
     (void)json_object_set_new(body, "backup", json_string(cli_text(backup, "id")));
     int code = cli_task_run(restore->cli, &restore->task, "/v1/restores", body, &finished);
-    copy_wait_listed(restore->cli, finished);
+    clone_wait_listed(restore->cli, finished);
     if (code == CLI_OK)
         publish_again(restore, json_object_get(finished, "result"),
                       !retired && vm_with(restore, "id", cli_text(backup, "vm")) == NULL &&
@@ -240,14 +240,14 @@ static int restore_all(const struct restore *restore)
     return last_ms >= 0 ? code : none_found(restore, "any VM");
 }
 
-static int restore_from_place(struct restore *restore, const char *vm)
+static int restore_from_repository(struct restore *restore, const char *vm)
 {
     struct cli *cli = restore->cli;
-    char key[RESTIC_PLACE_KEY_TEXT], target[64];
+    char key[RESTIC_REPOSITORY_KEY_TEXT], target[64];
     int code = CLI_OK;
-    restic_place_key(restore->location, key);
+    restic_repository_key(restore->location, key);
     (void)snprintf(target, sizeof(target), "/v1/backups?place=%s", key);
-    api_client_timeout(cli_api(cli), CLI_PLACE_TIMEOUT_S);
+    api_client_timeout(cli_api(cli), CLI_REPOSITORY_TIMEOUT_S);
     json_t *listed = cli_call(cli, API_GET, target, NULL, NULL, &code);
     json_t *pool = listed != NULL ? cli_call(cli, API_GET, "/v1/vms", NULL, NULL, &code) : NULL;
     restore->backups = json_object_get(listed, "backups");
@@ -269,9 +269,9 @@ static int run(struct cli *cli, int argc, char **argv)
     int code = read_options(&restore, argc, argv);
     bool asked = code < 0;
     if (asked)
-        code = cli_place_resolve(cli, &restore.place, restore.location);
+        code = cli_repository_resolve(cli, &restore.repo, restore.location);
     if (asked && code == CLI_OK)
-        code = restore_from_place(&restore, argv[optind]);
+        code = restore_from_repository(&restore, argv[optind]);
     json_decref(restore.body);
     return cli_finish(code);
 }
@@ -285,7 +285,7 @@ const struct cli_command cli_restore = {
         "  --from PLACE     without it, the pool's only place\n"
         "  --at WHEN        the last backup up to 2026-01-31 or \"2026-01-31 14:00\", or an id\n"
         "  --name NAME      without it, its old name, or NAME-restored if that is taken\n"
-        "  --node NODE      where it is to run\n" COPY_OPTIONS_HELP CLI_PLACE_PASSWORD_HELP
+        "  --node NODE      where it is to run\n" CLONE_OPTIONS_HELP CLI_REPOSITORY_PASSWORD_HELP
         "  --yes            trust the host key that an SFTP server shows, and take a backup from\n"
         "                   before the VM was encrypted\n" CLI_DETACH_HELP,
     .run = run,

@@ -9,8 +9,8 @@
 enum {
     FADE_MS = 4000,    /* about how far back the rate looks */
     SETTLE_MS = 500,   /* a rate over less time than this is noise */
-    FIGURES_ROOM = 36, /* columns kept for the numbers, so that the bar does not jitter */
-    FIGURES_SIZE = 5 * CLI_TEXT_MAX,
+    NUMBERS_ROOM = 36, /* columns kept for the numbers, so that the bar does not jitter */
+    NUMBERS_SIZE = 5 * CLI_TEXT_MAX,
     SLOW_BYTES_PER_MS = 100, /* a step is no stall while it is faster than this */
     CELLS_MIN = 10,
     CELLS_MAX = 40,
@@ -90,17 +90,17 @@ static void pace_text(const struct cli_bar *bar, char *text, size_t capacity)
     (void)snprintf(text, capacity, " %s/s %s left", rate, time);
 }
 
-static void figures_text(const struct cli_bar *bar, char text[static FIGURES_SIZE])
+static void numbers_text(const struct cli_bar *bar, char text[static NUMBERS_SIZE])
 {
     char done[CLI_TEXT_MAX], total[CLI_TEXT_MAX];
     cli_size_text(bar->done, done);
     cli_size_text(bar->total, total);
     if (bar->total == 0)
-        (void)snprintf(text, FIGURES_SIZE, "%s", done);
+        (void)snprintf(text, NUMBERS_SIZE, "%s", done);
     else
-        (void)snprintf(text, FIGURES_SIZE, "%zu%% %s/%s", share(bar, 100), done, total);
+        (void)snprintf(text, NUMBERS_SIZE, "%zu%% %s/%s", share(bar, 100), done, total);
     size_t used = strlen(text);
-    pace_text(bar, text + used, FIGURES_SIZE - used);
+    pace_text(bar, text + used, NUMBERS_SIZE - used);
 }
 
 void cli_shorten(char *text, size_t columns)
@@ -132,10 +132,10 @@ static void add_cells(const struct cli_bar *bar, size_t cells, char *end)
 static void compose(const struct cli_bar *bar, const char *what, size_t columns, bool with_cells,
                     char line[static CLI_BAR_SIZE])
 {
-    char figures[FIGURES_SIZE];
-    figures_text(bar, figures);
-    size_t room = strlen(figures) > FIGURES_ROOM ? strlen(figures) : FIGURES_ROOM;
-    (void)snprintf(line, CLI_BAR_SIZE - FIGURES_SIZE - CELLS_MAX - sizeof(" [] "), "%s", what);
+    char numbers[NUMBERS_SIZE];
+    numbers_text(bar, numbers);
+    size_t room = strlen(numbers) > NUMBERS_ROOM ? strlen(numbers) : NUMBERS_ROOM;
+    (void)snprintf(line, CLI_BAR_SIZE - NUMBERS_SIZE - CELLS_MAX - sizeof(" [] "), "%s", what);
     cli_clean(line);
     size_t taken = cli_width(line) + strlen(" [] ") + room;
     if (with_cells && columns >= taken + CELLS_MIN)
@@ -144,7 +144,7 @@ static void compose(const struct cli_bar *bar, const char *what, size_t columns,
     else
         cli_shorten(line, columns > room + WHAT_MIN ? columns - room - 1 : WHAT_MIN);
     size_t used = strlen(line);
-    (void)snprintf(line + used, CLI_BAR_SIZE - used, " %s", figures);
+    (void)snprintf(line + used, CLI_BAR_SIZE - used, " %s", numbers);
     cli_shorten(line, columns);
 }
 

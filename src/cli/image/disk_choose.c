@@ -53,7 +53,7 @@ bool disk_ovf_add(struct disk_work *work, struct disk_ovf *ovf, const char *href
     return true;
 }
 
-bool disk_ovf_is_clear(struct disk_work *work, const struct disk_ovf *ovf)
+bool disk_ovf_is_unambiguous(struct disk_work *work, const struct disk_ovf *ovf)
 {
     struct disk_list disks = {0};
     if (ovf->count < 2 || work->choice != NULL)
@@ -160,7 +160,7 @@ static enum role role_of(const struct disk_file *file, const struct disk_look *l
     return DISK;
 }
 
-bool disk_seems_whole(const struct disk_file *file, const struct disk_look *look)
+bool disk_file_is_disk(const struct disk_file *file, const struct disk_look *look)
 {
     return role_of(file, look) == DISK;
 }

@@ -23,7 +23,7 @@ void disk_list_add(struct disk_list *list, const char *name);
 void disk_ask_for_choice(struct disk_work *work, const struct disk_list *disks);
 
 /* Whether the file, taken by itself, is a disk or a packed one. */
-bool disk_seems_whole(const struct disk_file *file, const struct disk_look *look);
+bool disk_file_is_disk(const struct disk_file *file, const struct disk_look *look);
 
 /* Whether the name has this ending, and is not one of the "._" metadata files that macOS adds. */
 bool disk_is_listed(const struct disk_file *file, const char *ending);
@@ -31,7 +31,7 @@ bool disk_is_listed(const struct disk_file *file, const char *ending);
 bool disk_ovf_add(struct disk_work *work, struct disk_ovf *ovf, const char *href);
 
 /* Refuses an OVF with several disks and no fitting --disk, before the disks are unpacked. */
-bool disk_ovf_is_clear(struct disk_work *work, const struct disk_ovf *ovf);
+bool disk_ovf_is_unambiguous(struct disk_work *work, const struct disk_ovf *ovf);
 
 /* Chooses the disk, checks the manifest of an OVA, and names the disks that are left out. NULL: the
  * reason was printed. */

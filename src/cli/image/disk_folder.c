@@ -35,7 +35,7 @@ static bool is_disk(struct search *search, uint64_t size)
     if (file.fd >= 0)
         (void)close(file.fd);
     /* A flat extent has the bytes of a raw disk, and its descriptor stands for it. */
-    return read && disk_seems_whole(&file, &look) && !disk_name_is_snapshot(file.name) &&
+    return read && disk_file_is_disk(&file, &look) && !disk_name_is_snapshot(file.name) &&
            !(look.kind == DISK_RAW && disk_name_ends(file.name, ".vmdk"));
 }
 

@@ -199,7 +199,7 @@ static enum ppn_error check_qcow2(const struct disk_sample *sample, struct ppn_f
 
 static enum ppn_error check_vmdk(const struct disk_sample *sample, struct ppn_failure *failure)
 {
-    enum ppn_error error = disk_vmdk_stands_alone(embedded_descriptor(sample->head), failure);
+    enum ppn_error error = disk_vmdk_check_standalone(embedded_descriptor(sample->head), failure);
     if (error != PPN_OK)
         return error;
     if (sample->size < DISK_SECTOR ||
@@ -276,7 +276,7 @@ enum ppn_error disk_kind_check_head(struct ppn_slice head, struct ppn_failure *f
     if (kind == DISK_RAW) /* the node knows more kinds that are no disk */
         return image_inspect_kind(head, failure);
     if (kind == DISK_VMDK)
-        return disk_vmdk_stands_alone(embedded_descriptor(head), failure);
+        return disk_vmdk_check_standalone(embedded_descriptor(head), failure);
     if (kind == DISK_VHD || kind == DISK_VDI) /* their checks need the real end */
         return PPN_OK;
     return disk_kind_check(&sample, failure);

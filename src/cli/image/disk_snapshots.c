@@ -54,7 +54,7 @@ static void search_folder(struct search *search, const char *path, const char *p
     (void)!os_directory_each(folder, visit, search, NULL);
 }
 
-bool disk_has_present_state(struct disk_work *work)
+bool disk_check_no_snapshots(struct disk_work *work)
 {
     const char *path = work->path != NULL ? work->path : work->file.name;
     const char *slash = strrchr(path, '/');

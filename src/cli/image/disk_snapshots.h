@@ -9,4 +9,4 @@ bool disk_name_is_snapshot(const char *path);
 /* Refuses work->file if a snapshot of VMware, Hyper-V or VirtualBox lies beside it, in its folder
  * or archive. Such a disk is valid, but holds only the state before the first snapshot. Nothing in
  * the disk shows that, so the names of the files beside it are checked. */
-bool disk_has_present_state(struct disk_work *work);
+bool disk_check_no_snapshots(struct disk_work *work);

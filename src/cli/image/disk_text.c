@@ -91,7 +91,7 @@ const char *disk_vmdk_encoding(struct ppn_slice text)
     return "CP1252";
 }
 
-enum ppn_error disk_vmdk_stands_alone(struct ppn_slice text, struct ppn_failure *failure)
+enum ppn_error disk_vmdk_check_standalone(struct ppn_slice text, struct ppn_failure *failure)
 {
     char line[DISK_LINE_MAX + 1];
     while (next_line(&text, line)) {
@@ -141,7 +141,7 @@ enum ppn_error disk_vmdk_extents(struct ppn_slice text, struct disk_extents *ext
                                  struct ppn_failure *failure)
 {
     char line[DISK_LINE_MAX + 1];
-    enum ppn_error error = disk_vmdk_stands_alone(text, failure);
+    enum ppn_error error = disk_vmdk_check_standalone(text, failure);
     extents->count = 0;
     while (error == PPN_OK && next_line(&text, line)) {
         const char *at = line;

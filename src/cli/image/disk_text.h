@@ -39,7 +39,8 @@ struct ppn_slice disk_text_start(struct ppn_slice head, char start[static DISK_T
 const char *disk_vmdk_encoding(struct ppn_slice text);
 
 /* Refuses the descriptor of a snapshot or of an encrypted disk. */
-enum ppn_error disk_vmdk_stands_alone(struct ppn_slice text, struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error disk_vmdk_check_standalone(struct ppn_slice text,
+                                          struct ppn_failure *failure) PPN_CHECK;
 
 /* Reads a descriptor file. It refuses extents other than disk files beside it. */
 enum ppn_error disk_vmdk_extents(struct ppn_slice text, struct disk_extents *extents,

@@ -56,7 +56,7 @@ static bool read_ovf(struct unpacking *u, const struct disk_file *file)
         else
             good = disk_ovf_add(u->work, &u->ovf, u->payload);
     }
-    return end_helper(u->work, &helper, good) && disk_ovf_is_clear(u->work, &u->ovf);
+    return end_helper(u->work, &helper, good) && disk_ovf_is_unambiguous(u->work, &u->ovf);
 }
 
 static bool begin_file(struct unpacking *u)

@@ -62,7 +62,7 @@ static bool examine(struct disk_work *work, enum disk_kind *kind)
     /* A flat extent is uploaded as a raw disk, so the check before a conversion would miss it. */
     if (look.kind == DISK_RAW &&
         disk_name_ends(work->path != NULL ? work->path : work->file.name, "-flat.vmdk") &&
-        !disk_has_present_state(work))
+        !disk_check_no_snapshots(work))
         return false;
     if (disk_kind_check(&look.sample, &failure) != PPN_OK)
         return DISK_FAIL(work, "%s", failure.text);
@@ -79,7 +79,7 @@ static bool examine(struct disk_work *work, enum disk_kind *kind)
     return DISK_FAIL(work, "it holds no disk \"%s\" to choose; leave out --disk", work->choice);
 }
 
-static bool has_sum(struct disk_work *work, const char *wanted)
+static bool has_checksum(struct disk_work *work, const char *wanted)
 {
     char found[DISK_DIGEST_HEX_MAX + 1];
     return wanted == NULL ||
@@ -131,12 +131,12 @@ static int prepare_and_upload(struct cli *cli, struct disk_work *work, enum disk
 {
     struct disk_file qcow2 = {.fd = -1};
     allow_many_files();
-    if (!has_sum(work, request.sha256))
+    if (!has_checksum(work, request.sha256))
         return refuse(cli, work, PPN_ERROR_CORRUPT);
     if (!unpack_all(work, &kind))
         return refuse(cli, work, PPN_ERROR_INVALID);
     if (needs_conversion(work, kind)) {
-        if (!disk_has_present_state(work) || !disk_convert(work, kind, &qcow2))
+        if (!disk_check_no_snapshots(work) || !disk_convert(work, kind, &qcow2))
             return refuse(cli, work, PPN_ERROR_INVALID);
         disk_files_free(work->archive); /* the node may need that room */
         work->archive = NULL;

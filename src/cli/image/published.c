@@ -33,7 +33,7 @@ static bool names_file(struct ppn_slice name, const char *file)
 }
 
 /* Returns the word that a line gives as the file's checksum; empty if it is about another file. */
-static struct ppn_slice sum_in_line(struct ppn_slice line, const char *file)
+static struct ppn_slice checksum_in_line(struct ppn_slice line, const char *file)
 {
     struct ppn_slice none = input_string(""), rest = input_trim(line);
     size_t open = input_find(rest, "("), close = input_find(rest, ")");
@@ -58,7 +58,7 @@ bool cli_find_checksum(struct ppn_slice list, const char *file,
     while (!cli_is_checksum(sum)) {
         if (list.size == 0)
             return false;
-        sum = sum_in_line(input_line(&list), file);
+        sum = checksum_in_line(input_line(&list), file);
     }
     for (size_t i = 0; i < sum.size; i++)
         checksum[i] = input_lower(sum.data[i]);

@@ -69,7 +69,7 @@ static void add_usage(struct cli_table *table, const json_t *row)
 }
 
 /* Describes the node's worst problem, or returns "". */
-static const char *trouble_of(const json_t *node)
+static const char *problem_of(const json_t *node)
 {
     if (is(node, "status", "silent"))
         return "does not answer";
@@ -108,9 +108,9 @@ static void print_nodes(const struct cli *cli, const json_t *nodes, FILE *out)
     cli_table_print(cli, &table, out);
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
-        (void)snprintf(text, sizeof(text), "%s %s", cli_text(node, "name"), trouble_of(node));
+        (void)snprintf(text, sizeof(text), "%s %s", cli_text(node, "name"), problem_of(node));
         cli_clean(text);
-        if (trouble_of(node)[0] != '\0')
+        if (problem_of(node)[0] != '\0')
             (void)fprintf(out, "%s%s%s\n", cli_colour(cli, CLI_YELLOW), text,
                           cli_colour(cli, CLI_PLAIN));
     }

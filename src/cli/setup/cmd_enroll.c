@@ -390,7 +390,7 @@ static int run(struct enroll *enroll, bool json)
     if (code == CLI_OK)
         code = enroll_invite_end(enroll->cli, &enroll->keys, enroll->machine);
     if (code == CLI_OK)
-        code = enroll_meet(enroll, &node);
+        code = enroll_wait_in_mesh(enroll, &node);
     if (code == CLI_OK)
         code = report(enroll, &plan, node, json);
     if (code == CLI_OK)

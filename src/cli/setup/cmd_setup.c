@@ -321,9 +321,9 @@ static int add_recovery_key(struct setup *setup)
         setup_find(setup->merged, "recovery-key", &key) ||
         setup_find(setup->merged, "admin-key", &key))
         return CLI_OK;
-    struct setup_program paper = {.argv = SETUP_ARGV("/proc/self/exe", "key", "found"),
-                                  .shows_errors = true};
-    if (setup_run(&paper, &setup->result) != 0)
+    struct setup_program phrase = {.argv = SETUP_ARGV("/proc/self/exe", "key", "found"),
+                                   .shows_errors = true};
+    if (setup_run(&phrase, &setup->result) != 0)
         return CLI_FAILED;
     int code = take_pair(setup, setup->result.out.text);
     return code == CLI_OK ? merge(setup) : code;

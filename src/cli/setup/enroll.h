@@ -46,4 +46,4 @@ int enroll_join(struct enroll *enroll, bool invited);
 
 /* Waits until our node hears that member. *node: its row of /v1/nodes, which the caller releases.
  * Returns an exit code. */
-int enroll_meet(struct enroll *enroll, json_t **node);
+int enroll_wait_in_mesh(struct enroll *enroll, json_t **node);

@@ -190,7 +190,7 @@ static json_t *find_node(struct enroll *enroll)
     return found;
 }
 
-int enroll_meet(struct enroll *enroll, json_t **node)
+int enroll_wait_in_mesh(struct enroll *enroll, json_t **node)
 {
     int64_t end_ms = setup_clock_ms() + MEET_WAIT_MS, call_ms = setup_clock_ms() + CALL_AFTER_MS;
     cli_progress_show(&enroll->progress, -1, "Waiting for %s in the mesh", enroll->host);

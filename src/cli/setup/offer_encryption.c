@@ -41,9 +41,9 @@ int setup_encryption_check(struct cli *cli, const struct setup_encryption *wish,
     if (!wish->by_default || has_terminal())
         return CLI_OK;
     json_t *state = cli_encryption_state(cli);
-    bool needs_paper = !cli_flag(state, "on") && (founds || cli_encryption_self(state) != NULL);
+    bool needs_phrase = !cli_flag(state, "on") && (founds || cli_encryption_self(state) != NULL);
     json_decref(state);
-    if (!needs_paper)
+    if (!needs_phrase)
         return CLI_OK;
     (void)fputs("ppn setup: --encrypt: the pool has no key yet, and its paper must be typed back "
                 "once. Nothing was changed.\n"
@@ -84,7 +84,7 @@ static enum setup_swap_wish ask_swap(void)
 
 static int settle_swap(struct cli *cli, enum setup_swap_wish wish, bool asks)
 {
-    if (wish == SETUP_SWAP_ASK && asks && host_has_clear_swap(""))
+    if (wish == SETUP_SWAP_ASK && asks && host_has_unencrypted_swap(""))
         wish = ask_swap();
     if (wish != SETUP_SWAP_ENCRYPT && wish != SETUP_SWAP_OFF)
         return CLI_OK;

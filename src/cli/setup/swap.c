@@ -270,7 +270,7 @@ int setup_swap_secure(struct cli *cli, bool encrypt)
     struct ppn_failure why = {0};
     FILE *out = setup_out(cli);
     enum ppn_error error = PPN_OK;
-    if (!host_swaps_clear("", &clear))
+    if (!host_swaps_unencrypted("", &clear))
         error = ppn_fail(&why, PPN_ERROR_IO, "/proc/swaps cannot be read");
     else if (clear.count == 0)
         (void)fputs("This machine has no unencrypted swap.\n", out);

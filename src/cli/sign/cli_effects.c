@@ -175,14 +175,14 @@ static bool is_of_revoked(const struct effects *effects, const json_t *port)
 }
 
 /* Whether ppn publish can make this port again where it was. */
-static bool has_place(const struct effects *effects, const json_t *port)
+static bool can_republish(const struct effects *effects, const json_t *port)
 {
     return cli_flag(port, "lan_only") || find_node(effects->nodes, cli_text(port, "node")) != NULL;
 }
 
 static void describe(const struct effects *effects, const json_t *port, char text[static TEXT_MAX])
 {
-    port_text(port, has_place(effects, port) ? cli_text(port, "node") : "NODE", text);
+    port_text(port, can_republish(effects, port) ? cli_text(port, "node") : "NODE", text);
 }
 
 /* Whether a thief may have published the port. If another machine signed it, it only waits for a
@@ -190,7 +190,7 @@ static void describe(const struct effects *effects, const json_t *port, char tex
 static bool is_in_doubt(const struct effects *effects, const json_t *port)
 {
     return cli_text(port, "signer_id")[0] != '\0' ? is_of_revoked(effects, port)
-                                                  : has_place(effects, port);
+                                                  : can_republish(effects, port);
 }
 
 static enum cli_ports ask(const struct effects *effects, const json_t *port, enum cli_ports how)
@@ -238,7 +238,7 @@ static void leave_port(const struct effects *effects, const json_t *port, bool o
 {
     char text[TEXT_MAX];
     struct api_client_failure failure = {0};
-    bool ended = has_same_port(effects->ended, port), placed = has_place(effects, port);
+    bool ended = has_same_port(effects->ended, port), placed = can_republish(effects, port);
     describe(effects, port, text);
     if (open && !ended) {
         tell("  still open, because its machine was replaced: %s", text);

@@ -6,7 +6,7 @@
 
 #include "base/features.h"
 #include "base/vm_fields.h"
-#include "cli/vm/cli_keepers.h"
+#include "cli/vm/cli_voters.h"
 #include "input/name.h"
 
 enum { NEW_POLL_MS = 10, NEW_POLLS_MAX = 100, LINE_MAX_BYTES = 256 };
@@ -84,7 +84,7 @@ static bool is_in(const json_t *vm, const char *state)
     return strcmp(cli_text(vm, "copy_state"), state) == 0;
 }
 
-static bool wants_copy(const json_t *vm)
+static bool wants_replica(const json_t *vm)
 {
     return cli_text(vm, "copy")[0] != '\0' && !is_off(vm);
 }
@@ -100,7 +100,7 @@ static bool age_of(const json_t *vm, char age[static CLI_TEXT_MAX])
 
 static enum cli_colour colour_of(const json_t *vm)
 {
-    if (!wants_copy(vm))
+    if (!wants_replica(vm))
         return CLI_DIM;
     return is_in(vm, "current") ? CLI_PLAIN : is_in(vm, "damaged") ? CLI_RED : CLI_YELLOW;
 }
@@ -108,7 +108,7 @@ static enum cli_colour colour_of(const json_t *vm)
 void cli_protect_cell(struct cli_table *table, const json_t *vm)
 {
     char age[CLI_TEXT_MAX];
-    if (!wants_copy(vm))
+    if (!wants_replica(vm))
         cli_cell(table, colour_of(vm), "off");
     else if (is_in(vm, "none"))
         cli_cell(table, colour_of(vm), "none");
@@ -124,7 +124,7 @@ static void describe(const json_t *vm, char text[static LINE_MAX_BYTES])
 {
     const char *node = cli_text(vm, "copy_node");
     char age[CLI_TEXT_MAX];
-    if (!wants_copy(vm))
+    if (!wants_replica(vm))
         (void)snprintf(text, LINE_MAX_BYTES, "off; ppn protect %s makes one", cli_text(vm, "name"));
     else if (age_of(vm, age))
         (void)snprintf(text, LINE_MAX_BYTES, "on %s, %s old", node, age);
@@ -141,7 +141,7 @@ void cli_protect_show(const struct cli *cli, const json_t *vm)
     char text[LINE_MAX_BYTES], every[CLI_TEXT_MAX];
     describe(vm, text);
     cli_fact(cli, "copy", colour_of(vm), "%s%s%s", text, note[0] != '\0' ? "; " : "", note);
-    if (!wants_copy(vm))
+    if (!wants_replica(vm))
         return;
     cli_age_text(every_s * 1000, every);
     if (every_s != 0)
@@ -151,7 +151,7 @@ void cli_protect_show(const struct cli *cli, const json_t *vm)
     if (strcmp(cli_text(vm, "copy"), "any") == 0)
         cli_fact(cli, "copy", CLI_PLAIN, "may be on a rented machine, whose provider %s read it",
                  cli_flag(vm, "encrypted") ? "cannot" : "can");
-    cli_keepers_show(cli, vm);
+    cli_voters_show(cli, vm);
 }
 
 void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *vm)
@@ -161,14 +161,14 @@ void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *
     char note[LINE_MAX_BYTES] = "";
     if (is_off(request))
         return;
-    if (!cli_host_has(cli, vm, PPN_FEATURE_COPIES) || is_off(vm)) {
+    if (!cli_host_has(cli, vm, PPN_FEATURE_REPLICAS) || is_off(vm)) {
         (void)fprintf(stderr,
                       "%s has no copy: an older version of PPN has made it. When your machines are "
                       "upgraded, run: ppn protect %s\n",
                       name, name);
         return;
     }
-    cli_keepers_tell_new(cli, vm);
+    cli_voters_tell_new(cli, vm);
     /* The VM's node chooses the holder at about the time that it starts the VM. */
     for (int polls = 0; polls < NEW_POLLS_MAX && note[0] == '\0'; polls++) {
         json_t *listed = cli_protect_listed(cli, cli_text(vm, "id"));

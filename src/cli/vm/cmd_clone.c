@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
-#include "cli/vm/copy_link.h"
+#include "cli/vm/clone_link.h"
 
 static int run(struct cli *cli, int argc, char **argv)
 {
     struct cli_task task = {0};
     json_t *body = json_object(), *finished = NULL;
-    if (!copy_options(cli, &task, argc, argv, body)) {
+    if (!clone_read_options(cli, &task, argc, argv, body)) {
         json_decref(body);
         return cli->exit;
     }
@@ -15,7 +15,7 @@ static int run(struct cli *cli, int argc, char **argv)
         return cli_usage(cli, "give the name of the VM, and then that of its clone");
     }
     int code = cli_task_run_on(cli, &task, argv[optind], "clone", body, &finished);
-    copy_wait_listed(cli, finished);
+    clone_wait_listed(cli, finished);
     json_decref(finished);
     return code;
 }
@@ -24,7 +24,7 @@ const struct cli_command cli_clone = {
     .name = "clone",
     .synopsis = "VM NEW [--snapshot NAME] [--stopped] [OPTION...]",
     .summary = "Copies a VM, also while it runs; the copy has an address and keys of its own",
-    .options = "  --snapshot NAME  copy this snapshot, not the present state\n" COPY_OPTIONS_HELP
+    .options = "  --snapshot NAME  copy this snapshot, not the present state\n" CLONE_OPTIONS_HELP
         CLI_DETACH_HELP,
     .run = run,
     .group = CLI_GROUP_VMS,

@@ -12,7 +12,7 @@
 
 #include "base/vm_fields.h"
 #include "cli/image/image_stream.h"
-#include "cli/sign/cli_paper.h"
+#include "cli/sign/cli_phrase.h"
 #include "cli/vm/decrypt_disk.h"
 #include "os/os_process.h"
 #include "vm/qemu/vm_tpm_recode.h"
@@ -104,12 +104,13 @@ static bool finish_export(struct decrypt *decrypt)
     config->demand.encrypted = false;
     config->lock = (struct ppn_vm_lock){0};
     bool whole = add_entry(decrypt, VM_MANIFEST_DISK, DISK_START, decrypt->size - DISK_START);
-    for (enum vm_small small = 0; whole && small < VM_SMALLS; small++) {
+    for (enum vm_firmware_state kind = 0; whole && kind < VM_FIRMWARE_STATES; kind++) {
         uint64_t start = decrypt->size + EXPORT_BLOCK;
-        if (source->smalls[small] != NULL && vm_small_wanted(small, &config->demand))
+        if (source->firmware[kind] != NULL && vm_firmware_state_wanted(kind, &config->demand))
             whole =
-                write_at(decrypt, start, source->smalls[small], source->small_sizes[small]) &&
-                add_entry(decrypt, VM_MANIFEST_SMALL + small, start, source->small_sizes[small]);
+                write_at(decrypt, start, source->firmware[kind], source->firmware_sizes[kind]) &&
+                add_entry(decrypt, VM_MANIFEST_FIRMWARE + kind, start,
+                          source->firmware_sizes[kind]);
     }
     whole = whole && write_at(decrypt, decrypt->size, end, sizeof(end)) && write_manifest(decrypt);
     decrypt->size += sizeof(end);
@@ -121,22 +122,22 @@ static bool decrypt_tpm(struct decrypt *decrypt)
 {
     struct decrypt_source *source = &decrypt->source;
     struct ppn_failure failure = {PPN_ERROR_IO, "it is missing or cut off"};
-    uint8_t *sealed = source->smalls[VM_SMALL_TPM], *clear = NULL;
+    uint8_t *ciphertext = source->firmware[VM_FIRMWARE_STATE_TPM], *clear = NULL;
     size_t size = 0;
     if (decrypt->disk_only || !source->file.manifest.config.demand.tpm)
         return true;
-    if (sealed != NULL)
-        failure.code =
-            vm_tpm_recode("/dev/shm", ppn_slice(sealed, source->small_sizes[VM_SMALL_TPM]),
-                          &decrypt->key, NULL, &clear, &size, &failure);
+    if (ciphertext != NULL)
+        failure.code = vm_tpm_recode(
+            "/dev/shm", ppn_slice(ciphertext, source->firmware_sizes[VM_FIRMWARE_STATE_TPM]),
+            &decrypt->key, NULL, &clear, &size, &failure);
     if (failure.code != PPN_OK)
         return DISK_FAIL(&source->file.work,
                          "its TPM state cannot be decrypted: %s. For the disk alone, give an "
                          "output that ends in .qcow2",
                          failure.text);
-    free(sealed);
-    source->smalls[VM_SMALL_TPM] = clear;
-    source->small_sizes[VM_SMALL_TPM] = size;
+    free(ciphertext);
+    source->firmware[VM_FIRMWARE_STATE_TPM] = clear;
+    source->firmware_sizes[VM_FIRMWARE_STATE_TPM] = size;
     return true;
 }
 
@@ -144,7 +145,8 @@ static bool write_output(struct decrypt *decrypt)
 {
     struct decrypt_source *source = &decrypt->source;
     struct stat about;
-    if (!decrypt_tpm(decrypt) || (source->is_export && !import_file_check_sums(&source->file)) ||
+    if (!decrypt_tpm(decrypt) ||
+        (source->is_export && !import_file_verify_checksums(&source->file)) ||
         !decrypt_disk(source, &decrypt->key, &decrypt->out, decrypt->disk_only ? 0 : DISK_START) ||
         !decrypt_source_unchanged(source))
         return false;
@@ -168,15 +170,15 @@ static int refuse(const struct decrypt *decrypt, enum ppn_error error)
 static int open_key(struct decrypt *decrypt)
 {
     struct disk_work *work = &decrypt->source.file.work;
-    static struct cli_paper paper;
-    (void)os_process_lock_memory(&paper, sizeof(paper));
+    static struct cli_phrase phrase;
+    (void)os_process_lock_memory(&phrase, sizeof(phrase));
     (void)os_process_lock_memory(&decrypt->key, sizeof(decrypt->key));
-    int code = cli_paper_ask(decrypt->cli, &paper);
+    int code = cli_phrase_ask(decrypt->cli, &phrase);
     if (code != CLI_OK)
         return code;
-    enum ppn_error error = vm_key_unlock(&decrypt->source.file.manifest.config.lock, &paper.secret,
+    enum ppn_error error = vm_key_unlock(&decrypt->source.file.manifest.config.lock, &phrase.secret,
                                          &decrypt->key, NULL);
-    sodium_memzero(&paper, sizeof(paper));
+    sodium_memzero(&phrase, sizeof(phrase));
     if (error == PPN_OK)
         return CLI_OK;
     disk_say(work, "%s",

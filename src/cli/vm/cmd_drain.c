@@ -7,7 +7,7 @@
 #include "cli/vm/move_plan.h"
 
 /* What the drain of a node would do. */
-struct outlook {
+struct preview {
     json_t *plans;    /* the plan of each move */
     json_t *left;     /* VMs that cannot move: {"id", "name", "why"} */
     json_t *restarts; /* ids of the VMs that need a restart */
@@ -16,7 +16,7 @@ struct outlook {
 };
 
 /* Asks for a dry run of the VM's move. A refusal is recorded in `left`, and is no error. */
-static void plan_move(struct cli *cli, const json_t *vm, struct outlook *outlook)
+static void plan_move(struct cli *cli, const json_t *vm, struct preview *preview)
 {
     char target[API_TARGET_MAX], *text = NULL;
     struct api_client_failure failure = {.failure = {PPN_ERROR_INVALID, "it has no plan"}};
@@ -29,15 +29,15 @@ static void plan_move(struct cli *cli, const json_t *vm, struct outlook *outlook
     json_t *plan = json_object_get(answer, "plan");
     cli_clean(failure.failure.text);
     if (plan == NULL)
-        (void)json_array_append_new(outlook->left,
+        (void)json_array_append_new(preview->left,
                                     json_pack("{ss ss ss}", "id", cli_text(vm, "id"), "name",
                                               cli_text(vm, "name"), "why", failure.failure.text));
     else
-        (void)json_array_append(outlook->plans, plan);
+        (void)json_array_append(preview->plans, plan);
     if (cli_plan_is(plan, "restart"))
-        (void)json_array_append(outlook->restarts, json_object_get(vm, "id"));
+        (void)json_array_append(preview->restarts, json_object_get(vm, "id"));
     if (cli_flag(plan, "to_rented"))
-        (void)json_array_append(outlook->rented, json_object_get(vm, "id"));
+        (void)json_array_append(preview->rented, json_object_get(vm, "id"));
     json_decref((json_t *)call.body);
     json_decref(answer);
     free(text);
@@ -55,7 +55,7 @@ static const json_t *find_node(const json_t *answer, const char *who)
     return NULL;
 }
 
-static void find_images(struct cli *cli, const char *node, struct outlook *outlook)
+static void find_images(struct cli *cli, const char *node, struct preview *preview)
 {
     json_t *images = cli_fetch_list(cli, "/v1/images");
     for (size_t i = 0; i < json_array_size(images); i++) {
@@ -63,12 +63,12 @@ static void find_images(struct cli *cli, const char *node, struct outlook *outlo
         const char *only =
             json_array_size(nodes) == 1 ? json_string_value(json_array_get(nodes, 0)) : NULL;
         if (only != NULL && strcmp(only, node) == 0 && cli_text(image, "name")[0] != '\0')
-            (void)json_array_append(outlook->images, json_object_get(image, "name"));
+            (void)json_array_append(preview->images, json_object_get(image, "name"));
     }
     json_decref(images);
 }
 
-static int look_ahead(struct cli *cli, const char *who, struct outlook *outlook)
+static int make_preview(struct cli *cli, const char *who, struct preview *preview)
 {
     struct api_client_failure failure = {0};
     int code = CLI_OK;
@@ -83,39 +83,39 @@ static int look_ahead(struct cli *cli, const char *who, struct outlook *outlook)
     }
     for (size_t i = 0; i < json_array_size(vms); i++) {
         if (strcmp(cli_text(json_array_get(vms, i), "node_id"), cli_text(node, "id")) == 0)
-            plan_move(cli, json_array_get(vms, i), outlook);
+            plan_move(cli, json_array_get(vms, i), preview);
     }
     if (answer != NULL)
-        find_images(cli, cli_text(node, "name"), outlook);
+        find_images(cli, cli_text(node, "name"), preview);
     json_decref(answer);
     json_decref(nodes);
     return code;
 }
 
-static void print_outlook(FILE *out, const struct outlook *outlook)
+static void print_preview(FILE *out, const struct preview *preview)
 {
-    for (size_t i = 0; i < json_array_size(outlook->plans); i++)
-        cli_plan_print(out, json_array_get(outlook->plans, i));
-    for (size_t i = 0; i < json_array_size(outlook->left); i++) {
-        const json_t *vm = json_array_get(outlook->left, i);
+    for (size_t i = 0; i < json_array_size(preview->plans); i++)
+        cli_plan_print(out, json_array_get(preview->plans, i));
+    for (size_t i = 0; i < json_array_size(preview->left); i++) {
+        const json_t *vm = json_array_get(preview->left, i);
         (void)fprintf(out, "%s cannot go: %s\n", cli_text(vm, "name"), cli_text(vm, "why"));
     }
-    for (size_t i = 0; i < json_array_size(outlook->images); i++) {
-        const char *name = json_string_value(json_array_get(outlook->images, i));
+    for (size_t i = 0; i < json_array_size(preview->images); i++) {
+        const char *name = json_string_value(json_array_get(preview->images, i));
         (void)fprintf(
             out,
             "Only this machine has the image %s. To keep it, run on another: ppn image fetch %s\n",
             name, name);
     }
-    if (json_array_size(outlook->plans) + json_array_size(outlook->left) == 0)
+    if (json_array_size(preview->plans) + json_array_size(preview->left) == 0)
         (void)fputs("There is no VM to move.\n", out);
 }
 
 static int begin(struct cli *cli, const struct cli_task *task, const char *target,
-                 const struct outlook *outlook)
+                 const struct preview *preview)
 {
-    size_t restarts = json_array_size(outlook->restarts), rented = json_array_size(outlook->rented);
-    print_outlook(stderr, outlook);
+    size_t restarts = json_array_size(preview->restarts), rented = json_array_size(preview->rented);
+    print_preview(stderr, preview);
     int code = cli_confirm(cli, task->yes || restarts == 0,
                            "Move them, and restart %zu of them once?", restarts);
     if (code == CLI_OK)
@@ -125,7 +125,7 @@ static int begin(struct cli *cli, const struct cli_task *task, const char *targe
         return code;
     return cli_task_run(
         cli, task, target,
-        json_pack("{sO sO}", "restart_vms", outlook->restarts, "rented_vms", outlook->rented),
+        json_pack("{sO sO}", "restart_vms", preview->restarts, "rented_vms", preview->rented),
         NULL);
 }
 
@@ -143,20 +143,20 @@ static int run(struct cli *cli, int argc, char **argv)
         return cli->exit;
     if (!cli_target(target, sizeof(target), "nodes", argv[optind], "/drain"))
         return cli_usage(cli, "give the name of a node");
-    struct outlook outlook = {json_array(), json_array(), json_array(), json_array(), json_array()};
-    int code = look_ahead(cli, argv[optind], &outlook);
+    struct preview preview = {json_array(), json_array(), json_array(), json_array(), json_array()};
+    int code = make_preview(cli, argv[optind], &preview);
     if (code == CLI_OK && !dry_run)
-        code = begin(cli, &task, target, &outlook);
+        code = begin(cli, &task, target, &preview);
     else if (code == CLI_OK && cli->json)
-        cli_print_json(json_pack("{si sO sO}", "schema", API_SCHEMA, "plans", outlook.plans, "left",
-                                 outlook.left));
+        cli_print_json(json_pack("{si sO sO}", "schema", API_SCHEMA, "plans", preview.plans, "left",
+                                 preview.left));
     else if (code == CLI_OK)
-        print_outlook(stdout, &outlook);
-    json_decref(outlook.plans);
-    json_decref(outlook.left);
-    json_decref(outlook.restarts);
-    json_decref(outlook.rented);
-    json_decref(outlook.images);
+        print_preview(stdout, &preview);
+    json_decref(preview.plans);
+    json_decref(preview.left);
+    json_decref(preview.restarts);
+    json_decref(preview.rented);
+    json_decref(preview.images);
     return cli_finish(code);
 }
 

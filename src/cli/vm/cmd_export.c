@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "cli/common/cli_print.h"
-#include "cli/vm/copy_link.h"
+#include "cli/vm/clone_link.h"
 #include "cli/vm/export_file.h"
 #include "os/os_file.h"
 
@@ -20,7 +20,7 @@ struct export
     struct export_file out;
     uint64_t size, flushed; /* of the tar so far */
     struct api_client_failure failure;
-    struct copy_link link;
+    struct clone_link link;
     struct cli_progress progress;
     struct vm_manifest manifest;
     enum vm_manifest_file file;
@@ -106,16 +106,16 @@ static bool fetch_rest(struct export *export)
                                    .on_bytes = on_bytes};
     struct api_client_failure failure = {0};
     uint64_t there = 0;
-    while (copy_link_size(&export->link, export->file, &export->progress, &there, &failure) ==
+    while (clone_link_size(&export->link, export->file, &export->progress, &there, &failure) ==
            PPN_OK) {
-        copy_link_target(&export->link, export->file, export->got, target);
+        clone_link_target(&export->link, export->file, export->got, target);
         api_client_timeout(cli_api(export->cli), 0);
         (void)!api_client_do(cli_api(export->cli), &call, NULL, &failure);
         if (export->failure.failure.code != PPN_OK)
             return false;
         if (export->got == export->manifest.sizes[export->file])
             return true;
-        if (!copy_link_retry(&export->link))
+        if (!clone_link_retry(&export->link))
             break;
     }
     (void)ppn_fail(&export->failure.failure,
@@ -171,13 +171,14 @@ static bool write_file(struct export *export, const json_t *task)
         return false;
     char *text = json_dumps(manifest, JSON_INDENT(2));
     size_t size = text != NULL ? strlen(text) : 0;
-    copy_link_bind(&export->link, task);
+    clone_link_bind(&export->link, task);
     export->sha = EVP_MD_CTX_new();
     bool whole = (text != NULL && export->sha != NULL) || cannot_write(export, ENOMEM);
     whole = whole && append_header(export, VM_MANIFEST_NAME, size + 1) &&
             append(export, ppn_slice(text, size)) && append(export, ppn_slice("\n", 1)) &&
             pad(export, 0);
-    for (enum vm_manifest_file file = VM_MANIFEST_SMALL; whole && file < VM_MANIFEST_FILES; file++)
+    for (enum vm_manifest_file file = VM_MANIFEST_FIRMWARE; whole && file < VM_MANIFEST_FILES;
+         file++)
         whole = fetch(export, file);
     whole = whole && fetch(export, VM_MANIFEST_DISK) && pad(export, 2) &&
             written(export, export_file_finish(&export->out));
@@ -227,7 +228,7 @@ static int export_vm(struct export *export, const char *vm, const char *snapshot
     json_t *body = json_pack("{s:s*}", "snapshot", snapshot), *finished = NULL;
     if (body == NULL)
         return cli_usage(export->cli, "--snapshot: that is no name");
-    copy_link_open(&export->link, export->cli, body);
+    clone_link_open(&export->link, export->cli, body);
     int code = CLI_OK;
     if (written(export, export_file_create(&export->out)))
         code = cli_task_run_on(export->cli, &task, vm, "export", json_incref(body), &finished);
@@ -236,7 +237,7 @@ static int export_vm(struct export *export, const char *vm, const char *snapshot
     else if (code == CLI_OK)
         code = cli_failed(export->cli, &export->failure);
     export_file_close(&export->out);
-    copy_link_release(&export->link, finished != NULL);
+    clone_link_release(&export->link, finished != NULL);
     json_decref(finished);
     json_decref(body);
     return cli_finish(code);

@@ -3,14 +3,14 @@
 #include <unistd.h>
 
 #include "cli/image/image_stream.h"
-#include "cli/vm/copy_link.h"
+#include "cli/vm/clone_link.h"
 #include "cli/vm/import_file.h"
 
 struct import {
     struct cli *cli;
     struct cli_task task;
     struct import_file file;
-    struct copy_link link;
+    struct clone_link link;
     enum vm_manifest_file sending;
     uint64_t offset;
 };
@@ -43,7 +43,7 @@ static bool send_rest(struct import *import, struct api_client_failure *failure)
                                    .context = import,
                                    .on_upload = on_upload,
                                    .on_tick = on_tick};
-    copy_link_target(&import->link, import->sending, import->offset, target);
+    clone_link_target(&import->link, import->sending, import->offset, target);
     (void)lseek(fd, (off_t)(import->file.starts[import->sending] + import->offset), SEEK_SET);
     api_client_timeout(cli_api(import->cli), 0);
     return api_client_do(cli_api(import->cli), &call, NULL, failure) == PPN_OK;
@@ -58,8 +58,8 @@ static bool send_files(struct import *import, struct api_client_failure *failure
     for (import->sending = 0;; import->sending = (import->sending + 1) % VM_MANIFEST_FILES) {
         if (import->file.manifest.sizes[import->sending] == 0)
             continue;
-        error = copy_link_size(&import->link, import->sending, &import->file.work.progress,
-                               &import->offset, failure);
+        error = clone_link_size(&import->link, import->sending, &import->file.work.progress,
+                                &import->offset, failure);
         if (error != PPN_OK)
             break;
         if (import->sending == VM_MANIFEST_DISK && import->offset != last) {
@@ -69,7 +69,7 @@ static bool send_files(struct import *import, struct api_client_failure *failure
         if (import->offset < import->file.manifest.sizes[import->sending] &&
             send_rest(import, failure))
             continue;
-        if (!copy_link_retry(&import->link))
+        if (!clone_link_retry(&import->link))
             break;
     }
     cli_progress_clear(&import->file.work.progress);
@@ -94,15 +94,15 @@ static int begin(struct import *import, json_t *body)
     struct api_client_failure failure = {0};
     struct cli_task beginning = {.detach = true, .quiet = true};
     json_t *begun = NULL, *finished = NULL;
-    copy_link_open(&import->link, import->cli, body);
+    clone_link_open(&import->link, import->cli, body);
     int code = cli_task_run(import->cli, &beginning, "/v1/imports", json_incref(body), &begun);
-    copy_link_bind(&import->link, begun);
+    clone_link_bind(&import->link, begun);
     if (code == CLI_OK && !send_files(import, &failure))
         code = cli_failed(import->cli, &failure);
-    copy_link_release(&import->link, code != CLI_OK && begun != NULL);
+    clone_link_release(&import->link, code != CLI_OK && begun != NULL);
     if (code == CLI_OK)
         code = cli_task_follow(import->cli, &import->task, begun, &finished);
-    copy_wait_listed(import->cli, finished);
+    clone_wait_listed(import->cli, finished);
     json_decref(begun);
     json_decref(finished);
     return code;
@@ -138,7 +138,7 @@ static int import_file(struct import *import, json_t *body)
     if (code != CLI_OK)
         return code;
     tell_left_out(&import->file.manifest.config, body);
-    return import_file_check_sums(&import->file) ? begin(import, body) : refuse_file(import);
+    return import_file_verify_checksums(&import->file) ? begin(import, body) : refuse_file(import);
 }
 
 static int run(struct cli *cli, int argc, char **argv)
@@ -146,7 +146,7 @@ static int run(struct cli *cli, int argc, char **argv)
     static struct import import;
     json_t *body = json_object();
     import = (struct import){.cli = cli, .file.work = {.progress.cli = cli, .file.fd = -1}};
-    bool read = copy_options(cli, &import.task, argc, argv, body);
+    bool read = clone_read_options(cli, &import.task, argc, argv, body);
     import.file.work.source = read ? argv[optind] : NULL;
     int code = read ? import_file(&import, body) : cli->exit;
     if (import.file.work.file.fd >= 0)
@@ -161,7 +161,7 @@ const struct cli_command cli_import = {
     .summary = "Makes a VM from a file of ppn export",
     .options = "  --name NAME      its name; without it, the name that it had\n"
                "  --node NODE, --label KEY=VALUE\n"
-               "                   where it may run\n" COPY_OPTIONS_HELP
+               "                   where it may run\n" CLONE_OPTIONS_HELP
                "  --detach         do not wait once the file is sent\n",
     .run = run,
     .group = CLI_GROUP_VMS,

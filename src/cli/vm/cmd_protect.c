@@ -5,15 +5,15 @@
 #include <time.h>
 
 #include "base/name.h"
-#include "cli/vm/cli_keepers.h"
 #include "cli/vm/cli_protect.h"
+#include "cli/vm/cli_voters.h"
 #include "input/name.h"
 
 enum {
     TARGET_MAX = 512,
     POLL_MS = 200,
     /* The source tries other holders after a refusal, and a holder may be starting. */
-    TROUBLE_PATIENCE_MS = 30 * 1000,
+    PROBLEM_PATIENCE_MS = 30 * 1000,
     NO_HOLDER_PATIENCE_MS = 6 * 1000
 };
 
@@ -32,7 +32,7 @@ static bool has_arrived(const json_t *vm, const json_t *changed, int64_t asked_u
 }
 
 /* Says why the replica makes no progress, or returns "" if it does. */
-static const char *trouble_of(const json_t *vm)
+static const char *problem_of(const json_t *vm)
 {
     if (vm == NULL)
         return "this machine does not list it any more";
@@ -51,12 +51,12 @@ static int give_up(struct cli *cli, const json_t *changed, const json_t *vm)
     struct api_client_failure failed = {0};
     (void)ppn_fail(&failed.failure, PPN_ERROR_NO_CANDIDATE,
                    "%s has no %scopy yet: %s. Its machine keeps trying", cli_text(changed, "name"),
-                   cli_number(vm, "copy_unix_ms", 0) != 0 ? "new " : "", trouble_of(vm));
+                   cli_number(vm, "copy_unix_ms", 0) != 0 ? "new " : "", problem_of(vm));
     return cli_failed(cli, &failed);
 }
 
 /* Requests an update of the replica, and waits for it. *vm becomes the VM as last listed. */
-static int wait_for_copy(struct cli *cli, const json_t *changed, json_t **vm)
+static int wait_for_replica(struct cli *cli, const json_t *changed, json_t **vm)
 {
     static const struct timespec pause = {0, POLL_MS * 1000000L};
     struct cli_progress progress = {.cli = cli};
@@ -69,14 +69,14 @@ static int wait_for_copy(struct cli *cli, const json_t *changed, json_t **vm)
         return code;
     int64_t asked_unix_ms = cli_number(asked, "asked_unix_ms", 0);
     json_decref(asked);
-    for (int64_t trouble_ms = 0;; (void)nanosleep(&pause, NULL)) {
+    for (int64_t problem_ms = 0;; (void)nanosleep(&pause, NULL)) {
         json_decref(*vm);
         *vm = cli_protect_listed(cli, cli_text(changed, "id"));
         const char *state = cli_text(*vm, "copy_state");
         bool arrived = has_arrived(*vm, changed, asked_unix_ms);
-        trouble_ms = trouble_of(*vm)[0] != '\0' ? trouble_ms + POLL_MS : 0;
-        if (arrived || trouble_ms > (strcmp(state, "none") == 0 ? NO_HOLDER_PATIENCE_MS
-                                                                : TROUBLE_PATIENCE_MS)) {
+        problem_ms = problem_of(*vm)[0] != '\0' ? problem_ms + POLL_MS : 0;
+        if (arrived || problem_ms > (strcmp(state, "none") == 0 ? NO_HOLDER_PATIENCE_MS
+                                                                : PROBLEM_PATIENCE_MS)) {
             cli_progress_clear(&progress);
             return arrived ? CLI_OK : give_up(cli, changed, *vm);
         }
@@ -103,9 +103,9 @@ static int protect(struct cli *cli, const char *typed, json_t *body, bool waits)
     if (warning != NULL && !cli->json)
         cli_copy_warning(answer);
     if (waits && !off)
-        code = wait_for_copy(cli, changed, &vm);
+        code = wait_for_replica(cli, changed, &vm);
     if (waits && code == CLI_OK)
-        cli_keepers_wait(cli, &vm);
+        cli_voters_wait(cli, &vm);
     if (code == CLI_OK && cli->json)
         cli_print_json(
             json_pack("{s:i, s:O, s:O*}", "schema", 1, "vm", vm, "copy_warning", warning));
@@ -174,22 +174,23 @@ const struct cli_command cli_protect = {
 
 /* ---- ppn copies ---- */
 
-static void add_copy(struct cli_table *table, const json_t *copy)
+static void add_replica(struct cli_table *table, const json_t *replica)
 {
     char age[CLI_TEXT_MAX], used[CLI_TEXT_MAX], disk[CLI_TEXT_MAX];
-    const char *state = cli_text(copy, "state");
-    cli_age_text(cli_number(copy, "age_ms", 0) + 999, age);
-    cli_size_text((uint64_t)cli_number(copy, "used_bytes", 0), used);
-    cli_size_text((uint64_t)cli_number(copy, "disk_bytes", 0), disk);
-    cli_cell(table, CLI_BOLD, "%s", cli_text(copy, cli_text(copy, "name")[0] ? "name" : "id"));
-    cli_cell(table, CLI_PLAIN, "%s", cli_text(copy, "source"));
+    const char *state = cli_text(replica, "state");
+    cli_age_text(cli_number(replica, "age_ms", 0) + 999, age);
+    cli_size_text((uint64_t)cli_number(replica, "used_bytes", 0), used);
+    cli_size_text((uint64_t)cli_number(replica, "disk_bytes", 0), disk);
+    cli_cell(table, CLI_BOLD, "%s",
+             cli_text(replica, cli_text(replica, "name")[0] ? "name" : "id"));
+    cli_cell(table, CLI_PLAIN, "%s", cli_text(replica, "source"));
     if (strcmp(state, "current") == 0)
         cli_cell(table, CLI_PLAIN, "%s", age);
     else
         cli_cell(table, CLI_YELLOW, "%s", strcmp(state, "first") == 0 ? "coming" : state);
     cli_cell(table, CLI_PLAIN, "%s", used);
     cli_cell(table, CLI_PLAIN, "%s", disk);
-    cli_cell(table, CLI_DIM, "%s", cli_text(copy, "problem"));
+    cli_cell(table, CLI_DIM, "%s", cli_text(replica, "problem"));
 }
 
 static int list(struct cli *cli, const char *query)
@@ -200,21 +201,21 @@ static int list(struct cli *cli, const char *query)
     json_t *answer = NULL;
     (void)snprintf(target, sizeof(target), "/v1/copies%s", query);
     int code = cli_simple(cli, API_GET, target, NULL, &answer);
-    const json_t *copies = json_object_get(answer, "copies");
-    if (answer != NULL && !cli->json && json_array_size(copies) == 0) {
+    const json_t *replicas = json_object_get(answer, "copies");
+    if (answer != NULL && !cli->json && json_array_size(replicas) == 0) {
         (void)fprintf(stderr, "%s holds no copies. \"ppn ps\" shows where each VM has its copy.\n",
                       cli_text(answer, "node"));
     } else if (answer != NULL && !cli->json) {
         cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
-        for (size_t i = 0; i < json_array_size(copies); i++)
-            add_copy(&table, json_array_get(copies, i));
+        for (size_t i = 0; i < json_array_size(replicas); i++)
+            add_replica(&table, json_array_get(replicas, i));
         cli_table_print(cli, &table, stdout);
     }
     json_decref(answer);
     return cli_finish(code);
 }
 
-static int remove_copy(struct cli *cli, const char *typed, const char *query, bool sure)
+static int remove_replica(struct cli *cli, const char *typed, const char *query, bool sure)
 {
     char target[TARGET_MAX];
     if (!cli_target(target, sizeof(target), "copies", typed, query))
@@ -247,7 +248,7 @@ static int cmd_copies(struct cli *cli, int argc, char **argv)
         return list(cli, query);
     if (optind + 2 != argc || strcmp(argv[optind], "rm") != 0)
         return cli_usage(cli, "write ppn copies, or ppn copies rm VM");
-    return remove_copy(cli, argv[optind + 1], query, sure);
+    return remove_replica(cli, argv[optind + 1], query, sure);
 }
 
 const struct cli_command cli_copies = {

@@ -13,7 +13,7 @@
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_conversion_files.h"
 #include "vm/host/vm_file.h"
-#include "vm/qemu/vm_small_file.h"
+#include "vm/qemu/vm_firmware_file.h"
 #include "vm/replica/vm_replica_files.h"
 
 enum { CLUSTER_BITS_AT = 20, CLUSTER_BITS_MIN = 9, CLUSTER_BITS_MAX = 21 };
@@ -129,12 +129,12 @@ static bool open_vm(struct decrypt_source *source)
     for (uint32_t number = 1; number <= record.transit.overlays; number++)
         if (!add_layer(source, vm_layer(number).file))
             return false;
-    for (enum vm_small small = 0; small < VM_SMALLS; small++) {
-        uint8_t **bytes = &source->smalls[small];
-        size_t *size = &source->small_sizes[small];
-        bool unplaced = small == VM_SMALL_TPM && record.encrypting && has(source, new_tpm);
-        if ((unplaced ? vm_small_read_copy(folder, small, new_tpm, bytes, size, NULL)
-                      : vm_small_read(folder, small, bytes, size, NULL)) != PPN_OK)
+    for (enum vm_firmware_state kind = 0; kind < VM_FIRMWARE_STATES; kind++) {
+        uint8_t **bytes = &source->firmware[kind];
+        size_t *size = &source->firmware_sizes[kind];
+        bool unplaced = kind == VM_FIRMWARE_STATE_TPM && record.encrypting && has(source, new_tpm);
+        if ((unplaced ? vm_firmware_state_read_copy(folder, kind, new_tpm, bytes, size, NULL)
+                      : vm_firmware_state_read(folder, kind, bytes, size, NULL)) != PPN_OK)
             *bytes = NULL;
     }
     return true;
@@ -142,14 +142,15 @@ static bool open_vm(struct decrypt_source *source)
 
 /* ---- the folder of a replica ---- */
 
-static void keep_small(struct decrypt_source *source, enum vm_small small, struct ppn_slice content)
+static void keep_firmware_state(struct decrypt_source *source, enum vm_firmware_state kind,
+                                struct ppn_slice content)
 {
-    if (source->smalls[small] != NULL || !vm_small_whole(small, content))
+    if (source->firmware[kind] != NULL || !vm_firmware_state_whole(kind, content))
         return;
-    source->smalls[small] = malloc(content.size);
-    source->small_sizes[small] = content.size;
-    if (source->smalls[small] != NULL)
-        memcpy(source->smalls[small], content.data, content.size);
+    source->firmware[kind] = malloc(content.size);
+    source->firmware_sizes[kind] = content.size;
+    if (source->firmware[kind] != NULL)
+        memcpy(source->firmware[kind], content.data, content.size);
 }
 
 static bool read_pack(struct decrypt_source *source, const char *name)
@@ -160,9 +161,9 @@ static bool read_pack(struct decrypt_source *source, const char *name)
     bool whole = read_inside(source, name, PACK_BYTES_MAX, &pack) &&
                  vm_pack_find(pack, VM_FILE_NAME, &content) &&
                  vm_file_parse(content, &record, &failure) == PPN_OK;
-    for (enum vm_small small = 0; whole && small < VM_SMALLS; small++)
-        if (vm_pack_find(pack, vm_small_kind(small)->name, &content))
-            keep_small(source, small, content);
+    for (enum vm_firmware_state kind = 0; whole && kind < VM_FIRMWARE_STATES; kind++)
+        if (vm_pack_find(pack, vm_firmware_state_kind(kind)->name, &content))
+            keep_firmware_state(source, kind, content);
     free((void *)pack.data);
     if (!whole)
         return REFUSE(source, "its file \"%s\" has the VM's key: %s", name, failure.text);
@@ -187,7 +188,7 @@ static enum ppn_error read_facts(const struct decrypt_source *source,
 }
 
 /* An increment in the journal may be half applied, so it is read on top of the disk. */
-static bool open_copy(struct decrypt_source *source)
+static bool open_replica(struct decrypt_source *source)
 {
     struct vm_replica_facts facts = {0};
     bool next_disk = has(source, VM_REPLICA_NEXT_DISK);
@@ -237,7 +238,7 @@ static bool open_folder(struct decrypt_source *source)
     if (has(source, VM_FILE_NAME) || has(source, VM_FILE_OLD))
         return open_vm(source);
     if (has(source, VM_REPLICA_STATE) || has(source, VM_REPLICA_OWN_PACK))
-        return open_copy(source);
+        return open_replica(source);
     return REFUSE(source, "it has neither " VM_FILE_NAME " nor " VM_REPLICA_STATE "; give the "
                           "folder of one VM or copy, such as /var/lib/ppn/vms/ID");
 }
@@ -264,11 +265,12 @@ static bool open_export(struct decrypt_source *source)
         return REFUSE(source, "%s", strerror(errno));
     source->layers[source->layer_count++] = (struct decrypt_layer){
         fd, file->starts[VM_MANIFEST_DISK], file->manifest.sizes[VM_MANIFEST_DISK], about.st_mtim};
-    for (enum vm_small small = 0; small < VM_SMALLS; small++) {
+    for (enum vm_firmware_state kind = 0; kind < VM_FIRMWARE_STATES; kind++) {
         static uint8_t bytes[VM_UEFI_VARS_BYTES + VM_TPM_STATE_MAX];
-        size_t size = (size_t)file->manifest.sizes[VM_MANIFEST_SMALL + small];
-        if (pread(fd, bytes, size, (off_t)file->starts[VM_MANIFEST_SMALL + small]) == (ssize_t)size)
-            keep_small(source, small, ppn_slice(bytes, size));
+        size_t size = (size_t)file->manifest.sizes[VM_MANIFEST_FIRMWARE + kind];
+        if (pread(fd, bytes, size, (off_t)file->starts[VM_MANIFEST_FIRMWARE + kind]) ==
+            (ssize_t)size)
+            keep_firmware_state(source, kind, ppn_slice(bytes, size));
     }
     return true;
 }
@@ -300,8 +302,8 @@ void decrypt_source_close(struct decrypt_source *source)
 {
     while (source->layer_count > 0)
         (void)close(source->layers[--source->layer_count].fd);
-    for (enum vm_small small = 0; small < VM_SMALLS; small++)
-        free(source->smalls[small]);
+    for (enum vm_firmware_state kind = 0; kind < VM_FIRMWARE_STATES; kind++)
+        free(source->firmware[kind]);
     if (source->lock_fd >= 0)
         (void)close(source->lock_fd);
     if (source->file.work.file.fd >= 0)

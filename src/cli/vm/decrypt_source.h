@@ -26,8 +26,8 @@ struct decrypt_source {
     int lock_fd;                                     /* keeps the VM from starting; -1: none */
     struct decrypt_layer layers[DECRYPT_LAYERS_MAX]; /* the lowest first */
     uint32_t layer_count;
-    uint8_t *smalls[VM_SMALLS]; /* firmware state; NULL: the VM has none */
-    size_t small_sizes[VM_SMALLS];
+    uint8_t *firmware[VM_FIRMWARE_STATES]; /* firmware state; NULL: the VM has none */
+    size_t firmware_sizes[VM_FIRMWARE_STATES];
 };
 
 /* Opens the source, with all checks that are quick and need no key. Close it even if this fails. */

@@ -151,7 +151,7 @@ bool import_file_open(struct import_file *file)
     return check_disk(file);
 }
 
-static bool check_sum(struct import_file *file, enum vm_manifest_file which, EVP_MD_CTX *sha)
+static bool verify_checksum(struct import_file *file, enum vm_manifest_file which, EVP_MD_CTX *sha)
 {
     static uint8_t bytes[READ_BYTES];
     uint64_t size = file->manifest.sizes[which];
@@ -172,13 +172,14 @@ static bool check_sum(struct import_file *file, enum vm_manifest_file which, EVP
                      vm_manifest_file_name(which));
 }
 
-bool import_file_check_sums(struct import_file *file)
+bool import_file_verify_checksums(struct import_file *file)
 {
     EVP_MD_CTX *sha = EVP_MD_CTX_new();
     bool whole = true;
-    for (enum vm_manifest_file each = VM_MANIFEST_SMALL; whole && each < VM_MANIFEST_FILES; each++)
-        whole = check_sum(file, each, sha);
-    whole = whole && check_sum(file, VM_MANIFEST_DISK, sha);
+    for (enum vm_manifest_file each = VM_MANIFEST_FIRMWARE; whole && each < VM_MANIFEST_FILES;
+         each++)
+        whole = verify_checksum(file, each, sha);
+    whole = whole && verify_checksum(file, VM_MANIFEST_DISK, sha);
     EVP_MD_CTX_free(sha);
     return whole;
 }

@@ -16,4 +16,4 @@ struct import_file {
 /* Opens the export and makes the quick checks: the entries, the manifest, the sizes, and the header
  * and tables of the disk. The caller closes work.file.fd. */
 bool import_file_open(struct import_file *file);
-bool import_file_check_sums(struct import_file *file);
+bool import_file_verify_checksums(struct import_file *file);

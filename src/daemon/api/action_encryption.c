@@ -13,7 +13,7 @@
 #include "node/keys/keys.h"
 
 /* Checks that this caller may manage keys. False: the request was answered with an error. */
-static bool allows(const struct node_call *call, bool with_paper)
+static bool allows(const struct node_call *call, bool with_phrase)
 {
     const struct node_pool *pool = call->flows->pool;
     struct api_asker asker = api_request_asker(call->request);
@@ -21,11 +21,11 @@ static bool allows(const struct node_call *call, bool with_paper)
     const char *why = NULL;
     if (strcmp(asker.actor.via, "cli") != 0 && !by_page)
         why = "a phone or laptop without PPN may not do that; run the command on a machine";
-    else if (with_paper && by_page)
+    else if (with_phrase && by_page)
         why = "the paper is never typed into a browser; run the command in a terminal";
-    else if (with_paper && (node_rights(pool) & PPN_RIGHT_RENTED) != 0)
+    else if (with_phrase && (node_rights(pool) & PPN_RIGHT_RENTED) != 0)
         why = "this machine is rented, and its provider could read the key; use one of your own";
-    else if (!with_paper && (node_rights(pool) & PPN_RIGHT_RENTED) != 0)
+    else if (!with_phrase && (node_rights(pool) & PPN_RIGHT_RENTED) != 0)
         why = "this machine is rented, and decides nothing about keys; use one of your own";
     if (why != NULL)
         api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED, "%s", why);
@@ -153,22 +153,22 @@ static void hold(struct pending *pending)
         finish(pending, &failure, NULL);
 }
 
-static void run_paper(const struct node_call *call)
+static void run_phrase(const struct node_call *call)
 {
     (void)begin(call, hold);
 }
 
 /* ---- the settings of encryption ---- */
 
-struct terms {
+struct settings {
     struct node_keys_change change;
     struct api_who named[KEYS_NAMED_MAX];
 };
 
-static void read_terms(struct api_fields *fields, void *arguments)
+static void read_settings(struct api_fields *fields, void *arguments)
 {
-    struct terms *terms = arguments;
-    struct node_keys_change *change = &terms->change;
+    struct settings *settings = arguments;
+    struct node_keys_change *change = &settings->change;
     change->sets_default = api_fields_has(fields, "default");
     api_field_bool(fields, "default", &change->by_default);
     json_t *names = api_field_take(fields, "helpers");
@@ -179,7 +179,7 @@ static void read_terms(struct api_fields *fields, void *arguments)
         const char *name = json_string_value(json_array_get(names, i));
         struct ppn_failure unused;
         valid = name != NULL &&
-                api_who_parse(name, &terms->named[change->named_count++], &unused) == PPN_OK;
+                api_who_parse(name, &settings->named[change->named_count++], &unused) == PPN_OK;
     }
     json_decref(names);
     if (!valid)
@@ -189,16 +189,16 @@ static void read_terms(struct api_fields *fields, void *arguments)
         api_fields_fail(fields, "give the field \"default\", \"helpers\", or both");
 }
 
-static void run_terms(const struct node_call *call)
+static void run_settings(const struct node_call *call)
 {
-    const struct terms *terms = call->arguments;
-    struct node_keys_change change = terms->change;
+    const struct settings *settings = call->arguments;
+    struct node_keys_change change = settings->change;
     struct ppn_failure failure;
     change.named_count = 0;
-    for (uint32_t i = 0; i < terms->change.named_count; i++) {
+    for (uint32_t i = 0; i < settings->change.named_count; i++) {
         struct node_member member;
         bool repeated = false;
-        if (!node_serve_member(call->flows, call->request, &terms->named[i], &member))
+        if (!node_serve_member(call->flows, call->request, &settings->named[i], &member))
             return;
         for (uint32_t k = 0; k < change.named_count; k++)
             repeated = repeated || ppn_node_id_equal(&change.named[k], &member.id);
@@ -240,9 +240,9 @@ const struct node_action node_action_encryption = {
 const struct node_action node_action_encryption_terms = {
     .route = {.method = API_POST, .path = "encryption", .local = true},
     .no_vm = true,
-    .arguments_size = sizeof(struct terms),
-    .read = read_terms,
-    .run = run_terms};
+    .arguments_size = sizeof(struct settings),
+    .read = read_settings,
+    .run = run_settings};
 const struct node_action node_action_encryption_key = {.route = {.method = API_PUT,
                                                                  .path = "encryption/key",
                                                                  .query = "default",
@@ -255,7 +255,7 @@ const struct node_action node_action_encryption_paper = {.route = {.method = API
                                                                    .shape = API_SHAPE_UPLOAD,
                                                                    .local = true},
                                                          .no_vm = true,
-                                                         .run = run_paper};
+                                                         .run = run_phrase};
 const struct node_action node_action_unlock = {
     .route = {.method = API_POST, .path = "nodes/*/unlock", .local = true},
     .no_vm = true,

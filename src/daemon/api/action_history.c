@@ -98,7 +98,7 @@ static void on_written(void *context, enum ppn_error error)
             node_survey_begin(&(struct node_survey_config){.flows = reading->flows,
                                                            .path = "/v1/history",
                                                            .query = query,
-                                                           .features = PPN_FEATURE_FIGURES,
+                                                           .features = PPN_FEATURE_METRICS,
                                                            .context = reading,
                                                            .answered = on_answer,
                                                            .done = answer});

@@ -34,10 +34,10 @@ static bool is_set(const struct node_call *call, const char *parameter)
     return value != NULL && strcmp(value, "0") != 0 && strcmp(value, "false") != 0;
 }
 
-enum place { ANSWERED, HERE, ANYWHERE };
+enum destination { ANSWERED, HERE, ANYWHERE };
 
 /* Forwards the request if its parameter "node" names another member. */
-static enum place find_place(const struct node_call *call)
+static enum destination find_destination(const struct node_call *call)
 {
     const struct node_flows *flows = call->flows;
     const char *named = api_request_parameter(call->request, "node");
@@ -157,15 +157,15 @@ static void run_list(const struct node_call *call)
 {
     const struct node_tasks *own = call->flows->tasks;
     bool unfinished = is_set(call, "unfinished");
-    enum place place = find_place(call);
-    if (place == ANSWERED)
+    enum destination destination = find_destination(call);
+    if (destination == ANSWERED)
         return;
     json_t *tasks = json_array();
     for (const struct node_task *task = NULL; (task = node_tasks_next(own, task)) != NULL;) {
         if (may_see(call, task) && !(unfinished && node_task_finished(task)))
             (void)json_array_append_new(tasks, node_task_json(task));
     }
-    if (place == HERE)
+    if (destination == HERE)
         api_reply_json(call->request, json_pack("{s:o, s:[]}", "tasks", tasks, "silent"));
     else
         gather(call,
@@ -223,14 +223,14 @@ static struct node_task *find_task(const struct node_call *call)
         api_reply_error(call->request, PPN_ERROR_INVALID, "the id of a task is a UUID");
         return NULL;
     }
-    enum place place = find_place(call);
-    if (place == ANSWERED)
+    enum destination destination = find_destination(call);
+    if (destination == ANSWERED)
         return NULL;
     struct node_task *task = node_tasks_find(call->flows->tasks, &id);
     if (task != NULL && may_see(call, task))
         return task;
     (void)snprintf(path, sizeof(path), "/v1/tasks/%s", text);
-    if (place == HERE)
+    if (destination == HERE)
         api_reply_error(call->request, PPN_ERROR_NOT_FOUND, "%s has no such task; see ppn tasks",
                         call->flows->pool->name);
     else

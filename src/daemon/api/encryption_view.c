@@ -97,7 +97,7 @@ json_t *node_encryption_json(const struct node_flows *flows)
     node_vm_each(flows->directory, count_vm, &counting);
     return json_pack("{sb sb so sI so sI sI so}", "on", view.on, "default",
                      view.on && view.by_default, "helpers", named, "paper_seconds",
-                     (json_int_t)view.paper_s, "nodes", nodes, "encrypted_vms", counting.encrypted,
+                     (json_int_t)view.phrase_s, "nodes", nodes, "encrypted_vms", counting.encrypted,
                      "plain_vms", counting.plain, "waiting", counting.waiting);
 }
 

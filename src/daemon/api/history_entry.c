@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { KEEPER_BYTES = 4 /* of the node's id, in the id of an entry */ };
+enum { NODE_ID_BYTES = 4 /* of the node's id, in the id of an entry */ };
 
 /* A member may send any time, and a browser throws an error for one that it cannot show. */
 #define YEAR_10000_MS INT64_C(253402300800000)
@@ -28,11 +28,11 @@ static const char *or_null(const char *text)
     return text[0] != '\0' ? text : NULL;
 }
 
-json_t *history_entry_json(const struct history_entry *entry, const struct ppn_node_id *keeper,
-                           const char *keeper_name)
+json_t *history_entry_json(const struct history_entry *entry, const struct ppn_node_id *stored_on,
+                           const char *stored_on_name)
 {
     char prefix[PPN_HEX_MAX];
-    ppn_hex(keeper->bytes, KEEPER_BYTES, prefix);
+    ppn_hex(stored_on->bytes, NODE_ID_BYTES, prefix);
     json_t *error = entry->code[0] != '\0' ? json_pack("{ss ss*}", "code", entry->code, "message",
                                                        or_null(entry->message))
                                            : NULL;
@@ -42,7 +42,7 @@ json_t *history_entry_json(const struct history_entry *entry, const struct ppn_n
                      entry->actor.via[0] != '\0' ? entry->actor.via : "pool", "node", entry->node,
                      "action", entry->action, "subject", entry->subject, "result",
                      results[entry->result], "error", error, "task", or_null(entry->task), "on",
-                     strcmp(keeper_name, entry->node) != 0 ? keeper_name : NULL, "note",
+                     strcmp(stored_on_name, entry->node) != 0 ? stored_on_name : NULL, "note",
                      or_null(entry->note));
 }
 
@@ -89,12 +89,13 @@ static bool are_alike(const struct history_entry *a, const struct history_entry 
            strcmp(a->code, b->code) == 0;
 }
 
-bool history_visit_repeats(struct history_visits *visits, const struct history_entry *entry,
-                           struct ppn_instant now)
+bool history_session_repeats(struct history_sessions *sessions, const struct history_entry *entry,
+                             struct ppn_instant now)
 {
-    const struct ppn_instant until = ppn_after(now, ppn_seconds(HISTORY_SAME_VISIT_S));
-    struct history_visit *oldest = visits->all;
-    for (struct history_visit *at = visits->all; at < visits->all + HISTORY_VISITS_MAX; at++) {
+    const struct ppn_instant until = ppn_after(now, ppn_seconds(HISTORY_SAME_SESSION_S));
+    struct history_session *oldest = sessions->all;
+    for (struct history_session *at = sessions->all; at < sessions->all + HISTORY_SESSIONS_MAX;
+         at++) {
         if (are_alike(&at->entry, entry) && !ppn_due(at->until, now)) {
             if (entry->result != HISTORY_DONE)
                 at->until = until;
@@ -103,6 +104,6 @@ bool history_visit_repeats(struct history_visits *visits, const struct history_e
         if (ppn_before(at->until, oldest->until))
             oldest = at;
     }
-    *oldest = (struct history_visit){*entry, until};
+    *oldest = (struct history_session){*entry, until};
     return false;
 }

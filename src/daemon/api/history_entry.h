@@ -39,22 +39,22 @@ struct history_entry {
 void history_text(char *to, size_t capacity, const char *from);
 
 /* `stored_on` gives the entry its id and the field "on". NULL: out of memory. */
-json_t *history_entry_json(const struct history_entry *entry, const struct ppn_node_id *keeper,
-                           const char *keeper_name);
+json_t *history_entry_json(const struct history_entry *entry, const struct ppn_node_id *stored_on,
+                           const char *stored_on_name);
 /* False: it is no entry. Texts are cleaned, and a result of a newer version is UNKNOWN. */
 bool history_entry_read(const json_t *json, struct history_entry *entry);
 
 /* Recent attempts to open a console or SSH session. Tools open SSH again for each command, and the
  * web page keeps retrying a refused console. Recording each would flood the history. */
-enum { HISTORY_VISITS_MAX = 16, HISTORY_SAME_VISIT_S = 600 };
-struct history_visits {
-    struct history_visit {
+enum { HISTORY_SESSIONS_MAX = 16, HISTORY_SAME_SESSION_S = 600 };
+struct history_sessions {
+    struct history_session {
         struct history_entry entry;
         struct ppn_instant until;
-    } all[HISTORY_VISITS_MAX];
+    } all[HISTORY_SESSIONS_MAX];
 };
 
 /* True: the same user tried the same thing recently, with the same result. A series of failures
  * counts as one session, however long it lasts. */
-bool history_visit_repeats(struct history_visits *visits, const struct history_entry *entry,
-                           struct ppn_instant now);
+bool history_session_repeats(struct history_sessions *sessions, const struct history_entry *entry,
+                             struct ppn_instant now);

@@ -15,8 +15,8 @@
 #include "node/vms/directory.h"
 
 enum {
-    SLOW_MS = 1000,     /* a request that lasts longer is written as running */
-    TELLINGS_MAX = 512, /* twice the tasks of one takeover */
+    SLOW_MS = 1000,    /* a request that lasts longer is written as running */
+    REPORTS_MAX = 512, /* twice the tasks of one takeover */
     HTTP_UPGRADE = 101,
     HTTP_OK = 200
 };
@@ -82,19 +82,19 @@ struct note {
     struct history_entry entry;
     struct ppn_node_id asker;
     const char *pattern;
-    bool is_visit;      /* it opens a console or a login */
+    bool is_session;    /* it opens a console or a login */
     uint32_t log_count; /* entries in the log when the request began */
     struct os_timer slow;
     /* Set while the user's name is being reported to the node that runs the request's task. */
-    struct node_survey *telling;
+    struct node_survey *report;
     bool told;
 };
 
 struct node_requests {
     const struct node_flows *flows;
     struct note *notes;
-    uint32_t tellings;
-    struct history_visits visits;
+    uint32_t report_count;
+    struct history_sessions sessions;
 };
 
 static bool starts(const char *text, const char *start)
@@ -136,8 +136,8 @@ static void write_note(struct note *note, enum history_result result)
 {
     struct node_requests *requests = note->requests;
     note->entry.result = result;
-    if (!note->is_visit || !history_visit_repeats(&requests->visits, &note->entry,
-                                                  os_now(requests->flows->pool->loop)))
+    if (!note->is_session || !history_session_repeats(&requests->sessions, &note->entry,
+                                                      os_now(requests->flows->pool->loop)))
         node_history_write(requests->flows->history, &note->entry, &note->asker);
 }
 
@@ -160,7 +160,7 @@ static bool keeps_history(const struct node_pool *pool, const struct ppn_node_id
 {
     struct ppn_profile profile;
     return !node_profile_by_id(pool, member, &profile) ||
-           (profile.features & PPN_FEATURE_FIGURES) != 0;
+           (profile.features & PPN_FEATURE_METRICS) != 0;
 }
 
 static void name_subject(const struct node_flows *flows, const struct api_request *request,
@@ -214,7 +214,7 @@ void *node_requests_began(void *context, const struct api_request *request)
     json_decref(body);
     if (note == NULL)
         return NULL;
-    note->is_visit = api_request_is_stream(request) || strcmp(action, "ssh") == 0;
+    note->is_session = api_request_is_stream(request) || strcmp(action, "ssh") == 0;
     note->log_count = admission_entry_count(flows->pool->log);
     os_timer_init(&note->slow, flows->pool->loop, on_slow, note);
     /* Only requests that start no task are written early, or the task would get a second entry. */
@@ -234,18 +234,18 @@ static bool on_told(void *context, const struct ppn_node_id *member, json_t *ans
     return true;
 }
 
-static void end_telling(void *context)
+static void end_report(void *context)
 {
     struct note *note = context;
     if (!note->told)
         write_note(note, HISTORY_UNKNOWN);
-    note->requests->tellings--;
+    note->requests->report_count--;
     detach(note);
     free(note);
 }
 
 /* Tells the task's node which user asked. False: that is not possible. */
-static bool tell_task(const struct note *note, const json_t *task)
+static bool report_actor(const struct note *note, const json_t *task)
 {
     struct node_requests *requests = note->requests;
     const struct node_flows *flows = requests->flows;
@@ -261,37 +261,37 @@ static bool tell_task(const struct note *note, const json_t *task)
         node_history_task_actor(flows->history, &id, actor);
         return true;
     }
-    struct note *copy = requests->tellings < TELLINGS_MAX ? add_note(requests, note) : NULL;
+    struct note *copy = requests->report_count < REPORTS_MAX ? add_note(requests, note) : NULL;
     if (copy == NULL)
         return false;
-    requests->tellings++;
+    requests->report_count++;
     ppn_request_id_text(&id, copy->entry.task);
     (void)snprintf(path, sizeof(path), "/v1/tasks/%s/asker", copy->entry.task);
     json_t *body = json_pack("{ss ss}", "via", actor->via, "who", actor->who);
-    copy->telling = node_survey_begin(&(struct node_survey_config){.flows = flows,
-                                                                   .path = path,
-                                                                   .query = "",
-                                                                   .post = true,
-                                                                   .body = body,
-                                                                   .only = node,
-                                                                   .context = copy,
-                                                                   .answered = on_told,
-                                                                   .done = end_telling});
+    copy->report = node_survey_begin(&(struct node_survey_config){.flows = flows,
+                                                                  .path = path,
+                                                                  .query = "",
+                                                                  .post = true,
+                                                                  .body = body,
+                                                                  .only = node,
+                                                                  .context = copy,
+                                                                  .answered = on_told,
+                                                                  .done = end_report});
     json_decref(body);
-    if (copy->telling == NULL)
-        end_telling(copy);
+    if (copy->report == NULL)
+        end_report(copy);
     return true;
 }
 
 /* Does so for each task in the answer. True: a task's entry replaces that of the request. */
-static bool tell_tasks(const struct note *note, const json_t *answer)
+static bool report_actor_to_tasks(const struct note *note, const json_t *answer)
 {
     const json_t *rows = json_object_get(answer, "vms");
     if (starts(note->pattern, "tasks"))
         return false;
     for (size_t i = 0; i < json_array_size(rows); i++)
-        (void)tell_task(note, json_object_get(json_array_get(rows, i), "task"));
-    return tell_task(note, json_object_get(answer, "task")) && note->entry.number == 0;
+        (void)report_actor(note, json_object_get(json_array_get(rows, i), "task"));
+    return report_actor(note, json_object_get(answer, "task")) && note->entry.number == 0;
 }
 
 /* ---- the end ---- */
@@ -350,7 +350,7 @@ static void conclude(struct note *note, const struct api_outcome *outcome)
     const struct ppn_slice line = outcome->last_line;
     json_t *answer = line.size > 0 ? json_loadb((const char *)line.data, line.size, 0, NULL) : NULL;
     const json_t *error = json_object_get(answer, "error");
-    if (outcome->status == HTTP_UPGRADE || (outcome->status == HTTP_OK && note->is_visit)) {
+    if (outcome->status == HTTP_UPGRADE || (outcome->status == HTTP_OK && note->is_session)) {
         write_note(note, HISTORY_DONE);
     } else if (error != NULL) {
         describe_error(note, error);
@@ -359,7 +359,7 @@ static void conclude(struct note *note, const struct api_outcome *outcome)
         write_note(note, HISTORY_UNKNOWN);
     } else if (outcome->status != HTTP_OK) {
         write_note(note, HISTORY_FAILED);
-    } else if (!tell_tasks(note, answer)) {
+    } else if (!report_actor_to_tasks(note, answer)) {
         describe_success(note, answer);
         write_note(note, HISTORY_DONE);
     }
@@ -389,9 +389,9 @@ void node_requests_close(struct node_requests *requests)
     struct note *next = requests != NULL ? requests->notes : NULL;
     for (struct note *note = next; note != NULL; note = next) {
         next = note->next;
-        if (note->telling != NULL) {
-            node_survey_cancel(note->telling);
-            end_telling(note);
+        if (note->report != NULL) {
+            node_survey_cancel(note->report);
+            end_report(note);
         } else {
             write_note(note, HISTORY_UNKNOWN);
             detach(note); /* its request frees it */

@@ -48,7 +48,7 @@ static void disconnect(struct source *source)
 }
 
 /* Overwrites the fields that name the sender, so that no member can speak for another. */
-static json_t *sign(json_t *object, const char *name, const struct ppn_node_id *member)
+static json_t *set_sender(json_t *object, const char *name, const struct ppn_node_id *member)
 {
     char id[PPN_HEX_MAX];
     ppn_hex(member->bytes, sizeof(member->bytes), id);
@@ -67,8 +67,8 @@ static void pass_on(const struct source *source, const json_t *said)
     if (type == NULL)
         return;
     if (strcmp(type, "task-updated") == 0 && json_is_string(json_object_get(task, "id")))
-        event =
-            node_events_make(flows, type, "task", json_incref(sign(task, name, &source->member)));
+        event = node_events_make(flows, type, "task",
+                                 json_incref(set_sender(task, name, &source->member)));
     else if (strcmp(type, "history") == 0 &&
              history_entry_read(json_object_get(said, "entry"), &entry))
         event = node_events_make(flows, type, "entry",
@@ -76,7 +76,7 @@ static void pass_on(const struct source *source, const json_t *said)
     else if (strcmp(type, "paths-changed") == 0)
         event = node_events_make(flows, type, NULL, NULL);
     if (event != NULL)
-        node_events_send(flows->events, sign(event, name, &source->member), NULL);
+        node_events_send(flows->events, set_sender(event, name, &source->member), NULL);
 }
 
 static bool take_data(struct source *source, struct ppn_slice bytes)
@@ -124,7 +124,7 @@ static bool can_tell(const struct node_pool *pool, const struct ppn_node_id *mem
 {
     struct ppn_profile profile;
     return node_member_may_hear(pool, member) && node_profile_by_id(pool, member, &profile) &&
-           (profile.features & PPN_FEATURE_FIGURES) != 0;
+           (profile.features & PPN_FEATURE_METRICS) != 0;
 }
 
 static void tick_source(struct source *source)

@@ -3,7 +3,7 @@
 
 #include "base/assert.h"
 
-bool lease_same_term(const struct lease_term *a, const struct lease_term *b)
+bool lease_equal(const struct lease *a, const struct lease *b)
 {
     return a->id == b->id && a->epoch == b->epoch && ppn_request_id_equal(&a->vm, &b->vm) &&
            ppn_node_id_equal(&a->owner, &b->owner) && ppn_node_id_equal(&a->holder, &b->holder) &&

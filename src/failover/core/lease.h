@@ -75,7 +75,7 @@ _Static_assert(LEASE_SILENT_S + LEASE_RENEW_S < LEASE_HOLD_S, "one silent keeper
 _Static_assert(LEASE_DOUBT_S + LEASE_SUSPECT_S < LEASE_PROMISE_S, "the claims cost no time");
 _Static_assert(LEASE_GRACE_S >= LEASE_PROMISE_S, "a start forgets no promise");
 
-struct lease_term {
+struct lease {
     struct ppn_request_id vm;
     uint64_t epoch;
     uint64_t id; /* random; 0: no lease */
@@ -100,7 +100,7 @@ enum lease_kind {
 
 struct lease_message {
     enum lease_kind kind;
-    struct lease_term term;
+    struct lease lease;
     uint64_t run; /* identifies the run of the owner's daemon; answers repeat it and `asked` */
     struct ppn_instant asked; /* by the owner's clock */
     uint64_t ticket;          /* ARM repeats the ticket of the voter's last answer */
@@ -109,7 +109,7 @@ struct lease_message {
 
 /* What one side has on its disk. */
 struct lease_row {
-    struct lease_term term;
+    struct lease lease;
     bool voted;  /* witness: it has voted for the takeover */
     bool forced; /* owner: a person let the guest run without its voters */
 };
@@ -133,7 +133,7 @@ struct lease_updates {
 /* What this node knows about an ownership epoch that is later than the lease's. */
 enum lease_later { LEASE_NO_LATER, LEASE_LATER_KNOWN, LEASE_LATER_STORED };
 
-bool lease_same_term(const struct lease_term *a, const struct lease_term *b);
+bool lease_equal(const struct lease *a, const struct lease *b);
 void lease_send(struct lease_updates *updates, const struct ppn_node_id *to,
                 const struct lease_message *message);
 

@@ -10,19 +10,19 @@ enum { LEASE_MAJOR = 1 };
 static const struct wire_scan_limits limits = {
     .bytes_max = WIRE_LEASE_MAX, .items_max = 64, .depth_max = WIRE_DEPTH_MAX, .minimal = true};
 
-static void term_fields(struct wire_codec *c, struct lease_term *term)
+static void lease_fields(struct wire_codec *c, struct lease *lease)
 {
     wire_array(c, 6);
-    wire_bytes(c, term->vm.bytes, PPN_REQUEST_ID_SIZE);
-    wire_u64(c, &term->epoch);
-    wire_u64(c, &term->id);
-    wire_bytes(c, term->owner.bytes, PPN_ID_SIZE);
-    wire_bytes(c, term->holder.bytes, PPN_ID_SIZE);
-    wire_bytes(c, term->witness.bytes, PPN_ID_SIZE);
+    wire_bytes(c, lease->vm.bytes, PPN_REQUEST_ID_SIZE);
+    wire_u64(c, &lease->epoch);
+    wire_u64(c, &lease->id);
+    wire_bytes(c, lease->owner.bytes, PPN_ID_SIZE);
+    wire_bytes(c, lease->holder.bytes, PPN_ID_SIZE);
+    wire_bytes(c, lease->witness.bytes, PPN_ID_SIZE);
     wire_end(c);
-    if (term->id == 0 || term->epoch == 0 || ppn_node_id_equal(&term->owner, &term->holder) ||
-        ppn_node_id_equal(&term->owner, &term->witness) ||
-        ppn_node_id_equal(&term->holder, &term->witness))
+    if (lease->id == 0 || lease->epoch == 0 || ppn_node_id_equal(&lease->owner, &lease->holder) ||
+        ppn_node_id_equal(&lease->owner, &lease->witness) ||
+        ppn_node_id_equal(&lease->holder, &lease->witness))
         wire_fail(c, PPN_ERROR_INVALID);
 }
 
@@ -32,7 +32,7 @@ static enum ppn_error message_fields(struct wire_codec *c, struct lease_message 
     wire_u32(c, &message->kind);
     if (message->kind > LEASE_VOTE)
         wire_fail(c, PPN_ERROR_UNSUPPORTED);
-    term_fields(c, &message->term);
+    lease_fields(c, &message->lease);
     wire_u64(c, &message->run);
     wire_i64(c, &message->asked.ns);
     wire_u64(c, &message->ticket);
@@ -57,7 +57,7 @@ enum ppn_error wire_lease_decode(struct ppn_slice bytes, struct lease_message *m
 static enum ppn_error row_fields(struct wire_codec *c, struct lease_row *row)
 {
     wire_message(c, LEASE_MAJOR, 4);
-    term_fields(c, &row->term);
+    lease_fields(c, &row->lease);
     wire_bool(c, &row->voted);
     wire_bool(c, &row->forced);
     wire_end(c);

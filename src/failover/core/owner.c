@@ -3,14 +3,14 @@
 
 #include <stddef.h>
 
-static const struct lease_term *term_of(const struct lease_owner *owner)
+static const struct lease *lease_of(const struct lease_owner *owner)
 {
-    return owner->state == LEASE_ASKING ? &owner->asking : &owner->row.term;
+    return owner->state == LEASE_ASKING ? &owner->asking : &owner->row.lease;
 }
 
-static const struct ppn_node_id *keeper(const struct lease_owner *owner, size_t index)
+static const struct ppn_node_id *voter(const struct lease_owner *owner, size_t index)
 {
-    return index == 0 ? &term_of(owner)->holder : &term_of(owner)->witness;
+    return index == 0 ? &lease_of(owner)->holder : &lease_of(owner)->witness;
 }
 
 static bool has_passed(struct ppn_instant since, int64_t seconds, struct ppn_instant now)
@@ -37,13 +37,13 @@ void lease_owner_init(struct lease_owner *owner, const struct lease_row *stored,
 
 static void become_free(struct lease_owner *owner, struct ppn_instant now)
 {
-    owner->disk.dirty |= owner->row.term.id != 0;
+    owner->disk.dirty |= owner->row.lease.id != 0;
     owner->row = (struct lease_row){0};
     owner->told = false;
     enter(owner, LEASE_FREE, now);
 }
 
-static void end_term(struct lease_owner *owner, struct ppn_instant now)
+static void end_lease(struct lease_owner *owner, struct ppn_instant now)
 {
     if (!owner->told)
         become_free(owner, now);
@@ -56,8 +56,8 @@ static void blame(struct lease_owner *owner, size_t index, struct ppn_instant no
     if (owner->state == LEASE_ENDING)
         return;
     owner->troubled = true;
-    owner->trouble = *keeper(owner, index);
-    end_term(owner, now);
+    owner->trouble = *voter(owner, index);
+    end_lease(owner, now);
 }
 
 static void extend(struct lease_owner *owner, struct ppn_instant asked)
@@ -67,12 +67,12 @@ static void extend(struct lease_owner *owner, struct ppn_instant asked)
         owner->until = until;
 }
 
-static void begin_asking(struct lease_owner *owner, const struct lease_term *term,
+static void begin_asking(struct lease_owner *owner, const struct lease *lease,
                          struct ppn_instant now)
 {
-    if (term->id == 0 || (owner->troubled && !has_passed(owner->since, LEASE_PAUSE_S, now)))
+    if (lease->id == 0 || (owner->troubled && !has_passed(owner->since, LEASE_PAUSE_S, now)))
         return;
-    owner->asking = *term;
+    owner->asking = *lease;
     owner->heard[0] = owner->heard[1] = (struct lease_heard){.promised = now};
     enter(owner, LEASE_ASKING, now);
 }
@@ -81,13 +81,13 @@ static void begin_asking(struct lease_owner *owner, const struct lease_term *ter
  * safe without an answer. */
 static void begin_arming(struct lease_owner *owner, struct ppn_instant now)
 {
-    owner->row.term = owner->asking;
+    owner->row.lease = owner->asking;
     owner->disk.dirty = true;
     extend(owner, now);
     enter(owner, LEASE_ARMING, now);
 }
 
-static void watch_keepers(struct lease_owner *owner, struct ppn_instant now)
+static void watch_voters(struct lease_owner *owner, struct ppn_instant now)
 {
     const struct lease_heard *heard = owner->heard;
     if (owner->state == LEASE_ASKING && heard[0].answered && heard[1].answered) {
@@ -104,16 +104,16 @@ static void watch_keepers(struct lease_owner *owner, struct ppn_instant now)
     }
 }
 
-static bool is_wanted(const struct lease_term *term, const struct lease_term *wanted)
+static bool is_wanted(const struct lease *lease, const struct lease *wanted)
 {
-    return wanted->id != 0 && wanted->epoch == term->epoch &&
-           ppn_node_id_equal(&wanted->holder, &term->holder);
+    return wanted->id != 0 && wanted->epoch == lease->epoch &&
+           ppn_node_id_equal(&wanted->holder, &lease->holder);
 }
 
 static void ask(struct lease_owner *owner, struct ppn_instant now, bool fenced,
                 struct lease_updates *updates)
 {
-    struct lease_message message = {.term = *term_of(owner), .run = owner->run, .asked = now};
+    struct lease_message message = {.lease = *lease_of(owner), .run = owner->run, .asked = now};
     bool hurries = owner->state != LEASE_ARMED && !has_passed(owner->since, LEASE_RENEW_S, now);
     owner->ask_at = ppn_after(now, hurries ? ppn_ms(LEASE_HURRY_MS) : ppn_seconds(LEASE_RENEW_S));
     if (owner->state == LEASE_ARMING) {
@@ -126,7 +126,7 @@ static void ask(struct lease_owner *owner, struct ppn_instant now, bool fenced,
     }
     for (size_t i = 0; i < 2; i++) {
         message.ticket = owner->heard[i].ticket;
-        lease_send(updates, keeper(owner, i), &message);
+        lease_send(updates, voter(owner, i), &message);
     }
 }
 
@@ -138,10 +138,10 @@ void lease_owner_step(struct lease_owner *owner, struct ppn_instant now,
         begin_asking(owner, &facts->wanted, now);
     else if (facts->later == LEASE_LATER_STORED || (owner->row.forced && facts->holder_removed))
         become_free(owner, now);
-    else if (!is_wanted(term_of(owner), &facts->wanted))
-        end_term(owner, now);
+    else if (!is_wanted(lease_of(owner), &facts->wanted))
+        end_lease(owner, now);
     else if (owner->state != LEASE_ENDING)
-        watch_keepers(owner, now);
+        watch_voters(owner, now);
     updates->store = lease_must_write(&owner->disk, now);
     if (owner->state != LEASE_FREE && ppn_due(owner->ask_at, now))
         ask(owner, now, facts->fenced, updates);
@@ -155,8 +155,8 @@ struct ppn_instant lease_owner_due(const struct lease_owner *owner)
 static void on_ended(struct lease_owner *owner, struct ppn_instant now,
                      struct lease_updates *updates)
 {
-    const struct lease_message forget = {.kind = LEASE_FORGET, .term = owner->row.term};
-    lease_send(updates, &forget.term.witness, &forget);
+    const struct lease_message forget = {.kind = LEASE_FORGET, .lease = owner->row.lease};
+    lease_send(updates, &forget.lease.witness, &forget);
     become_free(owner, now);
 }
 
@@ -164,12 +164,12 @@ void lease_owner_hear(struct lease_owner *owner, struct ppn_instant now,
                       const struct ppn_node_id *from, const struct lease_message *message,
                       struct lease_updates *updates)
 {
-    size_t index = ppn_node_id_equal(from, keeper(owner, 1));
+    size_t index = ppn_node_id_equal(from, voter(owner, 1));
     struct lease_heard *heard = &owner->heard[index];
     enum lease_kind kind = message->kind;
     *updates = (struct lease_updates){0};
-    if (owner->state == LEASE_FREE || !lease_same_term(&message->term, term_of(owner)) ||
-        !ppn_node_id_equal(from, keeper(owner, index)))
+    if (owner->state == LEASE_FREE || !lease_equal(&message->lease, lease_of(owner)) ||
+        !ppn_node_id_equal(from, voter(owner, index)))
         return;
     if (kind == LEASE_ENDED && owner->state == LEASE_ENDING) {
         on_ended(owner, now, updates);
@@ -192,7 +192,7 @@ void lease_owner_hear(struct lease_owner *owner, struct ppn_instant now,
 
 bool lease_owner_bound(const struct lease_owner *owner)
 {
-    return owner->row.term.id != 0 && !owner->row.forced;
+    return owner->row.lease.id != 0 && !owner->row.forced;
 }
 
 bool lease_owner_in_force(const struct lease_owner *owner)
@@ -206,5 +206,5 @@ void lease_owner_force(struct lease_owner *owner, struct ppn_instant now)
         return;
     owner->row.forced = true;
     owner->disk.dirty = true;
-    end_term(owner, now);
+    end_lease(owner, now);
 }

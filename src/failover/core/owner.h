@@ -16,8 +16,8 @@ struct lease_heard {
 
 struct lease_owner {
     enum lease_state state;
-    struct lease_row row;     /* has a lease from ARMING on */
-    struct lease_term asking; /* the proposed lease, during ASKING */
+    struct lease_row row; /* has a lease from ARMING on */
+    struct lease asking;  /* the proposed lease, during ASKING */
     struct lease_disk disk;
     uint64_t run;
     bool told;                   /* an ARM may have been sent */
@@ -32,7 +32,7 @@ struct lease_owner {
 struct lease_owner_facts {
     /* The lease that the VM should have now, with id 0 for none. The present lease goes on as long
      * as it has the same epoch and holder as this one. */
-    struct lease_term wanted;
+    struct lease wanted;
     bool fenced; /* a fence watches the guest */
     enum lease_later later;
     bool holder_removed; /* the holder in the stored lease is no longer a member */

@@ -21,9 +21,9 @@ static const struct wire_scan_limits limits = {.bytes_max = PPN_FRAME_MAX,
 static void health_fields(struct wire_codec *c, struct alert_health *health)
 {
     wire_array(c, 4);
-    wire_range(c, &health->full, 0, ALERT_TROUBLE);
+    wire_range(c, &health->full, 0, ALERT_BAD);
     wire_text(c, health->full_note, ALERT_NOTE_MAX);
-    wire_range(c, &health->failing, 0, ALERT_TROUBLE);
+    wire_range(c, &health->failing, 0, ALERT_BAD);
     wire_text(c, health->failing_note, ALERT_NOTE_MAX);
     wire_end(c);
 }
@@ -57,11 +57,11 @@ static void alert_fields(struct wire_codec *c, struct wire_alert *alert,
                          struct alert_ledger *ledger, uint32_t *count)
 {
     wire_message(c, ALERT_MAJOR, 4);
-    wire_enum(c, &alert->type, WIRE_ALERT_TELLER, WIRE_ALERT_LATER);
+    wire_enum(c, &alert->type, WIRE_ALERT_NOTIFIER, WIRE_ALERT_LATER);
     wire_bool(c, &alert->answer);
     if (alert->type == WIRE_ALERT_HEALTH)
         health_fields(c, &alert->health);
-    if (alert->type == WIRE_ALERT_TELLER) {
+    if (alert->type == WIRE_ALERT_NOTIFIER) {
         wire_array(c, 5);
         wire_name(c, alert->channel, false);
         wire_u64(c, &alert->revision);

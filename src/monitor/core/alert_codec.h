@@ -4,11 +4,11 @@
 /* The payload of the frame ALERTS, and the stored form of a ledger (docs/internals/monitoring.md). */
 
 #include "base/slice.h"
-#include "monitor/core/teller.h"
+#include "monitor/core/notifier.h"
 
 enum { WIRE_ALERT_MAX = 1024 + ALERT_LEDGER_MAX * 136 };
 
-enum wire_alert_type { WIRE_ALERT_HEALTH, WIRE_ALERT_TELLER, WIRE_ALERT_LATER /* never sent */ };
+enum wire_alert_type { WIRE_ALERT_HEALTH, WIRE_ALERT_NOTIFIER, WIRE_ALERT_LATER /* never sent */ };
 
 struct wire_alert {
     enum wire_alert_type type;

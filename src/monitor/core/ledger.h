@@ -4,7 +4,7 @@
 /* The ledger records which alerts were sent through one channel. Each sender keeps its own. Two ledgers
  * merge by taking the higher entry for each key, so the order of merging does not matter. */
 
-#include "monitor/core/trouble.h"
+#include "monitor/core/condition.h"
 
 enum {
     ALERT_LEDGER_MAX = 512,

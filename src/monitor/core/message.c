@@ -20,10 +20,10 @@ static const struct {
     [ALERT_DISK_FAILING] = {"disk-failing", {"a disk of ", " is failing", " was failing"}},
     [ALERT_DISK_FULL] = {"disk-full", {"the disk of ", " is nearly full", " was nearly full"}},
     [ALERT_RESTARTED] = {"restarted", {"", " was restarted on another machine", ""}},
-    [ALERT_COPY] = {"copy", {"the copy of ", " is too old", " was too old"}},
+    [ALERT_REPLICA] = {"copy", {"the copy of ", " is too old", " was too old"}},
     [ALERT_BACKUP] = {"backup",
                       {"the backup of ", " failed or is overdue", " had failed or was overdue"}},
-    [ALERT_PROOF] = {"proof", {"the backup of ", " is not proven", " was not proven"}},
+    [ALERT_RESTORE_TEST] = {"proof", {"the backup of ", " is not proven", " was not proven"}},
     [ALERT_LOCKED] = {"locked", {"", " waits for its key", " waited for its key"}},
     [ALERT_AWAY] = {"away", {"", " is on another network", " was on another network"}},
     [ALERT_RETENTION] = {"retention",
@@ -41,8 +41,8 @@ void alert_headline(const struct alert_key *key, uint64_t level, const char *nam
     static const struct wording damaged = {"the copy of ", " is damaged", " was damaged"};
     PPN_ASSERT(key->kind < ALERT_KINDS);
     const struct wording *wording = &kinds[key->kind].wording;
-    if (key->kind == ALERT_COPY && level > ALERT_COPY_OLD)
-        wording = level == ALERT_COPY_MISSING ? &missing : &damaged;
+    if (key->kind == ALERT_REPLICA && level > ALERT_REPLICA_OLD)
+        wording = level == ALERT_REPLICA_MISSING ? &missing : &damaged;
     (void)snprintf(text, ALERT_HEADLINE_MAX + 1, "%s%s%.*s%s", over ? "over: " : "",
                    wording->before, PPN_NAME_MAX, name, over ? wording->past : wording->now);
     alert_clean(text);
@@ -84,15 +84,15 @@ static bool add_news(struct alert_message *message, const struct alert_news *new
     return true;
 }
 
-void alert_message_of(const struct alert_teller *teller, const char *pool, const char *sender,
+void alert_message_of(const struct alert_notifier *notifier, const char *pool, const char *sender,
                       struct alert_message *message)
 {
     char first[ALERT_HEADLINE_MAX + 1] = "", line[ALERT_HEADLINE_MAX + 1];
     uint32_t count = 0, left_out = 0;
     *message = (struct alert_message){0};
     for (int over = 0; over < 2; over++) {
-        for (uint32_t i = 0; i < teller->news_count; i++) {
-            const struct alert_news *news = &teller->news[i];
+        for (uint32_t i = 0; i < notifier->news_count; i++) {
+            const struct alert_news *news = &notifier->news[i];
             if (!news->chosen || news->over != (over == 1))
                 continue;
             alert_headline(&news->key, news->level, news->name, news->over, line);

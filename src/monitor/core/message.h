@@ -4,7 +4,7 @@
 /* The text of an alert message. It is printable ASCII, except for the newlines of the body,
  * whatever members have put into names and notes. */
 
-#include "monitor/core/teller.h"
+#include "monitor/core/notifier.h"
 
 enum {
     ALERT_HEADLINE_MAX = 127,
@@ -26,6 +26,6 @@ void alert_headline(const struct alert_key *key, uint64_t level, const char *nam
 
 /* Writes the message for the chosen changes, of which there must be one. Any overflow is only
  * counted. */
-void alert_message_of(const struct alert_teller *teller, const char *pool, const char *sender,
+void alert_message_of(const struct alert_notifier *notifier, const char *pool, const char *sender,
                       struct alert_message *message);
 void alert_test_message(const char *pool, const char *sender, struct alert_message *message);

@@ -37,7 +37,7 @@ static const char *take_line(const char **text)
     return line;
 }
 
-bool figures_read_cpu(const char *text, uint64_t *busy_ticks, uint32_t *cpus)
+bool metrics_read_cpu(const char *text, uint64_t *busy_ticks, uint32_t *cpus)
 {
     enum { USER, NICE, SYSTEM, IDLE, IOWAIT, IRQ, SOFTIRQ, FIELDS };
     uint64_t ticks[FIELDS];
@@ -54,7 +54,7 @@ bool figures_read_cpu(const char *text, uint64_t *busy_ticks, uint32_t *cpus)
     return *cpus > 0;
 }
 
-bool figures_read_process(const char *text, struct figures_process *process)
+bool metrics_read_process(const char *text, struct metrics_process *process)
 {
     uint64_t busy[2], rest[3];
     const char *at = NULL;
@@ -69,15 +69,15 @@ bool figures_read_process(const char *text, struct figures_process *process)
     skip_words(&at, 6);
     if (!numbers(&at, rest, 3))
         return false;
-    *process = (struct figures_process){busy[0] + busy[1], rest[0], rest[2]};
+    *process = (struct metrics_process){busy[0] + busy[1], rest[0], rest[2]};
     return true;
 }
 
-static bool take_name(const char **at, char end, struct figures_device *device)
+static bool take_name(const char **at, char end, struct metrics_device *device)
 {
     *at += strspn(*at, " ");
     size_t size = strcspn(*at, " :/\n");
-    if (size == 0 || size > FIGURES_DEVICE_MAX || (*at)[size] != end)
+    if (size == 0 || size > METRICS_DEVICE_MAX || (*at)[size] != end)
         return false;
     memcpy(device->name, *at, size);
     device->name[size] = '\0';
@@ -85,7 +85,7 @@ static bool take_name(const char **at, char end, struct figures_device *device)
     return true;
 }
 
-bool figures_next_disk(const char **text, struct figures_device *device)
+bool metrics_next_disk(const char **text, struct metrics_device *device)
 {
     enum { SECTORS_READ = 2, SECTORS_WRITTEN = 6, FIELDS = 7 };
     while (**text != '\0') {
@@ -101,7 +101,7 @@ bool figures_next_disk(const char **text, struct figures_device *device)
     return false;
 }
 
-bool figures_next_interface(const char **text, struct figures_device *device)
+bool metrics_next_interface(const char **text, struct metrics_device *device)
 {
     enum { RECEIVED = 0, SENT = 8, FIELDS = 9 };
     while (**text != '\0') {

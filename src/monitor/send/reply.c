@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "input/text.h"
-#include "monitor/core/trouble.h"
+#include "monitor/core/condition.h"
 
 enum {
     CODE_SIZE = 4, /* "250 ", or "250-" if more lines follow */

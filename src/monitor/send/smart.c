@@ -80,16 +80,16 @@ json_t *alert_smart_row(const char *name, struct ppn_slice output, const json_t 
 struct alert_disks alert_disks_of(const json_t *report)
 {
     const json_t *rows = json_object_get(report, "disks");
-    struct alert_disks disks = {.verdict = json_is_array(rows) ? ALERT_WELL : ALERT_UNKNOWN,
+    struct alert_disks disks = {.verdict = json_is_array(rows) ? ALERT_GOOD : ALERT_UNKNOWN,
                                 .smartctl = json_is_true(json_object_get(report, "smartctl"))};
     for (; disks.count < json_array_size(rows); disks.count++) {
         const json_t *row = json_array_get(rows, disks.count);
         const char *state = text_of(row, "state");
         disks.good += strcmp(state, "good") == 0;
-        if (disks.verdict != ALERT_TROUBLE && strcmp(state, "asleep") == 0)
+        if (disks.verdict != ALERT_BAD && strcmp(state, "asleep") == 0)
             disks.verdict = ALERT_UNKNOWN;
-        if (disks.verdict != ALERT_TROUBLE && strcmp(state, "failing") == 0) {
-            disks.verdict = ALERT_TROUBLE;
+        if (disks.verdict != ALERT_BAD && strcmp(state, "failing") == 0) {
+            disks.verdict = ALERT_BAD;
             (void)ppn_text_copy(disks.note, sizeof(disks.note), text_of(row, "note"));
             alert_clean(disks.note);
         }

@@ -9,7 +9,7 @@
 #include <jansson.h>
 
 #include "base/slice.h"
-#include "monitor/core/trouble.h"
+#include "monitor/core/condition.h"
 
 #define ALERT_DISKS_FILE "disks.json" /* beside the daemon's socket */
 

@@ -36,13 +36,13 @@ static void failure_fields(struct wire_codec *c, struct ppn_failure *failure)
     wire_end(c);
 }
 
-static void wish_fields(struct wire_codec *c, struct move_wish *wish)
+static void params_fields(struct wire_codec *c, struct move_params *params)
 {
     wire_array(c, 4);
-    wire_bytes(c, wish->vm.bytes, PPN_REQUEST_ID_SIZE);
-    wire_bytes(c, wish->target.bytes, PPN_ID_SIZE);
-    wire_bool(c, &wish->restart);
-    wire_bool(c, &wish->may_restart);
+    wire_bytes(c, params->vm.bytes, PPN_REQUEST_ID_SIZE);
+    wire_bytes(c, params->target.bytes, PPN_ID_SIZE);
+    wire_bool(c, &params->restart);
+    wire_bool(c, &params->may_restart);
     wire_end(c);
 }
 
@@ -118,11 +118,11 @@ static void body_fields(struct wire_codec *c, struct wire_move *message)
 {
     switch (message->kind) {
     case WIRE_MOVE_PLAN:
-        wish_fields(c, &message->wish);
+        params_fields(c, &message->params);
         return;
     case WIRE_MOVE_START:
         wire_array(c, 2);
-        wish_fields(c, &message->wish);
+        params_fields(c, &message->params);
         wire_vm_grant(c, &message->grant);
         break;
     case WIRE_MOVE_FIND:

@@ -41,7 +41,7 @@ struct wire_move_vm {
 struct wire_move {
     enum wire_move_kind kind;
     struct ppn_request_id id; /* the move's task; zero in PROBE and in a dry run */
-    struct move_wish wish;
+    struct move_params params;
     struct ppn_vm_grant grant;
     struct wire_move_vm vm;
     struct ppn_slice machine; /* from vm_machine_encode; empty unless a live move is wanted */

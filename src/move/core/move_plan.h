@@ -28,7 +28,7 @@ struct move_plan {
     char notes[MOVE_NOTES_MAX][MOVE_NOTE_MAX + 1]; /* each without a full stop */
 };
 
-struct move_wish {
+struct move_params {
     struct ppn_request_id vm;
     struct ppn_node_id target; /* zero: placement chooses */
     bool restart;              /* do not move it live */

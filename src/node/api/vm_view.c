@@ -18,10 +18,10 @@ void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
         node_tasks_mark(flows->tasks, &view->info);
     view->asked_by =
         node_member_name(flows->pool, ppn_vm_requester(&vm->info.ownership), buffer->owner);
-    int64_t *copy_unix_ms = &view->info.status.protection.copy_unix_ms;
-    if (*copy_unix_ms != 0)
-        *copy_unix_ms = node_time_local_ms(flows->time, &vm->node, *copy_unix_ms);
-    view->clock_lead_ms = vm->info.status.protection.copy_unix_ms - *copy_unix_ms;
+    int64_t *replica_unix_ms = &view->info.status.protection.replica_unix_ms;
+    if (*replica_unix_ms != 0)
+        *replica_unix_ms = node_time_local_ms(flows->time, &vm->node, *replica_unix_ms);
+    view->clock_lead_ms = vm->info.status.protection.replica_unix_ms - *replica_unix_ms;
     view->by_id_only = !node_vm_trusted(flows->pool, vm);
     if (!ppn_node_id_equal(&vm->node, &flows->pool->identity.id) &&
         node_gossip_member(flows->pool, &vm->node, &member) == PPN_OK)

@@ -19,7 +19,7 @@
 #include "vm/host/vm_keys.h"
 #include "wire/keys.h"
 
-_Static_assert((int)NODE_KEYS_PAPER_S == (int)KEYS_PAPER_S, "the header tells the core's time");
+_Static_assert((int)NODE_KEYS_PHRASE_S == (int)KEYS_PHRASE_S, "the header tells the core's time");
 
 static struct ppn_instant now_of(const struct node_keys *keys)
 {
@@ -118,7 +118,7 @@ void node_keys_members(struct node_keys *keys)
 
 void node_keys_resumed(struct node_keys *keys)
 {
-    if (keys_terms(keys->core) != NULL)
+    if (keys_settings(keys->core) != NULL)
         look_at_router(keys, true);
     take_turn_soon(keys);
 }
@@ -127,12 +127,12 @@ void node_keys_resumed(struct node_keys *keys)
 static void on_tick(void *context)
 {
     struct node_keys *keys = context;
-    const struct keys_terms *terms = keys_terms(keys->core);
-    if (terms != NULL && keys->host != NULL &&
-        (keys->relock_due || keys_paper(keys->core) != NULL ||
-         memcmp(&keys->relocked_to, &terms->pool, sizeof(terms->pool)) != 0)) {
-        keys->relocked_to = terms->pool;
-        keys->relock_due = node_keys_relock(keys->host, &terms->pool);
+    const struct keys_settings *settings = keys_settings(keys->core);
+    if (settings != NULL && keys->host != NULL &&
+        (keys->relock_due || keys_phrase(keys->core) != NULL ||
+         memcmp(&keys->relocked_to, &settings->pool, sizeof(settings->pool)) != 0)) {
+        keys->relocked_to = settings->pool;
+        keys->relock_due = node_keys_relock(keys->host, &settings->pool);
     }
     node_keys_members(keys);
 }
@@ -180,20 +180,20 @@ static struct ppn_vm_lock take_wanted(struct node_keys *keys, uint32_t index)
 /* Answers the requests that no helper is needed for: a typed phrase opens them, or they are foreign. */
 static void sort_wanted(struct node_keys *keys)
 {
-    const struct keys_pool_secret *paper = keys_paper(keys->core);
-    const struct keys_terms *terms = keys_terms(keys->core);
+    const struct keys_pool_secret *phrase = keys_phrase(keys->core);
+    const struct keys_settings *settings = keys_settings(keys->core);
     struct keys_pool_public typed = {0};
     char why[PPN_REASON_MAX + 1];
-    if (paper != NULL && keys->wanted_count > 0)
-        typed = keys_pool_public(paper);
+    if (phrase != NULL && keys->wanted_count > 0)
+        typed = keys_pool_public(phrase);
     for (uint32_t i = keys->wanted_count; i-- > 0;) {
-        bool by_paper = paper != NULL && is_for(&keys->wanted[i], &typed);
-        if (!by_paper && (terms == NULL || is_for(&keys->wanted[i], &terms->pool)))
+        bool by_phrase = phrase != NULL && is_for(&keys->wanted[i], &typed);
+        if (!by_phrase && (settings == NULL || is_for(&keys->wanted[i], &settings->pool)))
             continue;
         struct ppn_vm_lock lock = take_wanted(keys, i);
-        node_keys_reason_foreign(keys->config.pool, paper != NULL, why);
-        if (by_paper)
-            open_lock(keys, &lock, paper);
+        node_keys_reason_foreign(keys->config.pool, phrase != NULL, why);
+        if (by_phrase)
+            open_lock(keys, &lock, phrase);
         else
             vm_keys_refuse(keys->host, &lock, why);
     }
@@ -251,8 +251,9 @@ static void on_written(void *context, bool cancelled)
         shares += !KEYS_NONE(&stored->members[i].share.helper);
     if (keys->write_result.code == PPN_OK)
         ppn_log(PPN_LOG_INFO, "keys-stored",
-                "revision=%" PRIu64 " shares=%" PRIu32 " release_keys=%d", stored->terms.revision,
-                shares, !KEYS_NONE(&stored->release) + !KEYS_NONE(&stored->earlier));
+                "revision=%" PRIu64 " shares=%" PRIu32 " release_keys=%d",
+                stored->settings.revision, shares,
+                !KEYS_NONE(&stored->release) + !KEYS_NONE(&stored->earlier));
     else if (keys->write_failure.code == PPN_OK)
         ppn_log(PPN_LOG_WARN, "keys-unstored", "text=\"%s\"", keys->write_result.text);
     keys->write_failure = keys->write_result;
@@ -274,8 +275,8 @@ static void send_message(struct node_keys *keys, const struct keys_update *updat
         return;
     if (!KEYS_NONE(&message->answer))
         ppn_log(PPN_LOG_INFO, "keys-helped", "node=%s", to);
-    if (message->gift_count > 0)
-        ppn_log(PPN_LOG_INFO, "keys-given", "node=%s shares=%" PRIu32, to, message->gift_count);
+    if (message->sent_count > 0)
+        ppn_log(PPN_LOG_INFO, "keys-given", "node=%s shares=%" PRIu32, to, message->sent_count);
 }
 
 static void finish_order(struct node_keys *keys, const struct keys_update *update)
@@ -338,7 +339,7 @@ static void tell_changes(struct node_keys *keys)
                 node_member_name(pool, rival, scratch));
     keys->told_rival = rival != NULL;
     node_keys_view(keys, &view);
-    view.paper_s = view.paper_s != 0;
+    view.phrase_s = view.phrase_s != 0;
     if (ppn_slice_equal(ppn_slice(&view, sizeof(view)), ppn_slice(&keys->view, sizeof(view))))
         return;
     for (uint32_t i = 0; i < view.member_count; i++) {
@@ -360,7 +361,7 @@ static void take_turn(void *context)
     if (keys->host == NULL)
         return;
     /* The network is checked first, so that no message claims a session that has ended. */
-    if (keys_terms(keys->core) != NULL)
+    if (keys_settings(keys->core) != NULL)
         look_at_router(keys, false);
     sort_wanted(keys);
     while (keys_next(keys->core, now_of(keys), &update))

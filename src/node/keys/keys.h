@@ -16,7 +16,7 @@ struct node_pool;
 struct vm_host;
 struct wire_peer_frame;
 
-enum { NODE_KEYS_PAPER_S = 30 * 60 }; /* how long a typed phrase is held */
+enum { NODE_KEYS_PHRASE_S = 30 * 60 }; /* how long a typed phrase is held */
 
 /* ---- queries ---- */
 

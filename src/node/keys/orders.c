@@ -10,16 +10,16 @@
 
 bool node_keys_public(const struct node_keys *keys, struct keys_pool_public *key)
 {
-    const struct keys_terms *terms = keys_terms(keys->core);
-    if (terms != NULL && key != NULL)
-        *key = terms->pool;
-    return terms != NULL;
+    const struct keys_settings *settings = keys_settings(keys->core);
+    if (settings != NULL && key != NULL)
+        *key = settings->pool;
+    return settings != NULL;
 }
 
 bool node_keys_default(const struct node_keys *keys)
 {
-    const struct keys_terms *terms = keys_terms(keys->core);
-    return terms != NULL && terms->by_default;
+    const struct keys_settings *settings = keys_settings(keys->core);
+    return settings != NULL && settings->by_default;
 }
 
 bool node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member)
@@ -44,7 +44,7 @@ enum ppn_error node_keys_allows(const struct node_keys *keys, const struct ppn_n
     const struct node_pool *pool = keys->config.pool;
     char scratch[PPN_FINGERPRINT_TEXT];
     enum keys_place place = keys_place(keys->core, member);
-    if (keys_terms(keys->core) == NULL || place == KEYS_HOME ||
+    if (keys_settings(keys->core) == NULL || place == KEYS_HOME ||
         ppn_node_id_equal(member, &pool->identity.id))
         return PPN_OK;
     const char *name = node_member_name(pool, member, scratch);

@@ -26,8 +26,8 @@ struct node_shared_sync {
     struct node_shared_watch watch;
     struct os_timer compare;
     struct ppn_instant complain_at;
-    uint64_t own_revisions;      /* sum of the revisions that this node signed */
-    struct ppn_node_id fruitful; /* the member that last sent a newer record, or zero */
+    uint64_t own_revisions;         /* sum of the revisions that this node signed */
+    struct ppn_node_id last_sender; /* the member that last sent a newer record, or zero */
 };
 
 /* Whether to sync with this member. One without a profile is tried: 0.2.0 skips the frames. */
@@ -63,8 +63,8 @@ static void send_summary(struct node_shared_sync *sync, const struct ppn_node_id
         ppn_log(PPN_LOG_DEBUG, "settings-unsent", "text=\"the next comparison repeats it\"");
 }
 
-static void send_news(struct node_shared_sync *sync, const struct ppn_node_id *to,
-                      struct ppn_slice theirs)
+static void send_newer_records(struct node_shared_sync *sync, const struct ppn_node_id *to,
+                               struct ppn_slice theirs)
 {
     struct wire_shared record;
     uint8_t *bytes = NULL;
@@ -72,7 +72,7 @@ static void send_news(struct node_shared_sync *sync, const struct ppn_node_id *t
     for (uint32_t i = 0;
          sent < ANSWER_BYTES_MAX && node_shared_record(sync->shared, i, to, &record); i++) {
         struct wire_shared_mark mark = wire_shared_mark(&record);
-        if (!wire_shared_is_news(&mark, theirs))
+        if (!wire_shared_is_newer(&mark, theirs))
             continue;
         bytes = bytes != NULL ? bytes : malloc(WIRE_SHARED_RECORD_MAX);
         if (bytes == NULL)
@@ -98,7 +98,7 @@ static bool has_all_of(const struct node_shared_sync *sync, struct ppn_slice the
         memcpy(mark.bytes, theirs.data + at, sizeof(mark.bytes));
         if (!trusted) /* an untrusted node never gets the private values */
             mark.bytes[WIRE_SHARED_MARK_SIZE - 1] = 0;
-        if (wire_shared_is_news(&mark, own))
+        if (wire_shared_is_newer(&mark, own))
             return false;
     }
     return true;
@@ -111,11 +111,11 @@ static enum ppn_error on_summary(struct node_shared_sync *sync, const struct ppn
     enum ppn_error error = wire_shared_summary_decode(bytes, &summary);
     if (error != PPN_OK)
         return error;
-    send_news(sync, from, summary.marks);
+    send_newer_records(sync, from, summary.marks);
     if (!summary.answer)
         send_summary(sync, from, true);
     if (has_all_of(sync, summary.marks))
-        node_shared_level_with(sync->shared, from);
+        node_shared_caught_up_with(sync->shared, from);
     return PPN_OK;
 }
 
@@ -129,10 +129,10 @@ static enum ppn_error on_record(struct node_shared_sync *sync, const struct ppn_
     if (error != PPN_OK)
         return error;
     struct wire_shared_mark mark = wire_shared_mark(&record);
-    bool lacked = wire_shared_is_news(&mark, own_marks(sync));
+    bool lacked = wire_shared_is_newer(&mark, own_marks(sync));
     const char *why = node_shared_take(sync->shared, from, &record);
-    if (lacked && !wire_shared_is_news(&mark, own_marks(sync))) {
-        sync->fruitful = *from;
+    if (lacked && !wire_shared_is_newer(&mark, own_marks(sync))) {
+        sync->last_sender = *from;
         os_timer_after(&sync->compare, ppn_ms(SOON_MS));
     }
     if (why != NULL && ppn_due(sync->complain_at, os_now(pool->loop))) {
@@ -162,14 +162,14 @@ static void compare_with_one(void *context)
     struct node_shared_sync *sync = context;
     const struct node_pool *pool = sync->pool;
     struct node_member member;
-    struct ppn_node_id chosen = sync->fruitful;
+    struct ppn_node_id chosen = sync->last_sender;
     uint32_t cursor = 0, seen = 0;
-    while (ppn_node_id_is_zero(&sync->fruitful) && node_member_next(pool, &cursor, &member)) {
+    while (ppn_node_id_is_zero(&sync->last_sender) && node_member_next(pool, &cursor, &member)) {
         if (node_member_alive(pool, &member.id) && is_peer(pool, &member.id) &&
             os_random_u64() % ++seen == 0)
             chosen = member.id;
     }
-    sync->fruitful = (struct ppn_node_id){0};
+    sync->last_sender = (struct ppn_node_id){0};
     if (!ppn_node_id_is_zero(&chosen))
         send_summary(sync, &chosen, false);
     bool waits = !node_shared_synced(sync->shared) && !node_settled(pool);

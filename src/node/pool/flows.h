@@ -39,7 +39,7 @@ struct node_flows {
     struct node_groups *groups;
     struct node_routing *routing;
     struct node_moved *moved;
-    struct node_returning *returning;
+    struct node_startup_wait *startup_wait;
     struct node_names *names;
     struct node_domains *domains;
     struct node_publish *publish;
@@ -48,7 +48,7 @@ struct node_flows {
     struct node_spawn_target *spawn_target;
     struct node_moves *moves;
     struct node_leases *leases;
-    struct node_copies *copies;
+    struct node_clones *copies;
     struct node_takeovers *takeovers;
     struct node_backups *backups;
     struct node_schedule *schedule;
@@ -57,7 +57,7 @@ struct node_flows {
     struct node_reports *reports;
 
     struct node_events *events;
-    struct node_pulse *pulse;
+    struct node_event_poller *poller;
     struct node_history *history;
     struct node_requests *requests;
     struct node_page *page;

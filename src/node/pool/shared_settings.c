@@ -427,7 +427,7 @@ static bool is_enough(const struct node_pool *pool, const struct ppn_node_id *as
     return true;
 }
 
-void node_shared_level_with(struct node_shared *shared, const struct ppn_node_id *member)
+void node_shared_caught_up_with(struct node_shared *shared, const struct ppn_node_id *member)
 {
     if (shared->synced || !is_enough(shared->pool, member))
         return;

@@ -108,6 +108,6 @@ bool node_shared_record(const struct node_shared *shared, uint32_t index,
 const char *node_shared_take(struct node_shared *shared, const struct ppn_node_id *sender,
                              const struct wire_shared *record);
 /* Notes that this node now has all records that `member` has. */
-void node_shared_level_with(struct node_shared *shared, const struct ppn_node_id *member);
+void node_shared_caught_up_with(struct node_shared *shared, const struct ppn_node_id *member);
 /* Call this when the members or their rights have changed. */
 void node_shared_members(struct node_shared *shared);

@@ -37,7 +37,7 @@ void node_handover_routed(struct node_handover *handover)
     set(handover, &handover->before, handover->routed);
 }
 
-bool node_handover_guarded(struct node_handover *handover)
+bool node_handover_firewall_loaded(struct node_handover *handover)
 {
     if (!are_equal(handover->before, handover->routed) ||
         are_equal(handover->routed, handover->wanted))

@@ -49,7 +49,7 @@ void node_handover_want(struct node_handover *handover, struct node_routes wante
 /* Call this when WireGuard has applied `routed`. */
 void node_handover_routed(struct node_handover *handover);
 /* Call this when the firewall has the current crossings. True: now give `routed` to WireGuard. */
-bool node_handover_guarded(struct node_handover *handover);
+bool node_handover_firewall_loaded(struct node_handover *handover);
 
 /* Lists the crossings for the firewall: addresses whose trust differs from that of their home. */
 void node_handover_crossings(const struct node_handover *handover, struct vm_crossings *crossings);

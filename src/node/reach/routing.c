@@ -82,7 +82,8 @@ static void go_on(void *context)
                 VM_CROSSINGS_MAX);
     if (nic != NULL)
         vm_nic_crossings(nic, &routing->crossings, go_on_soon, routing);
-    if ((nic == NULL || vm_nic_crossings_loaded(nic)) && node_handover_guarded(&routing->handover))
+    if ((nic == NULL || vm_nic_crossings_loaded(nic)) &&
+        node_handover_firewall_loaded(&routing->handover))
         route(routing);
 }
 

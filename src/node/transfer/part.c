@@ -47,7 +47,7 @@ static int read_chunk(struct node_part *part, uint64_t index, size_t *length)
     return os_sparse_read(part->file.fd, index * TRANSFER_CHUNK_SIZE, part->chunk.bytes, *length);
 }
 
-int node_part_look(struct node_part *part)
+int node_part_scan(struct node_part *part)
 {
     uint64_t index = part->core.asked;
     uint64_t data = os_sparse_next_data(part->file.fd, index * TRANSFER_CHUNK_SIZE);

@@ -24,7 +24,7 @@ void node_part_close(struct node_part *part);
 
 void node_part_connect(struct node_part *part, const struct transfer_frame *file);
 /* Scans the next chunk of the part, and overwrites `chunk`. Requires transfer_pull_may_ask. */
-int node_part_look(struct node_part *part) PPN_CHECK;
+int node_part_scan(struct node_part *part) PPN_CHECK;
 /* Applies an answer to the file. For DATA, the body must be in `chunk`. */
 int node_part_apply(struct node_part *part, const struct transfer_frame *answer,
                     const struct transfer_action *action) PPN_CHECK;

@@ -115,7 +115,7 @@ static enum outcome take_chunks(struct node_receive *receive)
         struct transfer_frame answer = {.kind = TRANSFER_REFUSED};
         struct transfer_action action = {0};
         bool intact = false, walks = transfer_pull_may_ask(&part->core);
-        int number = walks ? node_part_look(part) : 0;
+        int number = walks ? node_part_scan(part) : 0;
         if (number != 0)
             return disk_failed(receive, number);
         enum ppn_error error = send_requests(receive);

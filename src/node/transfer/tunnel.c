@@ -23,7 +23,7 @@ struct node_tunnel {
     enum state state;
     bool closed;  /* closed while DIALLING; freed when the thread ends */
     bool revoked; /* the peer or this node was revoked */
-    bool hurries;
+    bool unthrottled;
     struct node_dialler dialler;
     struct node_dial_target target;
     struct os_tcp tcp;
@@ -47,7 +47,7 @@ static void release(struct node_tunnel *tunnel)
 
 static void pace(struct node_tunnel *tunnel)
 {
-    if (tunnel->tcp.fd >= 0 && !tunnel->hurries &&
+    if (tunnel->tcp.fd >= 0 && !tunnel->unthrottled &&
         node_pacer_tick(&tunnel->pacer, tunnel->job.jobs, tunnel->tcp.fd))
         os_timer_after(&tunnel->timer, ppn_ms(TRANSFER_PACE_TICK_MS));
     else
@@ -140,9 +140,9 @@ static void drop(struct node_transfer_job *job, const struct ppn_node_id *peer)
         os_tcp_shut(tunnel->tcp.fd, true);
 }
 
-void node_tunnel_hurry(struct node_tunnel *tunnel)
+void node_tunnel_unthrottle(struct node_tunnel *tunnel)
 {
-    tunnel->hurries = true;
+    tunnel->unthrottled = true;
     if (tunnel->state == TOLD && tunnel->tcp.fd >= 0)
         os_tcp_limit_rate(tunnel->tcp.fd, 0);
 }

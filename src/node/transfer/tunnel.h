@@ -44,7 +44,7 @@ enum ppn_error node_tunnel_dial(struct node_transfers *transfers,
                                 struct node_tunnel **tunnel, struct ppn_failure *failure) PPN_CHECK;
 
 /* Stops the throttling on this side, for example while a guest is paused for a move. */
-void node_tunnel_hurry(struct node_tunnel *tunnel);
+void node_tunnel_unthrottle(struct node_tunnel *tunnel);
 
 /* Shuts the connection down for all who hold it, and frees the tunnel. Bytes that were written are
  * still delivered. No callback comes after it. NULL is allowed. */

@@ -17,13 +17,13 @@
 #include "node/pool/pool.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/assignment.h"
-#include "node/vms/obey.h"
+#include "node/vms/reconcile.h"
 #include "node/vms/ownership.h"
 #include "node/vms/vm_owner.h"
 #include "os/os_file.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/move/vm_moves.h"
-#include "vm/increment/vm_track.h"
+#include "vm/increment/vm_increment.h"
 #include "wire/vm.h"
 
 enum { TOLD_MAX = 64, OBEY_AGAIN_S = 1, DESCRIBERS_MAX = 4, TIMES_EVERY_S = 15 };
@@ -52,7 +52,7 @@ struct node_own_vms {
     uint64_t digest;
     struct os_closure publish;
     struct os_timer obey;
-    struct node_missed missed;
+    struct node_missing_vms missed;
     struct describer describers[DESCRIBERS_MAX];
     struct os_timer times; /* runs for TIMES_EVERY_S after new times were published */
     bool times_rest, times_changed;
@@ -92,7 +92,7 @@ static void sign_damaged(const struct node_own_vms *own)
 
 void node_own_vms_settle(struct node_own_vms *own)
 {
-    node_obey_verify(own->pool, own->host);
+    node_reconcile_verify(own->pool, own->host);
     sign_damaged(own);
     os_defer(own->pool->loop, &own->publish);
 }
@@ -123,7 +123,7 @@ static void forget_lost_address(const struct node_pool *pool, struct ppn_vm_info
 
 void node_own_vms_obey(struct node_own_vms *own)
 {
-    if (!node_obey(own->pool, own->ownership, own->host, &own->missed))
+    if (!node_reconcile(own->pool, own->ownership, own->host, &own->missed))
         os_timer_after(&own->obey, ppn_seconds(OBEY_AGAIN_S));
 }
 
@@ -448,7 +448,7 @@ static const char *unfit_for_keys(void *context)
     if ((node_rights(own->pool) & PPN_RIGHT_RENTED) != 0)
         return "its machine is rented, and never gets the key of an encrypted VM; bring it to one "
                "of your own with: ppn move VM";
-    if (host_has_clear_swap(""))
+    if (host_has_unencrypted_swap(""))
         return "its machine has swap that is not encrypted, where its key could end up; run there: "
                "sudo ppn setup --swap encrypt";
     return NULL;
@@ -524,11 +524,11 @@ enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
     if (error == PPN_OK)
         error = vm_host_restore(own->host, failure);
     if (error == PPN_OK)
-        node_obey_note_missed(own->pool, own->host, &own->missed);
+        node_reconcile_note_missing(own->pool, own->host, &own->missed);
     if (error == PPN_OK)
         error = vm_moves_open(own->host, failure);
     if (error == PPN_OK)
-        error = vm_tracks_open(own->host, failure);
+        error = vm_increments_open(own->host, failure);
     if (error == PPN_OK)
         os_defer(config->pool->loop, &own->publish);
     return error;

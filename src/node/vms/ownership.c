@@ -11,18 +11,19 @@
 enum ownership_verdict node_ownership_judge(const struct node_ownership *ownership,
                                             const struct ppn_request_id *vm,
                                             const struct ppn_vm_config *config,
-                                            const struct ppn_vm_ownership *copy)
+                                            const struct ppn_vm_ownership *local)
 {
-    struct ownership_copy facts = node_vm_facts_here(ownership->config.pool, vm, config, copy);
+    struct ownership_copy facts = node_vm_facts_here(ownership->config.pool, vm, config, local);
     facts.writing = node_ownership_writing(ownership, vm);
     return ownership_judge(&facts);
 }
 
 bool node_ownership_may_run(const struct node_ownership *ownership, const struct ppn_request_id *vm,
-                            const struct ppn_vm_config *config, const struct ppn_vm_ownership *copy,
+                            const struct ppn_vm_config *config,
+                            const struct ppn_vm_ownership *local,
                             char why[static PPN_REASON_MAX + 1])
 {
-    enum ownership_verdict verdict = node_ownership_judge(ownership, vm, config, copy);
+    enum ownership_verdict verdict = node_ownership_judge(ownership, vm, config, local);
     (void)ppn_text_copy(why, PPN_REASON_MAX + 1, ownership_verdict_text(verdict));
     return verdict == OWNERSHIP_MAY_RUN;
 }
@@ -45,12 +46,12 @@ static void publish(struct node_ownership *ownership, const struct ppn_ownership
 
 enum ppn_error node_ownership_release(struct node_ownership *ownership,
                                       const struct ppn_vm_grant *grant,
-                                      const struct ppn_vm_info *copy, node_ownership_fn *done,
+                                      const struct ppn_vm_info *local, node_ownership_fn *done,
                                       void *context, struct ppn_failure *failure)
 {
     const struct node_pool *pool = ownership->config.pool;
     struct ppn_ownership_record record = grant->record;
-    enum ppn_error error = node_ownership_check_grant(pool, grant, &copy->config, copy, failure);
+    enum ppn_error error = node_ownership_check_grant(pool, grant, &local->config, local, failure);
     if (error != PPN_OK)
         return error;
     memcpy(record.assignment, grant->assignment.signature, sizeof(record.assignment));
@@ -92,12 +93,12 @@ static enum ppn_error force(struct node_ownership *ownership, struct ppn_ownersh
 }
 
 enum ppn_error node_ownership_claim(struct node_ownership *ownership,
-                                    const struct ppn_vm_info *copy,
+                                    const struct ppn_vm_info *local,
                                     const struct ppn_vm_ownership *next, node_ownership_fn *done,
                                     void *context, struct ppn_failure *failure)
 {
     const struct node_pool *pool = ownership->config.pool;
-    struct ppn_ownership_record record = node_ownership_begin(pool, copy, PPN_OWNERSHIP_CLAIM);
+    struct ppn_ownership_record record = node_ownership_begin(pool, local, PPN_OWNERSHIP_CLAIM);
     record.epoch = next->epoch;
     record.node = pool->identity.id;
     record.requester = *ppn_vm_requester(next);

@@ -52,10 +52,11 @@ typedef void node_ownership_fn(void *context, const struct ppn_ownership_record 
 enum ownership_verdict node_ownership_judge(const struct node_ownership *ownership,
                                             const struct ppn_request_id *vm,
                                             const struct ppn_vm_config *config,
-                                            const struct ppn_vm_ownership *copy);
+                                            const struct ppn_vm_ownership *local);
 /* Whether the VM may run here; if not, `why` says so for people. It need not be in vm_host. */
 bool node_ownership_may_run(const struct node_ownership *ownership, const struct ppn_request_id *vm,
-                            const struct ppn_vm_config *config, const struct ppn_vm_ownership *copy,
+                            const struct ppn_vm_config *config,
+                            const struct ppn_vm_ownership *local,
                             char why[static PPN_REASON_MAX + 1]);
 
 /* Signs epoch 1 of a new VM on `node`, with this node as its requester. The id must be new. */
@@ -95,13 +96,13 @@ struct ppn_vm_grant node_ownership_offer(const struct ppn_vm_grant *grant);
 enum ppn_error node_ownership_check_grant(const struct node_pool *pool,
                                           const struct ppn_vm_grant *grant,
                                           const struct ppn_vm_config *config,
-                                          const struct ppn_vm_info *copy,
+                                          const struct ppn_vm_info *local,
                                           struct ppn_failure *failure) PPN_CHECK;
 /* The commit point of a move: checks the grant again, signs it, writes it, and only then sends it
  * to all members. After an error `done` is not called. */
 enum ppn_error node_ownership_release(struct node_ownership *ownership,
                                       const struct ppn_vm_grant *grant,
-                                      const struct ppn_vm_info *copy, node_ownership_fn *done,
+                                      const struct ppn_vm_info *local, node_ownership_fn *done,
                                       void *context, struct ppn_failure *failure) PPN_CHECK;
 /* At the target: stores the released record of this grant. It may be repeated, also when the record
  * came by replication first. After an error `done` is not called. */
@@ -146,7 +147,7 @@ enum ppn_error node_ownership_take(struct node_ownership *ownership,
 
 /* Takes a VM on this node's disk by force. Store `next` in it once `done` has reported success. */
 enum ppn_error node_ownership_claim(struct node_ownership *ownership,
-                                    const struct ppn_vm_info *copy,
+                                    const struct ppn_vm_info *local,
                                     const struct ppn_vm_ownership *next, node_ownership_fn *done,
                                     void *context, struct ppn_failure *failure) PPN_CHECK;
 /* Records that no node owns this VM any more (ppn rm --lost). */

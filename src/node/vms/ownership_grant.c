@@ -202,10 +202,10 @@ enum ppn_error node_ownership_grant(const struct node_pool *pool, const struct n
 
 /* Whether the record names the VM's own address. A record without an address always passes. */
 static bool has_its_address(const struct node_pool *pool, const struct ppn_ownership_record *record,
-                            const struct ppn_vm_info *copy)
+                            const struct ppn_vm_info *local)
 {
     struct node_member self;
-    struct ppn_vm_info own = *copy;
+    struct ppn_vm_info own = *local;
     if (record->number == 0 || !node_member_by_id(pool, &pool->identity.id, &self))
         return record->number == 0;
     node_vm_own_addresses(pool, &self, &own);
@@ -215,21 +215,21 @@ static bool has_its_address(const struct node_pool *pool, const struct ppn_owner
 
 static enum ppn_error check_at_source(const struct node_pool *pool,
                                       const struct ppn_vm_grant *grant,
-                                      const struct ppn_vm_info *copy, struct ppn_failure *failure)
+                                      const struct ppn_vm_info *local, struct ppn_failure *failure)
 {
     const struct ppn_ownership_record *record = &grant->record;
-    struct node_assignment_about about = {&pool->network, &copy->id, copy->config.name,
-                                          copy->config.group, &record->node};
+    struct node_assignment_about about = {&pool->network, &local->id, local->config.name,
+                                          local->config.group, &record->node};
     struct ownership_copy facts =
-        node_vm_facts_here(pool, &copy->id, &copy->config, &copy->ownership);
+        node_vm_facts_here(pool, &local->id, &local->config, &local->ownership);
     enum ownership_fault fault =
-        ownership_check_release(&facts, node_owner_highest(pool, &copy->id), record);
-    if (!may_sign(pool, copy, &record->issuer))
-        return refuse_signer(pool, copy, &record->issuer, failure);
-    bool fits = ppn_request_id_equal(&record->vm, &copy->id) &&
-                ppn_node_id_equal(&record->requester, ppn_vm_requester(&copy->ownership)) &&
-                record->attempt >= node_vm_next_attempt(pool, &copy->id) &&
-                has_its_address(pool, record, copy) &&
+        ownership_check_release(&facts, node_owner_highest(pool, &local->id), record);
+    if (!may_sign(pool, local, &record->issuer))
+        return refuse_signer(pool, local, &record->issuer, failure);
+    bool fits = ppn_request_id_equal(&record->vm, &local->id) &&
+                ppn_node_id_equal(&record->requester, ppn_vm_requester(&local->ownership)) &&
+                record->attempt >= node_vm_next_attempt(pool, &local->id) &&
+                has_its_address(pool, record, local) &&
                 ppn_node_id_equal(&grant->assignment.owner, &record->issuer) &&
                 grant->assignment.attempt == record->attempt &&
                 node_assignment_check(&about, &grant->assignment);
@@ -240,7 +240,7 @@ static enum ppn_error check_at_source(const struct node_pool *pool,
 enum ppn_error node_ownership_check_grant(const struct node_pool *pool,
                                           const struct ppn_vm_grant *grant,
                                           const struct ppn_vm_config *config,
-                                          const struct ppn_vm_info *copy,
+                                          const struct ppn_vm_info *local,
                                           struct ppn_failure *failure)
 {
     const struct ppn_ownership_record *record = &grant->record;
@@ -249,11 +249,11 @@ enum ppn_error node_ownership_check_grant(const struct node_pool *pool,
     if (fault != OWNERSHIP_SOUND)
         return node_ownership_refuse(fault, failure);
     if (record->kind != PPN_OWNERSHIP_MOVE || record->ended_unix_ms != 0 ||
-        !ppn_node_id_equal(copy != NULL ? &record->from : &record->node, &pool->identity.id) ||
+        !ppn_node_id_equal(local != NULL ? &record->from : &record->node, &pool->identity.id) ||
         !ownership_signed(&pool->network, record, OWNERSHIP_GRANT, &record->issuer))
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "this move was not signed for %s",
                         pool->name);
-    if (!ownership_terms_known(record))
+    if (!ownership_extension_known(record))
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "%s needs a newer PPN for this move",
                         pool->name);
     if (ownership_table_news(pool->owners, record) == OWNERSHIP_FULL)
@@ -261,7 +261,7 @@ enum ppn_error node_ownership_check_grant(const struct node_pool *pool,
     if (!ppn_hash_equal(&naming, &record->naming) ||
         node_ownership_grant_state(pool, grant) != NODE_GRANT_OPEN)
         return node_ownership_refuse(OWNERSHIP_STALE, failure);
-    return copy != NULL ? check_at_source(pool, grant, copy, failure) : PPN_OK;
+    return local != NULL ? check_at_source(pool, grant, local, failure) : PPN_OK;
 }
 
 struct ppn_vm_grant node_ownership_offer(const struct ppn_vm_grant *grant)
@@ -326,7 +326,7 @@ enum ppn_error node_ownership_check_takeover(const struct node_pool *pool,
     if (fault != OWNERSHIP_SOUND)
         return node_ownership_refuse(fault, failure);
     if ((record->kind != PPN_OWNERSHIP_TAKEOVER && record->kind != PPN_OWNERSHIP_FAILOVER) ||
-        record->ended_unix_ms != 0 || !ownership_terms_known(record) ||
+        record->ended_unix_ms != 0 || !ownership_extension_known(record) ||
         !ppn_node_id_equal(&record->node, &pool->identity.id) ||
         !node_ownership_signed(pool, record) ||
         !ppn_node_id_equal(&grant->assignment.owner, &record->issuer) ||

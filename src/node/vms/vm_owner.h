@@ -25,8 +25,8 @@ struct node_vm {
 /* Whether its node said that another one has a copy that can be started. */
 static inline bool node_vm_has_copy(const struct node_vm *vm)
 {
-    enum ppn_copy_state state = vm->info.status.protection.copy_state;
-    return state == PPN_COPY_CURRENT || state == PPN_COPY_BEHIND;
+    enum ppn_replica_state state = vm->info.status.protection.replica_state;
+    return state == PPN_REPLICA_CURRENT || state == PPN_REPLICA_BEHIND;
 }
 
 /* Whether a member may see and handle this VM: it asked for it, or has the right `operate`. */

@@ -86,7 +86,7 @@ static inline int64_t replica_padded(int64_t elapsed_ms)
 /* The values of this enum and of replica_answer go over the wire, and must not change. */
 enum replica_order_kind {
     REPLICA_ASK,
-    REPLICA_SUMS,
+    REPLICA_CHECKSUMS,
     REPLICA_UPDATE,
     REPLICA_DROP,
     REPLICA_PROBE /* only asks the machine with a stray replica for its state */
@@ -104,13 +104,13 @@ struct replica_order {
 
 enum replica_answer {
     REPLICA_IDLE,
-    REPLICA_WORKING, /* on the order with this ticket, or on ending earlier work */
-    REPLICA_SUMMED,  /* the table of checksums can be pulled */
-    REPLICA_NO_SUMS, /* the holder needs the whole disk */
-    REPLICA_UPDATED, /* the UPDATE of this ticket is done */
-    REPLICA_FAILED,  /* the order with this ticket failed; see `failure` */
-    REPLICA_REFUSED, /* the ASK of this round was refused; see `failure` */
-    REPLICA_ABSENT   /* the holder has nothing of this VM */
+    REPLICA_WORKING,      /* on the order with this ticket, or on ending earlier work */
+    REPLICA_HASHED,       /* the table of checksums can be pulled */
+    REPLICA_NO_CHECKSUMS, /* the holder needs the whole disk */
+    REPLICA_UPDATED,      /* the UPDATE of this ticket is done */
+    REPLICA_FAILED,       /* the order with this ticket failed; see `failure` */
+    REPLICA_REFUSED,      /* the ASK of this round was refused; see `failure` */
+    REPLICA_ABSENT        /* the holder has nothing of this VM */
 };
 
 struct replica_state {

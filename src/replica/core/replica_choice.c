@@ -4,8 +4,8 @@
 enum {
     FIRST_GRACE_SHARE = 8, /* divides the grace while the holder's replica is not whole */
     STEP_MAX_MS = 10000,   /* a longer gap between two calls means that the machine slept */
-    THIN_SAMPLE_BYTES = 8 << 20,
-    THIN_BYTES_PER_MS = 250, /* 2 Mbit/s */
+    SLOW_SAMPLE_BYTES = 8 << 20,
+    SLOW_BYTES_PER_MS = 250, /* 2 Mbit/s */
     BEHIND_ROUNDS = 3,
     BEHIND_EXTRA_MS = 30 * 1000
 };
@@ -23,28 +23,28 @@ static const struct replica_candidate *find(struct view view, const struct ppn_n
     return NULL;
 }
 
-static void judge_places(struct replica_source *source, struct view view, int64_t now_ms)
+static void judge_peers(struct replica_source *source, struct view view, int64_t now_ms)
 {
     static const struct ppn_node_id nobody;
-    for (uint32_t i = 0; i < source->place_count; i++) {
-        struct replica_place *place = &source->places[i];
-        const struct replica_candidate *member = find(view, &place->node);
+    for (uint32_t i = 0; i < source->peer_count; i++) {
+        struct replica_peer *peer = &source->peers[i];
+        const struct replica_candidate *member = find(view, &peer->node);
         bool forbidden = member == NULL || member->fit == REPLICA_FORBIDDEN;
-        if (forbidden && !place->forbidden) {
-            place->probe_ms = now_ms;
-            place->probe_count = 0;
+        if (forbidden && !peer->forbidden) {
+            peer->probe_ms = now_ms;
+            peer->probe_count = 0;
         }
-        place->forbidden = forbidden;
+        peer->forbidden = forbidden;
         if (!forbidden)
             continue;
-        if (ppn_node_id_equal(&source->holder, &place->node))
+        if (ppn_node_id_equal(&source->holder, &peer->node))
             replica_source_switch(source, &nobody, now_ms);
-        if (ppn_node_id_equal(&source->good, &place->node)) {
+        if (ppn_node_id_equal(&source->good, &peer->node)) {
             source->good = nobody;
             source->dirty = true;
         }
-        source->dirty |= member == NULL && place->used;
-        place->used &= member != NULL;
+        source->dirty |= member == NULL && peer->used;
+        peer->used &= member != NULL;
     }
 }
 
@@ -55,13 +55,13 @@ static const struct replica_candidate *find_spare(struct replica_source *source,
     const struct replica_candidate *best = NULL;
     for (uint32_t i = 0; i < view.count; i++) {
         const struct replica_candidate *member = &view.candidates[i];
-        const struct replica_place *place = replica_source_place(source, &member->node, false);
-        bool has_one = place != NULL && place->used && place->whole;
+        const struct replica_peer *peer = replica_source_peer(source, &member->node, false);
+        bool has_one = peer != NULL && peer->used && peer->whole;
         if (!member->alive || member->fit < (has_one ? REPLICA_KEEPS : REPLICA_FITS) ||
             ppn_node_id_equal(&member->node, &source->holder) ||
-            (place != NULL && now_ms < place->avoided_until_ms))
+            (peer != NULL && now_ms < peer->avoided_until_ms))
             continue;
-        *whole = has_one && !place->refused && !place->away;
+        *whole = has_one && !peer->refused && !peer->away;
         if (*whole)
             return member;
         if (best == NULL)
@@ -81,11 +81,11 @@ static bool has_waited(const struct replica_source *source, bool whole, int64_t 
 static void leave_holder(struct replica_source *source, const struct replica_candidate *spare,
                          int64_t now_ms)
 {
-    struct replica_place *place = replica_source_place(source, &source->holder, true);
-    place->away = source->trouble == REPLICA_SILENT;
-    place->refused |= source->trouble == REPLICA_REFUSING;
+    struct replica_peer *peer = replica_source_peer(source, &source->holder, true);
+    peer->away = source->trouble == REPLICA_SILENT;
+    peer->refused |= source->trouble == REPLICA_REFUSING;
     if (source->trouble == REPLICA_REFUSING)
-        place->avoided_until_ms = now_ms + (int64_t)REPLICA_AVOID_S * 1000;
+        peer->avoided_until_ms = now_ms + (int64_t)REPLICA_AVOID_S * 1000;
     replica_source_switch(source, &spare->node, now_ms);
 }
 
@@ -96,7 +96,7 @@ void replica_choose(struct replica_source *source, const struct replica_candidat
     int64_t step_ms = now_ms - source->chosen_ms;
     bool spare_is_whole = false;
     source->chosen_ms = now_ms;
-    judge_places(source, view, now_ms);
+    judge_peers(source, view, now_ms);
     const struct replica_candidate *spare = find_spare(source, view, now_ms, &spare_is_whole);
     const struct replica_candidate *holder = find(view, &source->holder);
     if (holder == NULL) {
@@ -116,35 +116,36 @@ void replica_choose(struct replica_source *source, const struct replica_candidat
     source->spare_ms = counts ? source->spare_ms + step_ms : 0;
     if (spare == NULL)
         return;
-    bool whole = replica_source_place(source, &source->holder, true)->whole;
+    bool whole = replica_source_peer(source, &source->holder, true)->whole;
     if (holder->fit == REPLICA_UNSUITED || (troubled && has_waited(source, whole, now_ms)) ||
         (!whole && !source->damaged && (spare_is_whole || source->trouble == REPLICA_REFUSING)))
         leave_holder(source, spare, now_ms);
 }
 
-bool replica_line_is_thin(bool was_thin, uint64_t bytes, int64_t lasted_ms)
+bool replica_link_is_slow(bool was_slow, uint64_t bytes, int64_t lasted_ms)
 {
     /* The duration of a small increment says little about the speed of the link. */
-    if (bytes < THIN_SAMPLE_BYTES)
-        return was_thin;
-    return (uint64_t)lasted_ms > bytes / THIN_BYTES_PER_MS;
+    if (bytes < SLOW_SAMPLE_BYTES)
+        return was_slow;
+    return (uint64_t)lasted_ms > bytes / SLOW_BYTES_PER_MS;
 }
 
-int64_t replica_every_ms(uint32_t asked_s, bool battery, bool thin)
+int64_t replica_every_ms(uint32_t asked_s, bool battery, bool slow)
 {
     int64_t usual_s = battery ? REPLICA_EVERY_BATTERY_S
-                      : thin  ? REPLICA_EVERY_THIN_S
+                      : slow  ? REPLICA_EVERY_SLOW_S
                               : REPLICA_EVERY_S;
     return (asked_s != 0 ? asked_s : usual_s) * 1000;
 }
 
-enum ppn_copy_state replica_shown(const struct replica_source *source, int64_t now_ms)
+enum ppn_replica_state replica_shown(const struct replica_source *source, int64_t now_ms)
 {
     if (!ppn_node_id_is_zero(&source->good))
         return now_ms - source->data_ms > BEHIND_ROUNDS * source->every_ms + BEHIND_EXTRA_MS
-                   ? PPN_COPY_BEHIND
-                   : PPN_COPY_CURRENT;
+                   ? PPN_REPLICA_BEHIND
+                   : PPN_REPLICA_CURRENT;
     if (source->damaged)
-        return PPN_COPY_DAMAGED;
-    return source->accepted && source->trouble != REPLICA_REFUSING ? PPN_COPY_FIRST : PPN_COPY_NONE;
+        return PPN_REPLICA_DAMAGED;
+    return source->accepted && source->trouble != REPLICA_REFUSING ? PPN_REPLICA_FIRST
+                                                                   : PPN_REPLICA_NONE;
 }

@@ -8,7 +8,7 @@
 
 enum {
     REPLICA_EVERY_S = 30,
-    REPLICA_EVERY_THIN_S = 180,
+    REPLICA_EVERY_SLOW_S = 180,
     REPLICA_EVERY_BATTERY_S = 300,
     REPLICA_AVOID_S = 60, /* a member that refused is not asked again for so long */
     REPLICA_SPARE_S = 30  /* a substitute must be up so long: members return one by one */
@@ -33,10 +33,10 @@ void replica_choose(struct replica_source *source, const struct replica_candidat
                     uint32_t count, int64_t now_ms);
 
 /* Whether the link counts as slow, after an increment of this size took this long. */
-bool replica_line_is_thin(bool was_thin, uint64_t bytes, int64_t lasted_ms);
+bool replica_link_is_slow(bool was_slow, uint64_t bytes, int64_t lasted_ms);
 /* Returns the interval between rounds. `asked_s` is the VM's setting, or 0. `battery` is true if
  * either machine runs on battery. */
-int64_t replica_every_ms(uint32_t asked_s, bool battery, bool thin);
+int64_t replica_every_ms(uint32_t asked_s, bool battery, bool slow);
 
 /* Returns the state of the replica that people see. */
-enum ppn_copy_state replica_shown(const struct replica_source *source, int64_t now_ms);
+enum ppn_replica_state replica_shown(const struct replica_source *source, int64_t now_ms);

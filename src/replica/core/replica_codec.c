@@ -10,7 +10,7 @@ enum { REPLICA_MAJOR = 1, SMALL_FIELDS_MAX = 256 };
 
 _Static_assert(WIRE_REPLICA_VM_MAX + SMALL_FIELDS_MAX <= WIRE_REPLICA_MAX, "an order always fits");
 _Static_assert(PPN_FAILURE_TEXT_MAX + SMALL_FIELDS_MAX <= WIRE_REPLICA_MAX, "a state always fits");
-_Static_assert(REPLICA_PLACES_MAX *WIRE_SIZE_BIN32 + SMALL_FIELDS_MAX <= WIRE_REPLICA_ROW_MAX,
+_Static_assert(REPLICA_PEERS_MAX *WIRE_SIZE_BIN32 + SMALL_FIELDS_MAX <= WIRE_REPLICA_ROW_MAX,
                "a row always fits");
 
 static const struct wire_scan_limits limits = {
@@ -96,9 +96,9 @@ static enum ppn_error row_fields(struct wire_codec *c, struct wire_replica_row *
 {
     wire_message(c, REPLICA_MAJOR, 7);
     wire_u64(c, &row->epoch);
-    wire_list(c, &row->place_count, REPLICA_PLACES_MAX);
-    for (uint32_t i = 0; i < row->place_count; i++)
-        wire_bytes(c, row->places[i].bytes, PPN_ID_SIZE);
+    wire_list(c, &row->peer_count, REPLICA_PEERS_MAX);
+    for (uint32_t i = 0; i < row->peer_count; i++)
+        wire_bytes(c, row->peers[i].bytes, PPN_ID_SIZE);
     wire_end(c);
     wire_bytes(c, row->holder.bytes, PPN_ID_SIZE);
     wire_bytes(c, row->good.bytes, PPN_ID_SIZE);

@@ -28,8 +28,8 @@ enum ppn_error wire_replica_decode(struct ppn_slice bytes, struct wire_replica *
 
 struct wire_replica_row {
     uint64_t epoch;
-    uint32_t place_count;
-    struct ppn_node_id places[REPLICA_PLACES_MAX];
+    uint32_t peer_count;
+    struct ppn_node_id peers[REPLICA_PEERS_MAX];
     struct ppn_node_id holder, good; /* zeros: nobody */
     int64_t data_unix_ms;
     bool removed; /* a person removed the VM */

@@ -5,7 +5,7 @@
 
 enum replica_right replica_judge(const struct replica_claim *claim)
 {
-    if (claim->epoch < claim->copy_epoch)
+    if (claim->epoch < claim->replica_epoch)
         return REPLICA_NOT_OWNER;
     if (claim->epoch > 1 && claim->epoch > claim->record_epoch)
         return REPLICA_TOO_EARLY;
@@ -16,7 +16,7 @@ enum replica_right replica_judge(const struct replica_claim *claim)
         return REPLICA_OWNER;
     if (!claim->assigned || claim->listed_elsewhere)
         return REPLICA_NOT_OWNER;
-    return claim->copy_epoch == 0 || claim->listed ? REPLICA_OWNER : REPLICA_NOT_OWNER;
+    return claim->replica_epoch == 0 || claim->listed ? REPLICA_OWNER : REPLICA_NOT_OWNER;
 }
 
 void replica_holder_init(struct replica_holder *holder, uint64_t seed, int64_t now_ms)
@@ -26,7 +26,7 @@ void replica_holder_init(struct replica_holder *holder, uint64_t seed, int64_t n
 
 static enum replica_holder_work cancel(struct replica_holder *holder)
 {
-    bool can = holder->work == REPLICA_HOLDER_SUM || holder->work == REPLICA_HOLDER_RECEIVE;
+    bool can = holder->work == REPLICA_HOLDER_HASH || holder->work == REPLICA_HOLDER_RECEIVE;
     if (!can || holder->cancelled)
         return REPLICA_HOLDER_NOTHING;
     holder->cancelled = true;
@@ -88,7 +88,7 @@ enum replica_holder_work replica_holder_order(struct replica_holder *holder,
                                               const struct ppn_node_id *from,
                                               const struct replica_order *order, int64_t now_ms)
 {
-    static const enum replica_holder_work works[] = {[REPLICA_SUMS] = REPLICA_HOLDER_SUM,
+    static const enum replica_holder_work works[] = {[REPLICA_CHECKSUMS] = REPLICA_HOLDER_HASH,
                                                      [REPLICA_UPDATE] = REPLICA_HOLDER_RECEIVE,
                                                      [REPLICA_DROP] = REPLICA_HOLDER_DROP};
     if (holder->seized)
@@ -131,15 +131,15 @@ enum replica_holder_work replica_holder_done(struct replica_holder *holder,
         holder->answer = REPLICA_IDLE;
         return REPLICA_HOLDER_NOTHING;
     }
-    if (failure != NULL && work == REPLICA_HOLDER_SUM && failure->code == PPN_ERROR_NOT_FOUND) {
-        holder->answer = REPLICA_NO_SUMS;
+    if (failure != NULL && work == REPLICA_HOLDER_HASH && failure->code == PPN_ERROR_NOT_FOUND) {
+        holder->answer = REPLICA_NO_CHECKSUMS;
         return REPLICA_HOLDER_NOTHING;
     }
     if (failure != NULL)
         return fail(holder, failure);
     if (work == REPLICA_HOLDER_RECEIVE)
         return begin(holder, REPLICA_HOLDER_APPLY);
-    holder->answer = work == REPLICA_HOLDER_SUM     ? REPLICA_SUMMED
+    holder->answer = work == REPLICA_HOLDER_HASH    ? REPLICA_HASHED
                      : work == REPLICA_HOLDER_APPLY ? REPLICA_UPDATED
                                                     : REPLICA_ABSENT;
     return REPLICA_HOLDER_NOTHING;

@@ -17,8 +17,8 @@ struct replica_claim {
     bool assigned;         /* it showed an assignment of the VM to itself, which anybody can sign */
     bool listed;           /* the member lists the VM, and this node trusts that listing */
     bool listed_elsewhere; /* a trusted listing has the VM on another member */
-    uint64_t copy_epoch;   /* of the replica here; 0: there is none */
-    bool is_source;        /* that replica came from this member */
+    uint64_t replica_epoch; /* of the replica here; 0: there is none */
+    bool is_source;         /* that replica came from this member */
 };
 
 enum replica_right {
@@ -33,7 +33,7 @@ enum replica_right replica_judge(const struct replica_claim *claim);
 
 enum replica_holder_work {
     REPLICA_HOLDER_NOTHING,
-    REPLICA_HOLDER_SUM,
+    REPLICA_HOLDER_HASH,
     REPLICA_HOLDER_RECEIVE, /* fetch the files for `order`; the replica stays as it is */
     REPLICA_HOLDER_APPLY,   /* all or nothing; the data is from `order_data_ms` */
     REPLICA_HOLDER_DROP,

@@ -39,24 +39,24 @@ static bool is_good(const struct replica_source *source, const struct ppn_node_i
     return ppn_node_id_equal(&source->good, node);
 }
 
-struct replica_place *replica_source_place(struct replica_source *source,
-                                           const struct ppn_node_id *node, bool add)
+struct replica_peer *replica_source_peer(struct replica_source *source,
+                                         const struct ppn_node_id *node, bool add)
 {
-    struct replica_place *spare = NULL;
-    for (uint32_t i = 0; i < source->place_count; i++) {
-        struct replica_place *place = &source->places[i];
-        if (ppn_node_id_equal(&place->node, node))
-            return place;
-        if (!is_holder(source, &place->node) && !is_good(source, &place->node) &&
-            (spare == NULL || (spare->used && !place->used)))
-            spare = place;
+    struct replica_peer *spare = NULL;
+    for (uint32_t i = 0; i < source->peer_count; i++) {
+        struct replica_peer *peer = &source->peers[i];
+        if (ppn_node_id_equal(&peer->node, node))
+            return peer;
+        if (!is_holder(source, &peer->node) && !is_good(source, &peer->node) &&
+            (spare == NULL || (spare->used && !peer->used)))
+            spare = peer;
     }
     if (!add)
         return NULL;
-    if (source->place_count < REPLICA_PLACES_MAX)
-        spare = &source->places[source->place_count++];
+    if (source->peer_count < REPLICA_PEERS_MAX)
+        spare = &source->peers[source->peer_count++];
     PPN_ASSERT(spare != NULL);
-    *spare = (struct replica_place){.node = *node};
+    *spare = (struct replica_peer){.node = *node};
     return spare;
 }
 
@@ -102,9 +102,9 @@ void replica_source_switch(struct replica_source *source, const struct ppn_node_
     source->spare_ms = 0;
     if (ppn_node_id_is_zero(holder))
         return;
-    struct replica_place *place = replica_source_place(source, holder, true);
-    place->used = true;
-    place->round = place->ticket = 0;
+    struct replica_peer *peer = replica_source_peer(source, holder, true);
+    peer->used = true;
+    peer->round = peer->ticket = 0;
 }
 
 static void rest_after(struct replica_source *source, const struct ppn_failure *failure,
@@ -161,17 +161,17 @@ void replica_source_taken(struct replica_source *source, const struct replica_po
         end_increment(source, REPLICA_SOURCE_ABANDON);
 }
 
-void replica_source_needs_sums(struct replica_source *source, int64_t now_ms)
+void replica_source_needs_checksums(struct replica_source *source, int64_t now_ms)
 {
     if (end_work(source))
-        enter(source, REPLICA_SUMMING, now_ms);
+        enter(source, REPLICA_HASHING, now_ms);
 }
 
 void replica_source_fetched(struct replica_source *source)
 {
     if (!end_work(source))
         return;
-    source->has_sums = true;
+    source->has_checksums = true;
     source->phase = REPLICA_TAKING;
 }
 
@@ -215,7 +215,7 @@ static void on_ticket(struct replica_source *source, const struct replica_state 
     source->ticket = state->ticket;
     source->ticket_ms = now_ms;
     source->held = state->point;
-    source->has_sums = false;
+    source->has_checksums = false;
     bool fits = replica_point_equal(&source->base, &state->point) ||
                 replica_point_equal(&source->point, &state->point) ||
                 (replica_point_is_zero(&source->base) && !state->whole);
@@ -236,9 +236,9 @@ static void on_updated(struct replica_source *source, int64_t now_ms)
     source->failure.code = PPN_OK;
     end_increment(source, REPLICA_SOURCE_CONFIRM);
     end_round(source);
-    for (uint32_t i = 0; i < source->place_count; i++)
-        source->places[i].probe_ms = now_ms;
-    replica_source_place(source, &source->holder, true)->refused = false;
+    for (uint32_t i = 0; i < source->peer_count; i++)
+        source->peers[i].probe_ms = now_ms;
+    replica_source_peer(source, &source->holder, true)->refused = false;
 }
 
 static void on_holder(struct replica_source *source, const struct replica_state *state,
@@ -257,23 +257,23 @@ static void on_holder(struct replica_source *source, const struct replica_state 
     } else if (state->ticket != source->ticket) {
         source->hurry = true;
         end_round(source);
-    } else if (source->phase == REPLICA_SUMMING && state->answer == REPLICA_NO_SUMS) {
+    } else if (source->phase == REPLICA_HASHING && state->answer == REPLICA_NO_CHECKSUMS) {
         source->held = (struct replica_point){{0}};
         source->phase = REPLICA_TAKING;
-    } else if (source->phase == REPLICA_SUMMING && state->answer == REPLICA_SUMMED) {
+    } else if (source->phase == REPLICA_HASHING && state->answer == REPLICA_HASHED) {
         source->phase = REPLICA_FETCHING;
     } else if (source->phase == REPLICA_SENDING && state->answer == REPLICA_UPDATED) {
         on_updated(source, now_ms);
     }
 }
 
-static void note_copy(struct replica_source *source, struct replica_place *place,
-                      const struct replica_state *state)
+static void note_replica(struct replica_source *source, struct replica_peer *peer,
+                         const struct replica_state *state)
 {
-    place->whole = state->whole;
-    if (is_holder(source, &place->node))
+    peer->whole = state->whole;
+    if (is_holder(source, &peer->node))
         source->damaged = !state->whole && !replica_point_is_zero(&state->point);
-    if (!state->whole && is_good(source, &place->node)) {
+    if (!state->whole && is_good(source, &peer->node)) {
         forget_good(source);
         source->confirmed = false;
         source->hurry = true;
@@ -284,8 +284,8 @@ void replica_source_state(struct replica_source *source, const struct ppn_node_i
                           const struct replica_state *state, int64_t now_ms)
 {
     bool told = state->round == 0, absent = state->answer == REPLICA_ABSENT;
-    struct replica_place *place = replica_source_place(source, from, told);
-    if (place == NULL)
+    struct replica_peer *peer = replica_source_peer(source, from, told);
+    if (peer == NULL)
         return;
     if (is_holder(source, from)) {
         /* A holder that reports unasked has restarted, or has found damage. */
@@ -296,16 +296,16 @@ void replica_source_state(struct replica_source *source, const struct ppn_node_i
         if (state->round != source->round || source->phase == REPLICA_RESTING)
             return;
         on_holder(source, state, now_ms);
-        note_copy(source, place, state);
+        note_replica(source, peer, state);
         return;
     }
-    if (!told && state->round != place->round)
+    if (!told && state->round != peer->round)
         return;
-    source->dirty |= place->used == absent;
-    place->used = !absent;
-    place->away = false;
-    place->ticket = state->ticket;
-    note_copy(source, place, state);
+    source->dirty |= peer->used == absent;
+    peer->used = !absent;
+    peer->away = false;
+    peer->ticket = state->ticket;
+    note_replica(source, peer, state);
 }
 
 /* ---- what to do ---- */
@@ -319,40 +319,40 @@ static struct replica_action send(const struct replica_source *source, const str
         .order = {.kind = kind, .epoch = source->epoch, .round = round, .ticket = ticket}};
 }
 
-static bool may_drop(const struct replica_source *source, const struct replica_place *place)
+static bool may_drop(const struct replica_source *source, const struct replica_peer *peer)
 {
     bool stored = !source->dirty && !source->saving;
     bool replaced = source->confirmed && source->trouble == REPLICA_FINE;
-    return stored && !is_good(source, &place->node) && (replaced || place->forbidden);
+    return stored && !is_good(source, &peer->node) && (replaced || peer->forbidden);
 }
 
 /* A busy holder drops nothing, and only ends its work. Ask again soon, since a person may wait. */
-static int64_t probe_pause_ms(struct replica_place *place)
+static int64_t probe_pause_ms(struct replica_peer *peer)
 {
-    return ppn_to_ms(ppn_doubled(ppn_ms(PROBE_AGAIN_FIRST_MS), place->probe_count++,
-                                 ppn_ms(PROBE_AGAIN_MAX_MS)));
+    return ppn_to_ms(
+        ppn_doubled(ppn_ms(PROBE_AGAIN_FIRST_MS), peer->probe_count++, ppn_ms(PROBE_AGAIN_MAX_MS)));
 }
 
 static struct replica_action next_for_strays(struct replica_source *source, int64_t now_ms)
 {
-    for (uint32_t i = 0; i < source->place_count; i++) {
-        struct replica_place *place = &source->places[i];
-        uint64_t ticket = place->ticket;
-        if (!place->used || is_holder(source, &place->node))
+    for (uint32_t i = 0; i < source->peer_count; i++) {
+        struct replica_peer *peer = &source->peers[i];
+        uint64_t ticket = peer->ticket;
+        if (!peer->used || is_holder(source, &peer->node))
             continue;
-        place->ticket = 0;
-        if (!may_drop(source, place))
+        peer->ticket = 0;
+        if (!may_drop(source, peer))
             continue;
-        if (ticket != 0 && !place->dropping) {
-            place->dropping = true;
-            return send(source, &place->node, REPLICA_DROP, place->round, ticket);
+        if (ticket != 0 && !peer->dropping) {
+            peer->dropping = true;
+            return send(source, &peer->node, REPLICA_DROP, peer->round, ticket);
         }
-        if (now_ms < place->probe_ms)
+        if (now_ms < peer->probe_ms)
             continue;
-        place->dropping = false;
-        place->probe_ms = place->forbidden ? now_ms + probe_pause_ms(place) : INT64_MAX;
-        place->round = --source->probes;
-        return send(source, &place->node, REPLICA_PROBE, place->round, 0);
+        peer->dropping = false;
+        peer->probe_ms = peer->forbidden ? now_ms + probe_pause_ms(peer) : INT64_MAX;
+        peer->round = --source->probes;
+        return send(source, &peer->node, REPLICA_PROBE, peer->round, 0);
     }
     return (struct replica_action){.work = REPLICA_SOURCE_NOTHING};
 }
@@ -376,7 +376,7 @@ static struct replica_action repeat(struct replica_source *source, int64_t now_m
     if (source->phase == REPLICA_ASKING)
         return send(source, &source->holder, REPLICA_ASK, source->round, 0);
     if (source->phase != REPLICA_SENDING)
-        return send(source, &source->holder, REPLICA_SUMS, source->round, source->ticket);
+        return send(source, &source->holder, REPLICA_CHECKSUMS, source->round, source->ticket);
     struct replica_action update =
         send(source, &source->holder, REPLICA_UPDATE, source->round, source->ticket);
     update.order.base = source->base;
@@ -428,8 +428,8 @@ struct replica_action replica_source_next(struct replica_source *source, int64_t
 
 bool replica_source_is_empty(const struct replica_source *source)
 {
-    for (uint32_t i = 0; i < source->place_count; i++)
-        if (source->places[i].used)
+    for (uint32_t i = 0; i < source->peer_count; i++)
+        if (source->peers[i].used)
             return false;
     return !source->dirty && !source->saving && source->work == REPLICA_SOURCE_NOTHING &&
            source->owed == REPLICA_SOURCE_NOTHING;
@@ -441,10 +441,10 @@ const struct ppn_node_id *replica_source_outdated(const struct replica_source *s
     /* A takeover prefers the newest replica, so older ones do not matter while it exists. */
     if (!ppn_node_id_is_zero(&source->good))
         return source->data_ms > changed_ms ? NULL : &source->good;
-    for (uint32_t i = 0; i < source->place_count; i++) {
-        const struct replica_place *place = &source->places[i];
-        if (place->used && (place->whole || place->forbidden))
-            return &place->node;
+    for (uint32_t i = 0; i < source->peer_count; i++) {
+        const struct replica_peer *peer = &source->peers[i];
+        if (peer->used && (peer->whole || peer->forbidden))
+            return &peer->node;
     }
     bool taken =
         source->has_increment || (source->work == REPLICA_SOURCE_TAKE && !source->unwanted);

@@ -7,12 +7,12 @@
 #include "replica/core/replica.h"
 
 enum {
-    REPLICA_PLACES_MAX = 12, /* a member that is forgotten reports its stray replica again */
+    REPLICA_PEERS_MAX = 12, /* a member that is forgotten reports its stray replica again */
     REPLICA_RETRY_MAX_S = 120
 };
 
 /* A member that has or may have a replica, or has refused one. */
-struct replica_place {
+struct replica_peer {
     struct ppn_node_id node;
     bool used;              /* it was asked, so it may have files */
     bool whole;             /* its replica is whole, as it last reported */
@@ -29,7 +29,7 @@ enum replica_phase {
     REPLICA_RESTING,
     REPLICA_ASKING,
     REPLICA_TAKING,
-    REPLICA_SUMMING,
+    REPLICA_HASHING,
     REPLICA_FETCHING,
     REPLICA_SENDING
 };
@@ -57,8 +57,8 @@ struct replica_source {
     uint64_t epoch;
     int64_t every_ms, grace_ms; /* the shell may change them at any time */
 
-    struct replica_place places[REPLICA_PLACES_MAX];
-    uint32_t place_count;
+    struct replica_peer peers[REPLICA_PEERS_MAX];
+    uint32_t peer_count;
     struct ppn_node_id holder; /* the member that gets the increments, or zero */
     struct ppn_node_id good;   /* the member with the whole replica that people see, or zero */
     int64_t data_ms;           /* the replica at `good` has all writes before this time */
@@ -70,7 +70,7 @@ struct replica_source {
     enum replica_phase phase;
     uint64_t round, ticket, probes;
     struct replica_point held; /* the point that the holder reported in this round */
-    bool has_sums;
+    bool has_checksums;
     int64_t ticket_ms, repeat_ms, heard_ms;
     int64_t round_ms, rest_until_ms; /* start of the last good increment; end of a backoff */
     int64_t lasted_ms;               /* how long the last good round took */
@@ -94,8 +94,8 @@ struct replica_source {
 void replica_source_init(struct replica_source *source, uint64_t epoch, uint64_t seed,
                          int64_t now_ms);
 /* Returns a member's entry, or NULL if it has none and `add` is false. Adding may evict one. */
-struct replica_place *replica_source_place(struct replica_source *source,
-                                           const struct ppn_node_id *node, bool add);
+struct replica_peer *replica_source_peer(struct replica_source *source,
+                                         const struct ppn_node_id *node, bool add);
 /* Makes another member the holder, or nobody (zero). See replica_choose. */
 void replica_source_switch(struct replica_source *source, const struct ppn_node_id *holder,
                            int64_t now_ms);
@@ -110,7 +110,7 @@ void replica_source_saved(struct replica_source *source, bool stored, int64_t no
 /* The increment leads from `base` to `point`. They are equal if nothing changed. */
 void replica_source_taken(struct replica_source *source, const struct replica_point *base,
                           const struct replica_point *point, int64_t now_ms);
-void replica_source_needs_sums(struct replica_source *source, int64_t now_ms);
+void replica_source_needs_checksums(struct replica_source *source, int64_t now_ms);
 void replica_source_fetched(struct replica_source *source);
 /* Reports a failed TAKE or FETCH, or a lost increment. BUSY is no fault, and is retried soon. */
 void replica_source_failed(struct replica_source *source, const struct ppn_failure *failure,

@@ -67,38 +67,38 @@ static void append(char text[static VM_CPU_MODEL_TEXT], const char *more)
     memcpy(text + used, more, size);
 }
 
-void vm_cpu_model(const struct vm_cpu_wish *wish, char text[static VM_CPU_MODEL_TEXT])
+void vm_cpu_model(const struct vm_cpu_request *request, char text[static VM_CPU_MODEL_TEXT])
 {
-    PPN_ASSERT(wish->type < PPN_CPU_TYPES);
+    PPN_ASSERT(request->type < PPN_CPU_TYPES);
     text[0] = 0;
-    if (is_named(wish->type)) {
-        append(text, models[wish->type].name);
+    if (is_named(request->type)) {
+        append(text, models[request->type].name);
         append(text, FOR_EACH_MODEL);
-    } else if (wish->kvm) {
-        append(text, wish->host && wish->host[0] ? wish->host : "host");
+    } else if (request->kvm) {
+        append(text, request->host && request->host[0] ? request->host : "host");
     } else {
         append(text, "max,la57=off"); /* five levels of page tables only slow emulation down */
     }
-    if (wish->type >= PPN_CPU_SANDY_BRIDGE)
+    if (request->type >= PPN_CPU_SANDY_BRIDGE)
         append(text, ",+pcid"); /* it makes the guest's defence against Meltdown cheap */
-    if (wish->hyperv && wish->kvm)
+    if (request->hyperv && request->kvm)
         append(text, ENLIGHTENMENTS);
 }
 
-void vm_cpu_for_boot(const struct vm_cpu_wish *wish, uint64_t memory_bytes,
+void vm_cpu_for_boot(const struct vm_cpu_request *request, uint64_t memory_bytes,
                      char text[static VM_CPU_MODEL_TEXT])
 {
     char width[sizeof(",host-phys-bits=off,phys-bits=4294967295")];
-    vm_cpu_model(wish, text);
-    if (!is_named(wish->type)) {
-        if (!wish->kvm)
+    vm_cpu_model(request, text);
+    if (!is_named(request->type)) {
+        if (!request->kvm)
             append(text, ",-pcommit"); /* no real CPU has it, and QEMU 10 does not emulate it */
         return;
     }
-    unsigned bits = models[wish->type].address_bits;
+    unsigned bits = models[request->type].address_bits;
     (void)snprintf(width, sizeof(width), ",host-phys-bits=off,phys-bits=%u", bits);
     if (memory_bytes + BESIDE_MEMORY_BYTES <= (uint64_t)1 << bits)
         append(text, width);
-    else if (wish->kvm)
+    else if (request->kvm)
         append(text, ",host-phys-bits=on");
 }

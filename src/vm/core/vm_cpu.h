@@ -26,7 +26,7 @@ enum ppn_cpu_type vm_cpu_given(enum ppn_cpu_type asked, enum ppn_cpu_type best);
 /* The type of a running guest, from the cpu_model of its struct ppn_vm_hardware. */
 enum ppn_cpu_type vm_cpu_type_of(const char *model);
 
-struct vm_cpu_wish {
+struct vm_cpu_request {
     enum ppn_cpu_type type;
     bool kvm;
     const char *host; /* -cpu for the machine's own CPU, as the probe found it; NULL or "": host */
@@ -35,7 +35,7 @@ struct vm_cpu_wish {
 
 /* Writes the argument of -cpu with all features that such a guest may have. vm_machine_cpu starts
  * from this text, and removes what a running guest lacks. */
-void vm_cpu_model(const struct vm_cpu_wish *wish, char text[static VM_CPU_MODEL_TEXT]);
+void vm_cpu_model(const struct vm_cpu_request *request, char text[static VM_CPU_MODEL_TEXT]);
 /* The argument of -cpu for a guest that boots. */
-void vm_cpu_for_boot(const struct vm_cpu_wish *wish, uint64_t memory_bytes,
+void vm_cpu_for_boot(const struct vm_cpu_request *request, uint64_t memory_bytes,
                      char text[static VM_CPU_MODEL_TEXT]);

@@ -58,7 +58,7 @@ struct vm_record {
     uint32_t trash_hours;     /* hours in the trash, counted while ppn-node ran */
     uint8_t login_secret[32]; /* vm_login.h; of this VM alone */
     /* In its place, in an encrypted VM: the same, sealed with the VM's key. */
-    uint8_t login_sealed[32 + PPN_SEAL_OVERHEAD];
+    uint8_t login_sealed[32 + PPN_ENCRYPTION_OVERHEAD];
     struct vm_transit transit;
     bool encrypting; /* "ppn encrypt" has decided, and the new files may not have their names yet */
 };

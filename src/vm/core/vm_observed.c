@@ -48,7 +48,7 @@ static void host_went_off(struct vm *vm, struct ppn_instant now, struct vm_updat
     if (vm->halted)
         reason = vm->hold;
     if (vm->record.transit.sealed)
-        reason = VM_SEALED_TEXT;
+        reason = VM_MOVE_LOCKED_TEXT;
     vm_process_ended(vm);
     wait(vm, now, reason, update);
 }
@@ -370,7 +370,7 @@ static void restored_dead(struct vm *vm, struct ppn_instant now, const char *arr
     else if (!vm->record.want_running)
         vm_add_update(update, VM_UPDATE_PUBLISH);
     else if (arrived || vm->record.transit.sealed)
-        wait(vm, now, arrived ? arrived : VM_SEALED_TEXT, update);
+        wait(vm, now, arrived ? arrived : VM_MOVE_LOCKED_TEXT, update);
     else if (vm->record.served && vm->record.config.restart == PPN_RESTART_NEVER)
         vm_stopped(vm, PPN_VM_STOPPED, "its machine went off; it has --restart never", update);
     else

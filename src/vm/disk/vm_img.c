@@ -17,7 +17,7 @@
 #include "os/os_file.h"
 #include "os/os_process.h"
 #include "unpack/protocol.h"
-#include "vm/qemu/vm_words.h"
+#include "vm/qemu/vm_output.h"
 
 enum { NOBODY = 65534 };
 enum { FD_CONFINE = 3, FD_LOCK, FD_OUTPUT, FD_FIRST_LAYER };
@@ -232,9 +232,9 @@ static void on_end(void *context, const struct os_child_result *result)
     if (strncmp(words, "qemu-img: ", strlen("qemu-img: ")) == 0)
         words += strlen("qemu-img: ");
     if (!os_child_ok(result) || unflushed)
-        (void)vm_words_fail(&failure,
-                            result->error == PPN_ERROR_TIMEOUT ? result->error : PPN_ERROR_IO,
-                            "qemu-img", cause_in(words));
+        (void)vm_output_fail(&failure,
+                             result->error == PPN_ERROR_TIMEOUT ? result->error : PPN_ERROR_IO,
+                             "qemu-img", cause_in(words));
     img.done(img.context, result->exit_code, result->out.data ? result->out : ppn_slice("", 0),
              failure.code ? &failure : NULL);
 }

@@ -12,7 +12,7 @@
 #include "base/assert.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
-#include "vm/qemu/vm_words.h"
+#include "vm/qemu/vm_output.h"
 
 /* Offsets in the qcow2 header (docs/interop/qcow2.txt of QEMU). */
 enum { VERSION_AT = 4, SIZE_AT = 24, ENCRYPTION_AT = 32, INCOMPATIBLE_AT = 72 };
@@ -81,8 +81,8 @@ static enum ppn_error run_create(const char *directory, uint32_t number, uint64_
     if (error)
         return error;
     if (!os_child_ok(&result))
-        error = vm_words_fail(failure, PPN_ERROR_IO, "qemu-img",
-                              result.err.size > 0 ? (const char *)result.err.data : result.text);
+        error = vm_output_fail(failure, PPN_ERROR_IO, "qemu-img",
+                               result.err.size > 0 ? (const char *)result.err.data : result.text);
     os_child_result_free(&result);
     return error;
 }

@@ -14,8 +14,8 @@
 
 enum { VM_LAYER_HEADER = 104 };
 
-/* The files of increments in the same folder have this prefix (vm/increment/vm_track.h). */
-#define VM_TRACK_PREFIX "increment-"
+/* The files of increments in the same folder have this prefix (vm/increment/vm_increment.h). */
+#define VM_INCREMENT_PREFIX "increment-"
 
 /* Checks the start of a file that another machine or a QEMU wrote, and gives the size of its disk.
  * INVALID: it is no qcow2, or would make QEMU open another file or ask for a key. Pure. */

@@ -28,7 +28,7 @@
 #include "vm/core/vm.h"
 
 /* Each qemu-img that reads a view gets these as its layers. */
-enum file { SPARE, SIEVE, VIEW, OTHER_VIEW, PLAIN, BASE };
+enum file { SPARE, DIFF, VIEW, OTHER_VIEW, PLAIN, BASE };
 #define IN_MEMORY PLAIN /* the files before this one */
 enum { VIEW_SPARE_BYTES = 1 << 30 /* for tables beyond the end of the plain file */ };
 enum { EXIT_DIFFERENT = 1 };
@@ -43,7 +43,7 @@ enum step {
     WIDEN, /* grows the view: past its end, `rebase` would only mark zeros in the diff image */
     FIT,   /* makes the container, or grows it to the size of this state */
     COPY_ALL,
-    MAKE_SIEVE,
+    MAKE_DIFF,
     COPY_DIFFERENCES,
     COMPARE,
     KEEP,
@@ -111,14 +111,14 @@ static json_t *view_node(const struct vm_luks_copy *copy, enum file view)
                      vm_img_layer_file(PLAIN), "backing", base_node(copy));
 }
 
-static json_t *sieve_node(const struct vm_luks_copy *copy)
+static json_t *diff_node(const struct vm_luks_copy *copy)
 {
-    return json_pack("{s:s, s:o, s:o, s:o}", "driver", "qcow2", "file", vm_img_layer_file(SIEVE),
+    return json_pack("{s:s, s:o, s:o, s:o}", "driver", "qcow2", "file", vm_img_layer_file(DIFF),
                      "data-file", vm_img_output_clear(), "backing", view_node(copy, VIEW));
 }
 
 /* `create` empties the data file that it is given, so it gets a spare one, not the real disk. */
-static char *sieve_layout(void)
+static char *diff_layout(void)
 {
     json_t *spare = vm_img_layer_file(SPARE);
     char *text = NULL;
@@ -138,9 +138,9 @@ static void add_files(const struct vm_luks_copy *copy, struct vm_img_config *con
     config->layers[BASE] =
         (struct vm_img_layer){.path = copy->base.path, .format = copy->base.format};
     config->layer_count = copy->base.path[0] ? BASE + 1 : BASE;
-    config->output_fd = copy->step == MAKE_VIEW    ? copy->memory[VIEW]
-                        : copy->step == MAKE_SIEVE ? copy->memory[SIEVE]
-                                                   : copy->container;
+    config->output_fd = copy->step == MAKE_VIEW   ? copy->memory[VIEW]
+                        : copy->step == MAKE_DIFF ? copy->memory[DIFF]
+                                                  : copy->container;
 }
 
 /* ---- the steps ---- */
@@ -150,7 +150,7 @@ static void on_img(void *context, int exit_code, struct ppn_slice out,
 static void on_fitted(void *context, const struct ppn_failure *failure);
 
 struct words {
-    char *view, *other_view, *sieve, *layout;
+    char *view, *other_view, *diff, *layout;
     char view_size[24], disk_size[24];
 };
 
@@ -166,8 +166,8 @@ static enum ppn_error run_with(struct vm_luks_copy *copy, const struct words *wo
         [WIDEN] = {"resize", "-q", words->view, words->disk_size},
         [COPY_ALL] = {"convert", "-n", "--target-is-zero", "-twriteback", "-Oqcow2", words->view,
                       VM_IMG_OUTPUT_CLEAR},
-        [MAKE_SIEVE] = {"create", "-qfqcow2", words->layout, VM_IMG_OUTPUT, words->disk_size},
-        [COPY_DIFFERENCES] = {"rebase", "-Fqcow2", "-b", words->other_view, words->sieve},
+        [MAKE_DIFF] = {"create", "-qfqcow2", words->layout, VM_IMG_OUTPUT, words->disk_size},
+        [COPY_DIFFERENCES] = {"rebase", "-Fqcow2", "-b", words->other_view, words->diff},
         [COMPARE] = {"compare", "-q", words->view, VM_IMG_OUTPUT_CLEAR},
         [KEEP] = {"snapshot", "-c", snapshot_text(copy, "name"), VM_IMG_DISK},
         [CHECK] = {"check", "-q", VM_IMG_DISK},
@@ -197,17 +197,17 @@ static enum ppn_error run_img(struct vm_luks_copy *copy, struct ppn_failure *fai
         return ppn_fail(failure, PPN_ERROR_IO, "%s: %s", copy->plain, strerror(errno));
     struct words words = {.view = vm_img_name(view_node(copy, VIEW)),
                           .other_view = vm_img_name(view_node(copy, OTHER_VIEW)),
-                          .sieve = vm_img_name(sieve_node(copy)),
-                          .layout = sieve_layout()};
+                          .diff = vm_img_name(diff_node(copy)),
+                          .layout = diff_layout()};
     (void)snprintf(words.view_size, sizeof(words.view_size), "%" PRIu64,
                    (uint64_t)plain.st_size + VIEW_SPARE_BYTES);
     (void)snprintf(words.disk_size, sizeof(words.disk_size), "%" PRIu64, copy->disk_bytes);
-    enum ppn_error error = words.view && words.other_view && words.sieve && words.layout
+    enum ppn_error error = words.view && words.other_view && words.diff && words.layout
                                ? run_with(copy, &words, failure)
                                : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     free(words.view);
     free(words.other_view);
-    free(words.sieve);
+    free(words.diff);
     free(words.layout);
     return error;
 }
@@ -236,7 +236,7 @@ static bool is_needed(const struct vm_luks_copy *copy)
         return copy->state_bytes < copy->disk_bytes;
     if (step == FIT)
         return copy->state_bytes > copy->disk_bytes;
-    if (step == MAKE_SIEVE || step == COPY_DIFFERENCES)
+    if (step == MAKE_DIFF || step == COPY_DIFFERENCES)
         return copy->state > 0;
     return step != COPY_ALL || copy->state == 0;
 }

@@ -143,7 +143,7 @@ static bool is_needed(const struct vm_luks_live *live)
 }
 
 /* The step that follows a failed one. It gives the guest its disk back if that is possible. */
-static enum step way_back(enum step step)
+static enum step step_after_failure(enum step step)
 {
     if (step == STOP || step == UNPLUG || step == FLUSH)
         return PLUG_IN;
@@ -188,7 +188,7 @@ static void on_reply(void *context, json_t *result, const struct ppn_failure *fa
     bool closed = failure && failure->code == PPN_ERROR_CLOSED;
     if (failure && (closed || !live->failure.code))
         live->failure = *failure;
-    live->step = closed ? DONE : failure ? way_back(live->step) : live->step + 1;
+    live->step = closed ? DONE : failure ? step_after_failure(live->step) : live->step + 1;
     while (!is_needed(live))
         live->step++;
     if (live->step != DONE) {

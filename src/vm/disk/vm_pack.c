@@ -14,7 +14,7 @@
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_fat.h"
 #include "vm/json/vm_json.h"
-#include "vm/qemu/vm_small_file.h"
+#include "vm/qemu/vm_firmware_file.h"
 
 static const char magic[] = "ppn-pack-1\n";
 static const char record_name[] = "record.json";
@@ -30,19 +30,19 @@ static bool is_seed(const char *name)
 }
 
 /* Whether the file is packed just as it is. Firmware state is not: it needs a consistent read. */
-static bool is_plain(const char *name)
+static bool is_packed_as_is(const char *name)
 {
     return is_seed(name) || strcmp(name, log_name) == 0 || vm_snapshots_own_file(name);
 }
 
 static bool is_no_log(const char *name)
 {
-    return is_plain(name) && strcmp(name, log_name) != 0;
+    return is_packed_as_is(name) && strcmp(name, log_name) != 0;
 }
 
 static bool travels(const char *name)
 {
-    return is_plain(name) || vm_small_named(name) < VM_SMALLS;
+    return is_packed_as_is(name) || vm_firmware_state_named(name) < VM_FIRMWARE_STATES;
 }
 
 enum ppn_error vm_pack_entry_parse(const uint8_t bytes[static VM_PACK_ENTRY],
@@ -175,29 +175,29 @@ static bool write_file(void *context, const char *name)
     return !pack->error;
 }
 
-static void write_small(struct pack *pack, enum vm_small small, bool wanted)
+static void write_firmware_file(struct pack *pack, enum vm_firmware_state which, bool wanted)
 {
     uint8_t *bytes = NULL;
     size_t size = 0;
-    enum ppn_error error =
-        vm_small_read(pack->directory, small, &bytes, &size, wanted ? pack->failure : NULL);
+    enum ppn_error error = vm_firmware_state_read(pack->directory, which, &bytes, &size,
+                                                  wanted ? pack->failure : NULL);
     if (error) {
         pack->error = wanted ? error : PPN_OK;
         return;
     }
-    write_entry(pack, vm_small_kind(small)->name, size);
+    write_entry(pack, vm_firmware_state_kind(which)->name, size);
     (void)fwrite(bytes, 1, size, pack->file);
     free(bytes);
 }
 
-static void write_smalls(struct pack *pack, const char *text)
+static void write_firmware_state(struct pack *pack, const char *text)
 {
     struct ppn_vm_config config = {0};
     json_t *record = json_loads(text, 0, NULL);
     (void)!vm_config_from_json(record, &config, NULL); /* the pack's reader judges the record */
     json_decref(record);
-    for (enum vm_small small = 0; !pack->error && small < VM_SMALLS; small++)
-        write_small(pack, small, vm_small_wanted(small, &config.demand));
+    for (enum vm_firmware_state which = 0; !pack->error && which < VM_FIRMWARE_STATES; which++)
+        write_firmware_file(pack, which, vm_firmware_state_wanted(which, &config.demand));
 }
 
 static enum ppn_error write_pack(const char *directory, const char *name, const char *record,
@@ -216,7 +216,7 @@ static enum ppn_error write_pack(const char *directory, const char *name, const 
     write_entry(&pack, record_name, strlen(record));
     (void)fputs(record, pack.file);
     enum ppn_error error = os_directory_each(directory, write_file, &pack, failure);
-    write_smalls(&pack, record);
+    write_firmware_state(&pack, record);
     write_entry(&pack, "", 0);
     close_written(&pack, pack.file, name);
     if (!error)
@@ -230,7 +230,8 @@ enum ppn_error vm_pack_write(const char *directory, const char *record, struct p
     json_t *root = json_loads(record, 0, NULL);
     bool encrypted = json_is_true(json_object_get(root, "encrypted"));
     json_decref(root);
-    return write_pack(directory, VM_PACK_FILE, record, encrypted ? is_no_log : is_plain, failure);
+    return write_pack(directory, VM_PACK_FILE, record, encrypted ? is_no_log : is_packed_as_is,
+                      failure);
 }
 
 enum ppn_error vm_pack_write_needed(const char *directory, const char *name, const char *record,

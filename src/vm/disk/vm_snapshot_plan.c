@@ -98,7 +98,7 @@ static enum vm_snapshot_action intend_take(struct vm_snapshot_plan *plan,
     else
         memcpy(snapshot->name, plan->name, sizeof(snapshot->name));
     plan->list.all[plan->list.count++] = *snapshot;
-    plan->smalls = VM_SNAPSHOT_SMALLS_SAVE;
+    plan->firmware = VM_SNAPSHOT_FIRMWARE_SAVE;
     plan->created = false;
     return write_list(plan, "taking");
 }
@@ -150,7 +150,7 @@ static enum vm_snapshot_action apply(struct vm_snapshot_plan *plan,
     if (plan->undoing)
         return write_list(plan, "undone");
     plan->list.reverted = plan->id;
-    plan->smalls = VM_SNAPSHOT_SMALLS_RESTORE;
+    plan->firmware = VM_SNAPSHOT_FIRMWARE_RESTORE;
     return write_list(plan, "reverted");
 }
 
@@ -286,7 +286,7 @@ static void written(struct vm_snapshot_plan *plan, const struct ppn_failure *fai
 {
     if (!failure) {
         plan->dirty = false;
-        plan->smalls = VM_SNAPSHOT_SMALLS_STAYS;
+        plan->firmware = VM_SNAPSHOT_FIRMWARE_KEEP;
         plan->step = plan->step_written;
         plan->step_written = NULL;
         return;

@@ -54,10 +54,10 @@ enum vm_snapshot_action {
     VM_SNAPSHOT_DO_GROW /* to the size that the VM has now */
 };
 
-enum vm_snapshot_smalls {
-    VM_SNAPSHOT_SMALLS_STAYS,
-    VM_SNAPSHOT_SMALLS_SAVE,
-    VM_SNAPSHOT_SMALLS_RESTORE
+enum vm_snapshot_firmware {
+    VM_SNAPSHOT_FIRMWARE_KEEP,
+    VM_SNAPSHOT_FIRMWARE_SAVE,
+    VM_SNAPSHOT_FIRMWARE_RESTORE
 };
 
 /* The VM as it is when the next action is asked for. The guest is never starting or stopping. */
@@ -77,8 +77,8 @@ struct vm_snapshot_plan {
 
     struct vm_snapshots list;
     struct vm_snapshot subject;
-    enum vm_snapshot_smalls smalls; /* of `subject` */
-    const char *step;               /* reached by the last result; NULL: none */
+    enum vm_snapshot_firmware firmware; /* of `subject` */
+    const char *step;                   /* reached by the last result; NULL: none */
     struct ppn_failure outcome;
 
     /* The rest is private. */

@@ -11,7 +11,7 @@
 
 #define TAG_PREFIX       "ppn-"
 #define TEMPORARY_PREFIX "ppn-temporary-"
-#define SMALL_PREFIX     "snapshot-"
+#define FIRMWARE_PREFIX  "snapshot-"
 
 void vm_snapshot_tag(const struct vm_snapshot *snapshot, char tag[static VM_SNAPSHOT_TAG])
 {
@@ -21,12 +21,13 @@ void vm_snapshot_tag(const struct vm_snapshot *snapshot, char tag[static VM_SNAP
                    uuid);
 }
 
-void vm_snapshot_small_file(const struct ppn_request_id *id, enum vm_small small,
-                            char name[static VM_SNAPSHOT_TAG])
+void vm_snapshot_firmware_file(const struct ppn_request_id *id, enum vm_firmware_state which,
+                               char name[static VM_SNAPSHOT_TAG])
 {
     char uuid[PPN_UUID_TEXT];
     ppn_request_id_text(id, uuid);
-    (void)snprintf(name, VM_SNAPSHOT_TAG, SMALL_PREFIX "%s%s", uuid, vm_small_kind(small)->suffix);
+    (void)snprintf(name, VM_SNAPSHOT_TAG, FIRMWARE_PREFIX "%s%s", uuid,
+                   vm_firmware_state_kind(which)->suffix);
 }
 
 /* Whether the text is exactly the prefix, an id as we write it, and the suffix. */
@@ -44,10 +45,10 @@ static bool id_between(const char *text, const char *prefix, const char *suffix,
     return strcmp(uuid, again) == 0 && strcmp(text + at + strlen(uuid), suffix) == 0;
 }
 
-bool vm_snapshots_small_id(const char *name, struct ppn_request_id *id)
+bool vm_snapshots_firmware_id(const char *name, struct ppn_request_id *id)
 {
-    for (enum vm_small small = 0; small < VM_SMALLS; small++)
-        if (id_between(name, SMALL_PREFIX, vm_small_kind(small)->suffix, id))
+    for (enum vm_firmware_state which = 0; which < VM_FIRMWARE_STATES; which++)
+        if (id_between(name, FIRMWARE_PREFIX, vm_firmware_state_kind(which)->suffix, id))
             return true;
     return false;
 }
@@ -55,7 +56,7 @@ bool vm_snapshots_small_id(const char *name, struct ppn_request_id *id)
 bool vm_snapshots_own_file(const char *name)
 {
     struct ppn_request_id id;
-    return strcmp(name, VM_SNAPSHOTS_FILE) == 0 || vm_snapshots_small_id(name, &id);
+    return strcmp(name, VM_SNAPSHOTS_FILE) == 0 || vm_snapshots_firmware_id(name, &id);
 }
 
 const char *vm_snapshot_guest_name(enum vm_snapshot_guest guest)

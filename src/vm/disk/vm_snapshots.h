@@ -12,7 +12,7 @@
 #include "base/id.h"
 #include "base/name.h"
 #include "base/slice.h"
-#include "base/vm_small.h"
+#include "base/vm_firmware_state.h"
 
 enum {
     VM_SNAPSHOTS_TAKEN_MAX = 32,                  /* with this many, people can take no more */
@@ -58,10 +58,10 @@ struct vm_snapshots {
 /* The name inside the disk, as in `qemu-img convert -l snapshot.name=TAG`. */
 void vm_snapshot_tag(const struct vm_snapshot *snapshot, char tag[static VM_SNAPSHOT_TAG]);
 /* The name of the snapshot's copy of a firmware state file, in the VM's folder. */
-void vm_snapshot_small_file(const struct ppn_request_id *id, enum vm_small small,
-                            char name[static VM_SNAPSHOT_TAG]);
+void vm_snapshot_firmware_file(const struct ppn_request_id *id, enum vm_firmware_state which,
+                               char name[static VM_SNAPSHOT_TAG]);
 /* Reads the snapshot's id from such a name. False: it is the name of another file. */
-bool vm_snapshots_small_id(const char *name, struct ppn_request_id *id);
+bool vm_snapshots_firmware_id(const char *name, struct ppn_request_id *id);
 /* Whether a file of this name must travel with disk.qcow2 for its snapshots to stay complete. None
  * of these files changes while another task holds the VM. */
 bool vm_snapshots_own_file(const char *name);
@@ -102,7 +102,7 @@ enum ppn_error vm_snapshots_write(const char *directory, const struct vm_snapsho
                                   struct ppn_failure *failure) PPN_CHECK;
 /* Saves the VM's firmware state for the snapshot, or with `back` restores it. A missing or damaged
  * file is skipped, so a revert can mend it. Durable with the next vm_snapshots_write. It blocks. */
-enum ppn_error vm_snapshot_copy_smalls(const char *directory, const struct vm_snapshot *snapshot,
-                                       bool back, struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error vm_snapshot_copy_firmware(const char *directory, const struct vm_snapshot *snapshot,
+                                         bool back, struct ppn_failure *failure) PPN_CHECK;
 /* What disk.qcow2 takes of the node's disk; 0 if it is missing. */
 uint64_t vm_snapshots_disk_used(const char *directory);

@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "os/os_file.h"
 #include "vm/disk/vm_snapshots.h"
-#include "vm/qemu/vm_small_file.h"
+#include "vm/qemu/vm_firmware_file.h"
 
 static const char *const state_names[] = {"taking", "ready", "removing"};
 
@@ -178,7 +178,7 @@ static bool sweep_one(void *context, const char *name)
     const struct sweep *sweep = context;
     struct ppn_request_id id;
     char path[OS_PATH_MAX];
-    if (!vm_snapshots_small_id(name, &id))
+    if (!vm_snapshots_firmware_id(name, &id))
         return true;
     for (uint32_t i = 0; i < sweep->list->count; i++)
         if (ppn_request_id_equal(&sweep->list->all[i].id, &id))
@@ -229,17 +229,19 @@ static enum ppn_error write_in_place(const char *path, struct ppn_slice bytes,
     return whole ? PPN_OK : ppn_fail(failure, os_errno(number), "%s: %s", path, strerror(number));
 }
 
-static enum ppn_error copy_small(const char *directory, enum vm_small small, const char *kept,
-                                 bool back, struct ppn_failure *failure)
+static enum ppn_error copy_firmware_file(const char *directory, enum vm_firmware_state which,
+                                         const char *kept, bool back, struct ppn_failure *failure)
 {
     char path[OS_PATH_MAX];
     struct ppn_failure cause = {0};
     uint8_t *bytes = NULL;
     size_t size = 0;
-    if (os_path_join(path, sizeof(path), directory, back ? vm_small_kind(small)->name : kept))
+    if (os_path_join(path, sizeof(path), directory,
+                     back ? vm_firmware_state_kind(which)->name : kept))
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the VM's folder is too long");
-    enum ppn_error error = back ? vm_small_read_copy(directory, small, kept, &bytes, &size, &cause)
-                                : vm_small_read(directory, small, &bytes, &size, &cause);
+    enum ppn_error error =
+        back ? vm_firmware_state_read_copy(directory, which, kept, &bytes, &size, &cause)
+             : vm_firmware_state_read(directory, which, &bytes, &size, &cause);
     if (error == PPN_ERROR_CORRUPT)
         ppn_log(PPN_LOG_WARN, "vm-snapshot", "file=%s/%s cause=\"%s\"", directory, kept,
                 cause.text);
@@ -252,14 +254,14 @@ static enum ppn_error copy_small(const char *directory, enum vm_small small, con
     return error;
 }
 
-enum ppn_error vm_snapshot_copy_smalls(const char *directory, const struct vm_snapshot *snapshot,
-                                       bool back, struct ppn_failure *failure)
+enum ppn_error vm_snapshot_copy_firmware(const char *directory, const struct vm_snapshot *snapshot,
+                                         bool back, struct ppn_failure *failure)
 {
     enum ppn_error error = PPN_OK;
-    for (enum vm_small small = 0; !error && small < VM_SMALLS; small++) {
+    for (enum vm_firmware_state which = 0; !error && which < VM_FIRMWARE_STATES; which++) {
         char kept[VM_SNAPSHOT_TAG];
-        vm_snapshot_small_file(&snapshot->id, small, kept);
-        error = copy_small(directory, small, kept, back, failure);
+        vm_snapshot_firmware_file(&snapshot->id, which, kept);
+        error = copy_firmware_file(directory, which, kept, back, failure);
     }
     return error;
 }

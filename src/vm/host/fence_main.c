@@ -86,7 +86,7 @@ static void hang_up(void)
     watched[DAEMON].fd = -1;
 }
 
-static void hear(void)
+static void read_daemon(void)
 {
     while (watched[DAEMON].fd >= 0) {
         int64_t word = 0;
@@ -104,7 +104,7 @@ static void hear(void)
     }
 }
 
-static void greet(void)
+static void accept_daemon(void)
 {
     int fd = accept(VM_FENCE_FD_LISTENER, NULL, NULL);
     if (fd < 0)
@@ -155,9 +155,9 @@ int main(int argc, char **argv)
             continue;
         if (watched[GUEST].revents != 0)
             return EXIT_SUCCESS;
-        hear();
+        read_daemon();
         if (watched[LISTENER].revents != 0)
-            greet();
+            accept_daemon();
         if (watched[SIGNALS].revents != 0)
             take_signal();
     }

@@ -8,7 +8,7 @@
 #include "vm/core/vm_start.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_log_jobs.h"
-#include "vm/host/vm_tpm_care.h"
+#include "vm/host/vm_tpm_reconcile.h"
 #include "vm/host/vm_keys.h"
 
 /* Periodic work of vm_host. Every few seconds it checks logs and disks. Every hour it ages the
@@ -60,7 +60,7 @@ static void look_at_guest(struct vm_instance *instance)
         vm_nic_probe(nic, vm->record.slot);
     if (instance->qmp && (vm->boot.watched || (unready && vm_boot_unseeded(&vm->boot))))
         vm_qmp_disk_counters(instance->qmp);
-    vm_cds_look(instance); /* a missing ISO may have been added */
+    vm_cds_reconcile(instance); /* a missing ISO may have been added */
 }
 
 /* ---- starts ---- */
@@ -136,8 +136,8 @@ void vm_host_off(struct vm_host *host)
     host->off = true;
     os_timer_stop(&host->start);
     vm_host_park(host);
-    if (host->care_for_moves)
-        host->care_for_moves(host);
+    if (host->reconcile_moves)
+        host->reconcile_moves(host);
 }
 
 bool vm_host_is_off(const struct vm_host *host)
@@ -263,16 +263,16 @@ static void on_care(void *context)
     for (uint32_t i = 0; i < host->instance_count; i++)
         look_at_guest(host->instances[i]);
     for (uint32_t i = 0; i < host->instance_count; i++)
-        if (vm_tpm_care(host->instances[i]))
+        if (vm_tpm_reconcile(host->instances[i]))
             vm_instance_event(host->instances[i], VM_EVENT_TPM_LOST, NULL);
-    for (uint32_t i = 0; host->care_for_conversion && i < host->instance_count; i++)
-        host->care_for_conversion(host->instances[i]);
+    for (uint32_t i = 0; host->reconcile_encryption && i < host->instance_count; i++)
+        host->reconcile_encryption(host->instances[i]);
     look_at_disk(host);
-    vm_clocks_care(host);
+    vm_clocks_reconcile(host);
     vm_care_keys(host);
-    vm_keys_care(host);
-    if (host->care_for_moves)
-        host->care_for_moves(host);
+    vm_keys_expire(host);
+    if (host->reconcile_moves)
+        host->reconcile_moves(host);
     if (ppn_due(host->next_hour, os_now(host->loop))) {
         host->next_hour = ppn_after(os_now(host->loop), ppn_seconds(HOUR_S));
         for (uint32_t i = 0; i < host->instance_count; i++)

@@ -82,7 +82,7 @@ static void changed(struct vm_instance *instance, uint32_t set)
 {
     instance->cds.sets[instance->cds.drive] = set;
     instance->cds.busy = false;
-    vm_cds_look(instance);
+    vm_cds_reconcile(instance);
 }
 
 static const char *device_name(uint32_t drive, char name[static NAME_BYTES])
@@ -188,10 +188,10 @@ static void on_disks(void *context, json_t *result, const struct ppn_failure *fa
         instance->cds.sets[drive] = set_in(result, drive);
     instance->cds.known = true;
     instance->cds.busy = false;
-    vm_cds_look(instance);
+    vm_cds_reconcile(instance);
 }
 
-void vm_cds_look(struct vm_instance *instance)
+void vm_cds_reconcile(struct vm_instance *instance)
 {
     const struct ppn_demand *demand = &instance->vm.record.config.demand;
     struct vm_cds *cds = &instance->cds;

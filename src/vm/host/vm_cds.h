@@ -37,6 +37,6 @@ void vm_cds_note(const struct vm_launch *what, char text[static PPN_REASON_MAX +
 void vm_cds_close(struct vm_launch *what);
 
 /* Sends the next command if a drive differs from the config. It is cheap if none does. */
-void vm_cds_look(struct vm_instance *instance);
+void vm_cds_reconcile(struct vm_instance *instance);
 /* Call it when the VM's QEMU has ended, or before the instance is freed. */
 void vm_cds_forget(struct vm_instance *instance);

@@ -63,7 +63,7 @@ void vm_clock_resumed(struct vm_instance *instance)
     look(instance);
 }
 
-void vm_clocks_care(struct vm_host *host)
+void vm_clocks_reconcile(struct vm_host *host)
 {
     int64_t slept_ms = ppn_to_ms(ppn_between(os_clock_monotonic(), os_clock_boottime()));
     bool woke = slept_ms >= host->slept_ms + SLEEP_MIN_MS;

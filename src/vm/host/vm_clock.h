@@ -23,6 +23,6 @@ struct vm_clock {
 /* Call it when a paused guest runs again. */
 void vm_clock_resumed(struct vm_instance *instance);
 /* Call it every few seconds. It retries, and notices when the machine has slept. */
-void vm_clocks_care(struct vm_host *host);
+void vm_clocks_reconcile(struct vm_host *host);
 /* Call it when the VM's QEMU has ended, or is no longer ours. */
 void vm_clock_forget(struct vm_instance *instance);

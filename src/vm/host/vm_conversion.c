@@ -19,7 +19,7 @@
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
-#include "vm/secret/vm_sealed.h"
+#include "vm/secret/vm_seed_crypt.h"
 
 enum { LOOK_MS = 100, STILL_LOOKS = 30, MIB = 1 << 20 };
 
@@ -195,7 +195,7 @@ static void begin_renames(struct vm_instance *instance)
 }
 
 /* Renames the new files into place. It is called repeatedly until record.encrypting is false. */
-static void care(struct vm_instance *instance)
+static void reconcile(struct vm_instance *instance)
 {
     const struct vm_record *record = &instance->vm.record;
     if (!record->encrypting || record->removing || instance->find_tries > 0)
@@ -210,7 +210,7 @@ static void care(struct vm_instance *instance)
 
 void vm_conversions_open(struct vm_host *host)
 {
-    host->care_for_conversion = care;
+    host->reconcile_encryption = reconcile;
 }
 
 /* ---- the steps ---- */
@@ -260,7 +260,8 @@ static void work(void *context)
     if (job->wipes)
         vm_conversion_wipe(job->directory, &job->wipe);
     else
-        (void)!vm_conversion_seal(job->directory, job->scratch, &job->key, job->tpm, &job->failure);
+        (void)!vm_conversion_encrypt_files(job->directory, job->scratch, &job->key, job->tpm,
+                                           &job->failure);
 }
 
 static void on_worked(void *context, bool cancelled)
@@ -369,7 +370,7 @@ static void record_decision(struct vm_conversion *conversion, struct vm_instance
     if (vm_keys_put(conversion->host, &conversion->lock, &conversion->key, &conversion->failure))
         return;
     sealed.config.lock = conversion->lock;
-    vm_login_seal(&sealed, &conversion->key);
+    vm_login_encrypt(&sealed, &conversion->key);
     sodium_memzero(&conversion->key, sizeof(conversion->key));
     enter(conversion, RECORDING, "recording");
     enum ppn_error error =
@@ -410,7 +411,7 @@ static void look_after(struct vm_conversion *conversion)
     if (instance && instance->vm.record.encrypting) {
         if (conversion->phase == RECORDING && vm_instance_written(instance))
             enter(conversion, REPLACING, "replacing");
-        care(instance);
+        reconcile(instance);
     } else if (conversion->phase != WIPING) {
         (void)snprintf(old, sizeof(old), "%s/" VM_CONVERSION_OLD, directory_of(conversion));
         conversion->total_bytes = vm_snapshots_disk_used(old);

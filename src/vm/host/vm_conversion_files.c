@@ -19,10 +19,10 @@
 #include "vm/disk/vm_pack.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_legacy.h"
-#include "vm/qemu/vm_small_file.h"
+#include "vm/qemu/vm_firmware_file.h"
 #include "vm/qemu/vm_tpm.h"
 #include "vm/qemu/vm_tpm_recode.h"
-#include "vm/secret/vm_sealed.h"
+#include "vm/secret/vm_seed_crypt.h"
 
 enum { FOLDER_MODE = 0700, FILE_MODE = 0600 };
 
@@ -68,7 +68,7 @@ enum ppn_error vm_conversion_open_folders(const char *directory, struct ppn_fail
 
 /* ---- the new files ---- */
 
-struct sealing {
+struct encrypting {
     const char *directory, *scratch;
     struct path new;
     const struct vm_key *key;
@@ -76,19 +76,21 @@ struct sealing {
     enum ppn_error error;
 };
 
-static enum ppn_error seal_tpm(const struct sealing *sealing, const char *name, uint8_t *state,
-                               size_t size)
+static enum ppn_error encrypt_tpm(const struct encrypting *encrypting, const char *name,
+                                  uint8_t *state, size_t size)
 {
-    uint8_t *sealed = NULL;
-    size_t sealed_size = 0;
-    enum ppn_error error = vm_tpm_recode(sealing->scratch, ppn_slice(state, size), NULL,
-                                         sealing->key, &sealed, &sealed_size, sealing->failure);
+    uint8_t *ciphertext = NULL;
+    size_t ciphertext_size = 0;
+    enum ppn_error error =
+        vm_tpm_recode(encrypting->scratch, ppn_slice(state, size), NULL, encrypting->key,
+                      &ciphertext, &ciphertext_size, encrypting->failure);
     if (!error)
-        error = os_file_replace(path_of(sealing->new.text, name).text,
-                                ppn_slice(sealed, sealed_size), FILE_MODE, sealing->failure);
+        error =
+            os_file_replace(path_of(encrypting->new.text, name).text,
+                            ppn_slice(ciphertext, ciphertext_size), FILE_MODE, encrypting->failure);
     sodium_memzero(state, size);
     free(state);
-    free(sealed);
+    free(ciphertext);
     return error;
 }
 
@@ -96,56 +98,57 @@ static bool is_tpm_of_snapshot(const char *name)
 {
     struct ppn_request_id id;
     char expected[VM_SNAPSHOT_TAG];
-    if (!vm_snapshots_small_id(name, &id))
+    if (!vm_snapshots_firmware_id(name, &id))
         return false;
-    vm_snapshot_small_file(&id, VM_SMALL_TPM, expected);
+    vm_snapshot_firmware_file(&id, VM_FIRMWARE_STATE_TPM, expected);
     return strcmp(name, expected) == 0;
 }
 
 /* A damaged TPM state of a snapshot becomes an empty file, since a revert skips both alike. */
-static bool seal_snapshot_tpm(void *context, const char *name)
+static bool encrypt_snapshot_tpm(void *context, const char *name)
 {
-    struct sealing *sealing = context;
+    struct encrypting *encrypting = context;
     uint8_t *state = NULL;
     size_t size = 0;
     if (!is_tpm_of_snapshot(name))
         return true;
-    sealing->error =
-        vm_small_read_copy(sealing->directory, VM_SMALL_TPM, name, &state, &size, sealing->failure);
-    if (sealing->error == PPN_ERROR_CORRUPT)
-        sealing->error = os_file_replace(path_of(sealing->new.text, name).text, ppn_slice("", 0),
-                                         FILE_MODE, sealing->failure);
-    else if (!sealing->error)
-        sealing->error = seal_tpm(sealing, name, state, size);
-    return !sealing->error;
+    encrypting->error = vm_firmware_state_read_copy(encrypting->directory, VM_FIRMWARE_STATE_TPM,
+                                                    name, &state, &size, encrypting->failure);
+    if (encrypting->error == PPN_ERROR_CORRUPT)
+        encrypting->error = os_file_replace(path_of(encrypting->new.text, name).text,
+                                            ppn_slice("", 0), FILE_MODE, encrypting->failure);
+    else if (!encrypting->error)
+        encrypting->error = encrypt_tpm(encrypting, name, state, size);
+    return !encrypting->error;
 }
 
-static enum ppn_error seal_tpms(struct sealing *sealing)
+static enum ppn_error encrypt_tpms(struct encrypting *encrypting)
 {
     uint8_t *state = NULL;
     size_t size = 0;
-    enum ppn_error error =
-        vm_small_read(sealing->directory, VM_SMALL_TPM, &state, &size, sealing->failure);
+    enum ppn_error error = vm_firmware_state_read(encrypting->directory, VM_FIRMWARE_STATE_TPM,
+                                                  &state, &size, encrypting->failure);
     if (!error)
-        error = seal_tpm(sealing, VM_TPM_STATE, state, size);
+        error = encrypt_tpm(encrypting, VM_TPM_STATE, state, size);
     if (!error)
-        error = os_directory_each(sealing->directory, seal_snapshot_tpm, sealing, sealing->failure);
-    return error ? error : sealing->error;
+        error = os_directory_each(encrypting->directory, encrypt_snapshot_tpm, encrypting,
+                                  encrypting->failure);
+    return error ? error : encrypting->error;
 }
 
 /* Updates held_bytes, which may be larger on the new disk. An unreadable list is left alone. */
-static enum ppn_error renew_list(const struct sealing *sealing)
+static enum ppn_error renew_list(const struct encrypting *encrypting)
 {
     struct vm_snapshots list;
-    if (vm_snapshots_read(sealing->directory, &list, NULL) || list.count == 0)
+    if (vm_snapshots_read(encrypting->directory, &list, NULL) || list.count == 0)
         return PPN_OK;
-    list.held_bytes = vm_snapshots_disk_used(sealing->new.text);
+    list.held_bytes = vm_snapshots_disk_used(encrypting->new.text);
     char *text = vm_snapshots_text(&list);
     if (!text)
-        return ppn_fail(sealing->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+        return ppn_fail(encrypting->failure, PPN_ERROR_NO_MEMORY, "out of memory");
     enum ppn_error error =
-        os_file_replace(path_of(sealing->new.text, VM_SNAPSHOTS_FILE).text,
-                        ppn_slice(text, strlen(text)), FILE_MODE, sealing->failure);
+        os_file_replace(path_of(encrypting->new.text, VM_SNAPSHOTS_FILE).text,
+                        ppn_slice(text, strlen(text)), FILE_MODE, encrypting->failure);
     free(text);
     return error;
 }
@@ -159,24 +162,25 @@ static enum ppn_error sync_file(const char *path, struct ppn_failure *failure)
     return error;
 }
 
-enum ppn_error vm_conversion_seal(const char *directory, const char *scratch,
-                                  const struct vm_key *key, bool tpm, struct ppn_failure *failure)
+enum ppn_error vm_conversion_encrypt_files(const char *directory, const char *scratch,
+                                           const struct vm_key *key, bool tpm,
+                                           struct ppn_failure *failure)
 {
-    struct sealing sealing = {.directory = directory,
-                              .scratch = scratch,
-                              .new = path_of(directory, VM_CONVERSION_NEW),
-                              .key = key,
-                              .failure = failure};
+    struct encrypting encrypting = {.directory = directory,
+                                    .scratch = scratch,
+                                    .new = path_of(directory, VM_CONVERSION_NEW),
+                                    .key = key,
+                                    .failure = failure};
     enum ppn_error error =
-        vm_seed_seal_file(directory, key, VM_CONVERSION_NEW "/" VM_SEED_FILE, failure);
+        vm_seed_encrypt_file(directory, key, VM_CONVERSION_NEW "/" VM_SEED_FILE, failure);
     if (!error && tpm)
-        error = seal_tpms(&sealing);
+        error = encrypt_tpms(&encrypting);
     if (!error)
-        error = renew_list(&sealing);
+        error = renew_list(&encrypting);
     if (!error)
-        error = sync_file(path_of(sealing.new.text, "disk.qcow2").text, failure);
+        error = sync_file(path_of(encrypting.new.text, "disk.qcow2").text, failure);
     if (!error)
-        error = os_directory_sync(sealing.new.text, failure);
+        error = os_directory_sync(encrypting.new.text, failure);
     return error ? error : os_directory_sync(directory, failure);
 }
 
@@ -208,7 +212,7 @@ static bool set_aside_rest(void *context, const char *name)
 {
     static const char *const names[] = {"console.log", VM_LEGACY_SEED, VM_TPM_LAST, VM_TPM_FOLDER,
                                         VM_PACK_FILE};
-    bool plain = strncmp(name, VM_TRACK_PREFIX, strlen(VM_TRACK_PREFIX)) == 0;
+    bool plain = strncmp(name, VM_INCREMENT_PREFIX, strlen(VM_INCREMENT_PREFIX)) == 0;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         plain |= strcmp(name, names[i]) == 0;
     return !plain || set_aside(context, name);

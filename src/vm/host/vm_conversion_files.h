@@ -22,9 +22,9 @@ void vm_conversion_discard(const char *directory);
 
 /* Puts the encrypted seed and TPM states, and the list of snapshots, beside the new disk, and makes
  * all of them durable. `scratch` is a folder in memory. */
-enum ppn_error vm_conversion_seal(const char *directory, const char *scratch,
-                                  const struct vm_key *key, bool tpm,
-                                  struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error vm_conversion_encrypt_files(const char *directory, const char *scratch,
+                                           const struct vm_key *key, bool tpm,
+                                           struct ppn_failure *failure) PPN_CHECK;
 /* Renames the old files away and the new ones into place. It can be repeated after any crash. */
 enum ppn_error vm_conversion_replace(const char *directory, struct ppn_failure *failure) PPN_CHECK;
 

@@ -59,7 +59,7 @@ enum ppn_error vm_host_lock_record(struct vm_host *host, struct vm_record *recor
                                : vm_keys_need(host, lock, &key, failure);
     if (error != PPN_OK)
         return error;
-    vm_login_seal(record, &key);
+    vm_login_encrypt(record, &key);
     sodium_memzero(&key, sizeof(key));
     record->config.demand.image_hash = (struct ppn_hash){0};
     return PPN_OK;
@@ -84,14 +84,14 @@ enum ppn_error vm_host_login_secret(struct vm_host *host, const struct vm_record
     }
     enum ppn_error error = key_of(host, record, &key, failure);
     if (error == PPN_OK)
-        error = vm_login_open(record, &key, secret, failure);
+        error = vm_login_decrypt(record, &key, secret, failure);
     sodium_memzero(&key, sizeof(key));
     return error;
 }
 
-static enum ppn_error seal_in_place(struct vm_host *host, const struct vm_record *record,
-                                    uint8_t file[static VM_SEED_BYTES_MAX],
-                                    struct ppn_failure *failure)
+static enum ppn_error encrypt_in_place(struct vm_host *host, const struct vm_record *record,
+                                       uint8_t file[static VM_SEED_BYTES_MAX],
+                                       struct ppn_failure *failure)
 {
     struct vm_key key;
     uint8_t *clear = malloc(VM_FAT_BYTES);
@@ -100,7 +100,7 @@ static enum ppn_error seal_in_place(struct vm_host *host, const struct vm_record
     memcpy(clear, file, VM_FAT_BYTES);
     enum ppn_error error = key_of(host, record, &key, failure);
     if (error == PPN_OK)
-        vm_seed_seal(&key, ppn_slice(clear, VM_FAT_BYTES), file);
+        vm_seed_encrypt(&key, ppn_slice(clear, VM_FAT_BYTES), file);
     sodium_memzero(&key, sizeof(key));
     sodium_memzero(clear, VM_FAT_BYTES);
     free(clear);
@@ -122,5 +122,5 @@ enum ppn_error vm_host_new_seed(struct vm_host *host, const struct vm_record *re
     if (error != PPN_OK)
         return ppn_fail(failure, error, "the first-boot data cannot be made: %s",
                         ppn_error_text(error));
-    return record->config.demand.encrypted ? seal_in_place(host, record, file, failure) : PPN_OK;
+    return record->config.demand.encrypted ? encrypt_in_place(host, record, file, failure) : PPN_OK;
 }

@@ -9,7 +9,7 @@
 #include "vm/guest/vm_fat.h"
 #include "vm/guest/vm_login.h"
 #include "vm/qemu/vm_launch.h"
-#include "vm/secret/vm_sealed.h"
+#include "vm/secret/vm_seed_crypt.h"
 
 _Static_assert((int)VM_SEED_CLEAR_BYTES == (int)VM_FAT_BYTES, "a whole seed is sealed");
 

@@ -102,8 +102,8 @@ void vm_host_close(struct vm_host *host)
 {
     if (!host)
         return;
-    if (host->close_tracks)
-        host->close_tracks(host);
+    if (host->close_increments)
+        host->close_increments(host);
     if (host->close_moves)
         host->close_moves(host);
     os_worker_close(host->log_reader);

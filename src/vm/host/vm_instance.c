@@ -325,11 +325,11 @@ void vm_instance_continue(struct vm_instance *instance)
         kind = UINT32_MAX; /* restart the loop: new updates may be pending */
     }
     instance->carrying = false;
-    vm_cds_look(instance);
+    vm_cds_reconcile(instance);
     if (instance->host->growth_look && vm_disk_due(&instance->vm))
         os_defer(instance->host->loop, instance->host->growth_look);
-    if (instance->host->track_look)
-        os_defer(instance->host->loop, instance->host->track_look);
+    if (instance->host->increment_look)
+        os_defer(instance->host->loop, instance->host->increment_look);
 }
 
 bool vm_instance_written(const struct vm_instance *instance)

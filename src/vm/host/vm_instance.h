@@ -47,7 +47,7 @@ struct vm_instance {
     bool merging;     /* a merge must end before the launch, or before the guest goes on */
     bool fenced;      /* no guest is launched until vm_fence_lift */
     bool departing;   /* its departure is open */
-    bool tracking;    /* an increment is being taken (vm/increment/vm_track.h) */
+    bool tracking;    /* an increment is being taken (vm/increment/vm_increment.h) */
     bool tidied;      /* its QEMU has no job and no broken bitmap of an earlier round */
     bool arrived;     /* it has come from another node a moment ago */
     bool exited;      /* the process ended; its last QMP events are still awaited */
@@ -141,7 +141,7 @@ struct vm_host {
     struct os_timer care;          /* vm_care.c */
     struct os_timer start;         /* a VM waits to be started */
     struct os_closure *growth_look; /* vm_growth.c; NULL: it is not open */
-    void (*care_for_conversion)(struct vm_instance *instance); /* NULL before vm_conversions_open */
+    void (*reconcile_encryption)(struct vm_instance *instance); /* NULL before vm_conversions_open */
     struct ppn_instant next_hour;
     struct ppn_instant looked;      /* the last search for VMs to start */
     struct ppn_instant short_since; /* the disk is full; PPN_NEVER: it is not */
@@ -158,12 +158,12 @@ struct vm_host {
     /* All NULL before vm_moves_open. */
     struct vm_moves *moves;
     struct os_worker *mover; /* for their files, which take long */
-    void (*care_for_moves)(struct vm_host *host);
+    void (*reconcile_moves)(struct vm_host *host);
     void (*close_moves)(struct vm_host *host);
-    /* All NULL before vm_tracks_open. */
-    struct vm_tracks *tracks;
-    struct os_closure *track_look;
-    void (*close_tracks)(struct vm_host *host);
+    /* All NULL before vm_increments_open. */
+    struct vm_increments *increments;
+    struct os_closure *increment_look;
+    void (*close_increments)(struct vm_host *host);
     struct vm_replicas *replicas; /* of other machines' VMs (vm/replica); NULL: not open */
     bool (*replicas_need)(const struct vm_replicas *replicas, const struct ppn_hash *image);
     uint64_t (*replicas_room)(const struct vm_replicas *replicas); /* by which they may grow */

@@ -18,10 +18,10 @@
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_runtime.h"
 
-enum { ASK_AGAIN_S = 10, KEEP_S = 600, WISH_S = 60, WISHES_MAX = VM_RUNTIME_KEYS };
+enum { ASK_AGAIN_S = 10, KEEP_S = 600, REQUEST_S = 60, REQUESTS_MAX = VM_RUNTIME_KEYS };
 
 /* A request for a key that is not here. */
-struct wish {
+struct request {
     struct ppn_vm_lock lock;
     struct ppn_instant ask_at, until;
     char refusal[PPN_REASON_MAX + 1]; /* "": no answer yet */
@@ -32,8 +32,8 @@ struct vm_keys {
     struct ppn_failure problem; /* of the runtime folder */
     struct os_closure tell;
     struct ppn_instant keep_until[VM_RUNTIME_KEYS];
-    uint32_t wish_count;
-    struct wish wishes[WISHES_MAX];
+    uint32_t request_count;
+    struct request requests[REQUESTS_MAX];
 };
 
 static struct ppn_instant in_seconds(const struct vm_host *host, int64_t seconds)
@@ -44,7 +44,7 @@ static struct ppn_instant in_seconds(const struct vm_host *host, int64_t seconds
 /* ---- the table ---- */
 
 /* Finds the slot with this id, or returns VM_RUNTIME_KEYS. A free slot has the id zero. */
-static uint32_t place_of(const struct vm_keys *keys, const uint8_t id[static PPN_KEY_ID_SIZE])
+static uint32_t slot_of(const struct vm_keys *keys, const uint8_t id[static PPN_KEY_ID_SIZE])
 {
     for (uint32_t i = 0; keys->runtime.keys != NULL && i < VM_RUNTIME_KEYS; i++)
         if (memcmp(keys->runtime.keys[i].id, id, PPN_KEY_ID_SIZE) == 0)
@@ -55,12 +55,12 @@ static uint32_t place_of(const struct vm_keys *keys, const uint8_t id[static PPN
 bool vm_keys_have(const struct vm_host *host, const struct ppn_vm_lock *lock, struct vm_key *key)
 {
     struct vm_keys *keys = host->keys;
-    uint32_t place = place_of(keys, lock->key_id);
-    if (place == VM_RUNTIME_KEYS || !vm_key_fits(&keys->runtime.keys[place].key, lock))
+    uint32_t slot = slot_of(keys, lock->key_id);
+    if (slot == VM_RUNTIME_KEYS || !vm_key_fits(&keys->runtime.keys[slot].key, lock))
         return false;
-    keys->keep_until[place] = in_seconds(host, KEEP_S);
+    keys->keep_until[slot] = in_seconds(host, KEEP_S);
     if (key != NULL)
-        *key = keys->runtime.keys[place].key;
+        *key = keys->runtime.keys[slot].key;
     return true;
 }
 
@@ -79,18 +79,18 @@ enum ppn_error vm_keys_check_machine(struct vm_host *host, struct ppn_failure *f
 
 /* ---- asking ---- */
 
-static struct wish *find_wish(struct vm_keys *keys, const struct ppn_vm_lock *lock)
+static struct request *find_request(struct vm_keys *keys, const struct ppn_vm_lock *lock)
 {
-    for (uint32_t i = 0; i < keys->wish_count; i++)
-        if (memcmp(&keys->wishes[i].lock, lock, sizeof(*lock)) == 0)
-            return &keys->wishes[i];
+    for (uint32_t i = 0; i < keys->request_count; i++)
+        if (memcmp(&keys->requests[i].lock, lock, sizeof(*lock)) == 0)
+            return &keys->requests[i];
     return NULL;
 }
 
-static void ask(struct vm_host *host, struct wish *wish)
+static void ask(struct vm_host *host, struct request *request)
 {
-    struct ppn_vm_lock lock = wish->lock;
-    wish->ask_at = in_seconds(host, ASK_AGAIN_S);
+    struct ppn_vm_lock lock = request->lock;
+    request->ask_at = in_seconds(host, ASK_AGAIN_S);
     if (host->hooks.want_key != NULL)
         host->hooks.want_key(host->context, &lock);
     else
@@ -104,20 +104,20 @@ enum ppn_error vm_keys_need(struct vm_host *host, const struct ppn_vm_lock *lock
     enum ppn_error error = vm_keys_check_machine(host, failure);
     if (error != PPN_OK || vm_keys_have(host, lock, key))
         return error;
-    struct wish *wish = find_wish(keys, lock);
-    if (wish == NULL && keys->wish_count < WISHES_MAX) {
-        wish = &keys->wishes[keys->wish_count++];
-        *wish = (struct wish){.lock = *lock};
+    struct request *request = find_request(keys, lock);
+    if (request == NULL && keys->request_count < REQUESTS_MAX) {
+        request = &keys->requests[keys->request_count++];
+        *request = (struct request){.lock = *lock};
     }
-    if (wish != NULL) {
-        wish->until = in_seconds(host, WISH_S);
-        if (ppn_due(wish->ask_at, os_now(host->loop)))
-            ask(host, wish);
+    if (request != NULL) {
+        request->until = in_seconds(host, REQUEST_S);
+        if (ppn_due(request->ask_at, os_now(host->loop)))
+            ask(host, request);
     }
     if (vm_keys_have(host, lock, key))
         return PPN_OK; /* the hook supplied it at once */
-    if (wish != NULL && wish->refusal[0] != '\0')
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "%s", wish->refusal);
+    if (request != NULL && request->refusal[0] != '\0')
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "%s", request->refusal);
     return ppn_fail(failure, PPN_ERROR_BUSY,
                     "it asks the other machines for its key; if none is left, run: ppn unlock "
                     "--paper");
@@ -125,19 +125,19 @@ enum ppn_error vm_keys_need(struct vm_host *host, const struct ppn_vm_lock *lock
 
 void vm_keys_refuse(struct vm_host *host, const struct ppn_vm_lock *lock, const char *why)
 {
-    struct wish *wish = find_wish(host->keys, lock);
-    if (wish == NULL)
+    struct request *request = find_request(host->keys, lock);
+    if (request == NULL)
         return;
-    (void)snprintf(wish->refusal, sizeof(wish->refusal), "%s", why);
+    (void)snprintf(request->refusal, sizeof(request->refusal), "%s", why);
     os_defer(host->loop, &host->keys->tell);
 }
 
 void vm_keys_retry(struct vm_host *host)
 {
     struct vm_keys *keys = host->keys;
-    for (uint32_t i = 0; i < keys->wish_count; i++) {
-        keys->wishes[i].refusal[0] = '\0';
-        keys->wishes[i].ask_at = (struct ppn_instant){0};
+    for (uint32_t i = 0; i < keys->request_count; i++) {
+        keys->requests[i].refusal[0] = '\0';
+        keys->requests[i].ask_at = (struct ppn_instant){0};
     }
     os_defer(host->loop, &keys->tell);
 }
@@ -152,19 +152,19 @@ enum ppn_error vm_keys_put(struct vm_host *host, const struct ppn_vm_lock *lock,
         return error;
     if (!vm_key_fits(key, lock))
         return ppn_fail(failure, PPN_ERROR_INVALID, "that is the key of another VM");
-    uint32_t place = place_of(keys, lock->key_id);
-    if (place == VM_RUNTIME_KEYS)
-        place = place_of(keys, free_id);
-    if (place == VM_RUNTIME_KEYS)
+    uint32_t slot = slot_of(keys, lock->key_id);
+    if (slot == VM_RUNTIME_KEYS)
+        slot = slot_of(keys, free_id);
+    if (slot == VM_RUNTIME_KEYS)
         return ppn_fail(failure, PPN_ERROR_FULL,
                         "this node holds %d keys already; try again in %d s", VM_RUNTIME_KEYS,
                         KEEP_S);
-    memcpy(keys->runtime.keys[place].id, lock->key_id, PPN_KEY_ID_SIZE);
-    keys->runtime.keys[place].key = *key;
-    keys->keep_until[place] = in_seconds(host, KEEP_S);
-    struct wish *wish = find_wish(keys, lock);
-    if (wish != NULL)
-        *wish = (struct wish){.lock = *lock};
+    memcpy(keys->runtime.keys[slot].id, lock->key_id, PPN_KEY_ID_SIZE);
+    keys->runtime.keys[slot].key = *key;
+    keys->keep_until[slot] = in_seconds(host, KEEP_S);
+    struct request *request = find_request(keys, lock);
+    if (request != NULL)
+        *request = (struct request){.lock = *lock};
     os_defer(host->loop, &keys->tell);
     return PPN_OK;
 }
@@ -225,12 +225,12 @@ static void sweep(struct vm_host *host)
         (void)!os_directory_each(logs, sweep_log, host, NULL);
 }
 
-void vm_keys_care(struct vm_host *host)
+void vm_keys_expire(struct vm_host *host)
 {
     struct vm_keys *keys = host->keys;
-    for (uint32_t i = keys->wish_count; i-- > 0;)
-        if (ppn_due(keys->wishes[i].until, os_now(host->loop)))
-            keys->wishes[i] = keys->wishes[--keys->wish_count];
+    for (uint32_t i = keys->request_count; i-- > 0;)
+        if (ppn_due(keys->requests[i].until, os_now(host->loop)))
+            keys->requests[i] = keys->requests[--keys->request_count];
     if (vm_keys_folder(host) != NULL)
         sweep(host);
 }

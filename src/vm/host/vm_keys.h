@@ -49,4 +49,4 @@ bool vm_keys_have(const struct vm_host *host, const struct ppn_vm_lock *lock, st
 bool vm_keys_open(struct vm_host *host, const char *runtime_dir, void (*tell)(void *host));
 void vm_keys_close(struct vm_host *host);
 /* Every few seconds: drops the keys and the logs of VMs that have gone. */
-void vm_keys_care(struct vm_host *host);
+void vm_keys_expire(struct vm_host *host);

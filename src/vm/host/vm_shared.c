@@ -17,7 +17,7 @@ struct vm_instance *vm_instance_find(const struct vm_host *host, const struct pp
 bool vm_instance_untidy(const struct vm_instance *instance)
 {
     const struct vm_transit *transit = &instance->vm.record.transit;
-    return instance->host->tracks && !instance->tidied && vm_qmp_negotiated(instance->qmp) &&
+    return instance->host->increments && !instance->tidied && vm_qmp_negotiated(instance->qmp) &&
            transit->overlays == 0 && !transit->merging && !transit->sealed;
 }
 

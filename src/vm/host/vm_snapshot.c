@@ -35,7 +35,7 @@ struct write_job {
     char directory[VM_PATH_MAX + 1];
     struct vm_snapshots list;
     struct vm_snapshot subject;
-    enum vm_snapshot_smalls smalls;
+    enum vm_snapshot_firmware firmware;
     struct ppn_failure failure;
 };
 
@@ -111,9 +111,9 @@ static void report_look(struct vm_snapshot_op *op, const json_t *image)
 static void write_work(void *context)
 {
     struct write_job *job = context;
-    if (job->smalls != VM_SNAPSHOT_SMALLS_STAYS &&
-        vm_snapshot_copy_smalls(job->directory, &job->subject,
-                                job->smalls == VM_SNAPSHOT_SMALLS_RESTORE, &job->failure))
+    if (job->firmware != VM_SNAPSHOT_FIRMWARE_KEEP &&
+        vm_snapshot_copy_firmware(job->directory, &job->subject,
+                                  job->firmware == VM_SNAPSHOT_FIRMWARE_RESTORE, &job->failure))
         return;
     job->list.held_bytes = job->list.count > 0 ? vm_snapshots_disk_used(job->directory) : 0;
     struct ppn_failure failure;
@@ -146,7 +146,7 @@ static enum ppn_error write_list(struct vm_snapshot_op *op, const struct vm_inst
     job->op = op;
     job->list = op->plan.list;
     job->subject = op->plan.subject;
-    job->smalls = op->plan.smalls;
+    job->firmware = op->plan.firmware;
     memcpy(job->directory, instance->directory, sizeof(job->directory));
     if (os_worker_submit(instance->host->writer, write_work, write_done, job)) {
         free(job);

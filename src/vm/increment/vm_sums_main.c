@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* ppn-sums compares a disk with a table of checksums, and lists what differs. See vm_sums.h. */
+/* ppn-sums compares a disk with a table of checksums, and lists what differs. See vm_checksums.h. */
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -25,12 +25,12 @@ _Static_assert((int)VM_CHAIN_LAYERS_MAX == (int)VM_IMG_LAYERS_MAX, "the same lay
 enum { PAGE_SUMS = 256, NICEST = 19 };
 enum { IOPRIO_OF_PROCESS = 1, IOPRIO_LOWEST = (2 << 13) | 7 }; /* the idle class could starve */
 
-static struct vm_sums_request request;
-static struct vm_sums_answer answer;
+static struct vm_checksums_request request;
+static struct vm_checksums_answer answer;
 static struct vm_chain *chain;
 static int layer_fds[VM_IMG_LAYERS_MAX];
 static FILE *list;
-static uint8_t block_data[1 << VM_SUMS_BITS_MAX];
+static uint8_t block_data[1 << VM_CHECKSUMS_BITS_MAX];
 
 static _Noreturn void finish(enum ppn_error error, const char *words)
 {
@@ -88,7 +88,7 @@ static void open_disk(void)
     struct vm_chain_file files[VM_IMG_LAYERS_MAX];
     struct ppn_failure failure = {0};
     for (uint32_t i = 0; i < request.layer_count; i++) {
-        layer_fds[i] = VM_SUMS_FD_FIRST_LAYER + (int)i;
+        layer_fds[i] = VM_CHECKSUMS_FD_FIRST_LAYER + (int)i;
         files[i] = (struct vm_chain_file){
             {read_layer, &layer_fds[i], size_of(layer_fds[i])}, request.formats[i], next_data};
     }
@@ -99,7 +99,7 @@ static void open_disk(void)
 
 static bool base_differs(void)
 {
-    int fd = VM_SUMS_FD_FIRST_LAYER + (int)request.layer_count - 1;
+    int fd = VM_CHECKSUMS_FD_FIRST_LAYER + (int)request.layer_count - 1;
     struct os_sha256 sha = {0};
     struct ppn_hash hash;
     os_sha256_begin(&sha);
@@ -113,21 +113,22 @@ static bool base_differs(void)
 
 static void check_table(void)
 {
-    uint8_t header[VM_SUMS_HEADER];
+    uint8_t header[VM_CHECKSUMS_HEADER];
     uint32_t bits = 0;
-    if (os_sparse_read(VM_SUMS_FD_TABLE, 0, header, sizeof(header)) != 0 ||
-        vm_sums_header_parse(ppn_slice(header, sizeof(header)), &bits) ||
+    if (os_sparse_read(VM_CHECKSUMS_FD_TABLE, 0, header, sizeof(header)) != 0 ||
+        vm_checksums_header_parse(ppn_slice(header, sizeof(header)), &bits) ||
         bits != request.block_bits)
         finish(PPN_ERROR_INVALID, "the table of checksums is damaged, or of another version");
 }
 
-static struct vm_sum table_sum(uint64_t block)
+static struct vm_checksum table_sum(uint64_t block)
 {
-    static struct vm_sum page[PAGE_SUMS];
+    static struct vm_checksum page[PAGE_SUMS];
     static uint64_t loaded = UINT64_MAX;
     uint64_t first = block - (block % PAGE_SUMS);
     if (request.has_table && loaded != first &&
-        os_sparse_read(VM_SUMS_FD_TABLE, vm_sums_offset(first), (uint8_t *)page, sizeof(page)) != 0)
+        os_sparse_read(VM_CHECKSUMS_FD_TABLE, vm_checksums_offset(first), (uint8_t *)page,
+                       sizeof(page)) != 0)
         finish(PPN_ERROR_INVALID, "the table of checksums cannot be read");
     loaded = first;
     return page[block - first];
@@ -138,13 +139,13 @@ static uint64_t table_next(uint64_t block, uint64_t blocks)
 {
     for (; request.has_table && block < blocks; block++) {
         if (block % PAGE_SUMS == 0) {
-            uint64_t data = os_sparse_next_data(VM_SUMS_FD_TABLE, vm_sums_offset(block));
-            block = (data - VM_SUMS_HEADER) / VM_SUM_BYTES;
+            uint64_t data = os_sparse_next_data(VM_CHECKSUMS_FD_TABLE, vm_checksums_offset(block));
+            block = (data - VM_CHECKSUMS_HEADER) / VM_CHECKSUM_BYTES;
         }
         if (block >= blocks)
             break;
-        struct vm_sum sum = table_sum(block);
-        if (!vm_sum_is_zero(&sum))
+        struct vm_checksum sum = table_sum(block);
+        if (!vm_checksum_is_zero(&sum))
             return block;
     }
     return blocks;
@@ -170,28 +171,28 @@ static uint64_t next_block(uint64_t block, uint64_t blocks)
     return next;
 }
 
-static struct vm_sum read_sum(uint64_t block, uint32_t first_layer)
+static struct vm_checksum read_sum(uint64_t block, uint32_t first_layer)
 {
     size_t size = (size_t)1 << request.block_bits;
     if (!vm_chain_read(chain, first_layer, block << request.block_bits, block_data, size))
-        return vm_sum_unreadable();
-    return vm_sum_of(ppn_slice(block_data, size));
+        return vm_checksum_unreadable();
+    return vm_checksum_of(ppn_slice(block_data, size));
 }
 
 /* Leaves the block's content in block_data, unless its checksum is zero or unreadable. */
-static struct vm_sum disk_sum(uint64_t block, const struct vm_sum *old)
+static struct vm_checksum disk_sum(uint64_t block, const struct vm_checksum *old)
 {
     size_t size = (size_t)1 << request.block_bits;
     struct vm_chain_cover cover = vm_chain_cover(chain, block << request.block_bits, size);
     if (request.top_only && (cover.data || !cover.all))
         answer.top_bytes += size;
     if (cover.all && !cover.data)
-        return (struct vm_sum){0};
+        return (struct vm_checksum){0};
     if (request.top_only && !cover.all) {
         /* Without this check the new checksum would hide damage in the rest of the block. */
-        struct vm_sum below = read_sum(block, 1);
-        if (!vm_sum_matches(&below, old))
-            return vm_sum_unreadable();
+        struct vm_checksum below = read_sum(block, 1);
+        if (!vm_checksum_matches(&below, old))
+            return vm_checksum_unreadable();
     }
     return read_sum(block, 0);
 }
@@ -202,31 +203,31 @@ static void write_data(uint64_t block)
     if (size > answer.disk_bytes - offset)
         size = answer.disk_bytes - offset;
     errno = ENOSPC; /* a short write sets no errno */
-    if (pwrite(VM_SUMS_FD_DATA, block_data, size, (off_t)offset) != (ssize_t)size)
+    if (pwrite(VM_CHECKSUMS_FD_DATA, block_data, size, (off_t)offset) != (ssize_t)size)
         finish(PPN_ERROR_IO, strerror(errno));
 }
 
 static void compare(uint64_t block)
 {
-    struct vm_sum old = table_sum(block);
-    struct vm_sums_entry entry = {block, disk_sum(block, &old)};
-    uint8_t bytes[VM_SUMS_ENTRY];
-    if (vm_sum_matches(&entry.sum, &old))
+    struct vm_checksum old = table_sum(block);
+    struct vm_checksums_entry entry = {block, disk_sum(block, &old)};
+    uint8_t bytes[VM_CHECKSUMS_ENTRY];
+    if (vm_checksum_matches(&entry.sum, &old))
         return;
     if (answer.listed++ == 0)
         answer.first_block = block;
-    if (!vm_sum_matches(&entry.sum, &entry.sum))
+    if (!vm_checksum_matches(&entry.sum, &entry.sum))
         answer.unreadable++;
-    else if (request.has_data && !vm_sum_is_zero(&entry.sum))
+    else if (request.has_data && !vm_checksum_is_zero(&entry.sum))
         write_data(block);
-    vm_sums_entry_encode(&entry, bytes);
+    vm_checksums_entry_encode(&entry, bytes);
     if (list && fwrite(bytes, sizeof(bytes), 1, list) != 1)
         finish(PPN_ERROR_IO, strerror(errno));
 }
 
 static void compare_all(void)
 {
-    uint64_t blocks = vm_sums_blocks(answer.disk_bytes, request.block_bits);
+    uint64_t blocks = vm_checksums_blocks(answer.disk_bytes, request.block_bits);
     struct ppn_instant end = ppn_after(os_clock_monotonic(), request.slice);
     for (uint64_t block = request.first_block; block < blocks; block++) {
         block = next_block(block, blocks);
@@ -251,7 +252,7 @@ static void confine(void)
     }
     load_zstd();
     if (request.has_list)
-        list = fdopen(VM_SUMS_FD_LIST, "w");
+        list = fdopen(VM_CHECKSUMS_FD_LIST, "w");
     if (sodium_init() < 0 || (request.has_list && !list))
         finish(PPN_ERROR_IO, "out of memory");
     unpack_confine();
@@ -261,7 +262,7 @@ int main(int argc, char **argv)
 {
     (void)argv;
     if (argc != 1 || isatty(STDIN_FILENO) || fread(&request, sizeof(request), 1, stdin) != 1 ||
-        request.protocol != VM_SUMS_PROTOCOL) {
+        request.protocol != VM_CHECKSUMS_PROTOCOL) {
         (void)fputs("only the ppn-node of the same version can run this; restart ppn-node\n",
                     stderr);
         return 2;

@@ -4,14 +4,19 @@
 /* How the daemon talks to ppn-sums. The request is its standard input, and the answer its standard
  * output, both in the machine's byte order. The files are descriptors. */
 
-#include "vm/increment/vm_sums.h"
+#include "vm/increment/vm_checksums.h"
 
-enum { VM_SUMS_FD_TABLE = 3, VM_SUMS_FD_LIST, VM_SUMS_FD_DATA, VM_SUMS_FD_FIRST_LAYER };
+enum {
+    VM_CHECKSUMS_FD_TABLE = 3,
+    VM_CHECKSUMS_FD_LIST,
+    VM_CHECKSUMS_FD_DATA,
+    VM_CHECKSUMS_FD_FIRST_LAYER
+};
 
 /* The protocol has a version because an upgrade replaces the program under a running daemon. */
-enum { VM_SUMS_PROTOCOL = 1 };
+enum { VM_CHECKSUMS_PROTOCOL = 1 };
 
-struct vm_sums_request {
+struct vm_checksums_request {
     uint32_t protocol, block_bits, layer_count;
     enum image_format formats[VM_IMG_LAYERS_MAX];
     bool has_table, has_list, has_data, top_only, background;
@@ -21,7 +26,7 @@ struct vm_sums_request {
 };
 
 /* The answer has only integers, so that any bytes from a compromised child are a valid value. */
-struct vm_sums_answer {
+struct vm_checksums_answer {
     uint64_t error; /* the message is on standard error */
     uint64_t disk_bytes, next_block, listed, first_block, unreadable, top_bytes, base_differs;
 };

@@ -15,7 +15,8 @@ const char *vm_manifest_file_name(enum vm_manifest_file file)
 {
     return file == VM_MANIFEST_DISK
                ? "disk.qcow2"
-               : vm_small_kind((enum vm_small)(file - VM_MANIFEST_SMALL))->name;
+               : vm_firmware_state_kind((enum vm_firmware_state)(file - VM_MANIFEST_FIRMWARE))
+                     ->name;
 }
 
 enum vm_manifest_file vm_manifest_file_named(const char *name)
@@ -83,15 +84,17 @@ static bool read_file(const json_t *entry, enum vm_manifest_file file, struct vm
 }
 
 /* The UEFI variables may be missing, since a guest boots with new ones. The TPM state may not. */
-static bool read_small(const json_t *entry, enum vm_small small, struct vm_manifest *manifest)
+static bool read_firmware_entry(const json_t *entry, enum vm_firmware_state which,
+                                struct vm_manifest *manifest)
 {
-    enum vm_manifest_file file = VM_MANIFEST_SMALL + small;
-    bool wanted = vm_small_wanted(small, &manifest->config.demand);
-    size_t most = vm_small_kind(small)->bytes_max;
+    enum vm_manifest_file file = VM_MANIFEST_FIRMWARE + which;
+    bool wanted = vm_firmware_state_wanted(which, &manifest->config.demand);
+    size_t most = vm_firmware_state_kind(which)->bytes_max;
     if (entry == NULL)
-        return !wanted || small == VM_SMALL_UEFI;
+        return !wanted || which == VM_FIRMWARE_STATE_UEFI;
     return wanted && read_file(entry, file, manifest) &&
-           (small == VM_SMALL_UEFI ? manifest->sizes[file] == most : manifest->sizes[file] <= most);
+           (which == VM_FIRMWARE_STATE_UEFI ? manifest->sizes[file] == most
+                                            : manifest->sizes[file] <= most);
 }
 
 static enum ppn_error read_files(const json_t *files, struct vm_manifest *manifest,
@@ -102,12 +105,12 @@ static enum ppn_error read_files(const json_t *files, struct vm_manifest *manife
     if (!read_file(json_object_get(files, vm_manifest_file_name(VM_MANIFEST_DISK)),
                    VM_MANIFEST_DISK, manifest))
         return damaged("it lacks the size or checksum of the disk", failure);
-    for (enum vm_small small = 0; small < VM_SMALLS; small++) {
-        const json_t *entry = json_object_get(files, vm_small_kind(small)->name);
+    for (enum vm_firmware_state which = 0; which < VM_FIRMWARE_STATES; which++) {
+        const json_t *entry = json_object_get(files, vm_firmware_state_kind(which)->name);
         known += entry != NULL;
-        if (!read_small(entry, small, manifest))
-            return damaged(small == VM_SMALL_UEFI ? "the UEFI variables do not fit the VM"
-                                                  : "the TPM state does not fit the VM",
+        if (!read_firmware_entry(entry, which, manifest))
+            return damaged(which == VM_FIRMWARE_STATE_UEFI ? "the UEFI variables do not fit the VM"
+                                                           : "the TPM state does not fit the VM",
                            failure);
     }
     if (json_object_size(files) != known)
@@ -197,7 +200,7 @@ void vm_config_of_copy(struct ppn_vm_config *config)
     config->demand.image_hash = (struct ppn_hash){0};
     config->demand.image_bytes = 0;
     memset(config->demand.node, 0, sizeof(config->demand.node));
-    config->protection = (struct ppn_protection){.copy = PPN_COPY_OWN};
+    config->protection = (struct ppn_protection){.copy = PPN_REPLICA_OWN};
 }
 
 void vm_config_of_import(struct ppn_vm_config *config)

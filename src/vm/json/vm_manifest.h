@@ -9,7 +9,7 @@
 #include "base/error.h"
 #include "base/slice.h"
 #include "base/vm.h"
-#include "base/vm_small.h"
+#include "base/vm_firmware_state.h"
 #include "image/image_reader.h"
 
 #define VM_MANIFEST_NAME "manifest.json"
@@ -20,12 +20,12 @@ enum {
     VM_MANIFEST_ENCRYPTED_VERSION = 2,
     VM_MANIFEST_TEXT_MAX = 32 * 1024
 };
-/* The firmware state follows the disk, in the order of its table in base/vm_small.h. */
+/* The firmware state follows the disk, in the order of its table in base/vm_firmware_state.h. */
 enum vm_manifest_file {
     VM_MANIFEST_DISK = 0,
-    VM_MANIFEST_SMALL = 1,
-    VM_MANIFEST_TPM = VM_MANIFEST_SMALL + VM_SMALL_TPM,
-    VM_MANIFEST_FILES = VM_MANIFEST_SMALL + VM_SMALLS
+    VM_MANIFEST_FIRMWARE = 1,
+    VM_MANIFEST_TPM = VM_MANIFEST_FIRMWARE + VM_FIRMWARE_STATE_TPM,
+    VM_MANIFEST_FILES = VM_MANIFEST_FIRMWARE + VM_FIRMWARE_STATES
 };
 
 struct vm_manifest {

@@ -27,7 +27,7 @@ static void check(struct vm_script *script)
     struct ppn_failure failure = {0};
     if (!vm_arrival_is_whole(script->owner))
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the VM has not arrived completely");
-    else if (vm_arrival_check_place(script->host, &script->id, &failure))
+    else if (vm_arrival_check_existing(script->host, &script->id, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
 }
 

@@ -17,7 +17,7 @@
 #include "vm/host/vm_file.h"
 #include "vm/move/vm_move_internal.h"
 #include "vm/move/vm_steps.h"
-#include "vm/move/vm_terms.h"
+#include "vm/move/vm_verify.h"
 #include "vm/net/vm_address.h"
 #include "vm/qemu/vm_uefi.h"
 
@@ -189,8 +189,9 @@ static enum ppn_error parse_record(struct ppn_slice text, const struct ppn_reque
 
 /* ---- opening ---- */
 
-enum ppn_error vm_arrival_check_place(const struct vm_host *host, const struct ppn_request_id *id,
-                                      struct ppn_failure *failure)
+enum ppn_error vm_arrival_check_existing(const struct vm_host *host,
+                                         const struct ppn_request_id *id,
+                                         struct ppn_failure *failure)
 {
     const struct vm_instance *old = vm_instance_find(host, id);
     if (vm_damaged_find(host, id) || vm_preparation_find(host, id) ||
@@ -242,7 +243,7 @@ enum ppn_error vm_arrival_check(const struct vm_host *host, const struct vm_reco
         return ppn_fail(failure, PPN_ERROR_FULL,
                         "its VMs would have more than %d published ports; see ppn publish",
                         PPN_PUBLICATIONS_MAX);
-    return vm_arrival_check_place(host, &record->id, failure);
+    return vm_arrival_check_existing(host, &record->id, failure);
 }
 
 static enum ppn_error check_new(const struct vm_host *host, const struct ppn_request_id *id,
@@ -253,7 +254,7 @@ static enum ppn_error check_new(const struct vm_host *host, const struct ppn_req
     if (host->expected_count == VM_ARRIVALS_MAX)
         return ppn_fail(failure, PPN_ERROR_FULL, "%d VMs are arriving already; try again later",
                         VM_ARRIVALS_MAX);
-    return vm_arrival_check_place(host, id, failure);
+    return vm_arrival_check_existing(host, id, failure);
 }
 
 /* Takes over `seed`. If the first write of the record fails, take(0) repeats and reports it. */
@@ -529,7 +530,7 @@ static void take_record(struct vm_script *script)
                      &failure) ||
         vm_arrival_check(script->host, &record, &failure)) {
         vm_script_fail(script, failure.code, "%s", failure.text);
-    } else if (!vm_terms_kept(own, &record)) {
+    } else if (!vm_verify_unchanged(own, &record)) {
         vm_script_fail(script, PPN_ERROR_INVALID, "the VM has changed since its move began");
     } else if (arrival->layers < record.transit.overlays) {
         vm_script_fail(script, PPN_ERROR_CONFLICT, "a layer of the disk is missing");

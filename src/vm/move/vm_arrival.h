@@ -103,9 +103,9 @@ void vm_arrival_detach(struct vm_arrival *arrival);
 
 /* Checks whether a guest could move here live, by starting a QEMU, which takes a moment. If not,
  * `done` gets CONFLICT with the cause. `kvm` is as for vm_arrival_open. *guest is copied. */
-struct vm_fitting;
+struct vm_compat_check;
 enum ppn_error vm_host_fits(struct vm_host *host, const struct vm_machine *guest, bool kvm,
-                            vm_done_fn *done, void *context, struct vm_fitting **fitting,
+                            vm_done_fn *done, void *context, struct vm_compat_check **compat,
                             struct ppn_failure *failure) PPN_CHECK;
 /* Before `done`, which then does not come. NULL is allowed. */
-void vm_fitting_cancel(struct vm_fitting *fitting);
+void vm_compat_check_cancel(struct vm_compat_check *compat);

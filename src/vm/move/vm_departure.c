@@ -242,7 +242,7 @@ void vm_departure_pack(struct vm_departure *departure, vm_done_fn *done, void *c
 
 /* ---- lock, resume and merge ---- */
 
-static void seal(struct vm_script *script)
+static void lock_vm(struct vm_script *script)
 {
     if (script->instance->vm.pause != VM_PAUSE_NONE) {
         vm_script_fail(script, PPN_ERROR_CONFLICT,
@@ -272,9 +272,9 @@ static void sync_top(struct vm_script *script)
     vm_sync_layer(script, vm_transit_of(script).overlays);
 }
 
-void vm_departure_seal(struct vm_departure *departure, vm_done_fn *done, void *context)
+void vm_departure_lock(struct vm_departure *departure, vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {await_merge,     vm_step_settle, seal, await_off,
+    static vm_script_step *const steps[] = {await_merge,     vm_step_settle, lock_vm, await_off,
                                             vm_step_written, sync_top,       NULL};
     begin(departure, steps, done, context);
 }

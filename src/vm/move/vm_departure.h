@@ -96,7 +96,7 @@ void vm_departure_path(const struct vm_departure *departure, uint32_t layer,
 
 /* Locks the VM for a move that is not live. A running guest shuts down, but stays wanted. The top
  * layer is then frozen too, without a new overlay. */
-void vm_departure_seal(struct vm_departure *departure, vm_done_fn *done, void *context);
+void vm_departure_lock(struct vm_departure *departure, vm_done_fn *done, void *context);
 
 /* For a live move, after vm_arrival_listen: locks the VM, mirrors the top layer (an overlay), and
  * sends the memory. It takes both connected sockets. At success the guest is paused, the target's

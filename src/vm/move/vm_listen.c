@@ -43,8 +43,8 @@ static void disconnect(struct vm_arrival *arrival)
 
 void vm_listen_close(struct vm_arrival *arrival)
 {
-    vm_fitting_cancel(arrival->fitting);
-    arrival->fitting = NULL;
+    vm_compat_check_cancel(arrival->compat);
+    arrival->compat = NULL;
     disconnect(arrival);
     close_fd(&arrival->disk_fd);
     close_fd(&arrival->memory_fd);
@@ -73,7 +73,7 @@ void vm_listen_kill(struct vm_arrival *arrival)
         vm_nic_guest(nic, arrival->expected.record.slot, &(struct vm_address){0});
 }
 
-void vm_listen_turn_away(const struct vm_arrival *arrival)
+void vm_listen_reject_guest(const struct vm_arrival *arrival)
 {
     if (arrival->relay && !arrival->loaded && !arrival->accepting)
         kill_qemu(arrival);
@@ -145,18 +145,19 @@ static void on_fitted(void *context, const struct ppn_failure *failure)
     struct vm_script *script = &arrival->script;
     const struct vm_record *record = &arrival->expected.record;
     /* The CPU type is the running one: that in the config may have changed since the boot. */
-    struct vm_cpu_wish wish = {.type = vm_cpu_type_of(record->status.hardware.cpu_model),
-                               .kvm = arrival->machine.kvm,
-                               .host = script->host->cpu,
-                               .hyperv = record->config.demand.windows &&
-                                         arrival->machine.generation >= VM_DEVICES_CPU_TYPES};
+    struct vm_cpu_request request = {.type = vm_cpu_type_of(record->status.hardware.cpu_model),
+                                     .kvm = arrival->machine.kvm,
+                                     .host = script->host->cpu,
+                                     .hyperv = record->config.demand.windows &&
+                                               arrival->machine.generation >= VM_DEVICES_CPU_TYPES};
     char model[VM_CPU_MODEL_TEXT];
-    vm_cpu_model(&wish, model);
+    vm_cpu_model(&request, model);
     if (failure)
         vm_script_fail(script, failure->code, "%s", failure->text);
     else
-        vm_machine_cpu(&arrival->machine, vm_fitting_offer(arrival->fitting), model, arrival->cpu);
-    arrival->fitting = NULL;
+        vm_machine_cpu(&arrival->machine, vm_compat_check_offer(arrival->compat), model,
+                       arrival->cpu);
+    arrival->compat = NULL;
 }
 
 static void fit(struct vm_script *script)
@@ -170,14 +171,14 @@ static void fit(struct vm_script *script)
         machine->vcpus != sizes.vcpus ||
         strcmp(machine->type, record->status.hardware.machine_type) != 0)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the guest is not as the VM's record says");
-    else if (vm_host_fits(script->host, machine, record->kvm, on_fitted, arrival, &arrival->fitting,
+    else if (vm_host_fits(script->host, machine, record->kvm, on_fitted, arrival, &arrival->compat,
                           &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
 }
 
 static void await_fit(struct vm_script *script)
 {
-    if (((struct vm_arrival *)script->owner)->fitting)
+    if (((struct vm_arrival *)script->owner)->compat)
         vm_script_wait(script, NULL);
 }
 

@@ -41,10 +41,10 @@ void vm_inspect_cpu(struct vm_script *script);
 /* Sends qom-get. `path` is "/machine", or that of the first CPU. */
 void vm_ask_property(struct vm_script *script, const char *path, const char *property);
 
-/* ---- what this machine can give (vm_fitting.c) ---- */
+/* ---- what this machine can give (vm_compat_check.c) ---- */
 
 /* Valid inside the `done` of vm_host_fits, at success. */
-const struct vm_offer *vm_fitting_offer(const struct vm_fitting *fitting);
+const struct vm_offer *vm_compat_check_offer(const struct vm_compat_check *compat);
 
 /* ---- merges (vm_merge.c) ---- */
 
@@ -125,7 +125,7 @@ struct vm_arrival {
     void *context;
 
     struct vm_machine machine;
-    struct vm_fitting *fitting;
+    struct vm_compat_check *compat;
     char cpu[VM_CPU_TEXT];
     int disk_fd, memory_fd, server_fd, directory_fd; /* -1: none */
     struct vm_relay *relay;
@@ -145,10 +145,11 @@ void vm_listen_end(struct vm_script *script);
 void vm_listen_close(struct vm_arrival *arrival);
 void vm_listen_kill(struct vm_arrival *arrival);
 /* Kills a QEMU that is still receiving its guest, so that the guest stays at the source. */
-void vm_listen_turn_away(const struct vm_arrival *arrival);
+void vm_listen_reject_guest(const struct vm_arrival *arrival);
 /* EXISTS: this host has files of the VM that the arrival must not replace. */
-enum ppn_error vm_arrival_check_place(const struct vm_host *host, const struct ppn_request_id *id,
-                                      struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error vm_arrival_check_existing(const struct vm_host *host,
+                                         const struct ppn_request_id *id,
+                                         struct ppn_failure *failure) PPN_CHECK;
 void vm_arrival_free(struct vm_arrival *arrival);
 struct vm_arrival *vm_arrival_at(const struct vm_host *host, uint32_t index);
 enum ppn_error vm_arrivals_restore(struct vm_host *host, struct ppn_failure *failure) PPN_CHECK;

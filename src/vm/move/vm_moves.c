@@ -19,7 +19,7 @@ static bool has_task(const struct vm_host *host, const struct ppn_request_id *id
 
 /* Whether a VM is locked for a move that no longer exists: its folder was copied here, or its task
  * is lost. A VM that is off can be unlocked, because each launch checks who owns it. */
-static bool sealed_in_vain(const struct vm_instance *instance)
+static bool locked_without_move(const struct vm_instance *instance)
 {
     char why[PPN_REASON_MAX + 1];
     if (!instance->host->may_start || instance->departing || instance->find_tries > 0 ||
@@ -34,7 +34,7 @@ static bool abandoned(const struct vm_instance *instance)
     if (record->status.state == PPN_VM_TRASHED || record->removing)
         return false;
     if (record->transit.sealed)
-        return sealed_in_vain(instance);
+        return locked_without_move(instance);
     return record->transit.merging || (record->transit.overlays > 0 && !instance->departing);
 }
 
@@ -81,10 +81,10 @@ static bool rescue(void *context, const char *name)
     return true;
 }
 
-static void care(struct vm_host *host)
+static void reconcile(struct vm_host *host)
 {
     for (uint32_t i = 0; host->off && i < host->expected_count; i++)
-        vm_listen_turn_away(vm_arrival_at(host, i));
+        vm_listen_reject_guest(vm_arrival_at(host, i));
     for (uint32_t i = 0; i < host->instance_count; i++)
         if (abandoned(host->instances[i]) && !vm_merge_failure(host->instances[i]))
             vm_merge_want(host->instances[i]);
@@ -153,7 +153,7 @@ enum ppn_error vm_moves_open(struct vm_host *host, struct ppn_failure *failure)
         error = vm_arrivals_restore(host, failure);
     if (error)
         return error;
-    host->care_for_moves = care;
+    host->reconcile_moves = reconcile;
     for (uint32_t i = 0; i < host->instance_count; i++)
         if (host->instances[i]->vm.record.transit.merging && abandoned(host->instances[i]))
             vm_merge_want(host->instances[i]);

@@ -12,7 +12,7 @@
 
 #include "vm/move/vm_move_internal.h"
 #include "vm/move/vm_steps.h"
-#include "vm/qemu/vm_words.h"
+#include "vm/qemu/vm_output.h"
 
 enum {
     WATCH_MS = 100,
@@ -118,7 +118,7 @@ void vm_send_undo(struct vm_script *script)
         vm_script_call(script, steps);
 }
 
-static void unseal(struct vm_script *script)
+static void unlock_vm(struct vm_script *script)
 {
     struct vm_transit transit = vm_transit_of(script);
     transit.sealed = false;
@@ -127,8 +127,8 @@ static void unseal(struct vm_script *script)
 
 void vm_step_resume(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_step_settle, vm_send_undo, unseal, vm_step_written,
-                                            NULL};
+    static vm_script_step *const steps[] = {vm_step_settle, vm_send_undo, unlock_vm,
+                                            vm_step_written, NULL};
     if (vm_transit_of(script).sealed)
         vm_script_call(script, steps);
 }
@@ -350,8 +350,8 @@ static void read_migration(struct vm_script *script)
     } else if (migration_ended(script)) {
         const char *words = json_string_value(json_object_get(script->result, "error-desc"));
         struct ppn_failure failure;
-        (void)vm_words_fail(&failure, PPN_ERROR_IO, "the memory did not reach the target",
-                            words ? words : "its QEMU ended or refused it");
+        (void)vm_output_fail(&failure, PPN_ERROR_IO, "the memory did not reach the target",
+                             words ? words : "its QEMU ended or refused it");
         vm_script_fail(script, failure.code, "%s", failure.text);
     } else if (stalled && sending->stopped.ns == PPN_NEVER.ns) {
         vm_send_give_up(script, sending);
@@ -392,7 +392,7 @@ static void note_pause(struct vm_script *script)
 }
 
 /* If `send` failed before it locked the VM, the guest may be paused for another reason. */
-static void undo_if_sealed(struct vm_script *script)
+static void undo_if_locked(struct vm_script *script)
 {
     if (vm_transit_of(script).sealed)
         vm_send_undo(script);
@@ -420,7 +420,7 @@ void vm_departure_send(struct vm_departure *departure, int disk_fd, int memory_f
                                             await_migration,
                                             note_pause,
                                             NULL};
-    static vm_script_step *const undo[] = {cut, undo_if_sealed, NULL};
+    static vm_script_step *const undo[] = {cut, undo_if_locked, NULL};
     struct vm_script *script = &departure->script;
     struct vm_sending *sending = &departure->sending;
     struct os_loop *loop = script->host->loop;

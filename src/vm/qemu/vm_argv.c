@@ -95,7 +95,7 @@ static uint32_t generation(const struct vm_qemu *qemu)
 static void add_cpu(struct vm_argv *argv, const struct vm_qemu *qemu)
 {
     char text[VM_CPU_MODEL_TEXT];
-    struct vm_cpu_wish wish = {
+    struct vm_cpu_request wish = {
         .type = qemu->cpu_type, .kvm = qemu->kvm, .host = qemu->cpu, .hyperv = qemu->windows};
     if (qemu->incoming_cpu) {
         option(argv, "-cpu", qemu->incoming_cpu);

@@ -97,7 +97,7 @@ struct vm_qemu {
     uint64_t memory_bytes;
     uint32_t vcpus;
     bool kvm;
-    const char *cpu; /* as `host` in struct vm_cpu_wish */
+    const char *cpu; /* as `host` in struct vm_cpu_request */
     enum ppn_cpu_type cpu_type;
     const char *machine_type; /* NULL or "": the newest q35 */
     enum ppn_firmware firmware;

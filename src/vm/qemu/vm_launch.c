@@ -20,7 +20,7 @@
 #include "vm/qemu/vm_tpm.h"
 #include "vm/qemu/vm_uefi.h"
 #include "vm/secret/vm_handover.h"
-#include "vm/secret/vm_sealed.h"
+#include "vm/secret/vm_seed_crypt.h"
 
 /* Everything that is open only until QEMU has its own copies. */
 struct handles {
@@ -117,7 +117,7 @@ static bool seed_is_sealed(int directory)
         return false;
     bool whole = read(fd, start, sizeof(start)) == (ssize_t)sizeof(start);
     close(fd);
-    return whole && vm_seed_is_sealed(ppn_slice(start, sizeof(start)));
+    return whole && vm_seed_is_encrypted(ppn_slice(start, sizeof(start)));
 }
 
 static enum ppn_error give_seed_and_log(const struct vm_launch *launch, int directory,

@@ -191,7 +191,7 @@ static void on_event(struct vm_qmp *qmp)
 static void on_line(struct vm_qmp *qmp, struct ppn_slice line)
 {
     vm_qmp_parse(line, &qmp->message);
-    vm_qmp_calls_hear(qmp, line);
+    vm_qmp_calls_dispatch(qmp, line);
     if (!qmp->negotiated && qmp->message.kind == VM_QMP_RETURN &&
         qmp->message.id == ID_CAPABILITIES) {
         qmp->negotiated = true;

@@ -6,8 +6,8 @@
 
 #include "base/assert.h"
 #include "os/os_stream.h"
+#include "vm/qemu/vm_output.h"
 #include "vm/qemu/vm_qmp_internal.h"
-#include "vm/qemu/vm_words.h"
 
 enum { FIRST_ID = 1000 }; /* above the ids that vm_qmp.c uses */
 
@@ -127,7 +127,7 @@ static void answer(struct vm_qmp_call *call, const struct vm_qmp_message *messag
         call->done(call->context, json_object_get(root, "return"), NULL);
         return;
     }
-    (void)vm_words_fail(&failure, PPN_ERROR_REFUSED, "QEMU", message->text);
+    (void)vm_output_fail(&failure, PPN_ERROR_REFUSED, "QEMU", message->text);
     call->done(call->context, NULL, &failure);
 }
 
@@ -139,7 +139,7 @@ static bool wants(const struct vm_qmp_call *call, const struct vm_qmp_message *m
            message->id == call->id;
 }
 
-void vm_qmp_calls_hear(struct vm_qmp *qmp, struct ppn_slice line)
+void vm_qmp_calls_dispatch(struct vm_qmp *qmp, struct ppn_slice line)
 {
     const struct vm_qmp_message *message = &qmp->message;
     int64_t last_id = qmp->last_id; /* calls that a callback adds must not get this message */

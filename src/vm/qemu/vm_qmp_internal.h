@@ -26,6 +26,6 @@ struct vm_qmp {
 };
 
 /* Passes a line, already parsed into qmp->message, to the calls that wait for it. */
-void vm_qmp_calls_hear(struct vm_qmp *qmp, struct ppn_slice line);
+void vm_qmp_calls_dispatch(struct vm_qmp *qmp, struct ppn_slice line);
 /* Fails all calls because the connection has ended. Their callbacks come later, from the loop. */
 void vm_qmp_calls_end(struct vm_qmp *qmp);

@@ -5,8 +5,8 @@
 
 #include "base/assert.h"
 #include "base/name.h"
+#include "vm/qemu/vm_output.h"
 #include "vm/qemu/vm_qmp_call.h"
-#include "vm/qemu/vm_words.h"
 
 void vm_qmp_job_forget(struct vm_qmp_job *job)
 {
@@ -46,7 +46,7 @@ static void concluded(struct vm_qmp_job *job, const json_t *state)
 {
     const char *error = json_string_value(json_object_get(state, "error"));
     if (error)
-        (void)vm_words_fail(&job->outcome, PPN_ERROR_REFUSED, "QEMU", error);
+        (void)vm_output_fail(&job->outcome, PPN_ERROR_REFUSED, "QEMU", error);
     else if (job->wait.goal == VM_QMP_JOB_READY)
         (void)ppn_fail(&job->outcome, PPN_ERROR_CANCELLED, "QEMU's job ended before it was ready");
     job->asking = true;

@@ -14,8 +14,8 @@
 
 #include "base/swtpm.h"
 #include "os/os_file.h"
-#include "vm/qemu/vm_small_file.h"
-#include "vm/qemu/vm_words.h"
+#include "vm/qemu/vm_firmware_file.h"
+#include "vm/qemu/vm_output.h"
 #include "vm/secret/vm_handover.h"
 
 /* swtpm's log. swtpm holds a lock on it as long as it lives, which vm_tpm_alive tests. */
@@ -49,15 +49,15 @@ static enum ppn_error check_program(struct ppn_failure *failure)
                     "its machine lacks swtpm; run there: " PPN_SWTPM_INSTALL);
 }
 
-static enum ppn_error copy_state(const char *directory, const char *name,
-                                 struct ppn_failure *failure)
+static enum ppn_error replica_state(const char *directory, const char *name,
+                                    struct ppn_failure *failure)
 {
     char path[OS_PATH_MAX];
     uint8_t *bytes = NULL;
     size_t size = 0;
     enum ppn_error error = os_path_join(path, sizeof(path), directory, name);
     if (!error)
-        error = vm_small_read(directory, VM_SMALL_TPM, &bytes, &size, failure);
+        error = vm_firmware_state_read(directory, VM_FIRMWARE_STATE_TPM, &bytes, &size, failure);
     if (!error)
         error = os_file_replace(path, ppn_slice(bytes, size), 0600, failure);
     free(bytes);
@@ -87,8 +87,8 @@ static enum ppn_error manufacture(const char *directory, int key_fd, struct ppn_
     if (error)
         return error;
     if (!os_child_ok(&result))
-        error = vm_words_fail(failure, PPN_ERROR_IO, "swtpm",
-                              result.err.size > 0 ? (const char *)result.err.data : result.text);
+        error = vm_output_fail(failure, PPN_ERROR_IO, "swtpm",
+                               result.err.size > 0 ? (const char *)result.err.data : result.text);
     os_child_result_free(&result);
     return error;
 }
@@ -109,7 +109,7 @@ enum ppn_error vm_tpm_create(const char *directory, const struct vm_key *key,
         error = manufacture(directory, key_fd, failure);
     if (key_fd >= 0)
         close(key_fd);
-    return error ? error : copy_state(directory, VM_TPM_STATE, failure);
+    return error ? error : replica_state(directory, VM_TPM_STATE, failure);
 }
 
 /* ---- starting ---- */
@@ -119,9 +119,11 @@ static enum ppn_error check_state(const char *directory, struct ppn_failure *fai
 {
     uint8_t *bytes = NULL;
     size_t size = 0;
-    enum ppn_error error = vm_small_read(directory, VM_SMALL_TPM, &bytes, &size, failure);
+    enum ppn_error error =
+        vm_firmware_state_read(directory, VM_FIRMWARE_STATE_TPM, &bytes, &size, failure);
     bool lost = error == PPN_ERROR_NOT_FOUND || error == PPN_ERROR_CORRUPT;
-    if (lost && !vm_small_read_copy(directory, VM_SMALL_TPM, VM_TPM_LAST, &bytes, &size, NULL))
+    if (lost && !vm_firmware_state_read_copy(directory, VM_FIRMWARE_STATE_TPM, VM_TPM_LAST, &bytes,
+                                             &size, NULL))
         (void)ppn_fail(failure, error,
                        "its TPM state is %s; for the last good one, copy " VM_TPM_LAST
                        " to " VM_TPM_STATE " in its folder",
@@ -247,7 +249,7 @@ bool vm_tpm_alive(const char *directory)
     return alive;
 }
 
-enum ppn_error vm_tpm_keep(const char *directory, struct ppn_failure *failure)
+enum ppn_error vm_tpm_save(const char *directory, struct ppn_failure *failure)
 {
     static const char *const synced[] = {VM_TPM_WORKING, VM_TPM_FOLDER};
     for (size_t i = 0; i < sizeof(synced) / sizeof(synced[0]); i++) {
@@ -257,5 +259,5 @@ enum ppn_error vm_tpm_keep(const char *directory, struct ppn_failure *failure)
         (void)fsync(fd); /* if this fails, the copy below still has the state */
         close(fd);
     }
-    return copy_state(directory, VM_TPM_LAST, failure);
+    return replica_state(directory, VM_TPM_LAST, failure);
 }

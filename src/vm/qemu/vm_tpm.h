@@ -45,4 +45,4 @@ enum ppn_error vm_tpm_start(struct os_loop *loop, const struct os_child_config *
 bool vm_tpm_alive(const char *directory);
 
 /* Syncs the state, and copies it to VM_TPM_LAST if it is complete. Call it in a worker thread. */
-enum ppn_error vm_tpm_keep(const char *directory, struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error vm_tpm_save(const char *directory, struct ppn_failure *failure) PPN_CHECK;

@@ -9,10 +9,10 @@
 #include <unistd.h>
 
 #include "base/swtpm.h"
-#include "base/vm_small.h"
+#include "base/vm_firmware_state.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
-#include "vm/qemu/vm_words.h"
+#include "vm/qemu/vm_output.h"
 #include "vm/secret/vm_handover.h"
 
 /* swtpm's control channel (swtpm_ioctls(3)): commands and answers are numbers of four bytes. */
@@ -78,8 +78,8 @@ static enum ppn_error run(struct talk *talk, const char *folder, const struct vm
     if (error != PPN_OK)
         return error;
     if (!os_child_ok(&result))
-        error = vm_words_fail(failure, PPN_ERROR_IO, "swtpm",
-                              result.err.size > 0 ? (const char *)result.err.data : result.text);
+        error = vm_output_fail(failure, PPN_ERROR_IO, "swtpm",
+                               result.err.size > 0 ? (const char *)result.err.data : result.text);
     os_child_result_free(&result);
     return error;
 }

@@ -7,7 +7,7 @@
 
 #include "base/error.h"
 #include "base/slice.h"
-#include "base/vm_small.h"
+#include "base/vm_firmware_state.h"
 
 /* Code and variables together fill one flash chip, whose layout is built into the code. */
 enum { VM_UEFI_FLASH_BYTES = 4 * 1024 * 1024 };

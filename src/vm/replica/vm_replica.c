@@ -14,7 +14,7 @@
 #include "vm/replica/vm_replica_internal.h"
 #include "vm/replica/vm_replica_shred.h"
 
-enum { FIRST_CARE_MS = 100 };
+enum { FIRST_MAINTENANCE_MS = 100 };
 
 const char *vm_replica_state_name(enum vm_replica_state state)
 {
@@ -89,10 +89,10 @@ void vm_replica_path(const struct vm_replica *replica, enum vm_replica_file file
 static void end_script(struct vm_replica *replica)
 {
     vm_script_cancel(&replica->script);
-    vm_sums_cancel(replica->sums);
+    vm_checksums_cancel(replica->checksums);
     vm_replica_forget_arrival(replica);
     free(replica->received);
-    replica->sums = NULL;
+    replica->checksums = NULL;
     replica->received = NULL;
     replica->blame = VM_BLAME_NOTHING;
     replica->serving = replica->fresh_journal = replica->surveying = replica->base_differs = false;
@@ -141,16 +141,16 @@ static void on_done(void *context, const struct ppn_failure *failure)
     struct vm_replica *replica = context;
     const struct vm_replicas_config *config = &replica->replicas->config;
     struct vm_replica_request request = {0};
-    bool cared = !replica->serving, damaged = replica->facts.damage[0] != 0;
+    bool maintained = !replica->serving, damaged = replica->facts.damage[0] != 0;
     bool changed = damaged != replica->told_damaged;
     replica->told_damaged = damaged;
-    if (!cared) {
+    if (!maintained) {
         request = replica->requests[0];
         drop_request(replica, 0);
     }
     end_script(replica);
     withdraw_arrival(replica, failure && request.steps == vm_replica_promoting);
-    if (cared && replica->is_vm && replica->request_count == 0)
+    if (maintained && replica->is_vm && replica->request_count == 0)
         changed |= vm_replica_remove(replica, NULL) == PPN_OK;
     serve_next(replica);
     if (request.done)
@@ -165,7 +165,7 @@ static void ask(struct vm_replica *replica, const struct vm_replica_request *req
     replica->requests[replica->request_count++] = *request;
     /* Interrupt a scrub only while a child process reads, so that no finding of it is lost. */
     if (request->urgent && replica->replicas->scrubbing == replica &&
-        (replica->sums || replica->script.img))
+        (replica->checksums || replica->script.img))
         end_script(replica);
     serve_next(replica);
 }
@@ -179,7 +179,7 @@ void vm_replica_apply(struct vm_replica *replica, const struct vm_replica_increm
                                               .context = context});
 }
 
-void vm_replica_offer_sums(struct vm_replica *replica, vm_done_fn *done, void *context)
+void vm_replica_offer_checksums(struct vm_replica *replica, vm_done_fn *done, void *context)
 {
     ask(replica, &(struct vm_replica_request){
                      .steps = vm_replica_offering, .done = done, .context = context});
@@ -232,15 +232,15 @@ enum ppn_error vm_replica_confirm(struct vm_replica *replica,
 }
 
 /* Maintains one replica per tick, so that many replicas do not fill the worker's queue. */
-static void on_care(void *context)
+static void on_maintenance(void *context)
 {
     struct vm_replicas *replicas = context;
     if (replicas->count == 0)
         return;
-    struct vm_replica *replica = replicas->all[replicas->next_care++ % replicas->count];
-    os_timer_after(&replicas->care, ppn_ms(VM_REPLICA_LOOK_S * 1000 / replicas->count));
+    struct vm_replica *replica = replicas->all[replicas->next_maintained++ % replicas->count];
+    os_timer_after(&replicas->maintenance, ppn_ms(VM_REPLICA_LOOK_S * 1000 / replicas->count));
     if (!replica->script.active && !replica->removed && replica->known == VM_REPLICA_GOOD)
-        begin(replica, vm_replica_caring);
+        begin(replica, vm_replica_maintaining);
 }
 
 /* ---- adding and removing ---- */
@@ -255,8 +255,8 @@ static struct vm_replica *add(struct vm_replicas *replicas, const struct ppn_req
     vm_move_directory(replicas->root, id, directory);
     vm_script_init(&replica->script, replicas->config.host, id, directory, replica);
     replicas->all[replicas->count++] = replica;
-    if (!os_timer_armed(&replicas->care))
-        os_timer_after(&replicas->care, ppn_ms(FIRST_CARE_MS));
+    if (!os_timer_armed(&replicas->maintenance))
+        os_timer_after(&replicas->maintenance, ppn_ms(FIRST_MAINTENANCE_MS));
     return replica;
 }
 
@@ -485,7 +485,7 @@ enum ppn_error vm_replicas_open(const struct vm_replicas_config *config, struct 
     (void)snprintf(replicas->root, sizeof(replicas->root), "%.*s/replicas",
                    (int)(strrchr(incoming, '/') - incoming), incoming);
     replicas->config = *config;
-    os_timer_init(&replicas->care, host->loop, on_care, replicas);
+    os_timer_init(&replicas->maintenance, host->loop, on_maintenance, replicas);
     os_timer_init(&replicas->sweep, host->loop, on_sweep, replicas);
     enum ppn_error error = os_file_exists(replicas->root)
                                ? os_directory_each(replicas->root, restore_one, replicas, failure)
@@ -516,7 +516,7 @@ void vm_replicas_close(struct vm_replicas *replicas)
         free_at(replicas, replicas->count - 1);
     }
     vm_shred_close(replicas);
-    os_timer_stop(&replicas->care);
+    os_timer_stop(&replicas->maintenance);
     os_timer_stop(&replicas->sweep);
     replicas->config.host->replicas = NULL;
     free(replicas);

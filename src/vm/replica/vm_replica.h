@@ -39,7 +39,7 @@
 enum {
     VM_REPLICAS_MAX = 512,
     VM_REPLICA_STEPS_MAX = 8,
-    VM_REPLICA_BLOCK_BITS = 16, /* of the table of checksums (vm_sums.h) */
+    VM_REPLICA_BLOCK_BITS = 16, /* of the table of checksums (vm_checksums.h) */
     VM_REPLICA_TIME_WRITE_S = 900,
     VM_REPLICA_LOOK_S = 10,             /* between checks of the files' sizes and times */
     VM_REPLICA_SCRUB_S = 7 * 24 * 3600, /* a scrub compares all checksums this often */
@@ -134,19 +134,19 @@ void vm_replicas_detach(struct vm_replicas *replicas, const void *context);
 enum vm_replica_file {
     VM_REPLICA_INCREMENT, /* the caller writes and syncs these two; `apply` consumes them */
     VM_REPLICA_PACK,
-    VM_REPLICA_SUMS /* readable after `offer_checksums`, until the next `apply` */
+    VM_REPLICA_CHECKSUMS /* readable after `offer_checksums`, until the next `apply` */
 };
 void vm_replica_path(const struct vm_replica *replica, enum vm_replica_file file,
                      char path[static VM_PATH_MAX + 1]);
 
-enum vm_increment_kind {
-    VM_INCREMENT_FULL,    /* everything above the base image; it replaces the replica */
-    VM_INCREMENT_CHANGES, /* since the point `from` */
-    VM_INCREMENT_RESYNC   /* what differs from the checksums offered at `from` */
+enum vm_replica_apply_kind {
+    VM_REPLICA_APPLY_FULL,    /* everything above the base image; it replaces the replica */
+    VM_REPLICA_APPLY_CHANGES, /* since the point `from` */
+    VM_REPLICA_APPLY_RESYNC   /* what differs from the checksums offered at `from` */
 };
 
 struct vm_replica_increment {
-    enum vm_increment_kind kind;
+    enum vm_replica_apply_kind kind;
     struct ppn_request_id from;
     struct vm_replica_origin origin; /* of the replica once this is applied */
     bool has_disk; /* a qcow2 file of the disk's size; a backing file that it names is ignored */
@@ -169,7 +169,7 @@ enum ppn_error vm_replica_confirm(struct vm_replica *replica,
 /* Makes the table of checksums describe what the disk really holds, for a resync from the point in
  * the status afterwards. That is quick unless the replica is damaged; then the old checksums are
  * lost, so call it only while the source lives. NOT_FOUND: a FULL increment is needed. */
-void vm_replica_offer_sums(struct vm_replica *replica, vm_done_fn *done, void *context);
+void vm_replica_offer_checksums(struct vm_replica *replica, vm_done_fn *done, void *context);
 
 /* ---- starting a VM from its replica ---- */
 

@@ -21,7 +21,7 @@ static const struct vm_replica_increment *increment_of(const struct vm_script *s
 
 static bool is_full(const struct vm_script *script)
 {
-    return increment_of(script)->kind == VM_INCREMENT_FULL;
+    return increment_of(script)->kind == VM_REPLICA_APPLY_FULL;
 }
 
 /* Returns the record that the replica will have after this increment. */
@@ -40,13 +40,14 @@ static const struct ppn_hash *image_of(const struct vm_script *script)
 static const char *misfit(const struct vm_replica *replica,
                           const struct vm_replica_increment *increment)
 {
-    if (increment->kind == VM_INCREMENT_FULL)
+    if (increment->kind == VM_REPLICA_APPLY_FULL)
         return increment->has_disk && increment->has_pack ? NULL : "lacks the disk or the record";
     if (replica->known != VM_REPLICA_GOOD)
         return "needs a copy, and there is none";
     if (!ppn_request_id_equal(&increment->from, &replica->facts.origin.point))
         return "is for another state of the copy";
-    if (replica->facts.damage[0] && (increment->kind != VM_INCREMENT_RESYNC || !replica->offered))
+    if (replica->facts.damage[0] &&
+        (increment->kind != VM_REPLICA_APPLY_RESYNC || !replica->offered))
         return "cannot heal a damaged copy";
     if (!increment->has_pack && (replica->facts.damage[0] || !replica->has_record))
         return "lacks the VM's record";
@@ -77,7 +78,7 @@ static void finish_last(struct vm_script *script)
         return;
     }
     replica->facts.journal = VM_JOURNAL_NONE;
-    replica->facts.sums_given_up = true;
+    replica->facts.checksums_given_up = true;
     replica->unsaved = true;
 }
 
@@ -148,22 +149,22 @@ static void hash_base(struct vm_script *script)
     if (!base_alone(script, &chain))
         return;
     chain.layers[0].format = IMAGE_RAW;
-    vm_replica_sum(
+    vm_replica_run_checksums(
         script, &chain, NULL, NULL,
-        (struct vm_sums_config){.first_block = UINT64_MAX, .base_hash = *image_of(script)});
+        (struct vm_checksums_config){.first_block = UINT64_MAX, .base_hash = *image_of(script)});
 }
 
-static void open_base_for_sums(struct vm_script *script)
+static void open_base_for_checksums(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
     struct vm_replica_chain chain;
-    replica->base_differs = replica->summed.base_differs;
+    replica->base_differs = replica->hashed.base_differs;
     if (!replica->base_differs) {
         vm_script_return(script);
     } else if (base_alone(script, &chain)) {
         replica->blame = VM_BLAME_IMAGE;
-        vm_replica_sum(script, &chain, NULL, NULL,
-                       (struct vm_sums_config){.first_block = UINT64_MAX});
+        vm_replica_run_checksums(script, &chain, NULL, NULL,
+                                 (struct vm_checksums_config){.first_block = UINT64_MAX});
     }
 }
 
@@ -186,7 +187,7 @@ static void keep_good_state(struct vm_script *script)
 /* Later scrubs trust the base image as a full increment saw it, so its hash is checked here. */
 static void check_base(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {hash_base, open_base_for_sums, open_base_for_qemu,
+    static vm_script_step *const steps[] = {hash_base, open_base_for_checksums, open_base_for_qemu,
                                             keep_good_state, NULL};
     if (is_full(script) && !ppn_hash_is_zero(image_of(script)))
         vm_script_call(script, steps);
@@ -221,27 +222,28 @@ static void sum(struct vm_script *script)
     if (!chain_of(script, &chain))
         return;
     if (is_full(script))
-        vm_replica_sum(script, &chain, NULL, VM_REPLICA_NEXT_LIST, (struct vm_sums_config){0});
+        vm_replica_run_checksums(script, &chain, NULL, VM_REPLICA_NEXT_LIST,
+                                 (struct vm_checksums_config){0});
     else
-        vm_replica_sum(script, &chain, VM_REPLICA_TABLE, VM_REPLICA_NEXT_LIST,
-                       (struct vm_sums_config){.top_only = true});
+        vm_replica_run_checksums(script, &chain, VM_REPLICA_TABLE, VM_REPLICA_NEXT_LIST,
+                                 (struct vm_checksums_config){.top_only = true});
 }
 
-static void judge_sums(struct vm_script *script)
+static void judge_checksums(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
-    const struct vm_sums_result *summed = &replica->summed;
-    if (summed->disk_bytes != replica->received->disk_bytes ||
-        (summed->unreadable > 0 && !replica->base_differs))
+    const struct vm_checksums_result *hashed = &replica->hashed;
+    if (hashed->disk_bytes != replica->received->disk_bytes ||
+        (hashed->unreadable > 0 && !replica->base_differs))
         vm_script_fail(script, PPN_ERROR_INVALID, "a part of it cannot be read");
 }
 
 static void inspect_disk(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {check_base, check_tables, name_base,
-                                            sum,        judge_sums,   NULL};
+    static vm_script_step *const steps[] = {check_base, check_tables,    name_base,
+                                            sum,        judge_checksums, NULL};
     struct vm_replica *replica = script->owner;
-    replica->summed = (struct vm_sums_result){0};
+    replica->hashed = (struct vm_checksums_result){0};
     if (increment_of(script)->has_disk)
         vm_script_call(script, steps);
 }
@@ -260,7 +262,7 @@ static void check_room(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
     const struct os_space *space = &vm_replica_found(script)->space;
-    uint64_t bytes = replica->summed.top_bytes;
+    uint64_t bytes = replica->hashed.top_bytes;
     if (bytes > 0 && bytes + (bytes / SLACK_SHARE) + SLACK_MIN_BYTES >
                          ppn_disk_spare(space->total_bytes, space->free_bytes))
         vm_script_fail(script, PPN_ERROR_NO_SPACE,
@@ -288,7 +290,7 @@ static void open_journal(struct vm_script *script)
     facts->origin = increment_of(script)->origin;
     facts->disk_bytes = replica->received->disk_bytes;
     facts->damage[0] = 0;
-    facts->sums_given_up = facts->promoting = false;
+    facts->checksums_given_up = facts->promoting = false;
     if (increment_of(script)->has_pack) {
         replica->record = replica->received->record;
         replica->has_record = true;
@@ -307,7 +309,7 @@ static void open_journal(struct vm_script *script)
     /* A later resync covers the wrong blocks of the base image with the right ones. */
     if (replica->base_differs) {
         vm_replica_set_damage(replica, "its base image differs from its checksum");
-        facts->sums_given_up = true;
+        facts->checksums_given_up = true;
     }
 }
 

@@ -72,26 +72,26 @@ static void check_files(struct vm_script *script)
 
 /* ---- comparing the data with its checksums ---- */
 
-static void compare(struct vm_script *script, struct vm_sums_config config)
+static void compare(struct vm_script *script, struct vm_checksums_config config)
 {
     struct vm_replica *replica = script->owner;
     struct vm_replica_chain chain;
     replica->blame = VM_BLAME_REPLICA;
     if (vm_replica_chain(script, VM_REPLICA_DISK, NULL, &replica->facts.image_hash, &chain))
-        vm_replica_sum(script, &chain, VM_REPLICA_TABLE, NULL, config);
+        vm_replica_run_checksums(script, &chain, VM_REPLICA_TABLE, NULL, config);
 }
 
 static void judge(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
-    const struct vm_sums_result *summed = &replica->summed;
-    if (summed->disk_bytes != replica->facts.disk_bytes)
+    const struct vm_checksums_result *hashed = &replica->hashed;
+    if (hashed->disk_bytes != replica->facts.disk_bytes)
         vm_script_fail(script, PPN_ERROR_CORRUPT, "its disk has %" PRIu64 " bytes, not %" PRIu64,
-                       summed->disk_bytes, replica->facts.disk_bytes);
-    else if (summed->listed > 0)
+                       hashed->disk_bytes, replica->facts.disk_bytes);
+    else if (hashed->listed > 0)
         vm_script_fail(script, PPN_ERROR_CORRUPT,
                        "its disk or base image differs from its checksums at byte %" PRIu64,
-                       summed->first_block << VM_REPLICA_BLOCK_BITS);
+                       hashed->first_block << VM_REPLICA_BLOCK_BITS);
     else
         replica->blame = VM_BLAME_NOTHING;
 }
@@ -124,7 +124,7 @@ static void need_content(struct vm_script *script)
         (void)vm_replica_may_change(script);
     else if (replica->known == VM_REPLICA_UNREADABLE)
         vm_script_fail(script, PPN_ERROR_CORRUPT, "the copy is damaged: its state cannot be read");
-    else if (replica->facts.sums_given_up)
+    else if (replica->facts.checksums_given_up)
         vm_script_fail(script, PPN_ERROR_CORRUPT, "the copy is damaged: %s", replica->facts.damage);
     else if (replica->is_vm)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the VM was started from this copy");
@@ -136,13 +136,13 @@ static void compare_for_start(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
     bool all = scrubbed_before(replica, VM_REPLICA_OVERDUE_S);
-    compare(script, (struct vm_sums_config){.slice = ppn_ms(all ? 0 : VM_REPLICA_CHECK_MS)});
+    compare(script, (struct vm_checksums_config){.slice = ppn_ms(all ? 0 : VM_REPLICA_CHECK_MS)});
 }
 
 static void pass_check(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
-    if (replica->summed.next_block == 0)
+    if (replica->hashed.next_block == 0)
         all_matched(replica);
     replica->checked_until = ppn_after(os_now(script->host->loop), ppn_seconds(CHECK_LASTS_S));
 }
@@ -170,17 +170,17 @@ static void begin_pass(struct vm_script *script)
 static void compare_slice(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
-    compare(script, (struct vm_sums_config){.first_block = replica->facts.scrub_block,
-                                            .slice = ppn_ms(SCRUB_SLICE_MS),
-                                            .background = true});
+    compare(script, (struct vm_checksums_config){.first_block = replica->facts.scrub_block,
+                                                 .slice = ppn_ms(SCRUB_SLICE_MS),
+                                                 .background = true});
 }
 
 /* A suspect replica is scrubbed without a pause, since a start would have to wait for the rest. */
 static void end_slice(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
-    replica->facts.scrub_block = replica->summed.next_block;
-    if (replica->summed.next_block == 0)
+    replica->facts.scrub_block = replica->hashed.next_block;
+    if (replica->hashed.next_block == 0)
         all_matched(replica);
     else if (replica->facts.scrubbed_unix_ms == 0 && replica->request_count == 0)
         vm_script_back(script, 3);
@@ -193,7 +193,7 @@ static void scrub(struct vm_script *script)
     const struct vm_replica_facts *facts = &replica->facts;
     bool due =
         replica->suspect || (!facts->damage[0] && scrubbed_before(replica, VM_REPLICA_SCRUB_S));
-    if (!due || replica->known != VM_REPLICA_GOOD || facts->sums_given_up ||
+    if (!due || replica->known != VM_REPLICA_GOOD || facts->checksums_given_up ||
         facts->journal != VM_JOURNAL_NONE || vm_replica_is_promoted(replica) ||
         replica->replicas->scrubbing)
         return;
@@ -220,8 +220,8 @@ static void save_time(struct vm_script *script)
     vm_replica_step_save(script);
 }
 
-vm_script_step *const vm_replica_caring[] = {vm_replica_step_look, retry_journal, scrub, save_time,
-                                             NULL};
+vm_script_step *const vm_replica_maintaining[] = {vm_replica_step_look, retry_journal, scrub,
+                                                  save_time, NULL};
 
 /* ---- for a resync ---- */
 
@@ -242,7 +242,7 @@ static void begin_survey(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
     vm_replica_log_step(replica, "survey");
-    replica->blame = VM_BLAME_NO_SUMS;
+    replica->blame = VM_BLAME_NO_CHECKSUMS;
 }
 
 static void sum_all(struct vm_script *script)
@@ -250,14 +250,15 @@ static void sum_all(struct vm_script *script)
     const struct vm_replica *replica = script->owner;
     struct vm_replica_chain chain;
     if (vm_replica_chain(script, VM_REPLICA_DISK, NULL, &replica->facts.image_hash, &chain))
-        vm_replica_sum(script, &chain, NULL, VM_REPLICA_NEXT_LIST, (struct vm_sums_config){0});
+        vm_replica_run_checksums(script, &chain, NULL, VM_REPLICA_NEXT_LIST,
+                                 (struct vm_checksums_config){0});
 }
 
-static void give_up_sums(struct vm_script *script)
+static void give_up_checksums(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
-    replica->facts.sums_given_up = true;
-    replica->facts.disk_bytes = replica->summed.disk_bytes;
+    replica->facts.checksums_given_up = true;
+    replica->facts.disk_bytes = replica->hashed.disk_bytes;
     replica->unsaved = true;
 }
 
@@ -282,7 +283,7 @@ static void survey(struct vm_script *script)
                                             check_tables,
                                             try_open,
                                             sum_all,
-                                            give_up_sums,
+                                            give_up_checksums,
                                             vm_replica_step_save,
                                             write_table,
                                             end_survey,

@@ -29,7 +29,7 @@ static const struct ppn_field rows[] = {
     {FACT(scrubbed_unix_ms, "scrubbed_unix_ms", NUMBER), .flags = STORED, .max = INT64_MAX},
     {FACT(scrub_block, "scrub_block", NUMBER), .flags = STORED, .max = INT64_MAX},
     {FACT(damage, "damage", TEXT), .flags = STORED | PPN_FIELD_EMPTY},
-    {FACT(sums_given_up, "sums_given_up", BOOL), .flags = STORED},
+    {FACT(checksums_given_up, "sums_given_up", BOOL), .flags = STORED},
     {FACT(promoting, "promoting", BOOL), .flags = STORED},
 };
 static const struct ppn_fields fields = {rows, sizeof(rows) / sizeof(rows[0])};

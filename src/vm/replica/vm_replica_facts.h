@@ -26,8 +26,8 @@ struct vm_replica_facts {
     int64_t scrubbed_unix_ms; /* 0: no full scrub since somebody else changed a file */
     uint64_t scrub_block;     /* where the scrub continues */
     char damage[PPN_REASON_MAX + 1]; /* printable ASCII; "": none */
-    bool sums_given_up; /* the table describes the damaged disk, so a match proves nothing */
-    bool promoting;     /* the VM's arrival on this machine was made from this replica */
+    bool checksums_given_up; /* the table describes the damaged disk, so a match proves nothing */
+    bool promoting;          /* the VM's arrival on this machine was made from this replica */
 };
 
 /* Returns the text of state.json, which the caller frees, or NULL if memory is short. */

@@ -12,7 +12,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "vm/increment/vm_sums.h"
+#include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica_pack.h"
 #include "vm/replica/vm_replica_shred.h"
 
@@ -249,15 +249,15 @@ enum ppn_error vm_replica_work_sync(struct vm_work *work)
     return error ? error : vm_replica_work_look(work);
 }
 
-static enum ppn_error merge_sums(struct vm_work *work, bool anew)
+static enum ppn_error merge_checksums(struct vm_work *work, bool anew)
 {
     struct path table = own(work, VM_REPLICA_TABLE), list = own(work, VM_REPLICA_NEXT_LIST);
-    struct vm_sums_merging merging = {.table = table.text,
-                                      .list = list.text,
-                                      .block_bits = VM_REPLICA_BLOCK_BITS,
-                                      .disk_bytes = job_of(work)->facts.disk_bytes,
-                                      .anew = anew};
-    return vm_sums_merge(&merging, &work->failure);
+    struct vm_checksums_merging merging = {.table = table.text,
+                                           .list = list.text,
+                                           .block_bits = VM_REPLICA_BLOCK_BITS,
+                                           .disk_bytes = job_of(work)->facts.disk_bytes,
+                                           .anew = anew};
+    return vm_checksums_merge(&merging, &work->failure);
 }
 
 static bool is_encrypted(struct vm_work *work, const char *pack)
@@ -305,7 +305,7 @@ enum ppn_error vm_replica_work_finish(struct vm_work *work)
     if (!error && journal != VM_JOURNAL_PACK)
         error = sync_file(work, VM_REPLICA_DISK);
     if (!error && journal != VM_JOURNAL_PACK)
-        error = merge_sums(work, journal == VM_JOURNAL_REPLACE);
+        error = merge_checksums(work, journal == VM_JOURNAL_REPLACE);
     if (!error && has_pack)
         error = move(work, VM_REPLICA_NEXT_PACK, VM_REPLICA_OWN_PACK);
     if (!error)
@@ -327,7 +327,7 @@ enum ppn_error vm_replica_work_tidy(struct vm_work *work)
 
 enum ppn_error vm_replica_work_new_table(struct vm_work *work)
 {
-    enum ppn_error error = merge_sums(work, true);
+    enum ppn_error error = merge_checksums(work, true);
     return error ? error : vm_replica_work_look(work);
 }
 
@@ -350,9 +350,9 @@ enum ppn_error vm_replica_work_share(struct vm_work *work)
         error = check_pack_hash(work);
     if (!error && !is_same_file(disk.text, shared.text) && link(disk.text, shared.text) != 0)
         error = fail_file(work, shared.text);
-    for (enum vm_small small = 0; !error && small < VM_SMALLS; small++)
+    for (enum vm_firmware_state small = 0; !error && small < VM_FIRMWARE_STATES; small++)
         if (pack.smalls[small].size > 0)
-            error = give(work, vm_small_kind(small)->name, pack.smalls[small]);
+            error = give(work, vm_firmware_state_kind(small)->name, pack.smalls[small]);
     if (!error)
         error = give(work, "seed.img", pack.seed);
     free(bytes);

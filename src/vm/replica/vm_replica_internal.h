@@ -4,7 +4,7 @@
 /* Private to src/vm/replica. vm_replica.c has the table and the request queues, and the other files
  * have the steps. `facts` changes in memory first, and vm_replica_step_save stores it. */
 
-#include "vm/increment/vm_sums.h"
+#include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica_files.h"
 
 /* What a caller has asked for. */
@@ -21,9 +21,9 @@ struct vm_replica_request {
 enum vm_blame {
     VM_BLAME_NOTHING,
     VM_BLAME_INCREMENT,
-    VM_BLAME_IMAGE,   /* the increment's base image differs from its hash */
-    VM_BLAME_REPLICA, /* the replica is damaged */
-    VM_BLAME_NO_SUMS  /* the replica is too damaged for a resync */
+    VM_BLAME_IMAGE,       /* the increment's base image differs from its hash */
+    VM_BLAME_REPLICA,     /* the replica is damaged */
+    VM_BLAME_NO_CHECKSUMS /* the replica is too damaged for a resync */
 };
 
 struct vm_replica {
@@ -58,16 +58,16 @@ struct vm_replica {
     bool fresh_journal; /* this script wrote the journal, so no crash or failure has followed it */
     bool surveying;     /* the script computes the checksums that a damaged disk really has */
     bool base_differs;  /* the base image does not match its hash */
-    struct vm_sums *sums;
-    struct vm_sums_result summed;
+    struct vm_checksums *checksums;
+    struct vm_checksums_result hashed;
     struct vm_replica_job *received;
 };
 
 struct vm_replicas {
     struct vm_replicas_config config;
     char root[VM_PATH_MAX + 1];
-    struct os_timer care, sweep;
-    uint32_t count, next_care;
+    struct os_timer maintenance, sweep;
+    uint32_t count, next_maintained;
     struct vm_replica *all[VM_REPLICAS_MAX];
     const struct vm_replica *scrubbing; /* only one replica is scrubbed at a time */
     struct vm_shredding *shredding;
@@ -105,9 +105,10 @@ struct vm_replica_chain {
 /* `lower` may be NULL, and the hash zero. False: the image is missing, and the script has failed. */
 bool vm_replica_chain(struct vm_script *script, const char *top, const char *lower,
                       const struct ppn_hash *image, struct vm_replica_chain *chain);
-/* Runs ppn-sums. `table` and `list` name files in the folder or are NULL. It fills `summed`. */
-void vm_replica_sum(struct vm_script *script, const struct vm_replica_chain *chain,
-                    const char *table, const char *list, struct vm_sums_config config);
+/* Runs ppn-sums. `table` and `list` name files in the folder or are NULL. It fills `hashed`. */
+void vm_replica_run_checksums(struct vm_script *script, const struct vm_replica_chain *chain,
+                              const char *table, const char *list,
+                              struct vm_checksums_config config);
 /* Runs qemu-img on one file of the folder. */
 void vm_replica_img(struct vm_script *script, const char *name, const char *const *arguments);
 /* Runs `qemu-img check` on the top layer. */
@@ -129,7 +130,7 @@ extern vm_script_step *const vm_replica_undo[];
 
 extern vm_script_step *const vm_replica_applying[];
 extern vm_script_step *const vm_replica_offering[], *const vm_replica_checking[],
-                                                        *const vm_replica_caring[];
+                                                        *const vm_replica_maintaining[];
 extern vm_script_step *const vm_replica_promoting[];
 /* Cancels a pending callback from the arrival. */
 void vm_replica_forget_arrival(struct vm_replica *replica);

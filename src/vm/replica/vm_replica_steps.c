@@ -187,21 +187,22 @@ bool vm_replica_chain(struct vm_script *script, const char *top, const char *low
     return true;
 }
 
-static void on_summed(void *context, const struct vm_sums_result *result,
+static void on_hashed(void *context, const struct vm_checksums_result *result,
                       const struct ppn_failure *failure)
 {
     struct vm_replica *replica = context;
-    replica->sums = NULL;
+    replica->checksums = NULL;
     if (failure) {
         vm_script_fail(&replica->script, failure->code, "%s", failure->text);
         return;
     }
-    replica->summed = *result;
+    replica->hashed = *result;
     vm_script_sleep(&replica->script, ppn_ms(0));
 }
 
-void vm_replica_sum(struct vm_script *script, const struct vm_replica_chain *chain,
-                    const char *table, const char *list, struct vm_sums_config config)
+void vm_replica_run_checksums(struct vm_script *script, const struct vm_replica_chain *chain,
+                              const char *table, const char *list,
+                              struct vm_checksums_config config)
 {
     struct vm_replica *replica = script->owner;
     struct ppn_failure failure = {0};
@@ -216,9 +217,9 @@ void vm_replica_sum(struct vm_script *script, const struct vm_replica_chain *cha
     config.block_bits = VM_REPLICA_BLOCK_BITS;
     config.table = table ? table_path : NULL;
     config.list = list ? list_path : NULL;
-    config.done = on_summed;
+    config.done = on_hashed;
     config.context = replica;
-    if (vm_sums_run(&config, &replica->sums, &failure))
+    if (vm_checksums_run(&config, &replica->checksums, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
     else
         script->waiting = true;
@@ -270,7 +271,7 @@ static void shrink(struct vm_script *script)
 static void begin_journal(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
-    replica->blame = replica->surveying ? VM_BLAME_NO_SUMS : VM_BLAME_REPLICA;
+    replica->blame = replica->surveying ? VM_BLAME_NO_CHECKSUMS : VM_BLAME_REPLICA;
     vm_replica_log_step(replica, "commit");
 }
 
@@ -341,7 +342,7 @@ void vm_replica_set_damage(struct vm_replica *replica, const char *text)
     replica->unsaved = true;
 }
 
-static bool is_passing(enum ppn_error error)
+static bool is_transient(enum ppn_error error)
 {
     return error == PPN_ERROR_NO_SPACE || error == PPN_ERROR_NO_MEMORY || error == PPN_ERROR_BUSY ||
            error == PPN_ERROR_TIMEOUT || error == PPN_ERROR_READ_ONLY;
@@ -352,10 +353,10 @@ static void blame(struct vm_script *script)
     struct vm_replica *replica = script->owner;
     struct ppn_failure cause = script->failure, *failure = &script->failure;
     replica->fresh_journal = false;
-    if (replica->facts.journal != VM_JOURNAL_NONE && is_passing(cause.code))
+    if (replica->facts.journal != VM_JOURNAL_NONE && is_transient(cause.code))
         (void)snprintf(replica->holdup, sizeof(replica->holdup), "the last increment waits: %.200s",
                        cause.text);
-    if (is_passing(cause.code) || replica->blame == VM_BLAME_NOTHING)
+    if (is_transient(cause.code) || replica->blame == VM_BLAME_NOTHING)
         return;
     if (replica->blame == VM_BLAME_IMAGE) {
         const struct vm_replicas_config *config = &replica->replicas->config;
@@ -375,9 +376,9 @@ static void blame(struct vm_script *script)
     }
     replica->retry_at = ppn_after(os_now(script->host->loop), ppn_seconds(DAMAGED_JOURNAL_RETRY_S));
     vm_replica_set_damage(replica, cause.text);
-    (void)ppn_fail(failure,
-                   replica->blame == VM_BLAME_NO_SUMS ? PPN_ERROR_NOT_FOUND : PPN_ERROR_CORRUPT,
-                   "the copy is damaged: %s", cause.text);
+    (void)ppn_fail(
+        failure, replica->blame == VM_BLAME_NO_CHECKSUMS ? PPN_ERROR_NOT_FOUND : PPN_ERROR_CORRUPT,
+        "the copy is damaged: %s", cause.text);
 }
 
 vm_script_step *const vm_replica_undo[] = {blame, vm_replica_step_save, vm_replica_step_tidy, NULL};

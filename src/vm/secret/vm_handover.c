@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "os/os_file.h"
-#include "vm/secret/vm_sealed.h"
+#include "vm/secret/vm_seed_crypt.h"
 
 static enum ppn_error failed(const char *what, struct ppn_failure *failure)
 {
@@ -61,7 +61,7 @@ enum ppn_error vm_handover_seed(const char *directory, const struct vm_key *key,
     uint8_t *clear = malloc(VM_SEED_CLEAR_BYTES);
     if (clear == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    enum ppn_error error = vm_seed_open_file(directory, key, clear, &size, failure);
+    enum ppn_error error = vm_seed_decrypt_file(directory, key, clear, &size, failure);
     if (error == PPN_OK)
         error = into_memory(ppn_slice(clear, size), fd, failure);
     sodium_memzero(clear, VM_SEED_CLEAR_BYTES);

@@ -37,15 +37,15 @@ bool machine_guest_runs(const struct world *world, const struct machine *machine
 
 static const struct lease_row *loaded(const struct sim_row *row)
 {
-    return row->stored.term.id != 0 ? &row->stored : NULL;
+    return row->stored.lease.id != 0 ? &row->stored : NULL;
 }
 
 static void open_keeper(struct world *world, struct machine *machine, int owner)
 {
     struct ppn_node_id self = machine_id(machine->index);
     machine->keeps[owner] = true;
-    lease_keeper_init(&machine->keepers[owner], &self, loaded(&machine->kept_rows[owner]),
-                      random64(world), machine->now);
+    lease_voter_init(&machine->keepers[owner], &self, loaded(&machine->kept_rows[owner]),
+                     random64(world), machine->now);
 }
 
 void machine_start(struct world *world, struct machine *machine)
@@ -107,37 +107,37 @@ static void finish_write(const struct world *world, const struct machine *machin
     lease_stored(disk, machine->now, !machine->full);
 }
 
-static enum lease_later later(const struct machine *machine, const struct lease_term *term)
+static enum lease_later later(const struct machine *machine, const struct lease *lease)
 {
-    if (term->id == 0 || machine->known.epoch <= term->epoch)
+    if (lease->id == 0 || machine->known.epoch <= lease->epoch)
         return LEASE_NO_LATER;
     return machine->stored.epoch == machine->known.epoch ? LEASE_LATER_STORED : LEASE_LATER_KNOWN;
 }
 
 /* ---- as a keeper ---- */
 
-static struct lease_keeper_facts keeper_facts(const struct machine *machine, int owner,
-                                              const struct lease_term *term)
+static struct lease_voter_facts keeper_facts(const struct machine *machine, int owner,
+                                             const struct lease *lease)
 {
-    bool holds = term->holder.bytes[0] == machine->index + 1;
-    bool has_copy = machine->replica.epoch == term->epoch && machine->replica.node == owner;
-    return (struct lease_keeper_facts){.willing = !machine->leaving && (!holds || has_copy),
-                                       .later = later(machine, term)};
+    bool holds = lease->holder.bytes[0] == machine->index + 1;
+    bool has_copy = machine->replica.epoch == lease->epoch && machine->replica.node == owner;
+    return (struct lease_voter_facts){.willing = !machine->leaving && (!holds || has_copy),
+                                      .later = later(machine, lease)};
 }
 
 static void keep(struct world *world, struct machine *machine, int owner)
 {
-    struct lease_keeper *keeper = &machine->keepers[owner];
+    struct lease_voter *keeper = &machine->keepers[owner];
     struct lease_updates updates;
     finish_write(world, machine, &machine->kept_rows[owner], &keeper->disk);
-    struct lease_keeper_facts facts = keeper_facts(machine, owner, &keeper->row.term);
-    lease_keeper_step(keeper, machine->now, &facts, &updates);
+    struct lease_voter_facts facts = keeper_facts(machine, owner, &keeper->row.lease);
+    lease_voter_step(keeper, machine->now, &facts, &updates);
     carry(world, machine, &machine->kept_rows[owner], &keeper->row, &updates);
     if (machine->leaving) {
-        lease_keeper_leave(keeper, &updates);
+        lease_voter_leave(keeper, &updates);
         world_send(world, machine->index, &updates);
     }
-    machine->keeps[owner] = !lease_keeper_idle(keeper, machine->now);
+    machine->keeps[owner] = !lease_voter_idle(keeper, machine->now);
 }
 
 static void finish_takeover(struct world *world, struct machine *machine)
@@ -145,7 +145,7 @@ static void finish_takeover(struct world *world, struct machine *machine)
     machine->take_at = 0;
     if (machine->full || machine->known.epoch > machine->replica.epoch ||
         (!world->calm && world_below(world, 5) == 0)) {
-        lease_keeper_failed(&machine->keepers[machine->take_from], machine->now);
+        lease_voter_failed(&machine->keepers[machine->take_from], machine->now);
         return;
     }
     machine->disk_epoch = machine->replica.epoch + 1;
@@ -161,7 +161,7 @@ void machine_hear(struct world *world, struct machine *machine, int from,
 {
     struct ppn_node_id sender = machine_id(from);
     struct lease_updates updates;
-    int owner = message->term.owner.bytes[0] - 1;
+    int owner = message->lease.owner.bytes[0] - 1;
     if (owner == machine->index) {
         lease_owner_hear(&machine->owner, machine->now, &sender, message, &updates);
         world_send(world, machine->index, &updates);
@@ -169,8 +169,8 @@ void machine_hear(struct world *world, struct machine *machine, int from,
     }
     if (!machine->keeps[owner])
         open_keeper(world, machine, owner);
-    struct lease_keeper_facts facts = keeper_facts(machine, owner, &message->term);
-    lease_keeper_hear(&machine->keepers[owner], machine->now, &sender, message, &facts, &updates);
+    struct lease_voter_facts facts = keeper_facts(machine, owner, &message->lease);
+    lease_voter_hear(&machine->keepers[owner], machine->now, &sender, message, &facts, &updates);
     world_send(world, machine->index, &updates);
     if (updates.take) {
         machine->take_at =
@@ -199,20 +199,20 @@ static void feed_copy(struct world *world, struct machine *machine)
     machine->holder = other;
 }
 
-static struct lease_term wanted_term(struct world *world, const struct machine *machine)
+static struct lease wanted_term(struct world *world, const struct machine *machine)
 {
     int witness = (int)world_below(world, MACHINES);
     if (!machine->guest || world->stopped || machine->leaving || machine->holder < 0 ||
         (machine->move_to >= 0 && mutant != NO_MOVE_UNDER_TERM))
-        return (struct lease_term){0};
+        return (struct lease){0};
     if (machine->owner.state == LEASE_FREE &&
         (witness == machine->holder || !is_seen(world, machine, witness)))
-        return (struct lease_term){0};
-    return (struct lease_term){.epoch = machine->disk_epoch,
-                               .id = random64(world),
-                               .owner = machine_id(machine->index),
-                               .holder = machine_id(machine->holder),
-                               .witness = machine_id(witness)};
+        return (struct lease){0};
+    return (struct lease){.epoch = machine->disk_epoch,
+                          .id = random64(world),
+                          .owner = machine_id(machine->index),
+                          .holder = machine_id(machine->holder),
+                          .witness = machine_id(witness)};
 }
 
 static void give_away(struct world *world, struct machine *machine)
@@ -231,7 +231,7 @@ static void give_away(struct world *world, struct machine *machine)
 static void look_after_guest(struct world *world, struct machine *machine)
 {
     const struct lease_owner *owner = &machine->owner;
-    bool bound = lease_owner_bound(owner) && owner->row.term.epoch >= machine->disk_epoch;
+    bool bound = lease_owner_bound(owner) && owner->row.lease.epoch >= machine->disk_epoch;
     if (!machine_has_vm(machine) || world->stopped)
         machine->guest = machine->fence = false;
     if (!bound) {
@@ -260,7 +260,7 @@ static void own(struct world *world, struct machine *machine)
         !machine_has_vm(machine))
         return;
     struct lease_owner_facts facts = {.fenced = machine->fence,
-                                      .later = later(machine, &owner->row.term)};
+                                      .later = later(machine, &owner->row.lease)};
     if (machine_has_vm(machine))
         facts.wanted = wanted_term(world, machine);
     lease_owner_step(owner, machine->now, &facts, &updates);
@@ -285,7 +285,7 @@ static bool has_terms(const struct machine *machine)
 {
     bool any = lease_owner_bound(&machine->owner);
     for (int owner = 0; owner < MACHINES; owner++)
-        any |= machine->keeps[owner] && (machine->keepers[owner].row.term.id != 0 ||
+        any |= machine->keeps[owner] && (machine->keepers[owner].row.lease.id != 0 ||
                                          !lease_written(&machine->keepers[owner].disk));
     return any;
 }

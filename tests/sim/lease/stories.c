@@ -10,12 +10,12 @@ enum { RUN = 7, TICKET = 100 };
 
 static const char *broken;
 static struct ppn_instant now;
-static struct lease_term term;
+static struct lease lease;
 static struct lease_updates updates;
 static struct lease_owner owner;
 static struct lease_owner_facts owner_facts;
-static struct lease_keeper keeper;
-static struct lease_keeper_facts keeper_facts;
+static struct lease_voter keeper;
+static struct lease_voter_facts keeper_facts;
 
 static void expect(bool holds, const char *text)
 {
@@ -36,13 +36,13 @@ static bool sent(enum lease_kind kind)
 static void begin(void)
 {
     now = (struct ppn_instant){ppn_seconds(100).ns};
-    term = (struct lease_term){.epoch = 1,
-                               .id = 1,
-                               .owner = machine_id(OWNER),
-                               .holder = machine_id(HOLDER),
-                               .witness = machine_id(WITNESS)};
-    owner_facts = (struct lease_owner_facts){.wanted = term, .fenced = true};
-    keeper_facts = (struct lease_keeper_facts){.willing = true};
+    lease = (struct lease){.epoch = 1,
+                           .id = 1,
+                           .owner = machine_id(OWNER),
+                           .holder = machine_id(HOLDER),
+                           .witness = machine_id(WITNESS)};
+    owner_facts = (struct lease_owner_facts){.wanted = lease, .fenced = true};
+    keeper_facts = (struct lease_voter_facts){.willing = true};
 }
 
 /* ---- a keeper ---- */
@@ -50,13 +50,13 @@ static void begin(void)
 static void tell_keeper(int from, enum lease_kind kind, uint64_t ticket)
 {
     struct ppn_node_id sender = machine_id(from);
-    struct lease_message message = {.kind = kind, .term = term, .ticket = ticket};
-    lease_keeper_hear(&keeper, now, &sender, &message, &keeper_facts, &updates);
+    struct lease_message message = {.kind = kind, .lease = lease, .ticket = ticket};
+    lease_voter_hear(&keeper, now, &sender, &message, &keeper_facts, &updates);
 }
 
 static void step_keeper(void)
 {
-    lease_keeper_step(&keeper, now, &keeper_facts, &updates);
+    lease_voter_step(&keeper, now, &keeper_facts, &updates);
 }
 
 static void let_keeper_write(void)
@@ -71,7 +71,7 @@ static void let_keeper_write(void)
 static void new_keeper(int index, const struct lease_row *stored)
 {
     struct ppn_node_id self = machine_id(index);
-    lease_keeper_init(&keeper, &self, stored, TICKET, now);
+    lease_voter_init(&keeper, &self, stored, TICKET, now);
 }
 
 static void armed_keeper(int index)
@@ -138,7 +138,7 @@ static void a_witness_takes_its_time(void)
     expect(!claim_for(HOLDER, 5), "after an outage the first claim wins");
 
     begin();
-    new_keeper(WITNESS, &(struct lease_row){.term = term});
+    new_keeper(WITNESS, &(struct lease_row){.lease = lease});
     expect(!claim_for(HOLDER, 120), "after a power cut the owner has no time to boot");
     expect(claim_for(HOLDER, LEASE_GRACE_S), "a witness that restarted never votes");
 }
@@ -147,10 +147,10 @@ static void a_vote_stays(void)
 {
     armed_keeper(WITNESS);
     (void)claim_for(HOLDER, 30);
-    term.id++;
+    lease.id++;
     tell_keeper(OWNER, LEASE_FORGET, 0);
     expect(!claim_for(HOLDER, 30), "a vote counts for another term");
-    term.id--;
+    lease.id--;
     wait_s(2 * (int64_t)LEASE_ABANDON_S);
     let_keeper_write();
     keeper_facts.later = LEASE_LATER_KNOWN;
@@ -159,14 +159,14 @@ static void a_vote_stays(void)
     keeper_facts.later = LEASE_LATER_STORED;
     let_keeper_write();
     tell_keeper(OWNER, LEASE_RETIRE, 0);
-    expect(keeper.row.term.id == 0 && sent(LEASE_REFUSED), "an old owner is set free");
+    expect(keeper.row.lease.id == 0 && sent(LEASE_REFUSED), "an old owner is set free");
 }
 
 static void strangers_count_for_nothing(void)
 {
     armed_keeper(WITNESS);
     tell_keeper(STRANGER, LEASE_RETIRE, 0);
-    expect(!claim_for(STRANGER, 30) && keeper.row.term.id != 0, "a witness obeys a stranger");
+    expect(!claim_for(STRANGER, 30) && keeper.row.lease.id != 0, "a witness obeys a stranger");
     armed_keeper(HOLDER);
     wait_s(30);
     tell_keeper(STRANGER, LEASE_VOTE, 0);
@@ -180,10 +180,10 @@ static void a_witness_lies(void)
     tell_keeper(WITNESS, LEASE_VOTE, 0);
     expect(!updates.take, "a vote alone takes the VM");
     wait_s(2);
-    term.id++;
+    lease.id++;
     tell_keeper(WITNESS, LEASE_VOTE, 0);
     expect(!updates.take, "the vote of another term takes the VM");
-    term.id--;
+    lease.id--;
     keeper_facts.willing = false;
     tell_keeper(WITNESS, LEASE_VOTE, 0);
     expect(!updates.take, "a holder that is not able takes the VM");
@@ -204,7 +204,7 @@ static void step_owner(void)
 static void answer(int from, enum lease_kind kind, uint64_t run, struct ppn_instant asked)
 {
     struct ppn_node_id sender = machine_id(from);
-    struct lease_message message = {kind, term, run, asked, TICKET, true};
+    struct lease_message message = {kind, lease, run, asked, TICKET, true};
     lease_owner_hear(&owner, now, &sender, &message, &updates);
     step_owner();
 }
@@ -250,7 +250,7 @@ static void false_promises(void)
     answer(HOLDER, LEASE_UNKNOWN, RUN, now);
     expect(owner.until.ns == until.ns, "something else than a fresh promise renews the lease");
     expect(!lease_owner_in_force(&owner), "a keeper that has lost the term still counts");
-    term.id++;
+    lease.id++;
     answer(HOLDER, LEASE_ENDED, RUN, now);
     expect(lease_owner_bound(&owner), "the end of another term frees the guest");
 }

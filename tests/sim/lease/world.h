@@ -16,8 +16,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "failover/core/keeper.h"
 #include "failover/core/owner.h"
+#include "failover/core/voter.h"
 
 enum { MACHINES = 4, TICK_MS = 200, TICKS_PER_S = 1000 / TICK_MS, PACKETS_MAX = 2048, SLOTS = 256 };
 
@@ -47,7 +47,7 @@ struct machine {
 
     /* In its daemon. */
     struct lease_owner owner;
-    struct lease_keeper keepers[MACHINES];
+    struct lease_voter keepers[MACHINES];
     bool keeps[MACHINES];
     struct record known;
     int holder;  /* of its VM's copy; -1: none */

@@ -53,7 +53,7 @@ static bool is_admitted(struct world *world, struct machine *machine, const stru
                                   .listed = knows_list && machine->known_owner == message->from,
                                   .listed_elsewhere =
                                       knows_list && machine->known_owner != message->from,
-                                  .copy_epoch = copy->exists ? copy->epoch : 0,
+                                  .replica_epoch = copy->exists ? copy->epoch : 0,
                                   .is_source = copy->exists && copy->source == message->from};
     enum replica_right right = replica_judge(&claim);
     struct replica_state state = {.answer = REPLICA_REFUSED, .round = message->order.round};
@@ -144,7 +144,7 @@ static void drop(struct world *world, struct machine *machine)
 static enum ppn_error work(struct world *world, struct machine *machine)
 {
     switch ((int)machine->holder.work) {
-    case REPLICA_HOLDER_SUM:
+    case REPLICA_HOLDER_HASH:
         machine->table = machine->copy.disk;
         machine->offers_table = true;
         return !machine->copy.whole && chance(world, 30) ? PPN_ERROR_NOT_FOUND : PPN_OK;

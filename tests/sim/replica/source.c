@@ -20,10 +20,10 @@ void source_start(struct world *world, struct machine *machine)
     source->data_ms = row->data_ms;
     for (int i = 0; i < MACHINES; i++) {
         struct ppn_node_id id = id_of(i);
-        if ((row->places >> i & 1) == 0)
+        if ((row->peers >> i & 1) == 0)
             continue;
-        replica_source_place(source, &id, true)->used = true;
-        replica_source_place(source, &id, true)->whole = i == row->good;
+        replica_source_peer(source, &id, true)->used = true;
+        replica_source_peer(source, &id, true)->whole = i == row->good;
     }
 }
 
@@ -35,9 +35,9 @@ static void save(struct world *world, struct machine *machine)
                                     .holder = machine_of(&source->holder),
                                     .good = machine_of(&source->good),
                                     .data_ms = source->data_ms};
-    for (uint32_t i = 0; i < source->place_count; i++)
-        if (source->places[i].used)
-            machine->writing.places |= 1u << machine_of(&source->places[i].node);
+    for (uint32_t i = 0; i < source->peer_count; i++)
+        if (source->peers[i].used)
+            machine->writing.peers |= 1u << machine_of(&source->peers[i].node);
     machine->save_ms = world->now_ms + within(world, chance(world, 20) ? 20000 : 300);
 }
 
@@ -58,7 +58,7 @@ static void take(struct world *world, struct machine *machine, int64_t clock_ms)
                           .true_until_ms = INT64_MAX,
                           .base = base,
                           .blocks = (1u << BLOCKS) - 1,
-                          .resync = source->has_sums};
+                          .resync = source->has_checksums};
     bool tracked = base != 0 && (machine->bitmaps[0] == base || machine->bitmaps[1] == base);
     machine->offered = 0;
     if (point.resync) {
@@ -66,7 +66,7 @@ static void take(struct world *world, struct machine *machine, int64_t clock_ms)
     } else if (tracked) {
         point.blocks = differing(&world->disk, &world->points[base].disk);
     } else if (base != 0) {
-        replica_source_needs_sums(source, clock_ms);
+        replica_source_needs_checksums(source, clock_ms);
         return;
     }
     struct replica_point from = source->held, to = source->held;

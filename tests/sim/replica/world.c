@@ -308,7 +308,7 @@ static bool has_settled(const struct world *world)
     return copies == 1 && good >= 0 && world->machines[good].copy.whole &&
            world->completed_ms[good] > world->calm_ms &&
            memcmp(&world->machines[good].copy.disk, &world->disk, sizeof(world->disk)) == 0 &&
-           replica_shown(&owner->source, clock_of(world, owner)) == PPN_COPY_CURRENT;
+           replica_shown(&owner->source, clock_of(world, owner)) == PPN_REPLICA_CURRENT;
 }
 
 static void create(struct world *world, uint64_t seed, struct tally *tally)

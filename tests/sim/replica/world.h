@@ -53,7 +53,7 @@ struct copy {
 struct row {
     bool exists;
     uint64_t epoch;
-    unsigned places;
+    unsigned peers;
     int holder, good; /* -1: nobody */
     int64_t data_ms;
 };

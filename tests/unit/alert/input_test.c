@@ -83,37 +83,38 @@ Test(smart, a_verdict_lasts_until_the_disk_gives_another)
     json_t *report = NULL;
     cr_expect_eq(alert_disks_of(NULL).verdict, ALERT_UNKNOWN);
     cr_expect_eq(judge(asleep, &report), ALERT_UNKNOWN);
-    cr_expect_eq(judge("{'smartctl':{'exit_status':4}}", &report), ALERT_WELL, "a virtual disk");
-    cr_expect_eq(judge(NVME("2"), &report), ALERT_WELL, "it is only hot");
-    cr_expect_eq(judge(NVME("6"), &report), ALERT_TROUBLE);
-    cr_expect_eq(judge(asleep, &report), ALERT_TROUBLE);
-    cr_expect_eq(judge("[]", &report), ALERT_TROUBLE);
-    cr_expect_eq(judge("{'smart_status':{'passed':true}}", &report), ALERT_WELL);
+    cr_expect_eq(judge("{'smartctl':{'exit_status':4}}", &report), ALERT_GOOD, "a virtual disk");
+    cr_expect_eq(judge(NVME("2"), &report), ALERT_GOOD, "it is only hot");
+    cr_expect_eq(judge(NVME("6"), &report), ALERT_BAD);
+    cr_expect_eq(judge(asleep, &report), ALERT_BAD);
+    cr_expect_eq(judge("[]", &report), ALERT_BAD);
+    cr_expect_eq(judge("{'smart_status':{'passed':true}}", &report), ALERT_GOOD);
     json_decref(report);
 }
 
-Test(trouble, follows_the_status_of_a_vm)
+Test(condition, follows_the_status_of_a_vm)
 {
-    struct ppn_protection asked = {.copy = PPN_COPY_OWN}, off = {0};
-    struct ppn_protection_status status = {.copy_state = PPN_COPY_FIRST, .copy_unix_ms = 1000};
+    struct ppn_protection asked = {.copy = PPN_REPLICA_OWN}, off = {0};
+    struct ppn_protection_status status = {.replica_state = PPN_REPLICA_FIRST,
+                                           .replica_unix_ms = 1000};
     struct ppn_wall now = {1000 + 3 * 3600 * 1000};
-    struct alert_trouble trouble = {.name = "web"};
-    cr_expect_eq(alert_judge_vm(ALERT_COPY, &asked, &status, now, &trouble), ALERT_UNKNOWN);
-    strcpy(status.copy_note, "bee has no room");
-    cr_expect_eq(alert_judge_vm(ALERT_COPY, &asked, &status, now, &trouble), ALERT_TROUBLE);
-    cr_expect_eq(trouble.level, ALERT_COPY_MISSING);
-    cr_expect_eq(alert_judge_vm(ALERT_COPY, &off, &status, now, &trouble), ALERT_WELL);
-    status.copy_state = PPN_COPY_BEHIND;
-    cr_expect_eq(alert_judge_vm(ALERT_COPY, &asked, &status, now, &trouble), ALERT_TROUBLE);
-    cr_expect_str_eq(trouble.text,
+    struct alert_condition condition = {.name = "web"};
+    cr_expect_eq(alert_judge_vm(ALERT_REPLICA, &asked, &status, now, &condition), ALERT_UNKNOWN);
+    strcpy(status.replica_note, "bee has no room");
+    cr_expect_eq(alert_judge_vm(ALERT_REPLICA, &asked, &status, now, &condition), ALERT_BAD);
+    cr_expect_eq(condition.level, ALERT_REPLICA_MISSING);
+    cr_expect_eq(alert_judge_vm(ALERT_REPLICA, &off, &status, now, &condition), ALERT_GOOD);
+    status.replica_state = PPN_REPLICA_BEHIND;
+    cr_expect_eq(alert_judge_vm(ALERT_REPLICA, &asked, &status, now, &condition), ALERT_BAD);
+    cr_expect_str_eq(condition.text,
                      "bee has no room. The last copy is 3 hours old. To see more: ppn show web");
-    strcpy(status.proof_note, "it did not boot");
-    cr_expect_eq(alert_judge_vm(ALERT_BACKUP, &asked, &status, now, &trouble), ALERT_WELL);
-    cr_expect_eq(alert_judge_vm(ALERT_PROOF, &asked, &status, now, &trouble), ALERT_TROUBLE);
-    cr_expect_str_eq(trouble.text, "it did not boot. To see more: ppn backups web");
+    strcpy(status.restore_test_note, "it did not boot");
+    cr_expect_eq(alert_judge_vm(ALERT_BACKUP, &asked, &status, now, &condition), ALERT_GOOD);
+    cr_expect_eq(alert_judge_vm(ALERT_RESTORE_TEST, &asked, &status, now, &condition), ALERT_BAD);
+    cr_expect_str_eq(condition.text, "it did not boot. To see more: ppn backups web");
 }
 
-Test(trouble, a_disk_at_the_limit_does_not_flap)
+Test(condition, a_disk_at_the_limit_does_not_flap)
 {
     const uint64_t gib = 1 << 30;
     cr_expect(alert_is_nearly_full(100 * gib, 9 * gib, false));
@@ -122,14 +123,14 @@ Test(trouble, a_disk_at_the_limit_does_not_flap)
     cr_expect_not(alert_is_nearly_full(4000 * gib, 25 * gib, true));
 }
 
-Test(trouble, only_a_vm_that_should_run_waits_for_its_key)
+Test(condition, only_a_vm_that_should_run_waits_for_its_key)
 {
     struct ppn_vm_status status = {.state = PPN_VM_STOPPED, .locked = true, .reason = "no helper"};
-    struct alert_trouble trouble = {.name = "web"};
-    cr_expect_eq(alert_judge_key(&status, &trouble), ALERT_WELL);
+    struct alert_condition condition = {.name = "web"};
+    cr_expect_eq(alert_judge_key(&status, &condition), ALERT_GOOD);
     status.state = PPN_VM_WAITING;
-    cr_expect_eq(alert_judge_key(&status, &trouble), ALERT_TROUBLE);
-    cr_expect_str_eq(trouble.text, "no helper. To see more: ppn show web");
+    cr_expect_eq(alert_judge_key(&status, &condition), ALERT_BAD);
+    cr_expect_str_eq(condition.text, "no helper. To see more: ppn show web");
     status.locked = false;
-    cr_expect_eq(alert_judge_key(&status, &trouble), ALERT_WELL);
+    cr_expect_eq(alert_judge_key(&status, &condition), ALERT_GOOD);
 }

@@ -8,9 +8,9 @@
 
 enum { MINUTE = 60, HOUR = 3600, DAY = 24 * HOUR, MANY = 2 * ALERT_LEDGER_MAX };
 
-static struct alert_teller teller;
-static struct alert_trouble troubles[MANY];
-static uint32_t trouble_count;
+static struct alert_notifier notifier;
+static struct alert_condition conditions[MANY];
+static uint32_t condition_count;
 static struct alert_message message;
 static int64_t now_s;
 static bool knows = true;
@@ -18,17 +18,17 @@ static const char *error = "";
 
 static void begin(void)
 {
-    alert_teller_init(&teller, &(struct ppn_node_id){{1}}, ALERT_SILENT_DEFAULT_S,
-                      (struct ppn_instant){0});
+    alert_notifier_init(&notifier, &(struct ppn_node_id){{1}}, ALERT_SILENT_DEFAULT_S,
+                        (struct ppn_instant){0});
 }
 
-TestSuite(teller, .init = begin);
+TestSuite(notifier, .init = begin);
 
 static bool is_well(const void *context, const struct alert_key *key)
 {
     (void)context;
-    for (uint32_t i = 0; i < trouble_count; i++) {
-        if (memcmp(&troubles[i].key, key, sizeof(*key)) == 0)
+    for (uint32_t i = 0; i < condition_count; i++) {
+        if (memcmp(&conditions[i].key, key, sizeof(*key)) == 0)
             return false;
     }
     return knows;
@@ -44,12 +44,12 @@ static uint32_t pass(int seconds)
 {
     uint32_t tries = 0;
     for (int64_t end = now_s + seconds; now_s < end; now_s += 5) {
-        struct alert_view view = {{ppn_seconds(now_s).ns}, wall(), 0,      troubles,
-                                  trouble_count,           NULL,   is_well};
-        if (!alert_teller_step(&teller, &view) || teller.phase != ALERT_SENDING)
+        struct alert_view view = {{ppn_seconds(now_s).ns}, wall(), 0,      conditions,
+                                  condition_count,         NULL,   is_well};
+        if (!alert_notifier_step(&notifier, &view) || notifier.phase != ALERT_SENDING)
             continue;
-        alert_message_of(&teller, "shop", "ant", &message);
-        alert_teller_sent(&teller, "ant", error, view.now, view.wall);
+        alert_message_of(&notifier, "shop", "ant", &message);
+        alert_notifier_sent(&notifier, "ant", error, view.now, view.wall);
         tries++;
     }
     return tries;
@@ -57,25 +57,25 @@ static uint32_t pass(int seconds)
 
 static void wrong(enum alert_kind kind, uint32_t subject, uint64_t level)
 {
-    troubles[trouble_count++] =
-        (struct alert_trouble){{kind, {(uint8_t)subject, (uint8_t)(subject >> 8)}},
-                               level,
-                               "web",
-                               "Details. To see more: ppn show web"};
+    conditions[condition_count++] =
+        (struct alert_condition){{kind, {(uint8_t)subject, (uint8_t)(subject >> 8)}},
+                                 level,
+                                 "web",
+                                 "Details. To see more: ppn show web"};
 }
 
-Test(teller, a_reboot_is_not_told_and_a_death_once)
+Test(notifier, a_reboot_is_not_told_and_a_death_once)
 {
     wrong(ALERT_SILENT, 1, 1);
     cr_expect_eq(pass(9 * MINUTE), 0);
-    trouble_count = 0;
+    condition_count = 0;
     cr_expect_eq(pass(MINUTE), 0);
-    trouble_count = 1;
+    condition_count = 1;
     cr_expect_eq(pass(9 * MINUTE), 0);
     cr_expect_eq(pass(2 * MINUTE), 1);
     cr_expect_str_eq(message.subject, "PPN shop: web is silent");
     cr_expect_eq(pass(2 * DAY), 0);
-    trouble_count = 0;
+    condition_count = 0;
     knows = false;
     cr_expect_eq(pass(HOUR), 0, "what is not known to be well is not over");
     knows = true;
@@ -84,12 +84,12 @@ Test(teller, a_reboot_is_not_told_and_a_death_once)
     cr_expect_not(message.urgent);
 }
 
-Test(teller, flapping_ends_after_a_few_messages)
+Test(notifier, flapping_ends_after_a_few_messages)
 {
     uint32_t messages = 0;
     wrong(ALERT_DISK_FULL, 1, 1);
     for (uint32_t i = 0; i < 3 * 24 * 2; i++) {
-        trouble_count = i % 2 == 0;
+        condition_count = i % 2 == 0;
         messages += pass(30 * MINUTE);
     }
     cr_expect_eq(messages, 5);
@@ -97,39 +97,39 @@ Test(teller, flapping_ends_after_a_few_messages)
     cr_expect_not(message.urgent);
 }
 
-Test(teller, a_dead_server_is_tried_once_an_hour_and_loses_nothing)
+Test(notifier, a_dead_server_is_tried_once_an_hour_and_loses_nothing)
 {
     error = "no route";
     wrong(ALERT_BACKUP, 1, 1);
     cr_expect_eq(pass(10 * MINUTE), 4);
     (void)pass(2 * HOUR);
     cr_expect_leq(pass(DAY), 24);
-    cr_expect_eq(teller.ledger.count, 0);
+    cr_expect_eq(notifier.ledger.count, 0);
     error = "";
     cr_expect_eq(pass(HOUR + MINUTE), 1);
-    cr_expect_str_eq(teller.ledger.attempt.error, "");
+    cr_expect_str_eq(notifier.ledger.attempt.error, "");
 }
 
-Test(teller, only_a_worse_copy_and_a_new_restart_are_news_again)
+Test(notifier, only_a_worse_copy_and_a_new_restart_are_news_again)
 {
-    wrong(ALERT_COPY, 1, ALERT_COPY_MISSING);
+    wrong(ALERT_REPLICA, 1, ALERT_REPLICA_MISSING);
     wrong(ALERT_RESTARTED, 1, 2);
     cr_expect_eq(pass(HOUR), 2);
-    troubles[0].level = ALERT_COPY_OLD;
+    conditions[0].level = ALERT_REPLICA_OLD;
     cr_expect_eq(pass(HOUR), 0);
-    troubles[0].level = ALERT_COPY_DAMAGED;
+    conditions[0].level = ALERT_REPLICA_DAMAGED;
     cr_expect_eq(pass(HOUR), 1);
     cr_expect_str_eq(message.subject, "PPN shop: the copy of web is damaged");
-    troubles[1].level = 3;
+    conditions[1].level = 3;
     cr_expect_eq(pass(MINUTE), 1);
-    trouble_count = 1;
+    condition_count = 1;
     cr_expect_eq(pass(HOUR), 0, "a restart is never over");
 }
 
-Test(teller, a_thousand_troubles_are_one_message_and_leave_room_for_machines)
+Test(notifier, a_thousand_troubles_are_one_message_and_leave_room_for_machines)
 {
     for (uint32_t i = 0; i + 1 < MANY; i++)
-        wrong(i % 2 ? ALERT_BACKUP : ALERT_PROOF, i, 1);
+        wrong(i % 2 ? ALERT_BACKUP : ALERT_RESTORE_TEST, i, 1);
     cr_expect_eq(pass(5 * MINUTE), 1);
     cr_expect_not_null(strstr(message.subject, "(and 447 more)"), "%s", message.subject);
     cr_expect_not_null(strstr(message.body, "more; \"ppn alerts\""));
@@ -139,18 +139,19 @@ Test(teller, a_thousand_troubles_are_one_message_and_leave_room_for_machines)
     uint8_t *bytes = malloc(WIRE_ALERT_MAX);
     struct ppn_writer writer = ppn_writer(bytes, WIRE_ALERT_MAX);
     static struct alert_ledger copy;
-    struct wire_alert alert = {.type = WIRE_ALERT_TELLER, .channel = "a", .has_ledger = true};
-    cr_assert_eq(wire_alert_encode(&alert, &teller.ledger, teller.ledger.count, &writer), PPN_OK);
+    struct wire_alert alert = {.type = WIRE_ALERT_NOTIFIER, .channel = "a", .has_ledger = true};
+    cr_assert_eq(wire_alert_encode(&alert, &notifier.ledger, notifier.ledger.count, &writer),
+                 PPN_OK);
     cr_assert_eq(wire_alert_decode(ppn_written(&writer), &alert, &copy), PPN_OK);
-    cr_expect_eq(alert_ledger_digest(&copy, true), alert_ledger_digest(&teller.ledger, true));
+    cr_expect_eq(alert_ledger_digest(&copy, true), alert_ledger_digest(&notifier.ledger, true));
     free(bytes);
 }
 
-Test(teller, words_of_members_stay_on_their_line)
+Test(notifier, words_of_members_stay_on_their_line)
 {
     wrong(ALERT_DISK_FULL, 1, 1);
-    strcpy(troubles[0].name, "a\r\nBcc: x");
-    strcpy(troubles[0].text, "b\r\n.\r\nMAIL FROM:\xff\x1b");
+    strcpy(conditions[0].name, "a\r\nBcc: x");
+    strcpy(conditions[0].text, "b\r\n.\r\nMAIL FROM:\xff\x1b");
     cr_assert_eq(pass(HOUR), 1);
     cr_expect_str_eq(message.subject, "PPN shop: the disk of a??Bcc: x is nearly full");
     cr_expect_str_eq(message.body, "the disk of a??Bcc: x is nearly full\nb??.??MAIL FROM:??\n\n"
@@ -173,7 +174,7 @@ static void random_ledger(struct ppn_random *random, struct alert_ledger *ledger
     }
 }
 
-Test(teller, the_order_of_merging_does_not_matter)
+Test(notifier, the_order_of_merging_does_not_matter)
 {
     static struct alert_ledger a, b, c, forward, backward;
     struct ppn_random random;
@@ -193,12 +194,12 @@ Test(teller, the_order_of_merging_does_not_matter)
     }
 }
 
-Test(teller, a_rented_member_cannot_silence_a_vm_or_use_up_the_numbers)
+Test(notifier, a_rented_member_cannot_silence_a_vm_or_use_up_the_numbers)
 {
     static struct alert_ledger lies = {.attempt = {1, INT64_MAX, "cloud", ""},
                                        .count = 2,
                                        .entries = {{{ALERT_SILENT, {1}}, UINT64_MAX, 1, false},
                                                    {{ALERT_BACKUP, {1}}, 1, 1, true}}};
-    cr_expect_not(alert_ledger_merge(&teller.ledger, &lies, false, wall()));
+    cr_expect_not(alert_ledger_merge(&notifier.ledger, &lies, false, wall()));
     cr_expect_eq(alert_ledger_count(&lies, false), 1);
 }

@@ -27,7 +27,7 @@ enum {
 enum { CALM_STEP_S = 600, CALM_STEPS = 200, SETTLE_S = 200 };
 
 struct node {
-    struct alert_teller teller;
+    struct alert_notifier notifier;
     bool up, offline;
     uint32_t side;
     int64_t sent_at;
@@ -89,19 +89,20 @@ static bool reaches(uint32_t a, uint32_t b)
 
 static void post(uint32_t from, uint32_t to, bool with_ledger, bool answer)
 {
-    const struct alert_teller *teller = &world.nodes[from].teller;
+    const struct alert_notifier *notifier = &world.nodes[from].notifier;
     if (from == to || !reaches(from, to) || (world.rough && !world.calm && one_in(20)))
         return;
     PPN_ASSERT(world.frame_count < FRAMES_MAX);
     struct frame *frame = &world.frames[world.frame_count++];
     struct ppn_writer writer = ppn_writer(frame->bytes, FRAME_MAX);
-    struct wire_alert alert = {.type = WIRE_ALERT_TELLER,
+    struct wire_alert alert = {.type = WIRE_ALERT_NOTIFIER,
                                .answer = answer,
                                .channel = "mail",
-                               .phase = teller->phase,
-                               .digest = alert_ledger_digest(&teller->ledger, true),
+                               .phase = notifier->phase,
+                               .digest = alert_ledger_digest(&notifier->ledger, true),
                                .has_ledger = with_ledger};
-    PPN_ASSERT(wire_alert_encode(&alert, &teller->ledger, teller->ledger.count, &writer) == PPN_OK);
+    PPN_ASSERT(wire_alert_encode(&alert, &notifier->ledger, notifier->ledger.count, &writer) ==
+               PPN_OK);
     frame->from = from;
     frame->to = to;
     frame->size = writer.size;
@@ -116,15 +117,15 @@ static void announce(uint32_t from, bool with_ledger)
 static void receive(const struct frame *frame)
 {
     static struct alert_ledger ledger;
-    struct alert_teller *teller = &world.nodes[frame->to].teller;
+    struct alert_notifier *notifier = &world.nodes[frame->to].notifier;
     struct ppn_node_id from = id_of(frame->from);
     struct wire_alert alert;
     PPN_ASSERT(wire_alert_decode(ppn_slice(frame->bytes, frame->size), &alert, &ledger) == PPN_OK);
     if (alert.has_ledger)
-        (void)alert_ledger_merge(&teller->ledger, &ledger, true, wall());
-    if (alert_teller_hear(teller, &from, alert.phase, now()))
+        (void)alert_ledger_merge(&notifier->ledger, &ledger, true, wall());
+    if (alert_notifier_hear(notifier, &from, alert.phase, now()))
         announce(frame->to, false);
-    if (!alert.answer && alert.digest != alert_ledger_digest(&teller->ledger, true))
+    if (!alert.answer && alert.digest != alert_ledger_digest(&notifier->ledger, true))
         post(frame->to, frame->from, true, alert.has_ledger);
 }
 
@@ -148,52 +149,52 @@ static bool is_well(const void *context, const struct alert_key *key)
 static void owner_reads(const struct node *node)
 {
     messages++;
-    for (uint32_t i = 0; i < node->teller.news_count; i++) {
-        const struct alert_news *news = &node->teller.news[i];
-        uint32_t trouble = news->key.subject[0];
+    for (uint32_t i = 0; i < node->notifier.news_count; i++) {
+        const struct alert_news *news = &node->notifier.news[i];
+        uint32_t condition = news->key.subject[0];
         if (!news->chosen)
             continue;
-        check(world.wrong[trouble] != news->over, "a message is false");
-        check(world.now_s - world.since_s[trouble] >= (news->over ? SILENT_S / 5 : SILENT_S),
+        check(world.wrong[condition] != news->over, "a message is false");
+        check(world.now_s - world.since_s[condition] >= (news->over ? SILENT_S / 5 : SILENT_S),
               "it has not lasted");
-        repeats += world.believed[trouble] != news->over;
-        check(world.rough || world.believed[trouble] == news->over, "it is told twice");
-        world.believed[trouble] = !news->over;
+        repeats += world.believed[condition] != news->over;
+        check(world.rough || world.believed[condition] == news->over, "it is told twice");
+        world.believed[condition] = !news->over;
     }
 }
 
 static void step(uint32_t index)
 {
     struct node *node = &world.nodes[index];
-    struct alert_trouble troubles[TROUBLES];
-    struct alert_view view = {now(), wall(), 0, troubles, 0, NULL, is_well};
+    struct alert_condition conditions[TROUBLES];
+    struct alert_view view = {now(), wall(), 0, conditions, 0, NULL, is_well};
     for (uint32_t i = 0; i < TROUBLES; i++) {
         if (world.wrong[i])
-            troubles[view.trouble_count++] =
-                (struct alert_trouble){{ALERT_SILENT, {(uint8_t)i}}, 1, "n", ""};
+            conditions[view.condition_count++] =
+                (struct alert_condition){{ALERT_SILENT, {(uint8_t)i}}, 1, "n", ""};
     }
     for (uint32_t i = 0; i < index; i++)
         view.rank += reaches(index, i);
-    if (node->teller.phase == ALERT_SENDING && world.now_s >= node->sent_at) {
-        alert_teller_sent(&node->teller, "n", node->offline ? "no route" : "", now(), wall());
+    if (node->notifier.phase == ALERT_SENDING && world.now_s >= node->sent_at) {
+        alert_notifier_sent(&node->notifier, "n", node->offline ? "no route" : "", now(), wall());
         announce(index, true);
     }
     if (one_in(30))
         post(index, (uint32_t)ppn_random_below(&world.random, world.count), false, false);
-    if (!alert_teller_step(&node->teller, &view))
+    if (!alert_notifier_step(&node->notifier, &view))
         return;
     announce(index, false);
     node->sent_at = world.now_s + 1 + (int64_t)ppn_random_below(&world.random, ALERT_SEND_S);
-    if (node->teller.phase == ALERT_SENDING && !node->offline)
+    if (node->notifier.phase == ALERT_SENDING && !node->offline)
         owner_reads(node);
 }
 
 static void start(uint32_t index)
 {
-    struct alert_teller *teller = &world.nodes[index].teller;
+    struct alert_notifier *notifier = &world.nodes[index].notifier;
     struct ppn_node_id id = id_of(index);
-    memset(teller, 0, offsetof(struct alert_teller, ledger));
-    alert_teller_init(teller, &id, SILENT_S, now());
+    memset(notifier, 0, offsetof(struct alert_notifier, ledger));
+    alert_notifier_init(notifier, &id, SILENT_S, now());
     world.nodes[index].up = true;
     announce(index, false);
 }
@@ -202,17 +203,17 @@ static void start(uint32_t index)
 static void shake(void)
 {
     uint32_t index = (uint32_t)ppn_random_below(&world.random, world.count);
-    uint32_t trouble = (uint32_t)ppn_random_below(&world.random, TROUBLES);
+    uint32_t condition = (uint32_t)ppn_random_below(&world.random, TROUBLES);
     struct node *node = &world.nodes[index];
     if (one_in(40)) {
-        world.wrong[trouble] = !world.wrong[trouble];
-        world.since_s[trouble] = world.now_s;
+        world.wrong[condition] = !world.wrong[condition];
+        world.since_s[condition] = world.now_s;
     }
     if (one_in(60) && !node->up)
         start(index);
-    else if (one_in(60) && (world.rough || (index > 0 && node->teller.phase != ALERT_SENDING)))
+    else if (one_in(60) && (world.rough || (index > 0 && node->notifier.phase != ALERT_SENDING)))
         node->up = false;
-    if (one_in(100) && node->teller.phase != ALERT_SENDING)
+    if (one_in(100) && node->notifier.phase != ALERT_SENDING)
         node->offline = !node->offline;
     if (world.rough && one_in(100))
         node->side = !node->side;
@@ -235,7 +236,7 @@ static bool is_idle(void)
 {
     bool idle = true;
     for (uint32_t i = 0; i < world.count; i++)
-        idle = idle && world.nodes[i].teller.phase == ALERT_IDLE;
+        idle = idle && world.nodes[i].notifier.phase == ALERT_IDLE;
     return idle;
 }
 
@@ -248,7 +249,7 @@ static void calm_down(void)
     for (uint32_t i = 0; i < world.count; i++) {
         if (!world.nodes[i].up)
             start(i);
-        while (world.nodes[i].teller.phase == ALERT_SENDING)
+        while (world.nodes[i].notifier.phase == ALERT_SENDING)
             run_for(1, false);
         world.nodes[i].offline = i + 1 < world.count;
     }
@@ -278,7 +279,7 @@ static void play(uint64_t seed)
         start(i);
     run_for(WILD_S, true);
     calm_down();
-    const struct alert_ledger *first = &world.nodes[0].teller.ledger;
+    const struct alert_ledger *first = &world.nodes[0].notifier.ledger;
     for (uint32_t i = 0; i < TROUBLES; i++) {
         const struct alert_entry *entry =
             alert_ledger_find(first, &(struct alert_key){ALERT_SILENT, {(uint8_t)i}});
@@ -288,7 +289,7 @@ static void play(uint64_t seed)
     }
     for (uint32_t i = 1; i < world.count; i++)
         check(alert_ledger_digest(first, true) ==
-                  alert_ledger_digest(&world.nodes[i].teller.ledger, true),
+                  alert_ledger_digest(&world.nodes[i].notifier.ledger, true),
               "the ledgers differ at the end");
 }
 

@@ -17,17 +17,17 @@ static const struct damage {
     char file[16]; /* "": the base image */
     enum how how;
     int32_t offset; /* below 0: from the end */
-    enum vm_increment_kind cure;
+    enum vm_replica_apply_kind cure;
 } damages[] = {
-    {"disk.qcow2", FLIP, -1, VM_INCREMENT_RESYNC},
-    {"disk.qcow2", CUT, -100, VM_INCREMENT_RESYNC},
-    {"disk.qcow2", FLIP, (3 * BLOCK) + 3, VM_INCREMENT_FULL}, /* the L1 table */
-    {"disk.qcow2", FLIP, 29, VM_INCREMENT_RESYNC},            /* the size of the disk */
-    {"disk.qcow2", REMOVE, 0, VM_INCREMENT_FULL},
-    {"pack", FLIP, -100, VM_INCREMENT_RESYNC},
-    {"sums", FLIP, VM_SUMS_HEADER, VM_INCREMENT_RESYNC},
-    {"sums", REMOVE, 0, VM_INCREMENT_RESYNC},
-    {"", FLIP, 5, VM_INCREMENT_RESYNC},
+    {"disk.qcow2", FLIP, -1, VM_REPLICA_APPLY_RESYNC},
+    {"disk.qcow2", CUT, -100, VM_REPLICA_APPLY_RESYNC},
+    {"disk.qcow2", FLIP, (3 * BLOCK) + 3, VM_REPLICA_APPLY_FULL}, /* the L1 table */
+    {"disk.qcow2", FLIP, 29, VM_REPLICA_APPLY_RESYNC},            /* the size of the disk */
+    {"disk.qcow2", REMOVE, 0, VM_REPLICA_APPLY_FULL},
+    {"pack", FLIP, -100, VM_REPLICA_APPLY_RESYNC},
+    {"sums", FLIP, VM_CHECKSUMS_HEADER, VM_REPLICA_APPLY_RESYNC},
+    {"sums", REMOVE, 0, VM_REPLICA_APPLY_RESYNC},
+    {"", FLIP, 5, VM_REPLICA_APPLY_RESYNC},
 };
 
 static void inflict(const struct damage *damage)
@@ -63,8 +63,8 @@ static void notices_and_heals(const struct damage *damage, bool by_itself)
     CHECK(damaged.state == VM_REPLICA_DAMAGED &&
           !ppn_request_id_equal(&damaged.origin.point, &point));
 
-    if (damage->cure == VM_INCREMENT_FULL)
-        CHECK(STEP(vm_replica_offer_sums, replica()) == PPN_ERROR_NOT_FOUND);
+    if (damage->cure == VM_REPLICA_APPLY_FULL)
+        CHECK(STEP(vm_replica_offer_checksums, replica()) == PPN_ERROR_NOT_FOUND);
     struct vm_replica_increment cure = send_increment(damage->cure);
     /* Its sums match now, and it is still no state of the VM. */
     CHECK(STEP(vm_replica_check, replica()) == PPN_ERROR_CORRUPT);
@@ -77,11 +77,11 @@ static void notices_damage_under_an_increment(void)
 {
     inflict(&damages[0]);
     guest_writes(0, 1, false);
-    enum ppn_error error = apply(send_increment(VM_INCREMENT_CHANGES));
+    enum ppn_error error = apply(send_increment(VM_REPLICA_APPLY_CHANGES));
     CHECK((error == PPN_OK || error == PPN_ERROR_CONFLICT) && status().scrubbed_unix_ms == 0);
     is_not_started(PPN_ERROR_CORRUPT);
-    CHECK(apply(send_increment(VM_INCREMENT_CHANGES)) == PPN_ERROR_CONFLICT);
-    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_CHANGES)) == PPN_ERROR_CONFLICT);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_RESYNC)) == PPN_OK);
 }
 
 /* A failing disk changes no time of a file. */
@@ -102,10 +102,10 @@ static void notices_rot(void)
 {
     rot(VM_REPLICA_SCRUB_S);
     UNTIL(status().state == VM_REPLICA_DAMAGED);
-    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_RESYNC)) == PPN_OK);
     rot(0);
     is_not_started(PPN_ERROR_CORRUPT);
-    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_RESYNC)) == PPN_OK);
 }
 
 static void is_good_again_when_its_image_is_back(void)
@@ -114,7 +114,7 @@ static void is_good_again_when_its_image_is_back(void)
     CHECK(rename("base.raw", "away.raw") == 0);
     is_not_started(PPN_ERROR_CORRUPT);
     CHECK(strstr(status().problem, "base image") && strstr(status().problem, "missing"));
-    CHECK(STEP(vm_replica_offer_sums, replica()) == PPN_ERROR_NOT_FOUND);
+    CHECK(STEP(vm_replica_offer_checksums, replica()) == PPN_ERROR_NOT_FOUND);
     CHECK(rename("away.raw", "base.raw") == 0);
     holder_restart();
     UNTIL(status().state == VM_REPLICA_GOOD);
@@ -125,13 +125,13 @@ static void does_not_vouch_for_an_image_that_was_damaged_before(void)
 {
     struct vm_replica *opened = NULL;
     flip("base.raw", BASE_BYTES - 1);
-    CHECK(apply(send_increment(VM_INCREMENT_FULL)) != PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_FULL)) != PPN_OK);
     CHECK(!vm_replica_remove(replica(), &rig.failure));
     UNTIL(
         !vm_replica_open(holder.replicas, &holder.record.id, &holder.record.config, &opened, NULL));
-    CHECK(apply(send_increment(VM_INCREMENT_FULL)) == PPN_ERROR_CORRUPT);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_FULL)) == PPN_ERROR_CORRUPT);
     is_not_started(PPN_ERROR_CORRUPT);
-    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_RESYNC)) == PPN_OK);
     replica_is_true();
 }
 
@@ -145,13 +145,13 @@ static void gives_up_an_image_that_cannot_be_opened(void)
         CHECK(RUN("qemu-img", "convert", "-O", "qcow2", "base.good", "base.raw"));
         flip("base.raw", offsets[i]);
         is_not_started(PPN_ERROR_CORRUPT);
-        CHECK(STEP(vm_replica_offer_sums, replica()) == PPN_ERROR_NOT_FOUND);
-        CHECK(apply(send_increment(VM_INCREMENT_FULL)) == PPN_ERROR_CORRUPT);
+        CHECK(STEP(vm_replica_offer_checksums, replica()) == PPN_ERROR_NOT_FOUND);
+        CHECK(apply(send_increment(VM_REPLICA_APPLY_FULL)) == PPN_ERROR_CORRUPT);
         CHECK(holder.ruined_images == i + 1);
     }
     holder.base_format = IMAGE_RAW;
     CHECK(RUN("cp", "base.good", "base.raw"));
-    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_RESYNC)) == PPN_OK);
     replica_is_true();
 }
 
@@ -161,7 +161,7 @@ static void takes_no_damaged_record_for_a_newer_one(void)
     CHECK(RUN("sed", "-i", "s/\"version\": 1/\"version\": 9/", replica_file("pack")));
     holder_start();
     CHECK(status().state == VM_REPLICA_DAMAGED && !status().record);
-    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_RESYNC)) == PPN_OK);
 }
 
 static void restart_with_state(const char *text)
@@ -179,11 +179,11 @@ static void keeps_what_it_cannot_read(void)
     CHECK(vm_host_uses_image(holder.host, &holder.record.config.demand.image_hash));
     CHECK(vm_replica_remove(replica(), NULL) == PPN_ERROR_REFUSED);
     is_not_started(PPN_ERROR_CORRUPT);
-    CHECK(STEP(vm_replica_offer_sums, replica()) == PPN_ERROR_NOT_FOUND);
-    CHECK(apply(send_increment(VM_INCREMENT_FULL)) == PPN_OK);
+    CHECK(STEP(vm_replica_offer_checksums, replica()) == PPN_ERROR_NOT_FOUND);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_FULL)) == PPN_OK);
     replica_is_true();
 
-    struct vm_replica_increment full = send_increment(VM_INCREMENT_FULL);
+    struct vm_replica_increment full = send_increment(VM_REPLICA_APPLY_FULL);
     write_random(replica_file("next.qcow2"), 0, 1);
     restart_with_state("{\"version\": 2}");
     CHECK(RUN("cp", "-a", replica_file(""), "newer"));

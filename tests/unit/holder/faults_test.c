@@ -54,14 +54,14 @@ void test_promotion(void)
     begin_anew();
     write_random("source/" VM_SNAPSHOTS_FILE, 0, 100);
     write_random("source/" VM_UEFI_VARS, 0, VM_UEFI_VARS_BYTES);
-    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_RESYNC)) == PPN_OK);
     CHECK(stat(replica_file("disk.qcow2"), &before) == 0);
 
     /* A promoted replica takes nothing, and is whole again without its arrival. */
     MUST(vm_replica_promote, replica(), &promotion);
     CHECK(status().promoted && vm_replica_confirm(replica(), &holder.origin) == PPN_ERROR_CONFLICT);
     struct vm_replica_origin origin = holder.origin;
-    CHECK(apply(send_increment(VM_INCREMENT_CHANGES)) == PPN_ERROR_CONFLICT);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_CHANGES)) == PPN_ERROR_CONFLICT);
     holder.origin = origin;
     vm_arrival_discard(arrival());
     replica_is_true();
@@ -146,7 +146,7 @@ static bool kill_in(const char *program, const char *work, uint32_t turns,
 enum outcome { OLD_STATE, NEW_STATE, NOT_KILLED };
 
 static enum outcome survives_a_kill(const char *program, const char *work, uint32_t turns,
-                                    enum vm_increment_kind kind)
+                                    enum vm_replica_apply_kind kind)
 {
     struct vm_replica_status before = status();
     CHECK(RUN("cp", "truth.raw", "before.raw"));
@@ -171,7 +171,7 @@ static enum outcome survives_a_kill(const char *program, const char *work, uint3
     return outcome;
 }
 
-static void survives_kills_in(const char *program, enum vm_increment_kind kind)
+static void survives_kills_in(const char *program, enum vm_replica_apply_kind kind)
 {
     uint32_t old = 0, finished = 0;
     enum outcome outcome = OLD_STATE;
@@ -187,10 +187,10 @@ static void survives_kills_in(const char *program, enum vm_increment_kind kind)
 
 void test_kills(const char *program, bool all_kinds)
 {
-    survives_kills_in(program, VM_INCREMENT_CHANGES);
+    survives_kills_in(program, VM_REPLICA_APPLY_CHANGES);
     if (!all_kinds)
         return;
-    survives_kills_in(program, VM_INCREMENT_FULL);
+    survives_kills_in(program, VM_REPLICA_APPLY_FULL);
     bool killed = true;
     for (uint32_t turns = 1; killed; turns += rig_stride(4)) {
         begin_anew();
@@ -218,7 +218,7 @@ static bool survives_a_full_disk_after(uint32_t turns, uint32_t *journals)
     struct ppn_request_id point = holder.origin.point;
     CHECK(RUN("cp", "truth.raw", "before.raw"));
     guest_writes((uint64_t)4 * MIB, (size_t)2 * MIB, false);
-    struct vm_replica_increment increment = send_increment(VM_INCREMENT_CHANGES);
+    struct vm_replica_increment increment = send_increment(VM_REPLICA_APPLY_CHANGES);
     rig.ended = false;
     vm_replica_apply(replica(), &increment, rig_done, NULL);
     for (; turns > 0 && !rig.ended; turns--)

@@ -9,7 +9,7 @@
 #include "../../fuzz/fuzz.h"
 #include "base/random.h"
 #include "os/os_file.h"
-#include "vm/increment/vm_sums.h"
+#include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica_facts.h"
 #include "vm/replica/vm_replica_pack.h"
 
@@ -54,7 +54,7 @@ Test(replica_formats, a_pack_must_be_whole_and_of_this_vm)
     static struct vm_replica_pack pack;
     struct sample file = sample("pack");
     cr_assert(!vm_replica_pack_parse(ppn_slice(file.bytes, file.size), &id, &pack, NULL));
-    cr_assert(pack.seed.size == 4 && pack.smalls[VM_SMALL_UEFI].size == 0);
+    cr_assert(pack.seed.size == 4 && pack.smalls[VM_FIRMWARE_STATE_UEFI].size == 0);
     cr_assert_str_eq(pack.record.config.name, "web");
     cr_assert(vm_replica_pack_parse(ppn_slice(file.bytes, file.size), &other_id, &pack, NULL));
     for (size_t size = 0; size <= file.size + 1; size++)
@@ -66,13 +66,15 @@ Test(replica_formats, a_pack_must_be_whole_and_of_this_vm)
 Test(replica_formats, a_sum_is_blake2b_or_one_of_two_marks)
 {
     static const uint8_t zeros[100];
-    char hex[(2 * VM_SUM_BYTES) + 1];
-    struct vm_sum abc = vm_sum_of(ppn_slice("abc", 3)), unreadable = vm_sum_unreadable();
-    struct vm_sum nothing = vm_sum_of(ppn_slice(zeros, sizeof(zeros)));
+    char hex[(2 * VM_CHECKSUM_BYTES) + 1];
+    struct vm_checksum abc = vm_checksum_of(ppn_slice("abc", 3)),
+                       unreadable = vm_checksum_unreadable();
+    struct vm_checksum nothing = vm_checksum_of(ppn_slice(zeros, sizeof(zeros)));
     ppn_hex(abc.bytes, sizeof(abc.bytes), hex);
     cr_assert_str_eq(hex, "cf4ab791c62b8d2b2109c90275287816"); /* b2sum -l 128 */
-    cr_assert(vm_sum_is_zero(&nothing) && vm_sum_matches(&nothing, &nothing));
-    cr_assert(!vm_sum_matches(&abc, &nothing) && !vm_sum_matches(&unreadable, &unreadable));
+    cr_assert(vm_checksum_is_zero(&nothing) && vm_checksum_matches(&nothing, &nothing));
+    cr_assert(!vm_checksum_matches(&abc, &nothing) &&
+              !vm_checksum_matches(&unreadable, &unreadable));
 }
 
 Test(replica_formats, a_newer_table_is_told_from_a_damaged_one)
@@ -80,15 +82,15 @@ Test(replica_formats, a_newer_table_is_told_from_a_damaged_one)
     struct sample file = sample("sums");
     struct ppn_slice header = ppn_slice(file.bytes, file.size);
     uint32_t bits = 0;
-    cr_assert(!vm_sums_header_parse(header, &bits) && bits == VM_REPLICA_BLOCK_BITS);
-    file.bytes[VM_SUMS_HEADER - 1] = VM_SUMS_BITS_MAX + 1;
-    cr_assert_eq(vm_sums_header_parse(header, &bits), PPN_ERROR_INVALID);
-    file.bytes[VM_SUMS_HEADER - 5] = 2;
-    cr_assert_eq(vm_sums_header_parse(header, &bits), PPN_ERROR_VERSION);
+    cr_assert(!vm_checksums_header_parse(header, &bits) && bits == VM_REPLICA_BLOCK_BITS);
+    file.bytes[VM_CHECKSUMS_HEADER - 1] = VM_CHECKSUMS_BITS_MAX + 1;
+    cr_assert_eq(vm_checksums_header_parse(header, &bits), PPN_ERROR_INVALID);
+    file.bytes[VM_CHECKSUMS_HEADER - 5] = 2;
+    cr_assert_eq(vm_checksums_header_parse(header, &bits), PPN_ERROR_VERSION);
     free(file.bytes);
 }
 
-static enum ppn_error count_entry(void *context, const struct vm_sums_entry *entry)
+static enum ppn_error count_entry(void *context, const struct vm_checksums_entry *entry)
 {
     *(uint64_t *)context += entry->block;
     return PPN_OK;
@@ -103,18 +105,18 @@ Test(replica_formats, a_list_must_rise_and_stay_inside_the_disk)
     struct ppn_random random;
     ppn_random_init(&random, 1);
     for (uint32_t round = 0; round < 1000; round++) {
-        uint8_t bytes[ENTRIES * VM_SUMS_ENTRY];
+        uint8_t bytes[ENTRIES * VM_CHECKSUMS_ENTRY];
         uint64_t blocks[ENTRIES], sum = 0;
         for (size_t i = 0; i < ENTRIES; i++) {
             blocks[i] = ppn_random_below(&random, BLOCKS + 1);
-            vm_sums_entry_encode(&(struct vm_sums_entry){.block = blocks[i]},
-                                 bytes + (i * VM_SUMS_ENTRY));
+            vm_checksums_entry_encode(&(struct vm_checksums_entry){.block = blocks[i]},
+                                      bytes + (i * VM_CHECKSUMS_ENTRY));
         }
         size_t size = sizeof(bytes) - (round % 4 == 0);
         cr_assert(pwrite(fd, bytes, size, 0) == (ssize_t)size && ftruncate(fd, (off_t)size) == 0);
         bool valid = size == sizeof(bytes) && blocks[0] < blocks[1] && blocks[1] < blocks[2] &&
                      blocks[2] < BLOCKS;
-        cr_assert_eq(vm_sums_each(path, BLOCKS, count_entry, &sum, NULL),
+        cr_assert_eq(vm_checksums_each(path, BLOCKS, count_entry, &sum, NULL),
                      valid ? PPN_OK : PPN_ERROR_INVALID);
         cr_assert(!valid || sum == blocks[0] + blocks[1] + blocks[2]);
     }

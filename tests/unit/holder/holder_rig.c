@@ -59,23 +59,23 @@ uint64_t file_size(const char *path)
     return (uint64_t)about.st_size;
 }
 
-static void on_sums(void *context, const struct vm_sums_result *result,
+static void on_sums(void *context, const struct vm_checksums_result *result,
                     const struct ppn_failure *failure)
 {
     if (result)
-        *(struct vm_sums_result *)context = *result;
+        *(struct vm_checksums_result *)context = *result;
     rig_done(NULL, failure);
 }
 
-struct vm_sums_result run_sums(struct vm_sums_config config)
+struct vm_checksums_result run_sums(struct vm_checksums_config config)
 {
-    struct vm_sums_result result = {0};
-    struct vm_sums *sums = NULL;
+    struct vm_checksums_result result = {0};
+    struct vm_checksums *sums = NULL;
     config.loop = rig.loop;
     config.done = on_sums;
     config.context = &result;
     rig.ended = false;
-    CHECK(!vm_sums_run(&config, &sums, &rig.failure));
+    CHECK(!vm_checksums_run(&config, &sums, &rig.failure));
     (void)rig_outcome();
     return result;
 }
@@ -270,7 +270,7 @@ void send_pack(void)
     write_pack(path);
 }
 
-static enum ppn_error note_block(void *context, const struct vm_sums_entry *entry)
+static enum ppn_error note_block(void *context, const struct vm_checksums_entry *entry)
 {
     (void)context;
     note_change(entry->block * BLOCK, BLOCK);
@@ -280,16 +280,16 @@ static enum ppn_error note_block(void *context, const struct vm_sums_entry *entr
 static void find_differences(void)
 {
     char table[VM_PATH_MAX + 1];
-    MUST(vm_replica_offer_sums, replica());
-    vm_replica_path(replica(), VM_REPLICA_SUMS, table);
-    (void)run_sums((struct vm_sums_config){.layers = {{.path = "truth.raw"}},
-                                           .layer_count = 1,
-                                           .block_bits = VM_REPLICA_BLOCK_BITS,
-                                           .table = table,
-                                           .list = "list"});
+    MUST(vm_replica_offer_checksums, replica());
+    vm_replica_path(replica(), VM_REPLICA_CHECKSUMS, table);
+    (void)run_sums((struct vm_checksums_config){.layers = {{.path = "truth.raw"}},
+                                                .layer_count = 1,
+                                                .block_bits = VM_REPLICA_BLOCK_BITS,
+                                                .table = table,
+                                                .list = "list"});
     CHECK(!rig.failure.code);
     read_count = 0;
-    CHECK(!vm_sums_each("list", UINT64_MAX, note_block, NULL, &rig.failure));
+    CHECK(!vm_checksums_each("list", UINT64_MAX, note_block, NULL, &rig.failure));
 }
 
 /* It keeps the name of the truth as its backing file, which the holder must ignore. */
@@ -305,12 +305,12 @@ static void cut_changes(void)
     CHECK(read_count == 0 || run(argv));
 }
 
-struct vm_replica_increment send_increment(enum vm_increment_kind kind)
+struct vm_replica_increment send_increment(enum vm_replica_apply_kind kind)
 {
     char path[VM_PATH_MAX + 1];
-    if (kind == VM_INCREMENT_RESYNC)
+    if (kind == VM_REPLICA_APPLY_RESYNC)
         find_differences();
-    if (kind == VM_INCREMENT_FULL) {
+    if (kind == VM_REPLICA_APPLY_FULL) {
         CHECK(RUN("qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", "truth.raw",
                   "increment.qcow2"));
         CHECK(RUN("qemu-img", "rebase", "-F", "raw", "-b", "base.good", "increment.qcow2"));
@@ -320,7 +320,7 @@ struct vm_replica_increment send_increment(enum vm_increment_kind kind)
     read_count = 0;
     vm_replica_path(replica(), VM_REPLICA_INCREMENT, path);
     CHECK(RUN("cp", "increment.qcow2", path));
-    if (kind != VM_INCREMENT_CHANGES)
+    if (kind != VM_REPLICA_APPLY_CHANGES)
         send_pack();
     uint64_t number = ppn_random_u64(&holder.random);
     memcpy(holder.origin.point.bytes, &number, sizeof(number));
@@ -329,7 +329,7 @@ struct vm_replica_increment send_increment(enum vm_increment_kind kind)
                                          .from = status().origin.point,
                                          .origin = holder.origin,
                                          .has_disk = true,
-                                         .has_pack = kind != VM_INCREMENT_CHANGES};
+                                         .has_pack = kind != VM_REPLICA_APPLY_CHANGES};
 }
 
 enum ppn_error apply(struct vm_replica_increment increment)
@@ -354,7 +354,7 @@ void begin_anew(void)
                            &rig.failure));
     CHECK(status().state == VM_REPLICA_EMPTY);
     CHECK(vm_host_uses_image(holder.host, &holder.record.config.demand.image_hash));
-    CHECK(apply(send_increment(VM_INCREMENT_FULL)) == PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_FULL)) == PPN_OK);
 }
 
 bool replica_equals(const char *raw)

@@ -6,7 +6,7 @@
 
 #include "../vm/move_rig.h"
 #include "base/random.h"
-#include "vm/increment/vm_sums.h"
+#include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica.h"
 
 enum { KIB = 1024, MIB = 1024 * KIB, BLOCK = 64 * KIB, BASE_BYTES = MIB, DISK_BYTES = 8 * MIB };
@@ -43,7 +43,7 @@ void guest_resizes(uint64_t bytes);
 void write_pack(const char *path);
 void send_pack(void);
 /* Puts the files there, and describes them. A resync asks for the sums first. */
-struct vm_replica_increment send_increment(enum vm_increment_kind kind);
+struct vm_replica_increment send_increment(enum vm_replica_apply_kind kind);
 enum ppn_error apply(struct vm_replica_increment increment);
 /* A new source, and a GOOD replica of it with data in its disk. */
 void begin_anew(void);
@@ -57,7 +57,7 @@ void write_random(const char *path, uint64_t offset, size_t size);
 void flip(const char *path, uint64_t offset);
 uint64_t file_size(const char *path);
 /* Waits for ppn-sums; rig.failure has its failure. */
-struct vm_sums_result run_sums(struct vm_sums_config config);
+struct vm_checksums_result run_sums(struct vm_checksums_config config);
 
 void test_sums(uint32_t rounds);
 void test_increments(void);

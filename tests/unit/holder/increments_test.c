@@ -14,7 +14,7 @@ static void follows_the_guest(void)
     guest_writes(BLOCK, (size_t)2 * BLOCK, true); /* over the base image */
     guest_writes((uint64_t)2 * MIB, BLOCK, true); /* over its own data */
     guest_writes(DISK_BYTES - 1, 1, false);
-    CHECK(apply(send_increment(VM_INCREMENT_CHANGES)) == PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_CHANGES)) == PPN_OK);
     replica_is_true();
     CHECK(vm_host_usage(holder.host).disk_bytes == DISK_BYTES - status().used_bytes);
 }
@@ -24,13 +24,13 @@ static void changes_its_size(void)
     struct ppn_request_id point = status().origin.point;
     guest_resizes((uint64_t)3 * DISK_BYTES + 512);
     guest_writes((uint64_t)3 * DISK_BYTES, 512, false);
-    struct vm_replica_increment increment = send_increment(VM_INCREMENT_CHANGES);
+    struct vm_replica_increment increment = send_increment(VM_REPLICA_APPLY_CHANGES);
     CHECK(apply(increment) == PPN_ERROR_INVALID && at_point(&point)); /* without the new record */
-    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_RESYNC)) == PPN_OK);
     replica_is_true();
 
     guest_resizes(DISK_BYTES);
-    CHECK(apply(send_increment(VM_INCREMENT_RESYNC)) == PPN_OK);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_RESYNC)) == PPN_OK);
     replica_is_true();
 }
 
@@ -38,7 +38,7 @@ static void takes_a_pack_alone(void)
 {
     struct ppn_hash before = status().pack_hash;
     struct vm_replica_increment increment = {
-        .kind = VM_INCREMENT_CHANGES, .from = holder.origin.point, .has_pack = true};
+        .kind = VM_REPLICA_APPLY_CHANGES, .from = holder.origin.point, .has_pack = true};
     holder.origin.point.bytes[15]++;
     increment.origin = holder.origin;
     memcpy(holder.record.config.name, "shop", sizeof("shop"));
@@ -64,7 +64,7 @@ static void writes_the_time_rarely(void)
     holder.origin.data_unix_ms += 30000;
     CHECK(!vm_replica_confirm(replica(), &holder.origin));
     CHECK(status().origin.data_unix_ms == holder.origin.data_unix_ms);
-    MUST(vm_replica_offer_sums, replica());
+    MUST(vm_replica_offer_checksums, replica());
     CHECK(state_file() == file);
     holder_restart();
     CHECK(status().origin.data_unix_ms == holder.origin.data_unix_ms);
@@ -160,7 +160,7 @@ static void keeps_its_state_against_bad_increments(void)
     struct ppn_request_id point = status().origin.point;
     CHECK(RUN("cp", "truth.raw", "before.raw"));
     guest_writes(0, (size_t)2 * BLOCK, false);
-    struct vm_replica_increment good = send_increment(VM_INCREMENT_CHANGES);
+    struct vm_replica_increment good = send_increment(VM_REPLICA_APPLY_CHANGES);
     CHECK(RUN("cp", "increment.qcow2", "good.qcow2"));
     good.has_pack = true;
     for (enum fault fault = 0; fault < FAULTS; fault++) {
@@ -175,18 +175,18 @@ static void keeps_its_state_against_bad_increments(void)
 
     /* Nor does a new owner's full increment cost the old state before it is whole. */
     holder.origin.epoch++;
-    struct vm_replica_increment full = send_increment(VM_INCREMENT_FULL);
+    struct vm_replica_increment full = send_increment(VM_REPLICA_APPLY_FULL);
     enum ppn_error expected = spoil(CUT_DATA, &full);
     CHECK(apply(full) == expected && at_point(&point) && status().origin.epoch == 2);
     MUST(vm_replica_check, replica());
     CHECK(replica_equals("before.raw"));
-    CHECK(apply(send_increment(VM_INCREMENT_FULL)) == PPN_OK && status().origin.epoch == 3);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_FULL)) == PPN_OK && status().origin.epoch == 3);
     replica_is_true();
 }
 
 static void is_removed_in_a_step(void)
 {
-    struct vm_replica_increment increment = send_increment(VM_INCREMENT_CHANGES);
+    struct vm_replica_increment increment = send_increment(VM_REPLICA_APPLY_CHANGES);
     rig.ended = false;
     vm_replica_apply(replica(), &increment, rig_done, NULL);
     while (!os_file_exists(replica_file("next.qcow2")))

@@ -48,8 +48,8 @@ static void make_overlay(const char *path, const char *lower, const char *layout
 static void merge(const char *table, uint32_t bits, uint64_t disk_bytes, bool anew)
 {
     CHECK(!rig.failure.code);
-    CHECK(!vm_sums_merge(&(struct vm_sums_merging){table, "list", bits, disk_bytes, anew},
-                         &rig.failure));
+    CHECK(!vm_checksums_merge(&(struct vm_checksums_merging){table, "list", bits, disk_bytes, anew},
+                              &rig.failure));
 }
 
 /* The base is compressed, and each layer is larger than the one below. */
@@ -67,17 +67,17 @@ static void make_chain(uint32_t round)
 static void agrees_with_qemu(uint32_t round)
 {
     uint32_t bits = round % 3 == 2 ? 20 : 16;
-    struct vm_sums_config all = {.layers = {{"top.qcow2", IMAGE_QCOW2, false},
-                                            {"middle.qcow2", IMAGE_QCOW2, false},
-                                            {"base.qcow2", IMAGE_QCOW2, false}},
-                                 .layer_count = 3,
-                                 .block_bits = bits,
-                                 .list = "list"};
-    struct vm_sums_config lower = all, top = all, flat = all;
+    struct vm_checksums_config all = {.layers = {{"top.qcow2", IMAGE_QCOW2, false},
+                                                 {"middle.qcow2", IMAGE_QCOW2, false},
+                                                 {"base.qcow2", IMAGE_QCOW2, false}},
+                                      .layer_count = 3,
+                                      .block_bits = bits,
+                                      .list = "list"};
+    struct vm_checksums_config lower = all, top = all, flat = all;
     make_chain(round);
 
     all.data_fd = open("data.raw", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    struct vm_sums_result result = run_sums(all);
+    struct vm_checksums_result result = run_sums(all);
     CHECK(result.disk_bytes == TOP_BYTES && result.unreadable == 0 && result.next_block == 0);
     merge("all.sums", bits, TOP_BYTES, true);
     CHECK(ftruncate(all.data_fd, TOP_BYTES) == 0 && close(all.data_fd) == 0);
@@ -102,7 +102,7 @@ static void agrees_with_qemu(uint32_t round)
 }
 
 /* With the shortest slice it stops after each block that it has looked at, so slices count work. */
-static uint32_t count_work(struct vm_sums_config config)
+static uint32_t count_work(struct vm_checksums_config config)
 {
     uint32_t slices = 0;
     config.slice = ppn_ns(1);
@@ -115,10 +115,10 @@ static uint32_t count_work(struct vm_sums_config config)
 
 static void skips_what_holds_nothing(void)
 {
-    struct vm_sums_config config = {.layers = {{"huge.qcow2", IMAGE_QCOW2, false}},
-                                    .layer_count = 1,
-                                    .block_bits = 16,
-                                    .list = "list"};
+    struct vm_checksums_config config = {.layers = {{"huge.qcow2", IMAGE_QCOW2, false}},
+                                         .layer_count = 1,
+                                         .block_bits = 16,
+                                         .list = "list"};
     CHECK(RUN("qemu-img", "create", "-q", "-f", "qcow2", "huge.qcow2", "1T"));
     CHECK(RUN("qemu-io", "-c", "write -q 1G 1k", "-c", "write -q 900G 1k", "huge.qcow2"));
     merge("huge.sums", 16, run_sums(config).disk_bytes, true);
@@ -137,7 +137,7 @@ static void skips_what_holds_nothing(void)
 
 static void vouches_for_no_damage_beside_a_small_write(void)
 {
-    struct vm_sums_config config = {
+    struct vm_checksums_config config = {
         .layers = {{.path = "plain.raw"}}, .layer_count = 1, .block_bits = 16, .list = "list"};
     CHECK(RUN("cp", "base.good", "plain.raw"));
     merge("plain.sums", 16, run_sums(config).disk_bytes, true);

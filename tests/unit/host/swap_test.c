@@ -63,20 +63,20 @@ static bool is_clear(const char *path, const char *type)
     char text[256];
     snprintf(text, sizeof(text), HEAD "%s    %s\t999420\t\t0\t\t-2\n", path, type);
     plant("/proc/swaps", text);
-    return host_has_clear_swap(root);
+    return host_has_unencrypted_swap(root);
 }
 
 TestSuite(swap, .init = make_machine, .fini = remove_machine);
 
 Test(swap, no_swap_is_safe_and_an_unreadable_list_is_not)
 {
-    cr_assert(host_has_clear_swap(root));
+    cr_assert(host_has_unencrypted_swap(root));
     plant("/proc/meminfo", "MemTotal: 1 kB\n");
-    cr_assert_not(host_has_clear_swap(root));
+    cr_assert_not(host_has_unencrypted_swap(root));
     plant("/proc/swaps", HEAD);
-    cr_assert_not(host_has_clear_swap(root));
+    cr_assert_not(host_has_unencrypted_swap(root));
     plant("/proc/swaps", HEAD "/dev/dm-0\n");
-    cr_assert(host_has_clear_swap(root));
+    cr_assert(host_has_unencrypted_swap(root));
 }
 
 Test(swap, a_device_is_safe_only_if_all_of_it_lies_on_dm_crypt)
@@ -131,7 +131,7 @@ Test(swap, only_the_clear_areas_are_listed_and_a_cut_list_never_has_more)
     static const char text[] = HEAD "/dev/dm-0 partition 8 1 -2\n/dev/sda2 partition 8 3 -3\n";
     struct host_swaps swaps;
     plant("/proc/swaps", text);
-    cr_assert(host_swaps_clear(root, &swaps) && swaps.count == 1);
+    cr_assert(host_swaps_unencrypted(root, &swaps) && swaps.count == 1);
     cr_assert_str_eq(swaps.areas[0].path, "/dev/sda2");
     cr_assert_eq(swaps.areas[0].used_bytes, 3072);
     for (size_t size = 0; size < sizeof(text); size++) {

@@ -25,7 +25,7 @@ Test(vm_key, derives_what_stored_disks_depend_on)
     cr_assert_str_eq(text, "ff37bba6eb2bd6c0143a560216a9b313df42a9cdcfa5b9107b39330f16a181e5");
     vm_key_text(&key, VM_KEY_TPM, text);
     cr_assert_str_eq(text, "9a2010fe0fb9df923e0bb97ba433d11202013bfb86ad9f5372e064083ed1f69c");
-    keys_pool_from_paper(key.bytes, &pool);
+    keys_pool_from_phrase(key.bytes, &pool);
     sodium_bin2hex(text, sizeof(text), pool.bytes, KEYS_SIZE);
     cr_assert_str_eq(text, "706cfce3b05932ec58e2a23d2e0787f707f44597381d0a5eaafab25ae2a055d8");
 }
@@ -54,21 +54,21 @@ Test(vm_key, a_lock_opens_with_its_pool_key_alone_and_only_whole)
 Test(vm_key, a_sealed_text_opens_for_its_use_alone_and_only_whole)
 {
     static const char text[] = "a known text";
-    uint8_t sealed[sizeof(text) + PPN_SEAL_OVERHEAD] = {0};
+    uint8_t sealed[sizeof(text) + PPN_ENCRYPTION_OVERHEAD] = {0};
     uint8_t clear[sizeof(text)];
     struct ppn_slice whole = ppn_slice(sealed, sizeof(sealed));
     struct vm_key key;
     vm_key_new(&key);
-    vm_key_seal(&key, VM_KEY_SEED, ppn_slice(text, sizeof(text)), sealed);
+    vm_key_encrypt(&key, VM_KEY_SEED, ppn_slice(text, sizeof(text)), sealed);
     cr_assert_null(memmem(sealed, sizeof(sealed), "known", 5));
-    cr_assert_eq(vm_key_open(&key, VM_KEY_SEED, whole, clear), PPN_OK);
+    cr_assert_eq(vm_key_decrypt(&key, VM_KEY_SEED, whole, clear), PPN_OK);
     cr_assert_arr_eq(clear, text, sizeof(text));
-    cr_assert_eq(vm_key_open(&key, VM_KEY_LOGIN, whole, clear), PPN_ERROR_CORRUPT);
+    cr_assert_eq(vm_key_decrypt(&key, VM_KEY_LOGIN, whole, clear), PPN_ERROR_CORRUPT);
     for (size_t at = 0; at < sizeof(sealed); at++) {
-        cr_assert_eq(vm_key_open(&key, VM_KEY_SEED, ppn_slice(sealed, at), clear),
+        cr_assert_eq(vm_key_decrypt(&key, VM_KEY_SEED, ppn_slice(sealed, at), clear),
                      PPN_ERROR_CORRUPT);
         sealed[at] ^= 1;
-        cr_assert_eq(vm_key_open(&key, VM_KEY_SEED, whole, clear), PPN_ERROR_CORRUPT);
+        cr_assert_eq(vm_key_decrypt(&key, VM_KEY_SEED, whole, clear), PPN_ERROR_CORRUPT);
         sealed[at] ^= 1;
     }
 }
@@ -98,13 +98,14 @@ Test(encrypted_request, the_default_fills_in_only_what_is_open)
     for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
         struct ppn_vm_config config = {.demand.encrypted = rows[i].asked == YES,
                                        .demand.private_only = rows[i].private_only,
-                                       .protection.copy = PPN_COPY_OWN};
+                                       .protection.copy = PPN_REPLICA_OWN};
         asked.has_encrypted = rows[i].asked != OPEN;
         asked.has_copy = rows[i].has_copy;
         cr_assert_eq(node_run_encryption(&asked, rows[i].pool, rows[i].rights, &config, NULL),
                      rows[i].error, "row %zu", i);
         cr_assert_eq(config.demand.encrypted, rows[i].encrypted, "row %zu", i);
-        cr_assert_eq(config.protection.copy == PPN_COPY_ANY, rows[i].copy_anywhere, "row %zu", i);
+        cr_assert_eq(config.protection.copy == PPN_REPLICA_ANY, rows[i].copy_anywhere, "row %zu",
+                     i);
     }
 }
 

@@ -53,7 +53,7 @@ static void go_on(struct world *world, bool hasty)
         world->given[i] = is_own(i);
     for (uint32_t i = 0; i < crossings.count; i++)
         world->given[crossings.list[i].guest.ipv6[15]] = crossings.list[i].trusted;
-    if (!(hasty || is_loaded(world)) || !node_handover_guarded(&world->handover))
+    if (!(hasty || is_loaded(world)) || !node_handover_firewall_loaded(&world->handover))
         return;
     const struct node_routes *routed = &world->handover.routed;
     for (uint8_t i = 0; i < (uint8_t)ADDRESSES; i++)

@@ -62,20 +62,20 @@ Test(history, any_text_makes_an_entry_that_reads_back)
 
 Test(history, two_consoles_that_are_refused_for_a_day_are_noted_once_each)
 {
-    static struct history_visits visits;
+    static struct history_sessions visits;
     struct history_entry tries[] = {{.action = "screen", .subject = "a", .result = HISTORY_FAILED},
                                     {.action = "screen", .subject = "b", .result = HISTORY_FAILED}};
     struct ppn_instant now = {1};
     uint32_t noted = 0;
     for (uint32_t i = 0; i < 24 * 60 * 4; i++) {
         now = ppn_after(now, ppn_seconds(15));
-        noted += !history_visit_repeats(&visits, &tries[i % 2], now);
+        noted += !history_session_repeats(&visits, &tries[i % 2], now);
     }
     cr_expect_eq(noted, 2);
     tries[0].result = HISTORY_DONE;
-    cr_expect_not(history_visit_repeats(&visits, &tries[0], now), "the success is news");
-    cr_expect(history_visit_repeats(&visits, &tries[0], ppn_after(now, ppn_seconds(599))));
-    cr_expect_not(history_visit_repeats(&visits, &tries[0], ppn_after(now, ppn_seconds(601))));
+    cr_expect_not(history_session_repeats(&visits, &tries[0], now), "the success is news");
+    cr_expect(history_session_repeats(&visits, &tries[0], ppn_after(now, ppn_seconds(599))));
+    cr_expect_not(history_session_repeats(&visits, &tries[0], ppn_after(now, ppn_seconds(601))));
 }
 
 Test(history, a_header_names_nobody_on_the_socket_of_people)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 
-#include "failover/takeover_secret.h"
+#include "failover/takeover_key.h"
 
 /* Whether the plan of a takeover asks for the paper. */
 
@@ -25,7 +25,7 @@ static enum node_key_outlook outlook(struct keys_view view, uint64_t alive)
 
 Test(outlook, the_dead_machine_is_no_helper)
 {
-    cr_expect_eq(outlook(pool(DEAD), DEAD | RUNNER | THIRD), NODE_KEY_PAPER);
+    cr_expect_eq(outlook(pool(DEAD), DEAD | RUNNER | THIRD), NODE_KEY_PHRASE);
     cr_expect_eq(outlook(pool(DEAD | THIRD), RUNNER | THIRD), NODE_KEY_COMES);
     cr_expect_eq(outlook(pool(DEAD | THIRD), DEAD | RUNNER), NODE_KEY_HELPER_OFF);
 }
@@ -37,14 +37,14 @@ Test(outlook, a_machine_that_is_away_or_another_pools_key)
     cr_expect_eq(outlook(view, THIRD), NODE_KEY_AWAY);
     view = pool(THIRD);
     view.pool_key_id[0]++;
-    cr_expect_eq(outlook(view, THIRD), NODE_KEY_PAPER);
+    cr_expect_eq(outlook(view, THIRD), NODE_KEY_PHRASE);
 }
 
 Test(outlook, a_typed_paper_counts_only_where_it_was_typed)
 {
     struct keys_view view = pool(0);
-    view.paper_s = 60;
-    cr_expect_eq(outlook(view, THIRD), NODE_KEY_PAPER);
+    view.phrase_s = 60;
+    cr_expect_eq(outlook(view, THIRD), NODE_KEY_PHRASE);
     view.members[1].self = true;
     cr_expect_eq(outlook(view, THIRD), NODE_KEY_COMES);
 }

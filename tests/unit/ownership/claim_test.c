@@ -3,8 +3,8 @@
 #include "machines.h"
 #include "node/vms/directory.h"
 #include "node/vms/moved.h"
-#include "node/vms/obey.h"
 #include "node/vms/own_vms.h"
+#include "node/vms/reconcile.h"
 
 static struct ppn_vm_info own; /* the copy here */
 static struct node_vm listed;  /* what another machine lists */
@@ -160,20 +160,20 @@ Test(claim, a_copy_that_cannot_take_its_claim_uses_one_epoch)
     cr_expect_eq(record_at_cat()->epoch, 2);
 }
 
-static bool has_ended(struct node_missed *missed)
+static bool has_ended(struct node_missing_vms *missed)
 {
-    (void)node_obey(&machines[ANT].pool, machines[ANT].ownership, NULL, missed);
+    (void)node_reconcile(&machines[ANT].pool, machines[ANT].ownership, NULL, missed);
     quiesce();
     return node_owner_highest(&machines[CAT].pool, &own.id)->ended_unix_ms != 0;
 }
 
 Test(claim, a_disk_that_is_not_mounted_ends_no_vm)
 {
-    static struct node_missed missed;
+    static struct node_missing_vms missed;
     cr_assert(is_claimed());
     strcpy(machines[ANT].pool.options.state_dir, machines[ANT].directory);
     here = false;
-    node_obey_note_missed(&machines[ANT].pool, NULL, &missed);
+    node_reconcile_note_missing(&machines[ANT].pool, NULL, &missed);
     cr_expect_not(has_ended(&missed));
     here = true;
     cr_expect_not(has_ended(&missed));
@@ -183,7 +183,7 @@ Test(claim, a_disk_that_is_not_mounted_ends_no_vm)
 
 Test(claim, a_removed_copy_is_superseded_by_the_claim_of_another)
 {
-    static struct node_missed missed;
+    static struct node_missing_vms missed;
     struct ppn_failure failure;
     own = new_vm(6, CAT, ANT).info;
     own.status.state = PPN_VM_TRASHED;

@@ -38,11 +38,11 @@ Test(grant, its_extension_names_the_key_of_an_encrypted_vm)
     uint8_t found[PPN_KEY_ID_SIZE];
     ownership_set_key_id(&record, key_id);
     ownership_key_id(&record, found);
-    cr_expect(ownership_terms_known(&record));
+    cr_expect(ownership_extension_known(&record));
     cr_expect_arr_eq(found, key_id, sizeof(found));
     record.extension[0]++;
     ownership_key_id(&record, found);
-    cr_expect_not(ownership_terms_known(&record));
+    cr_expect_not(ownership_extension_known(&record));
     cr_expect_arr_eq(found, none, sizeof(found));
     ownership_set_key_id(&record, none);
     cr_expect_eq(record.extension_size, 0);

@@ -25,17 +25,17 @@ static void three_machines(void)
 TestSuite(what_if, .init = three_machines);
 
 /* A VM of n1. Its copy is 20 s old. */
-static struct ppn_protection_status *add_vm(uint64_t memory_bytes, uint32_t copy_node)
+static struct ppn_protection_status *add_vm(uint64_t memory_bytes, uint32_t replica_node)
 {
     struct ppn_vm_info *info = &infos[view.vm_count];
     (void)snprintf(info->config.name, sizeof(info->config.name), "vm%u", view.vm_count);
     info->config.demand = demand_of(memory_bytes, 1);
     info->status.state = PPN_VM_RUNNING;
-    if (copy_node != WHAT_IF_NOWHERE)
-        info->status.protection = (struct ppn_protection_status){.copy_state = PPN_COPY_CURRENT,
-                                                                 .copy_unix_ms = NOW_MS - 20000};
+    if (replica_node != WHAT_IF_NOWHERE)
+        info->status.protection = (struct ppn_protection_status){
+            .replica_state = PPN_REPLICA_CURRENT, .replica_unix_ms = NOW_MS - 20000};
     vms[view.vm_count++] =
-        (struct what_if_vm){info, 0, copy_node, WHAT_IF_NOWHERE, PPN_RIGHTS_OWN, 0};
+        (struct what_if_vm){info, 0, replica_node, WHAT_IF_NOWHERE, PPN_RIGHTS_OWN, 0};
     return &info->status.protection;
 }
 
@@ -57,17 +57,17 @@ Test(what_if, a_current_copy_starts_and_its_age_is_rounded_up)
     cr_assert_eq(effects[0].data_age_ms, 20000);
     status->automatic = true;
     expect(0, WHAT_IF_RESTARTS, false);
-    status->copy_state = PPN_COPY_BEHIND;
+    status->replica_state = PPN_REPLICA_BEHIND;
     expect(0, WHAT_IF_RESTARTS, true);
 }
 
 Test(what_if, nobody_is_told_to_wait_for_a_first_copy_that_is_held_up)
 {
     struct ppn_protection_status *status = add_vm(GIB, 1);
-    status->copy_state = PPN_COPY_FIRST;
+    status->replica_state = PPN_REPLICA_FIRST;
     cr_assert_str_eq(expect(0, WHAT_IF_LOST, true)->fix,
                      "wait for its first copy: ppn protect vm0");
-    (void)snprintf(status->copy_note, sizeof(status->copy_note), "its node needs 9 MiB more");
+    (void)snprintf(status->replica_note, sizeof(status->replica_note), "its node needs 9 MiB more");
     cr_assert_str_eq(expect(0, WHAT_IF_LOST, true)->fix,
                      "its first copy is held up: its node needs 9 MiB more");
 }
@@ -93,11 +93,11 @@ Test(what_if, the_sentence_says_what_happens_and_names_all_else_that_is_at_risk)
 Test(what_if, only_a_whole_copy_on_a_living_machine_counts)
 {
     struct ppn_protection_status *status = add_vm(GIB, 1);
-    status->copy_state = PPN_COPY_FIRST;
+    status->replica_state = PPN_REPLICA_FIRST;
     expect(0, WHAT_IF_LOST, true);
-    status->copy_state = PPN_COPY_DAMAGED;
+    status->replica_state = PPN_REPLICA_DAMAGED;
     expect(0, WHAT_IF_LOST, true);
-    status->copy_state = PPN_COPY_CURRENT;
+    status->replica_state = PPN_REPLICA_CURRENT;
     machines.nodes[1].state = PLACEMENT_STATE_DEAD;
     expect(0, WHAT_IF_LOST, true);
 }
@@ -106,7 +106,7 @@ Test(what_if, the_holder_of_a_dead_machines_copy_cannot_be_lost)
 {
     (void)add_vm(GIB, 0);
     vms[0].node = 1;
-    expect(0, WHAT_IF_COPIES, false);
+    expect(0, WHAT_IF_REPLICAS, false);
     machines.nodes[1].state = PLACEMENT_STATE_DEAD;
     cr_assert_not_null(strstr(expect(0, WHAT_IF_LOST, true)->fix, "ppn takeover n2"));
     cr_assert_eq(what_if(&view, 0, effects, EFFECTS), 1);
@@ -199,8 +199,8 @@ Test(what_if, tunnels_block_if_no_other_machine_has_one)
 Test(what_if, a_members_note_stays_plain_text)
 {
     struct ppn_protection_status *status = add_vm(GIB, WHAT_IF_NOWHERE);
-    infos[0].config.protection.copy = PPN_COPY_OWN;
-    (void)snprintf(status->copy_note, sizeof(status->copy_note), "a\033[2J\xc3");
+    infos[0].config.protection.copy = PPN_REPLICA_OWN;
+    (void)snprintf(status->replica_note, sizeof(status->replica_note), "a\033[2J\xc3");
     cr_assert_str_eq(expect(0, WHAT_IF_LOST, true)->fix, "a?[2J?; see ppn protect vm0");
 }
 
@@ -224,12 +224,12 @@ Test(what_if, an_encrypted_copy_without_a_helper_needs_the_paper_and_is_no_loss)
     infos[0].config.demand.encrypted = true;
     machines.profiles[1].features = PPN_FEATURES_ALL;
     helps(0, 1);
-    cr_assert(expect(0, WHAT_IF_TAKEOVER, false)->needs_paper);
+    cr_assert(expect(0, WHAT_IF_TAKEOVER, false)->needs_recovery_phrase);
     cr_assert_not_null(strstr(effects[0].text, "ppn unlock --paper"));
     helps(2, 1);
-    cr_assert_not(expect(0, WHAT_IF_RESTARTS, false)->needs_paper);
+    cr_assert_not(expect(0, WHAT_IF_RESTARTS, false)->needs_recovery_phrase);
     machines.nodes[2].state = PLACEMENT_STATE_DEAD;
-    cr_assert(expect(0, WHAT_IF_TAKEOVER, false)->needs_paper);
+    cr_assert(expect(0, WHAT_IF_TAKEOVER, false)->needs_recovery_phrase);
 }
 
 Test(what_if, the_loss_of_the_last_helper_is_said_for_the_vms_of_other_machines)
@@ -239,7 +239,7 @@ Test(what_if, the_loss_of_the_last_helper_is_said_for_the_vms_of_other_machines)
     helps(0, 1);
     cr_assert_eq(what_if(&view, 0, effects, EFFECTS), 0);
     infos[0].config.demand.encrypted = true;
-    cr_assert(expect(0, WHAT_IF_KEYS, false)->needs_paper);
+    cr_assert(expect(0, WHAT_IF_KEYS, false)->needs_recovery_phrase);
     helps(2, 1);
     cr_assert_eq(what_if(&view, 0, effects, EFFECTS), 0);
 }
@@ -251,10 +251,10 @@ Test(what_if, a_rented_holder_cannot_run_an_encrypted_vm)
     machines.nodes[1].rights |= PPN_RIGHT_RENTED;
     machines.profiles[2].features = PPN_FEATURES_ALL;
     helps(1, 2);
-    cr_assert_not(expect(0, WHAT_IF_TAKEOVER, false)->needs_paper);
+    cr_assert_not(expect(0, WHAT_IF_TAKEOVER, false)->needs_recovery_phrase);
     cr_assert_not_null(strstr(effects[0].text, "would start on n3"));
     infos[0].config.demand.memory_bytes = 8 * GIB;
     cr_assert_not_null(strstr(expect(0, WHAT_IF_NO_ROOM, true)->text, "could not start on n3"));
     machines.nodes[2].state = PLACEMENT_STATE_DEAD;
-    cr_assert(expect(0, WHAT_IF_SEALED, true)->needs_paper);
+    cr_assert(expect(0, WHAT_IF_NO_KEY, true)->needs_recovery_phrase);
 }

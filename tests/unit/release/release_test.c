@@ -62,21 +62,22 @@ Test(exchange, signatures_hold_for_one_pool_and_one_visit)
 {
     const struct ppn_hash network = {{1}}, other = {{2}};
     const struct ppn_node_id ant = {{1}}, bee = {{2}};
-    struct keys_terms terms = {.revision = 1, .named_count = 1, .named = {{{1}}}};
-    keys_terms_sign(&network, &secret, &terms);
-    cr_assert(keys_terms_signed(&network, &terms) && !keys_terms_signed(&other, &terms));
-    struct keys_terms changed[4] = {terms, terms, terms, terms};
+    struct keys_settings settings = {.revision = 1, .named_count = 1, .named = {{{1}}}};
+    keys_settings_sign(&network, &secret, &settings);
+    cr_assert(keys_settings_signed(&network, &settings) &&
+              !keys_settings_signed(&other, &settings));
+    struct keys_settings changed[4] = {settings, settings, settings, settings};
     changed[0].revision++;
     changed[1].by_default = true;
     changed[2].named[0] = bee;
     changed[3].pool.box[0] ^= 1;
     for (size_t i = 0; i < 4; i++)
-        cr_assert_not(keys_terms_signed(&network, &changed[i]));
+        cr_assert_not(keys_settings_signed(&network, &changed[i]));
     struct keys_signature pass = keys_pass_make(&network, &secret, &ant, 5);
-    cr_assert(keys_pass_valid(&network, &terms.pool, &ant, 5, &pass));
-    cr_assert_not(keys_pass_valid(&network, &terms.pool, &ant, 7, &pass));
-    cr_assert_not(keys_pass_valid(&network, &terms.pool, &bee, 5, &pass));
-    cr_assert_not(keys_pass_valid(&other, &terms.pool, &ant, 5, &pass));
+    cr_assert(keys_pass_valid(&network, &settings.pool, &ant, 5, &pass));
+    cr_assert_not(keys_pass_valid(&network, &settings.pool, &ant, 7, &pass));
+    cr_assert_not(keys_pass_valid(&network, &settings.pool, &bee, 5, &pass));
+    cr_assert_not(keys_pass_valid(&other, &settings.pool, &ant, 5, &pass));
 }
 
 static void damage(const char *path, off_t at)

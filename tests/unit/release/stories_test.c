@@ -44,12 +44,12 @@ static enum keys_place place(uint32_t at, uint32_t m)
 }
 
 /* What an honest machine would say after a start, for a thief to change. */
-static struct keys_message *draft(uint32_t from, uint64_t visit)
+static struct keys_message *draft(uint32_t from, uint64_t session)
 {
     static struct keys_message message;
     memset(&message, 0, sizeof(message));
-    message.news.terms = world_disk(world, from).terms;
-    message.news.visit = visit;
+    message.status.settings = world_disk(world, from).settings;
+    message.status.session = session;
     return &message;
 }
 
@@ -159,7 +159,7 @@ Test(stories, guesses_are_counted_on_the_disk)
     world_start(world, 0);
     for (uint32_t i = 1; i <= KEYS_GUESSES_MAX; i++) {
         struct keys_message *message = draft(1, i);
-        message->print = (right + i) % KEYS_PRINT_MAX + 1;
+        message->print = (right + i) % KEYS_FINGERPRINT_MAX + 1;
         tell(1, 0, message);
         world_run(world, 500);
         world_cut_power(world, 0);
@@ -186,23 +186,24 @@ Test(stories, an_away_or_rented_member_cannot_vouch_sign_or_give)
     for (uint32_t from = 1; from <= 3; from += 2) {
         struct keys_message *message = draft(from, 5);
         message->print = from == 3 ? before.members[3].print : 0;
-        message->news.verdicts[message->news.verdict_count++] =
+        message->status.verdicts[message->status.verdict_count++] =
             (struct keys_verdict){other, 7, true};
-        message->news.pass = keys_pass_make(&before.network, &wrong, &other, 5);
-        message->news.terms.revision++;
-        message->news.terms.named_count = 1;
-        message->gifts[message->gift_count++] = (struct keys_gift){other, before.members[3].share};
+        message->status.pass = keys_pass_make(&before.network, &wrong, &other, 5);
+        message->status.settings.revision++;
+        message->status.settings.named_count = 1;
+        message->sent_shares[message->sent_count++] =
+            (struct keys_sent_share){other, before.members[3].share};
         tell(from, 0, message);
     }
     cr_assert_eq(place(0, 3), KEYS_HOME);
     cr_assert_neq(place(0, 1), KEYS_HOME);
     cr_assert_neq(place(0, 2), KEYS_HOME);
     struct keys_message *message = draft(1, 5);
-    message->news.terms.revision++;
-    keys_terms_sign(&before.network, &wrong, &message->news.terms);
+    message->status.settings.revision++;
+    keys_settings_sign(&before.network, &wrong, &message->status.settings);
     tell(1, 0, message);
     world_run(world, 1000);
-    cr_assert_eq(world_disk(world, 0).terms.revision, before.terms.revision);
+    cr_assert_eq(world_disk(world, 0).settings.revision, before.settings.revision);
     cr_assert(world_has_way(world, 0, 2));
     cr_assert_not_null(keys_rival(world->machines[0].core));
 }
@@ -218,7 +219,7 @@ Test(stories, a_revoked_machine_forgets_and_gets_no_help_but_may_come_back)
     expect_refusal(0, KEYS_WHY_NO_SHARE);
     cr_assert_not(world_has_way(world, 0, 1));
     world_type_paper(world, 1);
-    cr_assert_not_null(keys_paper(world->machines[1].core));
+    cr_assert_not_null(keys_phrase(world->machines[1].core));
     world_rejoin(world, 1);
     world_admit(world, 1, false, old, 0);
     world_start(world, 1);
@@ -250,11 +251,11 @@ Test(stories, the_first_machine_keeps_the_key_only_until_the_second_has_joined)
     world_run(world, 5000);
     cr_assert(world_has_way(world, 0, 1));
     expect_refusal(1, KEYS_WHY_RENTED);
-    cr_assert_eq(keys_hold(world->machines[1].core, &world->paper, world->now),
+    cr_assert_eq(keys_hold(world->machines[1].core, &world->phrase, world->now),
                  PPN_ERROR_UNSUPPORTED);
-    cr_assert_null(memmem(world->machines[0].core, keys_size(), &world->paper, KEYS_SIZE));
+    cr_assert_null(memmem(world->machines[0].core, keys_size(), &world->phrase, KEYS_SIZE));
     cr_assert(world_opens(world, 0));
-    cr_assert_null(memmem(world->machines[0].core, keys_size(), &world->paper, KEYS_SIZE));
+    cr_assert_null(memmem(world->machines[0].core, keys_size(), &world->phrase, KEYS_SIZE));
 }
 
 Test(stories, after_a_fire_the_paper_brings_the_terms_from_the_rented_machine)
@@ -270,8 +271,8 @@ Test(stories, after_a_fire_the_paper_brings_the_terms_from_the_rented_machine)
     cr_assert_not(world_has_way(world, new, 1), "a thief could have admitted that helper");
     cr_assert_eq(world_unlock(world, new, 1), PPN_OK);
     cr_assert(world_has_way(world, new, 1));
-    world_run(world, ppn_to_ms(ppn_seconds(KEYS_PAPER_S)));
-    cr_assert_null(memmem(world->machines[new].core, keys_size(), &world->paper, KEYS_SIZE));
+    world_run(world, ppn_to_ms(ppn_seconds(KEYS_PHRASE_S)));
+    cr_assert_null(memmem(world->machines[new].core, keys_size(), &world->phrase, KEYS_SIZE));
     cr_assert(world_opens(world, new));
 }
 
@@ -280,7 +281,7 @@ Test(stories, a_full_disk_refuses_an_order_and_changes_nothing)
     world = world_new(1, 3);
     world->machines[0].full = true;
     cr_assert_eq(world_switch_on(world, 0), PPN_ERROR_NO_SPACE);
-    cr_assert_null(keys_terms(world->machines[0].core));
+    cr_assert_null(keys_settings(world->machines[0].core));
     cr_assert_eq(world->sent, 0);
     world->machines[0].full = false;
     cr_assert_eq(world_switch_on(world, 0), PPN_OK);

@@ -63,7 +63,7 @@ static bool opens_with(const struct world *world, const struct keys_share *share
     return !KEYS_NONE(key) && keys_point_equal(&point, &share->helper) &&
            keys_share_ask(share, &random, &blind, &ask) && keys_share_answer(key, &ask, &answer) &&
            keys_share_open(share, &blind, &answer, &secret) &&
-           memcmp(&secret, &world->paper, sizeof(secret)) == 0;
+           memcmp(&secret, &world->phrase, sizeof(secret)) == 0;
 }
 
 bool world_has_way(const struct world *world, uint32_t m, uint32_t helper)
@@ -98,7 +98,7 @@ static void put_on_disk(struct world *world, struct machine *machine)
         WORLD_CHECK(world, machine->ever_count < EVER_KEYS);
         machine->ever[machine->ever_count++] = key;
     }
-    WORLD_CHECK(world, memmem(machine->disk, writer.size, &world->paper, KEYS_SIZE) == NULL);
+    WORLD_CHECK(world, memmem(machine->disk, writer.size, &world->phrase, KEYS_SIZE) == NULL);
     for (uint32_t i = 0; i < stored->count; i++) {
         const struct keys_point *helper = &stored->members[i].share.helper;
         WORLD_CHECK(world, !ever_had(machine, helper));
@@ -162,7 +162,7 @@ static void post(struct world *world, const struct machine *machine,
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     uint32_t to = update->to.bytes[0] - 1U;
     const struct machine *other = &world->machines[machine->log.identities[to].machine];
-    bool helps = !KEYS_NONE(&update->message->answer) || update->message->gift_count > 0;
+    bool helps = !KEYS_NONE(&update->message->answer) || update->message->sent_count > 0;
     WORLD_CHECK(world, machine->log.identities[to].standing == MEMBER && !other->old);
     WORLD_CHECK(world, !helps || !machine->log.identities[to].rented);
     WORLD_CHECK(world, !helps || other->site != THIEF || !other->on);
@@ -189,7 +189,7 @@ void world_turn(struct world *world, uint32_t m)
         } else if (update.kind == KEYS_DO_SEND) {
             post(world, machine, &update);
         } else if (update.kind == KEYS_DO_OPEN) {
-            WORLD_CHECK(world, memcmp(update.secret, &world->paper, KEYS_SIZE) == 0);
+            WORLD_CHECK(world, memcmp(update.secret, &world->phrase, KEYS_SIZE) == 0);
             WORLD_CHECK(world, !machine->log.identities[machine->identity].rented);
             machine->opened++;
         } else if (update.kind == KEYS_DO_REFUSE) {
@@ -231,9 +231,9 @@ static void deliver(struct world *world)
 static void live(struct world *world, uint32_t m)
 {
     struct machine *machine = &world->machines[m];
-    bool news = machine->log.length != world->log.length && machine->site != THIEF &&
-                ppn_random_below(&world->random, 10) == 0;
-    if (news) {
+    bool status = machine->log.length != world->log.length && machine->site != THIEF &&
+                  ppn_random_below(&world->random, 10) == 0;
+    if (status) {
         machine->log = world->log;
         look(world, machine);
     }
@@ -244,7 +244,7 @@ static void live(struct world *world, uint32_t m)
         keys_written(machine->core, machine->full ? PPN_ERROR_NO_SPACE : PPN_OK, world->now);
         world_turn(world, m);
     }
-    if (news || ppn_due(machine->tick_at, world->now)) {
+    if (status || ppn_due(machine->tick_at, world->now)) {
         machine->tick_at = PPN_NEVER;
         look(world, machine);
         world_turn(world, m);
@@ -365,7 +365,7 @@ struct world *world_new(uint64_t seed, uint32_t own)
     world->now.ns = ppn_seconds(1000).ns;
     ppn_random_init(&world->random, seed);
     for (size_t i = 0; i < KEYS_SIZE; i++)
-        world->paper.bytes[i] = (uint8_t)ppn_random_u64(&world->random);
+        world->phrase.bytes[i] = (uint8_t)ppn_random_u64(&world->random);
     for (uint32_t site = 0; site < SITES; site++)
         world->routers[site] = world->addresses[site] = (uint8_t)(site + 1);
     for (uint32_t i = 0; i < own; i++)
@@ -417,7 +417,7 @@ enum ppn_error world_switch_on(struct world *world, uint32_t m)
 {
     look(world, &world->machines[m]);
     return finish(world, m,
-                  keys_switch_on(world->machines[m].core, &world->paper, true, world->now));
+                  keys_switch_on(world->machines[m].core, &world->phrase, true, world->now));
 }
 
 enum ppn_error world_name_helper(struct world *world, uint32_t m, uint32_t helper)
@@ -437,6 +437,6 @@ enum ppn_error world_unlock(struct world *world, uint32_t at, uint32_t m)
 
 void world_type_paper(struct world *world, uint32_t m)
 {
-    WORLD_CHECK(world, keys_hold(world->machines[m].core, &world->paper, world->now) == PPN_OK);
+    WORLD_CHECK(world, keys_hold(world->machines[m].core, &world->phrase, world->now) == PPN_OK);
     world_turn(world, m);
 }

@@ -54,7 +54,7 @@ struct world {
     uint64_t seed;
     struct ppn_random random;
     struct ppn_instant now;
-    struct keys_pool_secret paper;
+    struct keys_pool_secret phrase;
     struct log log;
     uint32_t identity_count, loss_percent, sent;
     bool relayed;                             /* no machine sees another site's address */

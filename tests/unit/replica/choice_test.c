@@ -15,10 +15,10 @@ Test(choice, the_time_between_updates)
 
 Test(choice, only_a_large_increment_measures_the_line)
 {
-    cr_assert(replica_line_is_thin(false, 10 << 20, 80000));
-    cr_assert_not(replica_line_is_thin(true, 10 << 20, 2000));
-    cr_assert_not(replica_line_is_thin(false, 1 << 20, 80000));
-    cr_assert(replica_line_is_thin(true, 1 << 20, 10));
+    cr_assert(replica_link_is_slow(false, 10 << 20, 80000));
+    cr_assert_not(replica_link_is_slow(true, 10 << 20, 2000));
+    cr_assert_not(replica_link_is_slow(false, 1 << 20, 80000));
+    cr_assert(replica_link_is_slow(true, 1 << 20, 10));
 }
 
 Test(choice, a_whole_copy_comes_before_a_better_machine)
@@ -57,12 +57,12 @@ Test(choice, a_copy_is_behind_after_three_rounds_and_half_a_minute)
     struct replica_source source;
     replica_source_init(&source, 1, 7, 0);
     source.every_ms = 30000;
-    cr_assert_eq(replica_shown(&source, 0), PPN_COPY_NONE);
+    cr_assert_eq(replica_shown(&source, 0), PPN_REPLICA_NONE);
     replica_source_switch(&source, &first, 0);
-    cr_assert_eq(replica_shown(&source, 0), PPN_COPY_NONE);
+    cr_assert_eq(replica_shown(&source, 0), PPN_REPLICA_NONE);
     source.accepted = true;
-    cr_assert_eq(replica_shown(&source, 0), PPN_COPY_FIRST);
+    cr_assert_eq(replica_shown(&source, 0), PPN_REPLICA_FIRST);
     source.good = first;
-    cr_assert_eq(replica_shown(&source, 120000), PPN_COPY_CURRENT);
-    cr_assert_eq(replica_shown(&source, 120001), PPN_COPY_BEHIND);
+    cr_assert_eq(replica_shown(&source, 120000), PPN_REPLICA_CURRENT);
+    cr_assert_eq(replica_shown(&source, 120001), PPN_REPLICA_BEHIND);
 }

@@ -62,7 +62,7 @@ Test(source, a_restart_sends_nothing_under_the_old_ask)
     uint64_t round = source.round;
     replica_source_restart(&source, 20);
     cr_assert_eq(next(20).work, REPLICA_SOURCE_CANCEL);
-    replica_source_needs_sums(&source, 21);
+    replica_source_needs_checksums(&source, 21);
     struct replica_action action = next(21);
     cr_assert_eq(action.work, REPLICA_SOURCE_SEND);
     cr_assert_eq(action.order.kind, REPLICA_ASK);

@@ -127,9 +127,9 @@ Test(location, nothing_is_made_where_the_meaning_is_in_doubt)
     }
 }
 
-Test(place, keeps_the_first_version_while_older_nodes_can_use_it)
+Test(repo, keeps_the_first_version_while_older_nodes_can_use_it)
 {
-    static struct restic_place place = {.password = "p"}, read;
+    static struct restic_repository repo = {.password = "p"}, read;
     static const struct {
         const char *location, *ca;
         int version;
@@ -139,11 +139,11 @@ Test(place, keeps_the_first_version_while_older_nodes_can_use_it)
                  {"sftp:a@b@nas:b", "", 2},
                  {"n:/a'b", "", 2}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        cr_assert_eq(restic_location_parse(cases[i].location, "", &place.location, NULL), PPN_OK);
-        cr_assert(ppn_text_copy(place.ca, sizeof(place.ca), cases[i].ca));
-        json_t *stored = restic_place_json(&place);
+        cr_assert_eq(restic_location_parse(cases[i].location, "", &repo.location, NULL), PPN_OK);
+        cr_assert(ppn_text_copy(repo.ca, sizeof(repo.ca), cases[i].ca));
+        json_t *stored = restic_repository_json(&repo);
         cr_assert_eq(json_integer_value(json_object_get(stored, "version")), cases[i].version);
-        cr_assert(restic_place_read(stored, &read));
+        cr_assert(restic_repository_read(stored, &read));
         cr_assert_str_eq(read.ca, cases[i].ca);
         json_decref(stored);
     }
@@ -202,19 +202,19 @@ Test(snapshot, tags_keep_everything_and_each_is_needed)
 Test(pieces, a_path_names_one_piece)
 {
     for (unsigned round = 0; round < ROUNDS; round++) {
-        uint32_t number = round < VM_SMALLS ? RESTIC_SMALL_PIECE + round
-                                            : (uint32_t)(draw() % RESTIC_PIECES_MAX),
+        uint32_t number = round < VM_FIRMWARE_STATES ? RESTIC_FIRMWARE_PIECE + round
+                                                     : (uint32_t)(draw() % RESTIC_PIECES_MAX),
                  again;
         char path[RESTIC_PIECE_PATH];
-        struct vm_sum sum, read;
+        struct vm_checksum sum, read;
         fill(&sum, sizeof(sum));
         restic_piece_path(number, &sum, path);
         cr_assert(restic_piece_parse(path, &again, &read));
-        cr_assert(again == number && vm_sum_matches(&sum, &read));
+        cr_assert(again == number && vm_checksum_matches(&sum, &read));
         char *changed = &path[draw() % strlen(path)];
         *changed = (char)(*changed ^ (1 << draw() % 7));
         cr_assert(!restic_piece_parse(path, &again, &read) || again != number ||
-                  !vm_sum_matches(&sum, &read));
+                  !vm_checksum_matches(&sum, &read));
     }
 }
 
@@ -222,12 +222,12 @@ Test(pieces, a_path_names_one_piece)
 Test(pieces, sums_are_as_the_format_says)
 {
     struct restic_pieces *pieces = calloc(1, sizeof(*pieces));
-    struct vm_sum sum = vm_sum_of(ppn_slice("abc", 3));
+    struct vm_checksum sum = vm_checksum_of(ppn_slice("abc", 3));
     char hex[PPN_HEX_MAX], path[RESTIC_PIECE_PATH];
     uint32_t count;
     restic_piece_path(1025, &sum, path);
     cr_assert_str_eq(path, "disk/1/1025.cf4ab791c62b8d2b2109c90275287816");
-    restic_pieces_set(pieces, RESTIC_SMALL_PIECE, &sum);
+    restic_pieces_set(pieces, RESTIC_FIRMWARE_PIECE, &sum);
     restic_pieces_set(pieces, 1025, &sum);
     restic_pieces_set(pieces, 2000, &sum);
     restic_pieces_cut(pieces, 2000);

@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "backup/restic/restic_trouble.h"
+#include "backup/restic/restic_error.h"
 #include "base/random.h"
 #include "input/text.h"
 
@@ -17,7 +17,7 @@
     "Fatal: unable to open config file: Stat: " why                                                \
     "\nIs there a repository at the following location?\n" S3 "\n"
 
-static struct restic_place place = {.password = "hunter2"};
+static struct restic_repository repo = {.password = "hunter2"};
 
 static const struct {
     const char *location, *errors, *ssh;
@@ -64,9 +64,9 @@ Test(trouble, has_the_cause_and_blames_nothing_else)
     char words[RESTIC_WORDS_MAX + 1];
     struct ppn_failure failure;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct restic_said said = {&place, "here", cases[i].errors, cases[i].ssh, ""};
-        cr_assert_eq(restic_location_parse(cases[i].location, "", &place.location, NULL), PPN_OK);
-        cr_expect_eq(restic_trouble_explain(&said, words, &failure), cases[i].error, "%zu: %s", i,
+        struct restic_output said = {&repo, "here", cases[i].errors, cases[i].ssh, ""};
+        cr_assert_eq(restic_location_parse(cases[i].location, "", &repo.location, NULL), PPN_OK);
+        cr_expect_eq(restic_error_explain(&said, words, &failure), cases[i].error, "%zu: %s", i,
                      failure.text);
         cr_expect_not_null(strstr(failure.text, cases[i].text), "%zu: %s", i, failure.text);
     }
@@ -76,27 +76,27 @@ Test(trouble, a_long_place_leaves_room_for_cause_and_step)
 {
     char words[RESTIC_WORDS_MAX + 1];
     struct ppn_failure failure;
-    memset(place.location.text, 'p', RESTIC_LOCATION_MAX);
-    (void)restic_trouble_explain(&(struct restic_said){&place, "here", cases[0].errors, "", ""},
-                                 words, &failure);
+    memset(repo.location.text, 'p', RESTIC_LOCATION_MAX);
+    (void)restic_error_explain(&(struct restic_output){&repo, "here", cases[0].errors, "", ""},
+                               words, &failure);
     cr_assert_not_null(strstr(failure.text, "cap exceeded. Raise it, or keep fewer backups"));
 }
 
 Test(trouble, an_account_that_ends_at_once_is_quoted_too)
 {
-    struct restic_said said = {&place, "here", NO_START "error: read |0: file already closed\n", "",
-                               "This account is closed.\n"};
+    struct restic_output said = {&repo, "here", NO_START "error: read |0: file already closed\n",
+                                 "", "This account is closed.\n"};
     char words[RESTIC_WORDS_MAX + 1];
     struct ppn_failure failure;
-    cr_assert(restic_trouble_wants_login(said.errors, ""));
-    cr_assert_not(restic_trouble_wants_login(said.errors, "Connection refused"));
-    (void)restic_trouble_explain(&said, words, &failure);
+    cr_assert(restic_error_wants_login(said.errors, ""));
+    cr_assert_not(restic_error_wants_login(said.errors, "Connection refused"));
+    (void)restic_error_explain(&said, words, &failure);
     cr_assert_not_null(strstr(failure.text, "not with SFTP: This account is closed"));
 }
 
 static bool is_final(const char *line, bool patient)
 {
-    return restic_trouble_is_final(&place, input_string(line), patient);
+    return restic_error_is_final(&repo, input_string(line), patient);
 }
 
 Test(trouble, a_refusal_is_final_and_a_bad_line_is_not)
@@ -129,8 +129,8 @@ Test(trouble, any_words_become_one_printable_line_without_the_password)
                 end = stpcpy(end,
                              pieces[ppn_random_below(&chance, sizeof(pieces) / sizeof(pieces[0]))]);
         }
-        struct restic_said said = {&place, "n1", texts[0], texts[1], texts[2]};
-        cr_assert_neq(restic_trouble_explain(&said, words, &failure), PPN_OK);
+        struct restic_output said = {&repo, "n1", texts[0], texts[1], texts[2]};
+        cr_assert_neq(restic_error_explain(&said, words, &failure), PPN_OK);
         cr_assert(strstr(failure.text, "hunter2") == NULL &&
                       strpbrk(failure.text, "\r\n\033\xff") == NULL,
                   "%s", failure.text);

@@ -119,24 +119,24 @@ Test(plan, a_jump_either_way_costs_one_backup)
 Test(plan, proofs)
 {
     struct backup_plan plan = backup_plan_default();
-    struct backup_proof_past past = {0};
-    cr_assert_eq(backup_proof_due(&plan, at(0, 4), &past), BACKUP_PROOF_NOT_DUE);
+    struct backup_test_history past = {0};
+    cr_assert_eq(backup_test_due(&plan, at(0, 4), &past), BACKUP_TEST_NOT_DUE);
     past.first_backup_ms = at(0, 3).unix_ms;
-    cr_assert_eq(backup_proof_due(&plan, at(0, 4), &past), BACKUP_PROOF_WHEN_IDLE);
-    cr_assert_eq(backup_proof_due(&plan, at(1, 4), &past), BACKUP_PROOF_NOW);
+    cr_assert_eq(backup_test_due(&plan, at(0, 4), &past), BACKUP_TEST_WHEN_IDLE);
+    cr_assert_eq(backup_test_due(&plan, at(1, 4), &past), BACKUP_TEST_NOW);
     past.tried_ms = at(1, 4).unix_ms;
     past.newer_backup = true;
-    cr_assert_eq(backup_proof_due(&plan, at(5, 4), &past), BACKUP_PROOF_NOT_DUE);
-    cr_assert_eq(backup_proof_due(&plan, at(6, 4), &past), BACKUP_PROOF_WHEN_IDLE);
-    cr_assert_eq(backup_proof_due(&plan, at(9, 4), &past), BACKUP_PROOF_NOW);
-    cr_assert_eq(backup_proof_due(&plan, at(-400, 4), &past), BACKUP_PROOF_NOW);
+    cr_assert_eq(backup_test_due(&plan, at(5, 4), &past), BACKUP_TEST_NOT_DUE);
+    cr_assert_eq(backup_test_due(&plan, at(6, 4), &past), BACKUP_TEST_WHEN_IDLE);
+    cr_assert_eq(backup_test_due(&plan, at(9, 4), &past), BACKUP_TEST_NOW);
+    cr_assert_eq(backup_test_due(&plan, at(-400, 4), &past), BACKUP_TEST_NOW);
     past.failed = true;
-    cr_assert_eq(backup_proof_due(&plan, at(1, 9), &past), BACKUP_PROOF_NOT_DUE);
-    cr_assert_eq(backup_proof_due(&plan, at(2, 4), &past), BACKUP_PROOF_WHEN_IDLE);
+    cr_assert_eq(backup_test_due(&plan, at(1, 9), &past), BACKUP_TEST_NOT_DUE);
+    cr_assert_eq(backup_test_due(&plan, at(2, 4), &past), BACKUP_TEST_WHEN_IDLE);
     past.newer_backup = false;
-    cr_assert_eq(backup_proof_due(&plan, at(2, 4), &past), BACKUP_PROOF_NOT_DUE);
+    cr_assert_eq(backup_test_due(&plan, at(2, 4), &past), BACKUP_TEST_NOT_DUE);
     plan.prove_s = 0;
-    cr_assert_eq(backup_proof_due(&plan, at(99, 4), &past), BACKUP_PROOF_NOT_DUE);
+    cr_assert_eq(backup_test_due(&plan, at(99, 4), &past), BACKUP_TEST_NOT_DUE);
 }
 
 Test(plan, prunes_are_rare)
@@ -158,7 +158,7 @@ Test(plan, every_node_chooses_the_same_machine_and_a_fit_one)
     ppn_random_init(&random, 1);
     for (int round = 0; round < 2000; round++) {
         struct backup_machine seen[COUNT], reversed[COUNT];
-        enum backup_urge urge = round % 2 ? BACKUP_PROOF_NOW : BACKUP_PROOF_WHEN_IDLE;
+        enum backup_urgency urge = round % 2 ? BACKUP_TEST_NOW : BACKUP_TEST_WHEN_IDLE;
         bool any_alive = false, any_able = false, able[COUNT + 1] = {0};
         for (size_t i = 0; i < COUNT; i++) {
             uint64_t bits = ppn_random_u64(&random);
@@ -177,10 +177,10 @@ Test(plan, every_node_chooses_the_same_machine_and_a_fit_one)
             any_able |= able[i];
         }
         size_t runner = backup_choose_runner(seen, COUNT);
-        size_t prover = backup_choose_prover(seen, COUNT, urge);
+        size_t prover = backup_choose_tester(seen, COUNT, urge);
         cr_assert((runner < COUNT && seen[runner].alive) == any_alive && able[prover] == any_able);
         cr_assert(!any_alive || backup_choose_runner(reversed, COUNT) == COUNT - 1 - runner);
-        cr_assert(!any_able || backup_choose_prover(reversed, COUNT, urge) == COUNT - 1 - prover);
+        cr_assert(!any_able || backup_choose_tester(reversed, COUNT, urge) == COUNT - 1 - prover);
     }
 }
 
@@ -189,16 +189,16 @@ Test(plan, the_machine_with_the_place_proves_unless_another_is_better)
     const struct backup_machine good = {.alive = true, .fits = true, .kvm = true};
     struct backup_machine pair[2] = {good, good};
     pair[1].id.bytes[0] = 1;
-    pair[1].has_place = pair[1].runs_vm = true;
+    pair[1].has_repo = pair[1].runs_vm = true;
     const struct backup_machine host = pair[1];
-    for (enum backup_urge urge = BACKUP_PROOF_WHEN_IDLE; urge <= BACKUP_PROOF_NOW; urge++) {
+    for (enum backup_urgency urge = BACKUP_TEST_WHEN_IDLE; urge <= BACKUP_TEST_NOW; urge++) {
         for (int flaw = 0; flaw <= 4; flaw++) {
             pair[1] = host;
             pair[1].fits = flaw != 1;
             pair[1].kvm = flaw != 2;
             pair[1].on_battery = flaw == 3;
             pair[1].load_per_mille = flaw == 4 ? BACKUP_IDLE_PER_MILLE : 0;
-            cr_assert_eq(backup_choose_prover(pair, 2, urge), flaw == 0, "flaw %d", flaw);
+            cr_assert_eq(backup_choose_tester(pair, 2, urge), flaw == 0, "flaw %d", flaw);
         }
     }
 }

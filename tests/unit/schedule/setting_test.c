@@ -9,7 +9,7 @@ enum { NOW_MS = 1000000 };
 
 static struct schedule_setting setting_of(const char *every, const char *keep)
 {
-    struct schedule_setting setting = {.place = "n1:/usb"};
+    struct schedule_setting setting = {.repo = "n1:/usb"};
     cr_assert_eq(backup_every_parse(every, false, &setting.plan.every_s, NULL), PPN_OK);
     cr_assert_eq(backup_keep_parse(keep, &setting.plan.keep, NULL), PPN_OK);
     return setting;
@@ -57,7 +57,7 @@ Test(setting, a_first_schedule_waits_only_where_backups_are)
 {
     struct schedule_setting none = {0};
     struct schedule_request request = phone;
-    request.new_place = true;
+    request.new_repo = true;
     cr_assert_eq(ask(&none, request, "day", "1d").waiting.asked_ms, 0);
     request.untouched = true;
     struct schedule_setting next = ask(&none, request, "day", "1d");
@@ -75,7 +75,7 @@ Test(setting, only_the_same_request_keeps_its_days)
     cr_assert_eq(ask(&last, request, "day", "all").waiting.asked_ms, 0);
     request.names_rule = false;
     cr_assert_eq(ask(&last, request, "day", "all").waiting.asked_ms, NOW_MS);
-    request.new_place = request.untouched = true;
+    request.new_repo = request.untouched = true;
     cr_assert_eq(ask(&last, request, "day", "all").waiting.asked_ms, 0);
     cr_assert_gt(ask(&last, request, "day", "7d").waiting.asked_ms, NOW_MS);
 }
@@ -90,8 +90,8 @@ Test(setting, no_row_of_a_devices_requests_keeps_less_than_the_first_rule)
         struct schedule_setting first = setting_of(everys[row % 4], rules[row % 7]), last = first;
         for (int step = 0; step < 6; step++) {
             struct schedule_request request = phone;
-            request.new_place = ppn_random_below(&random, 3) == 0;
-            request.untouched = request.new_place && ppn_random_below(&random, 2) == 0;
+            request.new_repo = ppn_random_below(&random, 3) == 0;
+            request.untouched = request.new_repo && ppn_random_below(&random, 2) == 0;
             struct schedule_setting next = ask(&last, request, everys[ppn_random_below(&random, 4)],
                                                rules[ppn_random_below(&random, 7)]);
             json_t *stored = schedule_setting_json(&next);

@@ -29,7 +29,7 @@ target_sources(unit_vm PRIVATE transit_test.c)
 target_sources(unit_vm_fields PRIVATE manifest_test.c)
 target_sources(unit_vm_fields PRIVATE terms_test.c)
 
-add_executable(vm_track vm_track.c track_rig.c move_rig.c)
+add_executable(vm_track vm_increment.c track_rig.c move_rig.c)
 target_link_libraries(vm_track PRIVATE ppn_vm_shell)
 add_dependencies(vm_track ppn-confine ppn-sums)
 set_target_properties(vm_track PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:ppn-confine>)

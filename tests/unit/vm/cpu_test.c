@@ -120,7 +120,7 @@ static struct vm_machine boot(enum ppn_cpu_type type, int on)
                                .cpu = offer_of(on)->cpu};
     if (type <= PPN_CPU_HOST)
         return guest;
-    vm_cpu_for_boot(&(struct vm_cpu_wish){.type = type, .kvm = true}, 4ULL << 30, argument);
+    vm_cpu_for_boot(&(struct vm_cpu_request){.type = type, .kvm = true}, 4ULL << 30, argument);
     guest.cpu.address_bits = (uint32_t)strtoul(strrchr(argument, '=') + 1, NULL, 10);
     if (!known[type][0])
         expand(argument, known[type]);

@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "base/slice.h"
-#include "vm/increment/vm_track_bitmaps.h"
-#include "vm/increment/vm_track_file.h"
+#include "vm/increment/vm_increment_bitmaps.h"
+#include "vm/increment/vm_increment_file.h"
 
 #define CLUSTER    ((size_t)4096)
 #define DISK_BYTES (4 * 1024 * 1024 - 512)
@@ -121,7 +121,7 @@ Test(increment, tables_add_at_most_a_fifth)
 /* ---- bitmaps ---- */
 
 static const struct ppn_request_id first = {{1}}, second = {{2}};
-static const struct vm_bitmap_key asked = {3, "copy", &first, VM_TRACK_BLOCK_MIN};
+static const struct vm_bitmap_key asked = {3, "copy", &first, VM_INCREMENT_BLOCK_MIN};
 static json_t *node;
 
 static json_t *add(struct vm_bitmap_key key)
@@ -156,10 +156,10 @@ static void is_useless(const json_t *bitmap)
 
 Test(bitmaps, only_a_sound_one_of_this_point_and_epoch_is_trusted)
 {
-    is_useless(add((struct vm_bitmap_key){2, "copy", &first, VM_TRACK_BLOCK_MIN}));
-    is_useless(add((struct vm_bitmap_key){31, "copy", &first, VM_TRACK_BLOCK_MIN}));
-    is_useless(add((struct vm_bitmap_key){3, "copy", &second, VM_TRACK_BLOCK_MIN}));
-    is_useless(add((struct vm_bitmap_key){3, "copy", &first, VM_TRACK_BLOCK_MAX}));
+    is_useless(add((struct vm_bitmap_key){2, "copy", &first, VM_INCREMENT_BLOCK_MIN}));
+    is_useless(add((struct vm_bitmap_key){31, "copy", &first, VM_INCREMENT_BLOCK_MIN}));
+    is_useless(add((struct vm_bitmap_key){3, "copy", &second, VM_INCREMENT_BLOCK_MIN}));
+    is_useless(add((struct vm_bitmap_key){3, "copy", &first, VM_INCREMENT_BLOCK_MAX}));
     json_t *bitmap = add(asked);
     json_object_set_new(bitmap, "inconsistent", json_true());
     is_useless(bitmap);
@@ -171,8 +171,8 @@ Test(bitmaps, only_a_sound_one_of_this_point_and_epoch_is_trusted)
 Test(bitmaps, those_of_other_sinks_and_programs_stay)
 {
     json_t *own = add(asked);
-    (void)add((struct vm_bitmap_key){3, "copy2", &first, VM_TRACK_BLOCK_MIN});
-    (void)add((struct vm_bitmap_key){3, "cop", &first, VM_TRACK_BLOCK_MIN});
+    (void)add((struct vm_bitmap_key){3, "copy2", &first, VM_INCREMENT_BLOCK_MIN});
+    (void)add((struct vm_bitmap_key){3, "cop", &first, VM_INCREMENT_BLOCK_MIN});
     json_object_set_new(add(asked), "name", json_string("made by hand"));
     cr_expect_eq(vm_bitmap_find(node, &asked), own);
     is_stale(NULL);
@@ -181,9 +181,9 @@ Test(bitmaps, those_of_other_sinks_and_programs_stay)
 
 Test(bitmaps, the_oldest_of_too_many_goes)
 {
-    for (int i = 0; i < 2 * (VM_TRACK_SINKS_MAX - 1); i++)
-        (void)add((struct vm_bitmap_key){3, "a", &second, VM_TRACK_BLOCK_MIN});
+    for (int i = 0; i < 2 * (VM_INCREMENT_CONSUMERS_MAX - 1); i++)
+        (void)add((struct vm_bitmap_key){3, "a", &second, VM_INCREMENT_BLOCK_MIN});
     is_stale(NULL);
-    is_stale(add((struct vm_bitmap_key){3, "b", &first, VM_TRACK_BLOCK_MIN}));
+    is_stale(add((struct vm_bitmap_key){3, "b", &first, VM_INCREMENT_BLOCK_MIN}));
     clear();
 }

@@ -122,7 +122,7 @@ Test(keys, outlive_the_daemon_until_they_are_forgotten)
     struct stat about;
     cr_assert_eq(vm_keys_put(host, &lock, &key, NULL), PPN_OK);
     open_host(runtime);
-    vm_keys_care(host);
+    vm_keys_expire(host);
     cr_expect_eq(need(), PPN_OK);
     cr_assert_eq(stat(runtime, &about), 0);
     cr_expect_eq(about.st_mode & (S_IRWXG | S_IRWXO), 0);

@@ -72,7 +72,7 @@ Test(manifest, a_tpm_and_its_state_come_together)
         bool has_tpm = (both & 1) != 0, has_state = (both & 2) != 0;
         cr_assert_eq(parse(first, strlen(first)), PPN_OK);
         manifest.config.demand.tpm = has_tpm;
-        manifest.sizes[VM_MANIFEST_SMALL + VM_SMALL_TPM] = has_state ? 1315 : 0;
+        manifest.sizes[VM_MANIFEST_FIRMWARE + VM_FIRMWARE_STATE_TPM] = has_state ? 1315 : 0;
         json_t *object = vm_manifest_to_json(&manifest);
         cr_assert_eq(vm_manifest_from_json(object, &again, NULL),
                      has_tpm == has_state ? PPN_OK : PPN_ERROR_INVALID);

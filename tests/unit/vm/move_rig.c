@@ -15,7 +15,7 @@
 #include "os/os_worker.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_keys.h"
-#include "vm/increment/vm_track.h"
+#include "vm/increment/vm_increment.h"
 #include "vm/move/vm_moves.h"
 #include "vm/qemu/vm_launch.h"
 
@@ -177,7 +177,7 @@ void node_start(struct node *node)
     CHECK(!vm_host_open(&config, &node->host, &rig.failure));
     CHECK(!vm_host_restore(node->host, &rig.failure));
     CHECK(!vm_moves_open(node->host, &rig.failure));
-    CHECK(!vm_tracks_open(node->host, &rig.failure));
+    CHECK(!vm_increments_open(node->host, &rig.failure));
     vm_host_set_cpu(node->host, "", PPN_CPU_DEFAULT);
     vm_host_allow_starts(node->host);
 }

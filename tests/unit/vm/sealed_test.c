@@ -10,12 +10,12 @@
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
 #include "vm/qemu/vm_argv.h"
+#include "vm/qemu/vm_firmware_file.h"
 #include "vm/qemu/vm_launch.h"
-#include "vm/qemu/vm_small_file.h"
 #include "vm/qemu/vm_tpm.h"
 #include "vm/qemu/vm_tpm_recode.h"
 #include "vm/secret/vm_handover.h"
-#include "vm/secret/vm_sealed.h"
+#include "vm/secret/vm_seed_crypt.h"
 
 /* What an encrypted VM has in its folder and on QEMU's command line, and how its core waits. */
 
@@ -47,7 +47,7 @@ static struct vm_record encrypted_record(void)
     record.config.demand.image_hash = (struct ppn_hash){0};
     cr_assert_eq(vm_key_lock(&key, &pool, &record.config.lock), PPN_OK);
     record.login_secret[0] = 1;
-    vm_login_seal(&record, &key);
+    vm_login_encrypt(&record, &key);
     return record;
 }
 
@@ -69,22 +69,22 @@ static bool has_words(const char *name)
 static void put_sealed_seed(void)
 {
     put(VM_SEED_FILE);
-    cr_assert_eq(vm_seed_seal_file(folder, &key, VM_SEED_FILE, NULL), PPN_OK);
+    cr_assert_eq(vm_seed_encrypt_file(folder, &key, VM_SEED_FILE, NULL), PPN_OK);
 }
 
 Test(sealed, a_record_has_version_5_and_no_secret)
 {
     struct vm_record record = encrypted_record();
     struct vm_record read;
-    uint8_t secret[VM_SEALED_LOGIN_BYTES];
+    uint8_t secret[VM_LOGIN_CLEAR_BYTES];
     char *text = vm_file_text(&record);
     char *version = strstr(text, "\"version\": 5");
     cr_assert_not_null(version);
     cr_assert_eq(vm_file_parse(ppn_slice(text, strlen(text)), &read, NULL), PPN_OK);
     cr_expect_arr_eq(&read.config.lock, &record.config.lock, sizeof(read.config.lock));
-    cr_expect(ppn_all_zero(read.login_secret, VM_SEALED_LOGIN_BYTES));
-    cr_expect_eq(vm_login_open(&read, &other_key, secret, NULL), PPN_ERROR_CORRUPT);
-    cr_assert_eq(vm_login_open(&read, &key, secret, NULL), PPN_OK);
+    cr_expect(ppn_all_zero(read.login_secret, VM_LOGIN_CLEAR_BYTES));
+    cr_expect_eq(vm_login_decrypt(&read, &other_key, secret, NULL), PPN_ERROR_CORRUPT);
+    cr_assert_eq(vm_login_decrypt(&read, &key, secret, NULL), PPN_OK);
     cr_expect_eq(secret[0], 1);
     *strchr(version, '5') = '4';
     cr_expect_eq(vm_file_parse(ppn_slice(text, strlen(text)), &read, NULL), PPN_ERROR_INVALID);
@@ -125,11 +125,11 @@ Test(sealed, a_seed_opens_into_memory_only_whole_and_with_its_key)
     cr_expect_str_eq((const char *)clear, words);
     close(fd);
 
-    vm_seed_seal(&key, ppn_slice(words, sizeof(words)), sealed);
+    vm_seed_encrypt(&key, ppn_slice(words, sizeof(words)), sealed);
     for (size_t i = 0; i < sizeof(sealed); i++) {
-        cr_expect_neq(vm_seed_open(&key, ppn_slice(sealed, i), clear, &size, NULL), PPN_OK);
+        cr_expect_neq(vm_seed_decrypt(&key, ppn_slice(sealed, i), clear, &size, NULL), PPN_OK);
         sealed[i] ^= 1;
-        cr_expect_neq(vm_seed_open(&key, ppn_slice(sealed, sizeof(sealed)), clear, &size, NULL),
+        cr_expect_neq(vm_seed_decrypt(&key, ppn_slice(sealed, sizeof(sealed)), clear, &size, NULL),
                       PPN_OK);
         sealed[i] ^= 1;
     }
@@ -236,7 +236,7 @@ static struct ppn_slice recoded(struct ppn_slice state, const struct vm_key *fro
     size_t size = 0;
     cr_assert_eq(vm_tpm_recode(folder, state, from, to, &bytes, &size, &failure), PPN_OK, "%s",
                  failure.text);
-    cr_assert(vm_small_whole(VM_SMALL_TPM, ppn_slice(bytes, size)));
+    cr_assert(vm_firmware_state_whole(VM_FIRMWARE_STATE_TPM, ppn_slice(bytes, size)));
     return ppn_slice(bytes, size);
 }
 
@@ -250,7 +250,8 @@ Test(sealed, a_tpm_stays_the_same_through_encryption)
     if (access(PPN_SWTPM, X_OK) != 0)
         cr_skip_test("needs swtpm");
     cr_assert_eq(vm_tpm_create(folder, &key, &failure), PPN_OK, "%s", failure.text);
-    cr_assert_eq(vm_small_read(folder, VM_SMALL_TPM, &bytes, &size, NULL), PPN_OK);
+    cr_assert_eq(vm_firmware_state_read(folder, VM_FIRMWARE_STATE_TPM, &bytes, &size, NULL),
+                 PPN_OK);
     struct ppn_slice made = ppn_slice(bytes, size);
     struct ppn_slice clear = recoded(made, &key, NULL);
     struct ppn_slice again = recoded(clear, NULL, &other_key);

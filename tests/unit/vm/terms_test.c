@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "vm/move/vm_terms.h"
+#include "vm/move/vm_verify.h"
 #include "vm/net/vm_address.h"
 
 /* What the target of a move believes of a record. */
@@ -21,15 +21,15 @@ static struct vm_record honest(void)
 
 static bool passes(const struct vm_record *record, bool from_rented)
 {
-    struct vm_terms terms = {.address = granted, .from_rented = from_rented};
-    return vm_terms_check(&terms, record, NULL) == PPN_OK;
+    struct vm_granted terms = {.address = granted, .from_rented = from_rented};
+    return vm_verify_record(&terms, record, NULL) == PPN_OK;
 }
 
 Test(terms, only_the_addresses_of_the_grant)
 {
     struct vm_record records[] = {honest(), honest(), honest(), honest()}, record = honest();
     cr_expect(passes(&record, true));
-    cr_expect_eq(vm_terms_check(&(struct vm_terms){0}, &record, NULL), PPN_ERROR_REFUSED);
+    cr_expect_eq(vm_verify_record(&(struct vm_granted){0}, &record, NULL), PPN_ERROR_REFUSED);
     records[0].status.address.ipv4[15]++;
     records[1].status.address.ipv6[15]++;
     records[2].status.address.ipv6[11]++;
@@ -57,7 +57,7 @@ Test(terms, the_last_record_keeps_what_was_checked)
     struct vm_record first = honest(), last = honest(), changed[8];
     last.want_running = last.status.ready = true;
     last.config.publication_count = last.config.revision = 1;
-    cr_expect(vm_terms_kept(&first, &last));
+    cr_expect(vm_verify_unchanged(&first, &last));
     for (size_t i = 0; i < sizeof(changed) / sizeof(changed[0]); i++)
         changed[i] = honest();
     changed[0].config.name[0] = 'x';
@@ -69,41 +69,43 @@ Test(terms, the_last_record_keeps_what_was_checked)
     changed[6].status.outdated.vcpus = 2;
     changed[7].status.outdated.memory_bytes = 2ULL << 30;
     for (size_t i = 0; i < sizeof(changed) / sizeof(changed[0]); i++)
-        cr_expect_not(vm_terms_kept(&first, &changed[i]), "%zu", i);
+        cr_expect_not(vm_verify_unchanged(&first, &changed[i]), "%zu", i);
 }
 
 Test(terms, encrypted_only_as_the_grant_says)
 {
-    struct vm_terms terms = {.address = granted, .key_id = {7}, .from_rented = true};
+    struct vm_granted terms = {.address = granted, .key_id = {7}, .from_rented = true};
     struct vm_record record = honest();
-    cr_expect_eq(vm_terms_check(&terms, &record, NULL), PPN_ERROR_REFUSED, "it was made plain");
+    cr_expect_eq(vm_verify_record(&terms, &record, NULL), PPN_ERROR_REFUSED, "it was made plain");
     record.config.demand.encrypted = true;
     record.config.lock.key_id[0] = 8;
-    cr_expect_eq(vm_terms_check(&terms, &record, NULL), PPN_ERROR_REFUSED, "another VM's disk");
+    cr_expect_eq(vm_verify_record(&terms, &record, NULL), PPN_ERROR_REFUSED, "another VM's disk");
     cr_expect_not(passes(&record, true), "an encrypted disk in a plain VM");
     record.config.lock.key_id[0] = 7;
-    cr_expect_eq(vm_terms_check(&terms, &record, NULL), PPN_OK);
+    cr_expect_eq(vm_verify_record(&terms, &record, NULL), PPN_OK);
     record.config.demand.cds[1].hash.bytes[0] = 1;
-    cr_expect_eq(vm_terms_check(&terms, &record, NULL), PPN_ERROR_REFUSED, "a CD");
+    cr_expect_eq(vm_verify_record(&terms, &record, NULL), PPN_ERROR_REFUSED, "a CD");
     terms.from_rented = false;
-    cr_expect_eq(vm_terms_check(&terms, &record, NULL), PPN_OK);
+    cr_expect_eq(vm_verify_record(&terms, &record, NULL), PPN_OK);
 }
 
 Test(terms, a_rented_machine_cannot_change_the_encryption_of_a_copy)
 {
     static const struct {
-        struct vm_copy_claim claim;
-        enum vm_copy_verdict verdict;
+        struct vm_replica_claim claim;
+        enum vm_replica_verdict verdict;
     } cases[] = {
-        {{.known = true, .on_rented = true, .of_rented = true}, VM_COPY_BELIEVED},
-        {{.key_id = {7}, .known = true, .known_key_id = {7}, .of_rented = true}, VM_COPY_BELIEVED},
-        {{.key_id = {7}, .on_rented = true}, VM_COPY_BELIEVED},                /* after a fire */
-        {{.key_id = {7}, .known = true, .on_rented = true}, VM_COPY_BELIEVED}, /* an old list */
-        {{.known = true, .known_key_id = {7}}, VM_COPY_PLAIN},
-        {{.known = true, .known_key_id = {7}, .on_rented = true}, VM_COPY_REFUSED},
-        {{.known = true, .known_key_id = {7}, .of_rented = true}, VM_COPY_REFUSED},
-        {{.key_id = {8}, .known = true, .known_key_id = {7}, .on_rented = true}, VM_COPY_REFUSED},
-        {{.key_id = {7}, .of_rented = true}, VM_COPY_REFUSED}};
+        {{.known = true, .on_rented = true, .of_rented = true}, VM_REPLICA_ACCEPTED},
+        {{.key_id = {7}, .known = true, .known_key_id = {7}, .of_rented = true},
+         VM_REPLICA_ACCEPTED},
+        {{.key_id = {7}, .on_rented = true}, VM_REPLICA_ACCEPTED},                /* after a fire */
+        {{.key_id = {7}, .known = true, .on_rented = true}, VM_REPLICA_ACCEPTED}, /* an old list */
+        {{.known = true, .known_key_id = {7}}, VM_REPLICA_PLAIN},
+        {{.known = true, .known_key_id = {7}, .on_rented = true}, VM_REPLICA_REFUSED},
+        {{.known = true, .known_key_id = {7}, .of_rented = true}, VM_REPLICA_REFUSED},
+        {{.key_id = {8}, .known = true, .known_key_id = {7}, .on_rented = true},
+         VM_REPLICA_REFUSED},
+        {{.key_id = {7}, .of_rented = true}, VM_REPLICA_REFUSED}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
-        cr_expect_eq(vm_terms_judge_copy(&cases[i].claim), cases[i].verdict, "%zu", i);
+        cr_expect_eq(vm_verify_replica(&cases[i].claim), cases[i].verdict, "%zu", i);
 }

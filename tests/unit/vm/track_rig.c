@@ -11,9 +11,9 @@
 
 #include "os/os_file.h"
 #include "vm/host/vm_hold.h"
-#include "vm/increment/vm_sums.h"
-#include "vm/increment/vm_track_bitmaps.h"
-#include "vm/increment/vm_track_file.h"
+#include "vm/increment/vm_checksums.h"
+#include "vm/increment/vm_increment_bitmaps.h"
+#include "vm/increment/vm_increment_file.h"
 #include "vm/qemu/vm_qmp_call.h"
 
 enum { TEXT = 2048, NUMBERS_MAX = 8000, LONG_JOB_BYTES = 16 << 20 };
@@ -124,69 +124,71 @@ bool has_increments(void)
 /* ---- sinks ---- */
 
 /* Valid until the fourth call after it. */
-static const char *sink_file(const struct sink *sink, const char *suffix)
+static const char *sink_file(const struct consumer *consumer, const char *suffix)
 {
     static char paths[4][TEXT / 4];
     static uint32_t calls;
     char *path = paths[calls++ % 4];
-    (void)snprintf(path, sizeof(paths[0]), "%s-%s.%s", rig.base, sink->name, suffix);
+    (void)snprintf(path, sizeof(paths[0]), "%s-%s.%s", rig.base, consumer->name, suffix);
     return path;
 }
 
-static void on_sums(void *context, const struct vm_sums_result *result,
+static void on_sums(void *context, const struct vm_checksums_result *result,
                     const struct ppn_failure *failure)
 {
     *(uint64_t *)context = result ? result->disk_bytes : 0;
     rig_done(NULL, failure);
 }
 
-static void make_table(const struct sink *sink)
+static void make_table(const struct consumer *consumer)
 {
-    struct vm_sums *sums = NULL;
-    struct vm_sums_merging merging = {.table = sink_file(sink, "sums"),
-                                      .list = sink_file(sink, "list"),
-                                      .block_bits = sink->flat ? 20 : 16,
-                                      .anew = true};
-    struct vm_sums_config config = {
+    struct vm_checksums *sums = NULL;
+    struct vm_checksums_merging merging = {.table = sink_file(consumer, "sums"),
+                                           .list = sink_file(consumer, "list"),
+                                           .block_bits = consumer->flat ? 20 : 16,
+                                           .anew = true};
+    struct vm_checksums_config config = {
         .loop = rig.loop,
-        .layers = {{sink_file(sink, "qcow2"), IMAGE_QCOW2, false}, {rig.base, IMAGE_RAW, false}},
-        .layer_count = sink->flat ? 1 : 2,
+        .layers = {{sink_file(consumer, "qcow2"), IMAGE_QCOW2, false},
+                   {rig.base, IMAGE_RAW, false}},
+        .layer_count = consumer->flat ? 1 : 2,
         .block_bits = merging.block_bits,
         .list = merging.list,
         .done = on_sums,
         .context = &merging.disk_bytes};
     rig.ended = false;
-    CHECK(!vm_sums_run(&config, &sums, &rig.failure) && rig_outcome() == PPN_OK);
-    CHECK(!vm_sums_merge(&merging, &rig.failure));
+    CHECK(!vm_checksums_run(&config, &sums, &rig.failure) && rig_outcome() == PPN_OK);
+    CHECK(!vm_checksums_merge(&merging, &rig.failure));
 }
 
 static void on_increment(void *context, const struct vm_increment *increment,
                          const struct ppn_failure *failure)
 {
-    struct sink *sink = context;
-    CHECK(sink->round && !increment != !failure);
-    sink->round = NULL;
-    sink->increment = increment ? *increment : (struct vm_increment){0};
-    sink->failure = failure ? *failure : (struct ppn_failure){0};
+    struct consumer *consumer = context;
+    CHECK(consumer->round && !increment != !failure);
+    consumer->round = NULL;
+    consumer->increment = increment ? *increment : (struct vm_increment){0};
+    consumer->failure = failure ? *failure : (struct ppn_failure){0};
 }
 
-void sink_ask(struct sink *sink, enum vm_track_kind kind)
+void sink_ask(struct consumer *consumer, enum vm_increment_kind kind)
 {
-    if (kind == VM_TRACK_DIFFERENCES)
-        make_table(sink);
-    else if (kind != VM_TRACK_CHANGES)
-        (void)unlink(sink_file(sink, "qcow2"));
-    struct vm_track_request request = {.vm = rig.spec.id,
-                                       .sink = sink->name,
-                                       .block_bytes = sink->block_bytes,
-                                       .kind = kind,
-                                       .point = sink->point,
-                                       .sums_path = sink_file(sink, "sums"),
-                                       .freeze = sink->freeze,
-                                       .patience = sink->patience,
-                                       .done = on_increment,
-                                       .context = sink};
-    CHECK(!vm_track_take(here->host, &request, &sink->round, &rig.failure) && sink->round);
+    if (kind == VM_INCREMENT_DIFFERENCES)
+        make_table(consumer);
+    else if (kind != VM_INCREMENT_CHANGES)
+        (void)unlink(sink_file(consumer, "qcow2"));
+    struct vm_increment_request request = {.vm = rig.spec.id,
+                                           .consumer = consumer->name,
+                                           .block_bytes = consumer->block_bytes,
+                                           .kind = kind,
+                                           .point = consumer->point,
+                                           .checksums_path = sink_file(consumer, "sums"),
+                                           .freeze = consumer->freeze,
+                                           .patience = consumer->patience,
+                                           .done = on_increment,
+                                           .context = consumer};
+    CHECK(!vm_increment_take(here->host, &request, &consumer->round, &rig.failure) &&
+          consumer->round);
 }
 
 static void set_speed(int bytes_per_s)
@@ -196,12 +198,12 @@ static void set_speed(int bytes_per_s)
 }
 
 /* The job may be quicker than this process; then it is tried again. */
-void sink_ask_for_ever(struct sink *sink, const char *change)
+void sink_ask_for_ever(struct consumer *consumer, const char *change)
 {
     for (json_int_t left = 0; left < LONG_JOB_BYTES;) {
-        if (!sink->round) {
+        if (!consumer->round) {
             guest_io("%s", change);
-            sink_ask(sink, VM_TRACK_CHANGES);
+            sink_ask(consumer, VM_INCREMENT_CHANGES);
         }
         set_speed(1);
         json_t *jobs = qmp("query-block-jobs", NULL), *job = json_array_get(jobs, 0);
@@ -215,16 +217,16 @@ void sink_ask_for_ever(struct sink *sink, const char *change)
     }
 }
 
-enum vm_track_outcome sink_wait(struct sink *sink)
+enum vm_increment_outcome sink_wait(struct consumer *consumer)
 {
-    UNTIL(!sink->round);
-    rig.failure = sink->failure;
-    CHECK(sink->failure.code == PPN_OK);
-    return sink->increment.outcome;
+    UNTIL(!consumer->round);
+    rig.failure = consumer->failure;
+    CHECK(consumer->failure.code == PPN_OK);
+    return consumer->increment.outcome;
 }
 
 struct reading {
-    struct sink *sink;
+    struct consumer *consumer;
     int fd, raw;
     uint64_t end;
 };
@@ -234,12 +236,14 @@ static enum ppn_error read_range(void *context, const struct vm_range *range)
 {
     static uint8_t bytes[MIB];
     struct reading *reading = context;
-    uint64_t block = reading->sink->block_bytes ? reading->sink->block_bytes : VM_TRACK_BLOCK_MIN;
+    uint64_t block =
+        reading->consumer->block_bytes ? reading->consumer->block_bytes : VM_INCREMENT_BLOCK_MIN;
     CHECK(
         range->offset == reading->end ||
         (range->offset > reading->end && range->offset % block == 0 && reading->end % block == 0));
     reading->end = range->offset + range->bytes;
-    *(range->zero ? &reading->sink->zero_bytes : &reading->sink->data_bytes) += range->bytes;
+    *(range->zero ? &reading->consumer->zero_bytes : &reading->consumer->data_bytes) +=
+        range->bytes;
     if (range->zero)
         CHECK(fallocate(reading->raw, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
                         (off_t)range->offset, (off_t)range->bytes) == 0);
@@ -251,74 +255,75 @@ static enum ppn_error read_range(void *context, const struct vm_range *range)
     return PPN_OK;
 }
 
-static void apply_ranges(struct sink *sink)
+static void apply_ranges(struct consumer *consumer)
 {
-    struct reading reading = {.sink = sink,
-                              .fd = open(sink->increment.path, O_RDONLY | O_CLOEXEC),
-                              .raw = open(sink_file(sink, "raw"), O_RDWR | O_CLOEXEC)};
+    struct reading reading = {.consumer = consumer,
+                              .fd = open(consumer->increment.path, O_RDONLY | O_CLOEXEC),
+                              .raw = open(sink_file(consumer, "raw"), O_RDWR | O_CLOEXEC)};
     uint64_t disk_bytes = 0;
-    sink->data_bytes = sink->zero_bytes = 0;
-    CHECK(ftruncate(reading.raw, (off_t)sink->increment.disk_bytes) == 0);
+    consumer->data_bytes = consumer->zero_bytes = 0;
+    CHECK(ftruncate(reading.raw, (off_t)consumer->increment.disk_bytes) == 0);
     CHECK(!vm_increment_ranges(reading.fd, &disk_bytes, read_range, &reading, &rig.failure));
-    CHECK(disk_bytes == sink->increment.disk_bytes);
-    CHECK((uint64_t)lseek(reading.fd, 0, SEEK_END) == sink->increment.file_bytes);
+    CHECK(disk_bytes == consumer->increment.disk_bytes);
+    CHECK((uint64_t)lseek(reading.fd, 0, SEEK_END) == consumer->increment.file_bytes);
     close(reading.fd);
     close(reading.raw);
 }
 
-void sink_apply(struct sink *sink)
+void sink_apply(struct consumer *consumer)
 {
     char options[TEXT];
-    if (!os_file_exists(sink_file(sink, "qcow2"))) {
-        const char *disk = sink_file(sink, "qcow2");
-        CHECK(sink->flat ? RUN("qemu-img", "create", "-qfqcow2", disk, "1M")
-                         : RUN("qemu-img", "create", "-qfqcow2", "-Fraw", "-b", rig.base, disk));
-        CHECK(RUN("cp", sink->flat ? "/dev/null" : rig.base, sink_file(sink, "raw")));
+    if (!os_file_exists(sink_file(consumer, "qcow2"))) {
+        const char *disk = sink_file(consumer, "qcow2");
+        CHECK(consumer->flat
+                  ? RUN("qemu-img", "create", "-qfqcow2", disk, "1M")
+                  : RUN("qemu-img", "create", "-qfqcow2", "-Fraw", "-b", rig.base, disk));
+        CHECK(RUN("cp", consumer->flat ? "/dev/null" : rig.base, sink_file(consumer, "raw")));
     }
-    apply_ranges(sink);
+    apply_ranges(consumer);
     (void)snprintf(options, sizeof(options),
                    "driver=qcow2,file.filename=%s,backing.driver=qcow2,backing.file.filename=%s",
-                   sink->increment.path, sink_file(sink, "qcow2"));
+                   consumer->increment.path, sink_file(consumer, "qcow2"));
     CHECK(RUN("qemu-img", "commit", "-qd", "-tunsafe", "--image-opts", options));
-    sink->point = sink->increment.point;
-    vm_track_discard(here->host, &rig.spec.id, sink->name);
+    consumer->point = consumer->increment.point;
+    vm_increment_discard(here->host, &rig.spec.id, consumer->name);
 }
 
-enum vm_track_outcome sink_take(struct sink *sink, enum vm_track_kind kind)
+enum vm_increment_outcome sink_take(struct consumer *consumer, enum vm_increment_kind kind)
 {
-    sink_ask(sink, kind);
-    if (sink_wait(sink) == VM_TRACK_TAKEN)
-        sink_apply(sink);
-    return sink->increment.outcome;
+    sink_ask(consumer, kind);
+    if (sink_wait(consumer) == VM_INCREMENT_TAKEN)
+        sink_apply(consumer);
+    return consumer->increment.outcome;
 }
 
-bool sink_catch_up(struct sink *sink)
+bool sink_catch_up(struct consumer *consumer)
 {
-    bool lost = sink_take(sink, VM_TRACK_CHANGES) == VM_TRACK_UNKNOWN_POINT;
-    CHECK(!lost || sink_take(sink, VM_TRACK_DIFFERENCES) == VM_TRACK_TAKEN);
+    bool lost = sink_take(consumer, VM_INCREMENT_CHANGES) == VM_INCREMENT_UNKNOWN_POINT;
+    CHECK(!lost || sink_take(consumer, VM_INCREMENT_DIFFERENCES) == VM_INCREMENT_TAKEN);
     return lost;
 }
 
-bool sink_follows(struct sink *sink)
+bool sink_follows(struct consumer *consumer)
 {
     bool runs = node_state(here) != PPN_VM_STOPPED;
     if (runs) {
         UNTIL(node_state(here) == PPN_VM_RUNNING);
         guest_pauses(true);
     }
-    bool lost = sink_catch_up(sink);
+    bool lost = sink_catch_up(consumer);
     CHECK(RUN("qemu-img", "compare", "-qU", node_file(here, "vms", "disk.qcow2"),
-              sink_file(sink, "qcow2")));
-    CHECK(RUN("qemu-img", "compare", "-q", "-fraw", sink_file(sink, "raw"),
-              sink_file(sink, "qcow2")));
+              sink_file(consumer, "qcow2")));
+    CHECK(RUN("qemu-img", "compare", "-q", "-fraw", sink_file(consumer, "raw"),
+              sink_file(consumer, "qcow2")));
     if (runs)
         guest_pauses(false);
     return !lost;
 }
 
-uint32_t sink_count(const struct sink *sink)
+uint32_t sink_count(const struct consumer *consumer)
 {
-    int fd = open(sink_file(sink, "raw"), O_RDONLY | O_CLOEXEC);
+    int fd = open(sink_file(consumer, "raw"), O_RDONLY | O_CLOEXEC);
     uint32_t last = 0;
     for (uint32_t number = 1; number < NUMBERS_MAX; number++) {
         uint16_t found = 0;

@@ -6,20 +6,20 @@
 #include <jansson.h>
 
 #include "move_rig.h"
-#include "vm/increment/vm_track.h"
+#include "vm/increment/vm_increment.h"
 
 #define KIB ((uint64_t)1 << 10)
 #define MIB ((uint64_t)1 << 20)
 #define GIB ((uint64_t)1 << 30)
 
-struct sink {
+struct consumer {
     const char *name;
     uint32_t block_bytes; /* 0: the least */
     bool flat;            /* it has no base image */
     bool freeze;
     struct ppn_duration patience;
     struct ppn_request_id point;
-    struct vm_track_round *round; /* NULL: it has ended */
+    struct vm_increment_round *round; /* NULL: it has ended */
     struct vm_increment increment;
     struct ppn_failure failure;
     uint64_t data_bytes, zero_bytes; /* of the last one that was applied */
@@ -37,18 +37,18 @@ void guest_pauses(bool paused);
 /* How many bitmaps the running QEMU has. It must have no job. */
 size_t bitmap_count(void);
 
-void sink_ask(struct sink *sink, enum vm_track_kind kind);
+void sink_ask(struct consumer *consumer, enum vm_increment_kind kind);
 /* Makes a large change with guest_io, and begins a round whose job does not end by itself. */
-void sink_ask_for_ever(struct sink *sink, const char *change);
-enum vm_track_outcome sink_wait(struct sink *sink);
-void sink_apply(struct sink *sink);
+void sink_ask_for_ever(struct consumer *consumer, const char *change);
+enum vm_increment_outcome sink_wait(struct consumer *consumer);
+void sink_apply(struct consumer *consumer);
 /* The three above; it applies only what was taken. */
-enum vm_track_outcome sink_take(struct sink *sink, enum vm_track_kind kind);
+enum vm_increment_outcome sink_take(struct consumer *consumer, enum vm_increment_kind kind);
 /* As a consumer does. True: it had to compare sums. */
-bool sink_catch_up(struct sink *sink);
+bool sink_catch_up(struct consumer *consumer);
 /* Catches up while the guest stands, and compares. False: it had to compare sums. */
-bool sink_follows(struct sink *sink);
+bool sink_follows(struct consumer *consumer);
 /* The guest's last number in the sink. No earlier one may be missing. */
-uint32_t sink_count(const struct sink *sink);
+uint32_t sink_count(const struct consumer *consumer);
 /* Whether the VM's folder has a file of an increment. */
 bool has_increments(void);

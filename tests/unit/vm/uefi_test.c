@@ -9,7 +9,7 @@
 
 #include "base/ovmf.h"
 #include "os/os_file.h"
-#include "vm/qemu/vm_small_file.h"
+#include "vm/qemu/vm_firmware_file.h"
 #include "vm/qemu/vm_uefi.h"
 
 enum { CODE_BYTES = 3653632, VARS_BYTES = 540672, SIGNATURE_AT = 40, SPARE_AT = 0x42000 };
@@ -98,11 +98,13 @@ Test(small, only_a_whole_tpm_state_is_one)
 {
     uint8_t bytes[64] = {2, 1, 0, 10, 0, 0, 0, 0, 0, 40};
     for (size_t size = 0; size <= sizeof(bytes); size++) {
-        cr_assert_eq(vm_small_size(VM_SMALL_TPM, ppn_slice(bytes, size)), size < 40 ? 0 : 40);
-        cr_assert_eq(vm_small_whole(VM_SMALL_TPM, ppn_slice(bytes, size)), size == 40);
+        cr_assert_eq(vm_firmware_state_size(VM_FIRMWARE_STATE_TPM, ppn_slice(bytes, size)),
+                     size < 40 ? 0 : 40);
+        cr_assert_eq(vm_firmware_state_whole(VM_FIRMWARE_STATE_TPM, ppn_slice(bytes, size)),
+                     size == 40);
     }
     memset(bytes, 0, sizeof(bytes));
-    cr_assert_not(vm_small_whole(VM_SMALL_TPM, ppn_slice(bytes, sizeof(bytes))));
+    cr_assert_not(vm_firmware_state_whole(VM_FIRMWARE_STATE_TPM, ppn_slice(bytes, sizeof(bytes))));
 }
 
 /* The last byte of the state that is read, or minus the error. */
@@ -110,7 +112,7 @@ static int read_state(void)
 {
     uint8_t *bytes = NULL;
     size_t size = 0;
-    enum ppn_error error = vm_small_read(root, VM_SMALL_TPM, &bytes, &size, NULL);
+    enum ppn_error error = vm_firmware_state_read(root, VM_FIRMWARE_STATE_TPM, &bytes, &size, NULL);
     int found = error ? -(int)error : bytes[size - 1];
     free(bytes);
     return found;
@@ -134,10 +136,10 @@ Test(small, the_newest_state_is_read_and_no_link_or_pipe, .init = install, .fini
     cr_assert_lt(read_state(), 0);
     plant_state(VM_TPM_WORKING, 'w');
     cr_assert_eq(read_state(), 'w');
-    uint64_t stamp = vm_small_stamp(root, VM_SMALL_TPM);
+    uint64_t stamp = vm_firmware_state_stamp(root, VM_FIRMWARE_STATE_TPM);
     plant_state(VM_TPM_STATE, 'n');
     cr_assert_eq(read_state(), 'n');
-    cr_assert_neq(vm_small_stamp(root, VM_SMALL_TPM), stamp);
+    cr_assert_neq(vm_firmware_state_stamp(root, VM_FIRMWARE_STATE_TPM), stamp);
     cr_assert_eq(truncate(in_root(VM_TPM_STATE), 10), 0);
     cr_assert_eq(read_state(), -PPN_ERROR_CORRUPT, "the older one must not stand in for it");
 }

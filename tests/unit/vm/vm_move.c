@@ -181,7 +181,7 @@ static void moves_with_a_restart(void)
     CHECK(vm_host_uses_image(there->host, &rig.spec.config.demand.image_hash));
     CHECK(node_state(there) == PPN_VM_UNKNOWN);
     rig.ended = false;
-    vm_departure_seal(departure, rig_done, NULL);
+    vm_departure_lock(departure, rig_done, NULL);
     UNTIL(node_state(here) == PPN_VM_STOPPING);
     /* Windows may shut down for longer than a step of a script usually waits. */
     departure->script.give_up_at = os_now(rig.loop);
@@ -351,7 +351,7 @@ static void continues_no_guest_in_a_merge_of_unknown_state(void)
 
 static void other_cpus(void)
 {
-    struct vm_fitting *fitting = NULL;
+    struct vm_compat_check *fitting = NULL;
     copy_frozen();
     MUST(vm_departure_describe, departure, &machine);
     CHECK(machine.generation == VM_DEVICES_TABLET && vm_words_have(machine.cpu.features, "sse2"));

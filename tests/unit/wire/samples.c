@@ -489,7 +489,7 @@ static void add_plain_frames(struct samples *samples, bool maximal)
         {.kind = WIRE_PEER_LEASE, .lease = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_KEYS, .keys = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_FIGURES_WANT, .stream = 3},
-        {.kind = WIRE_PEER_FIGURES, .stream = 3, .figures = ppn_slice(filler, small)},
+        {.kind = WIRE_PEER_FIGURES, .stream = 3, .metrics = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_MOVE_ASK, .stream = 3, .move = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_MOVE_ANSWER, .stream = 3, .move = ppn_slice(filler, small)},
         {.kind = WIRE_PEER_NAME_CLAIM, .stream = 3, .name_use = {"web", {{1, 2}}}},

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "failover/core/lease_codec.h"
-#include "monitor/core/figures_codec.h"
+#include "monitor/core/metrics_codec.h"
 #include "move/core/move_codec.h"
 #include "replica/core/replica_codec.h"
 #include "samples.h"
@@ -38,7 +38,7 @@ static void add_moves(struct samples *samples, bool maximal)
 {
     static struct wire_move message;
     message = (struct wire_move){
-        .wish = {.vm = {{1}}, .target = {{2}}, .may_restart = true},
+        .params = {.vm = {{1}}, .target = {{2}}, .may_restart = true},
         .grant.record = {.vm = {{1}}, .epoch = 2, .node = {{2}}, .from = {{3}}, .issuer = {{3}}},
         .vm = {ppn_slice(filler, maximal ? WIRE_MOVE_RECORD_MAX : 20), UINT64_MAX, 1, true},
         .machine = ppn_slice(filler, maximal ? WIRE_MOVE_MACHINE_MAX : 8),
@@ -78,15 +78,15 @@ static enum ppn_error decode_lease_row(struct ppn_slice bytes)
 static void add_leases(struct samples *samples, bool maximal)
 {
     uint64_t number = maximal ? UINT64_MAX : 1;
-    struct lease_term term = {{{1}}, number, number, {{1}}, {{2}}, {{3}}};
-    struct lease_message message = {LEASE_VOTE, term, number, {maximal ? INT64_MAX : 1},
+    struct lease lease = {{{1}}, number, number, {{1}}, {{2}}, {{3}}};
+    struct lease_message message = {LEASE_VOTE, lease, number, {maximal ? INT64_MAX : 1},
                                     number,     true};
     uint8_t bytes[WIRE_LEASE_MAX];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     enum ppn_error error = wire_lease_encode(&message, &writer);
     samples_add(samples, "lease", "message", maximal, decode_lease, error, ppn_written(&writer));
     writer = ppn_writer(bytes, sizeof(bytes));
-    error = wire_lease_row_encode(&(struct lease_row){term, true, true}, &writer);
+    error = wire_lease_row_encode(&(struct lease_row){lease, true, true}, &writer);
     samples_add(samples, "lease", "row", maximal, decode_lease_row, error, ppn_written(&writer));
 }
 
@@ -105,16 +105,19 @@ static enum ppn_error decode_keys_stored(struct ppn_slice bytes)
 static void add_keys(struct samples *samples, bool maximal)
 {
     uint64_t number = maximal ? UINT64_MAX : 1;
-    uint32_t count = maximal ? KEYS_MEMBERS_MAX : 1, print = maximal ? KEYS_PRINT_MAX : 1;
-    struct keys_terms terms = {.revision = number, .named_count = maximal ? KEYS_NAMED_MAX : 1};
-    struct keys_message message = {
-        .news = {.terms = terms, .visit = number, .has_count = count, .verdict_count = count},
-        .print = print,
-        .gift_count = count};
-    struct keys_stored stored = {.terms = terms, .count = count};
+    uint32_t count = maximal ? KEYS_MEMBERS_MAX : 1, print = maximal ? KEYS_FINGERPRINT_MAX : 1;
+    struct keys_settings settings = {.revision = number,
+                                     .named_count = maximal ? KEYS_NAMED_MAX : 1};
+    struct keys_message message = {.status = {.settings = settings,
+                                              .session = number,
+                                              .has_count = count,
+                                              .verdict_count = count},
+                                   .print = print,
+                                   .sent_count = count};
+    struct keys_stored stored = {.settings = settings, .count = count};
     for (uint32_t i = 0; i < count; i++) {
-        message.news.has[i] = message.news.verdicts[i].visit = number;
-        stored.members[i] = (struct keys_kept){
+        message.status.has[i] = message.status.verdicts[i].session = number;
+        stored.members[i] = (struct keys_stored_member){
             .id = {{(uint8_t)i}}, .print = print, .wrong_print = print, .wrong_count = 1};
     }
     struct ppn_writer writer = ppn_writer(scratch, WIRE_KEYS_MAX);
@@ -198,7 +201,7 @@ static void add_replicas(struct samples *samples, bool maximal)
         .listed = ppn_slice(filler, maximal ? WIRE_REPLICA_VM_MAX : 20),
         .has_pack = true};
     struct wire_replica_row row = {
-        .epoch = 2, .place_count = maximal ? REPLICA_PLACES_MAX : 1, .data_unix_ms = 1};
+        .epoch = 2, .peer_count = maximal ? REPLICA_PEERS_MAX : 1, .data_unix_ms = 1};
     for (int order = 0; order < 2; order++) {
         struct ppn_writer writer = ppn_writer(scratch, sizeof(scratch));
         message.is_order = order;
@@ -213,30 +216,30 @@ static void add_replicas(struct samples *samples, bool maximal)
 }
 
 static union {
-    struct figures_report report;
-    uint8_t room[sizeof(struct figures_report) + PPN_VMS_MAX * sizeof(struct figures_vm)];
-} figures;
+    struct metrics_report report;
+    uint8_t room[sizeof(struct metrics_report) + PPN_VMS_MAX * sizeof(struct metrics_vm)];
+} metrics;
 
 static enum ppn_error decode_figures(struct ppn_slice bytes)
 {
-    return wire_figures_decode(bytes, &figures.report);
+    return wire_metrics_decode(bytes, &metrics.report);
 }
 
 static void add_figures(struct samples *samples, bool maximal)
 {
-    struct figures_report *report = &figures.report;
-    struct figures values = figures_unknown();
-    for (uint32_t i = 0; i < (maximal ? FIGURES_OF_MACHINE : 2); i++) {
-        values.now[i] = figure_max(i);
-        values.total[i] = FIGURE_MAX;
+    struct metrics_report *report = &metrics.report;
+    struct metrics values = metrics_unknown();
+    for (uint32_t i = 0; i < (maximal ? METRICS_OF_MACHINE : 2); i++) {
+        values.now[i] = metric_max(i);
+        values.total[i] = METRIC_MAX;
     }
-    *report = (struct figures_report){
-        .has_machine = true, .machine.figures = values, .vm_count = maximal ? PPN_VMS_MAX : 1};
-    memset(report->machine.disk_note, 'n', maximal ? FIGURES_NOTE_MAX : 3);
+    *report = (struct metrics_report){
+        .has_machine = true, .machine.metrics = values, .vm_count = maximal ? PPN_VMS_MAX : 1};
+    memset(report->machine.disk_note, 'n', maximal ? METRICS_NOTE_MAX : 3);
     for (uint32_t i = 0; i < report->vm_count; i++)
-        report->vms[i] = (struct figures_vm){.figures = values};
+        report->vms[i] = (struct metrics_vm){.metrics = values};
     struct ppn_writer writer = start();
-    enum ppn_error error = wire_figures_encode(report, &writer);
+    enum ppn_error error = wire_metrics_encode(report, &writer);
     samples_add(samples, "figures", "report", maximal, decode_figures, error, ppn_written(&writer));
 }
 

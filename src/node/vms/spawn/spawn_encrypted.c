@@ -28,7 +28,7 @@ enum ppn_error node_run_encryption(const struct api_run *asked, enum node_pool_e
                         "the pool has no key for disks yet. Have its paper at hand, and run: "
                         "ppn encryption on");
     if (!asked->has_copy && !config->demand.private_only)
-        config->protection.copy = PPN_COPY_ANY;
+        config->protection.copy = PPN_REPLICA_ANY;
     return PPN_OK;
 }
 

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: ISC
+#include "backup/backup_validate.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/pool/pool.h"
+#include "node/pool/shared_settings.h"
+#include "node/vms/publication.h"
+#include "vm/json/vm_json.h"
+#include "vm/json/vm_manifest.h"
+
+enum { ID_DIGITS = 8 };
+
+static bool is_rented(const struct node_pool *pool, const struct ppn_node_id *node)
+{
+    struct node_member member;
+    return !node_member_by_id(pool, node, &member) || (member.rights & PPN_RIGHT_RENTED) != 0;
+}
+
+bool node_backup_is_foreign(const struct node_pool *pool, const struct node_vm *vm)
+{
+    return is_rented(pool, &vm->node) && !node_vm_trusted(pool, vm);
+}
+
+void node_backup_name(const struct node_pool *pool, const struct node_vm *vm,
+                      char name[static PPN_NAME_MAX + 1])
+{
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&vm->info.id, id);
+    if (node_vm_trusted(pool, vm))
+        (void)ppn_text_copy(name, PPN_NAME_MAX + 1, vm->info.config.name);
+    else
+        (void)snprintf(name, PPN_NAME_MAX + 1, "%.*s-%.*s", PPN_NAME_MAX - ID_DIGITS - 1,
+                       vm->info.config.name, ID_DIGITS, id + strlen(id) - ID_DIGITS);
+}
+
+static void keep_signed_ports(const struct node_pool *pool, const struct node_vm *vm,
+                              struct ppn_vm_config *config)
+{
+    uint32_t kept = 0;
+    vm_config_bind(config, &vm->info.id, &vm->info.status.address);
+    for (uint32_t i = 0; i < config->publication_count; i++) {
+        const struct ppn_publication *port = &config->publications[i];
+        if (node_member_operates(pool, &port->signer) &&
+            node_publication_check(&pool->network, port))
+            config->publications[kept++] = *port;
+    }
+    config->publication_count = kept;
+}
+
+bool node_backup_validate_config(const struct node_pool *pool, const struct node_vm *vm,
+                                 struct ppn_vm_config *config)
+{
+    if (node_shared_trusted(pool, &vm->node) && node_vm_trusted(pool, vm))
+        return false;
+    /* Name and group come from the VM list, where they are signed. */
+    node_backup_name(pool, vm, config->name);
+    memcpy(config->group, vm->info.config.group, sizeof(config->group));
+    if (is_rented(pool, &vm->node)) {
+        config->demand.lan = false;
+        keep_signed_ports(pool, vm, config);
+    }
+    if (node_backup_is_foreign(pool, vm))
+        vm_config_of_import(config);
+    return true;
+}

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: ISC
+#include "backup/remote_job.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/backup_source.h"
+#include "backup/question.h"
+#include "node/transfer/transfer.h"
+#include "os/os_file.h"
+#include "os/os_random.h"
+
+#define ROUTE "/v1/backup-errands"
+
+enum { WORKING_MS = 300, PULLING_MS = 2000 };
+
+struct node_remote_job {
+    struct node_remote_job_config config; /* its pointers to data are not kept valid */
+    struct ppn_request_id id;
+    struct ppn_node_id node;
+    char directory[OS_PATH_MAX];
+    json_t *body, *ready;
+    uint32_t begins;
+    struct ppn_instant heard;
+    struct os_timer timer;
+    struct node_question question;
+    enum vm_manifest_file file;
+    struct node_pull *pull;
+};
+
+struct ppn_hash node_remote_job_file_key(const struct ppn_request_id *id,
+                                         enum vm_manifest_file file)
+{
+    return node_transfer_key("errand", id, file);
+}
+
+static void fail(const struct node_remote_job *remote, const struct ppn_failure *failure)
+{
+    remote->config.done(remote->config.context, NULL, failure);
+}
+
+static void give_up(const struct node_remote_job *remote, const char *what)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct ppn_failure failure;
+    (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT, "%s, which has the backups, %s; see ppn nodes",
+                   node_member_name(remote->config.flows->pool, &remote->node, scratch), what);
+    fail(remote, &failure);
+}
+
+static void pull_next(struct node_remote_job *remote);
+
+static void on_pulling(void *context, const struct node_pull_progress *progress)
+{
+    const struct node_remote_job *remote = context;
+    remote->config.progress(remote->config.context, progress->done_bytes, progress->total_bytes);
+}
+
+static void on_pulled(void *context, const struct ppn_failure *failure)
+{
+    struct node_remote_job *remote = context;
+    remote->pull = NULL;
+    remote->file++;
+    if (failure != NULL)
+        fail(remote, failure);
+    else
+        pull_next(remote);
+}
+
+static bool is_wanted(const struct node_remote_job *remote, enum vm_manifest_file file)
+{
+    const json_t *files = json_object_get(remote->ready, "files");
+    return remote->directory[0] != '\0' &&
+           (file == VM_MANIFEST_DISK ||
+            json_object_get(files, vm_manifest_file_name(file)) != NULL);
+}
+
+static void pull_next(struct node_remote_job *remote)
+{
+    struct ppn_failure failure = {PPN_ERROR_TOO_BIG, "the state directory's path is too long"};
+    char path[OS_PATH_MAX];
+    while (remote->file < VM_MANIFEST_FILES && !is_wanted(remote, remote->file))
+        remote->file++;
+    if (remote->file == VM_MANIFEST_FILES) {
+        json_t *answer = json_incref(json_object_get(remote->ready, "answer"));
+        remote->config.done(remote->config.context, answer, NULL);
+        json_decref(answer);
+        return;
+    }
+    struct node_pull_config config = {.key = node_remote_job_file_key(&remote->id, remote->file),
+                                      .from = remote->node,
+                                      .path = path,
+                                      .context = remote,
+                                      .progress = on_pulling,
+                                      .done = on_pulled};
+    if (os_path_join(path, sizeof(path), remote->directory, vm_manifest_file_name(remote->file)) ||
+        node_pull_start(remote->config.flows->transfers, &config, &remote->pull, &failure)) {
+        remote->pull = NULL;
+        fail(remote, &failure);
+    }
+}
+
+static void stop_pulling(struct node_remote_job *remote)
+{
+    node_pull_forget(remote->pull);
+    json_decref(remote->ready);
+    remote->pull = NULL;
+    remote->ready = NULL;
+    remote->file = VM_MANIFEST_DISK;
+}
+
+static uint64_t bytes_of(const json_t *answer, const char *key)
+{
+    json_int_t bytes = json_integer_value(json_object_get(answer, key));
+    return bytes > 0 ? (uint64_t)bytes : 0;
+}
+
+static void on_answer(void *context, const json_t *answer, const struct ppn_failure *failure)
+{
+    struct node_remote_job *remote = context;
+    struct ppn_instant now = os_now(remote->config.flows->pool->loop);
+    const char *state = json_string_value(json_object_get(answer, "state"));
+    bool ready = state != NULL && strcmp(state, "ready") == 0;
+    os_timer_after(&remote->timer, ppn_ms(ready || state == NULL ? PULLING_MS : WORKING_MS));
+    if (state != NULL)
+        remote->heard = now;
+    if (failure != NULL && failure->code != PPN_ERROR_CLOSED) {
+        struct ppn_failure cause = *failure;
+        /* NO_SPACE is not passed on, because callers would blame this machine's disk. */
+        cause.code = cause.code == PPN_ERROR_NO_SPACE ? PPN_ERROR_IO : cause.code;
+        fail(remote, &cause);
+    } else if (state == NULL) {
+        if (ppn_due(ppn_after(remote->heard, ppn_seconds(NODE_BACKUP_PATIENCE_S)), now))
+            give_up(remote, "does not answer");
+    } else if (strcmp(state, "begun") == 0 && ++remote->begins > NODE_REMOTE_JOB_BEGINS_MAX) {
+        give_up(remote, "restarts again and again");
+    } else if (!ready) {
+        stop_pulling(remote);
+        remote->config.progress(remote->config.context, bytes_of(answer, "done_bytes"),
+                                bytes_of(answer, "total_bytes"));
+    } else if (remote->ready == NULL) {
+        remote->ready = json_incref((json_t *)answer);
+        pull_next(remote);
+    }
+}
+
+static void ask(void *context)
+{
+    struct node_remote_job *remote = context;
+    if (!node_question_ask(&remote->question, remote->config.flows->peers, &remote->node, ROUTE,
+                           json_incref(remote->body)))
+        on_answer(remote, NULL, NULL);
+}
+
+struct node_remote_job *node_remote_job_open(const struct node_remote_job_config *config)
+{
+    struct node_remote_job *remote = calloc(1, sizeof(*remote));
+    struct os_loop *loop = config->flows->pool->loop;
+    char id[PPN_UUID_TEXT];
+    if (remote == NULL)
+        return NULL;
+    remote->config = *config;
+    remote->node = config->repo->node;
+    remote->heard = os_now(loop);
+    remote->question = (struct node_question){
+        .answer_max = config->answer_max, .context = remote, .answered = on_answer};
+    os_random_bytes(&remote->id, sizeof(remote->id));
+    ppn_request_id_text(&remote->id, id);
+    remote->body = json_pack("{s:s, s:s, s:s, s:s*}", "errand", id, "verb", config->verb, "place",
+                             config->repo->location.text, "backup", config->snapshot);
+    if (remote->body == NULL ||
+        (config->directory != NULL &&
+         !ppn_text_copy(remote->directory, sizeof(remote->directory), config->directory))) {
+        json_decref(remote->body);
+        free(remote);
+        return NULL;
+    }
+    os_timer_init(&remote->timer, loop, ask, remote);
+    os_timer_after(&remote->timer, ppn_ms(0));
+    return remote;
+}
+
+void node_remote_job_close(struct node_remote_job *remote)
+{
+    if (remote == NULL)
+        return;
+    os_timer_stop(&remote->timer);
+    stop_pulling(remote);
+    (void)json_object_set_new(remote->body, "verb", json_string("end"));
+    if (node_question_ask(&remote->question, remote->config.flows->peers, &remote->node, ROUTE,
+                          remote->body))
+        node_question_leave(&remote->question);
+    free(remote);
+}

@@ -1,0 +1,434 @@
+// SPDX-License-Identifier: ISC
+#include "backup/repository.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/flow.h"
+#include "backup/restic.h"
+#include "base/features.h"
+#include "input/secret.h"
+#include "input/text.h"
+#include "node/pool/shared_settings.h"
+
+#define PREFIX "backup-place/"
+
+enum { NAME_TEXT = sizeof(PREFIX) + RESTIC_REPOSITORY_KEY_TEXT };
+
+static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+
+static void setting_name(const char *location, char name[static NAME_TEXT])
+{
+    (void)ppn_text_copy(name, NAME_TEXT, PREFIX);
+    restic_repository_key(location, name + strlen(PREFIX));
+}
+
+/* A folder belongs to whichever member has that name now. */
+static bool read_place(const struct node_backups *backups, const json_t *value,
+                       struct restic_repository *repo)
+{
+    struct node_member member;
+    if (!restic_repository_read(value, repo))
+        return false;
+    if (repo->location.kind == RESTIC_FOLDER &&
+        node_member_by_name(backups->flows->pool, repo->location.host, &member))
+        repo->node = member.id;
+    return true;
+}
+
+bool node_repository_next(const struct node_backups *backups, uint32_t *cursor,
+                          struct restic_repository *repo)
+{
+    struct node_shared_entry entry;
+    while (node_shared_next(backups->shared, PREFIX, cursor, &entry))
+        if (read_place(backups, entry.value, repo) && repo->repository[0] != '\0')
+            return true;
+    return false;
+}
+
+static enum ppn_error find_only(const struct node_backups *backups, struct restic_repository *repo,
+                                struct ppn_failure *failure)
+{
+    struct restic_repository other;
+    uint32_t cursor = 0;
+    if (!node_repository_next(backups, &cursor, repo))
+        return ppn_fail(
+            failure, PPN_ERROR_NOT_FOUND,
+            "the pool knows no place for backups yet: name one, such as /media/usb/ppn");
+    if (node_repository_next(backups, &cursor, &other))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "the pool has several places for backups: name one; see ppn backups");
+    return PPN_OK;
+}
+
+enum ppn_error node_repository_find(const struct node_backups *backups, const char *text,
+                                    struct restic_repository *repo, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = backups->flows->pool;
+    struct restic_location location = {0};
+    char name[NAME_TEXT];
+    if (!node_shared_trusted(pool, &pool->identity.id))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "only your own machines with the right `operate` know the places of "
+                        "backups: run this on one of them");
+    if (text[0] == '\0')
+        return find_only(backups, repo, failure);
+    if (strlen(text) == RESTIC_REPOSITORY_KEY_TEXT - 1 &&
+        text[strspn(text, "0123456789abcdef")] == '\0')
+        (void)snprintf(name, sizeof(name), PREFIX "%s", text);
+    else if (restic_location_parse(text, pool->name, &location, failure) != PPN_OK)
+        return PPN_ERROR_INVALID;
+    else
+        setting_name(location.text, name);
+    if (read_place(backups, node_shared_get(backups->shared, name), repo) &&
+        repo->repository[0] != '\0')
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the pool knows no place %s; see ppn backups",
+                    location.text[0] != '\0' ? location.text : text);
+}
+
+enum ppn_error node_repository_check_asker(const struct node_pool *pool,
+                                           const struct ppn_node_id *asker,
+                                           struct ppn_failure *failure)
+{
+    if (node_shared_trusted(pool, asker))
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                    "only your own machines with the right `operate` handle backups: run this on "
+                    "one of them; see ppn rights");
+}
+
+static enum ppn_error check_member(const struct node_pool *pool,
+                                   const struct restic_repository *repo,
+                                   const struct ppn_node_id *member, struct ppn_failure *failure)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const char *name = node_member_name(pool, member, scratch);
+    struct ppn_profile profile;
+    uint32_t needed =
+        restic_repository_version(repo) > 1 ? PPN_FEATURE_BACKUP_REPOSITORIES : PPN_FEATURE_BACKUPS;
+    if (!node_profile_by_id(pool, member, &profile))
+        return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
+                        "%s was not heard yet; try again when ppn nodes shows it alive", name);
+    if (!ppn_node_id_equal(member, &pool->identity.id) && (profile.features & needed) == 0)
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
+                        "%s runs an older version of PPN, so it cannot %s: upgrade %s", name,
+                        ppn_feature_text(needed), name);
+    if (!node_shared_trusted(pool, member))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "%s is rented or lacks the right `operate`, so it may not open backups; "
+                        "see ppn rights",
+                        name);
+    return PPN_OK;
+}
+
+enum ppn_error node_repository_check_runner(const struct node_pool *pool,
+                                            const struct restic_repository *repo,
+                                            const struct ppn_node_id *member,
+                                            struct ppn_failure *failure)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const char *name = node_member_name(pool, member, scratch);
+    if (repo->location.kind == RESTIC_FOLDER && strcmp(name, repo->location.host) != 0)
+        return ppn_fail(failure, PPN_ERROR_REFUSED, "%s is a folder of another machine than %s",
+                        repo->location.text, name);
+    return check_member(pool, repo, member, failure);
+}
+
+enum ppn_error node_repository_check_reader(const struct node_pool *pool,
+                                            const struct restic_repository *repo,
+                                            const struct ppn_node_id *member,
+                                            struct ppn_failure *failure)
+{
+    struct ppn_node_id host;
+    enum ppn_error error = check_member(pool, repo, member, failure);
+    if (error != PPN_OK || repo->location.kind != RESTIC_FOLDER)
+        return error;
+    error = node_repository_runner(pool, repo, NULL, &host, failure);
+    if (error == PPN_OK && !ppn_node_id_equal(&host, &pool->identity.id) &&
+        !node_member_may_hear(pool, &host))
+        return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
+                        "%s, which has the backups, does not answer; switch it on",
+                        repo->location.host);
+    return error;
+}
+
+enum ppn_error node_repository_runner(const struct node_pool *pool,
+                                      const struct restic_repository *repo,
+                                      const struct ppn_node_id *wished, struct ppn_node_id *runner,
+                                      struct ppn_failure *failure)
+{
+    struct node_member member;
+    *runner = pool->identity.id;
+    if (repo->location.kind == RESTIC_FOLDER) {
+        if (!node_member_by_name(pool, repo->location.host, &member))
+            return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
+                            "the pool has no machine %s; see ppn nodes", repo->location.host);
+        *runner = member.id;
+    } else if (wished != NULL && node_member_alive(pool, wished) &&
+               node_repository_check_runner(pool, repo, wished, NULL) == PPN_OK) {
+        *runner = *wished;
+    }
+    return node_repository_check_runner(pool, repo, runner, failure);
+}
+
+/* ---- adding and forgetting ---- */
+
+enum stage { PROBE, KEEP_PASSWORD, CREATE, PUBLISH, FORGET };
+
+struct node_repository_change {
+    struct node_repository_change *next;
+    struct node_backups *backups;
+    struct restic_repository repo;
+    enum stage stage;
+    bool create, created;
+    char given[RESTIC_SECRET_MAX + 1]; /* the request's password, or "" */
+    unsigned spelling;                 /* the next spelling of it to try */
+    struct node_restic *job;
+    node_repository_fn *done;
+    void *context;
+};
+
+static void free_change(struct node_repository_change *change)
+{
+    struct node_repository_change **at = &change->backups->changes;
+    while (*at != change)
+        at = &(*at)->next;
+    *at = change->next;
+    node_restic_cancel(change->job);
+    node_shared_forget(change->backups->shared, change);
+    sodium_memzero(change, sizeof(*change));
+    free(change);
+}
+
+static void end_change(struct node_repository_change *change, const struct ppn_failure *failure)
+{
+    change->done(change->context, failure == NULL && change->stage != FORGET ? &change->repo : NULL,
+                 change->created, failure);
+    free_change(change);
+}
+
+static void on_prepared(void *context, const struct node_restic_result *result,
+                        const struct ppn_failure *failure);
+
+static bool run_prepare(struct node_repository_change *change, enum stage stage)
+{
+    struct node_restic_request request = {&change->repo, change, on_prepared, NULL};
+    change->stage = stage;
+    change->job = node_restic_order(change->backups->restics, &request,
+                                    json_pack("{s:s, s:b, s:b}", "verb", "prepare", "create",
+                                              change->create, "probe", stage == PROBE));
+    return change->job != NULL;
+}
+
+static void on_stored(void *context, const struct ppn_failure *failure)
+{
+    struct node_repository_change *change = context;
+    if (failure != NULL || change->stage != KEEP_PASSWORD)
+        end_change(change, failure);
+    else if (!run_prepare(change, CREATE))
+        end_change(change, &no_memory);
+}
+
+static enum ppn_error store(struct node_repository_change *change, enum stage stage,
+                            struct ppn_failure *failure)
+{
+    char name[NAME_TEXT];
+    json_t *value = stage != FORGET ? restic_repository_json(&change->repo) : NULL;
+    if (value == NULL && stage != FORGET)
+        return ppn_fail(failure, no_memory.code, "%s", no_memory.text);
+    change->stage = stage;
+    setting_name(change->repo.location.text, name);
+    enum ppn_error error = node_shared_set(change->backups->shared, name, value,
+                                           NODE_SHARED_PRIVATE, on_stored, change, failure);
+    json_decref(value);
+    return error;
+}
+
+static bool next_spelling(struct node_repository_change *change)
+{
+    return input_secret_spelling(change->given, &change->spelling, change->repo.password,
+                                 sizeof(change->repo.password));
+}
+
+static void on_wrong_password(struct node_repository_change *change,
+                              const struct ppn_failure *failure)
+{
+    struct ppn_failure own;
+    change->create = false;
+    if (change->given[0] == '\0') {
+        (void)ppn_fail(&own, PPN_ERROR_EXISTS,
+                       "%s has a repository: give the password from its page with --password-file",
+                       change->repo.location.text);
+        end_change(change, &own);
+    } else if (!next_spelling(change)) {
+        end_change(change, failure);
+    } else if (!run_prepare(change, PROBE)) {
+        end_change(change, &no_memory);
+    }
+}
+
+static void on_prepared(void *context, const struct node_restic_result *result,
+                        const struct ppn_failure *failure)
+{
+    struct node_repository_change *change = context;
+    struct restic_repository *repo = &change->repo;
+    struct ppn_failure own;
+    change->job = NULL;
+    if (failure != NULL && strstr(failure->text, "wrong password") != NULL) {
+        on_wrong_password(change, failure);
+        return;
+    }
+    if (failure != NULL) {
+        end_change(change, failure);
+        return;
+    }
+    const char *id = json_string_value(json_object_get(result->answer, "repository"));
+    /* Only a password of nothing but blanks is still untrimmed here. */
+    if (id == NULL && change->given[0] != '\0' && input_secret_trim(repo->password)) {
+        end_change(change, &(struct ppn_failure){PPN_ERROR_INVALID, "the password is empty"});
+        return;
+    }
+    (void)ppn_text_copy(repo->repository, sizeof(repo->repository), id != NULL ? id : "");
+    change->created = change->created || id == NULL;
+    if (store(change, id != NULL ? PUBLISH : KEEP_PASSWORD, &own) != PPN_OK)
+        end_change(change, &own);
+}
+
+static void draw_password(char password[static RESTIC_SECRET_MAX + 1])
+{
+    uint8_t random[INPUT_PASSWORD_LETTERS];
+    randombytes_buf(random, sizeof(random));
+    input_password(random, password);
+    sodium_memzero(random, sizeof(random));
+}
+
+static struct node_repository_change *new_change(struct node_backups *backups,
+                                                 const struct restic_repository *repo,
+                                                 node_repository_fn *done, void *context,
+                                                 struct ppn_failure *failure)
+{
+    for (struct node_repository_change *other = backups->changes; other != NULL;
+         other = other->next) {
+        if (strcmp(other->repo.location.text, repo->location.text) == 0) {
+            (void)ppn_fail(failure, PPN_ERROR_BUSY, "%s is being set up; try again in a moment",
+                           repo->location.text);
+            return NULL;
+        }
+    }
+    struct node_repository_change *change = calloc(1, sizeof(*change));
+    if (change == NULL) {
+        *failure = no_memory;
+        return NULL;
+    }
+    *change = (struct node_repository_change){.next = backups->changes,
+                                              .backups = backups,
+                                              .repo = *repo,
+                                              .done = done,
+                                              .context = context};
+    backups->changes = change;
+    return change;
+}
+
+static uint32_t count_repositories(const struct node_backups *backups)
+{
+    struct restic_repository repo;
+    uint32_t cursor = 0, count = 0;
+    while (node_repository_next(backups, &cursor, &repo))
+        count++;
+    return count;
+}
+
+/* Validates the credentials. S3 keys or a certificate that the request omits keep their old values. */
+static enum ppn_error settle_keys(struct restic_repository *repo,
+                                  const struct restic_repository *known,
+                                  struct ppn_failure *failure)
+{
+    enum restic_kind kind = repo->location.kind;
+    char given[sizeof(repo->ca)];
+    struct ppn_failure cause;
+    memcpy(given, repo->ca, sizeof(given));
+    if (given[0] != '\0' && strncmp(repo->location.text, "s3:https:", strlen("s3:https:")) != 0)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "only s3:https:// takes a certificate");
+    if (given[0] != '\0' && input_certificate(input_string(given), repo->ca, &cause) != PPN_OK)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "\"ca\" %.200s", cause.text);
+    if (known != NULL && given[0] == '\0')
+        memcpy(repo->ca, known->ca, sizeof(repo->ca));
+    if (known != NULL && repo->s3_key_id[0] == '\0' && repo->s3_secret[0] == '\0') {
+        memcpy(repo->s3_key_id, known->s3_key_id, sizeof(repo->s3_key_id));
+        memcpy(repo->s3_secret, known->s3_secret, sizeof(repo->s3_secret));
+        memcpy(repo->s3_region, known->s3_region, sizeof(repo->s3_region));
+    }
+    (void)input_secret_trim(repo->s3_key_id);
+    (void)input_secret_trim(repo->s3_secret);
+    (void)input_secret_trim(repo->s3_region);
+    if (kind == RESTIC_S3 && (repo->s3_key_id[0] == '\0' || repo->s3_secret[0] == '\0'))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "S3 needs \"s3_key_id\" and \"s3_secret\"");
+    if (kind == RESTIC_SFTP && (repo->ssh_key[0] == '\0' || repo->host_key[0] == '\0'))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "SFTP needs \"ssh_key\" and \"host_key\"");
+    return PPN_OK;
+}
+
+enum ppn_error node_repository_add(struct node_backups *backups,
+                                   const struct restic_repository *repo, bool create,
+                                   node_repository_fn *done, void *context,
+                                   struct ppn_failure *failure)
+{
+    struct restic_repository known;
+    char name[NAME_TEXT];
+    setting_name(repo->location.text, name);
+    bool stored = read_place(backups, node_shared_get(backups->shared, name), &known);
+    bool ready = stored && known.repository[0] != '\0';
+    if (!ready && count_repositories(backups) >= NODE_REPOSITORIES_MAX)
+        return ppn_fail(failure, PPN_ERROR_FULL,
+                        "the pool has %d places: forget one with ppn backups --forget",
+                        NODE_REPOSITORIES_MAX);
+    struct node_repository_change *change = new_change(backups, repo, done, context, failure);
+    if (change == NULL)
+        return failure->code;
+    if (settle_keys(&change->repo, stored ? &known : NULL, failure) != PPN_OK) {
+        free_change(change);
+        return failure->code;
+    }
+    /* A known repository is never created again: if it is missing, the wrong disk is mounted. */
+    change->create = create && !ready;
+    memcpy(change->given, repo->password, sizeof(change->given));
+    bool given = change->given[0] != '\0';
+    change->created = !given && stored && !ready;
+    change->repo.system_disk = repo->system_disk || (stored && known.system_disk);
+    if (given)
+        (void)next_spelling(change);
+    else if (stored)
+        memcpy(change->repo.password, known.password, sizeof(known.password));
+    else
+        draw_password(change->repo.password);
+    if (run_prepare(change, PROBE))
+        return PPN_OK;
+    free_change(change);
+    return ppn_fail(failure, no_memory.code, "%s", no_memory.text);
+}
+
+enum ppn_error node_repository_forget(struct node_backups *backups,
+                                      const struct restic_repository *repo,
+                                      node_repository_fn *done, void *context,
+                                      struct ppn_failure *failure)
+{
+    struct node_repository_change *change = new_change(backups, repo, done, context, failure);
+    if (change == NULL)
+        return failure->code;
+    enum ppn_error error = store(change, FORGET, failure);
+    if (error != PPN_OK)
+        free_change(change);
+    return error;
+}
+
+void node_repositories_close(struct node_backups *backups)
+{
+    for (struct node_repository_change *change = backups->changes, *next; change != NULL;
+         change = next) {
+        next = change->next;
+        end_change(change, &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
+    }
+}

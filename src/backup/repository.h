@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The backup repositories ("places" in commands) that the pool knows. Each is a shared setting that
+ * only the owner's machines with `operate` get, because it opens the backups of all VMs. A struct
+ * restic_repository holds secrets: only location.text may be shown. */
+
+#include "backup/restic/restic_repository.h"
+#include "node/pool/pool.h"
+
+struct node_backups;
+
+enum { NODE_REPOSITORIES_MAX = 16 };
+
+/* `text` is a location as people write it, its key (restic_repository_key), or "" for the only one.
+ * Fails with NOT_FOUND, INVALID, or UNAUTHORIZED on a machine that may not know repositories. */
+enum ppn_error node_repository_find(const struct node_backups *backups, const char *text,
+                                    struct restic_repository *repo,
+                                    struct ppn_failure *failure) PPN_CHECK;
+/* Iterates over the initialized repositories. Start with *cursor = 0; false means the end. */
+bool node_repository_next(const struct node_backups *backups, uint32_t *cursor,
+                          struct restic_repository *repo);
+
+/* UNAUTHORIZED for a member that is rented or lacks `operate`. */
+enum ppn_error node_repository_check_asker(const struct node_pool *pool,
+                                           const struct ppn_node_id *asker,
+                                           struct ppn_failure *failure) PPN_CHECK;
+/* Whether this member may run restic for the repository, if it is alive: it has `operate`, is not
+ * rented, has the feature `backups`, and the folder is its own. The failure says what it lacks. */
+enum ppn_error node_repository_check_runner(const struct node_pool *pool,
+                                            const struct restic_repository *repo,
+                                            const struct ppn_node_id *member,
+                                            struct ppn_failure *failure) PPN_CHECK;
+/* Whether this member may restore from the repository: as a runner, or through the machine that has
+ * the folder (remote_job.h), which must be on. */
+enum ppn_error node_repository_check_reader(const struct node_pool *pool,
+                                            const struct restic_repository *repo,
+                                            const struct ppn_node_id *member,
+                                            struct ppn_failure *failure) PPN_CHECK;
+/* Chooses who runs restic: a folder's own machine, else `wished` (or NULL) if able, else this node. */
+enum ppn_error node_repository_runner(const struct node_pool *pool,
+                                      const struct restic_repository *repo,
+                                      const struct ppn_node_id *wished, struct ppn_node_id *runner,
+                                      struct ppn_failure *failure) PPN_CHECK;
+
+/* Called once, from the loop. `created`: the repository is new, so its page is yet to be printed. */
+typedef void node_repository_fn(void *context, const struct restic_repository *repo, bool created,
+                                const struct ppn_failure *failure);
+
+/* On a machine that may run restic for it: opens the repository, or with `create` initializes a missing
+ * one, and tells the pool. Without a password it uses the known one or generates one, which is durable
+ * before the repository exists. UNAUTHORIZED: wrong password. After an error, `done` is not called. */
+enum ppn_error node_repository_add(struct node_backups *backups,
+                                   const struct restic_repository *repo, bool create,
+                                   node_repository_fn *done, void *context,
+                                   struct ppn_failure *failure) PPN_CHECK;
+/* The pool forgets the location and the password; the backups stay. `done` gets no repository. */
+enum ppn_error node_repository_forget(struct node_backups *backups,
+                                      const struct restic_repository *repo,
+                                      node_repository_fn *done, void *context,
+                                      struct ppn_failure *failure) PPN_CHECK;
+/* For node_backups_close: unfinished changes get CLOSED. */
+void node_repositories_close(struct node_backups *backups);

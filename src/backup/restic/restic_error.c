@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restic/restic_error.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "input/text.h"
+
+#define RETRY    "returned error, retrying after "
+#define NOT_SFTP "packet too long"
+/* restic puts this prefix before what the server prints, such as its banner. */
+#define PASSED_ON "subprocess ssh: "
+
+enum { IMPATIENT_PAUSE_S = 3, PLACE_SHOWN_MAX = 72 };
+
+enum cause {
+    LOCKED,
+    PASSWORD,
+    KEYS,
+    HOST_KEY,
+    NO_SFTP,
+    GREETING,
+    AUTHORITY,
+    CERTIFICATE,
+    OWN_DISK_FULL,
+    FULL,
+    STORAGE_LIMIT,
+    LIMIT,
+    READ_ONLY,
+    DENIED,
+    NO_REASON,
+    NO_REPOSITORY,
+    AWAY,
+    CLOSED,
+    DAMAGED,
+    UNKNOWN
+};
+
+static const struct meaning {
+    enum ppn_error error;
+    bool final;       /* trying again at once does not help */
+    const char *text; /* printed after the location */
+    const char *step;
+} meanings[] = {
+    [LOCKED] = {PPN_ERROR_BUSY, false, "is locked by another restic", "Try again later"},
+    [PASSWORD] = {PPN_ERROR_UNAUTHORIZED, true, "", ""},
+    [KEYS] = {PPN_ERROR_UNAUTHORIZED, true, "refuses access", ""},
+    [HOST_KEY] = {PPN_ERROR_UNAUTHORIZED, true, "shows another host key than before",
+                  "If you changed it, run ppn backup with --new-keys"},
+    [NO_SFTP] = {PPN_ERROR_UNREACHABLE, true, "takes the login, but offers no SFTP",
+                 "Switch SFTP on there"},
+    [GREETING] = {PPN_ERROR_UNREACHABLE, true, "answers the login with text, not with SFTP",
+                  "The account needs SFTP, and must print no greeting"},
+    [AUTHORITY] = {PPN_ERROR_UNREACHABLE, true, "has an unknown certificate",
+                   "If it is your own, add --ca FILE"},
+    [CERTIFICATE] = {PPN_ERROR_UNREACHABLE, true, "has a certificate that does not fit", ""},
+    [OWN_DISK_FULL] = {PPN_ERROR_NO_SPACE, true, "", ""},
+    [FULL] = {PPN_ERROR_NO_SPACE, true, "is full", "Make room there, or keep fewer backups"},
+    [STORAGE_LIMIT] = {PPN_ERROR_NO_SPACE, true, "has reached a limit",
+                       "Raise it, or keep fewer backups"},
+    [LIMIT] = {PPN_ERROR_REFUSED, true, "has reached a limit", "Raise it, or try again later"},
+    [READ_ONLY] = {PPN_ERROR_READ_ONLY, true, "is read-only", ""},
+    [DENIED] = {PPN_ERROR_REFUSED, true, "refuses access", "Check who owns the folder"},
+    [NO_REASON] = {PPN_ERROR_REFUSED, true, "refuses to write, and SFTP gives no reason",
+                   "Look there for a read-only disk, a full one or a quota"},
+    [NO_REPOSITORY] = {PPN_ERROR_NOT_FOUND, true, "has no repository", ""},
+    [AWAY] = {PPN_ERROR_UNREACHABLE, false, "cannot be reached from ", ""},
+    [CLOSED] = {PPN_ERROR_UNREACHABLE, false, "cannot be opened", ""},
+    [DAMAGED] = {PPN_ERROR_CORRUPT, true, "is damaged", ""},
+    [UNKNOWN] = {PPN_ERROR_IO, false, "makes restic fail", ""}};
+
+/* The first pattern that any line matches decides. Damage comes late, because a failed transfer also
+ * makes restic miss data. Each pattern has a blank or a bracket, so no bucket name can match. */
+static const struct pattern {
+    const char *words, *also;
+    enum cause cause;
+    bool only_folder;
+} patterns[] = {
+#define PATTERN(kind, ...) {.cause = kind, .words = __VA_ARGS__}
+    PATTERN(LOCKED, "already locked"),
+    PATTERN(PASSWORD, "wrong password"),
+    PATTERN(KEYS, "Permission denied ("),
+    PATTERN(HOST_KEY, "Host key verification failed"),
+    PATTERN(NO_SFTP, "subsystem request failed"),
+    PATTERN(GREETING, NOT_SFTP),
+    PATTERN(AUTHORITY, "x509: certificate signed by unknown authority"),
+    PATTERN(CERTIFICATE, "x509: "),
+    PATTERN(OWN_DISK_FULL, "no space left", .also = RESTIC_WORK "/"),
+    PATTERN(FULL, "no space left"),
+    PATTERN(FULL, "minimum free d"), /* MinIO: "disk threshold", later "drive threshold" */
+    PATTERN(STORAGE_LIMIT, "storage cap exceeded"),
+    PATTERN(LIMIT, "cap exceeded"),
+    PATTERN(STORAGE_LIMIT, " quota"),
+    PATTERN(KEYS, "Access Denied"),
+    PATTERN(KEYS, "Access Key Id"),
+    PATTERN(KEYS, "request signature"),
+    PATTERN(KEYS, "Signature validation failed"),
+    PATTERN(READ_ONLY, "read-only file system"),
+    PATTERN(DENIED, "permission denied"),
+    PATTERN(NO_REASON, "(SSH_FX_FAILURE)"),
+    PATTERN(NO_REPOSITORY, "bucket does not exist"),
+    PATTERN(NO_REPOSITORY, "bucket not found"),
+    PATTERN(NO_REPOSITORY, "does not exist", .also = "open config file"),
+    PATTERN(NO_REPOSITORY, "no such file", .also = "open config file"),
+    PATTERN(AWAY, "ssh: "),
+    PATTERN(AWAY, "dial tcp"),
+    PATTERN(AWAY, "read tcp"),
+    PATTERN(AWAY, "write tcp"),
+    PATTERN(AWAY, "ssh command exited"),
+    PATTERN(AWAY, "sftp session"),
+    PATTERN(AWAY, "connection lost"),
+    PATTERN(CLOSED, "open config file"),
+    PATTERN(CLOSED, "(<config/"),
+    PATTERN(DAMAGED, "ciphertext verification failed"),
+    PATTERN(DAMAGED, "invalid data returned"),
+    PATTERN(DAMAGED, "does not exist", .also = "Load(<data/"),
+    PATTERN(DAMAGED, "no such file", .also = "Load(<data/"),
+    PATTERN(DAMAGED, "too short", .also = "(<data/"),
+    PATTERN(DAMAGED, "EOF", .also = "(<data/", .only_folder = true),
+    PATTERN(UNKNOWN, ") failed: "),
+    PATTERN(DAMAGED, "not found in "),
+    PATTERN(DAMAGED, "is damaged"),
+    PATTERN(DAMAGED, "unknown blob"),
+    PATTERN(UNKNOWN, RETRY),
+    PATTERN(UNKNOWN, "Fatal: "),
+#undef PATTERN
+};
+enum { PATTERNS = sizeof(patterns) / sizeof(patterns[0]) };
+
+static bool has(struct ppn_slice line, const char *words)
+{
+    return input_find(line, words) < line.size;
+}
+
+/* Returns the index of the line's first matching pattern, or SIGNS if none matches. */
+static size_t pattern_of(const struct restic_repository *repo, struct ppn_slice line)
+{
+    /* restic repeats the location on a line of its own. */
+    if (input_begins(line, PASSED_ON) || input_begins(line, "sftp:server:"))
+        return PATTERNS;
+    size_t i = 0;
+    while (i < PATTERNS && (!has(line, patterns[i].words) ||
+                            (patterns[i].also != NULL && !has(line, patterns[i].also)) ||
+                            (patterns[i].only_folder && repo->location.kind != RESTIC_FOLDER)))
+        i++;
+    return i;
+}
+
+bool restic_error_is_final(const struct restic_repository *repo, struct ppn_slice line,
+                           bool patient)
+{
+    char pause[sizeof("1234.123456789ms")], *unit;
+    size_t pattern = pattern_of(repo, line);
+    if (pattern == PATTERNS || !has(line, RETRY))
+        return false;
+    /* Bytes that arrived wrong may arrive right the next time. */
+    if (meanings[patterns[pattern].cause].final &&
+        (patterns[pattern].cause != DAMAGED || patterns[pattern].also != NULL))
+        return true;
+    (void)input_copy(pause, sizeof(pause),
+                     input_after(line, input_find(line, RETRY) + strlen(RETRY)));
+    return !patient && strtod(pause, &unit) >= IMPATIENT_PAUSE_S && *unit == 's';
+}
+
+/* restic loses the text of an account that prints it and ends at once. */
+bool restic_error_wants_login(const char *errors, const char *ssh)
+{
+    return strstr(errors, NOT_SFTP) != NULL ||
+           (ssh[0] == '\0' && strstr(errors, "start the sftp session") != NULL);
+}
+
+struct finding {
+    size_t pattern;
+    struct ppn_slice line;
+};
+
+static void search(const struct restic_repository *repo, const char *text, struct finding *best)
+{
+    for (struct ppn_slice rest = input_string(text); rest.size > 0;) {
+        struct ppn_slice line = input_trim(input_line(&rest));
+        size_t pattern = pattern_of(repo, line);
+        if (pattern < best->pattern || best->line.size == 0)
+            *best = (struct finding){pattern, line};
+    }
+}
+
+/* Returns the rest of the last line that begins with `start`, or `otherwise`. */
+static struct ppn_slice last_line(const char *text, const char *start, struct ppn_slice otherwise)
+{
+    for (struct ppn_slice rest = input_string(text); rest.size > 0;) {
+        struct ppn_slice line = input_trim(input_line(&rest));
+        if (line.size > strlen(start) && input_begins(line, start))
+            otherwise = input_after(line, strlen(start));
+    }
+    return otherwise;
+}
+
+/* Strips the context that restic puts before the cause, as in "Fatal: Stat: cause". */
+static struct ppn_slice without_steps(struct ppn_slice line, const char *pattern, size_t room)
+{
+    static const char *const steps[] = {"Fatal: ", "Stat: ", "Get \"",  "Head \"",
+                                        "Put \"",  "tls: ",  "client.", "unable to open config"};
+    for (size_t end; (end = input_find(line, ": ")) < line.size;) {
+        struct ppn_slice rest = input_after(line, end + 2);
+        bool drop = has(ppn_slice(line.data, end), "(<") ||
+                    (line.size > room && (!has(line, pattern) || has(rest, pattern)));
+        for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++)
+            drop = drop || input_begins(line, steps[i]);
+        if (!drop || rest.size == 0)
+            break;
+        line = rest;
+    }
+    return line;
+}
+
+/* Makes a line safe to show. A line with a secret is withheld, since a server could echo one. */
+static void quote(const struct restic_repository *repo, struct ppn_slice line, size_t room,
+                  char words[static RESTIC_WORDS_MAX + 1])
+{
+    const char *const secrets[] = {repo->password, repo->s3_secret};
+    for (size_t i = 0; i < sizeof(secrets) / sizeof(secrets[0]); i++)
+        if (secrets[i][0] != '\0' && memmem(line.data, line.size, secrets[i], strlen(secrets[i])))
+            line = input_string("its words are left out, since they hold a secret");
+    line.size -= line.size > 0 && line.data[line.size - 1] == '.';
+    (void)input_copy(words, room + 1, line);
+    for (char *at = words; *at != '\0'; at++)
+        *at = (char)(*at >= ' ' && *at <= '~' ? *at : '?');
+}
+
+/* Shortens a long location, which would leave no room for the cause. */
+static void shorten(const char *text, char shown[static PLACE_SHOWN_MAX + sizeof("...")])
+{
+    size_t size = input_utf8_size(ppn_slice(text, strnlen(text, PLACE_SHOWN_MAX)));
+    (void)snprintf(shown, PLACE_SHOWN_MAX + sizeof("..."), "%.*s%s", (int)size, text,
+                   text[size] != '\0' ? "..." : "");
+}
+
+enum ppn_error restic_error_explain(const struct restic_output *said,
+                                    char words[static RESTIC_WORDS_MAX + 1],
+                                    struct ppn_failure *failure)
+{
+    char repo[PLACE_SHOWN_MAX + sizeof("...")], start[PPN_FAILURE_TEXT_MAX];
+    struct finding found = {PATTERNS, input_string("")};
+    search(said->repo, said->ssh, &found);
+    search(said->repo, said->errors, &found);
+    enum cause cause = found.pattern < PATTERNS ? patterns[found.pattern].cause : UNKNOWN;
+    if (cause == AWAY && said->login[0] != '\0')
+        cause = GREETING;
+    const struct meaning *meaning = &meanings[cause];
+    /* restic only sees that ssh has ended. */
+    if (cause == AWAY)
+        found.line = last_line(said->ssh, "", last_line(said->errors, PASSED_ON, found.line));
+    if (cause == GREETING)
+        found.line = last_line(said->login, "", found.line);
+    shorten(said->repo->location.text, repo);
+    size_t used = (size_t)snprintf(start, sizeof(start), "%s %s%s", repo, meaning->text,
+                                   cause == AWAY ? said->node : "") +
+                  strlen(meaning->step) + sizeof(": . ");
+    size_t room = used + RESTIC_WORDS_MAX < sizeof(start) ? RESTIC_WORDS_MAX : sizeof(start) - used;
+    quote(said->repo,
+          without_steps(found.line, found.pattern < PATTERNS ? patterns[found.pattern].words : "\n",
+                        room),
+          room, words);
+    if (cause == PASSWORD)
+        return ppn_fail(failure, meaning->error, "wrong password for %s; see its printed page",
+                        said->repo->location.text);
+    if (cause == OWN_DISK_FULL)
+        return ppn_fail(failure, meaning->error,
+                        "the disk of %s is too full for restic: make room there, and try again",
+                        said->node);
+    return ppn_fail(failure, meaning->error, "%s: %s%s%s", start, words,
+                    meaning->step[0] != '\0' ? ". " : "", meaning->step);
+}

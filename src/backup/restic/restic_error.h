@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Classifies a failure from the messages of restic (0.14 to 0.18), ssh and the server. No I/O. */
+
+#include "backup/restic/restic_repository.h"
+
+/* restic reaches the job's work folder by this path, since it may not enter the parent folder. */
+#define RESTIC_WORK "/proc/self/fd/3"
+
+enum { RESTIC_WORDS_MAX = 150 };
+
+struct restic_output {
+    const struct restic_repository *repo;
+    const char *node;   /* the name of this machine */
+    const char *errors; /* restic's standard error */
+    const char *ssh;    /* the log of ssh, or "" */
+    const char *login;  /* what the SFTP account prints by itself, or "" */
+};
+
+/* Fills `failure` with an error of backup/restic.h, or NOT_FOUND: there is no repository. `words`
+ * gets the quoted part of its text: printable, and without the repository's secrets. */
+enum ppn_error restic_error_explain(const struct restic_output *said,
+                                    char words[static RESTIC_WORDS_MAX + 1],
+                                    struct ppn_failure *failure);
+
+/* restic retries a failed transfer for up to 15 minutes. Returns true if this line announces a
+ * retry that is not worth waiting for: the server has refused or, unless `patient`, the transfer
+ * has failed several times. */
+bool restic_error_is_final(const struct restic_repository *repo, struct ppn_slice line,
+                           bool patient);
+
+/* Whether the account may have answered with text instead of SFTP, so that `login` is needed. */
+bool restic_error_wants_login(const char *errors, const char *ssh);

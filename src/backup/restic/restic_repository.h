@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A restic repository ("place" in commands): its location and all its credentials. No I/O. */
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "backup/restic/restic_location.h"
+#include "base/error.h"
+#include "base/id.h"
+#include "input/certificate.h"
+
+enum {
+    RESTIC_SECRET_MAX = 255,
+    RESTIC_SSH_TEXT_MAX = 1023,
+    RESTIC_ID_TEXT = 65 /* of a repository or a snapshot: 64 hexadecimal digits and NUL */
+};
+
+struct restic_repository {
+    struct restic_location location;
+    struct ppn_node_id node;         /* the machine that has the folder */
+    bool system_disk;                /* the owner allowed a folder on the system's own disk */
+    char repository[RESTIC_ID_TEXT]; /* restic's id; "" until it is initialized */
+    char password[RESTIC_SECRET_MAX + 1];
+    char s3_key_id[RESTIC_SECRET_MAX + 1], s3_secret[RESTIC_SECRET_MAX + 1];
+    char s3_region[PPN_NAME_MAX + 1];
+    char ssh_key[RESTIC_SSH_TEXT_MAX + 1];  /* private, as in its file */
+    char host_key[RESTIC_SSH_TEXT_MAX + 1]; /* "TYPE BASE64" */
+    char ca[INPUT_CERTIFICATE_MAX + 1];     /* PEM, of an S3 server with its own certificate */
+};
+
+/* Returns 1 if PPN 0.3.0 can use it, or 2 if it has a certificate or a location that 0.3.0 refuses. */
+int restic_repository_version(const struct restic_repository *repo);
+
+/* The JSON includes the secrets. Returns NULL if memory runs out. */
+json_t *restic_repository_json(const struct restic_repository *repo);
+/* False: it is damaged, or of a newer version. */
+bool restic_repository_read(const json_t *object, struct restic_repository *repo);
+/* A repository's key is a hash of its location in 16 hex digits, which names files and settings. */
+enum { RESTIC_REPOSITORY_KEY_TEXT = 17 };
+void restic_repository_key(const char *location, char key[static RESTIC_REPOSITORY_KEY_TEXT]);

@@ -1,0 +1,458 @@
+// SPDX-License-Identifier: ISC
+#include "backup/restore_test.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/vm_fields.h"
+#include "clone/clone_key.h"
+#include "clone/clone_order.h"
+#include "node/keys/keys.h"
+#include "node/vms/directory.h"
+#include "node/vms/spawn/placement_view.h"
+#include "os/os_clock.h"
+#include "vm/move/vm_test_boot.h"
+#include "vm/qemu/vm_launch.h"
+
+enum { KEY_POLL_MS = 100 };
+
+static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+
+struct test {
+    struct node_restore_tests *tests;
+    const struct node_flows *flows;
+    struct node_task *task;
+    struct restic_repository repo;
+    char snapshot[RESTIC_ID_TEXT];
+    bool reports; /* the guest has cloud-init, and reports its boot */
+    struct node_restic *job;
+    struct vm_manifest manifest;
+    struct os_timer key_timer;
+    struct vm_arrival *arrival;
+    struct vm_test_boot *trial;
+    bool removing;
+    struct report_event event;
+    struct ppn_failure failure;
+};
+
+/* Removes what ties the VM to certain machines, but keeps its isolation requirement. */
+static void unbind(struct ppn_vm_config *config)
+{
+    vm_config_of_copy(config);
+    (void)snprintf(config->name, sizeof(config->name), NODE_RESTORE_TEST_KIND);
+    memset(config->group, 0, sizeof(config->group));
+    memset(config->demand.labels, 0, sizeof(config->demand.labels));
+    config->protection = (struct ppn_protection){0};
+    config->demand.label_count = 0;
+    config->demand.lan = false;
+    config->demand.disk_default = false;
+    config->no_network = true;
+}
+
+static void stop_work(struct test *test)
+{
+    os_timer_stop(&test->key_timer);
+    node_restic_cancel(test->job);
+    vm_test_boot_close(test->trial);
+    test->job = NULL;
+    test->trial = NULL;
+}
+
+static void close_test(void *context, struct node_task *task)
+{
+    struct test *test = node_task_work(task);
+    (void)context;
+    if (test == NULL)
+        return;
+    stop_work(test);
+    vm_arrival_discard(test->arrival);
+    vm_launch_clean(node_task_id(task));
+    node_task_set_work(task, NULL);
+    free(test);
+}
+
+static json_t *result_of(const struct test *test)
+{
+    static const char *const seen[] = {[VM_BOOT_VERDICT_DISK] =
+                                           "its system wrote to its disk and came to rest",
+                                       [VM_BOOT_VERDICT_LOGIN] = "it showed its login prompt",
+                                       [VM_BOOT_VERDICT_CLOUD_INIT] = "cloud-init finished"};
+    const struct report_event *event = &test->event;
+    return json_pack("{s:o, s:s, s:I, s:s}", "message",
+                     json_sprintf("The backup of %s is proven on %s: up in %u s, %s.",
+                                  node_task_subject(test->task), test->flows->pool->name,
+                                  event->boot_s, seen[event->sign]),
+                     "backup", test->snapshot, "boot_s", (json_int_t)event->boot_s, "sign",
+                     vm_boot_verdict_sign_words[event->sign]);
+}
+
+static void on_removed(void *context, const struct ppn_failure *ignored)
+{
+    struct test *test = context;
+    struct node_task *task = test->task;
+    struct ppn_failure failure = test->failure;
+    json_t *result = failure.code == PPN_OK ? result_of(test) : NULL;
+    (void)ignored;
+    test->tests->ended(test->tests->context, &test->event);
+    close_test(NULL, task);
+    node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
+}
+
+/* QEMU's control group can be removed only when QEMU has ended. */
+static void remove_guest(struct test *test)
+{
+    stop_work(test);
+    test->removing = true;
+    if (test->arrival != NULL && vm_arrival_has_guest(test->arrival))
+        vm_arrival_hang_up(test->arrival, on_removed, test);
+    else
+        on_removed(test, NULL);
+}
+
+static void fail_verdict(struct test *test, const char *what, const char *cause)
+{
+    test->event.kind = REPORT_TEST_FAILED;
+    report_note(test->event.note, "the backup %s: %s", what, cause);
+    (void)ppn_fail(&test->failure, PPN_ERROR_CORRUPT, "the backup %.8s of %s %s: %s",
+                   test->snapshot, node_task_subject(test->task), what, cause);
+    remove_guest(test);
+}
+
+static void fail(struct test *test, const struct ppn_failure *cause)
+{
+    if (cause->code == PPN_ERROR_CORRUPT) {
+        fail_verdict(test, "is damaged", cause->text);
+        return;
+    }
+    test->event.kind = REPORT_TEST_INCONCLUSIVE;
+    report_note(test->event.note, "no proof was possible: %s", cause->text);
+    if (cause->code == PPN_ERROR_CANCELLED || cause->code == PPN_ERROR_BUSY ||
+        cause->code == PPN_ERROR_NOT_FOUND)
+        test->event.repo[0] = '\0';
+    (void)ppn_fail(&test->failure, cause->code, "the backup of %s was not tried: %s",
+                   node_task_subject(test->task), cause->text);
+    remove_guest(test);
+}
+
+/* ---- boot ---- */
+
+static void on_verdict(void *context, const struct vm_boot_verdict *verdict,
+                       const struct ppn_failure *failure)
+{
+    struct test *test = context;
+    if (failure != NULL) {
+        fail(test, failure);
+    } else if (verdict->failure != NULL) {
+        fail_verdict(test, "does not boot", verdict->failure);
+    } else {
+        test->event.kind = REPORT_TEST_PASSED;
+        test->event.sign = verdict->sign;
+        test->event.boot_s = verdict->boot_s;
+        remove_guest(test);
+    }
+}
+
+static void on_taken(void *context, const struct ppn_failure *failure)
+{
+    struct test *test = context;
+    struct ppn_failure cause;
+    if (failure != NULL)
+        fail(test, failure);
+    else if (vm_test_boot_begin(test->arrival, test->reports, on_verdict, test, &test->trial,
+                                &cause) != PPN_OK)
+        fail(test, &cause);
+}
+
+static void on_boot_step(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct test *test = node_task_work(task);
+    (void)context;
+    if (failure != NULL)
+        fail(test, failure);
+    else
+        vm_arrival_take(test->arrival, 0, on_taken, test);
+}
+
+/* ---- fetch ---- */
+
+static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    node_task_progress(((struct test *)context)->task, done_bytes, total_bytes);
+}
+
+static void on_fetched(void *context, const struct node_restic_result *result,
+                       const struct ppn_failure *failure)
+{
+    struct test *test = context;
+    (void)result;
+    test->job = NULL;
+    if (failure != NULL)
+        fail(test, failure);
+    else
+        node_task_step(test->task, &(struct node_task_step){.name = "boot",
+                                                            .text = "Booting it without a network",
+                                                            .done = on_boot_step});
+}
+
+static void on_fetch_step(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct test *test = node_task_work(task);
+    struct node_restic_request request = {&test->repo, test, on_fetched, on_progress};
+    (void)context;
+    if (failure == NULL)
+        test->job = node_restic_fetch(node_backups_restics(test->tests->backups), &request,
+                                      test->snapshot, vm_arrival_directory(test->arrival));
+    if (test->job == NULL)
+        fail(test, failure != NULL ? failure : &no_memory);
+}
+
+/* ---- look ---- */
+
+static enum ppn_error make_arrival(struct test *test, const struct vm_manifest *manifest,
+                                   struct ppn_failure *failure)
+{
+    static struct node_clone_order order;
+    static struct ppn_vm_spec spec;
+    const struct node_flows *flows = test->flows;
+    struct ppn_demand *demand = &order.manifest.config.demand;
+    struct node_vm vm;
+    if (node_vm_by_id(flows->directory, &test->event.vm, &vm) != PPN_OK)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
+    if (vm.info.config.demand.encrypted && !manifest->config.demand.encrypted)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "it is from before the VM was encrypted, and would lie on this machine in "
+                        "clear; make a new one with ppn backup");
+    order = (struct node_clone_order){.manifest = *manifest,
+                                      .assignment.owner = flows->pool->identity.id};
+    unbind(&order.manifest.config);
+    /* The VM's present isolation rule counts, not the one stored in the backup. */
+    demand->allow_emulation = vm.info.config.demand.allow_emulation;
+    demand->kvm_required = vm.info.config.demand.kvm_required;
+    demand->isolation_min = vm.info.config.demand.isolation_min;
+    test->reports = vm.info.status.ready && !manifest->no_cloud_init;
+    spec = (struct ppn_vm_spec){.id = *node_task_id(test->task), .config = order.manifest.config};
+    enum ppn_error error = node_clone_fit(flows, &spec.id, &order, failure);
+    struct vm_prepare prepare = {.spec = &spec,
+                                 .kvm = order.isolation != PPN_ISOLATION_TCG,
+                                 .isolation = order.isolation,
+                                 .created_unix_ms = os_clock_wall().unix_ms};
+    if (error == PPN_OK)
+        error = vm_arrival_create(flows->host, &prepare, &test->arrival, failure);
+    if (error == PPN_OK)
+        vm_test_boot_reserve(test->arrival);
+    return error;
+}
+
+static void arrive(void *context)
+{
+    struct test *test = context;
+    struct ppn_failure cause;
+    enum ppn_error error = node_clone_key_need(test->flows, &test->manifest.config, &cause);
+    if (error == PPN_ERROR_BUSY)
+        os_timer_after(&test->key_timer, ppn_ms(KEY_POLL_MS));
+    else if (error != PPN_OK || make_arrival(test, &test->manifest, &cause) != PPN_OK)
+        fail(test, &cause);
+    else
+        node_task_step(test->task, &(struct node_task_step){.name = "fetch",
+                                                            .text = "Restoring the disk",
+                                                            .done = on_fetch_step});
+}
+
+static void on_described(void *context, const struct node_restic_result *result,
+                         const struct ppn_failure *failure)
+{
+    struct test *test = context;
+    test->job = NULL;
+    if (failure != NULL) {
+        fail(test, failure);
+        return;
+    }
+    test->manifest = *result->manifest;
+    arrive(test);
+}
+
+static void on_listed(void *context, const struct node_restic_result *result,
+                      const struct ppn_failure *failure)
+{
+    static const struct ppn_failure none = {
+        PPN_ERROR_NO_CANDIDATE, "the place has no backup of this VM; make one with ppn backup"};
+    struct test *test = context;
+    struct node_restic_request request = {&test->repo, test, on_described, NULL};
+    const struct restic_snapshot *newest = NULL;
+    test->job = NULL;
+    for (size_t i = 0; failure == NULL && i < result->count; i++) {
+        const struct restic_snapshot *snapshot = &result->snapshots[i];
+        if (snapshot->complete && ppn_request_id_equal(&snapshot->vm, &test->event.vm) &&
+            ppn_hash_equal(&snapshot->pool, &test->flows->pool->network) &&
+            (newest == NULL || snapshot->sequence >= newest->sequence))
+            newest = snapshot;
+    }
+    if (newest == NULL) {
+        fail(test, failure != NULL ? failure : &none);
+        return;
+    }
+    memcpy(test->snapshot, newest->id, sizeof(test->snapshot));
+    memcpy(test->event.snapshot, newest->id, REPORT_SNAPSHOT_TEXT - 1);
+    test->job =
+        node_restic_describe(node_backups_restics(test->tests->backups), &request, test->snapshot);
+    if (test->job == NULL)
+        fail(test, &no_memory);
+}
+
+static struct test *take_up(struct node_restore_tests *tests, struct node_task *task)
+{
+    const char *vm = json_string_value(json_object_get(node_task_state(task), "vm"));
+    struct test *test = calloc(1, sizeof(*test));
+    if (test == NULL) {
+        node_task_end(task, &no_memory, NULL);
+        return NULL;
+    }
+    test->tests = tests;
+    test->flows = node_backups_flows(tests->backups);
+    test->task = task;
+    os_timer_init(&test->key_timer, test->flows->pool->loop, arrive, test);
+    (void)!ppn_request_id_parse(vm != NULL ? vm : "", &test->event.vm);
+    node_task_set_work(task, test);
+    return test;
+}
+
+static void start_test(void *context, struct node_task *task)
+{
+    const char *repo = json_string_value(json_object_get(node_task_state(task), "place"));
+    struct test *test = take_up(context, task);
+    struct ppn_failure failure = no_memory;
+    if (test == NULL)
+        return;
+    struct node_restic_request request = {&test->repo, test, on_listed, NULL};
+    restic_repository_key(repo, test->event.repo);
+    if (node_repository_find(test->tests->backups, repo, &test->repo, &failure) == PPN_OK)
+        test->job = node_restic_list(node_backups_restics(test->tests->backups), &request);
+    if (test->job == NULL)
+        fail(test, &failure);
+}
+
+/* The test is not resumed, because it may be what brought the machine down. */
+static void resume_test(void *context, struct node_task *task)
+{
+    struct test *test = take_up(context, task);
+    if (test == NULL)
+        return;
+    test->arrival = vm_arrival_find(test->flows->host, node_task_id(task));
+    fail(test, &(struct ppn_failure){PPN_ERROR_BUSY, "ppn-node was restarted; try again"});
+}
+
+static void cancel_test(void *context, struct node_task *task)
+{
+    struct test *test = node_task_work(task);
+    (void)context;
+    if (test != NULL && !test->removing)
+        fail(test, &(struct ppn_failure){PPN_ERROR_CANCELLED, "the proof was cancelled"});
+}
+
+static const struct node_task_kind kind = {.name = NODE_RESTORE_TEST_KIND,
+                                           .version = 1,
+                                           .start = start_test,
+                                           .resume = resume_test,
+                                           .cancel = cancel_test,
+                                           .close = close_test};
+
+void node_restore_tests_register(struct node_restore_tests *tests)
+{
+    node_tasks_register(node_backups_flows(tests->backups)->tasks, &kind, tests);
+}
+
+void node_restore_test_describe(const struct ppn_vm_info *vm, const struct restic_repository *repo,
+                                struct node_task_request *request)
+{
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&vm->id, id);
+    request->kind = &kind;
+    request->subject = vm->config.name;
+    request->step = (struct node_task_step){
+        .name = "look",
+        .text = "Looking for the newest backup",
+        .state = json_pack("{s:s, s:s}", "vm", id, "place", repo->location.text)};
+}
+
+/* ---- choosing the machine ---- */
+
+static bool runs(const struct node_pool *pool, const struct ppn_node_id *id)
+{
+    struct gossip_member member;
+    return ppn_node_id_equal(id, &pool->identity.id) ||
+           (node_gossip_member(pool, id, &member) == PPN_OK && member.state == GOSSIP_ALIVE);
+}
+
+static bool gets_key(const struct node_flows *flows, const struct ppn_node_id *id,
+                     const struct node_vm *vm)
+{
+    static struct keys_view view;
+    if (!vm->info.config.demand.encrypted ||
+        (ppn_node_id_equal(id, &vm->node) && !vm->info.status.locked))
+        return true;
+    node_keys_view(flows->keys, &view);
+    int index = keys_view_find(&view, id);
+    bool gets = index >= 0 && view.members[index].self && view.phrase_s > 0;
+    for (uint32_t i = 0; index >= 0 && i < view.member_count; i++)
+        gets |=
+            (view.members[index].helped >> i & 1) != 0 && runs(flows->pool, &view.members[i].id);
+    return gets;
+}
+
+static struct backup_machine judge(const struct node_flows *flows,
+                                   const struct placement_node *node,
+                                   const struct placement_request *request,
+                                   const struct node_vm *vm, struct ppn_failure *reasons)
+{
+    struct placement_verdict verdict;
+    char why[PPN_REASON_MAX + 1] = "no member would release the key to it; see ppn encryption";
+    bool fits = placement_fit(node, request, &verdict) == PLACEMENT_FITS;
+    if (!fits)
+        placement_verdict_text(node, request, &verdict, why, sizeof(why));
+    if (!fits || !gets_key(flows, &node->id, vm)) {
+        size_t size = strlen(reasons->text);
+        (void)snprintf(reasons->text + size, sizeof(reasons->text) - size,
+                       "%s%s cannot boot it: %s", size > 0 ? "; " : "", node->name, why);
+        return (struct backup_machine){0};
+    }
+    return (struct backup_machine){.id = node->id,
+                                   .alive = true,
+                                   .fits = true,
+                                   .kvm = !verdict.emulated,
+                                   .on_battery = node->load->power == PPN_POWER_BATTERY,
+                                   .runs_vm = ppn_node_id_equal(&node->id, &vm->node),
+                                   .load_per_mille = node->load->load_per_mille};
+}
+
+enum ppn_error node_restore_test_choose(const struct node_backups *backups,
+                                        const struct restic_repository *repo,
+                                        const struct node_vm *vm, enum backup_urgency urge,
+                                        struct ppn_node_id *tester, struct ppn_failure *failure)
+{
+    const struct node_flows *flows = node_backups_flows(backups);
+    struct ppn_vm_config config = vm->info.config;
+    struct placement_request request = {
+        .demand = &config.demand, .arch = "", .asker_rights = node_rights(flows->pool)};
+    size_t count = 0;
+    struct placement_node *nodes = node_placement_view(flows->pool, flows->peers, &count);
+    struct backup_machine *machines = nodes != NULL ? calloc(count + 1, sizeof(*machines)) : NULL;
+    struct ppn_failure reasons = {0};
+    unbind(&config);
+    (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "no machine that reads the place is free");
+    for (size_t i = 0; machines != NULL && i < count; i++) {
+        if (node_repository_check_reader(flows->pool, repo, &nodes[i].id, NULL) != PPN_OK)
+            continue;
+        machines[i] = judge(flows, &nodes[i], &request, vm, &reasons);
+        machines[i].has_repo =
+            node_repository_check_runner(flows->pool, repo, &nodes[i].id, NULL) == PPN_OK;
+    }
+    if (reasons.text[0] != '\0')
+        (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s", reasons.text);
+    size_t best = machines != NULL ? backup_choose_tester(machines, count, urge) : count;
+    if (best < count)
+        *tester = machines[best].id;
+    free(machines);
+    free(nodes);
+    return best < count ? PPN_OK : PPN_ERROR_NO_CANDIDATE;
+}

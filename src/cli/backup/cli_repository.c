@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: ISC
+#include "cli/backup/cli_repository.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/backup/cli_sftp.h"
+#include "cli/common/cli_print.h"
+#include "cli/common/cli_task.h"
+#include "cli/setup/program.h"
+#include "cli/sign/cli_ask.h"
+
+enum { KNOWN_TRIES = 150, KNOWN_PAUSE_MS = 200, PASSWORD_TRIES = 3 };
+
+#define REPOSITORIES "/v1/backup-places"
+
+/* The secret is sent untrimmed, because the daemon tries each of its spellings. */
+static bool set_secret(json_t *body, const char *key, char line[static INPUT_SECRET_MAX + 1])
+{
+    bool set = line[0] != '\0' && json_object_set_new(body, key, json_string(line)) == 0;
+    explicit_bzero(line, INPUT_SECRET_MAX + 1);
+    return set;
+}
+
+/* Asks for a secret and adds it to `body`. False also if there is no terminal. */
+static bool ask_secret(const char *question, const char *key, json_t *body)
+{
+    char line[INPUT_SECRET_MAX + 1];
+    return isatty(STDIN_FILENO) && cli_ask_exact(question, line) && set_secret(body, key, line);
+}
+
+static bool add_variable(const char *name, const char *key, json_t *body)
+{
+    const char *value = getenv(name);
+    return value != NULL && value[0] != '\0' &&
+           json_object_set_new(body, key, json_string(value)) == 0;
+}
+
+static int add_files(const struct cli_repository *repo, json_t *body)
+{
+    char line[INPUT_SECRET_MAX + 1], pem[INPUT_CERTIFICATE_MAX + 1];
+    if (repo->password_file != NULL) {
+        int code = cli_read_secret_exact(repo->password_file, line);
+        if (code != CLI_OK || !set_secret(body, "password", line))
+            return code != CLI_OK ? code : CLI_FAILED;
+    }
+    if (repo->ca == NULL)
+        return CLI_OK;
+    int code = cli_read_certificate(repo->ca, pem);
+    if (code == CLI_OK && json_object_set_new(body, "ca", json_string(pem)) != 0)
+        return CLI_FAILED;
+    return code;
+}
+
+static int add_keys(struct cli *cli, const struct cli_repository *repo,
+                    const struct restic_location *location, json_t *body)
+{
+    if (location->kind == RESTIC_SFTP)
+        return cli_sftp_keys(cli, location, repo->yes, body);
+    if (location->kind != RESTIC_S3)
+        return CLI_OK;
+    (void)add_variable("AWS_DEFAULT_REGION", "s3_region", body);
+    if ((add_variable("AWS_ACCESS_KEY_ID", "s3_key_id", body) ||
+         ask_secret("Key id for S3: ", "s3_key_id", body)) &&
+        (add_variable("AWS_SECRET_ACCESS_KEY", "s3_secret", body) ||
+         ask_secret("Secret key for S3: ", "s3_secret", body)))
+        return CLI_OK;
+    return cli_usage(cli, "S3 needs its keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+                          "run this on a terminal");
+}
+
+/* Tries again after each refusal that the user can fix: an unknown SSH key, a wrong password. */
+static int add_repository(struct cli *cli, const struct cli_repository *repo,
+                          const struct restic_location *location, json_t *body, bool *created)
+{
+    struct api_client_call call = {.method = API_POST, .target = REPOSITORIES, .body = body};
+    struct api_client_failure failure;
+    bool installed = false;
+    for (int passwords = 0;;) {
+        char *text = NULL;
+        api_client_timeout(cli_api(cli), CLI_REPOSITORY_TIMEOUT_S);
+        enum ppn_error error = api_client_do(cli_api(cli), &call, &text, &failure);
+        api_client_timeout(cli_api(cli), API_CLIENT_TIMEOUT_S);
+        json_t *answer = error == PPN_OK ? json_loads(text, 0, NULL) : NULL;
+        *created = cli_flag(answer, "created");
+        json_decref(answer);
+        free(text);
+        if (error == PPN_OK)
+            return CLI_OK;
+        const char *why = failure.failure.text;
+        if (!installed && error == PPN_ERROR_UNAUTHORIZED && strstr(why, "Permission denied (")) {
+            int code = cli_sftp_install(cli, location, repo->yes, cli_text(body, "host_key"));
+            if (code != CLI_OK)
+                return code;
+            installed = true;
+            continue;
+        }
+        bool needs_password = strstr(why, "--password-file") || strstr(why, "wrong password");
+        const char *question =
+            passwords == 0 ? "Password from the printed page: " : "That was wrong. Password: ";
+        if (!needs_password || repo->password_file != NULL || passwords == PASSWORD_TRIES ||
+            !ask_secret(question, "password", body))
+            return cli_failed(cli, &failure);
+        passwords++;
+    }
+}
+
+static bool is_listed(const json_t *answer, const char *location)
+{
+    const json_t *repos = json_object_get(answer, "places");
+    for (size_t i = 0; i < json_array_size(repos); i++)
+        if (strcmp(cli_text(json_array_get(repos, i), "location"), location) == 0)
+            return true;
+    return false;
+}
+
+/* A folder is registered on its own machine, so this node learns of it a moment later. */
+static void wait_until_known(struct cli *cli, const char *location)
+{
+    bool known = false;
+    int code;
+    for (int tries = 0; !known && tries < KNOWN_TRIES; tries++) {
+        if (tries > 0)
+            setup_pause_ms(KNOWN_PAUSE_MS);
+        json_t *answer = cli_call(cli, API_GET, REPOSITORIES, NULL, NULL, &code);
+        known = answer == NULL || is_listed(answer, location);
+        json_decref(answer);
+    }
+}
+
+/* Asks before it uses a path that looks absolute but is not. Scripts are not asked. */
+static int check_new(struct cli *cli, const struct cli_repository *repo,
+                     const struct restic_location *location)
+{
+    struct ppn_failure failure;
+    if (restic_location_check_new(repo->text, location, &failure) != PPN_OK)
+        return cli_usage(cli, "%s", failure.text);
+    if (!restic_location_looks_absolute(repo->text, location))
+        return CLI_OK;
+    (void)fprintf(stderr,
+                  "This is the folder %s in the home folder of %s. For /%s, put two slashes "
+                  "before the path.\n",
+                  location->path, location->user, location->path);
+    return cli_confirm(cli, repo->yes || !isatty(STDIN_FILENO), "Back up into the home folder?");
+}
+
+static int register_repository(struct cli *cli, const struct cli_repository *repo,
+                               const struct restic_location *location, bool known)
+{
+    json_t *body = json_pack("{s:s, s:b, s:b}", "place", location->text, "create", repo->create,
+                             "system_disk", repo->system_disk);
+    bool created = false;
+    int code = !known && repo->create ? check_new(cli, repo, location) : CLI_OK;
+    if (code == CLI_OK)
+        code = add_files(repo, body);
+    if (code == CLI_OK && (!known || repo->new_keys))
+        code = add_keys(cli, repo, location, body);
+    if (code == CLI_OK)
+        code = add_repository(cli, repo, location, body, &created);
+    json_decref(body);
+    if (code == CLI_OK)
+        wait_until_known(cli, location->text);
+    if (code != CLI_OK || !created)
+        return code;
+    /* Standard output is for the command's own result. */
+    return cli_repository_page(cli, location->text, stderr);
+}
+
+json_t *cli_repository_scheduled(struct cli *cli)
+{
+    struct api_client_call call = {.method = API_GET, .target = "/v1/backup-schedule"};
+    struct api_client_failure failure;
+    char *text = NULL;
+    bool answered = api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK;
+    json_t *answer = answered ? json_loads(text, 0, NULL) : NULL, *repos = json_array();
+    const json_t *schedule = json_object_get(answer, "schedule");
+    (void)json_array_append(repos, json_object_get(schedule, "place"));
+    if (cli_text(schedule, "other_place")[0] != '\0')
+        (void)json_array_append(repos, json_object_get(schedule, "other_place"));
+    (void)json_array_extend(repos, json_object_get(schedule, "spare_places"));
+    json_decref(answer);
+    free(text);
+    return repos;
+}
+
+enum ppn_error cli_repository_list(struct cli *cli, const char *location, char **text,
+                                   struct api_client_failure *failure)
+{
+    char key[RESTIC_REPOSITORY_KEY_TEXT], target[128];
+    restic_repository_key(location, key);
+    (void)snprintf(target, sizeof(target), "/v1/backups?place=%s", key);
+    api_client_timeout(cli_api(cli), CLI_REPOSITORY_TIMEOUT_S);
+    enum ppn_error error =
+        api_client_do(cli_api(cli), &(struct api_client_call){.method = API_GET, .target = target},
+                      text, failure);
+    api_client_timeout(cli_api(cli), API_CLIENT_TIMEOUT_S);
+    return error;
+}
+
+static bool is_unreachable(struct cli *cli, const char *location)
+{
+    struct api_client_failure failure;
+    char *text = NULL;
+    enum ppn_error error = cli_repository_list(cli, location, &text, &failure);
+    free(text);
+    return error != PPN_OK && failure.failure.code == PPN_ERROR_UNREACHABLE;
+}
+
+/* Picks the first scheduled repository that is reachable; else the first, whose error says why. */
+static bool scheduled_repository(struct cli *cli, char location[static RESTIC_LOCATION_MAX + 1])
+{
+    json_t *repos = cli_repository_scheduled(cli);
+    size_t count = json_array_size(repos), i = 0;
+    while (count > 1 && i < count &&
+           is_unreachable(cli, json_string_value(json_array_get(repos, i))))
+        i++;
+    if (count > 0)
+        (void)ppn_text_copy(location, RESTIC_LOCATION_MAX + 1,
+                            json_string_value(json_array_get(repos, i < count ? i : 0)));
+    json_decref(repos);
+    return count > 0;
+}
+
+/* A restore never guesses among repositories: the disk that is attached may have old backups. */
+static int default_repository(struct cli *cli, const json_t *repos, bool writes,
+                              char location[static RESTIC_LOCATION_MAX + 1])
+{
+    if (json_array_size(repos) > 1 && writes && scheduled_repository(cli, location))
+        return CLI_OK;
+    if (json_array_size(repos) == 0)
+        return cli_usage(cli, "the pool knows no place for backups yet: name one, such as "
+                              "/media/usb/ppn, sftp:USER@HOST:PATH or s3:https://HOST/BUCKET");
+    if (json_array_size(repos) > 1)
+        return cli_usage(cli, "the pool has several places for backups: name one; see ppn backups");
+    (void)ppn_text_copy(location, RESTIC_LOCATION_MAX + 1,
+                        cli_text(json_array_get(repos, 0), "location"));
+    return CLI_OK;
+}
+
+int cli_repository_resolve(struct cli *cli, const struct cli_repository *repo,
+                           char location[static RESTIC_LOCATION_MAX + 1])
+{
+    struct restic_location parsed;
+    struct ppn_failure failure;
+    int code = CLI_OK;
+    json_t *answer = cli_call(cli, API_GET, REPOSITORIES, NULL, NULL, &code);
+    if (answer == NULL)
+        return code;
+    if (repo->text == NULL)
+        code = default_repository(cli, json_object_get(answer, "places"), repo->create, location);
+    if (code == CLI_OK && restic_location_parse(repo->text != NULL ? repo->text : location,
+                                                cli_text(answer, "node"), &parsed, &failure))
+        code = cli_usage(cli, "%s", failure.text);
+    bool known = code == CLI_OK && is_listed(answer, parsed.text);
+    if (code == CLI_OK && (!known || repo->new_keys || repo->ca != NULL))
+        code = register_repository(cli, repo, &parsed, known);
+    if (code == CLI_OK)
+        (void)ppn_text_copy(location, RESTIC_LOCATION_MAX + 1, parsed.text);
+    json_decref(answer);
+    return code;
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Registers a backup repository with the pool, for the commands that name one. */
+
+#include "backup/restic/restic_repository.h"
+#include "cli/common/cli.h"
+
+struct cli_repository {
+    const char *text; /* as typed; NULL: the only repository, or with `create` the schedule's */
+    bool create;      /* create the repository if it is missing, and print its recovery page */
+    bool yes;         /* --yes: trust the host key that an SFTP server shows */
+    bool system_disk; /* --system-disk */
+    bool new_keys;    /* --new-keys: replace the S3 or SFTP keys of a known repository */
+    const char *ca;   /* --ca: the file with the certificate of an S3 server */
+    const char
+        *password_file; /* --password-file, "-": standard input; else the terminal is asked */
+};
+
+#define CLI_REPOSITORY_PASSWORD_HELP                                                               \
+    "  --ca FILE        the certificate of an S3 server that has its own\n"                        \
+    "  --password-file FILE\n"                                                                     \
+    "                   has the password from the printed page, for a place of another pool\n"
+
+/* Finds or registers the repository. Routes take `location` as "place". Returns an exit code. */
+int cli_repository_resolve(struct cli *cli, const struct cli_repository *repo,
+                           char location[static RESTIC_LOCATION_MAX + 1]);
+
+/* The schedule's repositories, in the order in which it tries them. Empty without a schedule. */
+json_t *cli_repository_scheduled(struct cli *cli);
+
+/* Fetches the list of a known repository's backups, silently. The caller frees *text. */
+enum ppn_error cli_repository_list(struct cli *cli, const char *location, char **text,
+                                   struct api_client_failure *failure);
+
+/* Prints the recovery page of a known repository. Returns the exit code. */
+int cli_repository_page(struct cli *cli, const char *location, FILE *out);
+
+/* How long a request that runs restic may take. */
+enum { CLI_REPOSITORY_TIMEOUT_S = 20 * 60 };

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: ISC
+#include "cli/sign/cli_phrase.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "admission/paper.h"
+#include "cli/sign/cli_ask.h"
+
+enum { STACK_WIPE_BYTES = 64 * 1024, PROMPT_MAX = 1024 };
+
+#define CLEAR_SCREEN "\033[H\033[2J\033[3J"
+
+struct scratch {
+    char typed[(2 * ADMISSION_PASSPHRASE_MAX) + 2], line[ADMISSION_PASSPHRASE_MAX + 1];
+    char prompt[PROMPT_MAX];
+    uint8_t bits[ADMISSION_PAPER_BITS / 8];
+    struct admission_keypair pair;
+};
+
+/* Only root may lock as much as Argon2id takes. For others, sodium_malloc locks the words. */
+static struct scratch *open_scratch(void)
+{
+    const struct rlimit all = {RLIM_INFINITY, RLIM_INFINITY};
+    (void)prctl(PR_SET_DUMPABLE, 0);
+    if (setrlimit(RLIMIT_MEMLOCK, &all) == 0)
+        (void)mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT);
+    struct scratch *scratch = sodium_init() >= 0 ? sodium_malloc(sizeof(*scratch)) : NULL;
+    if (scratch == NULL) {
+        (void)fputs("ppn: out of memory\n", stderr);
+        _exit(CLI_FAILED);
+    }
+    return scratch;
+}
+
+static void close_scratch(struct scratch *scratch)
+{
+    sodium_free(scratch);
+    sodium_stackzero(STACK_WIPE_BYTES);
+}
+
+static enum ppn_error no_terminal(struct ppn_failure *why)
+{
+    return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
+                    "the words on the paper must be typed at a terminal; nothing was changed");
+}
+
+static enum ppn_error derive(struct scratch *scratch, struct cli_phrase *phrase,
+                             struct ppn_failure *why)
+{
+    enum ppn_error error = admission_paper_key(scratch->typed, &scratch->pair, why);
+    if (error != PPN_OK)
+        return error;
+    phrase->key = scratch->pair.key;
+    keys_pool_from_phrase(scratch->pair.secret, &phrase->secret);
+    return PPN_OK;
+}
+
+/* Reads the phrase from one line or several, until it has all its words or a line is empty. */
+static enum ppn_error read_words(struct scratch *scratch, const char *prompt,
+                                 struct ppn_failure *why)
+{
+    scratch->typed[0] = '\0';
+    do {
+        size_t used = strlen(scratch->typed);
+        size_t room = sizeof(scratch->typed) - used;
+        if (!cli_ask(prompt, true, scratch->line))
+            return no_terminal(why);
+        if ((size_t)snprintf(scratch->typed + used, room, " %s", scratch->line) >= room)
+            return ppn_fail(why, PPN_ERROR_INVALID, "that is longer than twelve words");
+        prompt = "The remaining words: ";
+    } while (scratch->line[0] != '\0' &&
+             admission_paper_count(scratch->typed) < ADMISSION_PAPER_WORDS);
+    return PPN_OK;
+}
+
+/* Unless `shown` is NULL, the typed phrase must give that key. */
+static int ask(struct cli *cli, struct scratch *scratch, const struct admission_key *shown,
+               struct cli_phrase *phrase)
+{
+    static const char prompt[] = "The twelve words on the paper (not shown as you type): ";
+    struct ppn_failure why = {0};
+    for (int tries = 1;; tries++) {
+        enum ppn_error error = read_words(scratch, prompt, &why);
+        if (error == PPN_OK)
+            error = derive(scratch, phrase, &why);
+        if (error == PPN_OK && shown != NULL && admission_key_compare(shown, &phrase->key) != 0)
+            error = ppn_fail(&why, PPN_ERROR_INVALID, "these are not the words that were shown");
+        if (error == PPN_OK)
+            return CLI_OK;
+        int code = cli_admin_failed(cli, error, &why);
+        if (error != PPN_ERROR_INVALID || tries == CLI_PHRASE_TRIES) {
+            sodium_memzero(phrase, sizeof(*phrase));
+            return code;
+        }
+    }
+}
+
+int cli_phrase_ask(struct cli *cli, struct cli_phrase *phrase)
+{
+    struct scratch *scratch = open_scratch();
+    int code = ask(cli, scratch, NULL, phrase);
+    close_scratch(scratch);
+    return code;
+}
+
+/* The screen is cleared afterwards, so that the user types the phrase from the written copy. */
+static enum ppn_error show_words(struct scratch *scratch, struct ppn_failure *why)
+{
+    (void)snprintf(scratch->prompt, sizeof(scratch->prompt),
+                   "\nThe recovery key of your encrypted VMs. Write it on paper now, it is shown "
+                   "only here:\n\n%.*s\n\n"
+                   "It opens their disks when no other machine is left. Without it they are lost "
+                   "then.\nKeep it in another building than the machines.\n\n"
+                   "Press Enter when it is on paper: ",
+                   ADMISSION_PAPER_TEXT, scratch->typed);
+    if (!cli_ask(scratch->prompt, true, scratch->line))
+        return no_terminal(why);
+    if (isatty(STDERR_FILENO) == 1)
+        (void)fputs(CLEAR_SCREEN, stderr);
+    return PPN_OK;
+}
+
+int cli_phrase_new(struct cli *cli, struct cli_phrase *phrase)
+{
+    struct scratch *scratch = open_scratch();
+    struct ppn_failure why = {0};
+    randombytes_buf(scratch->bits, sizeof(scratch->bits));
+    admission_paper_text(scratch->bits, scratch->typed);
+    enum ppn_error error = derive(scratch, phrase, &why);
+    struct admission_key shown = phrase->key;
+    sodium_memzero(phrase, sizeof(*phrase));
+    if (error == PPN_OK)
+        error = show_words(scratch, &why);
+    int code =
+        error == PPN_OK ? ask(cli, scratch, &shown, phrase) : cli_admin_failed(cli, error, &why);
+    close_scratch(scratch);
+    return code;
+}
+
+int cli_phrase_send(struct cli *cli, const struct cli_phrase *phrase, const char *target,
+                    json_t **answer)
+{
+    struct api_client_failure failure = {0};
+    char *text = NULL;
+    int ends[2];
+    *answer = NULL;
+    if (pipe(ends) != 0)
+        return cli_admin_failed(cli, ppn_fail(&failure.failure, PPN_ERROR_IO, "cannot make a pipe"),
+                                &failure.failure);
+    ssize_t written = write(ends[1], phrase->secret.bytes, KEYS_SIZE);
+    (void)close(ends[1]);
+    struct api_client_call call = {.method = API_PUT,
+                                   .target = target,
+                                   .upload = true,
+                                   .upload_fd = ends[0],
+                                   .upload_bytes = written > 0 ? (uint64_t)written : 0};
+    enum ppn_error error = api_client_do(cli_api(cli), &call, &text, &failure);
+    (void)close(ends[0]);
+    if (error != PPN_OK)
+        return cli_failed(cli, &failure);
+    *answer = json_loads(text, 0, NULL);
+    free(text);
+    return CLI_OK;
+}

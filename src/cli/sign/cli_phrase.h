@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The recovery phrase, from which the pool key for encrypted disks is derived. Its words come only
+ * from the terminal, without echo, and never leave this process. */
+
+#include "admission/crypto.h"
+#include "cli/common/cli.h"
+#include "keys/vm_key.h"
+
+enum { CLI_PHRASE_TRIES = 3 };
+
+struct cli_phrase {
+    struct admission_key key; /* the public half of the recovery key */
+    struct keys_pool_secret secret;
+};
+
+/* Asks for the words, again after a typing error. From then on the process dumps no core, and locks
+ * as much of its memory as it may. Returns an exit code, and has printed the error. Wipe *paper. */
+int cli_phrase_ask(struct cli *cli, struct cli_phrase *phrase);
+
+/* Shows a new recovery phrase, and has the user type it back. */
+int cli_phrase_new(struct cli *cli, struct cli_phrase *phrase);
+
+/* PUTs the secret. *answer, which the caller releases, is NULL after an error. */
+int cli_phrase_send(struct cli *cli, const struct cli_phrase *phrase, const char *target,
+                    json_t **answer);

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: ISC
+#include "cli/vm/cli_voters.h"
+
+#include <string.h>
+#include <time.h>
+
+enum { POLL_MS = 200, POLLS_MAX = 20 };
+
+#define PRICE "it is frozen when its machine reaches neither other keeper"
+
+void cli_voters_show(const struct cli *cli, const json_t *vm)
+{
+    const char *note = cli_text(vm, "keeper_note");
+    if (!cli_flag(vm, "restart_elsewhere"))
+        return;
+    if (!cli_flag(vm, "has_keepers")) {
+        cli_fact(cli, "elsewhere", CLI_YELLOW, "not in force%s%s", note[0] != '\0' ? ": " : "",
+                 note);
+        return;
+    }
+    cli_fact(cli, "elsewhere", CLI_PLAIN, "restarts on %s without a person; " PRICE,
+             cli_text(vm, "copy_node"));
+    if (note[0] != '\0')
+        cli_fact(cli, "elsewhere", CLI_YELLOW, "%s", note);
+}
+
+static bool may_get_voters(const json_t *vm)
+{
+    return cli_flag(vm, "restart_elsewhere") && !cli_flag(vm, "has_keepers") &&
+           strcmp(cli_text(vm, "state"), "running") == 0;
+}
+
+void cli_voters_wait(struct cli *cli, json_t **vm)
+{
+    static const struct timespec pause = {0, POLL_MS * 1000000L};
+    for (int polls = 0; polls < POLLS_MAX && may_get_voters(*vm); polls++) {
+        (void)nanosleep(&pause, NULL);
+        json_t *vms = cli_fetch_list(cli, "/v1/vms");
+        for (size_t i = 0; i < json_array_size(vms); i++) {
+            json_t *listed = json_array_get(vms, i);
+            if (strcmp(cli_text(listed, "id"), cli_text(*vm, "id")) != 0)
+                continue;
+            json_decref(*vm);
+            *vm = json_incref(listed);
+        }
+        json_decref(vms);
+    }
+}
+
+void cli_voters_tell_new(struct cli *cli, const json_t *vm)
+{
+    const char *name = cli_text(vm, "name");
+    size_t alive = 0;
+    if (!cli_flag(vm, "restart_elsewhere"))
+        return;
+    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        alive += strcmp(cli_text(json_array_get(nodes, i), "state"), "alive") == 0;
+    json_decref(nodes);
+    if (alive < 3)
+        (void)fprintf(stderr,
+                      "--restart-elsewhere is not in force for %s until three machines "
+                      "are on\n",
+                      name);
+    else
+        (void)fprintf(stderr,
+                      "--restart-elsewhere comes into force when %s has its copy: see ppn "
+                      "show %s. From then on " PRICE "\n",
+                      name, name);
+}

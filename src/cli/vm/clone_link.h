@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What `ppn clone`, `ppn export` and `ppn import` share. */
+
+#include <sys/types.h>
+
+#include "base/id.h"
+#include "cli/common/cli_task.h"
+#include "vm/json/vm_manifest.h"
+
+/* Access to the files of a clone task on its node (/v1/tasks/ID/files). */
+struct clone_link {
+    struct cli *cli;
+    char id[PPN_UUID_TEXT];
+    char node[2 * PPN_ID_SIZE + 1];
+    int64_t moved_ms; /* when a byte was last transferred */
+    pid_t guard;
+    int guard_fd;
+};
+
+/* Chooses the id of the task and puts it into `body`. From now on, if this program ends in any way
+ * before clone_link_release, another process cancels the task and removes its files. */
+void clone_link_open(struct clone_link *link, struct cli *cli, json_t *body);
+/* Stores which node runs the task. */
+void clone_link_bind(struct clone_link *link, const json_t *task);
+/* Ends the guard process. With `clean`, first waits a while for it to clean up the task. */
+void clone_link_release(struct clone_link *link, bool clean);
+
+void clone_link_target(const struct clone_link *link, enum vm_manifest_file file, uint64_t offset,
+                       char target[static API_TARGET_MAX]);
+/* Asks how many bytes of the file the task's node has. It waits for an absent node as long as that
+ * node would wait for this program. NOT_FOUND: the task has no files (any more). */
+struct cli_progress;
+enum ppn_error clone_link_size(struct clone_link *link, enum vm_manifest_file file,
+                               struct cli_progress *progress, uint64_t *size,
+                               struct api_client_failure *failure) PPN_CHECK;
+/* Pauses before a broken transfer is tried again. False: there was no progress for too long. */
+bool clone_link_retry(struct clone_link *link);
+
+/* Reads the options of a new VM into `body`. False: cli->exit says why. */
+bool clone_read_options(struct cli *cli, struct cli_task *task, int argc, char **argv,
+                        json_t *body);
+/* Waits a moment until this node lists the VM that the task made. */
+void clone_wait_listed(struct cli *cli, const json_t *task);
+
+#define CLONE_OPTIONS_HELP                                                                         \
+    "  --stopped        do not start it\n"                                                         \
+    "  -m, --memory SIZE, --cpus N, --disk SIZE\n"                                                 \
+    "                   other sizes than the original's; the disk can only grow\n"                 \
+    "  --group NAME, --private, --restart RULE, --isolation KIND, --allow-emulation\n"             \
+    "                   as for ppn run\n"

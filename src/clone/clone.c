@@ -1,0 +1,588 @@
+// SPDX-License-Identifier: ISC
+#include "clone/clone.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "clone/clone_files.h"
+#include "clone/clone_key.h"
+#include "clone/clone_source.h"
+#include "node/images/vm_files.h"
+#include "node/vms/spawn/name_claims.h"
+#include "node/vms/vm_owner.h"
+#include "os/os_clock.h"
+#include "vm/move/vm_arrival.h"
+
+enum {
+    POLL_MS = 50,
+    PATIENCE_S = 30 /* for the new VM to run, and for a daemon that has just started */
+};
+
+enum step { SNAPSHOT, COPY, TIDY, SUM, RECEIVE, CHECK, FETCH, TAKE, ACCEPT, START, UNDO, STEPS };
+
+static const struct {
+    const char *name, *text;
+} steps[STEPS] = {
+    [SNAPSHOT] = {"snapshot", "Taking a snapshot"},
+    [COPY] = {"copy", "Copying the disk"},
+    [TIDY] = {"tidy", "Finishing the copy"},
+    [SUM] = {"sum", "Computing the checksums"},
+    [RECEIVE] = {"receive", "Receiving the disk"},
+    [CHECK] = {"check", "Checking the files"},
+    [FETCH] = {"fetch", "Restoring the disk"},
+    [TAKE] = {"take", "Checking the disk"},
+    [ACCEPT] = {"accept", "Making the VM"},
+    [START] = {"start", "Finishing the VM"},
+    [UNDO] = {"undo", "Removing the unfinished copy"},
+};
+
+static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+
+struct node_clones {
+    const struct node_flows *flows;
+    struct node_name_claims *names;
+    struct node_exports exports;
+    struct node_clone_fetcher fetcher;
+    struct clone *first;
+};
+
+struct clone {
+    struct clone *next;
+    struct node_clones *clones;
+    struct node_task *task;
+    enum node_clone_kind kind;
+    enum step step;
+    struct node_clone_order order;
+    struct ppn_failure failure;
+    bool resumed, asked_to_start;
+    struct ppn_instant until;
+    struct os_timer timer;
+    struct node_clone_source *source;
+    bool source_works;
+    struct vm_arrival *arrival;
+    struct node_spool *spool;
+    struct node_job *job;
+    void *fetch;
+};
+
+static const struct node_task_kind kinds[NODE_CLONE_KINDS];
+
+static void stop_fetching(struct clone *clone)
+{
+    if (clone->fetch != NULL)
+        clone->clones->fetcher.cancel(clone->fetch);
+    clone->fetch = NULL;
+    node_files_cancel(clone->clones->flows->images, clone);
+}
+
+static void close_clone(void *context, struct node_task *task)
+{
+    struct clone *clone = node_task_work(task);
+    (void)context;
+    if (clone == NULL)
+        return;
+    struct clone **at = &clone->clones->first;
+    while (*at != clone)
+        at = &(*at)->next;
+    *at = clone->next;
+    os_timer_stop(&clone->timer);
+    node_clone_source_close(clone->source);
+    node_spool_close(clone->spool);
+    node_job_drop(clone->job);
+    stop_fetching(clone);
+    if (clone->arrival != NULL)
+        vm_arrival_detach(clone->arrival);
+    node_task_set_work(task, NULL);
+    free(clone);
+}
+
+static void end(struct clone *clone, json_t *result)
+{
+    struct node_task *task = clone->task;
+    struct ppn_failure failure = clone->failure;
+    close_clone(NULL, task);
+    node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
+}
+
+/* ---- from step to step ---- */
+
+static void fail(struct clone *clone, const struct ppn_failure *cause);
+
+static void on_step(void *context, struct node_task *task, const struct ppn_failure *failure)
+{
+    struct clone *clone = node_task_work(task);
+    (void)context;
+    clone->until = ppn_after(os_now(clone->timer.loop), ppn_seconds(PATIENCE_S));
+    if (failure != NULL)
+        fail(clone, failure);
+    else
+        os_timer_after(&clone->timer, ppn_ms(0));
+}
+
+static void go_to(struct clone *clone, enum step step, json_t *state)
+{
+    clone->step = step;
+    node_task_step(clone->task, &(struct node_task_step){.name = steps[step].name,
+                                                         .text = steps[step].text,
+                                                         .state = state,
+                                                         .no_return = step == ACCEPT,
+                                                         .retry = step > ACCEPT,
+                                                         .done = on_step});
+}
+
+static void delete_files(struct clone *clone)
+{
+    node_spool_close(clone->spool);
+    node_job_drop(clone->job);
+    stop_fetching(clone);
+    vm_arrival_discard(clone->arrival);
+    clone->spool = NULL;
+    clone->job = NULL;
+    clone->arrival = NULL;
+    if (clone->kind == NODE_EXPORT)
+        node_export_remove(&clone->clones->exports, node_task_id(clone->task));
+}
+
+static void explain(struct clone *clone, const struct ppn_failure *cause)
+{
+    if (clone->failure.code == PPN_OK)
+        node_clone_explain(clone->task, clone->clones->flows->pool->name, cause, &clone->failure);
+}
+
+/* The files are deleted before the step `undo` is stored, because storing it may need their room. */
+static void fail(struct clone *clone, const struct ppn_failure *cause)
+{
+    explain(clone, cause);
+    os_timer_stop(&clone->timer);
+    if (clone->source_works) {
+        node_clone_source_cancel(clone->source);
+        return;
+    }
+    delete_files(clone);
+    json_t *state = node_clone_order_json(&clone->order);
+    (void)json_object_set_new(state, "error", json_string(ppn_error_name(clone->failure.code)));
+    (void)json_object_set_new(state, "text", json_string(clone->failure.text));
+    go_to(clone, UNDO, state);
+}
+
+static void step_done(void *context, const struct ppn_failure *failure)
+{
+    struct clone *clone = context;
+    clone->source_works = false;
+    clone->fetch = NULL;
+    if (clone->step == UNDO)
+        end(clone, NULL);
+    else if (failure != NULL || clone->failure.code != PPN_OK)
+        fail(clone, failure != NULL ? failure : &clone->failure);
+    else if (clone->step == CHECK || (clone->step == TIDY && clone->kind == NODE_CLONE))
+        go_to(clone, TAKE, NULL);
+    else
+        go_to(clone, clone->step + 1, NULL);
+}
+
+/* ---- the files ---- */
+
+static void folder_of(const struct clone *clone, char path[static OS_PATH_MAX])
+{
+    if (clone->kind == NODE_EXPORT)
+        node_export_path(&clone->clones->exports, node_task_id(clone->task), path);
+    else
+        (void)ppn_text_copy(path, OS_PATH_MAX, vm_arrival_directory(clone->arrival));
+}
+
+static void on_received(void *context, const struct ppn_failure *failure)
+{
+    struct clone *clone = context;
+    node_spool_close(clone->spool);
+    clone->spool = NULL;
+    step_done(clone, failure);
+}
+
+static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    const struct clone *clone = context;
+    node_task_progress(clone->task, done_bytes, total_bytes);
+}
+
+static void receive(struct clone *clone)
+{
+    struct node_spool_config config = {.pool = clone->clones->flows->pool,
+                                       .transfers = clone->clones->flows->transfers,
+                                       .task = *node_task_id(clone->task),
+                                       .asker = *node_task_asker(clone->task),
+                                       .directory = vm_arrival_directory(clone->arrival),
+                                       .receives = true,
+                                       .context = clone,
+                                       .progress = on_progress,
+                                       .done = on_received};
+    memcpy(config.sizes, clone->order.manifest.sizes, sizeof(config.sizes));
+    clone->spool = node_spool_open(&config);
+    if (clone->spool == NULL)
+        fail(clone, &no_memory);
+}
+
+static void fetch(struct clone *clone, const char *folder)
+{
+    const struct node_clone_fetcher *fetcher = &clone->clones->fetcher;
+    struct node_clone_fetch request = {&clone->order, folder, clone, on_progress, step_done};
+    struct ppn_failure failure = no_memory;
+    clone->fetch = fetcher->begin(fetcher->context, &request, &failure);
+    if (clone->fetch == NULL)
+        fail(clone, &failure);
+}
+
+static void on_summed(void *context, const struct vm_manifest *found,
+                      const struct ppn_failure *failure)
+{
+    struct clone *clone = context;
+    struct vm_manifest *manifest = &clone->order.manifest;
+    clone->job = NULL;
+    if (failure != NULL || clone->kind == NODE_IMPORT) {
+        step_done(clone, failure);
+        return;
+    }
+    memcpy(manifest->sizes, found->sizes, sizeof(found->sizes));
+    memcpy(manifest->hashes, found->hashes, sizeof(found->hashes));
+    if (!node_export_offer(&clone->clones->exports, node_task_id(clone->task),
+                           node_task_asker(clone->task), manifest)) {
+        fail(clone, &no_memory);
+        return;
+    }
+    end(clone, json_pack("{s:s+, s:o}", "message", manifest->config.name, " is copied.", "manifest",
+                         vm_manifest_to_json(manifest)));
+}
+
+static void sum(struct clone *clone, const char *folder)
+{
+    struct node_clone_files_request request = {clone->clones->flows->pool, folder, on_summed,
+                                               clone};
+    clone->job =
+        node_clone_files_hash(&request, clone->kind == NODE_IMPORT ? &clone->order.manifest : NULL);
+    if (clone->job == NULL)
+        fail(clone, &no_memory);
+}
+
+/* ---- the new VM ---- */
+
+static struct ppn_vm_spec *spec_of(const struct clone *clone)
+{
+    static struct ppn_vm_spec spec;
+    spec = (struct ppn_vm_spec){.id = *node_task_id(clone->task),
+                                .config = clone->order.manifest.config,
+                                .ownership = {.node = clone->clones->flows->pool->identity.id,
+                                              .assignment = clone->order.assignment}};
+    return &spec;
+}
+
+static enum ppn_error make_arrival(struct clone *clone, struct ppn_failure *failure)
+{
+    const struct node_flows *flows = clone->clones->flows;
+    if (node_clone_key_need(flows, &clone->order.manifest.config, failure) != PPN_OK)
+        return failure->code;
+    struct vm_prepare prepare = {.spec = spec_of(clone),
+                                 .kvm = clone->order.isolation != PPN_ISOLATION_TCG,
+                                 .isolation = clone->order.isolation,
+                                 .created_unix_ms = os_clock_wall().unix_ms};
+    /* Another request may have taken the room while this task was written. */
+    if (!clone->resumed &&
+        node_clone_fit(flows, &prepare.spec->id, &clone->order, failure) != PPN_OK)
+        return failure->code;
+    return vm_arrival_create(flows->host, &prepare, &clone->arrival, failure);
+}
+
+static void on_taken(void *context, const struct ppn_failure *failure)
+{
+    struct clone *clone = context;
+    struct ppn_failure taken;
+    struct node_vm rival;
+    if (failure == NULL &&
+        node_name_check_listed(clone->clones->names, spec_of(clone), &rival, &taken) != PPN_OK)
+        failure = &taken;
+    step_done(clone, failure);
+}
+
+static void take(void *context, const struct ppn_failure *unfetched)
+{
+    struct clone *clone = context;
+    (void)unfetched; /* a missing ISO is no reason to fail the task */
+    node_clone_note_cds(clone->task, clone->clones->flows, &clone->order);
+    node_clone_key_notes(clone->task, clone->clones->flows, &clone->order.manifest.config);
+    vm_arrival_take(clone->arrival, 0, on_taken, clone);
+}
+
+static void fetch_cds_and_take(struct clone *clone, struct node_images *images)
+{
+    const struct ppn_demand *demand = &clone->order.manifest.config.demand;
+    struct node_fetch_caller caller = {.context = clone, .progress = on_progress, .done = take};
+    if (node_files_lacking(images, demand))
+        node_files_fetch(images, demand, &(struct ppn_node_id){0}, &caller);
+    else
+        take(clone, NULL);
+}
+
+static void on_accepted(void *context, const struct ppn_failure *failure)
+{
+    struct clone *clone = context;
+    if (failure == NULL)
+        clone->arrival = NULL;
+    step_done(clone, failure);
+}
+
+static void start_vm(struct clone *clone)
+{
+    struct vm_host *host = clone->clones->flows->host;
+    const struct ppn_request_id *id = node_task_id(clone->task);
+    struct ppn_vm_info info;
+    if (!clone->order.stopped && !clone->asked_to_start)
+        clone->asked_to_start = vm_host_want(host, id) != PPN_ERROR_BUSY;
+    if (!vm_host_find(host, id, &info) || info.status.state == PPN_VM_TRASHED) {
+        explain(clone, &(struct ppn_failure){PPN_ERROR_NOT_FOUND, "the new VM was removed"});
+        end(clone, NULL);
+        return;
+    }
+    enum ppn_vm_state state = info.status.state;
+    bool comes = state == PPN_VM_STARTING || state == PPN_VM_WAITING;
+    if ((!clone->order.stopped && !clone->asked_to_start) || !vm_host_written(host, id) ||
+        (comes && !ppn_due(clone->until, os_now(clone->timer.loop)))) {
+        os_timer_after(&clone->timer, ppn_ms(POLL_MS));
+        return;
+    }
+    if (state == PPN_VM_FAILED)
+        (void)ppn_fail(&clone->failure, PPN_ERROR_REFUSED, "%s exists, but does not start: %s",
+                       info.config.name, info.status.reason);
+    end(clone, state == PPN_VM_FAILED
+                   ? NULL
+                   : node_clone_result(&clone->order, clone->clones->flows->pool->name, &info));
+}
+
+/* Makes sure that the destination folder exists. BUSY means: try again. */
+static enum ppn_error need_folder(struct clone *clone, struct ppn_failure *failure)
+{
+    if (clone->kind == NODE_EXPORT)
+        return node_export_make(&clone->clones->exports, node_task_id(clone->task), failure);
+    if (clone->arrival != NULL)
+        return PPN_OK;
+    if (clone->step != SNAPSHOT && clone->step != COPY && clone->step != RECEIVE &&
+        clone->step != FETCH)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the unfinished copy is gone; try again");
+    enum ppn_error error = make_arrival(clone, failure);
+    /* A daemon that has just started does not know the addresses of its guests yet. */
+    bool early = clone->resumed && !ppn_due(clone->until, os_now(clone->timer.loop));
+    return error != PPN_OK && early ? PPN_ERROR_BUSY : error;
+}
+
+static void work_in_folder(struct clone *clone)
+{
+    char folder[OS_PATH_MAX];
+    folder_of(clone, folder);
+    clone->source_works = clone->step <= TIDY;
+    if (clone->step == SNAPSHOT)
+        node_clone_source_snapshot(clone->source);
+    else if (clone->step == COPY)
+        node_clone_source_copy(clone->source, folder);
+    else if (clone->step == TIDY)
+        node_clone_source_tidy(clone->source);
+    else if (clone->step == RECEIVE)
+        receive(clone);
+    else if (clone->step == FETCH)
+        fetch(clone, folder);
+    else if (clone->step == SUM || clone->step == CHECK)
+        sum(clone, folder);
+    else if (clone->step == TAKE)
+        fetch_cds_and_take(clone, clone->clones->flows->images);
+    else
+        vm_arrival_accept(clone->arrival, NULL, on_accepted, clone);
+}
+
+static void do_step(void *context)
+{
+    struct clone *clone = context;
+    struct ppn_failure failure;
+    if (clone->step > TIDY && clone->step != UNDO) {
+        node_clone_source_close(clone->source);
+        clone->source = NULL;
+    }
+    if (clone->step == UNDO) {
+        delete_files(clone);
+        if (clone->source != NULL)
+            node_clone_source_tidy(clone->source);
+        else
+            end(clone, NULL);
+    } else if (clone->step == START || (clone->step == ACCEPT && clone->arrival == NULL)) {
+        start_vm(clone);
+    } else {
+        enum ppn_error error = need_folder(clone, &failure);
+        if (error == PPN_OK)
+            work_in_folder(clone);
+        else if (error == PPN_ERROR_BUSY)
+            os_timer_after(&clone->timer, ppn_ms(POLL_MS));
+        else
+            fail(clone, &failure);
+    }
+}
+
+static void take_up(struct node_clones *clones, struct node_task *task, bool resumed)
+{
+    struct os_loop *loop = clones->flows->pool->loop;
+    struct clone *clone = calloc(1, sizeof(*clone));
+    struct ppn_failure failure;
+    if (clone == NULL) {
+        node_task_end(task, &no_memory, NULL);
+        return;
+    }
+    *clone = (struct clone){.next = clones->first,
+                            .clones = clones,
+                            .task = task,
+                            .resumed = resumed,
+                            .until = ppn_after(os_now(loop), ppn_seconds(PATIENCE_S))};
+    clones->first = clone;
+    node_task_set_work(task, clone);
+    os_timer_init(&clone->timer, loop, do_step, clone);
+    while (strcmp(kinds[clone->kind].name, node_task_kind_name(task)) != 0)
+        clone->kind++;
+    while (clone->step < UNDO && strcmp(steps[clone->step].name, node_task_step_name(task)) != 0)
+        clone->step++;
+    if (clone->kind != NODE_EXPORT)
+        clone->arrival = vm_arrival_find(clones->flows->host, node_task_id(task));
+    if (!node_clone_order_read(node_task_state(task), &clone->order))
+        clone->step = UNDO;
+    if (clone->step == UNDO)
+        node_clone_failure_read(node_task_state(task), &clone->failure);
+    node_clone_add_notes(task, clone->kind, &clone->order);
+    if (clone->kind < NODE_IMPORT && (clone->step <= TIDY || clone->step == UNDO) &&
+        node_clone_source_open(clones->flows, task, clone->order.snapshot, step_done, clone,
+                               &clone->source, &failure) != PPN_OK)
+        fail(clone, &failure);
+    else if (resumed)
+        os_timer_after(&clone->timer, ppn_ms(0));
+    else
+        do_step(clone);
+}
+
+static void start_clone(void *context, struct node_task *task)
+{
+    take_up(context, task, false);
+}
+
+static void resume_clone(void *context, struct node_task *task)
+{
+    take_up(context, task, true);
+}
+
+static void cancel_clone(void *context, struct node_task *task)
+{
+    struct clone *clone = node_task_work(task);
+    (void)context;
+    if (clone->step != UNDO)
+        fail(clone, &(struct ppn_failure){.code = PPN_ERROR_CANCELLED});
+}
+
+#define KIND(word)                                                                                 \
+    {.name = (word),                                                                               \
+     .version = 1,                                                                                 \
+     .start = start_clone,                                                                         \
+     .resume = resume_clone,                                                                       \
+     .cancel = cancel_clone,                                                                       \
+     .close = close_clone}
+static const struct node_task_kind kinds[NODE_CLONE_KINDS] = {[NODE_CLONE] = KIND("clone"),
+                                                              [NODE_EXPORT] = KIND("export"),
+                                                              [NODE_IMPORT] = KIND("import"),
+                                                              [NODE_RESTORE] = KIND("restore")};
+
+void node_clone_describe(enum node_clone_kind kind, const struct node_clone_order *order,
+                         struct node_task_request *request)
+{
+    enum step first = order->snapshot[0] != '\0' ? COPY : SNAPSHOT;
+    if (kind >= NODE_IMPORT)
+        first = kind == NODE_IMPORT ? RECEIVE : FETCH;
+    request->kind = &kinds[kind];
+    request->step = (struct node_task_step){.name = steps[first].name,
+                                            .text = steps[first].text,
+                                            .state = node_clone_order_json(order)};
+}
+
+bool node_clones_busy_for(const struct node_clones *clones, const struct ppn_node_id *member)
+{
+    for (const struct clone *clone = clones->first; clone != NULL; clone = clone->next)
+        if (ppn_node_id_equal(node_task_asker(clone->task), member))
+            return true;
+    return node_exports_wait_for(&clones->exports, member);
+}
+
+struct node_spool *node_clones_spool(const struct node_clones *clones,
+                                     const struct ppn_request_id *task, bool *soon)
+{
+    *soon = false;
+    for (const struct clone *clone = clones->first; clone != NULL; clone = clone->next) {
+        if (ppn_request_id_equal(node_task_id(clone->task), task)) {
+            *soon = clone->step == RECEIVE && clone->spool == NULL;
+            return clone->spool;
+        }
+    }
+    return node_export_spool(&clones->exports, task);
+}
+
+static bool holds_name(void *context, const char *name, struct ppn_request_id *vm)
+{
+    const struct node_clones *clones = context;
+    for (const struct clone *clone = clones->first; clone != NULL; clone = clone->next) {
+        if (clone->kind == NODE_EXPORT || clone->step == UNDO ||
+            strcmp(clone->order.manifest.config.name, name) != 0 ||
+            !node_member_operates(clones->flows->pool, node_task_asker(clone->task)))
+            continue;
+        *vm = *node_task_id(clone->task);
+        return true;
+    }
+    return false;
+}
+
+/* Deletes leftovers: after a power cut a task's end may be stored while its folder is still there. */
+static void discard_left_arrivals(const struct node_flows *flows)
+{
+    struct ppn_request_id ids[VM_ARRIVALS_MAX];
+    for (uint32_t i = vm_host_arrivals(flows->host, ids); i-- > 0;) {
+        const struct node_task *task = node_tasks_find(flows->tasks, &ids[i]);
+        if (task != NULL && node_task_finished(task) &&
+            strcmp(node_task_step_name(task), steps[UNDO].name) == 0 &&
+            (strcmp(node_task_kind_name(task), kinds[NODE_CLONE].name) == 0 ||
+             strcmp(node_task_kind_name(task), kinds[NODE_RESTORE].name) == 0 ||
+             strcmp(node_task_kind_name(task), kinds[NODE_IMPORT].name) == 0))
+            vm_arrival_discard(vm_arrival_find(flows->host, &ids[i]));
+    }
+}
+
+struct node_clones *node_clones_open(const struct node_flows *flows, struct node_name_claims *names)
+{
+    struct node_clones *clones = calloc(1, sizeof(*clones));
+    if (clones == NULL)
+        return NULL;
+    clones->flows = flows;
+    clones->names = names;
+    clones->exports.flows = clones->flows;
+    names->held = holds_name;
+    names->held_context = clones;
+    for (enum node_clone_kind kind = 0; kind < NODE_CLONE_KINDS; kind++)
+        node_tasks_register(flows->tasks, &kinds[kind], clones);
+    node_exports_restore(&clones->exports);
+    discard_left_arrivals(flows);
+    return clones;
+}
+
+void node_clones_close(struct node_clones *clones)
+{
+    if (clones == NULL)
+        return;
+    clones->names->held = NULL;
+    node_exports_close(&clones->exports);
+    free(clones);
+}
+
+void node_clones_fetch_by(struct node_clones *clones, const struct node_clone_fetcher *fetcher)
+{
+    clones->fetcher = *fetcher;
+}
+
+struct node_exports *node_clones_exports(struct node_clones *clones)
+{
+    return &clones->exports;
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The clone tasks: clone, export, import and restore. The first two run on the source VM's node, the
+ * others on the new VM's. A new VM has its task's id, and is built as an arrival (vm/move/vm_arrival.h).
+ *
+ *   clone    snapshot -> copy -> tidy -> take -> accept -> start
+ *   export   snapshot -> copy -> tidy -> sum; the files then wait (clone_exports.h)
+ *   import   receive -> check -> take -> accept -> start
+ *   restore  fetch -> take -> accept -> start
+ *   any      a failure or a cancellation before `accept` -> undo
+ *
+ * Invariants: the source is only read, and may run all the time. Each step can be repeated, and
+ * what it made is durable before the next one is. A new VM is in no list before `accept`, and whole
+ * from then on. A task that ends leaves no snapshot, and no file but those of a finished export.
+ *
+ *   what fails                       then
+ *   the daemon or the power          the step is repeated; `receive` goes on near where it was
+ *   the link to the asker            `receive` waits, and fails after NODE_SPOOL_IDLE_S
+ *   the disk is nearly full          undo: the copy is deleted first, so that the guests have room
+ *   a file is damaged or unsafe      undo, before any QEMU has seen it
+ *   nobody releases the VM's key     undo, before a byte is copied (clone_key.h)
+ *   another VM got the name          undo
+ *   the new VM cannot start          it stays, and the task says why it does not run */
+
+#include "clone/clone_exports.h"
+#include "clone/clone_order.h"
+#include "node/tasks/tasks.h"
+
+struct node_clones;
+struct node_name_claims;
+
+/* Registers the kinds of task. Returns NULL if memory runs out. */
+struct node_clones *node_clones_open(const struct node_flows *flows,
+                                     struct node_name_claims *names);
+/* Call it after node_tasks_close. NULL is allowed. */
+void node_clones_close(struct node_clones *clones);
+
+/* The step `fetch`, which src/backup implements. `done` is called once, from the loop. */
+struct node_clone_fetch {
+    const struct node_clone_order *order;
+    const char *folder;
+    void *context;
+    void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
+    void (*done)(void *context, const struct ppn_failure *failure);
+};
+struct node_clone_fetcher {
+    void *context;
+    /* Returns a handle for `cancel`, valid until `done`, or NULL after a failure. */
+    void *(*begin)(void *context, const struct node_clone_fetch *fetch,
+                   struct ppn_failure *failure);
+    void (*cancel)(void *job);
+};
+/* Sets who implements `fetch`. Call it before node_tasks_resume. */
+void node_clones_fetch_by(struct node_clones *clones, const struct node_clone_fetcher *fetcher);
+
+struct node_exports *node_clones_exports(struct node_clones *clones);
+
+/* Fills in the kind and the first step of a task. */
+void node_clone_describe(enum node_clone_kind kind, const struct node_clone_order *order,
+                         struct node_task_request *request);
+/* Whether this member has a clone task running here, or an export that waits to be downloaded. */
+bool node_clones_busy_for(const struct node_clones *clones, const struct ppn_node_id *member);
+/* The spool of this task's files, or NULL. *soon is set if the task is about to open one. */
+struct node_spool *node_clones_spool(const struct node_clones *clones,
+                                     const struct ppn_request_id *task, bool *soon);

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: ISC
+#include "clone/clone_key.h"
+
+#include <sodium.h>
+#include <string.h>
+
+#include "node/keys/keys.h"
+#include "node/tasks/tasks.h"
+#include "node/vms/vm_owner.h"
+#include "vm/host/vm_keys.h"
+
+bool node_clone_key_is_foreign(const struct node_flows *flows, const struct ppn_vm_config *config)
+{
+    struct keys_pool_public pool;
+    uint8_t id[PPN_POOL_KEY_ID_SIZE];
+    if (!config->demand.encrypted)
+        return false;
+    if (!node_keys_public(flows->keys, &pool))
+        return true;
+    keys_pool_id(&pool, id);
+    return memcmp(id, config->lock.pool_key_id, sizeof(id)) != 0;
+}
+
+static enum ppn_error needs_recovery_phrase(const struct node_flows *flows,
+                                            struct ppn_failure *failure)
+{
+    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                    "it was encrypted in another pool, and only the paper of that pool opens it. "
+                    "Run ppn unlock --paper on %s, type those words, and try again",
+                    flows->pool->name);
+}
+
+/* The key is sealed anew even if it is this pool's. That the key is in memory does not show that
+ * the sealed one from a file is valid, and the VM would depend on that after the next power cut. */
+enum ppn_error node_clone_key_need(const struct node_flows *flows, struct ppn_vm_config *config,
+                                   struct ppn_failure *failure)
+{
+    struct keys_pool_public pool;
+    struct vm_key key;
+    if (!config->demand.encrypted)
+        return PPN_OK;
+    enum ppn_error error = vm_keys_need(flows->host, &config->lock, &key, failure);
+    if (error == PPN_ERROR_UNAUTHORIZED && node_clone_key_is_foreign(flows, config))
+        return needs_recovery_phrase(flows, failure);
+    if (error == PPN_OK && node_keys_public(flows->keys, &pool) &&
+        vm_key_lock(&key, &pool, &config->lock) != PPN_OK)
+        error = ppn_fail(failure, PPN_ERROR_INVALID, "the key of this pool is damaged");
+    sodium_memzero(&key, sizeof(key));
+    return error;
+}
+
+/* A replica's holder has the disk and the sealed key. It must not get them opened as its own VM. */
+static enum ppn_error check_asker(const struct node_flows *flows, const struct ppn_node_id *asker,
+                                  struct ppn_failure *failure)
+{
+    struct node_member member;
+    if (ppn_node_id_equal(asker, &flows->pool->identity.id))
+        return PPN_OK;
+    if (node_member_by_id(flows->pool, asker, &member) && (member.rights & PPN_RIGHT_RENTED) == 0 &&
+        node_member_operates(flows->pool, asker))
+        return node_keys_allows(flows->keys, asker, failure);
+    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                    "the VM is encrypted: ask for it on one of your own machines that has the "
+                    "right `operate`");
+}
+
+enum ppn_error node_clone_key_check(const struct node_flows *flows, const struct ppn_node_id *asker,
+                                    const struct ppn_vm_config *config, struct ppn_failure *failure)
+{
+    static struct keys_view view;
+    if (!config->demand.encrypted)
+        return PPN_OK;
+    enum ppn_error error = check_asker(flows, asker, failure);
+    if (error != PPN_OK || !node_clone_key_is_foreign(flows, config))
+        return error;
+    node_keys_view(flows->keys, &view);
+    if (view.phrase_s > 0 || vm_keys_need(flows->host, &config->lock, NULL, NULL) == PPN_OK)
+        return PPN_OK;
+    return needs_recovery_phrase(flows, failure);
+}
+
+void node_clone_key_notes(struct node_task *task, const struct node_flows *flows,
+                          const struct ppn_vm_config *config)
+{
+    if (!config->demand.encrypted && node_keys_default(flows->keys))
+        node_task_note(task, "%s is not encrypted, since its original was not. Run: ppn encrypt %s",
+                       config->name, config->name);
+    if (config->demand.encrypted && !node_keys_public(flows->keys, NULL))
+        node_task_note(task,
+                       "This pool has no key, so %s needs the old paper whenever its machine has "
+                       "been off. To end that, run ppn encryption on, and then ppn unlock --paper "
+                       "with the old words.",
+                       config->name);
+}

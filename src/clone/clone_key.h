@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The key for a clone, import, restore or restore test of an encrypted VM. The disk is copied as
+ * ciphertext and keeps the original's key. The new VM's node needs that key before it copies a
+ * byte: to write the new seed, and so that no disk arrives which nobody can open. */
+
+#include "base/vm.h"
+#include "node/pool/flows.h"
+
+struct node_task;
+
+/* Whether the VM is encrypted, and not under the key of this pool. */
+bool node_clone_key_is_foreign(const struct node_flows *flows, const struct ppn_vm_config *config);
+
+/* Returns OK if the VM is plain or this node has its key, which is then sealed anew to this pool's
+ * key, if there is one. BUSY means: call again. Any other error names the command that helps. */
+enum ppn_error node_clone_key_need(const struct node_flows *flows, struct ppn_vm_config *config,
+                                   struct ppn_failure *failure) PPN_CHECK;
+
+/* Checks without waiting that this member may make a VM here from an encrypted disk and its sealed
+ * key, and that this node can expect to get the key. */
+enum ppn_error node_clone_key_check(const struct node_flows *flows, const struct ppn_node_id *asker,
+                                    const struct ppn_vm_config *config,
+                                    struct ppn_failure *failure) PPN_CHECK;
+
+/* Warns if the new VM is plain against the pool's default, or will need the recovery phrase to start. */
+void node_clone_key_notes(struct node_task *task, const struct node_flows *flows,
+                          const struct ppn_vm_config *config);

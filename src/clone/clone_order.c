@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: ISC
+#include "clone/clone_order.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/features.h"
+#include "clone/clone_key.h"
+#include "node/images/vm_files.h"
+#include "node/tasks/tasks.h"
+#include "node/vms/spawn/placement_view.h"
+#include "node/vms/spawn/share.h"
+#include "node/vms/spawn/spawn.h"
+#include "node/vms/spawn/spawn_room.h"
+#include "vm/json/vm_json.h"
+
+#define SIGNED(member, type)                                                                       \
+    PPN_FIELD(struct ppn_vm_assignment, member, #member, type), .flags = PPN_FIELD_STORED
+#define ORDER(member, key, type)                                                                   \
+    PPN_FIELD(struct node_clone_order, member, key, type),                                         \
+        .flags = PPN_FIELD_STORED | PPN_FIELD_EMPTY
+
+static const struct ppn_field signed_rows[] = {{SIGNED(owner, BYTES)}, {SIGNED(signature, BYTES)}};
+static const struct ppn_fields signed_fields = {signed_rows,
+                                                sizeof(signed_rows) / sizeof(signed_rows[0])};
+
+static const struct ppn_field order_rows[] = {
+    {ORDER(snapshot, "snapshot", TEXT)},
+    {ORDER(repo, "place", TEXT)},
+    {ORDER(backup, "backup", TEXT)},
+    {ORDER(ports, "ports", TEXT)},
+    {ORDER(stopped, "stopped", BOOL)},
+    {ORDER(isolation, "isolation", WORD), .max = PPN_ISOLATION_TDX, .words = ppn_isolation_words},
+    {ORDER(manifest.no_cloud_init, "no_cloud_init", BOOL)},
+    {ORDER(manifest.sizes[VM_MANIFEST_DISK], "disk_size", SIZE), .max = INT64_MAX},
+    {ORDER(manifest.sizes[VM_MANIFEST_FIRMWARE + VM_FIRMWARE_STATE_UEFI], "uefi_size", SIZE),
+     .max = INT64_MAX},
+    {ORDER(manifest.sizes[VM_MANIFEST_FIRMWARE + VM_FIRMWARE_STATE_TPM], "tpm_size", SIZE),
+     .max = INT64_MAX},
+    {ORDER(manifest.hashes[VM_MANIFEST_DISK], "disk_sha256", BYTES)},
+    {ORDER(manifest.hashes[VM_MANIFEST_FIRMWARE + VM_FIRMWARE_STATE_UEFI], "uefi_sha256", BYTES)},
+    {ORDER(manifest.hashes[VM_MANIFEST_FIRMWARE + VM_FIRMWARE_STATE_TPM], "tpm_sha256", BYTES)},
+};
+static const struct ppn_fields order_fields = {order_rows,
+                                               sizeof(order_rows) / sizeof(order_rows[0])};
+
+static json_t *stored(const struct ppn_fields *fields, const void *owner, json_t *object)
+{
+    if (object != NULL && vm_json_store(fields, owner, object))
+        return object;
+    json_decref(object);
+    return NULL;
+}
+
+json_t *node_clone_assignment_json(const struct ppn_vm_assignment *assignment)
+{
+    return stored(&signed_fields, assignment, json_object());
+}
+
+bool node_clone_assignment_read(const json_t *object, struct ppn_vm_assignment *assignment)
+{
+    return vm_json_load(&signed_fields, object, assignment) == NULL;
+}
+
+json_t *node_clone_order_json(const struct node_clone_order *order)
+{
+    return stored(&order_fields, order,
+                  json_pack("{s:o, s:o}", "config", vm_config_to_json(&order->manifest.config),
+                            "assignment", node_clone_assignment_json(&order->assignment)));
+}
+
+bool node_clone_order_read(const json_t *state, struct node_clone_order *order)
+{
+    memset(order, 0, sizeof(*order));
+    return vm_json_load(&order_fields, state, order) == NULL &&
+           node_clone_assignment_read(json_object_get(state, "assignment"), &order->assignment) &&
+           vm_config_from_json(json_object_get(state, "config"), &order->manifest.config, NULL) ==
+               PPN_OK;
+}
+
+void node_clone_explain(const struct node_task *task, const char *node,
+                        const struct ppn_failure *cause, struct ppn_failure *failure)
+{
+    const char *kind = node_task_kind_name(task), *subject = node_task_subject(task);
+    if (cause->code == PPN_ERROR_CANCELLED)
+        (void)ppn_fail(failure, cause->code, "the %s of %s was cancelled", kind, subject);
+    else if (cause->code == PPN_ERROR_NO_SPACE)
+        (void)ppn_fail(failure, cause->code,
+                       "the %s of %s failed: the disk of %s is too full for a copy. Make room "
+                       "there, and try again",
+                       kind, subject, node);
+    else
+        (void)ppn_fail(failure, cause->code, "the %s of %s failed: %s", kind, subject, cause->text);
+}
+
+void node_clone_failure_read(const json_t *state, struct ppn_failure *failure)
+{
+    const char *text = json_string_value(json_object_get(state, "text"));
+    const char *name = json_string_value(json_object_get(state, "error"));
+    (void)ppn_fail(failure, PPN_ERROR_IO, "%s", text != NULL ? text : "the copy failed");
+    for (enum ppn_error code = PPN_OK + 1; name != NULL && code < PPN_ERROR_COUNT; code++)
+        if (strcmp(name, ppn_error_name(code)) == 0)
+            failure->code = code;
+}
+
+void node_clone_add_notes(struct node_task *task, enum node_clone_kind kind,
+                          const struct node_clone_order *order)
+{
+    const char *name = order->manifest.config.name;
+    if (kind != NODE_EXPORT && order->manifest.no_cloud_init)
+        node_task_note(task,
+                       "The guest has no cloud-init, so %s keeps the host name, machine id and SSH "
+                       "host keys of the original. Change them in the guest.",
+                       name);
+    if (kind >= NODE_IMPORT && order->isolation == PPN_ISOLATION_TCG)
+        node_task_note(task,
+                       "%s is emulated: slow, and not isolated from its host. Run nothing in it "
+                       "that you do not trust.",
+                       name);
+}
+
+void node_clone_note_cds(struct node_task *task, const struct node_flows *flows,
+                         const struct node_clone_order *order)
+{
+    const struct ppn_vm_config *config = &order->manifest.config;
+    if (node_files_lacking(flows->images, &config->demand))
+        node_task_note(
+            task,
+            "%s had a CD whose ISO is not here, so its drive is empty. If it still needs "
+            "it, add the same file on its machine with ppn image add.",
+            config->name);
+}
+
+json_t *node_clone_result(const struct node_clone_order *order, const char *node,
+                          const struct ppn_vm_info *info)
+{
+    const char *reason = info->status.reason;
+    const char *state = ppn_vm_state_name(info->status.state);
+    char id[PPN_UUID_TEXT];
+    ppn_request_id_text(&info->id, id);
+    return json_pack("{s:o, s:s*, s:{s:s, s:s, s:s, s:s}}", "message",
+                     json_sprintf("%s is %s on %s%s%s", info->config.name, state, node,
+                                  reason[0] != '\0' ? ": " : "", reason),
+                     "old_ports", order->ports[0] != '\0' ? order->ports : NULL, "vm", "id", id,
+                     "name", info->config.name, "node", node, "state", state);
+}
+
+/* A VM that stays off needs only a machine that is large enough, and room on its disk. */
+static void as_if_idle(struct ppn_load *load)
+{
+    load->memory_reserved_bytes = load->vcpus_reserved = 0;
+    load->memory_available_bytes = UINT64_MAX;
+}
+
+/* Picks the row with the highest merit. An eligible `favourite`, which may be NULL, always wins. */
+static bool choose(const struct placement_row *rows, size_t count,
+                   const struct node_clone_wish *wish, const struct ppn_node_id *favourite,
+                   struct ppn_node_id *node)
+{
+    unsigned best = 0;
+    for (size_t i = 0; i < count; i++) {
+        unsigned merit = wish != NULL ? wish->merit(wish->context, &rows[i].node->id) : 1;
+        if (merit > 0 && favourite != NULL && ppn_node_id_equal(favourite, &rows[i].node->id))
+            merit = UINT_MAX;
+        if (merit > best) {
+            best = merit;
+            *node = rows[i].node->id;
+        }
+    }
+    return best > 0;
+}
+
+enum ppn_error node_clone_place(const struct node_flows *flows, const struct ppn_request_id *id,
+                                const struct node_clone_order *order,
+                                const struct node_clone_wish *wish, struct ppn_node_id *node,
+                                struct ppn_failure *failure)
+{
+    struct placement_request request = {.demand = &order->manifest.config.demand,
+                                        .arch = "",
+                                        .asker_rights = node_rights(flows->pool),
+                                        .features_required = PPN_FEATURE_VM_CHANGES};
+    /* Another pool's recovery phrase is typed on the machine that was asked, so that one is
+     * preferred. */
+    const struct ppn_node_id *favourite = node_clone_key_is_foreign(flows, &order->manifest.config)
+                                              ? &flows->pool->identity.id
+                                              : NULL;
+    char why[PPN_FAILURE_TEXT_MAX];
+    size_t count = 0;
+    struct placement_node *nodes = node_placement_view(flows->pool, flows->peers, &count);
+    struct placement_row *rows = nodes != NULL ? calloc(count + 1, sizeof(*rows)) : NULL;
+    enum ppn_error error = PPN_OK;
+    memcpy(&request.seed, &id->bytes[PPN_REQUEST_ID_SIZE - sizeof(request.seed)],
+           sizeof(request.seed));
+    for (size_t i = 0; rows != NULL && i < count; i++)
+        if (order->stopped && nodes[i].load != NULL)
+            as_if_idle((struct ppn_load *)nodes[i].load); /* the view owns this load */
+    size_t fitting = rows != NULL ? placement_rank(nodes, count, &request, rows) : 0;
+    if (rows == NULL) {
+        error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    } else if (!choose(rows, fitting, wish, favourite, node)) {
+        for (size_t i = count; wish != NULL && i-- > fitting;)
+            (void)choose(&rows[i], 1, wish, NULL, node);
+        placement_none_text(rows + fitting, count - fitting, &request, why, sizeof(why));
+        error = ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s", why);
+    }
+    free(rows);
+    free(nodes);
+    return error;
+}
+
+static bool has_room(const struct node_flows *flows, const struct ppn_request_id *id,
+                     struct node_clone_order *order, char why[static PPN_REASON_MAX + 1])
+{
+    const struct ppn_demand *demand = &order->manifest.config.demand;
+    struct placement_request request = {.demand = demand, .arch = ""};
+    struct placement_verdict verdict;
+    struct placement_node self;
+    struct ppn_profile profile;
+    struct ppn_load load;
+    struct node_member asker;
+    if (node_member_by_id(flows->pool, &order->assignment.owner, &asker))
+        request.asker_rights = asker.rights;
+    node_spawn_target_describe(flows->spawn_target, &self, &profile, &load);
+    /* The load is a moment old, and may lack a VM that has just begun to arrive. */
+    uint64_t unused = vm_host_disk_free(flows->host);
+    if (unused < load.disk_free_bytes)
+        load.disk_free_bytes = unused;
+    if (order->stopped)
+        as_if_idle(&load);
+    if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
+        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        return false;
+    }
+    order->isolation = verdict.emulated ? PPN_ISOLATION_TCG : profile.isolation_max;
+    struct node_share_ask ask = {.member = &order->assignment.owner,
+                                 .vm = id,
+                                 .wanted = {order->stopped ? 0 : verdict.memory_need_bytes,
+                                            verdict.disk_need_bytes,
+                                            order->stopped ? 0 : demand->vcpus}};
+    return node_share_fits(flows->pool, flows->host, node_spawn_core(flows->spawn), &ask, why);
+}
+
+enum ppn_error node_clone_fit(const struct node_flows *flows, const struct ppn_request_id *id,
+                              struct node_clone_order *order, struct ppn_failure *failure)
+{
+    char room[PPN_REASON_MAX + 1];
+    const char *why = room;
+    if (vm_host_is_off(flows->host))
+        why = VM_HOST_OFF_TEXT;
+    else if (flows->pool->battery_low)
+        why = NODE_BATTERY_LOW_TEXT;
+    else if (has_room(flows, id, order, room))
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot take %s: %s", flows->pool->name,
+                    order->manifest.config.name, why);
+}

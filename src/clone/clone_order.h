@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The parameters ("order") of a clone task as the task stores them, and the new VM's placement. */
+
+#include "node/pool/flows.h"
+#include "vm/json/vm_manifest.h"
+
+enum node_clone_kind { NODE_CLONE, NODE_EXPORT, NODE_IMPORT, NODE_RESTORE, NODE_CLONE_KINDS };
+
+struct node_task;
+
+struct node_clone_order {
+    /* Holds the config of the new VM, whose id is the task's. Only an import lists files from the
+     * start. */
+    struct vm_manifest manifest;
+    char snapshot[PPN_NAME_MAX + 1]; /* of the source; "": its present state */
+    struct ppn_vm_assignment assignment;
+    enum ppn_isolation isolation;
+    bool stopped;
+    /* For a restore: its source, and the ports that the original published ("80:8080/tcp
+     * example.org"). */
+    char repo[256], backup[65];
+    char ports[PPN_PUBLICATIONS_OF_VM_MAX * (PPN_DOMAIN_MAX + 1)];
+};
+
+/* NULL: out of memory. */
+json_t *node_clone_order_json(const struct node_clone_order *order);
+bool node_clone_order_read(const json_t *state, struct node_clone_order *order);
+json_t *node_clone_assignment_json(const struct ppn_vm_assignment *assignment);
+bool node_clone_assignment_read(const json_t *object, struct ppn_vm_assignment *assignment);
+
+/* Turns `cause` into the message that the failed task shows. */
+void node_clone_explain(const struct node_task *task, const char *node,
+                        const struct ppn_failure *cause, struct ppn_failure *failure);
+/* Reads why a task is being undone. */
+void node_clone_failure_read(const json_t *state, struct ppn_failure *failure);
+/* Adds warnings about the new VM to the task: no cloud-init, or emulation. */
+void node_clone_add_notes(struct node_task *task, enum node_clone_kind kind,
+                          const struct node_clone_order *order);
+/* Adds a note if the ISO of a CD is not on this node. */
+void node_clone_note_cds(struct node_task *task, const struct node_flows *flows,
+                         const struct node_clone_order *order);
+/* The result of a task that has made a VM on this node. */
+json_t *node_clone_result(const struct node_clone_order *order, const char *node,
+                          const struct ppn_vm_info *info);
+
+/* A preference that outranks the placement score. A node with the merit 0 is never chosen. */
+struct node_clone_wish {
+    void *context;
+    unsigned (*merit)(void *context, const struct ppn_node_id *node);
+};
+
+/* On the node that is asked: chooses the node for an import or a restore. `wish` may be NULL.
+ * NO_CANDIDATE says why there is none; with a wish, *node is then the closest fit, if any. */
+enum ppn_error node_clone_place(const struct node_flows *flows, const struct ppn_request_id *id,
+                                const struct node_clone_order *order,
+                                const struct node_clone_wish *wish, struct ppn_node_id *node,
+                                struct ppn_failure *failure) PPN_CHECK;
+/* On the new VM's node: checks against the current load that the VM fits, and sets order->isolation. */
+enum ppn_error node_clone_fit(const struct node_flows *flows, const struct ppn_request_id *id,
+                              struct node_clone_order *order,
+                              struct ppn_failure *failure) PPN_CHECK;

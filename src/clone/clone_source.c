@@ -1,0 +1,308 @@
+// SPDX-License-Identifier: ISC
+#include "clone/clone_source.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/disk.h"
+#include "base/vm_fields.h"
+#include "clone/clone_files.h"
+#include "os/os_delete.h"
+#include "vm/disk/vm_img.h"
+#include "vm/host/vm_snapshot.h"
+
+enum { WATCH_MS = 200, TIDY_AGAIN_S = 2, TIDY_TRIES = 30 };
+
+static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_room = {PPN_ERROR_NO_SPACE, "the disk is nearly full"};
+
+struct node_clone_source {
+    const struct node_flows *flows;
+    struct node_task *task;
+    const char *snapshot;
+    node_clone_source_fn *done;
+    void *context;
+    struct vm_hold *hold;
+    struct vm_snapshot_op *op;
+    struct vm_img *img;
+    struct node_job *job;
+    struct os_timer watch, tidy;
+    uint32_t tidy_tries;
+    int output;
+    char directory[OS_PATH_MAX];
+    struct node_clone_files_source firmware;
+};
+
+static void stop_copying(struct node_clone_source *source)
+{
+    vm_img_cancel(source->img);
+    node_job_drop(source->job);
+    os_timer_stop(&source->watch);
+    if (source->output >= 0)
+        os_close_gently(source->output);
+    source->img = NULL;
+    source->job = NULL;
+    source->output = -1;
+}
+
+static void end(struct node_clone_source *source, const struct ppn_failure *failure)
+{
+    stop_copying(source);
+    vm_hold_allow_start(source->hold, true);
+    source->done(source->context, failure);
+}
+
+/* ---- the snapshot ---- */
+
+static void run_verb(struct node_clone_source *source, enum vm_snapshot_verb verb,
+                     vm_snapshot_done_fn *done)
+{
+    struct vm_snapshot_request request = {.verb = verb,
+                                          .id = *node_task_id(source->task),
+                                          .name = "",
+                                          .done = done,
+                                          .context = source};
+    struct ppn_failure failure;
+    if (vm_snapshot_begin(source->hold, &request, &source->op, &failure) != PPN_OK)
+        done(source, NULL, &failure);
+}
+
+static void on_taken(void *context, const struct vm_snapshot *made,
+                     const struct ppn_failure *failure)
+{
+    struct node_clone_source *source = context;
+    source->op = NULL;
+    if (failure == NULL && made->guest == VM_SNAPSHOT_RUNNING)
+        node_task_note(source->task,
+                       "The copy has the file systems of %s as after a power cut. With "
+                       "qemu-guest-agent in the guest they are frozen first.",
+                       node_task_subject(source->task));
+    end(source, failure);
+}
+
+void node_clone_source_snapshot(struct node_clone_source *source)
+{
+    if (source->snapshot[0] != '\0')
+        end(source, NULL);
+    else
+        run_verb(source, VM_SNAPSHOT_TAKE_TEMPORARY, on_taken);
+}
+
+static void on_tidied(void *context, const struct vm_snapshot *made,
+                      const struct ppn_failure *failure)
+{
+    struct node_clone_source *source = context;
+    (void)made;
+    source->op = NULL;
+    if (failure != NULL && vm_hold_guest(source->hold) != VM_HOLD_GONE) {
+        vm_hold_allow_start(source->hold, true);
+        if (++source->tidy_tries < TIDY_TRIES) {
+            os_timer_after(&source->tidy, ppn_seconds(TIDY_AGAIN_S));
+            return;
+        }
+        node_task_note(source->task, "A temporary snapshot stays in %s until its next one: %s.",
+                       node_task_subject(source->task), failure->text);
+    }
+    end(source, NULL);
+}
+
+static void tidy(void *context)
+{
+    run_verb(context, VM_SNAPSHOT_TIDY, on_tidied);
+}
+
+void node_clone_source_tidy(struct node_clone_source *source)
+{
+    if (source->snapshot[0] != '\0')
+        end(source, NULL);
+    else
+        tidy(source);
+}
+
+/* ---- the copy ---- */
+
+static void on_finished(void *context, const struct vm_manifest *found,
+                        const struct ppn_failure *failure)
+{
+    struct node_clone_source *source = context;
+    (void)found;
+    source->job = NULL;
+    end(source, failure);
+}
+
+static void on_converted(void *context, int exit_code, struct ppn_slice out,
+                         const struct ppn_failure *failure)
+{
+    struct node_clone_source *source = context;
+    struct node_clone_files_request request = {source->flows->pool, source->directory, on_finished,
+                                               source};
+    (void)exit_code;
+    (void)out;
+    source->img = NULL;
+    stop_copying(source);
+    if (failure == NULL)
+        source->job = node_clone_files_finish(&request, &source->firmware);
+    if (source->job == NULL)
+        end(source, failure != NULL ? failure : &no_memory);
+}
+
+static void on_flushed(void *context, const struct vm_manifest *found,
+                       const struct ppn_failure *failure)
+{
+    struct node_clone_source *source = context;
+    (void)found;
+    source->job = NULL;
+    if (failure != NULL)
+        end(source, failure);
+}
+
+static bool has_room(const struct node_clone_source *source, uint64_t bytes)
+{
+    struct os_space space;
+    return os_file_space(source->directory, &space, NULL) != PPN_OK ||
+           ppn_disk_spare(space.total_bytes, space.free_bytes) > bytes;
+}
+
+/* An estimate: too high for a disk with snapshots, too low for a compressed image (`watch` sees
+ * that). */
+static uint64_t expected_bytes(const struct node_clone_source *source,
+                               const struct vm_record *record)
+{
+    const struct ppn_demand *demand = &record->config.demand;
+    uint64_t all = vm_snapshots_disk_used(vm_hold_directory(source->hold)) + demand->image_bytes;
+    uint64_t most = ppn_vm_file_bytes(&record->config, demand->disk_bytes);
+    return all < most ? all : most;
+}
+
+/* Aborts the copy before guests find the disk full, and flushes it so that it cannot fill the cache. */
+static void watch(void *context)
+{
+    struct node_clone_source *source = context;
+    struct node_clone_files_request request = {source->flows->pool, source->directory, on_flushed,
+                                               source};
+    struct stat about;
+    if (!has_room(source, 0)) {
+        end(source, &no_room);
+        return;
+    }
+    if (fstat(source->output, &about) == 0)
+        node_task_progress(source->task, (uint64_t)about.st_size, 0);
+    if (source->job == NULL)
+        source->job = node_clone_files_flush(&request);
+    os_timer_after(&source->watch, ppn_ms(WATCH_MS));
+}
+
+static enum ppn_error find_snapshot(struct node_clone_source *source,
+                                    char tag[static VM_SNAPSHOT_TAG], struct ppn_failure *failure)
+{
+    static struct vm_snapshots list;
+    enum ppn_error error =
+        vm_host_snapshots(source->flows->host, node_task_vm(source->task), &list, failure);
+    if (error != PPN_OK)
+        return error;
+    const struct vm_snapshot *found = source->snapshot[0] != '\0'
+                                          ? vm_snapshots_by_name(&list, source->snapshot)
+                                          : vm_snapshots_by_id(&list, node_task_id(source->task));
+    if (found == NULL || found->state != VM_SNAPSHOT_READY)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the snapshot is gone; try again");
+    vm_snapshot_tag(found, tag);
+    source->firmware.snapshot = found->id;
+    (void)ppn_text_copy(source->firmware.directory, OS_PATH_MAX, vm_hold_directory(source->hold));
+    return PPN_OK;
+}
+
+static enum ppn_error convert(struct node_clone_source *source, const char *tag,
+                              struct ppn_failure *failure)
+{
+    const char *file = vm_manifest_file_name(VM_MANIFEST_DISK);
+    const struct vm_record *record = vm_hold_record(source->hold);
+    char disk[OS_PATH_MAX], output[OS_PATH_MAX], which[sizeof("snapshot.name=") + VM_SNAPSHOT_TAG];
+    struct vm_image image = {0};
+    if (record == NULL || os_path_join(disk, sizeof(disk), vm_hold_directory(source->hold), file) ||
+        os_path_join(output, sizeof(output), source->directory, file))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
+    source->firmware.demand = record->config.demand;
+    if (!vm_standalone(record) && !vm_hold_image(source->hold, &image))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM's base image is missing");
+    if (!os_file_exists(output) && !has_room(source, expected_bytes(source, record)))
+        return ppn_fail(failure, no_room.code, "%s", no_room.text);
+    (void)snprintf(which, sizeof(which), "snapshot.name=%s", tag);
+    /* A new file, because the qemu-img of the last daemon may still write to the old one. */
+    enum ppn_error error = os_file_remove(output, failure);
+    if (error == PPN_OK)
+        error = os_file_open_beneath(source->directory, file, O_RDWR | O_CREAT | O_EXCL, 0600,
+                                     &source->output, failure);
+    /* -U beside a running QEMU is sound only because a snapshot's tables never change, and the task
+     * keeps other snapshots from being taken or removed. */
+    const char *const arguments[] = {"convert",   "-U",          "-l", which,
+                                     "-O",        "qcow2",       "-o", "compat=1.1",
+                                     VM_IMG_DISK, VM_IMG_OUTPUT, NULL};
+    struct vm_img_config config = {.loop = source->flows->pool->loop,
+                                   .arguments = arguments,
+                                   .layers = {{.path = disk, .format = IMAGE_QCOW2},
+                                              {.path = image.path, .format = image.format}},
+                                   .layer_count = vm_standalone(record) ? 1 : 2,
+                                   .output_fd = source->output,
+                                   .done = on_converted,
+                                   .context = source};
+    return error != PPN_OK ? error : vm_img_run(&config, &source->img, failure);
+}
+
+void node_clone_source_copy(struct node_clone_source *source, const char *directory)
+{
+    struct ppn_failure failure;
+    char tag[VM_SNAPSHOT_TAG];
+    (void)ppn_text_copy(source->directory, sizeof(source->directory), directory);
+    vm_hold_allow_start(source->hold, true);
+    if (find_snapshot(source, tag, &failure) != PPN_OK || convert(source, tag, &failure) != PPN_OK)
+        end(source, &failure);
+    else
+        os_timer_after(&source->watch, ppn_ms(WATCH_MS));
+}
+
+void node_clone_source_cancel(struct node_clone_source *source)
+{
+    if (source->op != NULL)
+        vm_snapshot_cancel(source->op);
+    else if (source->img != NULL)
+        end(source, &(struct ppn_failure){PPN_ERROR_CANCELLED, "it was cancelled"});
+}
+
+enum ppn_error node_clone_source_open(const struct node_flows *flows, struct node_task *task,
+                                      const char *snapshot, node_clone_source_fn *done,
+                                      void *context, struct node_clone_source **out,
+                                      struct ppn_failure *failure)
+{
+    struct node_clone_source *source = calloc(1, sizeof(*source));
+    if (source == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    source->flows = flows;
+    source->task = task;
+    source->snapshot = snapshot;
+    source->done = done;
+    source->context = context;
+    source->output = -1;
+    os_timer_init(&source->watch, flows->pool->loop, watch, source);
+    os_timer_init(&source->tidy, flows->pool->loop, tidy, source);
+    enum ppn_error error = vm_hold_take(flows->host, node_task_vm(task), "it is being copied", NULL,
+                                        NULL, &source->hold, failure);
+    if (error == PPN_OK)
+        *out = source;
+    else
+        free(source);
+    return error;
+}
+
+void node_clone_source_close(struct node_clone_source *source)
+{
+    if (source == NULL)
+        return;
+    stop_copying(source);
+    os_timer_stop(&source->tidy);
+    vm_snapshot_abandon(source->op);
+    vm_hold_release(source->hold);
+    free(source);
+}

@@ -1,0 +1,301 @@
+// SPDX-License-Identifier: ISC
+/* The routes for clone, export and import. As for `ppn run`, the node that is asked claims the new
+ * VM's name and signs its assignment. The assigned node checks it all again, and runs the task. */
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/vm_fields.h"
+#include "clone/clone.h"
+#include "clone/clone_key.h"
+#include "node/api/action.h"
+#include "node/api/remote.h"
+#include "node/vms/directory.h"
+#include "node/vms/ownership.h"
+#include "node/vms/spawn/name_claims.h"
+#include "node/vms/spawn/spawn_origin.h"
+#include "vm/core/vm.h"
+#include "vm/host/vm_host.h"
+#include "vm/host/vm_snapshot.h"
+
+static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+
+struct arguments {
+    struct node_clone_order order;
+    struct ppn_vm_change change;
+    struct ppn_node_id node; /* of an import, once it is placed */
+    bool dry_run;
+    struct ppn_vm_spec named; /* for claiming the name */
+};
+
+static const struct node_flows *flows_of(const struct node_call *call)
+{
+    return call->flows;
+}
+
+/* ---- the body ---- */
+
+static void read_snapshot(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    api_field_name(fields, "snapshot", false, arguments->order.snapshot,
+                   sizeof(arguments->order.snapshot));
+}
+
+static void read_new_vm(struct api_fields *fields, struct arguments *arguments)
+{
+    json_t *signature = api_field_take(fields, "assignment");
+    const char *node = json_string_value(json_object_get(signature, "node"));
+    if (signature != NULL &&
+        (!node_clone_assignment_read(signature, &arguments->order.assignment) || node == NULL ||
+         ppn_unhex(node, arguments->node.bytes, sizeof(arguments->node.bytes)) != PPN_OK))
+        api_fields_fail(fields, "field \"assignment\" is for members only; leave it out");
+    json_decref(signature);
+    api_field_bool(fields, "stopped", &arguments->order.stopped);
+    api_field_vm_change(fields, &arguments->change);
+}
+
+static void read_clone(struct api_fields *fields, void *context)
+{
+    if (!api_fields_has(fields, "name"))
+        api_fields_fail(fields, "field \"name\" is missing");
+    read_snapshot(fields, context);
+    read_new_vm(fields, context);
+}
+
+static void read_import(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    struct ppn_failure failure;
+    json_t *manifest = api_field_take(fields, "manifest");
+    if (vm_manifest_from_json(manifest, &arguments->order.manifest, &failure) != PPN_OK)
+        api_fields_fail(fields, "field \"manifest\": %s", failure.text);
+    json_decref(manifest);
+    api_field_bool(fields, "dry_run", &arguments->dry_run);
+    read_new_vm(fields, arguments);
+}
+
+/* ---- the new VM ---- */
+
+static enum ppn_error settle_config(const struct node_call *call, enum node_clone_kind kind,
+                                    struct ppn_failure *failure)
+{
+    struct arguments *arguments = call->arguments;
+    struct vm_manifest *manifest = &arguments->order.manifest;
+    struct ppn_demand *demand = &manifest->config.demand;
+    if (kind == NODE_IMPORT) {
+        vm_config_of_import(&manifest->config);
+    } else {
+        manifest->config = call->vm.info.config;
+        manifest->no_cloud_init = call->vm.info.status.no_cloud_init;
+        ppn_vm_config_resolved(&manifest->config);
+        vm_config_of_copy(&manifest->config);
+    }
+    enum ppn_error error = ppn_vm_config_change(&manifest->config, &arguments->change, failure);
+    manifest->config.revision = 0;
+    if (error == PPN_OK && (demand->memory_bytes < VM_MEMORY_MIN || demand->vcpus > VM_VCPUS_MAX))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "a VM has at least %" PRIu64 " MiB of memory, and at most %d CPUs",
+                        VM_MEMORY_MIN >> 20, VM_VCPUS_MAX);
+    return error;
+}
+
+static enum ppn_error name_taken(const char *name, struct ppn_failure *failure)
+{
+    return ppn_fail(failure, PPN_ERROR_EXISTS,
+                    "another VM is named %s, or is about to be; choose another name", name);
+}
+
+static void on_name(void *context, const struct ppn_failure *failure)
+{
+    struct node_call *call = context;
+    struct arguments *arguments = call->arguments;
+    const struct ppn_vm_config *config = &arguments->named.config;
+    char node[2 * sizeof(arguments->node.bytes) + 1];
+    struct ppn_vm_ownership first;
+    struct ppn_failure taken;
+    if (failure != NULL) {
+        (void)name_taken(config->name, &taken);
+        node_call_fail(call, failure->code == PPN_ERROR_EXISTS ? &taken : failure);
+        return;
+    }
+    node_ownership_first(call->flows->pool, &call->task, config->name, config->group,
+                         &arguments->node, &first);
+    ppn_hex(arguments->node.bytes, sizeof(arguments->node.bytes), node);
+    json_t *signature = node_clone_assignment_json(&first.assignment);
+    if (json_object_set_new(call->body, "assignment", signature) == 0 &&
+        json_object_set_new(signature, "node", json_string(node)) == 0)
+        node_call_proceed(call);
+    else
+        node_call_fail(call, &no_memory);
+}
+
+static void claim_name(struct node_call *call)
+{
+    struct arguments *arguments = call->arguments;
+    arguments->named.id = call->task;
+    arguments->named.config = arguments->order.manifest.config;
+    node_name_claim(node_spawn_origin_names(call->flows->spawn_origin), &arguments->named,
+                    arguments->change.to.name[0] != '\0', on_name, call);
+}
+
+/* A member's quota counts only existing VMs, so a member with a quota gets one clone task at a time. */
+static enum ppn_error check_turn(const struct node_call *call, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = call->flows->pool;
+    if (ppn_node_id_equal(&call->asker, &pool->identity.id) ||
+        node_member_operates(pool, &call->asker) ||
+        !node_clones_busy_for(call->flows->copies, &call->asker))
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_BUSY,
+                    "%s still has another copy under way for this machine; see ppn tasks",
+                    pool->name);
+}
+
+static enum ppn_error check_new_vm(const struct node_call *call, struct ppn_failure *failure)
+{
+    struct arguments *arguments = call->arguments;
+    const struct ppn_vm_config *config = &arguments->order.manifest.config;
+    struct ppn_vm_ownership first = {.node = call->flows->pool->identity.id,
+                                     .assignment = arguments->order.assignment};
+    struct node_vm other;
+    arguments->named.id = call->task;
+    arguments->named.config = *config;
+    if (node_vm_by_id(call->flows->directory, &call->task, &other) == PPN_OK ||
+        vm_host_find(flows_of(call)->host, &call->task, &other.info))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "a VM has this id already; choose a new UUID");
+    if (!node_ownership_check_first(call->flows->pool, &call->task, config->name, config->group,
+                                    &call->asker, &first))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "the request is not signed for this VM on this node; try again");
+    if (node_name_check_listed(node_spawn_origin_names(call->flows->spawn_origin),
+                               &arguments->named, &other, NULL) != PPN_OK)
+        return name_taken(config->name, failure);
+    enum ppn_error error = check_turn(call, failure);
+    return error != PPN_OK
+               ? error
+               : node_clone_fit(flows_of(call), &call->task, &arguments->order, failure);
+}
+
+static void begin(const struct node_call *call, enum node_clone_kind kind)
+{
+    const struct arguments *arguments = call->arguments;
+    bool imports = kind == NODE_IMPORT;
+    struct node_task_request task = {.id = call->task,
+                                     .vm = imports ? call->task : call->vm.info.id,
+                                     .subject = imports ? arguments->order.manifest.config.name
+                                                        : call->vm.info.config.name,
+                                     .asker = call->asker};
+    node_clone_describe(kind, &arguments->order, &task);
+    node_serve_begin_task(call->flows, call->request, &task);
+}
+
+/* ---- clone and export ---- */
+
+static enum ppn_error check_source(const struct node_call *call, struct ppn_failure *failure)
+{
+    static struct vm_snapshots list;
+    const char *name = ((struct arguments *)call->arguments)->order.snapshot;
+    const struct ppn_vm_info *info = &call->vm.info;
+    const struct vm_host *host = flows_of(call)->host;
+    if (name[0] == '\0')
+        return vm_host_snapshot_check(host, &info->id, VM_SNAPSHOT_TAKE_TEMPORARY, "", failure);
+    enum ppn_error error = vm_host_snapshots(host, &info->id, &list, failure);
+    if (error == PPN_OK && vm_snapshots_by_name(&list, name) == NULL)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no snapshot %s; see ppn snapshots %s",
+                        info->config.name, name, info->config.name);
+    return error;
+}
+
+static void prepare_clone(struct node_call *call)
+{
+    struct arguments *arguments = call->arguments;
+    struct ppn_failure failure;
+    arguments->node = call->vm.node;
+    if (settle_config(call, NODE_CLONE, &failure) != PPN_OK)
+        node_call_fail(call, &failure);
+    else
+        claim_name(call);
+}
+
+static void run_clone(const struct node_call *call)
+{
+    struct ppn_failure failure;
+    if (settle_config(call, NODE_CLONE, &failure) != PPN_OK ||
+        check_source(call, &failure) != PPN_OK || check_new_vm(call, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        begin(call, NODE_CLONE);
+}
+
+const struct node_action node_action_clone = {.route = {.method = API_POST, .path = "vms/*/clone"},
+                                              .feature = PPN_FEATURE_VM_CHANGES,
+                                              .task = true,
+                                              .arguments_size = sizeof(struct arguments),
+                                              .read = read_clone,
+                                              .prepare = prepare_clone,
+                                              .run = run_clone};
+
+static void run_export(const struct node_call *call)
+{
+    struct ppn_failure failure;
+    if (settle_config(call, NODE_EXPORT, &failure) != PPN_OK ||
+        check_source(call, &failure) != PPN_OK || check_turn(call, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        begin(call, NODE_EXPORT);
+}
+
+const struct node_action node_action_export = {
+    .route = {.method = API_POST, .path = "vms/*/export"},
+    .feature = PPN_FEATURE_VM_CHANGES,
+    .task = true,
+    .arguments_size = sizeof(struct arguments),
+    .read = read_snapshot,
+    .run = run_export};
+
+/* ---- import ---- */
+
+static void prepare_import(struct node_call *call)
+{
+    struct arguments *arguments = call->arguments;
+    struct ppn_failure failure;
+    if (call->flows->pool->phase != NODE_MEMBER)
+        node_call_fail(call, &(struct ppn_failure){
+                                 PPN_ERROR_CONFLICT,
+                                 "this node is not a member of a network yet; see ppn status"});
+    else if (settle_config(call, NODE_IMPORT, &failure) != PPN_OK ||
+             node_clone_place(flows_of(call), &call->task, &arguments->order, NULL,
+                              &arguments->node, &failure) != PPN_OK)
+        node_call_fail(call, &failure);
+    else
+        claim_name(call);
+}
+
+static void run_import(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    const struct node_pool *pool = call->flows->pool;
+    struct ppn_failure failure;
+    if (api_request_asker(call->request).local &&
+        !ppn_node_id_equal(&arguments->node, &pool->identity.id))
+        node_remote_forward(call->flows->remote, call->request, &arguments->node);
+    else if (settle_config(call, NODE_IMPORT, &failure) != PPN_OK ||
+             check_new_vm(call, &failure) != PPN_OK ||
+             node_clone_key_check(flows_of(call), &call->asker, &arguments->order.manifest.config,
+                                  &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else if (arguments->dry_run)
+        api_reply_json(call->request, json_pack("{s:s}", "node", pool->name));
+    else
+        begin(call, NODE_IMPORT);
+}
+
+const struct node_action node_action_import = {.route = {.method = API_POST, .path = "imports"},
+                                               .task = true,
+                                               .no_vm = true,
+                                               .arguments_size = sizeof(struct arguments),
+                                               .read = read_import,
+                                               .prepare = prepare_import,
+                                               .run = run_import};

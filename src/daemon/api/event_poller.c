@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: ISC
+#include "daemon/api/event_poller.h"
+
+#include <stdlib.h>
+
+#include "api/api_json.h"
+#include "daemon/api/action_paths.h"
+#include "daemon/api/events.h"
+#include "daemon/api/member_events.h"
+#include "daemon/api/views.h"
+#include "failover/route_what_if.h"
+#include "node/api/action.h"
+#include "os/os_clock.h"
+
+enum {
+    TICK_MS = 1000,
+    HEARTBEAT_TICKS = 5,
+    LOOK_AFTER_MS = 50, /* changes come in groups */
+    LOOK_APART_MS = 500,
+    RECENT_S = 600, /* new watchers also get tasks that ended this recently */
+    RECENT_MAX = 20
+};
+
+struct node_event_poller {
+    const struct node_flows *flows;
+    struct os_timer tick, look;
+    struct ppn_instant looked;
+    uint32_t ticks;
+    json_t *status, *what_if; /* as last sent; the status without its counters */
+    uint64_t paths, revisions;
+    struct node_member_events *members;
+    bool newcomer; /* a new watcher needs the members' unfinished tasks */
+};
+
+static json_t *status_json(const struct node_flows *flows)
+{
+    static struct node_view_buffer buffer;
+    struct api_status status;
+    node_view_status(flows, &buffer, &status);
+    return api_json_status(&status);
+}
+
+/* Replaces *told by `now`, which it takes over, and returns whether they differed. */
+static bool has_changed(json_t **told, json_t *now)
+{
+    bool changed = now != NULL && !json_equal(*told, now);
+    json_decref(*told);
+    *told = now;
+    return changed;
+}
+
+static void look(void *context)
+{
+    struct node_event_poller *poller = context;
+    const struct node_flows *flows = poller->flows;
+    if (!node_events_watched(flows->events, NODE_WATCH_ALL))
+        return;
+    json_t *status = status_json(flows), *steady = json_copy(status);
+    poller->looked = os_now(flows->pool->loop);
+    (void)json_object_del(steady, "uptime_ms");
+    (void)json_object_del(steady, "gossip");
+    (void)json_object_del(steady, "relay");
+    if (has_changed(&poller->status, steady))
+        node_events_send(flows->events,
+                         node_events_make(flows, "status", "status", json_incref(status)), NULL);
+    json_decref(status);
+    if (has_changed(&poller->what_if, node_what_if_pool(flows)))
+        node_events_send(
+            flows->events,
+            node_events_make(flows, "what-if", "what_if", json_incref(poller->what_if)), NULL);
+}
+
+static void on_changed(void *context)
+{
+    struct node_event_poller *poller = context;
+    int64_t since_ms = ppn_to_ms(ppn_between(poller->looked, os_now(poller->flows->pool->loop)));
+    int64_t wait_ms = LOOK_APART_MS - since_ms;
+    if (!os_timer_armed(&poller->look))
+        os_timer_after(&poller->look, ppn_ms(wait_ms > LOOK_AFTER_MS ? wait_ms : LOOK_AFTER_MS));
+}
+
+static json_t *task_event(const struct node_flows *flows, const struct node_task *task)
+{
+    return node_events_make(flows, "task-updated", "task", node_task_json(task));
+}
+
+static void tell_progress(struct node_event_poller *poller)
+{
+    const struct node_flows *flows = poller->flows;
+    const struct node_task *task = NULL;
+    uint64_t revisions = 0;
+    while ((task = node_tasks_next(flows->tasks, task)) != NULL)
+        revisions += node_task_revision(task);
+    while (revisions != poller->revisions && (task = node_tasks_next(flows->tasks, task)) != NULL) {
+        if (!node_task_finished(task))
+            node_events_send(flows->events, task_event(flows, task), node_task_asker(task));
+    }
+    poller->revisions = revisions;
+}
+
+static void tend_members(struct node_event_poller *poller)
+{
+    bool wanted = node_events_watched(poller->flows->events, NODE_WATCH_ALL);
+    if (!wanted || poller->newcomer) {
+        node_member_events_close(poller->members);
+        poller->members = NULL;
+        poller->newcomer = false;
+    }
+    if (wanted && poller->members == NULL)
+        poller->members = node_member_events_open(poller->flows);
+    if (poller->members != NULL)
+        node_member_events_tick(poller->members);
+}
+
+static void tick(void *context)
+{
+    struct node_event_poller *poller = context;
+    const struct node_flows *flows = poller->flows;
+    uint64_t paths = node_paths_digest(flows);
+    tend_members(poller);
+    if (!node_events_watched(flows->events, NODE_WATCH_ALL) &&
+        !node_events_watched(flows->events, NODE_WATCH_OWN))
+        return;
+    os_timer_after(&poller->tick, ppn_ms(TICK_MS));
+    tell_progress(poller);
+    if (paths != poller->paths)
+        node_events_send(flows->events, node_events_make(flows, "paths-changed", NULL, NULL),
+                         &flows->pool->identity.id);
+    poller->paths = paths;
+    if (++poller->ticks % HEARTBEAT_TICKS == 0) {
+        node_events_heartbeat(flows->events);
+        on_changed(poller); /* replicas age and alarms end without an event */
+    }
+}
+
+static void greet_with_tasks(const struct node_flows *flows, struct node_watcher *watcher)
+{
+    const struct node_task *task = NULL;
+    int64_t since_ms = os_clock_wall().unix_ms - (int64_t)RECENT_S * 1000;
+    uint32_t later = 0;
+    while ((task = node_tasks_next(flows->tasks, task)) != NULL)
+        later += node_task_finished(task);
+    while ((task = node_tasks_next(flows->tasks, task)) != NULL) {
+        bool finished = node_task_finished(task);
+        if (finished && later-- > RECENT_MAX)
+            continue;
+        json_t *event = task_event(flows, task);
+        const json_t *updated = json_object_get(json_object_get(event, "task"), "updated_unix_ms");
+        if (!finished || json_integer_value(updated) > since_ms)
+            node_events_greet(watcher, event, node_task_asker(task));
+        else
+            json_decref(event);
+    }
+}
+
+static void on_greet(void *context, struct node_watcher *watcher, enum node_watch what)
+{
+    struct node_event_poller *poller = context;
+    const struct node_flows *flows = poller->flows;
+    if (!os_timer_armed(&poller->tick))
+        poller->paths = node_paths_digest(flows);
+    if (what == NODE_WATCH_ALL) {
+        json_t *what_if = node_what_if_pool(flows);
+        /* If this watcher gets a newer state than the others, the next poll sends it to all. */
+        if (!json_equal(poller->what_if, what_if))
+            (void)has_changed(&poller->what_if, NULL);
+        (void)has_changed(&poller->status, NULL);
+        node_events_greet(watcher, node_events_make(flows, "status", "status", status_json(flows)),
+                          NULL);
+        node_events_greet(watcher, node_events_make(flows, "what-if", "what_if", what_if), NULL);
+        poller->newcomer = true;
+    }
+    greet_with_tasks(flows, watcher);
+    if (poller->newcomer || !os_timer_armed(&poller->tick))
+        os_timer_after(&poller->tick, ppn_ms(0));
+}
+
+struct node_event_poller *node_event_poller_open(const struct node_flows *flows)
+{
+    struct node_event_poller *poller = calloc(1, sizeof(*poller));
+    if (poller == NULL)
+        return NULL;
+    poller->flows = flows;
+    os_timer_init(&poller->tick, flows->pool->loop, tick, poller);
+    os_timer_init(&poller->look, flows->pool->loop, look, poller);
+    node_events_hook(flows->events, &(struct node_events_hooks){poller, on_greet, on_changed});
+    return poller;
+}
+
+void node_event_poller_close(struct node_event_poller *poller)
+{
+    if (poller == NULL)
+        return;
+    node_events_hook(poller->flows->events, &(struct node_events_hooks){.context = NULL});
+    os_timer_stop(&poller->tick);
+    os_timer_stop(&poller->look);
+    node_member_events_close(poller->members);
+    json_decref(poller->status);
+    json_decref(poller->what_if);
+    free(poller);
+}
+
+static void run_own_events(const struct node_call *call)
+{
+    node_events_subscribe(call->flows->events, call->request, NODE_WATCH_OWN);
+}
+
+const struct node_action node_action_own_events = {
+    .route = {.method = API_GET, .path = "events/own"}, .no_vm = true, .run = run_own_events};

@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: ISC
+#include "failover/core/voter.h"
+
+#include <stddef.h>
+
+static bool holds(const struct lease_voter *voter)
+{
+    return ppn_node_id_equal(&voter->self, &voter->row.lease.holder);
+}
+
+static void promise(struct lease_voter *voter, struct ppn_instant now)
+{
+    voter->promise = ppn_after(now, ppn_seconds(LEASE_PROMISE_S));
+    voter->suspected = PPN_NEVER;
+}
+
+void lease_voter_init(struct lease_voter *voter, const struct ppn_node_id *self,
+                      const struct lease_row *stored, uint64_t ticket, struct ppn_instant now)
+{
+    *voter = (struct lease_voter){.self = *self, .ticket = ticket};
+    promise(voter, now);
+    if (stored == NULL)
+        return;
+    voter->row = *stored;
+    voter->promise = ppn_after(now, ppn_seconds(LEASE_GRACE_S));
+}
+
+static void replace(struct lease_voter *voter, const struct lease *lease)
+{
+    voter->row = (struct lease_row){.lease = *lease};
+    voter->disk.dirty = true;
+    voter->ticket++;
+}
+
+static void drop(struct lease_voter *voter)
+{
+    replace(voter, &(struct lease){0});
+}
+
+static enum lease_kind on_retire(struct lease_voter *voter, bool mine)
+{
+    voter->ticket += 1; /* an ARM for the retired lease may still be on its way */
+    if (mine)
+        drop(voter);
+    return lease_written(&voter->disk) ? LEASE_ENDED : LEASE_PROMISED;
+}
+
+static enum lease_kind on_question(struct lease_voter *voter, struct ppn_instant now,
+                                   const struct lease_message *question,
+                                   const struct lease_voter_facts *facts)
+{
+    bool mine = lease_equal(&question->lease, &voter->row.lease);
+    if (facts->later != LEASE_NO_LATER || voter->taking || (mine && voter->row.voted))
+        return LEASE_REFUSED;
+    if (!mine && question->kind != LEASE_RETIRE) {
+        if (question->kind != LEASE_ARM || question->ticket != voter->ticket || !facts->willing)
+            return LEASE_UNKNOWN;
+        replace(voter, &question->lease);
+    }
+    promise(voter, now);
+    if (question->kind == LEASE_RETIRE)
+        return on_retire(voter, mine);
+    return lease_written(&voter->disk) ? LEASE_KEPT : LEASE_PROMISED;
+}
+
+/* The witness wants a series of claims, since after a network outage one may outrun the owner. */
+static bool suspects(struct lease_voter *voter, struct ppn_instant now)
+{
+    if (voter->suspected.ns == PPN_NEVER.ns ||
+        ppn_due(ppn_after(voter->claimed, ppn_seconds(LEASE_CLAIM_GAP_S)), now))
+        voter->suspected = now;
+    voter->claimed = now;
+    return ppn_due(ppn_after(voter->suspected, ppn_seconds(LEASE_SUSPECT_S)), now);
+}
+
+static void on_claim(struct lease_voter *voter, struct ppn_instant now, const struct lease *lease,
+                     struct lease_updates *updates)
+{
+    if (!lease_equal(lease, &voter->row.lease)) {
+        lease_send(updates, &lease->holder,
+                   &(struct lease_message){.kind = LEASE_UNKNOWN, .lease = *lease});
+        return;
+    }
+    if (suspects(voter, now) && ppn_due(voter->promise, now) && !voter->row.voted) {
+        voter->row.voted = true;
+        voter->disk.dirty = true;
+    }
+    voter->vote_due = voter->row.voted;
+}
+
+static void on_witness(struct lease_voter *voter, struct ppn_instant now,
+                       const struct lease_message *answer, const struct lease_voter_facts *facts,
+                       struct lease_updates *updates)
+{
+    if (!lease_equal(&answer->lease, &voter->row.lease) || voter->taking)
+        return;
+    if (answer->kind == LEASE_UNKNOWN)
+        drop(voter);
+    else if (answer->kind == LEASE_VOTE && ppn_due(voter->promise, now) && facts->willing)
+        voter->taking = updates->take = facts->later == LEASE_NO_LATER;
+}
+
+void lease_voter_hear(struct lease_voter *voter, struct ppn_instant now,
+                      const struct ppn_node_id *from, const struct lease_message *message,
+                      const struct lease_voter_facts *facts, struct lease_updates *updates)
+{
+    const struct lease *lease = &message->lease;
+    bool holder = ppn_node_id_equal(&voter->self, &lease->holder);
+    bool witness = ppn_node_id_equal(&voter->self, &lease->witness);
+    bool by_owner = ppn_node_id_equal(from, &lease->owner);
+    *updates = (struct lease_updates){0};
+    if (by_owner && (holder || witness) && message->kind <= LEASE_RETIRE) {
+        struct lease_message answer = *message;
+        answer.kind = on_question(voter, now, message, facts);
+        answer.ticket = voter->ticket;
+        answer.willing = facts->willing && !voter->disk.failed;
+        lease_send(updates, from, &answer);
+    } else if (by_owner && witness && message->kind == LEASE_FORGET) {
+        if (lease_equal(lease, &voter->row.lease))
+            drop(voter);
+    } else if (witness && message->kind == LEASE_CLAIM && ppn_node_id_equal(from, &lease->holder)) {
+        on_claim(voter, now, lease, updates);
+    } else if (holder && ppn_node_id_equal(from, &lease->witness)) {
+        on_witness(voter, now, message, facts, updates);
+    }
+}
+
+static bool is_over(const struct lease_voter *voter, struct ppn_instant now,
+                    const struct lease_voter_facts *facts)
+{
+    bool abandoned = ppn_due(ppn_after(voter->promise, ppn_seconds(LEASE_ABANDON_S)), now);
+    return facts->later == LEASE_LATER_STORED ||
+           (abandoned && !voter->taking && (!voter->row.voted || facts->owner_removed));
+}
+
+static void claim(struct lease_voter *voter, struct ppn_instant now, struct lease_updates *updates)
+{
+    struct ppn_instant doubt =
+        ppn_after(voter->promise, ppn_seconds(LEASE_DOUBT_S - LEASE_PROMISE_S));
+    if (!ppn_due(doubt, now) || !ppn_due(voter->claim_at, now))
+        return;
+    voter->claim_at = ppn_after(now, ppn_ms(LEASE_CLAIM_MS / 2));
+    lease_send(updates, &voter->row.lease.witness,
+               &(struct lease_message){.kind = LEASE_CLAIM, .lease = voter->row.lease});
+}
+
+void lease_voter_step(struct lease_voter *voter, struct ppn_instant now,
+                      const struct lease_voter_facts *facts, struct lease_updates *updates)
+{
+    *updates = (struct lease_updates){0};
+    if (voter->row.lease.id != 0 && is_over(voter, now, facts)) {
+        voter->taking = false;
+        drop(voter);
+    }
+    updates->store = lease_must_write(&voter->disk, now);
+    if (voter->row.voted && voter->vote_due && lease_written(&voter->disk)) {
+        voter->vote_due = false;
+        lease_send(updates, &voter->row.lease.holder,
+                   &(struct lease_message){.kind = LEASE_VOTE, .lease = voter->row.lease});
+    }
+    if (holds(voter) && facts->willing && facts->later == LEASE_NO_LATER && !voter->taking)
+        claim(voter, now, updates);
+}
+
+void lease_voter_failed(struct lease_voter *voter, struct ppn_instant now)
+{
+    voter->taking = false;
+    voter->claim_at = ppn_after(now, ppn_seconds(LEASE_RETRY_S));
+}
+
+void lease_voter_leave(const struct lease_voter *voter, struct lease_updates *updates)
+{
+    *updates = (struct lease_updates){0};
+    if (voter->row.lease.id != 0)
+        lease_send(updates, &voter->row.lease.owner,
+                   &(struct lease_message){.kind = LEASE_REFUSED, .lease = voter->row.lease});
+}
+
+bool lease_voter_idle(const struct lease_voter *voter, struct ppn_instant now)
+{
+    return voter->row.lease.id == 0 && lease_written(&voter->disk) && ppn_due(voter->promise, now);
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The state machine of a holder or a witness (lease.h). There is one for each pair of VM and owner,
+ * so that no member can touch the lease of another. */
+
+#include "failover/core/lease.h"
+
+struct lease_voter {
+    struct lease_row row;
+    struct lease_disk disk;
+    struct ppn_node_id self;
+    uint64_t ticket;
+    bool taking;                           /* holder: the takeover has begun */
+    bool vote_due;                         /* witness: the vote has not been sent yet */
+    struct ppn_instant promise;            /* the voter has promised to wait until then */
+    struct ppn_instant claim_at;           /* holder: the earliest time for the next claim */
+    struct ppn_instant suspected, claimed; /* witness: the first and the latest claim in a series */
+};
+
+/* Facts about the lease in the message, or in the row if there is no message. */
+struct lease_voter_facts {
+    bool willing; /* this node is not leaving, and as holder could start that owner's replica */
+    enum lease_later later;
+    bool owner_removed; /* the owner is no longer a member */
+};
+
+/* `stored` may be NULL. `ticket` is random. */
+void lease_voter_init(struct lease_voter *voter, const struct ppn_node_id *self,
+                      const struct lease_row *stored, uint64_t ticket, struct ppn_instant now);
+/* Call it every LEASE_CLAIM_MS, and after every other function here. */
+void lease_voter_step(struct lease_voter *voter, struct ppn_instant now,
+                      const struct lease_voter_facts *facts, struct lease_updates *updates);
+void lease_voter_hear(struct lease_voter *voter, struct ppn_instant now,
+                      const struct ppn_node_id *from, const struct lease_message *message,
+                      const struct lease_voter_facts *facts, struct lease_updates *updates);
+/* Reports that the takeover has failed, and will never write its ownership record. */
+void lease_voter_failed(struct lease_voter *voter, struct ppn_instant now);
+/* Asks the owner to end the lease, without waiting for the owner's next request. */
+void lease_voter_leave(const struct lease_voter *voter, struct lease_updates *updates);
+/* Whether the voter may be freed: it has no lease in memory or on disk, and its promise is over. */
+bool lease_voter_idle(const struct lease_voter *voter, struct ppn_instant now);

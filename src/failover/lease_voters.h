@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The leases of other nodes' VMs in which this node votes, as the holder or the witness. */
+
+#include "failover/lease_side.h"
+
+enum { NODE_VOTERS_MAX = 8192 }; /* one owner may use at most PPN_VMS_MAX of them */
+
+struct node_voters {
+    struct node_lease_side *side;
+    struct node_voter *first;
+    uint32_t count;
+};
+
+/* `row` is NULL if the stored row cannot be read. Returns false if memory is short. */
+bool node_voters_load(struct node_voters *voters, const struct node_lease_entry *entry,
+                      const struct lease_row *row);
+void node_voters_close(struct node_voters *voters);
+/* Returns when to call it again. */
+struct ppn_instant node_voters_step(struct node_voters *voters, struct ppn_instant now);
+void node_voters_hear(struct node_voters *voters, const struct ppn_node_id *from,
+                      const struct lease_message *message);
+void node_voters_not_taken(struct node_voters *voters, const struct ppn_request_id *vm,
+                           const struct ppn_failure *failure);
+/* Whether any lease is left, also on the disk. */
+bool node_voters_any(const struct node_voters *voters);

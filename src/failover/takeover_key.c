@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: ISC
+#include "failover/takeover_key.h"
+
+#include <string.h>
+
+#include "admission/admission.h"
+#include "node/keys/keys.h"
+#include "node/pool/owners.h"
+#include "node/vms/directory.h"
+#include "ownership/record.h"
+
+static bool was_rented(const struct node_pool *pool, const struct ppn_node_id *node)
+{
+    return (admission_rights_last(pool->log, node) & PPN_RIGHT_RENTED) != 0;
+}
+
+enum vm_replica_verdict node_takeover_judge_replica(const struct node_flows *flows,
+                                                    const struct ppn_node_id *dead,
+                                                    const struct ppn_vm_info *info, bool on_rented)
+{
+    const struct node_pool *pool = flows->pool;
+    const struct ppn_ownership_record *record = node_owner_highest(pool, &info->id);
+    const struct ppn_node_id *requester =
+        record != NULL ? &record->requester : ppn_vm_requester(&info->ownership);
+    struct vm_replica_claim claim = {.known = record != NULL,
+                                     .on_rented = on_rented,
+                                     .of_rented =
+                                         was_rented(pool, dead) || was_rented(pool, requester)};
+    struct ppn_vm_info listed;
+    memcpy(claim.key_id, info->config.lock.key_id, PPN_KEY_ID_SIZE);
+    ownership_key_id(record, claim.known_key_id);
+    if (!was_rented(pool, dead) &&
+        node_directory_listed(flows->directory, dead, &info->id, &listed)) {
+        claim.known = true;
+        memcpy(claim.known_key_id, listed.config.lock.key_id, PPN_KEY_ID_SIZE);
+    }
+    return vm_verify_replica(&claim);
+}
+
+enum node_key_outlook node_key_outlook(const struct keys_view *view, const struct ppn_vm_lock *lock,
+                                       const struct ppn_node_id *runner,
+                                       const struct ppn_node_id *dead, uint64_t alive)
+{
+    int at = keys_view_find(view, runner), gone = keys_view_find(view, dead);
+    if (at < 0)
+        return NODE_KEY_PHRASE;
+    const struct keys_view_member *member = &view->members[at];
+    uint64_t lost = gone >= 0 ? UINT64_C(1) << gone : 0;
+    if (member->self && view->phrase_s > 0)
+        return NODE_KEY_COMES;
+    if (!view->on || memcmp(view->pool_key_id, lock->pool_key_id, PPN_POOL_KEY_ID_SIZE) != 0 ||
+        !keys_view_opens(view, (uint32_t)at, lost))
+        return NODE_KEY_PHRASE;
+    if (member->away)
+        return NODE_KEY_AWAY;
+    return (member->shares & alive & ~lost) != 0 ? NODE_KEY_COMES : NODE_KEY_HELPER_OFF;
+}
+
+enum node_key_outlook node_takeover_outlook(const struct node_flows *flows,
+                                            const struct ppn_vm_lock *lock,
+                                            const struct ppn_node_id *runner,
+                                            const struct ppn_node_id *dead)
+{
+    struct keys_view view;
+    uint64_t alive = 0;
+    node_keys_view(flows->keys, &view);
+    for (uint32_t i = 0; i < view.member_count; i++)
+        if (view.members[i].self || node_member_alive(flows->pool, &view.members[i].id))
+            alive |= UINT64_C(1) << i;
+    return node_key_outlook(&view, lock, runner, dead, alive);
+}
+
+enum ppn_error node_takeover_check_unattended(const struct node_flows *flows,
+                                              const struct node_takeover_offer *offer,
+                                              struct ppn_failure *failure)
+{
+    const struct node_pool *pool = flows->pool;
+    struct ppn_vm_info info = node_takeover_info(&offer->replica);
+    const char *why = NULL;
+    if (node_takeover_judge_replica(flows, &offer->owner, &info, false) != VM_REPLICA_ACCEPTED)
+        why = "its copy is not encrypted as the VM is";
+    else if (offer->onward[0] != '\0')
+        why = "its swap is not encrypted";
+    else if (info.config.demand.encrypted &&
+             node_takeover_outlook(flows, &info.config.lock, &pool->identity.id, &offer->owner) !=
+                 NODE_KEY_COMES)
+        why = "no other helper would give it the key; see ppn encryption";
+    return why == NULL ? PPN_OK
+                       : ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot start %s by itself: %s",
+                                  pool->name, info.config.name, why);
+}

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The extra checks for taking over an encrypted VM: that the replica has the VM's key id, and that
+ * the new node can get the key. The holder of a replica has no key, and asks for none. */
+
+#include "failover/takeover_offer.h"
+#include "keys/keys_view.h"
+#include "vm/move/vm_verify.h"
+
+/* Compares a replica's key id with what this node has heard of the VM from unrented machines.
+ * `info` needs the VM's id, the key's id and the requester. */
+enum vm_replica_verdict node_takeover_judge_replica(const struct node_flows *flows,
+                                                    const struct ppn_node_id *dead,
+                                                    const struct ppn_vm_info *info, bool on_rented);
+
+enum node_key_outlook {
+    NODE_KEY_COMES,
+    NODE_KEY_HELPER_OFF, /* the key comes when a helper is on */
+    NODE_KEY_AWAY,       /* the key comes after `ppn unlock NODE` */
+    NODE_KEY_PHRASE
+};
+
+/* Predicts how the member `runner` would get a VM's key without the member `dead`. `alive` has one
+ * bit for each member of the view. Pure. */
+enum node_key_outlook node_key_outlook(const struct keys_view *view, const struct ppn_vm_lock *lock,
+                                       const struct ppn_node_id *runner,
+                                       const struct ppn_node_id *dead, uint64_t alive);
+/* The same, as this node knows the pool. */
+enum node_key_outlook node_takeover_outlook(const struct node_flows *flows,
+                                            const struct ppn_vm_lock *lock,
+                                            const struct ppn_node_id *runner,
+                                            const struct ppn_node_id *dead);
+
+/* Checks a start without a person. REFUSED: the VM would not run here, or would run unencrypted. */
+enum ppn_error node_takeover_check_unattended(const struct node_flows *flows,
+                                              const struct node_takeover_offer *offer,
+                                              struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The metrics of a machine or a VM, as plain data (docs/internals/monitoring.md). */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/id.h"
+#include "base/limits.h"
+
+/* The order is sent and stored, so it must not change. A counter is read as a total, shown as a rate. */
+enum metric {
+    METRIC_CPU,       /* counter of ms; shown in thousandths of all its CPUs */
+    METRIC_MEMORY,    /* bytes */
+    METRIC_DISK,      /* bytes */
+    METRIC_DISK_READ, /* counter of bytes; shown per second, like the next three */
+    METRIC_DISK_WRITE,
+    METRIC_RECEIVE,
+    METRIC_TRANSMIT,
+    METRIC_TEMPERATURE, /* tenths of a degree Celsius */
+    METRIC_BATTERY      /* percent */
+};
+
+enum { METRICS_OF_VM = METRIC_TEMPERATURE, METRICS_OF_MACHINE = METRIC_BATTERY + 1 };
+
+#define METRIC_UNKNOWN UINT64_MAX
+/* A double holds each number up to this one, and JSON and Prometheus read doubles. */
+#define METRIC_MAX ((UINT64_C(1) << 53) - 1)
+
+static inline bool metric_is_counter(uint32_t metric)
+{
+    return metric == METRIC_CPU || (metric >= METRIC_DISK_READ && metric <= METRIC_TRANSMIT);
+}
+
+/* The highest value that is shown. */
+static inline uint64_t metric_max(uint32_t metric)
+{
+    switch (metric) {
+    case METRIC_CPU:
+        return 1000;
+    case METRIC_TEMPERATURE:
+        return 1500;
+    case METRIC_BATTERY:
+        return 100;
+    default:
+        return METRIC_MAX;
+    }
+}
+
+/* Each number may be METRIC_UNKNOWN. */
+struct metrics {
+    uint64_t now[METRICS_OF_MACHINE];
+    uint64_t total[METRICS_OF_MACHINE]; /* of a counter, since the daemon started */
+    uint32_t window_ms;                 /* the rates are means over this time; 0: there are none */
+};
+
+static inline struct metrics metrics_unknown(void)
+{
+    struct metrics metrics = {.window_ms = 0};
+    for (uint32_t i = 0; i < METRICS_OF_MACHINE; i++)
+        metrics.now[i] = metrics.total[i] = METRIC_UNKNOWN;
+    return metrics;
+}
+
+/* The numbers are sent to other nodes, and must not change. */
+enum metrics_health { METRICS_HEALTH_UNKNOWN, METRICS_HEALTH_GOOD, METRICS_HEALTH_FAILING };
+
+enum { METRICS_NOTE_MAX = 159 };
+
+struct metrics_machine {
+    struct metrics metrics;
+    uint32_t cpus;
+    uint64_t memory_bytes, disk_bytes;
+    enum metrics_health disk_health;
+    bool disk_nearly_full;
+    char disk_note[METRICS_NOTE_MAX + 1]; /* about a failing disk */
+};
+
+struct metrics_vm {
+    struct ppn_request_id id;
+    struct metrics metrics;
+};
+
+/* What a node says of itself, as far as the asker may see it. */
+struct metrics_report {
+    uint32_t age_ms;
+    bool has_machine;
+    struct metrics_machine machine;
+    uint32_t vm_count;
+    struct metrics_vm vms[]; /* at most PPN_VMS_MAX */
+};

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: ISC
+#include "monitor/core/metrics_codec.h"
+
+#include "wire/codec.h"
+
+enum {
+    METRICS_MAJOR = 1,
+    METRICS_SIZE_MAX = 3 + WIRE_SIZE_U32 + 2 * METRICS_OF_MACHINE * WIRE_SIZE_UINT,
+    HEAD_SIZE_MAX = 64 + METRICS_SIZE_MAX + METRICS_NOTE_MAX
+};
+
+_Static_assert(HEAD_SIZE_MAX + PPN_VMS_MAX * (1 + WIRE_SIZE_BIN16 + METRICS_SIZE_MAX) <=
+                   WIRE_METRICS_MAX,
+               "a full node fits");
+
+static const struct wire_scan_limits limits = {.bytes_max = PPN_FRAME_MAX,
+                                               .items_max = 64 * (PPN_VMS_MAX + 2),
+                                               .depth_max = WIRE_DEPTH_MAX,
+                                               .minimal = true};
+
+static void number(struct wire_codec *c, uint64_t *value, uint64_t max)
+{
+    if (wire_present(c, *value != METRIC_UNKNOWN)) {
+        wire_u64(c, value);
+        if (*value > max)
+            wire_fail(c, PPN_ERROR_INVALID);
+    }
+}
+
+static void metrics_fields(struct wire_codec *c, struct metrics *metrics, uint32_t columns)
+{
+    if (wire_reads(c))
+        *metrics = metrics_unknown();
+    wire_array(c, 3);
+    wire_u32(c, &metrics->window_ms);
+    wire_array(c, columns);
+    for (uint32_t i = 0; i < columns; i++)
+        number(c, &metrics->now[i], metric_max(i));
+    wire_end(c);
+    wire_array(c, columns);
+    for (uint32_t i = 0; i < columns; i++)
+        number(c, &metrics->total[i], METRIC_MAX);
+    wire_end(c);
+    wire_end(c);
+}
+
+static void machine_fields(struct wire_codec *c, struct metrics_machine *machine)
+{
+    wire_array(c, 7);
+    metrics_fields(c, &machine->metrics, METRICS_OF_MACHINE);
+    wire_u32(c, &machine->cpus);
+    wire_u64(c, &machine->memory_bytes);
+    wire_u64(c, &machine->disk_bytes);
+    wire_enum(c, &machine->disk_health, METRICS_HEALTH_FAILING, METRICS_HEALTH_UNKNOWN);
+    wire_bool(c, &machine->disk_nearly_full);
+    wire_text(c, machine->disk_note, METRICS_NOTE_MAX);
+    wire_end(c);
+}
+
+static void report_fields(struct wire_codec *c, struct metrics_report *report)
+{
+    wire_message(c, METRICS_MAJOR, 4);
+    wire_u32(c, &report->age_ms);
+    bool has_machine = wire_present(c, report->has_machine);
+    if (has_machine)
+        machine_fields(c, &report->machine);
+    if (wire_reads(c))
+        report->has_machine = has_machine;
+    wire_list(c, &report->vm_count, PPN_VMS_MAX);
+    for (uint32_t i = 0; i < report->vm_count; i++) {
+        wire_array(c, 2);
+        wire_bytes(c, report->vms[i].id.bytes, PPN_REQUEST_ID_SIZE);
+        metrics_fields(c, &report->vms[i].metrics, METRICS_OF_VM);
+        wire_end(c);
+    }
+    wire_end(c);
+    wire_end(c);
+}
+
+enum ppn_error wire_metrics_encode(const struct metrics_report *report, struct ppn_writer *writer)
+{
+    struct wire_codec c = wire_writing(writer);
+    report_fields(&c, (struct metrics_report *)report);
+    return wire_finish(&c);
+}
+
+enum ppn_error wire_metrics_decode(struct ppn_slice bytes, struct metrics_report *report)
+{
+    struct wire_codec c = wire_reading(bytes, &limits);
+    *report = (struct metrics_report){0};
+    report_fields(&c, report);
+    return wire_finish(&c);
+}

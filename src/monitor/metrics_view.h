@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The latest metrics of all machines and VMs, for one answer. Names come from the log and the
+ * directory, so a member can add numbers only to its own machine and to its own VMs. */
+
+#include "base/vm.h"
+#include "monitor/core/metrics.h"
+#include "monitor/reports.h"
+#include "node/pool/flows.h"
+
+struct api_request;
+
+struct node_metrics_machine {
+    struct ppn_node_id id;
+    const char *name;
+    struct node_report report;
+    bool hidden; /* this node lacks the right to see its metrics */
+    bool alive;
+    struct metrics_machine machine; /* without a report, only what gossip has */
+    enum ppn_power power;
+    bool lid_closed, throttled;
+};
+
+struct node_metrics_vm {
+    struct ppn_request_id id;
+    char name[PPN_NAME_MAX + 1];
+    const struct node_metrics_machine *on;
+    enum ppn_vm_state state;
+    struct ppn_vm_sizes sizes;
+    const struct metrics *metrics;      /* or NULL */
+    int64_t copy_age_ms, backup_age_ms; /* -1: it has none */
+};
+
+/* Both lists are in the order of names. */
+struct node_metrics_view {
+    const struct node_flows *flows;
+    uint32_t machine_count, vm_count;
+    struct node_metrics_machine *machines;
+    struct node_metrics_vm *vms;
+};
+
+/* Gathers the reports, then calls `answer` unless the asker has gone. */
+typedef void node_metrics_answer_fn(const struct node_metrics_view *view,
+                                    struct api_request *request);
+void node_metrics_serve(const struct node_flows *flows, struct api_request *request,
+                        node_metrics_answer_fn *answer);

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The startup wait. While this machine was off, the holder of a VM's replica may have taken the VM
+ * over. So after the daemon starts, such a VM waits for the ownership records of the holder, or of
+ * another member if the holder is gone. The wait is bounded, as the holder may be off for good. */
+
+#include "base/vm.h"
+#include "node/pool/pool.h"
+
+struct node_ownership;
+struct node_startup_wait;
+
+enum {
+    NODE_STARTUP_WAIT_S = 120,    /* from when this machine has an address in a network */
+    NODE_STARTUP_WAIT_MAX_S = 600 /* from the start of the daemon */
+};
+
+/* NULL: out of memory. */
+struct node_startup_wait *node_startup_wait_open(const struct node_pool *pool,
+                                                 struct node_ownership *ownership);
+/* NULL is allowed. */
+void node_startup_wait_close(struct node_startup_wait *startup_wait);
+
+/* Whether a VM whose replica is on `holder` must still wait. If so, `why` says so for people. */
+bool node_startup_wait_applies(struct node_startup_wait *startup_wait,
+                               const struct ppn_request_id *vm, const struct ppn_node_id *holder,
+                               char why[static PPN_REASON_MAX + 1]);
+/* Skips the wait for this VM, because a person has started it. */
+void node_startup_wait_skip(struct node_startup_wait *startup_wait,
+                            const struct ppn_request_id *vm);

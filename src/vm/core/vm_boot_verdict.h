@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Judges a test boot: has a guest without a network card come up? Pure. The signs, best first:
+ *
+ *   cloud-init   it finished, and our script said so: the system and its services have started
+ *   login        a prompt on the serial console: the root file system is mounted, and init runs
+ *   disk         the guest wrote to its disk, and then stopped reading it. Boot loaders and rescue
+ *                shells write next to nothing, so a system runs; but it may only show an error
+ *
+ * A weaker sign counts only when a better one is no longer to be expected. No sign says that an
+ * application works, or that its data is right. */
+
+#include "vm/core/vm_boot.h"
+
+enum {
+    VM_BOOT_VERDICT_WRITTEN_BYTES = 64 * 1024,
+    VM_BOOT_VERDICT_CONSOLE_BYTES = 64 * 1024 * 1024,
+    /* These are VM_BOOT_EMULATED times longer without KVM. */
+    VM_BOOT_VERDICT_CALM_S = 30,
+    VM_BOOT_VERDICT_CLOUD_INIT_S =
+        180, /* from the prompt on; the guest's units may wait for a network */
+    VM_BOOT_VERDICT_LIMIT_S = 600
+};
+
+enum vm_boot_verdict_sign {
+    VM_BOOT_VERDICT_NONE,
+    VM_BOOT_VERDICT_DISK,
+    VM_BOOT_VERDICT_LOGIN,
+    VM_BOOT_VERDICT_CLOUD_INIT
+};
+extern const char *const vm_boot_verdict_sign_words[];
+
+struct vm_boot_verdict {
+    struct vm_boot boot;
+    bool kvm;
+    bool reports; /* the guest is known to have cloud-init */
+    struct ppn_instant began, prompted;
+    /* The verdict is one of these two. */
+    enum vm_boot_verdict_sign sign;
+    const char *failure; /* for people */
+    uint32_t boot_s;     /* how long the boot took; only with a sign */
+};
+
+struct vm_boot_verdict vm_boot_verdict_begin(struct ppn_instant now, bool kvm, bool reports);
+/* Notes that cloud-init has finished. Its errors are ignored: some are normal without a network. */
+void vm_boot_verdict_ready(struct vm_boot_verdict *verdict, struct ppn_instant now);
+void vm_boot_verdict_sample(struct vm_boot_verdict *verdict, struct ppn_instant now,
+                            const struct vm_boot_sample *sample);
+
+static inline bool vm_boot_verdict_decided(const struct vm_boot_verdict *verdict)
+{
+    return verdict->sign != VM_BOOT_VERDICT_NONE || verdict->failure != NULL;
+}

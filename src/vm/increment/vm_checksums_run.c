@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: ISC
+/* Runs ppn-sums as a confined child, and validates its answer. */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "os/os_child.h"
+#include "os/os_file.h"
+#include "os/os_process.h"
+#include "vm/increment/vm_sums_protocol.h"
+#include "vm/qemu/vm_output.h"
+
+enum { NOBODY = 65534, OUTPUT_MAX = 1024 };
+/* The time limit only ends a program that hangs: no disk is this slow. */
+enum { PATIENCE_S = 1800, SLOWEST_BYTES_PER_S = 256 * 1024 };
+_Static_assert(VM_CHECKSUMS_FD_FIRST_LAYER - VM_CHECKSUMS_FD_TABLE + VM_IMG_LAYERS_MAX <=
+                   OS_CHILD_FDS_MAX,
+               "all fit");
+
+struct vm_checksums {
+    struct os_child *child;
+    vm_checksums_done_fn *done;
+    void *context;
+};
+
+static enum ppn_error add_file(struct os_child_config *child, const char *path, int flags,
+                               int child_fd, struct ppn_failure *failure)
+{
+    struct stat about;
+    int fd = open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+    child->fds[child->fd_count++] = (struct os_child_fd){fd, child_fd};
+    if (fstat(fd, &about) == 0)
+        child->timeout.ns += ppn_seconds(about.st_blocks / (SLOWEST_BYTES_PER_S / 512)).ns;
+    return PPN_OK;
+}
+
+/* The list is a new file, since the child of an earlier run may still write into the old one. */
+static enum ppn_error add_files(struct os_child_config *child,
+                                const struct vm_checksums_config *config,
+                                struct ppn_failure *failure)
+{
+    enum ppn_error error = PPN_OK;
+    for (uint32_t i = 0; !error && i < config->layer_count; i++)
+        error = add_file(child, config->layers[i].path, O_RDONLY,
+                         VM_CHECKSUMS_FD_FIRST_LAYER + (int)i, failure);
+    if (!error && config->table)
+        error = add_file(child, config->table, O_RDONLY, VM_CHECKSUMS_FD_TABLE, failure);
+    if (!error && config->list)
+        error = os_file_remove(config->list, failure);
+    if (!error && config->list)
+        error = add_file(child, config->list, O_WRONLY | O_CREAT | O_EXCL, VM_CHECKSUMS_FD_LIST,
+                         failure);
+    return error;
+}
+
+static enum ppn_error read_answer(const struct os_child_result *child,
+                                  struct vm_checksums_result *result, struct ppn_failure *failure)
+{
+    struct vm_checksums_answer answer;
+    const char *words = child->err.size > 0 ? (const char *)child->err.data : child->text;
+    if (!os_child_ok(child) || child->out.size != sizeof(answer))
+        return vm_output_fail(failure,
+                              child->error == PPN_ERROR_TIMEOUT ? child->error : PPN_ERROR_IO,
+                              "ppn-sums", words);
+    memcpy(&answer, child->out.data, sizeof(answer));
+    if (answer.error != PPN_OK || answer.disk_bytes > IMAGE_VIRTUAL_MAX)
+        return vm_output_fail(failure,
+                              answer.error == PPN_ERROR_INVALID ? PPN_ERROR_INVALID : PPN_ERROR_IO,
+                              "ppn-sums", words);
+    *result = (struct vm_checksums_result){.disk_bytes = answer.disk_bytes,
+                                           .next_block = answer.next_block,
+                                           .listed = answer.listed,
+                                           .first_block = answer.first_block,
+                                           .unreadable = answer.unreadable,
+                                           .top_bytes = answer.top_bytes,
+                                           .base_differs = answer.base_differs != 0};
+    return PPN_OK;
+}
+
+static void on_end(void *context, const struct os_child_result *child)
+{
+    struct vm_checksums checksums = *(struct vm_checksums *)context;
+    struct ppn_failure failure = {0};
+    struct vm_checksums_result result = {0};
+    free(context);
+    if (read_answer(child, &result, &failure))
+        checksums.done(checksums.context, NULL, &failure);
+    else
+        checksums.done(checksums.context, &result, NULL);
+}
+
+static void fill_request(const struct vm_checksums_config *config,
+                         struct vm_checksums_request *request)
+{
+    memset(request, 0, sizeof(*request));
+    request->protocol = VM_CHECKSUMS_PROTOCOL;
+    request->block_bits = config->block_bits;
+    request->layer_count = config->layer_count;
+    for (uint32_t i = 0; i < config->layer_count; i++)
+        request->formats[i] = config->layers[i].format;
+    request->has_table = config->table != NULL;
+    request->has_list = config->list != NULL;
+    request->has_data = config->data_fd > 0;
+    request->top_only = config->top_only;
+    request->background = config->background;
+    request->first_block = config->first_block;
+    request->slice = config->slice;
+    request->base_hash = config->base_hash;
+}
+
+enum ppn_error vm_checksums_run(const struct vm_checksums_config *config, struct vm_checksums **out,
+                                struct ppn_failure *failure)
+{
+    PPN_ASSERT(config->layer_count >= 1 && config->layer_count <= VM_IMG_LAYERS_MAX);
+    PPN_ASSERT(config->block_bits >= VM_CHECKSUMS_BITS_MIN &&
+               config->block_bits <= VM_CHECKSUMS_BITS_MAX);
+    char program[OS_PROGRAM_MAX];
+    os_process_helper("ppn-sums", PPN_HELPERS_FROM_SBIN, program);
+    if (!os_file_exists(program))
+        return ppn_fail(failure, PPN_ERROR_IO, "ppn-sums is missing; install PPN again");
+    const char *const argv[] = {program, NULL};
+    struct vm_checksums_request request;
+    bool root = os_process_is_root();
+    struct os_child_config child = {.argv = argv,
+                                    .input = ppn_slice(&request, sizeof(request)),
+                                    .output_max = OUTPUT_MAX,
+                                    .set_user = root,
+                                    .uid = NOBODY,
+                                    .gid = NOBODY,
+                                    .no_new_privileges = true,
+                                    .ends_with_us = true,
+                                    .drop_bounding_set = root,
+                                    .timeout = ppn_seconds(PATIENCE_S)};
+    struct vm_checksums *checksums = calloc(1, sizeof(*checksums));
+    if (!checksums)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    *checksums = (struct vm_checksums){.done = config->done, .context = config->context};
+    fill_request(config, &request);
+    enum ppn_error error = add_files(&child, config, failure);
+    uint32_t own = child.fd_count;
+    if (config->data_fd > 0)
+        child.fds[child.fd_count++] = (struct os_child_fd){config->data_fd, VM_CHECKSUMS_FD_DATA};
+    if (!error)
+        error = os_child_spawn(config->loop, &child, on_end, checksums, &checksums->child, failure);
+    for (uint32_t i = 0; i < own; i++)
+        close(child.fds[i].fd);
+    if (error)
+        free(checksums);
+    else
+        *out = checksums;
+    return error;
+}
+
+void vm_checksums_cancel(struct vm_checksums *checksums)
+{
+    if (!checksums)
+        return;
+    os_child_kill(checksums->child);
+    free(checksums);
+}

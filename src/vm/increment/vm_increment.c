@@ -1,0 +1,566 @@
+// SPDX-License-Identifier: ISC
+/* Queues the requests of all consumers, and decides which session with a QEMU runs next. */
+
+#include "vm/increment/vm_increment.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/assert.h"
+#include "base/log.h"
+#include "base/name.h"
+#include "os/os_clock.h"
+#include "vm/increment/vm_increment_session.h"
+
+enum {
+    LOOK_MS = 100, /* the poll interval while a session runs */
+    /* Only costly sessions are limited, so short rounds never wait for other VMs' long ones. */
+    WHOLE_DISKS_MAX = 2,
+    OWN_QEMUS_MAX = 3,
+    HEAD_START_S = 10,
+    TRIES_MAX = 3 /* for one request, if QEMU ends or refuses */
+};
+
+struct stamp {
+    int64_t inode, changed_s, changed_ns;
+};
+
+/* One consumer of one VM. Callers use its address as the handle of its round. */
+struct vm_increment_round {
+    struct vm_increment_round *next;
+    struct vm_increments *increments;
+    char name[VM_INCREMENT_CONSUMER_MAX + 1];
+    char checksums_path[VM_PATH_MAX + 1];
+    struct vm_increment_request request; /* `done` is NULL between requests; `vm` stays */
+    uint64_t turn;
+    struct ppn_instant free_at; /* since when other work has been in the way */
+    uint32_t tries;
+    bool gone, forgotten; /* its bitmaps must be removed; they have been removed */
+    /* While a VM is off, an unchanged stamp of its disk file proves that it is still at `point`. */
+    struct stamp stamp;
+    struct ppn_request_id point;
+    uint64_t disk_bytes;
+    char pack_mark[VM_INCREMENT_PACK_MARK];
+};
+
+struct job {
+    struct job *next;
+    struct vm_increments *increments;
+    struct vm_increment_round *consumer; /* NULL: it only cleans up, or was cancelled */
+    bool takes;
+    struct stamp stamp; /* of the disk file before the job began */
+    struct vm_session session;
+};
+
+struct vm_increments {
+    struct vm_host *host;
+    struct os_closure look;
+    struct os_timer again;
+    struct vm_increment_round *consumers;
+    struct job *jobs; /* at most one for each VM */
+    uint64_t turns;
+};
+
+static const struct ppn_failure gave_way = {PPN_ERROR_CANCELLED, "other work goes first"};
+static const struct ppn_failure removed = {PPN_ERROR_NOT_FOUND, "the VM is no longer on this node"};
+static const struct ppn_failure occupied = {
+    PPN_ERROR_TIMEOUT, "the VM is still being moved or changed, or it hangs; see ppn tasks"};
+
+static void look_soon(struct vm_increments *increments)
+{
+    os_defer(increments->host->loop, &increments->look);
+}
+
+/* Returns NULL if the VM is gone or in the trash. */
+static struct vm_instance *living(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance || instance->vm.record.removing ||
+        instance->vm.record.status.state == PPN_VM_TRASHED)
+        return NULL;
+    return instance;
+}
+
+/* Whether a task blocks rounds. One that allows starts only reads the disk, perhaps for hours. It
+ * gets a head start, because qemu-img cannot open a disk whose bitmaps are being written. */
+static bool is_held(const struct vm_instance *instance)
+{
+    struct ppn_instant from = ppn_after(instance->shared_at, ppn_seconds(HEAD_START_S));
+    return instance->vm.kept_off ||
+           (instance->vm.hold[0] && !ppn_due(from, os_now(instance->host->loop)));
+}
+
+/* Whether other work on the VM has priority over a round. `consumer` may be NULL. */
+static bool others_go_first(const struct vm_instance *instance,
+                            const struct vm_increment_round *consumer)
+{
+    bool while_stopping = consumer && consumer->request.done && consumer->request.while_stopping;
+    const struct vm *vm = &instance->vm;
+    const struct vm_transit *transit = &vm->record.transit;
+    if (is_held(instance) || instance->departing || transit->overlays > 0 || transit->merging ||
+        transit->sealed || (instance->host->growth_look && vm_disk_due(vm)))
+        return true;
+    /* While `encrypting` is set, the record says "encrypted" but the disk may still be plain. */
+    if (instance->find_tries > 0 || vm->record.status.state == PPN_VM_PREPARED ||
+        vm->record.encrypting)
+        return true;
+    return vm->process != VM_PROCESS_NONE &&
+           ((!vm->record.want_running && !while_stopping) || vm->host_off || vm->killed ||
+            vm->guest_off || instance->exited || !vm_qmp_negotiated(instance->qmp));
+}
+
+static struct stamp stamp_of(const struct vm_instance *instance)
+{
+    char path[OS_PATH_MAX];
+    struct stat about;
+    if (!instance || os_path_join(path, sizeof(path), instance->directory, vm_layer(0).file) ||
+        stat(path, &about) != 0)
+        return (struct stamp){0};
+    return (struct stamp){(int64_t)about.st_ino, about.st_ctim.tv_sec, about.st_ctim.tv_nsec};
+}
+
+static bool same_stamp(struct stamp a, struct stamp b)
+{
+    return a.inode != 0 && memcmp(&a, &b, sizeof(a)) == 0;
+}
+
+static bool may_have_bitmaps(const struct vm_instance *instance)
+{
+    char path[OS_PATH_MAX];
+    return instance->vm.process != VM_PROCESS_NONE ||
+           os_path_join(path, sizeof(path), instance->directory, vm_layer(0).file) ||
+           vm_img_has_bitmaps(path);
+}
+
+static void delete_files(const struct vm_host *host, const struct ppn_request_id *id,
+                         const char *consumer)
+{
+    static const char *const suffixes[] = {VM_INCREMENT_DISK, VM_INCREMENT_PACK, VM_INCREMENT_LIST};
+    char directory[VM_PATH_MAX + 1], path[VM_PATH_MAX + 1];
+    vm_host_directory(host, id, directory);
+    for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
+        if (vm_session_path(directory, consumer, suffixes[i], path))
+            (void)!os_file_remove(path, NULL);
+}
+
+static bool sweep(void *directory, const char *name)
+{
+    char path[OS_PATH_MAX];
+    if (strncmp(name, VM_INCREMENT_PREFIX, strlen(VM_INCREMENT_PREFIX)) == 0 &&
+        !os_path_join(path, sizeof(path), directory, name))
+        (void)!os_file_remove(path, NULL);
+    return true;
+}
+
+/* ---- consumers ---- */
+
+static struct job *job_of(const struct vm_increments *increments, const struct ppn_request_id *id)
+{
+    struct job *job = increments->jobs;
+    while (job && !ppn_request_id_equal(&job->session.script.id, id))
+        job = job->next;
+    return job;
+}
+
+static struct vm_increment_round *find_consumer(const struct vm_increments *increments,
+                                                const struct ppn_request_id *id, const char *name)
+{
+    struct vm_increment_round *consumer = increments->consumers;
+    while (consumer &&
+           !(ppn_request_id_equal(&consumer->request.vm, id) && strcmp(consumer->name, name) == 0))
+        consumer = consumer->next;
+    return consumer;
+}
+
+static bool waits(const struct vm_increment_round *consumer)
+{
+    return consumer->request.done || (consumer->gone && !consumer->forgotten);
+}
+
+static void free_consumer(struct vm_increments *increments, struct vm_increment_round *consumer)
+{
+    struct vm_increment_round **link = &increments->consumers;
+    while (*link != consumer)
+        link = &(*link)->next;
+    *link = consumer->next;
+    for (struct job *job = increments->jobs; job; job = job->next)
+        if (job->consumer == consumer)
+            job->consumer = NULL;
+    delete_files(increments->host, &consumer->request.vm, consumer->name);
+    free(consumer);
+}
+
+/* Finds or adds a consumer. Returns NULL if too many wait for this VM, or memory is short. */
+static struct vm_increment_round *get_consumer(struct vm_increments *increments,
+                                               const struct ppn_request_id *id, const char *name)
+{
+    struct vm_increment_round *consumer = find_consumer(increments, id, name), *oldest = NULL;
+    uint32_t count = 0;
+    if (consumer)
+        return consumer;
+    for (struct vm_increment_round *other = increments->consumers; other; other = other->next) {
+        if (!ppn_request_id_equal(&other->request.vm, id))
+            continue;
+        count++;
+        if (!waits(other) && (!oldest || other->turn < oldest->turn))
+            oldest = other;
+    }
+    if (count >= VM_INCREMENT_CONSUMERS_MAX && !oldest)
+        return NULL;
+    if (count >= VM_INCREMENT_CONSUMERS_MAX)
+        free_consumer(increments, oldest);
+    consumer = calloc(1, sizeof(*consumer));
+    if (!consumer)
+        return NULL;
+    *consumer = (struct vm_increment_round){
+        .next = increments->consumers, .increments = increments, .request.vm = *id};
+    (void)ppn_text_copy(consumer->name, sizeof(consumer->name), name);
+    increments->consumers = consumer;
+    return consumer;
+}
+
+/* The `done` callback may change any list, so do not continue a list walk after this call. */
+static void answer(struct vm_increment_round *consumer, const struct vm_increment *increment,
+                   const struct ppn_failure *failure)
+{
+    struct vm_increment_request request = consumer->request;
+    consumer->request.done = NULL;
+    look_soon(consumer->increments);
+    request.done(request.context, increment, failure);
+}
+
+static void free_job(struct vm_increments *increments, struct job *job)
+{
+    struct job **link = &increments->jobs;
+    while (*link != job)
+        link = &(*link)->next;
+    *link = job->next;
+    vm_session_close(&job->session);
+    free(job);
+}
+
+/* The guestless QEMU changes the disk file's stamp, but nothing that the guest sees. */
+static void note_stamps(const struct job *job, struct stamp stamp, bool has_point)
+{
+    for (struct vm_increment_round *consumer = job->increments->consumers; consumer;
+         consumer = consumer->next)
+        if (same_stamp(consumer->stamp, job->stamp))
+            consumer->stamp = stamp;
+    if (!has_point)
+        return;
+    job->consumer->stamp = stamp;
+    job->consumer->point = job->session.increment.point;
+    job->consumer->disk_bytes = job->session.increment.disk_bytes;
+    memcpy(job->consumer->pack_mark, job->session.pack_mark, VM_INCREMENT_PACK_MARK);
+}
+
+static void release(const struct job *job, struct vm_instance *instance)
+{
+    /* After one more attempt to clean up, commands no longer wait for a QEMU that hangs. */
+    instance->tidied = job->session.tidy || !job->takes;
+    instance->tracking = false;
+    if (instance->host->tell_hold)
+        instance->host->tell_hold(instance);
+    vm_instance_continue(instance);
+}
+
+/* Whether to repeat a failed round. A QEMU that is ending answers with all kinds of errors. */
+static bool tries_again(const struct job *job, enum ppn_error error)
+{
+    const struct vm_instance *instance = living(job->increments->host, &job->session.script.id);
+    if (!instance || error == PPN_ERROR_CANCELLED || others_go_first(instance, job->consumer))
+        return true;
+    return (error == PPN_ERROR_CLOSED || error == PPN_ERROR_REFUSED || !job->session.tidy) &&
+           ++job->consumer->tries < TRIES_MAX;
+}
+
+static void on_done(void *context, const struct ppn_failure *failure)
+{
+    struct job *job = context;
+    struct vm_increments *increments = job->increments;
+    struct vm_increment_round *consumer = job->consumer;
+    const struct vm_session *session = &job->session;
+    struct vm_increment increment = session->increment;
+    struct vm_instance *instance = vm_instance_find(increments->host, &session->script.id);
+    struct ppn_failure why = failure ? *failure : (struct ppn_failure){0};
+    bool takes = job->takes, again = consumer && failure && tries_again(job, why.code);
+    if (why.code == PPN_ERROR_NOT_FOUND) /* it would wrongly mean that the VM is gone */
+        why.code = PPN_ERROR_IO;
+    if (session->off)
+        note_stamps(job, stamp_of(instance),
+                    takes && consumer && !failure &&
+                        increment.outcome != VM_INCREMENT_UNKNOWN_POINT);
+    if (takes && (failure || !consumer))
+        delete_files(increments->host, &session->script.id, session->consumer);
+    if (instance && !takes && failure && !again && why.code != PPN_ERROR_CLOSED)
+        ppn_log(PPN_LOG_WARN, "vm-bitmaps", "vm=%s %s", instance->vm.record.config.name, why.text);
+    if (instance)
+        release(job, instance);
+    free_job(increments, job);
+    look_soon(increments);
+    if (!consumer || again)
+        return;
+    if (takes)
+        answer(consumer, failure ? NULL : &increment, failure ? &why : NULL);
+    else
+        consumer->forgotten = consumer->gone;
+}
+
+/* Starts a session. With a NULL consumer, the session only cleans up. */
+static void begin(struct vm_increments *increments, struct vm_instance *instance,
+                  struct vm_increment_round *consumer)
+{
+    struct job *job = calloc(1, sizeof(*job));
+    os_timer_after(&increments->again, ppn_ms(LOOK_MS));
+    if (!job)
+        return;
+    struct vm_session *session = &job->session;
+    job->next = increments->jobs;
+    job->increments = increments;
+    job->consumer = consumer;
+    job->takes = consumer && consumer->request.done;
+    job->stamp = stamp_of(instance);
+    if (consumer)
+        memcpy(session->consumer, consumer->name, sizeof(session->consumer));
+    if (job->takes) {
+        session->kind = consumer->request.kind;
+        session->block_bytes = consumer->request.block_bytes;
+        session->wants_freeze = consumer->request.freeze;
+        memcpy(session->checksums_path, consumer->checksums_path, sizeof(session->checksums_path));
+        if (session->kind == VM_INCREMENT_CHANGES)
+            session->from = consumer->request.point;
+    }
+    increments->jobs = job;
+    instance->tracking = true;
+    vm_session_begin(session, instance, job->takes, on_done, job);
+}
+
+static void watch_jobs(struct vm_increments *increments)
+{
+    uint64_t promised = 0;
+    for (const struct job *job = increments->jobs; job; job = job->next)
+        promised += job->session.promised_bytes;
+    for (struct job *job = increments->jobs; job; job = job->next) {
+        struct vm_session *session = &job->session;
+        const struct vm_instance *instance = living(increments->host, &session->script.id);
+        session->others_bytes = promised - session->promised_bytes;
+        if ((job->takes || session->off) && (!instance || others_go_first(instance, job->consumer)))
+            vm_session_stop(session, &gave_way);
+        vm_session_watch(session);
+        os_timer_after(&increments->again, ppn_ms(LOOK_MS));
+    }
+}
+
+/* ---- scheduling ---- */
+
+/* Answers from file stamps for a VM that is off, because starting QEMU would write to its disk. */
+static bool is_unchanged(const struct vm_increment_round *consumer,
+                         const struct vm_instance *instance)
+{
+    char mark[VM_INCREMENT_PACK_MARK];
+    if (!consumer->request.done || consumer->request.kind != VM_INCREMENT_CHANGES ||
+        instance->vm.process != VM_PROCESS_NONE ||
+        !ppn_request_id_equal(&consumer->request.point, &consumer->point) ||
+        !same_stamp(consumer->stamp, stamp_of(instance)))
+        return false;
+    vm_session_pack_mark(instance, mark);
+    return strcmp(mark, consumer->pack_mark) == 0;
+}
+
+static bool has_capacity(const struct vm_increment_round *consumer,
+                         const struct vm_instance *instance)
+{
+    uint32_t whole = 0, own = 0;
+    for (const struct job *job = consumer->increments->jobs; job; job = job->next) {
+        whole += job->session.kind != VM_INCREMENT_CHANGES;
+        own += job->session.off;
+    }
+    if (consumer->request.done && consumer->request.kind != VM_INCREMENT_CHANGES &&
+        whole >= WHOLE_DISKS_MAX)
+        return false;
+    return instance->vm.process != VM_PROCESS_NONE || own < OWN_QEMUS_MAX;
+}
+
+/* Returns the consumer that has waited longest, among those that can be served now. */
+static struct vm_increment_round *next_consumer(const struct vm_increments *increments)
+{
+    struct vm_increment_round *first = NULL;
+    for (struct vm_increment_round *consumer = increments->consumers; consumer;
+         consumer = consumer->next) {
+        const struct vm_instance *instance = living(increments->host, &consumer->request.vm);
+        if ((instance && !waits(consumer)) || job_of(increments, &consumer->request.vm))
+            continue;
+        if (!instance)
+            return consumer;
+        if ((!first || consumer->turn < first->turn) && !others_go_first(instance, consumer) &&
+            (has_capacity(consumer, instance) || is_unchanged(consumer, instance)))
+            first = consumer;
+    }
+    return first;
+}
+
+static void serve(struct vm_increment_round *consumer)
+{
+    struct vm_instance *instance = living(consumer->increments->host, &consumer->request.vm);
+    struct vm_increment same = {.outcome = VM_INCREMENT_UNCHANGED,
+                                .point = consumer->point,
+                                .taken = os_clock_boottime(),
+                                .taken_wall = os_clock_wall(),
+                                .disk_bytes = consumer->disk_bytes,
+                                .frozen = true};
+    look_soon(consumer->increments);
+    if (!instance && consumer->request.done)
+        answer(consumer, NULL, &removed);
+    else if (!instance)
+        free_consumer(consumer->increments, consumer);
+    else if (is_unchanged(consumer, instance))
+        answer(consumer, &same, NULL);
+    else if (!consumer->request.done && !may_have_bitmaps(instance))
+        consumer->forgotten = true;
+    else
+        begin(consumer->increments, instance, consumer);
+}
+
+/* Finds a request that has timed out. Other work may take days, or never end if QEMU hangs. */
+static struct vm_increment_round *timed_out_consumer(const struct vm_increments *increments)
+{
+    struct ppn_instant now = os_now(increments->host->loop);
+    for (struct vm_increment_round *consumer = increments->consumers; consumer;
+         consumer = consumer->next) {
+        if (!consumer->request.done || consumer->request.patience.ns == 0)
+            continue;
+        const struct vm_instance *instance = living(increments->host, &consumer->request.vm);
+        const struct job *job = job_of(increments, &consumer->request.vm);
+        if (!instance || !others_go_first(instance, consumer))
+            consumer->free_at = now;
+        else if ((!job || job->consumer != consumer) &&
+                 ppn_due(ppn_after(consumer->free_at, consumer->request.patience), now))
+            return consumer;
+    }
+    return NULL;
+}
+
+static void look(void *context)
+{
+    struct vm_increments *increments = context;
+    watch_jobs(increments);
+    for (uint32_t i = 0; i < increments->host->instance_count; i++) {
+        struct vm_instance *instance = increments->host->instances[i];
+        if (vm_instance_untidy(instance) && !job_of(increments, &instance->vm.record.id))
+            begin(increments, instance, NULL);
+    }
+    struct vm_increment_round *impatient = timed_out_consumer(increments),
+                              *consumer = next_consumer(increments);
+    if (impatient)
+        answer(impatient, NULL, &occupied);
+    else if (consumer)
+        serve(consumer);
+    for (consumer = increments->consumers; consumer && !os_timer_armed(&increments->again);
+         consumer = consumer->next)
+        if (waits(consumer)) /* poll, because not all other work reports its end */
+            os_timer_after(&increments->again, ppn_seconds(1));
+}
+
+enum ppn_error vm_increment_take(struct vm_host *host, const struct vm_increment_request *request,
+                                 struct vm_increment_round **round, struct ppn_failure *failure)
+{
+    uint32_t block = request->block_bytes ? request->block_bytes : VM_INCREMENT_BLOCK_MIN;
+    const char *checksums_path =
+        request->kind == VM_INCREMENT_DIFFERENCES ? request->checksums_path : "";
+    PPN_ASSERT(host->increments && request->done && checksums_path);
+    if (!vm_bitmap_consumer_valid(request->consumer) || strlen(checksums_path) > VM_PATH_MAX ||
+        block < VM_INCREMENT_BLOCK_MIN || block > VM_INCREMENT_BLOCK_MAX ||
+        (block & (block - 1)) != 0)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "the request for an increment is not valid");
+    if (!living(host, &request->vm))
+        return ppn_fail(failure, removed.code, "%s", removed.text);
+    struct vm_increment_round *consumer =
+        get_consumer(host->increments, &request->vm, request->consumer);
+    if (!consumer)
+        return ppn_fail(failure, PPN_ERROR_FULL, "too many backups of this VM wait; try again");
+    if (consumer->request.done)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "the VM's changes are being taken; try again");
+    delete_files(host, &request->vm, consumer->name);
+    (void)ppn_text_copy(consumer->checksums_path, sizeof(consumer->checksums_path), checksums_path);
+    consumer->request = *request;
+    consumer->request.consumer = consumer->name;
+    consumer->request.checksums_path = consumer->checksums_path;
+    consumer->request.block_bytes = block;
+    consumer->turn = ++host->increments->turns;
+    consumer->free_at = os_now(host->loop);
+    consumer->tries = 0;
+    consumer->gone = consumer->forgotten = false;
+    look_soon(host->increments);
+    *round = consumer;
+    return PPN_OK;
+}
+
+void vm_increment_cancel(struct vm_increment_round *round)
+{
+    if (!round)
+        return;
+    struct job *job = job_of(round->increments, &round->request.vm);
+    round->request.done = NULL;
+    if (job && job->takes && job->consumer == round) {
+        job->consumer = NULL;
+        vm_session_stop(&job->session, &gave_way);
+    }
+}
+
+void vm_increment_discard(struct vm_host *host, const struct ppn_request_id *vm, const char *name)
+{
+    const struct vm_increment_round *consumer = find_consumer(host->increments, vm, name);
+    if (consumer && !consumer->request.done)
+        delete_files(host, vm, name);
+}
+
+void vm_increment_forget(struct vm_host *host, const struct ppn_request_id *vm, const char *name)
+{
+    struct vm_increment_round *consumer = living(host, vm) && vm_bitmap_consumer_valid(name)
+                                              ? get_consumer(host->increments, vm, name)
+                                              : NULL;
+    if (!consumer || consumer->gone || consumer->request.done)
+        return;
+    delete_files(host, vm, name);
+    consumer->gone = true;
+    consumer->stamp = (struct stamp){0};
+    look_soon(host->increments);
+}
+
+static void close_increments(struct vm_host *host)
+{
+    struct vm_increments *increments = host->increments;
+    while (increments->jobs) {
+        struct vm_instance *instance = vm_instance_find(host, &increments->jobs->session.script.id);
+        if (instance)
+            instance->tracking = false;
+        free_job(increments, increments->jobs);
+    }
+    while (increments->consumers)
+        free_consumer(increments, increments->consumers);
+    os_timer_stop(&increments->again);
+    os_defer_cancel(host->loop, &increments->look);
+    host->increments = NULL;
+    host->increment_look = NULL;
+    free(increments);
+}
+
+enum ppn_error vm_increments_open(struct vm_host *host, struct ppn_failure *failure)
+{
+    PPN_ASSERT(host->mover && !host->increments);
+    struct vm_increments *increments = calloc(1, sizeof(*increments));
+    if (!increments)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    increments->host = host;
+    os_closure_init(&increments->look, look, increments);
+    os_timer_init(&increments->again, host->loop, look, increments);
+    host->increments = increments;
+    host->increment_look = &increments->look;
+    host->close_increments = close_increments;
+    for (uint32_t i = 0; i < host->instance_count; i++) {
+        char *directory = host->instances[i]->directory;
+        (void)!os_directory_each(directory, sweep, directory, NULL);
+    }
+    return PPN_OK;
+}

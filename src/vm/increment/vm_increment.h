@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Takes increments of a VM's disk for named consumers (its replica, a backup repository), whether
+ * the VM runs or not. An increment is a local qcow2 file (vm_increment_file.h) that brings a consumer
+ * from one point to the next. A point is the disk and the pack (vm_pack.h) at one instant, with a
+ * random id. QEMU never writes to a consumer, so none can slow the guest. One round:
+ *
+ *   queued --> clean up --> has a bitmap for the consumer's point? --no--> UNKNOWN_POINT
+ *     ^                       | yes, or none is needed                     (ask for DIFFERENCES)
+ *     |                       +-- nothing changed --> UNCHANGED
+ *     |                       v
+ *     +-- a command or a    [checksums] --> [freeze] --> new bitmap and job, at once --> TAKEN
+ *         start goes first
+ *
+ * Invariants:
+ * - A dirty bitmap is named after a consumer and a point, and has every change since then. There is
+ *   no other state. A consumer has two: for the point it named last, and for the latest increment.
+ * - Nothing is acknowledged. The consumer's next request names the point that it has, so an
+ *   increment or its receipt may be lost at any moment.
+ * - A consumer has at most one increment here. Its next request deletes it.
+ * - A round leaves VM_INCREMENT_RESERVE times the free space that resumes guests (vm_start.h).
+ * - No round runs while a task keeps the VM from starting (vm_hold.h), or it moves or grows.
+ *   Requests wait for up to their `patience`.
+ *
+ *   what happens                           then
+ *   a consumer hangs, or is away for weeks one file waits, and the bitmaps collect the rest
+ *   ppn-node dies                          the next one ends the job and deletes all increments;
+ *                                          the bitmaps of a running guest are still good
+ *   QEMU is killed, or the power fails     UNKNOWN_POINT
+ *   revert, move, takeover                 UNKNOWN_POINT
+ *   snapshot, resize, move, start, stop    the round is given up, and begins again by itself
+ *   the disk fills up                      NO_SPACE; the file is deleted, the bitmaps stay */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/error.h"
+#include "base/id.h"
+#include "base/time.h"
+#include "vm/qemu/vm_image.h"
+
+struct vm_host;
+struct vm_increment_round;
+
+enum {
+    VM_INCREMENT_CONSUMER_MAX = 63,     /* letters, digits, '-', '_' and '.' */
+    VM_INCREMENT_CONSUMERS_MAX = 16,    /* per VM; one more drops the oldest's bitmaps */
+    VM_INCREMENT_BLOCK_MIN = 64 * 1024, /* QEMU copies no less */
+    VM_INCREMENT_BLOCK_MAX = 4096 * 1024,
+    VM_INCREMENT_RESERVE = 2
+};
+
+enum vm_increment_kind {
+    VM_INCREMENT_CHANGES,     /* the blocks written since `point` */
+    VM_INCREMENT_DIFFERENCES, /* the blocks that differ from a table of checksums */
+    VM_INCREMENT_OVERLAY,     /* for a consumer that has only the base image */
+    VM_INCREMENT_FLAT         /* for a consumer that has nothing */
+};
+
+enum vm_increment_outcome {
+    VM_INCREMENT_TAKEN,
+    VM_INCREMENT_UNCHANGED,    /* the consumer's point is the present state; there is no file */
+    VM_INCREMENT_UNKNOWN_POINT /* only for CHANGES; the other fields are zero */
+};
+
+struct vm_increment {
+    enum vm_increment_outcome outcome;
+    struct ppn_request_id point; /* the consumer's point once it has applied the increment */
+    /* The increment has everything that the guest wrote before this time. */
+    struct ppn_instant taken; /* by os_clock_boottime, which counts sleep, not by os_now */
+    struct ppn_wall taken_wall;
+    uint64_t disk_bytes; /* the virtual size, which may have grown */
+    bool frozen;         /* the guest's file systems were frozen, or it was off */
+    /* The files are not synced. They stay until the consumer's next request or
+     * vm_increment_discard, or until the VM's folder leaves this machine. */
+    char path[VM_PATH_MAX + 1]; /* it holds no range if only the pack has changed */
+    uint64_t file_bytes;
+    /* The pack (vm_pack.h) without console log and snapshots, or "" if it has not changed. */
+    char pack_path[VM_PATH_MAX + 1];
+};
+
+/* Called once from the loop, never from inside vm_increment_take; the round is then invalid. One of
+ * the two is NULL. NOT_FOUND: the VM is gone or in the trash. NO_SPACE, or QEMU's error. */
+typedef void vm_increment_done_fn(void *context, const struct vm_increment *increment,
+                                  const struct ppn_failure *failure);
+
+struct vm_increment_request {
+    struct ppn_request_id vm;
+    const char *consumer; /* the string is copied */
+    /* An increment consists of whole blocks of this size, including data from the base image. It is
+     * a power of two. 0 means VM_INCREMENT_BLOCK_MIN, which an OVERLAY always uses. */
+    uint32_t block_bytes;
+    enum vm_increment_kind kind;
+    struct ppn_request_id point;
+    const char *checksums_path;   /* a table (vm_checksums.h); keep the file until `done` */
+    bool freeze;                  /* freeze the guest's file systems, if it has the guest agent */
+    bool while_stopping;          /* do not wait for a guest that was asked to shut down */
+    struct ppn_duration patience; /* how long to wait for other work on the VM; 0: for ever */
+    vm_increment_done_fn *done;
+    void *context;
+};
+
+/* Queues a round. The caller must not hold the VM, or the round waits for ever. NOT_FOUND. BUSY:
+ * this consumer has a round already. FULL: too many consumers. INVALID: bad name or block size. */
+enum ppn_error vm_increment_take(struct vm_host *host, const struct vm_increment_request *request,
+                                 struct vm_increment_round **round,
+                                 struct ppn_failure *failure) PPN_CHECK;
+/* Ends the round without calling `done`. Call it before vm_host_close. NULL is allowed. */
+void vm_increment_cancel(struct vm_increment_round *round);
+
+/* Deletes the files of the consumer's last increment, delivered or not. It returns quickly. */
+void vm_increment_discard(struct vm_host *host, const struct ppn_request_id *vm,
+                          const char *consumer);
+/* Deletes the files of a consumer that is gone and has no round, and soon also its bitmaps. */
+void vm_increment_forget(struct vm_host *host, const struct ppn_request_id *vm,
+                         const char *consumer);
+
+/* Call it once, after vm_moves_open and before the loop runs. vm_host_close undoes it. */
+enum ppn_error vm_increments_open(struct vm_host *host, struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: ISC
+#include "vm/increment/vm_increment_bitmaps.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+
+#define OURS "ppn/"
+
+const json_t *vm_json_item(const json_t *list, const char *key, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *value = json_string_value(json_object_get(json_array_get(list, i), key));
+        if (value && strcmp(value, text) == 0)
+            return json_array_get(list, i);
+    }
+    return NULL;
+}
+
+bool vm_bitmap_consumer_valid(const char *consumer)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                  "0123456789-_.";
+    size_t length = strlen(consumer);
+    return length > 0 && length <= VM_INCREMENT_CONSUMER_MAX && strspn(consumer, allowed) == length;
+}
+
+void vm_bitmap_name(const struct vm_bitmap_key *key, const char *contents,
+                    char name[static VM_BITMAP_NAME])
+{
+    char point[PPN_UUID_TEXT];
+    ppn_request_id_text(key->point, point);
+    int length = snprintf(name, VM_BITMAP_NAME, OURS "%" PRIu64 "/%s/%s/%s", key->epoch,
+                          key->consumer, point, contents);
+    PPN_ASSERT(length > 0 && length < VM_BITMAP_NAME);
+}
+
+/* Returns the rest of `text` after the prefix `start`, or NULL if it lacks that prefix. */
+static const char *after(const char *text, const char *start)
+{
+    return text && strncmp(text, start, strlen(start)) == 0 ? text + strlen(start) : NULL;
+}
+
+static const json_t *bitmaps_of(const json_t *node)
+{
+    return json_object_get(node, "dirty-bitmaps");
+}
+
+static const char *name_of(const json_t *bitmap)
+{
+    return json_string_value(json_object_get(bitmap, "name"));
+}
+
+static bool is_broken(const json_t *bitmap)
+{
+    return json_is_true(json_object_get(bitmap, "inconsistent"));
+}
+
+const json_t *vm_bitmap_named(const json_t *node, const char *name)
+{
+    return vm_json_item(bitmaps_of(node), "name", name);
+}
+
+uint64_t vm_bitmap_bytes(const json_t *bitmap)
+{
+    const json_t *count = json_object_get(bitmap, "count");
+    return json_is_integer(count) && json_integer_value(count) >= 0
+               ? (uint64_t)json_integer_value(count)
+               : UINT64_MAX;
+}
+
+const json_t *vm_bitmap_find(const json_t *node, const struct vm_bitmap_key *key)
+{
+    char start[VM_BITMAP_NAME];
+    if (!key->point)
+        return NULL;
+    vm_bitmap_name(key, "", start);
+    for (size_t i = 0; i < json_array_size(bitmaps_of(node)); i++) {
+        const json_t *bitmap = json_array_get(bitmaps_of(node), i);
+        if (after(name_of(bitmap), start) && strlen(name_of(bitmap)) < VM_BITMAP_NAME &&
+            !is_broken(bitmap) && json_is_true(json_object_get(bitmap, "recording")) &&
+            json_integer_value(json_object_get(bitmap, "granularity")) == key->block_bytes)
+            return bitmap;
+    }
+    return NULL;
+}
+
+const char *vm_bitmap_stale(const json_t *node, const struct vm_bitmap_key *key)
+{
+    const json_t *wanted = vm_bitmap_find(node, key);
+    const char *oldest = NULL, *oldest_point = NULL;
+    char epoch[VM_BITMAP_NAME];
+    uint32_t others = 0;
+    (void)snprintf(epoch, sizeof(epoch), OURS "%" PRIu64 "/", key->epoch);
+    for (size_t i = 0; i < json_array_size(bitmaps_of(node)); i++) {
+        const json_t *bitmap = json_array_get(bitmaps_of(node), i);
+        const char *name = name_of(bitmap), *consumer = after(name, epoch);
+        const char *point = consumer ? strchr(consumer, '/') : NULL;
+        if (!name || bitmap == wanted || (!after(name, OURS) && !is_broken(bitmap)))
+            continue;
+        if (is_broken(bitmap) || !point ||
+            (key->consumer && after(consumer, key->consumer) == point))
+            return name;
+        others++;
+        if (!oldest || strcmp(point, oldest_point) < 0) { /* point ids sort by time */
+            oldest = name;
+            oldest_point = point;
+        }
+    }
+    return key->consumer && others > 2 * (VM_INCREMENT_CONSUMERS_MAX - 1) ? oldest : NULL;
+}

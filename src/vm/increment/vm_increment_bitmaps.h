@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Names and finds dirty bitmaps. Pure. The bitmap ppn/EPOCH/CONSUMER/POINT/CONTENTS has the changes
+ * since that point; CONTENTS identifies the pack and the disk size at that time. `node` is the
+ * disk's entry in QEMU's query-named-block-nodes, and may be malformed. */
+
+#include <jansson.h>
+
+#include "vm/increment/vm_increment.h"
+
+enum { VM_BITMAP_NAME = 224, VM_BITMAP_CONTENTS = 64 };
+
+struct vm_bitmap_key {
+    uint64_t epoch;
+    const char *consumer;               /* NULL: no particular consumer */
+    const struct ppn_request_id *point; /* NULL: the consumer has no point yet */
+    uint32_t block_bytes;
+};
+
+bool vm_bitmap_consumer_valid(const char *consumer);
+void vm_bitmap_name(const struct vm_bitmap_key *key, const char *contents,
+                    char name[static VM_BITMAP_NAME]);
+
+/* Returns the bitmap for the key's point, or NULL if it is missing or cannot be trusted. */
+const json_t *vm_bitmap_find(const json_t *node, const struct vm_bitmap_key *key);
+/* Returns the name of a bitmap to remove, or NULL. That is one that is inconsistent, of another
+ * epoch, of another point of the key's consumer, or the oldest of too many. */
+const char *vm_bitmap_stale(const json_t *node, const struct vm_bitmap_key *key);
+const json_t *vm_bitmap_named(const json_t *node, const char *name);
+/* Returns how many bytes the bitmap marks as dirty, or UINT64_MAX if QEMU does not say. */
+uint64_t vm_bitmap_bytes(const json_t *bitmap);
+
+/* The item of a JSON array whose `key` is this text; NULL: there is none. */
+const json_t *vm_json_item(const json_t *list, const char *key, const char *text);

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: ISC
+#include "vm/increment/vm_increment_file.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/slice.h"
+#include "os/os_file.h"
+#include "vm/core/vm.h"
+#include "vm/disk/vm_layer.h"
+
+/* See docs/interop/qcow2.txt of QEMU. */
+enum { CLUSTER_BITS_AT = 20, L1_ENTRIES_AT = 36, L1_AT = 40, INCOMPATIBLE_AT = 72 };
+enum { BITS_MIN = 12, BITS_MAX = 16, ENTRY = 8, ZERO_FLAG = 1, BLOCK = 64 * 1024 };
+#define OFFSET_MASK UINT64_C(0x00fffffffffffe00)
+#define COPIED_FLAG (UINT64_C(1) << 63)
+
+struct walk {
+    int fd;
+    uint64_t file_bytes, disk_bytes, cluster;
+    uint64_t tables_left; /* so that a small file cannot describe a whole disk with one table */
+    struct vm_range run;  /* the range that is being collected */
+    vm_range_fn *each;
+    void *context;
+    struct ppn_failure *failure;
+};
+
+static uint64_t parts(uint64_t bytes, uint64_t part)
+{
+    return (bytes + part - 1) / part;
+}
+
+static uint64_t lesser(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static enum ppn_error damaged(const struct walk *walk)
+{
+    return ppn_fail(walk->failure, PPN_ERROR_INVALID, "the increment is damaged or cut off");
+}
+
+static enum ppn_error unreadable(struct ppn_failure *failure)
+{
+    return ppn_fail(failure, os_errno(errno), "cannot read the increment: %s", strerror(errno));
+}
+
+static bool inside(const struct walk *walk, uint64_t at, uint64_t bytes)
+{
+    return at <= walk->file_bytes && bytes <= walk->file_bytes - at;
+}
+
+static enum ppn_error read_at(const struct walk *walk, uint64_t at, uint8_t *bytes, size_t size)
+{
+    ssize_t got = inside(walk, at, size) ? pread(walk->fd, bytes, size, (off_t)at) : 0;
+    if (got < 0)
+        return unreadable(walk->failure);
+    return (size_t)got == size ? PPN_OK : damaged(walk);
+}
+
+static enum ppn_error report(const struct walk *walk)
+{
+    return walk->run.bytes > 0 ? walk->each(walk->context, &walk->run) : PPN_OK;
+}
+
+static enum ppn_error add_cluster(struct walk *walk, uint64_t offset, uint64_t entry)
+{
+    struct vm_range *run = &walk->run;
+    struct vm_range next = {.offset = offset,
+                            .bytes = lesser(walk->cluster, walk->disk_bytes - offset),
+                            .zero = (entry & ZERO_FLAG) != 0};
+    if ((entry & ~(OFFSET_MASK | COPIED_FLAG | ZERO_FLAG)) != 0)
+        return damaged(walk);
+    if (!next.zero) {
+        next.file_offset = entry & OFFSET_MASK;
+        if (next.file_offset == 0 || next.file_offset % walk->cluster != 0 ||
+            !inside(walk, next.file_offset, next.bytes))
+            return damaged(walk);
+    }
+    if (run->bytes > 0 && run->offset + run->bytes == offset && run->zero == next.zero &&
+        (next.zero || run->file_offset + run->bytes == next.file_offset)) {
+        run->bytes += next.bytes;
+        return PPN_OK;
+    }
+    enum ppn_error error = report(walk);
+    *run = next;
+    return error;
+}
+
+static enum ppn_error walk_table(struct walk *walk, uint64_t offset, uint64_t l1_entry)
+{
+    uint8_t table[1 << BITS_MAX] = {0};
+    uint64_t at = l1_entry & ~COPIED_FLAG;
+    if (at == 0 || at % walk->cluster != 0 || walk->tables_left-- == 0)
+        return damaged(walk);
+    enum ppn_error error = read_at(walk, at, table, walk->cluster);
+    for (size_t i = 0; !error && i < walk->cluster && offset < walk->disk_bytes; i += ENTRY) {
+        uint64_t entry = ppn_read_u64(table + i);
+        if (entry != 0)
+            error = add_cluster(walk, offset, entry);
+        offset += walk->cluster;
+    }
+    return error;
+}
+
+static enum ppn_error walk_tables(struct walk *walk, uint64_t l1_at, uint64_t l1_entries)
+{
+    uint8_t entries[4096] = {0};
+    uint64_t span = walk->cluster / ENTRY * walk->cluster;
+    uint64_t size = parts(walk->disk_bytes, span) * ENTRY;
+    enum ppn_error error = PPN_OK;
+    if (l1_entries * ENTRY < size || l1_at % walk->cluster != 0 || !inside(walk, l1_at, size))
+        return damaged(walk);
+    for (uint64_t i = 0; !error && i < size; i += ENTRY) {
+        if (i % sizeof(entries) == 0)
+            error = read_at(walk, l1_at + i, entries, lesser(sizeof(entries), size - i));
+        uint64_t entry = error ? 0 : ppn_read_u64(entries + i % sizeof(entries));
+        if (entry != 0)
+            error = walk_table(walk, i / ENTRY * span, entry);
+    }
+    return error ? error : report(walk);
+}
+
+enum ppn_error vm_increment_ranges(int fd, uint64_t *disk_bytes, vm_range_fn *each, void *context,
+                                   struct ppn_failure *failure)
+{
+    struct walk walk = {.fd = fd, .each = each, .context = context, .failure = failure};
+    uint8_t header[VM_LAYER_HEADER] = {0};
+    struct stat about;
+    if (fstat(fd, &about) != 0)
+        return unreadable(failure);
+    walk.file_bytes = (uint64_t)about.st_size;
+    enum ppn_error error = read_at(&walk, 0, header, sizeof(header));
+    if (!error)
+        error = vm_layer_check(ppn_slice(header, sizeof(header)), &walk.disk_bytes, failure);
+    if (error)
+        return error;
+    uint32_t bits = ppn_read_u32(header + CLUSTER_BITS_AT);
+    if (bits < BITS_MIN || bits > BITS_MAX || walk.disk_bytes > VM_DISK_MAX ||
+        ppn_read_u64(header + INCOMPATIBLE_AT) != 0)
+        return damaged(&walk);
+    walk.cluster = UINT64_C(1) << bits;
+    walk.tables_left = walk.file_bytes / walk.cluster;
+    *disk_bytes = walk.disk_bytes;
+    return walk_tables(&walk, ppn_read_u64(header + L1_AT), ppn_read_u32(header + L1_ENTRIES_AT));
+}
+
+/* The worst case: the header, the L1 table, one L2 table for each block, and the refcounts. */
+static uint64_t table_bytes(uint64_t disk_bytes, uint64_t data_bytes, uint64_t cluster)
+{
+    uint64_t l1_entries = parts(disk_bytes, cluster / ENTRY * cluster);
+    uint64_t clusters =
+        2 + parts(l1_entries * ENTRY, cluster) + lesser(l1_entries, parts(data_bytes, BLOCK));
+    return (clusters + parts(clusters + parts(data_bytes, cluster), cluster / 2)) * cluster;
+}
+
+uint32_t vm_increment_cluster_bytes(uint64_t disk_bytes, uint64_t data_bytes)
+{
+    uint32_t best = 1 << BITS_MAX;
+    for (uint32_t cluster = best / 2; cluster >= 1 << BITS_MIN; cluster /= 2)
+        if (table_bytes(disk_bytes, data_bytes, cluster) <
+            table_bytes(disk_bytes, data_bytes, best))
+            best = cluster;
+    return best;
+}
+
+uint64_t vm_increment_bytes_max(uint64_t disk_bytes, uint64_t data_bytes)
+{
+    return data_bytes +
+           table_bytes(disk_bytes, data_bytes, vm_increment_cluster_bytes(disk_bytes, data_bytes));
+}

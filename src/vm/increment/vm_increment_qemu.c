@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: ISC
+/* Connects a session to a QEMU, and removes the jobs, nodes and bitmaps that rounds leave there. */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "vm/increment/vm_checksums.h"
+#include "vm/increment/vm_increment_session.h"
+#include "vm/qemu/vm_output.h"
+
+enum {
+    QUIT_S = 30, /* time for QEMU to store the bitmaps, which a kill would lose */
+    REMOVALS_MAX = 8 * VM_INCREMENT_CONSUMERS_MAX
+};
+
+void vm_session_file(const char *consumer, const char *suffix, char name[static VM_INCREMENT_FILE])
+{
+    int length = snprintf(name, VM_INCREMENT_FILE, VM_INCREMENT_PREFIX "%s%s", consumer, suffix);
+    PPN_ASSERT(length > 0 && length < VM_INCREMENT_FILE);
+}
+
+bool vm_session_path(const char *directory, const char *consumer, const char *suffix,
+                     char path[static VM_PATH_MAX + 1])
+{
+    char name[VM_INCREMENT_FILE];
+    vm_session_file(consumer, suffix, name);
+    return os_path_join(path, VM_PATH_MAX + 1, directory, name) == PPN_OK;
+}
+
+void vm_session_fail(struct vm_session *session, const struct ppn_failure *failure)
+{
+    vm_checksums_cancel(session->checksums);
+    session->checksums = NULL;
+    vm_freeze_forget(&session->freeze);
+    session->closing = true;
+    vm_script_fail(&session->script, failure->code, "%s", failure->text);
+}
+
+static void on_lost(void *context)
+{
+    struct vm_session *session = context;
+    session->script.qmp = NULL;
+}
+
+static void on_end(void *context, const struct os_child_result *result)
+{
+    struct vm_session *session = context;
+    struct ppn_failure failure;
+    session->qemu = NULL;
+    if (session->closing || session->script.undoing)
+        return;
+    (void)vm_output_fail(&failure, result->signal ? PPN_ERROR_CLOSED : PPN_ERROR_IO, "QEMU",
+                         result->err.size > 0 ? (const char *)result->err.data : result->text);
+    vm_session_fail(session, &failure);
+}
+
+static enum ppn_error open_monitor(struct vm_script *script, struct ppn_failure *failure)
+{
+    static const struct vm_qmp_handler handler = {.on_lost = on_lost};
+    char path[VM_SOCKET_PATH];
+    int directory = open(script->directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (directory < 0)
+        return ppn_fail(failure, os_errno(errno), "%s: %s", script->directory, strerror(errno));
+    vm_socket_path(directory, "qmp.sock", path);
+    enum ppn_error error =
+        vm_qmp_open(script->host->loop, path, "", &handler, script->owner, &script->qmp, failure);
+    close(directory);
+    return error;
+}
+
+static void launch(struct vm_script *script)
+{
+    const struct vm_record *record = &script->instance->vm.record;
+    struct ppn_failure failure = {0};
+    struct vm_image image;
+    if (!vm_host_image(script->host, record, &image)) {
+        vm_script_fail(script, PPN_ERROR_IO, "the VM's base image is not on its node");
+        return;
+    }
+    struct vm_launch what = {.loop = script->host->loop,
+                             .directory = script->directory,
+                             .record = record,
+                             .image = &image,
+                             .program = script->host->program,
+                             .uid = vm_host_uid(script->host, record->slot),
+                             .on_exit = on_end,
+                             .context = script->owner};
+    enum ppn_error error = vm_launch_disk(&what, &vm_session_of(script)->qemu, &failure);
+    if (error == PPN_ERROR_BUSY)
+        vm_script_wait(script, failure.text);
+    else if (error || open_monitor(script, &failure))
+        vm_script_fail(script, failure.code, "%s", failure.text);
+}
+
+static void await_monitor(struct vm_script *script)
+{
+    if (!vm_qmp_negotiated(script->qmp))
+        vm_script_wait(script, "QEMU does not answer");
+}
+
+void vm_session_connect(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {launch, await_monitor, NULL};
+    if (vm_session_of(script)->off)
+        vm_script_call(script, steps);
+}
+
+/* Until QEMU answers on its monitor, SIGTERM would kill it with its bitmaps marked as in use. */
+static void await_start(struct vm_script *script)
+{
+    vm_session_of(script)->closing = true;
+    if (script->qmp)
+        await_monitor(script);
+}
+
+static void quit(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    vm_qmp_close(script->qmp);
+    script->qmp = NULL;
+    if (session->qemu)
+        os_child_terminate(session->qemu, ppn_seconds(QUIT_S));
+}
+
+static void await_exit(struct vm_script *script)
+{
+    if (vm_session_of(script)->qemu)
+        vm_script_wait(script, "QEMU does not end");
+}
+
+void vm_session_disconnect(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {await_start, quit, await_exit, NULL};
+    vm_script_call(script, steps);
+}
+
+/* ---- querying and cleaning QEMU ---- */
+
+void vm_session_query(struct vm_script *script)
+{
+    vm_script_command(script, "query-named-block-nodes", json_pack("{s:b}", "flat", true));
+}
+
+const json_t *vm_session_node(const struct vm_script *script, const char *name)
+{
+    return vm_json_item(script->result, "node-name", name);
+}
+
+struct vm_bitmap_key vm_session_key(const struct vm_script *script)
+{
+    const struct vm_session *session = script->owner;
+    return (struct vm_bitmap_key){
+        .epoch = ppn_vm_epoch(&script->instance->vm.record.ownership),
+        .consumer = session->consumer[0] ? session->consumer : NULL,
+        .point = ppn_all_zero(session->from.bytes, PPN_REQUEST_ID_SIZE) ? NULL : &session->from,
+        .block_bytes = session->block_bytes};
+}
+
+static void cancel_job(struct vm_script *script)
+{
+    vm_script_try(script, "job-cancel", json_pack("{s:s}", "id", VM_INCREMENT_TARGET));
+}
+
+static void await_no_job(struct vm_script *script)
+{
+    vm_script_job_gone(script, VM_INCREMENT_TARGET);
+}
+
+static void close_target(struct vm_script *script)
+{
+    vm_script_command(script, "blockdev-del", json_pack("{s:s}", "node-name", VM_INCREMENT_TARGET));
+}
+
+static void remove_one(struct vm_script *script)
+{
+    static vm_script_step *const job[] = {cancel_job, await_no_job, close_target, NULL};
+    struct vm_bitmap_key key = vm_session_key(script);
+    const char *disk = VM_INCREMENT_NODE;
+    if (vm_session_of(script)->keeps_points)
+        key = (struct vm_bitmap_key){.epoch = key.epoch};
+    const char *stale = vm_bitmap_stale(vm_session_node(script, disk), &key);
+    bool target = vm_session_node(script, VM_INCREMENT_TARGET) != NULL;
+    bool marks = vm_session_node(script, VM_INCREMENT_MARKS) != NULL;
+    if (!target && !marks && !stale)
+        return;
+    vm_script_back(script, 2);
+    if (++vm_session_of(script)->removals > REMOVALS_MAX)
+        vm_script_fail(script, PPN_ERROR_IO, "the VM's disk has too many bitmaps");
+    else if (target)
+        vm_script_call(script, job);
+    else if (marks)
+        vm_script_command(script, "blockdev-del",
+                          json_pack("{s:s}", "node-name", VM_INCREMENT_MARKS));
+    else
+        vm_script_command(script, "block-dirty-bitmap-remove",
+                          json_pack("{s:s, s:s}", "node", disk, "name", stale));
+}
+
+void vm_session_clean(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_session_query, remove_one, NULL};
+    vm_script_call(script, steps);
+}

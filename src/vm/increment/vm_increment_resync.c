@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: ISC
+/* Finds what a consumer without a bitmap lacks. A new bitmap records from before the disk
+ * is read, so it has every block that the comparison may get wrong.
+ *
+ * QMP cannot set a bit. So the differing blocks are written to a node that stores nothing, whose
+ * bitmap is then merged. */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "vm/increment/vm_checksums.h"
+#include "vm/increment/vm_increment_session.h"
+
+enum { RUN_BYTES_MAX = 64 * 1024 * 1024 }; /* per command, since guest I/O waits for it */
+
+static uint64_t blocks_of(const struct vm_session *session)
+{
+    return vm_checksums_blocks(session->increment.disk_bytes, session->checksum_bits);
+}
+
+static void add_bitmap(struct vm_script *script, const char *node, const char *name,
+                       uint32_t granularity)
+{
+    vm_script_command(
+        script, "block-dirty-bitmap-add",
+        json_pack("{s:s, s:s, s:i}", "node", node, "name", name, "granularity", (int)granularity));
+}
+
+static void qemu_io(struct vm_script *script, const char *node, const char *command)
+{
+    vm_script_command(
+        script, "human-monitor-command",
+        json_pack("{s:o}", "command-line", json_sprintf("qemu-io %s \"%s\"", node, command)));
+}
+
+static void record(struct vm_script *script)
+{
+    add_bitmap(script, VM_INCREMENT_NODE, VM_INCREMENT_RESYNC_BITMAP,
+               vm_session_of(script)->block_bytes);
+}
+
+/* ppn-sums reads the file, so it sees only the qcow2 tables that QEMU has flushed. */
+static void flush(struct vm_script *script)
+{
+    qemu_io(script, VM_INCREMENT_NODE, "flush");
+}
+
+/* ---- the checksums ---- */
+
+static enum ppn_error read_bits(const char *table, uint32_t *bits, struct ppn_failure *failure)
+{
+    uint8_t header[VM_CHECKSUMS_HEADER];
+    int fd = open(table, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return ppn_fail(failure, PPN_ERROR_IO, "%s: %s", table, strerror(errno));
+    ssize_t size = pread(fd, header, sizeof(header), 0);
+    close(fd);
+    if (vm_checksums_header_parse(ppn_slice(header, size > 0 ? (size_t)size : 0), bits))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "the table of checksums is damaged, or of a newer PPN");
+    return PPN_OK;
+}
+
+static void on_checksums(void *context, const struct vm_checksums_result *result,
+                         const struct ppn_failure *failure)
+{
+    struct vm_session *session = context;
+    (void)result;
+    session->checksums = NULL;
+    if (failure)
+        vm_session_fail(session, failure);
+    else
+        vm_script_sleep(&session->script, ppn_ms(0));
+}
+
+static void run_checksums(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    const struct vm_record *vm = &script->instance->vm.record;
+    char disk[VM_PATH_MAX + 1], list[VM_PATH_MAX + 1];
+    struct ppn_failure failure = {0};
+    struct vm_image image = {0};
+    if (!vm_host_image(script->host, vm, &image) ||
+        os_path_join(disk, sizeof(disk), script->directory, vm_layer(0).file) ||
+        !vm_session_path(script->directory, session->consumer, VM_INCREMENT_LIST, list)) {
+        vm_script_fail(script, PPN_ERROR_IO, "the VM's base image is not on its node");
+        return;
+    }
+    enum ppn_error error = read_bits(session->checksums_path, &session->checksum_bits, &failure);
+    struct vm_checksums_config config = {.loop = script->host->loop,
+                                         .layers = {{.path = disk, .format = IMAGE_QCOW2},
+                                                    {.path = image.path, .format = image.format}},
+                                         .layer_count = vm_standalone(vm) ? 1 : 2,
+                                         .block_bits = session->checksum_bits,
+                                         .table = session->checksums_path,
+                                         .list = list,
+                                         .done = on_checksums,
+                                         .context = session};
+    if (error || vm_checksums_run(&config, &session->checksums, &failure))
+        vm_session_fail(session, &failure);
+    else
+        script->waiting = true;
+}
+
+static enum ppn_error set_bit(void *context, const struct vm_checksums_entry *entry)
+{
+    uint8_t *bits = context;
+    bits[entry->block / 8] |= (uint8_t)(1u << entry->block % 8);
+    return PPN_OK;
+}
+
+/* Turns the list of differing blocks into a bit array with one bit for each block. */
+static enum ppn_error read_list(struct vm_work *work)
+{
+    work->text = calloc(work->bytes / 8 + 1, 1);
+    if (!work->text)
+        return PPN_ERROR_NO_MEMORY;
+    enum ppn_error error =
+        vm_checksums_each(work->other, work->bytes, set_bit, work->text, &work->failure);
+    return error ? error : os_file_remove(work->other, &work->failure);
+}
+
+static void load_list(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    struct vm_work work = {.run = read_list, .bytes = blocks_of(session)};
+    (void)vm_session_path(script->directory, session->consumer, VM_INCREMENT_LIST, work.other);
+    vm_script_work(script, &work);
+}
+
+/* ---- marking the differing blocks in QEMU ---- */
+
+static void open_marks(struct vm_script *script)
+{
+    vm_script_command(script, "blockdev-add",
+                      json_pack("{s:s, s:s, s:I}", "driver", "null-co", "node-name",
+                                VM_INCREMENT_MARKS, "size",
+                                (json_int_t)vm_session_of(script)->increment.disk_bytes));
+}
+
+static void record_marks(struct vm_script *script)
+{
+    add_bitmap(script, VM_INCREMENT_MARKS, VM_INCREMENT_MARKS, VM_INCREMENT_BLOCK_MIN);
+}
+
+static bool differs(const uint8_t *bits, uint64_t block)
+{
+    return (bits[block / 8] >> block % 8 & 1) != 0;
+}
+
+static void mark_next(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    const uint8_t *bits = (const uint8_t *)script->text;
+    uint64_t blocks = blocks_of(session), first = session->next_block;
+    char command[64];
+    while (first < blocks && !differs(bits, first))
+        first = bits[first / 8] != 0 ? first + 1 : (first | 7) + 1;
+    if (first >= blocks)
+        return;
+    uint64_t end = first;
+    while (end < blocks && differs(bits, end) &&
+           (end - first) << session->checksum_bits < RUN_BYTES_MAX)
+        end++;
+    uint64_t offset = first << session->checksum_bits;
+    uint64_t bytes =
+        (end == blocks ? session->increment.disk_bytes : end << session->checksum_bits) - offset;
+    session->next_block = end;
+    session->marked_bytes += bytes;
+    (void)snprintf(command, sizeof(command), "write -z -q %" PRIu64 " %" PRIu64, offset, bytes);
+    vm_script_back(script, 1);
+    qemu_io(script, VM_INCREMENT_MARKS, command);
+}
+
+/* qemu-io reports no errors to the monitor, so this checks the number of marked bytes instead. */
+static void merge_marks(struct vm_script *script)
+{
+    uint64_t bytes = vm_bitmap_bytes(
+        vm_bitmap_named(vm_session_node(script, VM_INCREMENT_MARKS), VM_INCREMENT_MARKS));
+    if (bytes == UINT64_MAX || bytes < vm_session_of(script)->marked_bytes)
+        vm_script_fail(script, PPN_ERROR_IO, "QEMU has not marked the blocks that differ");
+    else
+        vm_script_command(script, "block-dirty-bitmap-merge",
+                          json_pack("{s:s, s:s, s:[{s:s, s:s}]}", "node", VM_INCREMENT_NODE,
+                                    "target", VM_INCREMENT_RESYNC_BITMAP, "bitmaps", "node",
+                                    VM_INCREMENT_MARKS, "name", VM_INCREMENT_MARKS));
+}
+
+void vm_session_compare(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {
+        record,       flush,     run_checksums,    load_list,   open_marks,
+        record_marks, mark_next, vm_session_query, merge_marks, NULL};
+    vm_script_call(script, steps);
+}

@@ -1,0 +1,453 @@
+// SPDX-License-Identifier: ISC
+/* The steps of one round. */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "base/name.h"
+#include "os/os_clock.h"
+#include "os/os_delete.h"
+#include "vm/core/vm_start.h"
+#include "vm/disk/vm_pack.h"
+#include "vm/host/vm_file.h"
+#include "vm/increment/vm_checksums.h"
+#include "vm/increment/vm_increment_file.h"
+#include "vm/increment/vm_increment_session.h"
+#include "vm/move/vm_steps.h"
+#include "vm/qemu/vm_firmware_file.h"
+#include "vm/qemu/vm_output.h"
+
+/* QEMU's default of 64 would use 64 MiB of the VM's memory limit, and starve the guest's I/O. */
+enum { JOB_WORKERS = 4 };
+
+void vm_session_pack_mark(const struct vm_instance *instance,
+                          char mark[static VM_INCREMENT_PACK_MARK])
+{
+    uint8_t hash[VM_INCREMENT_PACK_MARK / 2];
+    crypto_generichash_state state;
+    char *record = vm_file_text(&instance->vm.record);
+    (void)crypto_generichash_init(&state, NULL, 0, sizeof(hash));
+    if (record)
+        (void)crypto_generichash_update(&state, (const uint8_t *)record, strlen(record));
+    free(record);
+    char path[OS_PATH_MAX];
+    struct stat seed = {0};
+    if (!os_path_join(path, sizeof(path), instance->directory, "seed.img"))
+        (void)stat(path, &seed);
+    int64_t seed_stamp[] = {(int64_t)seed.st_ino, seed.st_mtim.tv_sec, seed.st_mtim.tv_nsec};
+    (void)crypto_generichash_update(&state, (const uint8_t *)seed_stamp, sizeof(seed_stamp));
+    for (enum vm_firmware_state small = 0; small < VM_FIRMWARE_STATES; small++) {
+        uint64_t stamp = vm_firmware_state_wanted(small, &instance->vm.record.config.demand)
+                             ? vm_firmware_state_stamp(instance->directory, small)
+                             : 0;
+        (void)crypto_generichash_update(&state, (const uint8_t *)&stamp, sizeof(stamp));
+    }
+    (void)crypto_generichash_final(&state, hash, sizeof(hash));
+    (void)sodium_bin2hex(mark, VM_INCREMENT_PACK_MARK, hash, sizeof(hash));
+}
+
+static void note_time(struct vm_script *script)
+{
+    struct vm_increment *increment = &vm_session_of(script)->increment;
+    increment->taken = os_clock_boottime();
+    increment->taken_wall = os_clock_wall();
+}
+
+static void read_size(struct vm_script *script)
+{
+    const json_t *image = json_object_get(vm_session_node(script, VM_INCREMENT_NODE), "image");
+    json_int_t bytes = json_integer_value(json_object_get(image, "virtual-size"));
+    vm_session_of(script)->increment.disk_bytes = (uint64_t)bytes;
+    if (bytes <= 0 || (uint64_t)bytes > VM_DISK_MAX)
+        vm_script_fail(script, PPN_ERROR_IO, "QEMU does not describe the VM's disk");
+}
+
+static void find_differences(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {vm_session_compare, note_time, vm_session_query, NULL};
+    if (vm_session_of(script)->kind == VM_INCREMENT_DIFFERENCES)
+        vm_script_call(script, steps);
+}
+
+/* The sync is skipped if the guest has written nothing, so that an idle guest costs none. */
+static void sync_if_written(struct vm_script *script)
+{
+    struct vm_bitmap_key key = vm_session_key(script);
+    const json_t *bitmap = vm_bitmap_find(vm_session_node(script, VM_INCREMENT_NODE), &key);
+    if (!bitmap || vm_bitmap_bytes(bitmap) > 0)
+        vm_sync_layer(script, 0);
+}
+
+/* This follows note_time, so that the increment has all that the guest wrote before that time. */
+static void flush_inner_image(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {sync_if_written, vm_step_flush, vm_session_query, NULL};
+    if (vm_is_encrypted(script) && !vm_session_of(script)->off)
+        vm_script_call(script, steps);
+}
+
+/* Estimates the increment's data. vm_session_watch stops a round that fills the disk anyway. */
+static uint64_t expected_bytes(const struct vm_script *script, const json_t *bitmap)
+{
+    const struct vm_session *session = script->owner;
+    const struct vm_instance *instance = script->instance;
+    uint64_t bytes = vm_bitmap_bytes(bitmap);
+    if (!bitmap) {
+        bytes = vm_layer_used_bytes(script->directory, 0);
+        bytes -= bytes < instance->snapshot_bytes ? bytes : instance->snapshot_bytes;
+        if (session->kind == VM_INCREMENT_FLAT)
+            bytes += instance->vm.record.config.demand.image_bytes;
+    }
+    return bytes < session->increment.disk_bytes ? bytes : session->increment.disk_bytes;
+}
+
+static void decide(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    struct vm_increment *increment = &session->increment;
+    struct vm_bitmap_key key = vm_session_key(script);
+    const json_t *disk = vm_session_node(script, VM_INCREMENT_NODE);
+    const json_t *bitmap = session->kind == VM_INCREMENT_DIFFERENCES
+                               ? vm_bitmap_named(disk, VM_INCREMENT_RESYNC_BITMAP)
+                               : vm_bitmap_find(disk, &key);
+    if (!bitmap && session->kind == VM_INCREMENT_DIFFERENCES) {
+        vm_script_fail(script, PPN_ERROR_IO, "QEMU has lost a bitmap");
+        return;
+    }
+    if (!bitmap && session->kind == VM_INCREMENT_CHANGES) {
+        *increment = (struct vm_increment){.outcome = VM_INCREMENT_UNKNOWN_POINT};
+        vm_script_return(script);
+        return;
+    }
+    if (bitmap)
+        (void)ppn_text_copy(session->source, sizeof(session->source),
+                            json_string_value(json_object_get(bitmap, "name")));
+    vm_session_pack_mark(script->instance, session->pack_mark);
+    (void)snprintf(session->contents, sizeof(session->contents), "%s-%" PRIu64, session->pack_mark,
+                   increment->disk_bytes);
+    session->data_bytes = expected_bytes(script, bitmap);
+    increment->frozen = session->off;
+    const char *slash = strrchr(session->source, '/');
+    bool same = slash && strcmp(slash + 1, session->contents) == 0;
+    if (same && session->data_bytes == 0) {
+        increment->outcome = VM_INCREMENT_UNCHANGED;
+        increment->point = session->from;
+        vm_script_return(script);
+    } else if (!vm_session_path(script->directory, session->consumer, VM_INCREMENT_DISK,
+                                increment->path)) {
+        vm_script_fail(script, PPN_ERROR_TOO_BIG, "the path of the state directory is too long");
+    } else if (!same) {
+        (void)vm_session_path(script->directory, session->consumer, VM_INCREMENT_PACK,
+                              increment->pack_path);
+    }
+}
+
+/* ---- free disk space ---- */
+
+/* Returns how much free space is missing to write `bytes` and still leave the reserve. */
+static uint64_t lacking_bytes(const struct vm_session *session, uint64_t bytes)
+{
+    struct os_space space;
+    if (os_file_space(session->script.directory, &space, NULL))
+        return 0;
+    bytes += VM_INCREMENT_RESERVE * vm_room_bytes(space.total_bytes);
+    return bytes > space.free_bytes ? bytes - space.free_bytes : 0;
+}
+
+static void claim_room(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    uint64_t bytes = vm_increment_bytes_max(session->increment.disk_bytes, session->data_bytes);
+    uint64_t lacking = lacking_bytes(session, bytes + session->others_bytes);
+    if (lacking == 0)
+        session->promised_bytes = bytes;
+    else if (lacking <= os_delete_pending_bytes())
+        vm_script_wait(script, "deleted files still take the room on the VM's node");
+    else
+        vm_script_fail(script, PPN_ERROR_NO_SPACE,
+                       "the VM's node needs %" PRIu64
+                       " MiB more free disk space to send its changes",
+                       (lacking >> 20) + 1);
+}
+
+void vm_session_watch(struct vm_session *session)
+{
+    static const struct ppn_failure full = {
+        PPN_ERROR_NO_SPACE, "the VM's node needs more free disk space to send its changes"};
+    if (session->promised_bytes > 0 && lacking_bytes(session, 0) > 0)
+        vm_session_stop(session, &full);
+}
+
+static enum ppn_error write_pack(struct vm_work *work)
+{
+    return vm_pack_write_needed(work->directory, work->other, work->text, &work->failure);
+}
+
+static void make_pack(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    if (!session->increment.pack_path[0])
+        return;
+    /* The record may have changed since `decide`, and the mark must describe this very pack. */
+    vm_session_pack_mark(script->instance, session->pack_mark);
+    memcpy(session->contents, session->pack_mark, VM_INCREMENT_PACK_MARK - 1);
+    struct vm_work work = {.run = write_pack, .text = vm_file_text(&script->instance->vm.record)};
+    vm_session_file(session->consumer, VM_INCREMENT_PACK, work.other);
+    if (work.text)
+        vm_script_work(script, &work);
+    else
+        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+/* QEMU opens the file by its name, as the user who owns the disk. */
+static enum ppn_error give_to_qemu(struct vm_work *work)
+{
+    char disk[OS_PATH_MAX];
+    struct stat about;
+    enum ppn_error error = os_path_join(disk, sizeof(disk), work->directory, vm_layer(0).file);
+    if (!error && (stat(disk, &about) != 0 || chmod(work->other, 0600) != 0 ||
+                   chown(work->other, about.st_uid, about.st_gid) != 0))
+        error = ppn_fail(&work->failure, os_errno(errno), "%s: %s", work->other, strerror(errno));
+    return error;
+}
+
+static enum ppn_error create_target(struct vm_work *work)
+{
+    struct os_child_result result;
+    char options[64];
+    (void)snprintf(options, sizeof(options), "-ocompat=1.1,cluster_size=%" PRIu32 ",size=%" PRIu64,
+                   work->number, work->bytes);
+    const char *const argv[] = {
+        "qemu-img", "create", "-q", "-fqcow2", options, strrchr(work->other, '/') + 1, NULL};
+    struct os_child_config config = {.argv = argv,
+                                     .directory = work->directory,
+                                     .timeout = ppn_seconds(VM_SCRIPT_PATIENCE_S),
+                                     .ends_with_us = true};
+    enum ppn_error error = os_child_run_sync(&config, &result, &work->failure);
+    if (error)
+        return error;
+    if (!os_child_ok(&result))
+        error = vm_output_fail(&work->failure, PPN_ERROR_IO, "qemu-img",
+                               result.err.size > 0 ? (const char *)result.err.data : result.text);
+    os_child_result_free(&result);
+    return error ? error : give_to_qemu(work);
+}
+
+static void make_target(struct vm_script *script)
+{
+    const struct vm_session *session = script->owner;
+    uint64_t disk_bytes = session->increment.disk_bytes;
+    struct vm_work work = {
+        .run = create_target,
+        .bytes = disk_bytes,
+        .number = session->source[0] ? vm_increment_cluster_bytes(disk_bytes, session->data_bytes)
+                                     : VM_INCREMENT_BLOCK_MIN /* it may become a VM's disk */};
+    memcpy(work.other, session->increment.path, sizeof(work.other));
+    vm_script_work(script, &work);
+}
+
+/* An increment is never used after a crash, so it is never synced, and a small one may never even
+ * reach the disk. */
+static json_t *target_options(const struct vm_script *script, bool read_only)
+{
+    char name[VM_INCREMENT_FILE];
+    vm_session_file(vm_session_of(script)->consumer, VM_INCREMENT_DISK, name);
+    return json_pack("{s:s, s:s, s:n, s:b, s:{s:b}, s:{s:s, s:s}}", "driver", "qcow2", "node-name",
+                     VM_INCREMENT_TARGET, "backing", "read-only", read_only, "cache", "no-flush",
+                     true, "file", "driver", "file", "filename", name);
+}
+
+static void open_target(struct vm_script *script)
+{
+    vm_script_command(script, "blockdev-add", target_options(script, false));
+}
+
+/* Reopening as read-only writes the qcow2 tables. So would closing, but it reports no error. */
+static void flush_target(struct vm_script *script)
+{
+    vm_script_command(script, "blockdev-reopen",
+                      json_pack("{s:[o]}", "options", target_options(script, true)));
+}
+
+static void take_target_back(struct vm_script *script)
+{
+    struct vm_increment *increment = &vm_session_of(script)->increment;
+    struct stat about;
+    if (chown(increment->path, geteuid(), getegid()) != 0 || stat(increment->path, &about) != 0)
+        vm_script_fail(script, PPN_ERROR_IO, "%s: %s", increment->path, strerror(errno));
+    else
+        increment->file_bytes = (uint64_t)about.st_size;
+}
+
+/* ---- the guest's file systems ---- */
+
+static void ask_ports(struct vm_script *script)
+{
+    vm_script_command(script, "query-chardev", NULL);
+}
+
+static void on_frozen(void *context, bool frozen)
+{
+    struct vm_session *session = context;
+    session->increment.frozen = frozen;
+    vm_script_sleep(&session->script, ppn_ms(0));
+}
+
+static void on_thawed(void *context, bool stayed_frozen)
+{
+    struct vm_session *session = context;
+    on_frozen(session, session->increment.frozen && stayed_frozen);
+}
+
+/* The guest has an agent if the agent's port is open, since a running agent keeps it open. */
+static void ask_agent(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    struct ppn_failure failure;
+    if (!json_is_true(
+            json_object_get(vm_json_item(script->result, "label", "agent"), "frontend-open")))
+        return;
+    if (vm_freeze_begin(&session->freeze, script->host->loop, script->directory, on_frozen, session,
+                        &failure))
+        ppn_log(PPN_LOG_WARN, "vm-freeze", "%s", failure.text);
+    else
+        script->waiting = true;
+}
+
+static void freeze(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {ask_ports, ask_agent, NULL};
+    if (vm_session_of(script)->wants_freeze && !vm_session_of(script)->off)
+        vm_script_call(script, steps);
+}
+
+static void thaw(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    if (!session->freeze.timer.loop)
+        return;
+    script->waiting = true;
+    vm_freeze_end(&session->freeze, on_thawed);
+}
+
+static json_t *job_options(const struct vm_session *session)
+{
+    const char *source = session->source[0] ? session->source : NULL;
+    const char *all = session->kind == VM_INCREMENT_FLAT ? "full" : "top";
+    return json_pack("{s:s, s:s, s:s, s:s, s:s*, s:s*, s:b, s:{s:i}}", "job-id",
+                     VM_INCREMENT_TARGET, "device", VM_INCREMENT_NODE, "target",
+                     VM_INCREMENT_TARGET, "sync", source ? "bitmap" : all, "bitmap", source,
+                     "bitmap-mode", source ? "never" : NULL, "auto-dismiss", false, "x-perf",
+                     "max-workers", JOB_WORKERS);
+}
+
+static void start_job(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    struct vm_bitmap_key key = vm_session_key(script);
+    uint8_t random[10];
+    char name[VM_BITMAP_NAME];
+    randombytes_buf(random, sizeof(random));
+    session->increment.point = ppn_request_id_make(session->increment.taken_wall.unix_ms, random);
+    key.point = &session->increment.point;
+    vm_bitmap_name(&key, session->contents, name);
+    json_t *bitmap = json_pack("{s:s, s:s, s:i, s:b}", "node", VM_INCREMENT_NODE, "name", name,
+                               "granularity", (int)session->block_bytes, "persistent", true);
+    vm_script_command(script, "transaction",
+                      json_pack("{s:[{s:s, s:o}, {s:s, s:o}]}", "actions", "type",
+                                "block-dirty-bitmap-add", "data", bitmap, "type", "blockdev-backup",
+                                "data", job_options(session)));
+}
+
+static void await_job(struct vm_script *script)
+{
+    vm_script_job(script, VM_INCREMENT_TARGET, VM_QMP_JOB_CONCLUDED, NULL);
+}
+
+/* From here on the consumer may get to either point, so cleaning must keep both bitmaps. */
+static void keep_points(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    session->closing = true;
+    session->keeps_points = true;
+}
+
+static void take(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {read_size,
+                                            find_differences,
+                                            flush_inner_image,
+                                            decide,
+                                            claim_room,
+                                            make_pack,
+                                            make_target,
+                                            open_target,
+                                            freeze,
+                                            start_job,
+                                            thaw,
+                                            await_job,
+                                            keep_points,
+                                            flush_target,
+                                            vm_session_clean,
+                                            take_target_back,
+                                            NULL};
+    vm_script_call(script, steps);
+}
+
+static void clean_running(struct vm_script *script)
+{
+    vm_freeze_forget(&vm_session_of(script)->freeze);
+    if (!vm_session_of(script)->off)
+        vm_session_clean(script);
+}
+
+static void note_tidy(struct vm_script *script)
+{
+    vm_session_of(script)->tidy = true;
+}
+
+void vm_session_begin(struct vm_session *session, struct vm_instance *instance, bool takes,
+                      vm_done_fn *done, void *context)
+{
+    static vm_script_step *const round[] = {
+        vm_session_connect, note_time, vm_session_clean, take, vm_session_disconnect,
+        note_tidy,          NULL};
+    static vm_script_step *const cleaning[] = {vm_session_connect, vm_session_clean,
+                                               vm_session_disconnect, note_tidy, NULL};
+    static vm_script_step *const undo[] = {clean_running, vm_session_disconnect, note_tidy, NULL};
+    vm_script_init(&session->script, instance->host, &instance->vm.record.id, instance->directory,
+                   session);
+    session->script.on_instance = true;
+    session->off = instance->vm.process == VM_PROCESS_NONE;
+    vm_script_begin(&session->script, &(struct vm_plan){.steps = takes ? round : cleaning,
+                                                        .undo = undo,
+                                                        .done = done,
+                                                        .context = context});
+}
+
+void vm_session_stop(struct vm_session *session, const struct ppn_failure *why)
+{
+    if (!session->closing && !session->script.undoing)
+        vm_session_fail(session, why);
+}
+
+void vm_session_close(struct vm_session *session)
+{
+    vm_checksums_cancel(session->checksums);
+    vm_freeze_forget(&session->freeze);
+    vm_script_close(&session->script);
+    vm_qmp_close(session->script.qmp);
+    if (session->qemu) { /* QEMU stores its bitmaps, and then frees the VM's lock */
+        os_child_signal(session->qemu, SIGTERM);
+        os_child_abandon(session->qemu);
+    }
+}

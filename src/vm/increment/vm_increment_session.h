@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Private to src/vm/increment. A session is one round, or one cleanup, in the QEMU of a VM. For a
+ * VM that is off it starts a QEMU without a guest, so that both cases take the same steps. */
+
+#include "vm/disk/vm_layer.h"
+#include "vm/guest/vm_freeze.h"
+#include "vm/increment/vm_increment_bitmaps.h"
+#include "vm/move/vm_script.h"
+
+/* Names of block nodes and bitmaps in QEMU. The backup job has the name of its target node. */
+#define VM_INCREMENT_NODE          "disk"
+#define VM_INCREMENT_TARGET        "increment"
+#define VM_INCREMENT_MARKS         "marks"
+#define VM_INCREMENT_RESYNC_BITMAP "ppn/resync"
+
+/* A file in the VM's folder is named by the prefix, the consumer and one of these suffixes. */
+#define VM_INCREMENT_DISK ".qcow2"
+#define VM_INCREMENT_PACK ".pack"
+#define VM_INCREMENT_LIST ".list"
+
+enum {
+    VM_INCREMENT_FILE = sizeof(VM_INCREMENT_PREFIX VM_INCREMENT_DISK) + VM_INCREMENT_CONSUMER_MAX
+};
+enum { VM_INCREMENT_PACK_MARK = 33 };
+
+struct vm_session {
+    struct vm_script script;
+    char consumer[VM_INCREMENT_CONSUMER_MAX + 1]; /* "": the session only cleans up */
+    enum vm_increment_kind kind;
+    struct ppn_request_id from;
+    uint32_t block_bytes;
+    char checksums_path[VM_PATH_MAX + 1];
+    bool wants_freeze;
+
+    struct vm_increment increment;
+    char pack_mark[VM_INCREMENT_PACK_MARK];
+    char source[VM_BITMAP_NAME]; /* the bitmap that selects what the job copies, or "" */
+    char contents[VM_BITMAP_CONTENTS];
+    uint64_t data_bytes;     /* how much the job is expected to copy */
+    uint64_t promised_bytes; /* disk space reserved for the file; 0: it writes none */
+    uint64_t others_bytes;   /* disk space reserved by other sessions */
+    uint32_t removals;
+    bool off;          /* the VM is off */
+    bool closing;      /* the session must not be interrupted any more */
+    bool keeps_points; /* cleaning leaves the bitmaps of the consumer alone */
+    bool tidy;         /* the session has left nothing behind in QEMU */
+    struct os_child *qemu;
+    struct vm_freeze freeze;
+
+    struct vm_checksums *checksums;
+    uint32_t checksum_bits;
+    uint64_t next_block, marked_bytes;
+};
+
+static inline struct vm_session *vm_session_of(const struct vm_script *script)
+{
+    return script->owner;
+}
+
+/* ---- vm_increment_qemu.c ---- */
+
+/* Returns a block node from the last vm_session_query, or NULL. */
+const json_t *vm_session_node(const struct vm_script *script, const char *name);
+struct vm_bitmap_key vm_session_key(const struct vm_script *script);
+void vm_session_file(const char *consumer, const char *suffix, char name[static VM_INCREMENT_FILE]);
+/* Returns false if the path is too long. */
+bool vm_session_path(const char *directory, const char *consumer, const char *suffix,
+                     char path[static VM_PATH_MAX + 1]);
+
+/* Fails the session. It may also be called from outside a step. */
+void vm_session_fail(struct vm_session *session, const struct ppn_failure *failure);
+
+/* The next four are steps of a script. */
+void vm_session_connect(struct vm_script *script);
+void vm_session_query(struct vm_script *script);
+/* Removes the job, the temporary nodes and stale bitmaps, and ends with a query. */
+void vm_session_clean(struct vm_script *script);
+void vm_session_disconnect(struct vm_script *script);
+
+/* ---- vm_increment_resync.c ---- */
+
+/* A step. It leaves a recording bitmap that marks every block that differs from the table. */
+void vm_session_compare(struct vm_script *script);
+
+/* ---- vm_increment_round.c ---- */
+
+/* Zero the session and set its first group of fields first. Without `take` it only cleans up. */
+void vm_session_begin(struct vm_session *session, struct vm_instance *instance, bool take,
+                      vm_done_fn *done, void *context);
+/* Aborts the session. `done` gets this failure, unless it has failed or nearly finished already. */
+void vm_session_stop(struct vm_session *session, const struct ppn_failure *why);
+/* Stops the session if the disk has become too full. */
+void vm_session_watch(struct vm_session *session);
+/* Call it before the session is freed. `done` is not called afterwards. */
+void vm_session_close(struct vm_session *session);
+/* Computes a fingerprint that changes whenever the VM's pack does. */
+void vm_session_pack_mark(const struct vm_instance *instance,
+                          char mark[static VM_INCREMENT_PACK_MARK]);

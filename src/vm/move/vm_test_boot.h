@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A test boot: boots the disk of an arrival that will never be accepted, to see whether it comes up
+ * (vm/core/vm_boot_verdict.h). QEMU is confined as for a VM, and gets no network card. Discarding the
+ * arrival ends that QEMU, even under a later daemon. */
+
+#include "vm/core/vm_boot_verdict.h"
+#include "vm/move/vm_arrival.h"
+
+struct vm_test_boot;
+
+/* From now on the guest's memory counts as taken. */
+void vm_test_boot_reserve(struct vm_arrival *arrival);
+
+/* Is called once, from the loop: with a verdict, or with a failure that says why this machine could
+ * not reach one. */
+typedef void vm_test_boot_fn(void *context, const struct vm_boot_verdict *verdict,
+                             const struct ppn_failure *failure);
+
+/* Call it after vm_arrival_take. `reports` says that the guest is known to have cloud-init. */
+enum ppn_error vm_test_boot_begin(struct vm_arrival *arrival, bool reports, vm_test_boot_fn *done,
+                                  void *context, struct vm_test_boot **test,
+                                  struct ppn_failure *failure) PPN_CHECK;
+/* Before the arrival is discarded; allowed inside `done`. NULL is allowed. */
+void vm_test_boot_close(struct vm_test_boot *test);

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: ISC
+#include "vm/move/vm_verify.h"
+
+#include <string.h>
+
+#include "base/endpoint.h"
+#include "base/slice.h"
+#include "base/vm_fields.h"
+#include "vm/net/vm_address.h"
+
+/* A guest may lack an address: its home had no IPv4 block when it was made. */
+static bool is_granted(const struct vm_address *address, const struct vm_address *granted)
+{
+    if (vm_address_set(address) && memcmp(address->ipv6, granted->ipv6, sizeof(address->ipv6)) != 0)
+        return false;
+    return ppn_address_is_zero(address->ipv4) ||
+           (memcmp(address->ipv4, granted->ipv4, sizeof(address->ipv4)) == 0 &&
+            address->ipv4_range == granted->ipv4_range);
+}
+
+static bool has_own_card(const struct vm_record *record)
+{
+    uint8_t mac[sizeof(record->status.address.lan_mac)];
+    vm_address_lan_mac(&record->id, mac);
+    return record->config.demand.lan &&
+           memcmp(record->status.address.lan_mac, mac, sizeof(mac)) == 0;
+}
+
+static enum ppn_error check_encryption(const struct vm_granted *grant,
+                                       const struct ppn_vm_config *config,
+                                       struct ppn_failure *failure)
+{
+    if (memcmp(config->lock.key_id, grant->key_id, PPN_KEY_ID_SIZE) != 0)
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "the record of %s is not encrypted as your machines know it; somebody may "
+                        "have changed it",
+                        config->name);
+    for (uint32_t i = 0; grant->from_rented && config->demand.encrypted && i < PPN_CDS; i++)
+        if (!ppn_hash_is_zero(&config->demand.cds[i].hash))
+            return ppn_fail(failure, PPN_ERROR_REFUSED,
+                            "%s is encrypted, so it comes from a rented machine only with empty CD "
+                            "drives; see ppn help change",
+                            config->name);
+    return PPN_OK;
+}
+
+enum ppn_error vm_verify_record(const struct vm_granted *grant, const struct vm_record *record,
+                                struct ppn_failure *failure)
+{
+    const char *name = record->config.name;
+    bool card = vm_address_on_lan(&record->status.address);
+    if (!is_granted(&record->status.address, &grant->address))
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "the record of %s names an address that is not its own; a clone gets new "
+                        "addresses: see ppn help clone",
+                        name);
+    if (grant->from_rented && (card || record->config.demand.lan))
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "the record of %s asks for a card in your LAN, which no VM from a rented "
+                        "machine gets; somebody may have changed it there",
+                        name);
+    if (card && !has_own_card(record))
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "the record of %s names a LAN card that is not its own; somebody may have "
+                        "changed it",
+                        name);
+    return check_encryption(grant, &record->config, failure);
+}
+
+enum vm_replica_verdict vm_verify_replica(const struct vm_replica_claim *claim)
+{
+    bool encrypted = !ppn_all_zero(claim->key_id, PPN_KEY_ID_SIZE);
+    bool was_encrypted = claim->known && !ppn_all_zero(claim->known_key_id, PPN_KEY_ID_SIZE);
+    if (was_encrypted && memcmp(claim->key_id, claim->known_key_id, PPN_KEY_ID_SIZE) == 0)
+        return VM_REPLICA_ACCEPTED;
+    if (was_encrypted && (claim->on_rented || claim->of_rented))
+        return VM_REPLICA_REFUSED;
+    if (was_encrypted && !encrypted)
+        return VM_REPLICA_PLAIN;
+    /* A rented machine could pass off another VM's disk as one whose console it may open. */
+    return encrypted && claim->of_rented ? VM_REPLICA_REFUSED : VM_REPLICA_ACCEPTED;
+}
+
+static bool same_config(const struct ppn_vm_config *first, const struct ppn_vm_config *last)
+{
+    struct ppn_vm_config compared = *last;
+    compared.revision = first->revision;
+    for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++)
+        if (!ppn_field_equal(&ppn_vm_config_fields.rows[i], first, &compared))
+            return false;
+    return true;
+}
+
+bool vm_verify_unchanged(const struct vm_record *first, const struct vm_record *last)
+{
+    struct ppn_vm_sizes room = ppn_vm_sizes_held(&first->config, &first->status),
+                        held = ppn_vm_sizes_held(&last->config, &last->status);
+    return same_config(&first->config, &last->config) && held.memory_bytes <= room.memory_bytes &&
+           held.vcpus <= room.vcpus &&
+           memcmp(&first->status.address, &last->status.address, sizeof(struct vm_address)) == 0;
+}

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: ISC
+#include "vm/qemu/vm_output.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+enum { QUOTE_MAX = 160 };
+
+enum ppn_error vm_output_fail(struct ppn_failure *failure, enum ppn_error code, const char *who,
+                              const char *words)
+{
+    char quote[QUOTE_MAX + 1] = "";
+    bool full = strstr(words, "No space left") || strstr(words, "quota exceeded");
+    for (size_t i = 0; i < QUOTE_MAX && words[i] && words[i] != '\n'; i++) {
+        quote[i] = words[i];
+        if (words[i] < ' ' || words[i] > '~')
+            quote[i] = '?';
+    }
+    return ppn_fail(failure, full ? PPN_ERROR_NO_SPACE : code, "%s: %s", who, quote);
+}

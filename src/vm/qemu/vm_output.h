@@ -1,0 +1,9 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+#include "base/error.h"
+
+/* Fails with "WHO: " and the first line of a program's output, which may hold any byte. The code is
+ * NO_SPACE if the output speaks of a full disk, and `code` otherwise. */
+enum ppn_error vm_output_fail(struct ppn_failure *failure, enum ppn_error code, const char *who,
+                              const char *words);
