@@ -91,9 +91,11 @@ function OpenConsole({ vm, kind }: { vm: Vm; kind: ConsoleKind }) {
   );
 }
 
-export function Console({ vm, first }: { vm: Vm; first: string | undefined }) {
+/** It remembers what was open while the VM's machine is out of reach, as in a restart of its daemon. */
+export function Console({ vm, first, reachable }: { vm: Vm; first: string | undefined; reachable: boolean }) {
   const [kind, setKind] = useState<ConsoleKind | undefined>(first === "console" || first === "screen" ? first : undefined);
   const kinds: ConsoleKind[] = vm.from_iso || vm.windows ? ["screen", "console"] : ["console", "screen"];
+  if (!reachable) return null;
   return (
     <section class="card stack" aria-labelledby="console-title">
       <header class="console-head">

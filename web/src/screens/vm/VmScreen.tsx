@@ -49,7 +49,7 @@ export function VmScreen({ route: [key = "", first] }: { route: string[] }) {
     <Page title={vm.name} back={back} badge={<Badge {...vmState(vm)} />} lead={`On ${vm.node} · ${sizeText(vm)}`} actions={operate && (here ? <Power vm={vm} /> : takeover)}>
       <div class="stack" key={vm.id}>
         <State vm={vm} />
-        {operate && here && <Console vm={vm} first={first} />}
+        {operate && <Console vm={vm} first={first} reachable={here} />}
         <div class="columns even">
           <Address vm={vm} />
           <Safety vm={vm} />
