@@ -14,6 +14,7 @@
 #include "os/os_clock.h"
 #include "os/os_file.h"
 #include "os/os_loop.h"
+#include "os/os_port.h"
 #include "os/os_supervisor.h"
 #include "wg/device_internal.h"
 
@@ -230,6 +231,22 @@ static void start_daemon(void *context)
     os_timer_after(&device->timer, ppn_ms(SOCKET_POLL_MS));
 }
 
+/* wireguard-go may bind its port only when the interface goes up, and then tells nobody that it
+ * failed. So a taken port is found here, and treated as if `wg set` had reported it. */
+static void set_userspace_key(struct wg_device *device)
+{
+    static const struct os_child_result taken = {
+        .exit_code = 1, .err = {(const uint8_t *)WG_PORT_TAKEN, sizeof(WG_PORT_TAKEN) - 1}};
+    const struct wg_device_config *config = &device->config;
+    if (device->ready_said ||
+        os_port_check(true, config->listen_port, config->interface, NULL) != PPN_ERROR_EXISTS) {
+        set_key(device);
+        return;
+    }
+    device->phase = PHASE_KEY;
+    tool_ended(device, &taken);
+}
+
 static void timer_fired(void *context)
 {
     struct wg_device *device = context;
@@ -239,7 +256,7 @@ static void timer_fired(void *context)
     case PHASE_SOCKET:
         wg_socket_path(device->config.interface, path);
         if (os_file_exists(path)) {
-            set_key(device);
+            set_userspace_key(device);
         } else if (late) {
             ppn_log(PPN_LOG_ERROR, "wireguard-go-silent", "interface=%s wait_ms=%d",
                     device->config.interface, SOCKET_WAIT_MS);
