@@ -45,7 +45,7 @@ run_long() { # [NAME...]
     [ ! -s "$progress/passed" ] || echo "$(wc -l <"$progress/passed") tests passed before the interruption."
     selection=(-L "$labels" -R "${pattern:-.}" -E "^($(paste -sd'|' "$progress/passed"))\$")
     [ -z "$(list_tests "${selection[@]}")" ] ||
-        run release "$mode" $((at_once < 2 * jobs ? at_once : 2 * jobs)) "${selection[@]}" | note_passes "$progress/passed"
+        run release "$mode" $((at_once < 3 * jobs ? at_once : 3 * jobs)) "${selection[@]}" | note_passes "$progress/passed"
     [ $# != 0 ] || check lint tools/lint --build build/release
     rm -r "$progress"
     echo "The same faults again: sudo PPN_SEED=$PPN_SEED tools/test --$mode $*"

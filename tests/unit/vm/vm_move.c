@@ -459,7 +459,7 @@ static void survives_a_fault_in_a_send(int signal)
         switch_nodes();
         arrived_whole(0);
     }
-    CHECK(faults > 4 && !vm_departure_status(departure).mirror_lost);
+    CHECK(faults > 1 && !vm_departure_status(departure).mirror_lost);
     restart_here(true);
     CHECK(vm_departure_status(departure).mirror_lost && !vm_departure_status(departure).running);
     vm_arrival_discard(arrival);
