@@ -13,6 +13,7 @@ PATH=/usr/sbin:/usr/bin:$PATH # the programs of tools/packages, before wrappers 
 export ASAN_OPTIONS=abort_on_error=1:log_path=/run/ppn-lab/$LAB/sanitizer UBSAN_OPTIONS=abort_on_error=1:print_stacktrace=1
 # The test fails at its end, even if this runs in a subshell or with its output discarded.
 failures=/run/ppn-test-$LAB.failures
+repeats=/run/ppn-test-$LAB.repeats
 record_failure() { echo "FAILED: $*" >>"$failures"; }
 
 say() { printf -- '-- %s (%ds)\n' "$*" "$SECONDS"; }
@@ -57,6 +58,7 @@ leave() {
     fi
     lab down
     [ -z "${restic_folder-}" ] || rm -r "$restic_folder"
+    [ ! -e "$repeats" ] || { cat "$repeats" && rm "$repeats"; }
     if [ -e "$failures" ]; then cat "$failures"; rm "$failures"; status=1; fi
     if ip netns list 2>/dev/null | grep -q "^ppn-$LAB-"; then echo "FAILED: namespaces left"; status=1; fi
     exit "$status"

@@ -38,11 +38,14 @@ for_at_most() { # SECONDS COMMAND...
 # command as a person would, but only after such a refusal.
 wait_stalled='does not answer|did not answer|is dead|cannot be reached|that can be reached|not reported its resources'
 wait_stalled+='|no other member is alive|has not yet received|may be old'
+# These have such words too, but are faults of something else than a member, or come after the command took effect.
+wait_faults='QEMU|TPM|SSH server|ppn-node does not|VM [^ ]+ does not answer|reached from n[0-9]|committed to'
 patiently() { # COMMAND...
     local wait_end=$((SECONDS + 120)) wait_said wait_status
     while true; do
         { wait_said=$("$@" 2>&1 >&3 3>&-); wait_status=$?; } 3>&1
-        [[ $wait_status != 0 && $wait_said =~ $wait_stalled && $SECONDS -lt $wait_end ]] || break
+        [[ $wait_status != 0 && $wait_said =~ $wait_stalled && ! $wait_said =~ $wait_faults && $SECONDS -lt $wait_end ]] || break
+        echo "repeated: $*: $wait_said" >>"${repeats:-/dev/null}"
         sleep 1
     done
     [ -z "$wait_said" ] || echo "$wait_said" >&2

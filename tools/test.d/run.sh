@@ -19,7 +19,8 @@ run() { # PRESET PART JOBS CTEST-ARGUMENT...
     local files=$PWD/$results/$1-$2
     : >"$files.log"
     timed "$1 $2" ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j"$3" \
-        --test-output-size-failed 100000000 --output-junit "$files.xml" --output-log "$files.log" "${@:4}"
+        --test-output-size-passed 1000000 --test-output-size-failed 100000000 \
+        --output-junit "$files.xml" --output-log "$files.log" "${@:4}"
 }
 
 # A command that counts as one test.

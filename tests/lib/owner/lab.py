@@ -15,8 +15,9 @@ from model import NODES, PLACES, SETTINGS
 PATIENCE_S = 600
 SUSPICION_S = 3
 # As in patience.sh: a daemon that gets no CPU for a second is taken for dead, until it answers again.
-TAKEN_FOR_DEAD = re.compile("cannot be reached|it is dead;|does not answer|it left the pool|has not reported its "
-                            "resources|not heard yet")
+TAKEN_FOR_DEAD = re.compile(r"(?s)\A(?!.*(QEMU|TPM|SSH server|ppn-node does not|reached from n[0-9]|committed to))"
+                            r".*(cannot be reached|it is dead;|does not answer|it left the pool|"
+                            r"has not reported its resources|not heard yet)")
 CRASHES = (-4, -6, -7, -8, -11)
 
 
