@@ -5,5 +5,14 @@
 #define BACKUP_ROUTES(X)                                                                           \
     X(backup)                                                                                      \
     X(backups)                                                                                     \
-    X(increment) X(errand) X(places) X(place_add) X(place_forget) X(page) X(restore) X(proof)      \
-        X(schedule) X(schedule_set) X(schedule_off)
+    X(increment)                                                                                   \
+    X(errand)                                                                                      \
+    X(places)                                                                                      \
+    X(place_add)                                                                                   \
+    X(place_forget)                                                                                \
+    X(page)                                                                                        \
+    X(restore)                                                                                     \
+    X(proof)                                                                                       \
+    X(schedule)                                                                                    \
+    X(schedule_set)                                                                                \
+    X(schedule_off)

@@ -5,5 +5,13 @@
 #define CHANGE_ROUTES(X)                                                                           \
     X(stop)                                                                                        \
     X(kill)                                                                                        \
-    X(start) X(restart) X(change) X(remove) X(snapshots) X(snapshot) X(snapshot_remove)            \
-        X(encrypt_plan) X(encrypt) X(revert)
+    X(start)                                                                                       \
+    X(restart)                                                                                     \
+    X(change)                                                                                      \
+    X(remove)                                                                                      \
+    X(snapshots)                                                                                   \
+    X(snapshot)                                                                                    \
+    X(snapshot_remove)                                                                             \
+    X(encrypt_plan)                                                                                \
+    X(encrypt)                                                                                     \
+    X(revert)

@@ -4,4 +4,10 @@
 /* The routes of this folder. X(NAME) stands for `node_action_NAME` (node/api/action.h). */
 #define MONITOR_ROUTES(X)                                                                          \
     X(figures)                                                                                     \
-    X(node_figures) X(vm_figures) X(metrics) X(alerts) X(alert_add) X(alert_remove) X(alert_test)
+    X(node_figures)                                                                                \
+    X(vm_figures)                                                                                  \
+    X(metrics)                                                                                     \
+    X(alerts)                                                                                      \
+    X(alert_add)                                                                                   \
+    X(alert_remove)                                                                                \
+    X(alert_test)

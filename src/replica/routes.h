@@ -2,4 +2,8 @@
 #pragma once
 
 /* The routes of this folder. X(NAME) stands for `node_action_NAME` (node/api/action.h). */
-#define REPLICA_ROUTES(X) X(protect) X(copy_update) X(copies) X(copy_discard)
+#define REPLICA_ROUTES(X)                                                                          \
+    X(protect)                                                                                     \
+    X(copy_update)                                                                                 \
+    X(copies)                                                                                      \
+    X(copy_discard)

@@ -14,10 +14,26 @@
 #define ACTIONS(X)                                                                                 \
     REPLICA_ROUTES(X)                                                                              \
     MOVE_ROUTES(X)                                                                                 \
-    CLONE_ROUTES(X) BACKUP_ROUTES(X) FAILOVER_ROUTES(X) CHANGE_ROUTES(X) MONITOR_ROUTES(X)         \
-        X(screen) X(history) X(encryption) X(encryption_terms) X(encryption_key)                   \
-            X(encryption_paper) X(unlock) X(device_unlock) X(devices) X(paths) X(own_events)       \
-                X(task_asker) X(tasks) X(task) X(task_cancel)
+    CLONE_ROUTES(X)                                                                                \
+    BACKUP_ROUTES(X)                                                                               \
+    FAILOVER_ROUTES(X)                                                                             \
+    CHANGE_ROUTES(X)                                                                               \
+    MONITOR_ROUTES(X)                                                                              \
+    X(screen)                                                                                      \
+    X(history)                                                                                     \
+    X(encryption)                                                                                  \
+    X(encryption_terms)                                                                            \
+    X(encryption_key)                                                                              \
+    X(encryption_paper)                                                                            \
+    X(unlock)                                                                                      \
+    X(device_unlock)                                                                               \
+    X(devices)                                                                                     \
+    X(paths)                                                                                       \
+    X(own_events)                                                                                  \
+    X(task_asker)                                                                                  \
+    X(tasks)                                                                                       \
+    X(task)                                                                                        \
+    X(task_cancel)
 
 #define DECLARE(name) extern const struct node_action node_action_##name;
 #define LIST(name)    &node_action_##name,
