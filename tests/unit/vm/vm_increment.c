@@ -49,6 +49,10 @@ static void stop_guest(int signal)
 {
     CHECK(!vm_host_stop(here->host, &rig.spec.id, ppn_seconds(200)));
     CHECK(node_signal(here, "vms", signal)); /* a boot sector has no power button */
+    /* The loop does not turn meanwhile. The daemon would kill a stopping guest that seems to be in
+     * its firmware, and QEMU would not store the bitmaps. */
+    while (vm_process_alive(instance()->directory))
+        usleep(10000);
     UNTIL(node_state(here) == PPN_VM_STOPPED);
 }
 
@@ -355,6 +359,8 @@ static void merges_overlays(void)
     ask_and_return();
     struct vm_departure *departure = node_depart(here);
     MUST(vm_departure_freeze, departure, 0);
+    if (!copy.round) /* it was quicker than the freeze */
+        sink_ask(&copy, VM_INCREMENT_CHANGES);
     guest_writes(20);
     stop_guest(SIGTERM);
     start_guest();
