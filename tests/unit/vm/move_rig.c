@@ -222,7 +222,10 @@ bool node_signal(const struct node *node, const char *place, int signal)
         return false;
     CHECK(kill(pid, signal) == 0);
     close(pidfd);
-    for (uint32_t i = 0; signal == SIGKILL && vm_process_alive(node_file(node, place, "")); i++)
+    /* The loop does not turn until QEMU has ended. The daemon would kill a stopping guest that
+     * seems to be in its firmware, and QEMU would not store its bitmaps. */
+    bool ends = signal == SIGKILL || signal == SIGTERM;
+    for (uint32_t i = 0; ends && vm_process_alive(node_file(node, place, "")); i++)
         CHECK(i < RIG_NAPS_MAX && usleep(RIG_NAP_MS * 1000) == 0);
     return true;
 }

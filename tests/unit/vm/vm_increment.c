@@ -49,10 +49,6 @@ static void stop_guest(int signal)
 {
     CHECK(!vm_host_stop(here->host, &rig.spec.id, ppn_seconds(200)));
     CHECK(node_signal(here, "vms", signal)); /* a boot sector has no power button */
-    /* The loop does not turn meanwhile. The daemon would kill a stopping guest that seems to be in
-     * its firmware, and QEMU would not store the bitmaps. */
-    while (vm_process_alive(instance()->directory))
-        usleep(10000);
     UNTIL(node_state(here) == PPN_VM_STOPPED);
 }
 
