@@ -214,9 +214,16 @@ static char *expand(const struct vm_img_config *config, const char *argument)
     return strdup(strcmp(argument, VM_IMG_OUTPUT) == 0 ? output_name : argument);
 }
 
-/* Skips the long "json:" file name that qemu-img prints before the cause of an error. */
+/* Skips what qemu-img prints before the cause of an error: its name, the long "json:" file name, and
+ * a line about the half-made output, which it tries to delete and cannot while it is confined. */
 static const char *cause_in(const char *words)
 {
+    const char *deletion = strstr(words, UNPACK_FD_PREFIX "5 is not a regular file");
+    const char *next = deletion ? strchr(deletion, '\n') : NULL;
+    if (next && next[1])
+        words = next + 1;
+    if (strncmp(words, "qemu-img: ", strlen("qemu-img: ")) == 0)
+        words += strlen("qemu-img: ");
     const char *after_name = strstr(words, "}': ");
     return after_name ? after_name + strlen("}': ") : words;
 }
@@ -229,8 +236,6 @@ static void on_end(void *context, const struct os_child_result *result)
     /* qemu-img exits with 0 even if it could not write its last tables. */
     bool unflushed = strstr(words, "Failed to flush") != NULL;
     free(context);
-    if (strncmp(words, "qemu-img: ", strlen("qemu-img: ")) == 0)
-        words += strlen("qemu-img: ");
     if (!os_child_ok(result) || unflushed)
         (void)vm_output_fail(&failure,
                              result->error == PPN_ERROR_TIMEOUT ? result->error : PPN_ERROR_IO,

@@ -119,6 +119,22 @@ Test(luks, a_container_hides_its_image_opens_with_its_key_only_and_grows)
     shell("truncate -s 16M image; cmp image out");
 }
 
+/* vm_luks_make tries again after one cause, so that must not be hidden by what qemu-img says next to it. */
+Test(luks, a_failure_to_make_a_header_names_its_cause)
+{
+    struct vm_img *img = NULL;
+    struct vm_img_config config = {
+        .loop = loop,
+        .arguments = (const char *const[]){"create", "-qfluks", "-okey-secret=missing",
+                                           VM_IMG_OUTPUT, "0", NULL},
+        .output_fd = open("out", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600),
+        .done = on_img};
+    cr_assert_eq(vm_img_run(&config, &img, NULL), PPN_OK);
+    close(config.output_fd);
+    cr_expect_eq(await(), PPN_ERROR_IO);
+    cr_expect_not_null(strstr(outcome.text, "No secret with id 'missing'"), "%s", outcome.text);
+}
+
 /* The third state comes from the first, and so shows the base image again where the second hid it. */
 Test(luks, a_copy_has_each_snapshot_and_they_share_their_data)
 {
