@@ -169,11 +169,17 @@ machine() { # NAME LAST
     power "$1"
 }
 power() { # NAME: switches it on and waits until it has booted
-    local dir=$work/$1 group=$cgroups/$lab-$1
+    local dir=$work/$1 group=$cgroups/$lab-$1 with_id=()
     mkdir -p "$group"
+    # systemd-nspawn needs the ID of this machine. One that never booted, such as a container, has none.
+    if ! grep -qsE '^[0-9a-f]{32}$' /etc/machine-id; then
+        systemd-id128 new >"$dir/host-id"
+        # shellcheck disable=SC2016 # for the inner shell
+        with_id=(unshare --mount sh -c 'mount --bind "$0" /etc/machine-id && exec "$@"' "$dir/host-id")
+    fi
     # shellcheck disable=SC2016 # for the inner shell
     SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 nsenter --net="/run/netns/$lab" bash -c '
-        echo $$ >"$0/cgroup.procs" && exec "$@"' "$group" \
+        echo $$ >"$0/cgroup.procs" && exec "$@"' "$group" "${with_id[@]}" \
         systemd-nspawn --quiet --register=no --keep-unit --boot --directory="$dir/root" --machine="$1-$$" --hostname="$1" \
         --network-bridge=br0 --capability=all --system-call-filter="bpf @keyring" --bind="$dir/tun:/dev/net/tun" \
         --resolv-conf=off --console=pipe </dev/null >>"$dir/console" 2>&1 &
