@@ -119,10 +119,13 @@ def qemu_of(vm: str) -> int:
 def make_bare(work: str, image: str) -> None:
     """The usual way to encrypt a disk: qcow2 with its own LUKS, here with the clusters of PPN's plain disks."""
     pathlib.Path(work, "key").write_text(secrets.token_hex(32))
-    run("qemu-img", "create", "-q", "--object", f"secret,id=key,file={work}/key", "-f", "qcow2", "-F", "qcow2",
-        "-b", image, "-o",
-        "encrypt.format=luks,encrypt.key-secret=key,encrypt.iter-time=10,cluster_size=128k,extended_l2=on",
-        f"{work}/bare.qcow2", "2G")
+    create = ["qemu-img", "create", "-q", "--object", f"secret,id=key,file={work}/key", "-f", "qcow2", "-F", "qcow2",
+              "-b", image, "-o",
+              "encrypt.format=luks,encrypt.key-secret=key,encrypt.iter-time=10,cluster_size=128k,extended_l2=on",
+              f"{work}/bare.qcow2", "2G"]
+    # qemu-img fails now and then when it times PBKDF2 by a coarse clock. The last try reports its error.
+    if all(subprocess.run(create, capture_output=True).returncode != 0 for _ in range(16)):
+        run(*create)
 
 
 def start_bare(work: str, like_pid: int) -> "subprocess.Popen[bytes]":
