@@ -260,13 +260,16 @@ static enum ppn_error read_text(struct ppn_slice file, struct ppn_slice text,
     /* What the YAML check finds matters more than the added line. */
     struct ppn_failure added = data->note;
     data->note.text[0] = '\0';
-    error = check_yaml(text, form, data, failure);
+    struct ppn_failure why = {0};
+    error = check_yaml(text, form, data, &why);
     if (error == PPN_ERROR_INVALID && form == FORM_BARE_CONFIG) { /* it may be for another reader */
         (void)ppn_fail(&data->note, PPN_ERROR_INVALID,
                        "cloud-init will ignore this file: it lacks #cloud-config, and %s",
-                       failure->text);
+                       why.text);
         return keep("", file, data, failure);
     }
+    if (error != PPN_OK && failure != NULL)
+        *failure = why;
     if (data->note.text[0] == '\0')
         data->note = added;
     return error;
