@@ -3,7 +3,7 @@
 # The test then removes its lab. CTest's own limit sends SIGKILL, and the lab would stay.
 [ -z "${PPN_EXHAUSTIVE-}" ] || set -- $(($1 * 5)) "${@:2}"
 set -m # else the test ignores SIGINT, and so does every program that it starts
-timeout --verbose "$@" </dev/null &
+timeout "$@" </dev/null &
 set +m
 trap 'kill $!; wait $!; exit 1' INT TERM
 wait $!
