@@ -12,6 +12,7 @@
 #include "clone/clone_files.h"
 #include "os/os_delete.h"
 #include "vm/disk/vm_img.h"
+#include "vm/disk/vm_layer.h"
 #include "vm/host/vm_snapshot.h"
 
 enum { WATCH_MS = 200, TIDY_AGAIN_S = 2, TIDY_TRIES = 30 };
@@ -172,7 +173,7 @@ static uint64_t expected_bytes(const struct node_clone_source *source,
                                const struct vm_record *record)
 {
     const struct ppn_demand *demand = &record->config.demand;
-    uint64_t all = vm_snapshots_disk_used(vm_hold_directory(source->hold)) + demand->image_bytes;
+    uint64_t all = vm_layer_used_bytes(vm_hold_directory(source->hold), 0) + demand->image_bytes;
     uint64_t most = ppn_vm_file_bytes(&record->config, demand->disk_bytes);
     return all < most ? all : most;
 }

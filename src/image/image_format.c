@@ -5,24 +5,9 @@
 
 #include "base/assert.h"
 #include "image/image_iso.h"
+#include "image/image_qcow2_layout.h"
 
-enum {
-    QCOW2_V2_HEADER = 72,
-    QCOW2_V3_HEADER = 104,
-    CLUSTER_BITS_MIN = 9,
-    CLUSTER_BITS_MAX = 21,
-    EXTENSION_DATA_FILE = 0x44415441,
-    EXTENSIONS_MAX = 64
-};
-
-/* Incompatible features, qcow2 version 3. */
-enum {
-    FEATURE_DIRTY = 1 << 0,
-    FEATURE_CORRUPT = 1 << 1,
-    FEATURE_DATA_FILE = 1 << 2,
-    FEATURE_COMPRESSION = 1 << 3,
-    FEATURE_EXTENDED_L2 = 1 << 4
-};
+enum { EXTENSION_DATA_FILE = 0x44415441, EXTENSIONS_MAX = 64 };
 
 const char *image_format_name(enum image_format format)
 {
@@ -48,7 +33,7 @@ static bool has_at(struct ppn_slice header, size_t at, const char *magic, size_t
 
 static bool is_qcow2(struct ppn_slice header)
 {
-    return has_at(header, 0, "QFI\xfb", 4);
+    return has_at(header, 0, QCOW2_MAGIC, 4);
 }
 
 static bool has_boot_signature(struct ppn_slice header)
@@ -150,15 +135,15 @@ static bool names_data_file(struct ppn_slice header, size_t at, size_t end)
 static enum ppn_error inspect_v3(struct ppn_slice header, uint32_t cluster_bits,
                                  struct ppn_failure *failure)
 {
-    uint64_t features = u64_at(header, 72);
-    uint32_t length = u32_at(header, 100);
-    uint64_t known = FEATURE_COMPRESSION | FEATURE_EXTENDED_L2;
-    if ((features & FEATURE_DATA_FILE) != 0 ||
+    uint64_t features = u64_at(header, QCOW2_FEATURES_AT);
+    uint32_t length = u32_at(header, QCOW2_HEADER_SIZE_AT);
+    uint64_t known = QCOW2_COMPRESSION | QCOW2_EXTENDED_L2;
+    if ((features & QCOW2_DATA_FILE) != 0 ||
         (length <= header.size && names_data_file(header, length, (size_t)1 << cluster_bits)))
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the image keeps its data in another file, which is refused; convert it: "
                         "qemu-img convert -O qcow2");
-    if ((features & (FEATURE_DIRTY | FEATURE_CORRUPT)) != 0)
+    if ((features & (QCOW2_DIRTY | QCOW2_CORRUPT)) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the image is marked dirty or corrupt; repair it: qemu-img check -r all");
     if ((features & ~known) != 0)
@@ -175,28 +160,30 @@ static enum ppn_error inspect_qcow2(struct ppn_slice header, struct image_facts 
 {
     if (header.size < QCOW2_V3_HEADER)
         return image_cut_off(facts->file_bytes, failure);
-    uint32_t version = u32_at(header, 4), cluster_bits = u32_at(header, 20);
-    uint64_t size = u64_at(header, 24);
+    uint32_t version = u32_at(header, QCOW2_VERSION_AT);
+    uint32_t cluster_bits = u32_at(header, QCOW2_CLUSTER_BITS_AT);
+    uint64_t size = u64_at(header, QCOW2_SIZE_AT);
     if (version != 2 && version != 3)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "qcow2 version %u is not known here; versions 2 and 3 are", version);
-    if (u64_at(header, 8) != 0 || u32_at(header, 16) != 0)
+    if (u64_at(header, QCOW2_BACKING_AT) != 0 || u32_at(header, QCOW2_BACKING_SIZE_AT) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the image depends on a backing file, which is refused; convert it: "
                         "qemu-img convert -O qcow2");
-    if (u32_at(header, 32) != 0)
+    if (u32_at(header, QCOW2_ENCRYPTION_AT) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID, "the image is encrypted, which is refused");
-    if (u32_at(header, 60) != 0)
+    if (u32_at(header, QCOW2_SNAPSHOT_COUNT_AT) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the image holds snapshots, which is refused; convert it: qemu-img convert "
                         "-O qcow2");
-    if (cluster_bits < CLUSTER_BITS_MIN || cluster_bits > CLUSTER_BITS_MAX)
+    if (cluster_bits < QCOW2_CLUSTER_BITS_MIN || cluster_bits > QCOW2_CLUSTER_BITS_MAX)
         return ppn_fail(failure, PPN_ERROR_INVALID, "the qcow2 header is damaged");
-    uint64_t l1_offset = u64_at(header, 40), refcount_offset = u64_at(header, 48);
+    uint64_t l1_offset = u64_at(header, QCOW2_L1_AT);
+    uint64_t refcount_offset = u64_at(header, QCOW2_REFCOUNTS_AT);
     uint64_t mask = (UINT64_C(1) << cluster_bits) - 1;
     uint64_t l1_needed = (size >> (2 * cluster_bits - 3)) + 1;
     if ((l1_offset & mask) != 0 || (refcount_offset & mask) != 0 ||
-        (size > 0 && u32_at(header, 36) + UINT64_C(1) < l1_needed))
+        (size > 0 && u32_at(header, QCOW2_L1_COUNT_AT) + UINT64_C(1) < l1_needed))
         return ppn_fail(failure, PPN_ERROR_INVALID, "the qcow2 header contradicts itself");
     if (l1_offset > facts->file_bytes || refcount_offset >= facts->file_bytes)
         return image_cut_off(facts->file_bytes, failure);

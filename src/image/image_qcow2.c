@@ -3,13 +3,9 @@
 
 #include "base/slice.h"
 #include "image/image_format.h"
+#include "image/image_qcow2_layout.h"
 
-/* The layout is in QEMU's docs/interop/qcow2.txt. */
-enum { HEADER_BYTES = 80, PIECE_BYTES = 16 * 1024, SUBCLUSTERS = 32, FEATURE_EXTENDED_L2 = 1 << 4 };
-
-#define OFFSET_MASK     UINT64_C(0x00fffffffffffe00)
-#define FLAG_COMPRESSED (UINT64_C(1) << 62)
-#define FLAG_ZERO       UINT64_C(1)
+enum { HEADER_BYTES = 80, PIECE_BYTES = 16 * 1024, SUBCLUSTERS = 32 };
 
 struct walk {
     const struct image_reader *file;
@@ -91,24 +87,26 @@ static enum ppn_error l2_entry(struct walk *walk, const uint8_t *bytes, uint64_t
     if (start >= walk->disk_bytes)
         return PPN_OK;
     uint64_t size = least(walk->cluster_bytes, walk->disk_bytes - start);
-    if ((entry & FLAG_COMPRESSED) != 0)
+    if ((entry & QCOW2_ENTRY_COMPRESSED) != 0)
         return compressed_cluster(walk, entry, (struct image_qcow2_cluster){start, size});
     if (walk->l2_entry_bytes > sizeof(entry)) {
         uint64_t used = 0;
         for (uint32_t present = ppn_read_u32(bytes + 12); present != 0; present >>= 1)
             used += walk->cluster_bytes / SUBCLUSTERS;
         size = least(size, used);
-    } else if ((entry & FLAG_ZERO) != 0) {
+    } else if ((entry & QCOW2_ENTRY_ZERO) != 0) {
         size = 0;
     }
-    return (entry & OFFSET_MASK) == 0 || size == 0 ? PPN_OK : need(walk, entry & OFFSET_MASK, size);
+    return (entry & QCOW2_ENTRY_OFFSET) == 0 || size == 0
+               ? PPN_OK
+               : need(walk, entry & QCOW2_ENTRY_OFFSET, size);
 }
 
 static enum ppn_error l1_entry(struct walk *walk, const uint8_t *bytes, uint64_t index)
 {
     uint64_t entries = walk->cluster_bytes / walk->l2_entry_bytes;
-    struct table l2 = {ppn_read_u64(bytes) & OFFSET_MASK, walk->cluster_bytes, walk->l2_entry_bytes,
-                       index * entries, l2_entry};
+    struct table l2 = {ppn_read_u64(bytes) & QCOW2_ENTRY_OFFSET, walk->cluster_bytes,
+                       walk->l2_entry_bytes, index * entries, l2_entry};
     bool inside_disk = l2.first_index <= walk->disk_bytes >> walk->cluster_bits;
     return l2.offset != 0 && inside_disk ? walk_table(walk, &l2) : PPN_OK;
 }
@@ -116,7 +114,7 @@ static enum ppn_error l1_entry(struct walk *walk, const uint8_t *bytes, uint64_t
 static enum ppn_error refcount_entry(struct walk *walk, const uint8_t *bytes, uint64_t index)
 {
     (void)index;
-    uint64_t block = ppn_read_u64(bytes) & OFFSET_MASK;
+    uint64_t block = ppn_read_u64(bytes) & QCOW2_ENTRY_OFFSET;
     return block == 0 ? PPN_OK : need(walk, block, walk->cluster_bytes);
 }
 
@@ -133,16 +131,18 @@ enum ppn_error image_qcow2_check(const struct image_reader *file,
     enum ppn_error error = read_piece(&walk, 0, header, sizeof(header));
     if (error)
         return error;
-    bool extended =
-        ppn_read_u32(header + 4) >= 3 && (ppn_read_u64(header + 72) & FEATURE_EXTENDED_L2) != 0;
-    walk.cluster_bits = ppn_read_u32(header + 20);
+    bool extended = ppn_read_u32(header + QCOW2_VERSION_AT) >= 3 &&
+                    (ppn_read_u64(header + QCOW2_FEATURES_AT) & QCOW2_EXTENDED_L2) != 0;
+    walk.cluster_bits = ppn_read_u32(header + QCOW2_CLUSTER_BITS_AT);
     walk.cluster_bytes = UINT64_C(1) << walk.cluster_bits;
-    walk.disk_bytes = ppn_read_u64(header + 24);
+    walk.disk_bytes = ppn_read_u64(header + QCOW2_SIZE_AT);
     walk.l2_entry_bytes = extended ? 16 : 8;
-    struct table l1 = {ppn_read_u64(header + 40), ppn_read_u32(header + 36) * UINT64_C(8), 8, 0,
-                       l1_entry};
-    struct table refcounts = {ppn_read_u64(header + 48),
-                              ppn_read_u32(header + 56) * walk.cluster_bytes, 8, 0, refcount_entry};
+    struct table l1 = {ppn_read_u64(header + QCOW2_L1_AT),
+                       ppn_read_u32(header + QCOW2_L1_COUNT_AT) * UINT64_C(8), 8, 0, l1_entry};
+    struct table refcounts = {ppn_read_u64(header + QCOW2_REFCOUNTS_AT),
+                              ppn_read_u32(header + QCOW2_REFCOUNT_CLUSTERS_AT) *
+                                  walk.cluster_bytes,
+                              8, 0, refcount_entry};
     error = walk_table(&walk, &refcounts);
     return error ? error : walk_table(&walk, &l1);
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "image/image_qcow2_layout.h"
 #include "keys/vm_key.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
@@ -104,13 +105,13 @@ static enum ppn_error add_lock(struct os_child_config *child, const char *direct
  * and the name could be that of one of the other descriptors. */
 static enum ppn_error check_header(int fd, const char *path, struct ppn_failure *failure)
 {
-    enum { VERSION_AT = 7, INCOMPATIBLE_AT = 79, DATA_FILE = 1 << 2 }; /* low byte of each field */
-    uint8_t header[INCOMPATIBLE_AT + 1];
+    uint8_t header[QCOW2_FEATURES_AT + sizeof(uint64_t)];
     ssize_t size = pread(fd, header, sizeof(header), 0);
     if (size < 0)
         return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
     if (size < (ssize_t)sizeof(header) ||
-        (header[VERSION_AT] != 2 && (header[INCOMPATIBLE_AT] & DATA_FILE) != 0))
+        (ppn_read_u32(header + QCOW2_VERSION_AT) != 2 &&
+         (ppn_read_u64(header + QCOW2_FEATURES_AT) & QCOW2_DATA_FILE) != 0))
         return ppn_fail(failure, PPN_ERROR_CORRUPT,
                         "%s is cut off, or names an external data file, which PPN never writes",
                         path);
@@ -322,12 +323,12 @@ void vm_img_cancel(struct vm_img *img)
 
 bool vm_img_has_bitmaps(const char *path)
 {
-    enum { AUTOCLEAR_AT = 95, BITMAPS = 1 << 0 }; /* the lowest byte */
+    enum { LOWEST_BYTE_AT = QCOW2_AUTOCLEAR_AT + 7, BITMAPS = 1 << 0 };
     uint8_t features = 0;
     int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return false;
-    bool whole = pread(fd, &features, 1, AUTOCLEAR_AT) == 1;
+    bool whole = pread(fd, &features, 1, LOWEST_BYTE_AT) == 1;
     close(fd);
     return whole && (features & BITMAPS) != 0;
 }

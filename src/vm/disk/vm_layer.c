@@ -10,30 +10,27 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "image/image_qcow2_layout.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "vm/qemu/vm_output.h"
 
-/* Offsets in the qcow2 header (docs/interop/qcow2.txt of QEMU). */
-enum { VERSION_AT = 4, SIZE_AT = 24, ENCRYPTION_AT = 32, INCOMPATIBLE_AT = 72 };
-enum { FEATURE_CORRUPT = 1 << 1, FEATURE_DATA_FILE = 1 << 2 };
-
 enum ppn_error vm_layer_check(struct ppn_slice header, uint64_t *disk_bytes,
                               struct ppn_failure *failure)
 {
-    if (header.size < VM_LAYER_HEADER || memcmp(header.data, "QFI\xfb", 4) != 0 ||
-        ppn_read_u32(header.data + VERSION_AT) != 3)
+    if (header.size < VM_LAYER_HEADER || memcmp(header.data, QCOW2_MAGIC, 4) != 0 ||
+        ppn_read_u32(header.data + QCOW2_VERSION_AT) != 3)
         return ppn_fail(failure, PPN_ERROR_INVALID, "the disk is no qcow2 file of version 3");
-    uint64_t features = ppn_read_u64(header.data + INCOMPATIBLE_AT);
-    if ((features & FEATURE_DATA_FILE) != 0)
+    uint64_t features = ppn_read_u64(header.data + QCOW2_FEATURES_AT);
+    if ((features & QCOW2_DATA_FILE) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the disk keeps its data in another file, which is refused");
-    if (ppn_read_u32(header.data + ENCRYPTION_AT) != 0)
+    if (ppn_read_u32(header.data + QCOW2_ENCRYPTION_AT) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID, "the disk is encrypted, which is refused");
-    if ((features & FEATURE_CORRUPT) != 0)
+    if ((features & QCOW2_CORRUPT) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "QEMU has marked the disk as corrupt; see qemu-img check");
-    *disk_bytes = ppn_read_u64(header.data + SIZE_AT);
+    *disk_bytes = ppn_read_u64(header.data + QCOW2_SIZE_AT);
     return PPN_OK;
 }
 
@@ -71,20 +68,12 @@ static enum ppn_error run_create(const char *directory, uint32_t number, uint64_
                                  struct ppn_failure *failure)
 {
     struct vm_layer layer = vm_layer(number), below = vm_layer(number - 1);
-    struct os_child_result result;
     char size[24];
     (void)snprintf(size, sizeof(size), "%" PRIu64, disk_bytes);
     const char *const argv[] = {"qemu-img", "create", "-q",       "-u",       "-f", "qcow2", "-F",
                                 "qcow2",    "-b",     below.file, layer.file, size, NULL};
     struct os_child_config config = {.argv = argv, .directory = directory, .ends_with_us = true};
-    enum ppn_error error = os_child_run_sync(&config, &result, failure);
-    if (error)
-        return error;
-    if (!os_child_ok(&result))
-        error = vm_output_fail(failure, PPN_ERROR_IO, "qemu-img",
-                               result.err.size > 0 ? (const char *)result.err.data : result.text);
-    os_child_result_free(&result);
-    return error;
+    return vm_output_run(&config, "qemu-img", failure);
 }
 
 enum ppn_error vm_layer_create(const char *directory, uint32_t number, uid_t user,

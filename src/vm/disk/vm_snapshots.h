@@ -104,5 +104,3 @@ enum ppn_error vm_snapshots_write(const char *directory, const struct vm_snapsho
  * file is skipped, so a revert can mend it. Durable with the next vm_snapshots_write. It blocks. */
 enum ppn_error vm_snapshot_copy_firmware(const char *directory, const struct vm_snapshot *snapshot,
                                          bool back, struct ppn_failure *failure) PPN_CHECK;
-/* What disk.qcow2 takes of the node's disk; 0 if it is missing. */
-uint64_t vm_snapshots_disk_used(const char *directory);

@@ -6,11 +6,11 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/log.h"
 #include "os/os_file.h"
+#include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/qemu/vm_firmware_file.h"
 
@@ -164,7 +164,7 @@ enum ppn_error vm_snapshots_read(const char *directory, struct vm_snapshots *lis
 uint64_t vm_snapshots_held_bytes(const char *directory)
 {
     struct vm_snapshots list;
-    return vm_snapshots_read(directory, &list, NULL) ? vm_snapshots_disk_used(directory)
+    return vm_snapshots_read(directory, &list, NULL) ? vm_layer_used_bytes(directory, 0)
                                                      : list.held_bytes;
 }
 
@@ -204,15 +204,6 @@ enum ppn_error vm_snapshots_write(const char *directory, const struct vm_snapsho
     if (!error)
         (void)!os_directory_each(directory, sweep_one, &(struct sweep){directory, list}, NULL);
     return error;
-}
-
-uint64_t vm_snapshots_disk_used(const char *directory)
-{
-    char path[OS_PATH_MAX];
-    struct stat about;
-    if (os_path_join(path, sizeof(path), directory, "disk.qcow2") || stat(path, &about) != 0)
-        return 0;
-    return (uint64_t)about.st_blocks * 512;
 }
 
 /* Overwrites in place, which works on a full disk. An interrupted copy is made again. */

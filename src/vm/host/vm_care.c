@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: ISC
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "os/os_file.h"
 #include "vm/core/vm_start.h"
+#include "vm/disk/vm_layer.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_log_jobs.h"
-#include "vm/host/vm_tpm_reconcile.h"
 #include "vm/host/vm_keys.h"
+#include "vm/qemu/vm_firmware_file.h"
+#include "vm/qemu/vm_tpm.h"
 
 /* Periodic work of vm_host. Every few seconds it checks logs and disks. Every hour it ages the
  * trash. While a VM waits to start, it checks for room. */
@@ -177,17 +180,57 @@ void vm_care_keys(void *context)
         look_at_key(host->instances[i]);
 }
 
-/* ---- disks ---- */
+/* ---- TPMs ---- */
 
-static uint64_t used_bytes(const struct vm_instance *instance)
+/* Work for the writer thread. It has its own copies, since the VM may be removed meanwhile. */
+struct saving {
+    char directory[VM_PATH_MAX + 1];
+    struct ppn_failure failure;
+};
+
+static void save(void *context)
 {
-    char path[OS_PATH_MAX];
-    struct stat about;
-    if (os_path_join(path, sizeof(path), instance->directory, "disk.qcow2") ||
-        stat(path, &about) != 0)
-        return 0;
-    return (uint64_t)about.st_blocks * 512;
+    struct saving *saving = context;
+    (void)!vm_tpm_save(saving->directory, &saving->failure);
 }
+
+static void on_saved(void *context, bool cancelled)
+{
+    struct saving *saving = context;
+    if (!cancelled && saving->failure.code)
+        ppn_log(PPN_LOG_WARN, "vm-tpm", "directory=%s cause=\"%s\"", saving->directory,
+                saving->failure.text);
+    free(saving);
+}
+
+static void save_if_changed(struct vm_instance *instance)
+{
+    uint64_t stamp = vm_firmware_state_stamp(instance->directory, VM_FIRMWARE_STATE_TPM);
+    struct saving *saving = stamp != instance->tpm_stamp ? calloc(1, sizeof(*saving)) : NULL;
+    if (!saving)
+        return;
+    memcpy(saving->directory, instance->directory, sizeof(saving->directory));
+    if (os_worker_submit(instance->host->writer, save, on_saved, saving))
+        free(saving);
+    else
+        instance->tpm_stamp = stamp;
+}
+
+static void look_at_tpm(struct vm_instance *instance)
+{
+    const struct vm *vm = &instance->vm;
+    if (!vm->record.config.demand.tpm || vm->record.removing)
+        return;
+    save_if_changed(instance);
+    /* A QEMU that shuts down ends its swtpm first. */
+    if (vm->record.status.state != PPN_VM_RUNNING || vm->tpm_lost || vm->guest_off ||
+        !instance->process || vm_tpm_alive(instance->directory))
+        return;
+    ppn_log(PPN_LOG_WARN, "vm-tpm", "vm=%s cause=\"its swtpm has ended\"", vm->record.config.name);
+    vm_instance_event(instance, VM_EVENT_TPM_LOST, NULL);
+}
+
+/* ---- disks ---- */
 
 uint64_t vm_host_disk_free(const struct vm_host *host)
 {
@@ -243,7 +286,7 @@ static void look_at_disk(struct vm_host *host)
     struct os_space space;
     bool paused = false;
     for (uint32_t i = 0; i < host->instance_count; i++) {
-        host->instances[i]->disk_used_bytes = used_bytes(host->instances[i]);
+        host->instances[i]->disk_used_bytes = vm_layer_used_bytes(host->instances[i]->directory, 0);
         paused |= host->instances[i]->vm.pause == VM_PAUSE_FULL;
     }
     if (os_file_space(host->root, &space, NULL))
@@ -263,8 +306,7 @@ static void on_care(void *context)
     for (uint32_t i = 0; i < host->instance_count; i++)
         look_at_guest(host->instances[i]);
     for (uint32_t i = 0; i < host->instance_count; i++)
-        if (vm_tpm_reconcile(host->instances[i]))
-            vm_instance_event(host->instances[i], VM_EVENT_TPM_LOST, NULL);
+        look_at_tpm(host->instances[i]);
     for (uint32_t i = 0; host->reconcile_encryption && i < host->instance_count; i++)
         host->reconcile_encryption(host->instances[i]);
     look_at_disk(host);

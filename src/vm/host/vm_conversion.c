@@ -12,6 +12,7 @@
 #include "base/disk.h"
 #include "base/log.h"
 #include "os/os_delete.h"
+#include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_luks_copy.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_legacy.h"
@@ -84,7 +85,7 @@ static uint64_t needed_bytes(const char *directory, const struct vm_image *image
     (void)stat(image->path, &about);
     uint64_t base = (uint64_t)about.st_blocks * BLOCK;
     base *= image->format == IMAGE_QCOW2 ? UNPACKED_TIMES : 1;
-    uint64_t used = vm_snapshots_disk_used(directory);
+    uint64_t used = vm_layer_used_bytes(directory, 0);
     return (base < image->virtual_bytes ? base : image->virtual_bytes) + used +
            (used / SLACK_SHARE) + TABLES_BYTES;
 }
@@ -351,7 +352,7 @@ static void watch_copy(struct vm_conversion *conversion)
 {
     char folder[OS_PATH_MAX];
     (void)snprintf(folder, sizeof(folder), "%s/" VM_CONVERSION_NEW, directory_of(conversion));
-    uint64_t used = vm_snapshots_disk_used(folder), total = conversion->total_bytes;
+    uint64_t used = vm_layer_used_bytes(folder, 0), total = conversion->total_bytes;
     conversion->still_looks = used == conversion->used_bytes ? conversion->still_looks + 1 : 0;
     conversion->used_bytes = used;
     if (conversion->still_looks > STILL_LOOKS) /* comparing writes nothing, and is no stall */
@@ -414,7 +415,7 @@ static void look_after(struct vm_conversion *conversion)
         reconcile(instance);
     } else if (conversion->phase != WIPING) {
         (void)snprintf(old, sizeof(old), "%s/" VM_CONVERSION_OLD, directory_of(conversion));
-        conversion->total_bytes = vm_snapshots_disk_used(old);
+        conversion->total_bytes = vm_layer_used_bytes(old, 0);
         enter(conversion, WIPING, "wiping");
     } else {
         uint64_t done = conversion->wipe.wiped_bytes, total = conversion->total_bytes;

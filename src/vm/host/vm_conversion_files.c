@@ -142,7 +142,7 @@ static enum ppn_error renew_list(const struct encrypting *encrypting)
     struct vm_snapshots list;
     if (vm_snapshots_read(encrypting->directory, &list, NULL) || list.count == 0)
         return PPN_OK;
-    list.held_bytes = vm_snapshots_disk_used(encrypting->new.text);
+    list.held_bytes = vm_layer_used_bytes(encrypting->new.text, 0);
     char *text = vm_snapshots_text(&list);
     if (!text)
         return ppn_fail(encrypting->failure, PPN_ERROR_NO_MEMORY, "out of memory");

@@ -12,6 +12,7 @@
 #include "os/os_clock.h"
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_img.h"
+#include "vm/disk/vm_layer.h"
 #include "vm/guest/vm_freeze.h"
 #include "vm/host/vm_instance.h"
 #include "vm/qemu/vm_qmp_call.h"
@@ -115,7 +116,7 @@ static void write_work(void *context)
         vm_snapshot_copy_firmware(job->directory, &job->subject,
                                   job->firmware == VM_SNAPSHOT_FIRMWARE_RESTORE, &job->failure))
         return;
-    job->list.held_bytes = job->list.count > 0 ? vm_snapshots_disk_used(job->directory) : 0;
+    job->list.held_bytes = job->list.count > 0 ? vm_layer_used_bytes(job->directory, 0) : 0;
     struct ppn_failure failure;
     if (vm_snapshots_write(job->directory, &job->list, &failure))
         job->failure = failure;

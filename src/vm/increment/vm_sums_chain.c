@@ -7,32 +7,10 @@
 #include <zlib.h>
 
 #include "base/assert.h"
+#include "image/image_qcow2_layout.h"
 
-/* The layout is in QEMU's docs/interop/qcow2.txt. */
-enum {
-    VERSION_AT = 4,
-    CLUSTER_BITS_AT = 20,
-    SIZE_AT = 24,
-    ENCRYPTION_AT = 32,
-    L1_COUNT_AT = 36,
-    L1_AT = 40,
-    INCOMPATIBLE_AT = 72,
-    COMPRESSION_AT = 104,
-    HEADER_BYTES = 112
-};
-enum { FEATURE_DIRTY = 1, FEATURE_COMPRESSION = 1 << 3, FEATURE_EXTENDED_L2 = 1 << 4 };
-enum {
-    BITS_MIN = 9,
-    BITS_MIN_EXTENDED = 14,
-    BITS_MAX = 21,
-    SUBCLUSTER_BITS = 5,
-    DEFLATE_BITS = 12
-};
+enum { HEADER_BYTES = 112, BITS_MIN_EXTENDED = 14, SUBCLUSTER_BITS = 5, DEFLATE_BITS = 12 };
 enum { L1_COUNT_MAX = 4 * 1024 * 1024, PAGE_BYTES = 4096 };
-
-#define OFFSET_MASK     UINT64_C(0x00fffffffffffe00)
-#define FLAG_COMPRESSED (UINT64_C(1) << 62)
-#define FLAG_ZERO       UINT64_C(1)
 
 /* A cache of the part of an L1 or L2 table that was read last. */
 struct page {
@@ -90,23 +68,25 @@ static bool read_file(const struct layer *layer, uint64_t offset, uint8_t *bytes
 static bool open_qcow2(struct layer *layer)
 {
     uint8_t header[HEADER_BYTES];
-    if (!read_file(layer, 0, header, sizeof(header)) || memcmp(header, "QFI\xfb", 4) != 0)
+    if (!read_file(layer, 0, header, sizeof(header)) || memcmp(header, QCOW2_MAGIC, 4) != 0)
         return false;
-    uint32_t version = ppn_read_u32(header + VERSION_AT);
-    uint64_t features = version == 3 ? ppn_read_u64(header + INCOMPATIBLE_AT) : 0;
-    uint64_t known = FEATURE_DIRTY | FEATURE_COMPRESSION | FEATURE_EXTENDED_L2;
-    layer->extended = (features & FEATURE_EXTENDED_L2) != 0;
-    layer->zstd = (features & FEATURE_COMPRESSION) != 0;
-    layer->cluster_bits = ppn_read_u32(header + CLUSTER_BITS_AT);
-    layer->disk_bytes = ppn_read_u64(header + SIZE_AT);
-    layer->l1_offset = ppn_read_u64(header + L1_AT);
+    uint32_t version = ppn_read_u32(header + QCOW2_VERSION_AT);
+    uint64_t features = version == 3 ? ppn_read_u64(header + QCOW2_FEATURES_AT) : 0;
+    uint64_t known = QCOW2_DIRTY | QCOW2_COMPRESSION | QCOW2_EXTENDED_L2;
+    layer->extended = (features & QCOW2_EXTENDED_L2) != 0;
+    layer->zstd = (features & QCOW2_COMPRESSION) != 0;
+    layer->cluster_bits = ppn_read_u32(header + QCOW2_CLUSTER_BITS_AT);
+    layer->disk_bytes = ppn_read_u64(header + QCOW2_SIZE_AT);
+    layer->l1_offset = ppn_read_u64(header + QCOW2_L1_AT);
     if (version < 2 || version > 3 || (features & ~known) != 0 ||
-        ppn_read_u32(header + ENCRYPTION_AT) != 0 || (layer->zstd && header[COMPRESSION_AT] != 1) ||
-        layer->cluster_bits < (layer->extended ? BITS_MIN_EXTENDED : BITS_MIN) ||
-        layer->cluster_bits > BITS_MAX || low_bits(layer->l1_offset, layer->cluster_bits) != 0)
+        ppn_read_u32(header + QCOW2_ENCRYPTION_AT) != 0 ||
+        (layer->zstd && header[QCOW2_COMPRESSION_AT] != 1) ||
+        layer->cluster_bits < (layer->extended ? BITS_MIN_EXTENDED : QCOW2_CLUSTER_BITS_MIN) ||
+        layer->cluster_bits > QCOW2_CLUSTER_BITS_MAX ||
+        low_bits(layer->l1_offset, layer->cluster_bits) != 0)
         return false;
     layer->l2_bits = layer->cluster_bits - (layer->extended ? 4 : 3);
-    uint64_t l1_count = ppn_read_u32(header + L1_COUNT_AT);
+    uint64_t l1_count = ppn_read_u32(header + QCOW2_L1_COUNT_AT);
     return l1_count <= L1_COUNT_MAX && layer->l1_offset <= layer->file.reader.size_bytes &&
            layer->disk_bytes <= l1_count << (layer->cluster_bits + layer->l2_bits);
 }
@@ -116,7 +96,7 @@ enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
                              struct ppn_failure *failure)
 {
     PPN_ASSERT(count >= 1 && count <= VM_CHAIN_LAYERS_MAX);
-    uint32_t bits = BITS_MIN;
+    uint32_t bits = QCOW2_CLUSTER_BITS_MIN;
     struct vm_chain *chain = calloc(1, sizeof(*chain));
     if (!chain)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
@@ -170,11 +150,11 @@ static const uint8_t *entry_at(const struct layer *layer, struct page *page, uin
 
 static struct run run_of_entry(const struct layer *layer, const uint8_t *bytes, uint64_t offset)
 {
-    uint64_t entry = ppn_read_u64(bytes), cluster = entry & OFFSET_MASK;
+    uint64_t entry = ppn_read_u64(bytes), cluster = entry & QCOW2_ENTRY_OFFSET;
     struct run run = {.size = rest_of(offset, layer->cluster_bits),
                       .where = cluster + low_bits(offset, layer->cluster_bits)};
-    bool zeros = (entry & FLAG_ZERO) != 0, data = cluster != 0 && !zeros;
-    if ((entry & FLAG_COMPRESSED) != 0)
+    bool zeros = (entry & QCOW2_ENTRY_ZERO) != 0, data = cluster != 0 && !zeros;
+    if ((entry & QCOW2_ENTRY_COMPRESSED) != 0)
         return (struct run){COMPRESSED, run.size, entry};
     if (layer->extended) {
         uint32_t bits = layer->cluster_bits - SUBCLUSTER_BITS;
@@ -200,7 +180,7 @@ static struct run run_of_qcow2(struct layer *layer, uint64_t offset)
     size_t entry_bytes = (size_t)1 << (layer->cluster_bits - layer->l2_bits);
     uint64_t l1_at = layer->l1_offset + ((offset >> table_bits) * sizeof(uint64_t));
     const uint8_t *entry = entry_at(layer, &layer->l1, l1_at, sizeof(uint64_t));
-    uint64_t table = entry ? ppn_read_u64(entry) & OFFSET_MASK : 0;
+    uint64_t table = entry ? ppn_read_u64(entry) & QCOW2_ENTRY_OFFSET : 0;
     if (!entry || low_bits(table, layer->cluster_bits) != 0)
         return (struct run){DAMAGED, rest_of(offset, table_bits), 0};
     if (table == 0)

@@ -4,6 +4,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "os/os_child.h"
+
 enum { QUOTE_MAX = 160 };
 
 enum ppn_error vm_output_fail(struct ppn_failure *failure, enum ppn_error code, const char *who,
@@ -17,4 +19,18 @@ enum ppn_error vm_output_fail(struct ppn_failure *failure, enum ppn_error code, 
             quote[i] = '?';
     }
     return ppn_fail(failure, full ? PPN_ERROR_NO_SPACE : code, "%s: %s", who, quote);
+}
+
+enum ppn_error vm_output_run(const struct os_child_config *config, const char *who,
+                             struct ppn_failure *failure)
+{
+    struct os_child_result result;
+    enum ppn_error error = os_child_run_sync(config, &result, failure);
+    if (error)
+        return error;
+    if (!os_child_ok(&result))
+        error = vm_output_fail(failure, PPN_ERROR_IO, who,
+                               result.err.size > 0 ? (const char *)result.err.data : result.text);
+    os_child_result_free(&result);
+    return error;
 }

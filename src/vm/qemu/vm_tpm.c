@@ -49,8 +49,8 @@ static enum ppn_error check_program(struct ppn_failure *failure)
                     "its machine lacks swtpm; run there: " PPN_SWTPM_INSTALL);
 }
 
-static enum ppn_error replica_state(const char *directory, const char *name,
-                                    struct ppn_failure *failure)
+static enum ppn_error copy_state(const char *directory, const char *name,
+                                 struct ppn_failure *failure)
 {
     char path[OS_PATH_MAX];
     uint8_t *bytes = NULL;
@@ -71,7 +71,6 @@ static enum ppn_error manufacture(const char *directory, int key_fd, struct ppn_
 {
     const char *const argv[] = {SWTPM,    "--flags=not-need-init", "--terminate",
                                 "--fd=3", key_option(key_fd),      NULL};
-    struct os_child_result result;
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
         return failed(directory, VM_TPM_FOLDER, failure);
@@ -82,14 +81,8 @@ static enum ppn_error manufacture(const char *directory, int key_fd, struct ppn_
                                      .fd_count = key_fd >= 0 ? 2 : 1,
                                      .no_new_privileges = true,
                                      .ends_with_us = true};
-    enum ppn_error error = os_child_run_sync(&config, &result, failure);
+    enum ppn_error error = vm_output_run(&config, "swtpm", failure);
     close(pair[0]);
-    if (error)
-        return error;
-    if (!os_child_ok(&result))
-        error = vm_output_fail(failure, PPN_ERROR_IO, "swtpm",
-                               result.err.size > 0 ? (const char *)result.err.data : result.text);
-    os_child_result_free(&result);
     return error;
 }
 
@@ -109,7 +102,7 @@ enum ppn_error vm_tpm_create(const char *directory, const struct vm_key *key,
         error = manufacture(directory, key_fd, failure);
     if (key_fd >= 0)
         close(key_fd);
-    return error ? error : replica_state(directory, VM_TPM_STATE, failure);
+    return error ? error : copy_state(directory, VM_TPM_STATE, failure);
 }
 
 /* ---- starting ---- */
@@ -259,5 +252,5 @@ enum ppn_error vm_tpm_save(const char *directory, struct ppn_failure *failure)
         (void)fsync(fd); /* if this fails, the copy below still has the state */
         close(fd);
     }
-    return replica_state(directory, VM_TPM_LAST, failure);
+    return copy_state(directory, VM_TPM_LAST, failure);
 }

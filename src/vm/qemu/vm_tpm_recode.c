@@ -56,7 +56,6 @@ static enum ppn_error run(struct talk *talk, const char *folder, const struct vm
                                 "--ctrl=type=unixio,clientfd=3",
                                 key != NULL ? "--key=fd=4,format=hex,mode=aes-256-cbc" : NULL,
                                 NULL};
-    struct os_child_result result;
     int key_fd = -1;
     command(talk, (const uint32_t[]){COMMAND_SHUTDOWN}, 1);
     if (talk->send_errno != 0)
@@ -72,15 +71,9 @@ static enum ppn_error run(struct talk *talk, const char *folder, const struct vm
                                      .no_new_privileges = true,
                                      .ends_with_us = true};
     if (error == PPN_OK)
-        error = os_child_run_sync(&config, &result, failure);
+        error = vm_output_run(&config, "swtpm", failure);
     if (key_fd >= 0)
         close(key_fd);
-    if (error != PPN_OK)
-        return error;
-    if (!os_child_ok(&result))
-        error = vm_output_fail(failure, PPN_ERROR_IO, "swtpm",
-                               result.err.size > 0 ? (const char *)result.err.data : result.text);
-    os_child_result_free(&result);
     return error;
 }
 
