@@ -11,9 +11,9 @@
 #include "base/vm_fields.h"
 #include "clone/clone_files.h"
 #include "os/os_delete.h"
-#include "vm/disk/vm_img.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/host/vm_snapshot.h"
+#include "vm/job/vm_img.h"
 
 enum { WATCH_MS = 200, TIDY_AGAIN_S = 2, TIDY_TRIES = 30 };
 

@@ -2,13 +2,13 @@ file(GLOB core CONFIGURE_DEPENDS core/*.c)
 file(GLOB pure_net CONFIGURE_DEPENDS net/vm_address.c net/vm_dhcp.c net/vm_packet.c)
 ppn_core(vm SOURCES ${core} ${pure_net} LINK ppn_base)
 ppn_library(vm_json SOURCES json/vm_json.c json/vm_json_fields.c json/vm_manifest.c LINK ppn_os ppn_base PkgConfig::JANSSON)
-file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c secret/*.c guest/*.c disk/*.c host/*.c move/*.c increment/*.c replica/*.c)
+file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c secret/*.c guest/*.c job/*.c disk/*.c host/*.c move/*.c increment/*.c replica/*.c)
 list(REMOVE_ITEM shell ${pure_net} ${CMAKE_CURRENT_SOURCE_DIR}/guest/freeze_main.c
     ${CMAKE_CURRENT_SOURCE_DIR}/host/fence_main.c)
 list(FILTER shell EXCLUDE REGEX "/vm_sums_(main|chain)\\.c$")
 ppn_library(vm_shell SOURCES ${shell}
     LINK ppn_vm ppn_vm_json ppn_vm_key ppn_image ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
-ppn_starts_helpers(disk/vm_img.c guest/vm_freeze.c host/vm_fence.c increment/vm_checksums_run.c)
+ppn_starts_helpers(job/vm_img.c guest/vm_freeze.c host/vm_fence.c increment/vm_checksums_run.c)
 
 add_executable(ppn-freeze guest/freeze_main.c guest/vm_agent.c)
 target_link_libraries(ppn-freeze PRIVATE ppn_os PkgConfig::JANSSON)

@@ -5,7 +5,7 @@
  * volume, which holds the guest's disk as a second qcow2 (docs/internals/encryption.md). Each step
  * is a confined qemu-img (vm_img.h). No file gets anything in clear. */
 
-#include "vm/disk/vm_img.h"
+#include "vm/job/vm_img.h"
 
 /* failure NULL: done, and on the disk. NO_SPACE; BUSY: another process took the lock between two
  * steps; else as vm_img_done_fn. */

@@ -20,7 +20,7 @@
  * Its running time depends on the amount of data, not on the size of the disk. */
 
 #include "base/id.h"
-#include "vm/disk/vm_img.h"
+#include "vm/job/vm_img.h"
 
 enum {
     VM_CHECKSUM_BYTES = 16,

@@ -158,7 +158,7 @@ static bool sweep(void *directory, const char *name)
 static struct job *job_of(const struct vm_increments *increments, const struct ppn_request_id *id)
 {
     struct job *job = increments->jobs;
-    while (job && !ppn_request_id_equal(&job->session.script.id, id))
+    while (job && !ppn_request_id_equal(&job->session.scope.id, id))
         job = job->next;
     return job;
 }
@@ -268,7 +268,7 @@ static void release(const struct job *job, struct vm_instance *instance)
 /* Whether to repeat a failed round. A QEMU that is ending answers with all kinds of errors. */
 static bool tries_again(const struct job *job, enum ppn_error error)
 {
-    const struct vm_instance *instance = living(job->increments->host, &job->session.script.id);
+    const struct vm_instance *instance = living(job->increments->host, &job->session.scope.id);
     if (!instance || error == PPN_ERROR_CANCELLED || others_go_first(instance, job->consumer))
         return true;
     return (error == PPN_ERROR_CLOSED || error == PPN_ERROR_REFUSED || !job->session.tidy) &&
@@ -282,7 +282,7 @@ static void on_done(void *context, const struct ppn_failure *failure)
     struct vm_increment_round *consumer = job->consumer;
     const struct vm_session *session = &job->session;
     struct vm_increment increment = session->increment;
-    struct vm_instance *instance = vm_instance_find(increments->host, &session->script.id);
+    struct vm_instance *instance = vm_instance_find(increments->host, &session->scope.id);
     struct ppn_failure why = failure ? *failure : (struct ppn_failure){0};
     bool takes = job->takes, again = consumer && failure && tries_again(job, why.code);
     if (why.code == PPN_ERROR_NOT_FOUND) /* it would wrongly mean that the VM is gone */
@@ -292,7 +292,7 @@ static void on_done(void *context, const struct ppn_failure *failure)
                     takes && consumer && !failure &&
                         increment.outcome != VM_INCREMENT_UNKNOWN_POINT);
     if (takes && (failure || !consumer))
-        delete_files(increments->host, &session->script.id, session->consumer);
+        delete_files(increments->host, &session->scope.id, session->consumer);
     if (instance && !takes && failure && !again && why.code != PPN_ERROR_CLOSED)
         ppn_log(PPN_LOG_WARN, "vm-bitmaps", "vm=%s %s", instance->vm.record.config.name, why.text);
     if (instance)
@@ -343,7 +343,7 @@ static void watch_jobs(struct vm_increments *increments)
         promised += job->session.promised_bytes;
     for (struct job *job = increments->jobs; job; job = job->next) {
         struct vm_session *session = &job->session;
-        const struct vm_instance *instance = living(increments->host, &session->script.id);
+        const struct vm_instance *instance = living(increments->host, &session->scope.id);
         session->others_bytes = promised - session->promised_bytes;
         if ((job->takes || session->off) && (!instance || others_go_first(instance, job->consumer)))
             vm_session_stop(session, &gave_way);
@@ -532,7 +532,7 @@ static void close_increments(struct vm_host *host)
 {
     struct vm_increments *increments = host->increments;
     while (increments->jobs) {
-        struct vm_instance *instance = vm_instance_find(host, &increments->jobs->session.script.id);
+        struct vm_instance *instance = vm_instance_find(host, &increments->jobs->session.scope.id);
         if (instance)
             instance->tracking = false;
         free_job(increments, increments->jobs);

@@ -67,26 +67,26 @@ static enum ppn_error open_monitor(struct vm_script *script, struct ppn_failure 
         return ppn_fail(failure, os_errno(errno), "%s: %s", script->directory, strerror(errno));
     vm_socket_path(directory, "qmp.sock", path);
     enum ppn_error error =
-        vm_qmp_open(script->host->loop, path, "", &handler, script->owner, &script->qmp, failure);
+        vm_qmp_open(script->loop, path, "", &handler, script->owner, &script->qmp, failure);
     close(directory);
     return error;
 }
 
 static void launch(struct vm_script *script)
 {
-    const struct vm_record *record = &script->instance->vm.record;
+    const struct vm_record *record = vm_record_of(script);
     struct ppn_failure failure = {0};
     struct vm_image image;
-    if (!vm_host_image(script->host, record, &image)) {
+    if (!vm_host_image(script->scope->host, record, &image)) {
         vm_script_fail(script, PPN_ERROR_IO, "the VM's base image is not on its node");
         return;
     }
-    struct vm_launch what = {.loop = script->host->loop,
+    struct vm_launch what = {.loop = script->loop,
                              .directory = script->directory,
                              .record = record,
                              .image = &image,
-                             .program = script->host->program,
-                             .uid = vm_host_uid(script->host, record->slot),
+                             .program = script->scope->host->program,
+                             .uid = vm_host_uid(script->scope->host, record->slot),
                              .on_exit = on_end,
                              .context = script->owner};
     enum ppn_error error = vm_launch_disk(&what, &vm_session_of(script)->qemu, &failure);
@@ -154,7 +154,7 @@ struct vm_bitmap_key vm_session_key(const struct vm_script *script)
 {
     const struct vm_session *session = script->owner;
     return (struct vm_bitmap_key){
-        .epoch = ppn_vm_epoch(&script->instance->vm.record.ownership),
+        .epoch = ppn_vm_epoch(&vm_record_of(script)->ownership),
         .consumer = session->consumer[0] ? session->consumer : NULL,
         .point = ppn_all_zero(session->from.bytes, PPN_REQUEST_ID_SIZE) ? NULL : &session->from,
         .block_bytes = session->block_bytes};
@@ -187,7 +187,7 @@ static void remove_one(struct vm_script *script)
     bool marks = vm_session_node(script, VM_INCREMENT_MARKS) != NULL;
     if (!target && !marks && !stale)
         return;
-    vm_script_back(script, 2);
+    vm_script_go_to(script, vm_session_query);
     if (++vm_session_of(script)->removals > REMOVALS_MAX)
         vm_script_fail(script, PPN_ERROR_IO, "the VM's disk has too many bitmaps");
     else if (target)

@@ -81,18 +81,18 @@ static void on_checksums(void *context, const struct vm_checksums_result *result
 static void run_checksums(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
-    const struct vm_record *vm = &script->instance->vm.record;
+    const struct vm_record *vm = vm_record_of(script);
     char disk[VM_PATH_MAX + 1], list[VM_PATH_MAX + 1];
     struct ppn_failure failure = {0};
     struct vm_image image = {0};
-    if (!vm_host_image(script->host, vm, &image) ||
+    if (!vm_host_image(script->scope->host, vm, &image) ||
         os_path_join(disk, sizeof(disk), script->directory, vm_layer(0).file) ||
         !vm_session_path(script->directory, session->consumer, VM_INCREMENT_LIST, list)) {
         vm_script_fail(script, PPN_ERROR_IO, "the VM's base image is not on its node");
         return;
     }
     enum ppn_error error = read_bits(session->checksums_path, &session->checksum_bits, &failure);
-    struct vm_checksums_config config = {.loop = script->host->loop,
+    struct vm_checksums_config config = {.loop = script->loop,
                                          .layers = {{.path = disk, .format = IMAGE_QCOW2},
                                                     {.path = image.path, .format = image.format}},
                                          .layer_count = vm_standalone(vm) ? 1 : 2,
@@ -104,7 +104,7 @@ static void run_checksums(struct vm_script *script)
     if (error || vm_checksums_run(&config, &session->checksums, &failure))
         vm_session_fail(session, &failure);
     else
-        script->waiting = true;
+        vm_script_suspend(script, NULL);
 }
 
 static enum ppn_error set_bit(void *context, const struct vm_checksums_entry *entry)
@@ -173,7 +173,7 @@ static void mark_next(struct vm_script *script)
     session->next_block = end;
     session->marked_bytes += bytes;
     (void)snprintf(command, sizeof(command), "write -z -q %" PRIu64 " %" PRIu64, offset, bytes);
-    vm_script_back(script, 1);
+    vm_script_again(script);
     qemu_io(script, VM_INCREMENT_MARKS, command);
 }
 

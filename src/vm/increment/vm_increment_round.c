@@ -99,7 +99,7 @@ static void flush_inner_image(struct vm_script *script)
 static uint64_t expected_bytes(const struct vm_script *script, const json_t *bitmap)
 {
     const struct vm_session *session = script->owner;
-    const struct vm_instance *instance = script->instance;
+    const struct vm_instance *instance = vm_instance_of(script);
     uint64_t bytes = vm_bitmap_bytes(bitmap);
     if (!bitmap) {
         bytes = vm_layer_used_bytes(script->directory, 0);
@@ -131,7 +131,7 @@ static void decide(struct vm_script *script)
     if (bitmap)
         (void)ppn_text_copy(session->source, sizeof(session->source),
                             json_string_value(json_object_get(bitmap, "name")));
-    vm_session_pack_mark(script->instance, session->pack_mark);
+    vm_session_pack_mark(vm_instance_of(script), session->pack_mark);
     (void)snprintf(session->contents, sizeof(session->contents), "%s-%" PRIu64, session->pack_mark,
                    increment->disk_bytes);
     session->data_bytes = expected_bytes(script, bitmap);
@@ -198,9 +198,9 @@ static void make_pack(struct vm_script *script)
     if (!session->increment.pack_path[0])
         return;
     /* The record may have changed since `decide`, and the mark must describe this very pack. */
-    vm_session_pack_mark(script->instance, session->pack_mark);
+    vm_session_pack_mark(vm_instance_of(script), session->pack_mark);
     memcpy(session->contents, session->pack_mark, VM_INCREMENT_PACK_MARK - 1);
-    struct vm_work work = {.run = write_pack, .text = vm_file_text(&script->instance->vm.record)};
+    struct vm_work work = {.run = write_pack, .text = vm_file_text(vm_record_of(script))};
     vm_session_file(session->consumer, VM_INCREMENT_PACK, work.other);
     if (work.text)
         vm_script_work(script, &work);
@@ -316,11 +316,11 @@ static void ask_agent(struct vm_script *script)
     if (!json_is_true(
             json_object_get(vm_json_item(script->result, "label", "agent"), "frontend-open")))
         return;
-    if (vm_freeze_begin(&session->freeze, script->host->loop, script->directory, on_frozen, session,
+    if (vm_freeze_begin(&session->freeze, script->loop, script->directory, on_frozen, session,
                         &failure))
         ppn_log(PPN_LOG_WARN, "vm-freeze", "%s", failure.text);
     else
-        script->waiting = true;
+        vm_script_suspend(script, NULL);
 }
 
 static void freeze(struct vm_script *script)
@@ -335,7 +335,7 @@ static void thaw(struct vm_script *script)
     struct vm_session *session = script->owner;
     if (!session->freeze.timer.loop)
         return;
-    script->waiting = true;
+    vm_script_suspend(script, NULL);
     vm_freeze_end(&session->freeze, on_thawed);
 }
 
@@ -424,9 +424,9 @@ void vm_session_begin(struct vm_session *session, struct vm_instance *instance, 
     static vm_script_step *const cleaning[] = {vm_session_connect, vm_session_clean,
                                                vm_session_disconnect, note_tidy, NULL};
     static vm_script_step *const undo[] = {clean_running, vm_session_disconnect, note_tidy, NULL};
-    vm_script_init(&session->script, instance->host, &instance->vm.record.id, instance->directory,
-                   session);
-    session->script.on_instance = true;
+    vm_scope_init(&session->scope, &session->script, instance->host, &instance->vm.record.id,
+                  instance->directory, session);
+    session->scope.on_instance = true;
     session->off = instance->vm.process == VM_PROCESS_NONE;
     vm_script_begin(&session->script, &(struct vm_plan){.steps = takes ? round : cleaning,
                                                         .undo = undo,

@@ -6,8 +6,8 @@
 
 #include "vm/disk/vm_layer.h"
 #include "vm/guest/vm_freeze.h"
+#include "vm/host/vm_scope.h"
 #include "vm/increment/vm_increment_bitmaps.h"
-#include "vm/move/vm_script.h"
 
 /* Names of block nodes and bitmaps in QEMU. The backup job has the name of its target node. */
 #define VM_INCREMENT_NODE          "disk"
@@ -27,6 +27,7 @@ enum { VM_INCREMENT_PACK_MARK = 33 };
 
 struct vm_session {
     struct vm_script script;
+    struct vm_scope scope;
     char consumer[VM_INCREMENT_CONSUMER_MAX + 1]; /* "": the session only cleans up */
     enum vm_increment_kind kind;
     struct ppn_request_id from;

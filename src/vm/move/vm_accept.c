@@ -27,7 +27,7 @@ static void check(struct vm_script *script)
     struct ppn_failure failure = {0};
     if (!vm_arrival_is_whole(script->owner))
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the VM has not arrived completely");
-    else if (vm_arrival_check_existing(script->host, &script->id, &failure))
+    else if (vm_arrival_check_existing(script->scope->host, &script->scope->id, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
 }
 
@@ -64,15 +64,15 @@ static void go_on(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
     const struct vm_record *record = &arrival->expected.record;
-    const struct vm_host *host = script->host;
+    const struct vm_host *host = script->scope->host;
     char why[PPN_REASON_MAX + 1];
     /* Each try asks again, so a guest that already runs is ended if another node takes the VM. */
     if (host->hooks.may_run && !host->hooks.may_run(host->context, record, why))
         arrival->has_guest = false;
     if (!arrival->has_guest)
         return;
-    if (script->host->nic)
-        vm_nic_away(script->host->nic, record->slot, false);
+    if (script->scope->host->nic)
+        vm_nic_away(script->scope->host->nic, record->slot, false);
     vm_script_try(script, "cont", NULL);
 }
 
@@ -100,11 +100,11 @@ static bool tidy(void *context, const char *name)
 
 static void purge_old_copy(struct vm_script *script)
 {
-    struct vm_instance *old = vm_instance_find(script->host, &script->id);
+    struct vm_instance *old = vm_instance_find(script->scope->host, &script->scope->id);
     if (!old)
         return;
     if (!old->vm.record.removing && old->vm.record.ownership.standing == PPN_STANDING_SUPERSEDED) {
-        if (vm_host_set_aside(script->host, &script->id) != PPN_OK)
+        if (vm_host_set_aside(script->scope->host, &script->scope->id) != PPN_OK)
             vm_script_wait(script, "the older copy in the trash cannot be set aside");
         return;
     }
@@ -120,7 +120,7 @@ static void move_in(struct vm_script *script)
 {
     char path[VM_PATH_MAX + 1];
     struct vm_work work = {.run = vm_sync_directories};
-    vm_host_directory(script->host, &script->id, path);
+    vm_host_directory(script->scope->host, &script->scope->id, path);
     (void)!os_directory_each(script->directory, tidy, script->directory, NULL);
     if (rename(script->directory, path) != 0) {
         vm_script_fail(script, os_errno(errno), "cannot move %s: %s", script->directory,
@@ -128,7 +128,7 @@ static void move_in(struct vm_script *script)
         return;
     }
     memcpy(script->directory, path, sizeof(path));
-    memcpy(work.other, script->host->moves->incoming, sizeof(work.other));
+    memcpy(work.other, script->scope->host->moves->incoming, sizeof(work.other));
     vm_script_work(script, &work);
 }
 
@@ -136,7 +136,7 @@ static void become_vm(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
     char path[OS_PATH_MAX];
-    struct vm_instance *instance = vm_instance_add(script->host, &arrival->expected.record);
+    struct vm_instance *instance = vm_instance_add(script->scope->host, &arrival->expected.record);
     if (!instance) {
         vm_script_wait(script, NULL); /* for memory */
         return;
@@ -146,14 +146,14 @@ static void become_vm(struct vm_script *script)
     vm_listen_close(arrival);
     instance->arrived = true;
     instance->disk_used_bytes = vm_layer_used_bytes(script->directory, 0);
-    vm_instances_sort(script->host);
+    vm_instances_sort(script->scope->host);
 }
 
 static void on_done(void *context, const struct ppn_failure *failure)
 {
     struct vm_arrival *arrival = context;
-    struct vm_host *host = arrival->script.host;
-    struct ppn_request_id id = arrival->script.id;
+    struct vm_host *host = arrival->scope.host;
+    struct ppn_request_id id = arrival->scope.id;
     vm_done_fn *done = arrival->done;
     void *done_context = arrival->context;
     arrival->accepting = false;

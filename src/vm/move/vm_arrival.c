@@ -87,7 +87,7 @@ static struct vm_arrival *add(struct vm_host *host, const struct vm_record *reco
     if (!arrival)
         return NULL;
     vm_move_directory(host->moves->incoming, &record->id, directory);
-    vm_script_init(&arrival->script, host, &record->id, directory, arrival);
+    vm_scope_init(&arrival->scope, &arrival->script, host, &record->id, directory, arrival);
     arrival->expected.record = *record;
     arrival->expected.arrival = arrival;
     arrival->disk_fd = arrival->memory_fd = arrival->server_fd = arrival->directory_fd = -1;
@@ -97,7 +97,7 @@ static struct vm_arrival *add(struct vm_host *host, const struct vm_record *reco
 
 void vm_arrival_free(struct vm_arrival *arrival)
 {
-    struct vm_host *host = arrival->script.host;
+    struct vm_host *host = arrival->scope.host;
     for (uint32_t i = 0; i < host->expected_count; i++)
         if (host->expected[i] == &arrival->expected)
             host->expected[i] = host->expected[--host->expected_count];
@@ -155,7 +155,7 @@ void vm_arrival_write_record(struct vm_script *script)
     }
     if (work.data)
         memcpy(work.data, arrival->seed, work.bytes);
-    memcpy(work.other, script->host->moves->incoming, sizeof(work.other));
+    memcpy(work.other, script->scope->host->moves->incoming, sizeof(work.other));
     vm_script_work(script, &work);
 }
 
@@ -417,7 +417,7 @@ static void name_base(struct vm_script *script)
 {
     const struct vm_record *record = vm_arrival_record(script->owner);
     struct vm_image image;
-    if (!vm_host_image(script->host, record, &image)) {
+    if (!vm_host_image(script->scope->host, record, &image)) {
         vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the VM's base image is not on this node");
         return;
     }
@@ -526,9 +526,9 @@ static void take_record(struct vm_script *script)
     struct vm_arrival *arrival = script->owner;
     struct vm_record record, *own = &arrival->expected.record;
     struct ppn_failure failure = {0};
-    if (parse_record(ppn_slice(script->text, strlen(script->text)), &script->id, &record,
+    if (parse_record(ppn_slice(script->text, strlen(script->text)), &script->scope->id, &record,
                      &failure) ||
-        vm_arrival_check(script->host, &record, &failure)) {
+        vm_arrival_check(script->scope->host, &record, &failure)) {
         vm_script_fail(script, failure.code, "%s", failure.text);
     } else if (!vm_verify_unchanged(own, &record)) {
         vm_script_fail(script, PPN_ERROR_INVALID, "the VM has changed since its move began");

@@ -18,6 +18,7 @@ enum { PROBE_S = 120, NAME_MAX_BYTES = 32, CPU_LINES_MAX = 64 };
 struct vm_compat_check {
     struct vm_inspection inspection;
     struct vm_script script;
+    struct vm_scope scope;
     struct vm_machine guest;
     struct vm_offer offer;
     struct os_child *child;
@@ -42,7 +43,7 @@ static void on_end(void *context, const struct os_child_result *result)
 
 static enum ppn_error spawn(struct vm_compat_check *compat, int qmp_fd, struct ppn_failure *failure)
 {
-    const struct vm_host *host = compat->script.host;
+    const struct vm_host *host = compat->scope.host;
     char cpu[VM_CPU_MODEL_TEXT];
     vm_cpu_model(&(struct vm_cpu_request){.kvm = compat->offer.kvm, .host = host->cpu}, cpu);
     const char *const argv[] = {host->program, "-no-user-config",
@@ -74,13 +75,14 @@ static void start(struct vm_script *script)
         vm_script_fail(script, os_errno(errno), "%s: %s", script->directory, strerror(errno));
         return;
     }
-    (void)snprintf(name, sizeof(name), "probe-%u" VM_GONE_SUFFIX, script->host->moves->probes++);
+    (void)snprintf(name, sizeof(name), "probe-%u" VM_GONE_SUFFIX,
+                   script->scope->host->moves->probes++);
     vm_socket_path(directory, name, path);
     enum ppn_error error = os_listen_unix(path, 0600, (gid_t)-1, &fd, &failure);
     if (!error)
         error = spawn(compat, fd, &failure);
     if (!error)
-        error = vm_qmp_open(script->host->loop, path, "", &handler, compat, &script->qmp, &failure);
+        error = vm_qmp_open(script->loop, path, "", &handler, compat, &script->qmp, &failure);
     (void)unlinkat(directory, name, 0);
     close(directory);
     if (fd >= 0)
@@ -130,7 +132,7 @@ static void judge(struct vm_script *script)
     char why[PPN_REASON_MAX + 1];
     offer->cpu = compat->inspection.cpu;
     offer->uefi = os_file_exists(PPN_OVMF_CODE);
-    offer->network = script->host->nic && script->host->uid_base;
+    offer->network = script->scope->host->nic && script->scope->host->uid_base;
     offer->tsc_scaling = offer->kvm && scales_tsc();
     if (!vm_machine_fits(&compat->guest, offer, why))
         vm_script_fail(script, PPN_ERROR_CONFLICT, "%s", why);
@@ -172,7 +174,7 @@ enum ppn_error vm_host_fits(struct vm_host *host, const struct vm_machine *guest
     compat->offer.kvm = kvm;
     compat->done = done;
     compat->context = context;
-    vm_script_init(&compat->script, host, &none, host->root, compat);
+    vm_scope_init(&compat->scope, &compat->script, host, &none, host->root, compat);
     vm_script_begin(&compat->script,
                     &(struct vm_plan){.steps = steps, .done = on_done, .context = compat});
     *out = compat;

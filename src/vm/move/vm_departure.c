@@ -18,7 +18,8 @@
 static struct vm_instance *instance_of(const struct vm_departure *departure)
 {
     const struct vm_script *script = &departure->script;
-    return script->on_instance ? vm_instance_find(script->host, &script->id) : NULL;
+    return script->scope->on_instance ? vm_instance_find(script->scope->host, &script->scope->id)
+                                      : NULL;
 }
 
 enum ppn_error vm_departure_open(struct vm_host *host, const struct ppn_request_id *id,
@@ -36,8 +37,8 @@ enum ppn_error vm_departure_open(struct vm_host *host, const struct ppn_request_
     struct vm_departure *departure = calloc(1, sizeof(*departure));
     if (!departure)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    vm_script_init(&departure->script, host, id, instance->directory, departure);
-    departure->script.on_instance = true;
+    vm_scope_init(&departure->scope, &departure->script, host, id, instance->directory, departure);
+    departure->scope.on_instance = true;
     departure->sending.disk_fd = departure->sending.memory_fd = -1;
     instance->departing = true;
     *out = departure;
@@ -101,15 +102,15 @@ static void begin(struct vm_departure *departure, vm_script_step *const *steps, 
 
 static void await_merge(struct vm_script *script)
 {
-    const struct ppn_failure *failure = vm_merge_failure(script->instance);
-    if (vm_instance_tracked(script->instance))
+    const struct ppn_failure *failure = vm_merge_failure(vm_instance_of(script));
+    if (vm_instance_tracked(vm_instance_of(script)))
         vm_script_wait(script, "the VM's QEMU does not answer");
     else if (!vm_transit_of(script).merging)
         return;
     else if (failure)
         vm_script_fail(script, failure->code, "the overlays of a move are not merged yet: %s",
                        failure->text);
-    else if (script->instance->vm.record.status.state == PPN_VM_TRASHED)
+    else if (vm_record_of(script)->status.state == PPN_VM_TRASHED)
         vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the VM was removed");
     else
         vm_script_wait(script, NULL);
@@ -119,7 +120,7 @@ static void await_merge(struct vm_script *script)
 
 static void ask_generation(struct vm_script *script)
 {
-    const struct vm_record *record = &script->instance->vm.record;
+    const struct vm_record *record = vm_record_of(script);
     struct ppn_vm_sizes sizes = ppn_vm_sizes_now(&record->config, &record->status);
     struct vm_machine *machine = ((struct vm_departure *)script->owner)->machine;
     *machine = (struct vm_machine){.kvm = record->kvm,
@@ -144,7 +145,7 @@ static void ask_cards(struct vm_script *script)
             machine->generation = (uint32_t)strtoul(label + strlen(prefix), NULL, 10);
     }
     /* query-rx-filter lists only virtio cards, which a Windows guest does not have. */
-    if (script->instance->vm.record.config.demand.windows)
+    if (vm_record_of(script)->config.demand.windows)
         vm_script_command(script, "qom-list", json_pack("{s:s}", "path", "/machine/peripheral"));
     else
         vm_script_command(script, "query-rx-filter", NULL);
@@ -153,7 +154,7 @@ static void ask_cards(struct vm_script *script)
 static size_t count_cards(const struct vm_script *script)
 {
     size_t count = 0;
-    if (!script->instance->vm.record.config.demand.windows)
+    if (!vm_record_of(script)->config.demand.windows)
         return json_array_size(script->result);
     for (size_t i = 0; i < json_array_size(script->result); i++) {
         const char *name =
@@ -168,8 +169,8 @@ static void read_cards(struct vm_script *script)
     struct vm_machine *machine = ((struct vm_departure *)script->owner)->machine;
     machine->network = count_cards(script) >= 1;
     machine->lan = count_cards(script) >= 2;
-    if (machine->network && script->host->nic)
-        (void)vm_nic_gateway_mac(script->host->nic, script->instance->vm.record.slot,
+    if (machine->network && script->scope->host->nic)
+        (void)vm_nic_gateway_mac(script->scope->host->nic, vm_record_of(script)->slot,
                                  machine->gateway_mac);
 }
 
@@ -192,7 +193,7 @@ void vm_departure_describe(struct vm_departure *departure, struct vm_machine *ma
 
 static void sync_frozen(struct vm_script *script)
 {
-    vm_sync_layer(script, script->layer);
+    vm_sync_layer(script, script->scope->layer);
 }
 
 /* The frozen layer now has all that a failed `send` mirrored, so sending it mends the target. */
@@ -201,7 +202,7 @@ static void forget_mirror(struct vm_script *script)
     struct vm_transit transit = vm_transit_of(script);
     if (transit.mirror == VM_MIRROR_SENT)
         transit.mirror = VM_MIRROR_NONE;
-    vm_transit_set(script->instance, transit);
+    vm_transit_set(vm_instance_of(script), transit);
 }
 
 void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done_fn *done,
@@ -209,7 +210,7 @@ void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done
 {
     static vm_script_step *const steps[] = {await_merge, vm_step_add_overlay, sync_frozen,
                                             forget_mirror, NULL};
-    departure->script.layer = layer;
+    departure->scope.layer = layer;
     begin(departure, steps, done, context);
 }
 
@@ -230,7 +231,7 @@ static void pack(struct vm_script *script)
         vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
         return;
     }
-    memcpy(departure->packed, &script->instance->vm.record, sizeof(*departure->packed));
+    memcpy(departure->packed, vm_record_of(script), sizeof(*departure->packed));
     vm_script_work(script, &(struct vm_work){.run = write_pack, .text = text});
 }
 
@@ -244,22 +245,22 @@ void vm_departure_pack(struct vm_departure *departure, vm_done_fn *done, void *c
 
 static void lock_vm(struct vm_script *script)
 {
-    if (script->instance->vm.pause != VM_PAUSE_NONE) {
+    if (vm_instance_of(script)->vm.pause != VM_PAUSE_NONE) {
         vm_script_fail(script, PPN_ERROR_CONFLICT,
                        "the guest is paused, and would lose what it could not write: %s",
-                       script->instance->vm.record.status.reason);
+                       vm_record_of(script)->status.reason);
         return;
     }
     struct vm_transit transit = vm_transit_of(script);
     transit.sealed = true;
-    vm_transit_set(script->instance, transit);
-    vm_instance_event(script->instance, VM_EVENT_HOST_OFF, NULL);
+    vm_transit_set(vm_instance_of(script), transit);
+    vm_instance_event(vm_instance_of(script), VM_EVENT_HOST_OFF, NULL);
 }
 
 /* Windows gets longer to shut down than a step may wait, so the wait counts from its deadline. */
 static void await_off(struct vm_script *script)
 {
-    const struct vm *vm = &script->instance->vm;
+    const struct vm *vm = &vm_instance_of(script)->vm;
     if (vm->process == VM_PROCESS_NONE && !vm_process_alive(script->directory))
         return;
     if (vm->stop_deadline.ns != PPN_NEVER.ns)
@@ -290,7 +291,7 @@ static void merge(struct vm_script *script)
     char path[VM_PATH_MAX + 1];
     struct vm_transit transit = vm_transit_of(script);
     if (transit.overlays > 0 || transit.merging) {
-        vm_merge_want(script->instance);
+        vm_merge_want(vm_instance_of(script));
         return;
     }
     for (uint32_t layer = 1; layer <= VM_LAYER_PACK; layer++) { /* made, but not recorded */
@@ -310,8 +311,8 @@ void vm_departure_merge(struct vm_departure *departure, vm_done_fn *done, void *
 
 static void move_out(struct vm_script *script)
 {
-    struct vm_host *host = script->host;
-    struct vm_instance *instance = script->instance;
+    struct vm_host *host = script->scope->host;
+    struct vm_instance *instance = vm_instance_of(script);
     struct ppn_failure failure = {0};
     char path[VM_PATH_MAX + 1];
     if (!instance)
@@ -324,7 +325,7 @@ static void move_out(struct vm_script *script)
         os_child_signal(instance->process, SIGKILL);
     if (host->nic)
         vm_nic_away(host->nic, instance->vm.record.slot, true);
-    vm_move_directory(host->moves->outgoing, &script->id, path);
+    vm_move_directory(host->moves->outgoing, &script->scope->id, path);
     if (!os_directory_make(host->moves->outgoing, 0700, &failure) &&
         !vm_move_delete(path, &failure) && rename(script->directory, path) != 0)
         (void)ppn_fail(&failure, os_errno(errno), "cannot move %s: %s", script->directory,
@@ -336,14 +337,14 @@ static void move_out(struct vm_script *script)
     if (host->nic)
         vm_nic_guest(host->nic, instance->vm.record.slot, &(struct vm_address){0});
     vm_instance_leave(instance);
-    script->on_instance = false;
+    script->scope->on_instance = false;
     memcpy(script->directory, path, sizeof(path));
 }
 
 static void sync_move(struct vm_script *script)
 {
     struct vm_work work = {.run = vm_sync_directories};
-    memcpy(work.other, script->host->root, sizeof(work.other));
+    memcpy(work.other, script->scope->host->root, sizeof(work.other));
     vm_script_work(script, &work);
 }
 
@@ -352,7 +353,7 @@ static void await_exit(struct vm_script *script)
     if (vm_process_alive(script->directory) || vm_tpm_alive(script->directory))
         vm_script_wait(script, "the VM's QEMU does not end");
     else
-        vm_launch_clean(&script->id);
+        vm_launch_clean(&script->scope->id);
 }
 
 void vm_departure_leave(struct vm_departure *departure, vm_done_fn *done, void *context)

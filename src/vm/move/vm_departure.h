@@ -40,6 +40,7 @@
 #include "vm/core/vm_machine.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/host/vm_host.h"
+#include "vm/job/vm_script.h"
 
 enum {
     VM_SWITCH_MS = 3000, /* the guest is paused this long at most, then `send` fails */
@@ -47,8 +48,6 @@ enum {
 };
 
 struct vm_departure;
-
-typedef void vm_done_fn(void *context, const struct ppn_failure *failure);
 
 /* NOT_FOUND; BUSY: it is open already; CONFLICT: the VM is in the trash or damaged. After a restart
  * open it before the loop runs: overlays of an unlocked VM that nobody has open are merged. */

@@ -47,7 +47,7 @@ static void each_feature(struct vm_script *script)
         (void)vm_words_add(cpu->features, sizeof(cpu->features), inspection->asked);
     if (!vm_words_next(&inspection->next, inspection->asked))
         return;
-    vm_script_back(script, 1);
+    vm_script_again(script);
     vm_ask_property(script, first_cpu, inspection->asked);
 }
 
@@ -69,7 +69,7 @@ static void each_number(struct vm_script *script)
     if (at > 0)
         *numbers[at - 1] = (uint32_t)(json_integer_value(script->result) /
                                       (numbers[at - 1] == &cpu->tsc_khz ? 1000 : 1));
-    vm_script_back(script, 1);
+    vm_script_again(script);
     vm_ask_property(script, first_cpu, names[at]);
 }
 

@@ -57,8 +57,8 @@ static void kill_qemu(const struct vm_arrival *arrival)
     pid_t pid = 0;
     int pidfd = -1;
     if (vm_process_alive(script->directory) &&
-        !vm_process_find(&script->id, script->directory, vm_host_uid(script->host, slot), &pid,
-                         &pidfd)) {
+        !vm_process_find(&script->scope->id, script->directory,
+                         vm_host_uid(script->scope->host, slot), &pid, &pidfd)) {
         (void)syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0);
         close(pidfd);
     }
@@ -66,7 +66,7 @@ static void kill_qemu(const struct vm_arrival *arrival)
 
 void vm_listen_kill(struct vm_arrival *arrival)
 {
-    struct vm_nic *nic = arrival->script.host->nic;
+    struct vm_nic *nic = arrival->scope.host->nic;
     disconnect(arrival);
     kill_qemu(arrival);
     if (nic)
@@ -132,8 +132,7 @@ void vm_listen_connect(struct vm_script *script)
     if (vm_qmp_negotiated(script->qmp) || !vm_process_alive(script->directory))
         return;
     if (!script->qmp && socket_path(script->owner, "qmp.sock", path))
-        (void)!vm_qmp_open(script->host->loop, path, "", &handler, script->owner, &script->qmp,
-                           &failure);
+        (void)!vm_qmp_open(script->loop, path, "", &handler, script->owner, &script->qmp, &failure);
     vm_script_wait(script, "the QEMU that waits for the guest does not answer");
 }
 
@@ -147,7 +146,7 @@ static void on_fitted(void *context, const struct ppn_failure *failure)
     /* The CPU type is the running one: that in the config may have changed since the boot. */
     struct vm_cpu_request request = {.type = vm_cpu_type_of(record->status.hardware.cpu_model),
                                      .kvm = arrival->machine.kvm,
-                                     .host = script->host->cpu,
+                                     .host = script->scope->host->cpu,
                                      .hyperv = record->config.demand.windows &&
                                                arrival->machine.generation >= VM_DEVICES_CPU_TYPES};
     char model[VM_CPU_MODEL_TEXT];
@@ -171,8 +170,8 @@ static void fit(struct vm_script *script)
         machine->vcpus != sizes.vcpus ||
         strcmp(machine->type, record->status.hardware.machine_type) != 0)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the guest is not as the VM's record says");
-    else if (vm_host_fits(script->host, machine, record->kvm, on_fitted, arrival, &arrival->compat,
-                          &failure))
+    else if (vm_host_fits(script->scope->host, machine, record->kvm, on_fitted, arrival,
+                          &arrival->compat, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
 }
 
@@ -195,7 +194,7 @@ static enum ppn_error match_cards(const struct vm_arrival *arrival, struct vm_la
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "the target lacks a network card for it: %s",
                         lacks);
     if (machine->network && !ppn_all_zero(machine->gateway_mac, sizeof(machine->gateway_mac)))
-        (void)vm_nic_set_gateway_mac(arrival->script.host->nic, what->record->slot,
+        (void)vm_nic_set_gateway_mac(arrival->scope.host->nic, what->record->slot,
                                      machine->gateway_mac);
     return PPN_OK;
 }
@@ -203,7 +202,7 @@ static enum ppn_error match_cards(const struct vm_arrival *arrival, struct vm_la
 static void launch(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
-    struct vm_host *host = script->host;
+    struct vm_host *host = script->scope->host;
     struct ppn_failure failure = {0};
     struct os_child *child = NULL;
     struct vm_image image;
@@ -306,9 +305,9 @@ static void join_server(struct vm_script *script)
         return;
     }
     (void)unlink(address.sun_path);
-    arrival->relay = vm_relay_open(script->host->loop, arrival->disk_fd, fd);
+    arrival->relay = vm_relay_open(script->loop, arrival->disk_fd, fd);
     arrival->disk_fd = -1;
-    arrival->flusher = vm_flusher_open(script->host->loop, script->host->mover, script->directory);
+    arrival->flusher = vm_flusher_open(script->loop, script->scope->host->mover, script->directory);
     if (!arrival->relay || !arrival->flusher)
         vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
 }
@@ -342,14 +341,14 @@ static void on_event(void *context, const char *name, json_t *data)
         return;
     struct vm_qmp_command stop = {
         .name = "nbd-server-stop", .done = on_server_stopped, .context = arrival};
-    vm_qmp_execute(&arrival->aside, arrival->script.host->loop, arrival->script.qmp, &stop);
+    vm_qmp_execute(&arrival->aside, arrival->script.loop, arrival->script.qmp, &stop);
 }
 
 static void receive(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
     close_fd(&arrival->memory_fd);
-    vm_qmp_watch(&arrival->events, script->host->loop, script->qmp, on_event, arrival);
+    vm_qmp_watch(&arrival->events, script->loop, script->qmp, on_event, arrival);
     vm_script_command(script, "migrate-incoming", json_pack("{s:s}", "uri", "fd:" VM_MEMORY_FD));
 }
 

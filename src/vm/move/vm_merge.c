@@ -31,6 +31,7 @@ enum {
 
 struct vm_merge {
     struct vm_script script;
+    struct vm_scope scope;
     struct os_timer again;
     struct ppn_instant begun;
     uint32_t slot, layer, freezes;
@@ -46,7 +47,7 @@ static void record_overlays(struct vm_script *script, uint32_t overlays)
 {
     struct vm_transit transit = vm_transit_of(script);
     transit.overlays = overlays;
-    vm_transit_set(script->instance, transit);
+    vm_transit_set(vm_instance_of(script), transit);
 }
 
 /* ---- the nodes of an encrypted guest ---- */
@@ -65,7 +66,7 @@ static void add_parking(struct vm_script *script)
         script, "blockdev-add",
         json_pack("{s:s, s:s, s:{s:s, s:o}, s:[{s:s, s:s}, {s:s, s:s}]}", "driver", "blkdebug",
                   "node-name", PARKED, "image", "driver", "null-co", "node-name",
-                  json_sprintf(PARKED_FROM "%s", vm_layer(script->top).node), "inject-error",
+                  json_sprintf(PARKED_FROM "%s", vm_layer(script->scope->top).node), "inject-error",
                   "event", "none", "iotype", "read", "event", "none", "iotype", "write"));
 }
 
@@ -128,19 +129,19 @@ static void await_no_job(struct vm_script *script)
 
 static void record_turn(struct vm_script *script)
 {
-    if (script->top == 0)
+    if (script->scope->top == 0)
         record_overlays(script, 0);
 }
 
 static void await_record(struct vm_script *script)
 {
-    if (script->top == 0 && !vm_instance_written(script->instance))
+    if (script->scope->top == 0 && !vm_instance_written(vm_instance_of(script)))
         vm_script_wait(script, NULL);
 }
 
 static void allow_guest(struct vm_script *script)
 {
-    release(script->instance);
+    release(vm_instance_of(script));
 }
 
 /* Cleans up after a commit that ended at any point, and resumes the guest on the recorded disk. */
@@ -155,13 +156,13 @@ static void end_commit(struct vm_script *script)
 
 static void start_job(struct vm_script *script)
 {
-    if (script->top == 0) {
+    if (script->scope->top == 0) {
         vm_script_return(script);
         return;
     }
     vm_script_command(script, "block-commit",
                       json_pack("{s:s, s:s, s:s, s:b}", "job-id", JOB, "device",
-                                vm_layer(script->top).node, "base-node", vm_layer(0).node,
+                                vm_layer(script->scope->top).node, "base-node", vm_layer(0).node,
                                 "auto-dismiss", false));
 }
 
@@ -172,7 +173,7 @@ static void await_ready(struct vm_script *script)
 
 static void stop_guest(struct vm_script *script)
 {
-    script->instance->merging = true;
+    vm_instance_of(script)->merging = true;
     vm_script_command(script, "stop", NULL);
 }
 
@@ -189,7 +190,7 @@ static void await_end(struct vm_script *script)
 /* The throttle filter ROOT needs a throttle group. It has no limits, and stays for later merges. */
 static void add_group(struct vm_script *script)
 {
-    if (script->below == 0)
+    if (script->scope->below == 0)
         vm_script_return(script);
     else
         vm_script_try(script, "object-add",
@@ -200,14 +201,14 @@ static void add_root(struct vm_script *script)
 {
     vm_script_command(script, "blockdev-add",
                       json_pack("{s:s, s:s, s:s, s:s}", "driver", "throttle", "node-name", ROOT,
-                                "throttle-group", ROOT, "file", vm_layer(script->top).node));
+                                "throttle-group", ROOT, "file", vm_layer(script->scope->top).node));
 }
 
 static void start_frozen_job(struct vm_script *script)
 {
     vm_script_command(script, "block-commit",
                       json_pack("{s:s, s:s, s:s, s:s, s:b}", "job-id", JOB, "device", ROOT,
-                                "top-node", vm_layer(script->below).node, "base-node",
+                                "top-node", vm_layer(script->scope->below).node, "base-node",
                                 vm_layer(0).node, "auto-dismiss", false));
 }
 
@@ -222,12 +223,12 @@ static void commit_frozen(struct vm_script *script)
 static void freeze_if_large(struct vm_script *script)
 {
     struct vm_merge *merge = script->owner;
-    if (script->top == 0) {
+    if (script->scope->top == 0) {
         vm_script_return(script);
-    } else if (script->top < VM_OVERLAYS_MAX && merge->freezes++ < FREEZES_MAX &&
-               vm_layer_used_bytes(script->directory, script->top) > SMALL_BYTES) {
-        script->layer = script->top;
-        vm_script_back(script, 3);
+    } else if (script->scope->top < VM_OVERLAYS_MAX && merge->freezes++ < FREEZES_MAX &&
+               vm_layer_used_bytes(script->directory, script->scope->top) > SMALL_BYTES) {
+        script->scope->layer = script->scope->top;
+        vm_script_go_to(script, vm_step_find_top);
         vm_step_add_overlay(script);
     }
 }
@@ -257,7 +258,7 @@ static void close_overlays(struct vm_script *script)
     struct vm_merge *merge = script->owner;
     if (merge->layer == 0)
         return;
-    vm_script_back(script, 1);
+    vm_script_again(script);
     vm_script_try(script, "blockdev-del",
                   json_pack("{s:s}", "node-name", vm_layer(merge->layer--).node));
 }
@@ -270,7 +271,7 @@ static void commit_top(struct vm_script *script)
     if (top == 0)
         vm_script_return(script);
     else
-        vm_commit_layer(script, &script->instance->vm.record, top, top - 1);
+        vm_commit_layer(script, vm_record_of(script), top, top - 1);
 }
 
 static void sync_below(struct vm_script *script)
@@ -285,7 +286,7 @@ static void drop_top(struct vm_script *script)
 
 static void next_layer(struct vm_script *script)
 {
-    vm_script_back(script, 5);
+    vm_script_go_to(script, commit_top);
 }
 
 /* ---- both ---- */
@@ -293,8 +294,8 @@ static void next_layer(struct vm_script *script)
 static void let_it_start(struct vm_script *script)
 {
     const struct vm_merge *merge = script->owner;
-    if (script->instance->vm.record.status.state == PPN_VM_WAITING &&
-        !ppn_due(ppn_after(merge->begun, ppn_seconds(START_FIRST_S)), os_now(script->host->loop)))
+    if (vm_record_of(script)->status.state == PPN_VM_WAITING &&
+        !ppn_due(ppn_after(merge->begun, ppn_seconds(START_FIRST_S)), os_now(script->loop)))
         vm_script_wait(script, NULL);
 }
 
@@ -303,7 +304,7 @@ static void commit(struct vm_script *script)
     static vm_script_step *const live[] = {end_commit, commit_live, close_overlays, NULL};
     static vm_script_step *const off[] = {commit_top,      sync_below, drop_top,
                                           vm_step_written, next_layer, NULL};
-    script->instance->merging = true;
+    vm_instance_of(script)->merging = true;
     vm_script_call(script, vm_has_process(script) ? live : off);
 }
 
@@ -322,12 +323,12 @@ static void delete_files(struct vm_script *script)
     if (failure.code)
         vm_script_fail(script, failure.code, "%s", failure.text);
     else
-        vm_transit_set(script->instance, (struct vm_transit){0});
+        vm_transit_set(vm_instance_of(script), (struct vm_transit){0});
 }
 
 static void merge_free(struct vm_merge *merge)
 {
-    merge->script.host->moves->merges[merge->slot] = NULL;
+    merge->scope.host->moves->merges[merge->slot] = NULL;
     os_timer_stop(&merge->again);
     vm_script_close(&merge->script);
     free(merge);
@@ -336,7 +337,7 @@ static void merge_free(struct vm_merge *merge)
 static void on_done(void *context, const struct ppn_failure *failure)
 {
     struct vm_merge *merge = context;
-    struct vm_instance *instance = vm_instance_find(merge->script.host, &merge->script.id);
+    struct vm_instance *instance = vm_instance_find(merge->scope.host, &merge->scope.id);
     if (instance)
         release(instance);
     if (!instance || !failure || instance->vm.record.status.state == PPN_VM_TRASHED) {
@@ -354,12 +355,12 @@ static void begin(void *context)
         vm_step_resume, let_it_start, vm_step_written, vm_step_settle, commit, delete_files, NULL};
     static vm_script_step *const undo[] = {end_commit, NULL};
     struct vm_merge *merge = context;
-    struct vm_instance *instance = vm_instance_find(merge->script.host, &merge->script.id);
+    struct vm_instance *instance = vm_instance_find(merge->scope.host, &merge->scope.id);
     /* An earlier try may have left QEMU on disk.qcow2 while the record names the overlays. */
     if (instance && (instance->vm.process == VM_PROCESS_ALIVE || instance->find_tries > 0))
         instance->merging = true;
     os_timer_stop(&merge->again);
-    merge->begun = os_now(merge->script.host->loop);
+    merge->begun = os_now(merge->script.loop);
     vm_script_begin(
         &merge->script,
         &(struct vm_plan){.steps = steps, .undo = undo, .done = on_done, .context = merge});
@@ -368,7 +369,7 @@ static void begin(void *context)
 static struct vm_merge *find(const struct vm_instance *instance)
 {
     struct vm_merge *merge = instance->host->moves->merges[instance->vm.record.slot];
-    return merge && ppn_request_id_equal(&merge->script.id, &instance->vm.record.id) ? merge : NULL;
+    return merge && ppn_request_id_equal(&merge->scope.id, &instance->vm.record.id) ? merge : NULL;
 }
 
 void vm_merge_want(struct vm_instance *instance)
@@ -387,8 +388,9 @@ void vm_merge_want(struct vm_instance *instance)
             return; /* the host's periodic check calls this again */
         *place = merge;
         merge->slot = instance->vm.record.slot;
-        vm_script_init(&merge->script, host, &instance->vm.record.id, instance->directory, merge);
-        merge->script.on_instance = true;
+        vm_scope_init(&merge->scope, &merge->script, host, &instance->vm.record.id,
+                      instance->directory, merge);
+        merge->scope.on_instance = true;
         os_timer_init(&merge->again, host->loop, begin, merge);
     }
     if (!merge->script.active)

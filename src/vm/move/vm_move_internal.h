@@ -4,9 +4,9 @@
 /* Shared by the files of vm/move only. */
 
 #include "vm/core/vm_convergence.h"
+#include "vm/host/vm_scope.h"
 #include "vm/move/vm_arrival.h"
 #include "vm/move/vm_relay.h"
-#include "vm/move/vm_script.h"
 
 /* Names in QEMU. */
 #define VM_EXPORT     "disk"
@@ -81,6 +81,7 @@ struct vm_sending {
 struct vm_departure {
     struct vm_inspection inspection;
     struct vm_script script;
+    struct vm_scope scope;
     struct vm_machine *machine;
     struct vm_record *packed; /* as the target knows it; NULL: not packed by this daemon */
     struct vm_sending sending;
@@ -117,6 +118,7 @@ void vm_step_resume(struct vm_script *script);
 struct vm_arrival {
     struct vm_inspection inspection;
     struct vm_script script;
+    struct vm_scope scope;
     struct vm_expected expected;
     uint32_t layers, layer;
     uint8_t *seed; /* of a new VM, until layer 0 is taken */

@@ -10,8 +10,8 @@ static enum ppn_error create_layer(struct vm_work *work)
 
 static void make_overlay(struct vm_script *script)
 {
-    uint32_t layer = script->layer, overlays = vm_transit_of(script).overlays;
-    uid_t user = vm_host_uid(script->host, script->instance->vm.record.slot);
+    uint32_t layer = script->scope->layer, overlays = vm_transit_of(script).overlays;
+    uid_t user = vm_host_uid(script->scope->host, vm_record_of(script)->slot);
     if (layer >= VM_OVERLAYS_MAX)
         vm_script_fail(script, PPN_ERROR_FULL, "the disk has %d overlays already", VM_OVERLAYS_MAX);
     else if (overlays == layer)
@@ -25,34 +25,34 @@ static void make_overlay(struct vm_script *script)
 static void record_overlay(struct vm_script *script)
 {
     struct vm_transit transit = vm_transit_of(script);
-    transit.overlays = script->layer + 1;
-    vm_transit_set(script->instance, transit);
+    transit.overlays = script->scope->layer + 1;
+    vm_transit_set(vm_instance_of(script), transit);
 }
 
 /* Removes the overlay's block node, in case an earlier daemon added it but did not use it. */
 static void close_overlay(struct vm_script *script)
 {
-    if (script->top == vm_transit_of(script).overlays)
+    if (script->scope->top == vm_transit_of(script).overlays)
         vm_script_return(script);
-    else if (script->top != script->layer)
+    else if (script->scope->top != script->scope->layer)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "QEMU lacks an overlay of the move; try again");
     else
         vm_script_try(script, "blockdev-del",
-                      json_pack("{s:s}", "node-name", vm_layer(script->top + 1).node));
+                      json_pack("{s:s}", "node-name", vm_layer(script->scope->top + 1).node));
 }
 
 static void open_overlay(struct vm_script *script)
 {
     char text[VM_BLOCKDEV_TEXT];
-    vm_layer_blockdev(script->top + 1, NULL, false, text);
+    vm_layer_blockdev(script->scope->top + 1, NULL, false, text);
     vm_script_command(script, "blockdev-add", json_loads(text, 0, NULL));
 }
 
 static void put_on_top(struct vm_script *script)
 {
     vm_script_command(script, "blockdev-snapshot",
-                      json_pack("{s:s, s:s}", "node", vm_layer(script->top).node, "overlay",
-                                vm_layer(script->top + 1).node));
+                      json_pack("{s:s, s:s}", "node", vm_layer(script->scope->top).node, "overlay",
+                                vm_layer(script->scope->top + 1).node));
 }
 
 static void switch_qemu(struct vm_script *script)

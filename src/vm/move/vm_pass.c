@@ -35,14 +35,15 @@ static enum ppn_error create_stage(struct vm_work *work)
 
 static void make_stage(struct vm_script *script)
 {
-    uid_t user = vm_host_uid(script->host, script->instance->vm.record.slot);
-    if (script->top != vm_transit_of(script).overlays)
+    uid_t user = vm_host_uid(script->scope->host, vm_record_of(script)->slot);
+    if (script->scope->top != vm_transit_of(script).overlays)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "QEMU lacks an overlay of the move; try again");
-    else if (script->top == VM_OVERLAYS_MAX)
+    else if (script->scope->top == VM_OVERLAYS_MAX)
         vm_script_fail(script, PPN_ERROR_FULL, "the disk has %d overlays already", VM_OVERLAYS_MAX);
     else
-        vm_script_work(script, &(struct vm_work){
-                                   .run = create_stage, .number = script->top + 1, .user = user});
+        vm_script_work(
+            script,
+            &(struct vm_work){.run = create_stage, .number = script->scope->top + 1, .user = user});
 }
 
 /* The stage is never read after a crash, so it is never synced. */
@@ -51,7 +52,8 @@ static void open_stage(struct vm_script *script)
     vm_script_command(script, "blockdev-add",
                       json_pack("{s:s, s:s, s:n, s:{s:b}, s:{s:s, s:s}}", "driver", "qcow2",
                                 "node-name", STAGE, "backing", "cache", "no-flush", true, "file",
-                                "driver", "file", "filename", vm_layer(script->top + 1).file));
+                                "driver", "file", "filename",
+                                vm_layer(script->scope->top + 1).file));
 }
 
 static void track_stage(struct vm_script *script)
@@ -63,8 +65,9 @@ static void track_stage(struct vm_script *script)
 /* The bitmap may exist from an earlier try. The first pass sends everything, and clears it. */
 static void track_top(struct vm_script *script)
 {
-    vm_script_try(script, "block-dirty-bitmap-add",
-                  json_pack("{s:s, s:s}", "node", vm_layer(script->top).node, "name", BITMAP));
+    vm_script_try(
+        script, "block-dirty-bitmap-add",
+        json_pack("{s:s, s:s}", "node", vm_layer(script->scope->top).node, "name", BITMAP));
 }
 
 void vm_pass_open(struct vm_script *script)
@@ -94,8 +97,9 @@ static void start_job(struct vm_script *script, const char *from, const char *to
 static void start_staging(struct vm_script *script)
 {
     struct vm_sending *sending = sending_of(script);
-    sending->pass_begun = os_now(script->host->loop);
-    start_job(script, vm_layer(script->top).node, STAGE, sending->passes++ == 0 ? "top" : "bitmap");
+    sending->pass_begun = os_now(script->loop);
+    start_job(script, vm_layer(script->scope->top).node, STAGE,
+              sending->passes++ == 0 ? "top" : "bitmap");
 }
 
 /* Staging sends nothing to the target, so the watchdog must be told that there is progress. */
@@ -104,7 +108,7 @@ static void on_staged(void *context, uint64_t done_bytes, uint64_t total_bytes)
     struct vm_script *script = context;
     (void)total_bytes;
     if (done_bytes > 0)
-        sending_of(script)->moved = os_now(script->host->loop);
+        sending_of(script)->moved = os_now(script->loop);
 }
 
 static void await_staging(struct vm_script *script)
@@ -140,14 +144,14 @@ void vm_pass_once(struct vm_script *script)
 static void again_if_long(struct vm_script *script)
 {
     struct vm_sending *sending = sending_of(script);
-    struct ppn_instant now = os_now(script->host->loop);
+    struct ppn_instant now = os_now(script->loop);
     uint64_t bytes = sending->disk_total - sending->passed_bytes;
     if (bytes <= SMALL_BYTES || !ppn_due(ppn_after(sending->pass_begun, ppn_ms(CAUGHT_UP_MS)), now))
         return;
     if (vm_disk_stalled(&sending->disk_backlog, now, bytes))
         vm_send_give_up(script, sending);
     else
-        vm_script_back(script, 2);
+        vm_script_go_to(script, vm_pass_once);
 }
 
 void vm_pass_catch_up(struct vm_script *script)

@@ -83,7 +83,7 @@ static void wake_migration(struct vm_script *script)
 
 static void ask_again(struct vm_script *script)
 {
-    vm_script_back(script, 3);
+    vm_script_go_to(script, ask_migration);
     vm_script_sleep(script, ppn_ms(VM_SCRIPT_POLL_MS));
 }
 
@@ -122,7 +122,7 @@ static void unlock_vm(struct vm_script *script)
 {
     struct vm_transit transit = vm_transit_of(script);
     transit.sealed = false;
-    vm_transit_set(script->instance, transit);
+    vm_transit_set(vm_instance_of(script), transit);
 }
 
 void vm_step_resume(struct vm_script *script)
@@ -152,7 +152,7 @@ static void on_watchdog(void *context)
 {
     struct vm_script *script = context;
     struct vm_sending *sending = sending_of(script);
-    struct ppn_instant now = os_now(script->host->loop);
+    struct ppn_instant now = os_now(script->loop);
     uint64_t bytes = sending->memory ? sending->memory_sent : vm_relay_bytes(sending->relay);
     if (sending->memory && sending->passes > 0) /* memory is not polled during a pass */
         bytes += vm_relay_bytes(sending->relay);
@@ -180,7 +180,7 @@ static void on_event(void *context, const char *name, json_t *data)
     if (!name)
         return;
     if (strcmp(name, "STOP") == 0 && sending->stopped.ns == PPN_NEVER.ns)
-        sending->stopped = os_now(script->host->loop);
+        sending->stopped = os_now(script->loop);
     if (strcmp(name, "MIGRATION") != 0)
         return;
     sending->news = true;
@@ -192,7 +192,7 @@ static void on_event(void *context, const char *name, json_t *data)
 
 static void check_guest(struct vm_script *script)
 {
-    const struct vm_record *record = &script->instance->vm.record;
+    const struct vm_record *record = vm_record_of(script);
     const struct vm_record *packed = ((struct vm_departure *)script->owner)->packed;
     struct vm_transit transit = vm_transit_of(script);
     if (!vm_has_process(script) || record->status.state != PPN_VM_RUNNING || transit.merging) {
@@ -204,13 +204,13 @@ static void check_guest(struct vm_script *script)
         transit.sealed = true;
         if (transit.mirror == VM_MIRROR_NONE)
             transit.mirror = VM_MIRROR_SENT;
-        vm_transit_set(script->instance, transit);
+        vm_transit_set(vm_instance_of(script), transit);
     }
 }
 
 static void pass_disk(struct vm_script *script)
 {
-    if (script->top != vm_transit_of(script).overlays)
+    if (script->scope->top != vm_transit_of(script).overlays)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "QEMU lacks an overlay of the move; try again");
     else if (!sending_of(script)->relay)
         vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory or descriptors");
@@ -222,9 +222,9 @@ static void open_peer(struct vm_script *script)
 {
     struct vm_sending *sending = sending_of(script);
     close_fd(&sending->disk_fd);
-    sending->blocked = sending->moved = os_now(script->host->loop);
+    sending->blocked = sending->moved = os_now(script->loop);
     os_timer_after(&sending->watchdog, ppn_ms(WATCH_MS));
-    vm_qmp_watch(&sending->events, script->host->loop, vm_script_qmp(script), on_event, script);
+    vm_qmp_watch(&sending->events, script->loop, vm_script_qmp(script), on_event, script);
     vm_script_command(script, "blockdev-add", vm_peer_options(false));
 }
 
@@ -232,8 +232,8 @@ static void start_mirror(struct vm_script *script)
 {
     vm_script_command(script, "blockdev-mirror",
                       json_pack("{s:s, s:s, s:s, s:s, s:i, s:b}", "job-id", VM_MIRROR_JOB, "device",
-                                vm_layer(script->top).node, "target", VM_PEER_NODE, "sync", "top",
-                                "buf-size", MIRROR_BUFFER_BYTES, "auto-dismiss", false));
+                                vm_layer(script->scope->top).node, "target", VM_PEER_NODE, "sync",
+                                "top", "buf-size", MIRROR_BUFFER_BYTES, "auto-dismiss", false));
 }
 
 static void on_mirrored(void *context, uint64_t done_bytes, uint64_t total_bytes)
@@ -280,7 +280,7 @@ static void send_rest(struct vm_script *script)
     static vm_script_step *const steps[] = {end_mirror, await_mirror_end, NULL};
     struct vm_sending *sending = sending_of(script);
     if (sending->stopped.ns == PPN_NEVER.ns)
-        sending->stopped = os_now(script->host->loop);
+        sending->stopped = os_now(script->loop);
     if (vm_is_encrypted(script))
         vm_pass_last(script);
     else
@@ -298,7 +298,7 @@ static void set_capabilities(struct vm_script *script)
         (void)json_array_append_new(list,
                                     json_pack("{s:s, s:b}", "capability", names[i], "state", true));
     sending_of(script)->memory = true;
-    sending_of(script)->moved = os_now(script->host->loop);
+    sending_of(script)->moved = os_now(script->loop);
     vm_script_command(script, "migrate-set-capabilities", json_pack("{s:o}", "capabilities", list));
 }
 
@@ -343,8 +343,7 @@ static void read_migration(struct vm_script *script)
         .sent_bytes = (uint64_t)sent,
         .throttle_percent = (uint32_t)json_integer_value(
             json_object_get(script->result, "cpu-throttle-percentage"))};
-    bool stalled =
-        vm_memory_stalled(&sending->memory_progress, os_now(script->host->loop), &report);
+    bool stalled = vm_memory_stalled(&sending->memory_progress, os_now(script->loop), &report);
     if (vm_status_is(script, sending->awaited)) {
         vm_script_return(script);
     } else if (migration_ended(script)) {
@@ -364,7 +363,7 @@ static void read_migration(struct vm_script *script)
 static void poll_again(struct vm_script *script)
 {
     struct vm_sending *sending = sending_of(script);
-    vm_script_back(script, 4);
+    vm_script_go_to(script, poll_migration);
     sending->asleep = !sending->news;
     if (sending->asleep)
         vm_script_sleep(script, ppn_ms(POLL_MS));
@@ -386,7 +385,7 @@ static void switch_over(struct vm_script *script)
 static void note_pause(struct vm_script *script)
 {
     struct vm_sending *sending = sending_of(script);
-    struct ppn_duration pause = ppn_between(sending->stopped, os_now(script->host->loop));
+    struct ppn_duration pause = ppn_between(sending->stopped, os_now(script->loop));
     sending->paused_ms = (uint32_t)(pause.ns / 1000000);
     os_timer_stop(&sending->watchdog);
 }
@@ -423,7 +422,7 @@ void vm_departure_send(struct vm_departure *departure, int disk_fd, int memory_f
     static vm_script_step *const undo[] = {cut, undo_if_locked, NULL};
     struct vm_script *script = &departure->script;
     struct vm_sending *sending = &departure->sending;
-    struct os_loop *loop = script->host->loop;
+    struct os_loop *loop = script->loop;
     int pair[2] = {-1, -1};
     vm_send_cut(departure);
     *sending = (struct vm_sending){.memory_fd = memory_fd,

@@ -43,7 +43,7 @@ enum ppn_error vm_move_delete(const char *directory, struct ppn_failure *failure
 
 struct vm_transit vm_transit_of(const struct vm_script *script)
 {
-    return script->instance->vm.record.transit;
+    return vm_record_of(script)->transit;
 }
 
 void vm_transit_set(struct vm_instance *instance, struct vm_transit transit)
@@ -59,17 +59,17 @@ void vm_transit_set(struct vm_instance *instance, struct vm_transit transit)
 
 bool vm_has_process(const struct vm_script *script)
 {
-    return script->instance->vm.process == VM_PROCESS_ALIVE;
+    return vm_instance_of(script)->vm.process == VM_PROCESS_ALIVE;
 }
 
 bool vm_is_encrypted(const struct vm_script *script)
 {
-    return script->instance->vm.record.config.demand.encrypted;
+    return vm_record_of(script)->config.demand.encrypted;
 }
 
 void vm_step_settle(struct vm_script *script)
 {
-    const struct vm_instance *instance = script->instance;
+    const struct vm_instance *instance = vm_instance_of(script);
     const struct vm *vm = &instance->vm;
     bool answers = vm->answers && !vm->killed && !instance->exited && instance->qmp;
     if (vm->record.removing || vm->record.status.state == PPN_VM_TRASHED)
@@ -81,7 +81,7 @@ void vm_step_settle(struct vm_script *script)
 
 void vm_step_written(struct vm_script *script)
 {
-    if (!vm_instance_written(script->instance))
+    if (!vm_instance_written(vm_instance_of(script)))
         vm_script_wait(script, "the VM's record cannot be written; see ppn status");
 }
 
@@ -113,11 +113,11 @@ static bool read_encrypted_top(struct vm_script *script)
     const json_t *top = vm_beneath_luks(script);
     while (top && layer_of_stats(top) > VM_OVERLAYS_MAX) /* the filter of a job */
         top = json_object_get(top, "parent");
-    script->top = layer_of_stats(top);
-    script->below = layer_of_stats(json_object_get(top, "backing"));
-    if (script->below >= script->top)
-        script->below = 0;
-    return script->top <= vm_transit_of(script).overlays;
+    script->scope->top = layer_of_stats(top);
+    script->scope->below = layer_of_stats(json_object_get(top, "backing"));
+    if (script->scope->below >= script->scope->top)
+        script->scope->below = 0;
+    return script->scope->top <= vm_transit_of(script).overlays;
 }
 
 static void read_top(struct vm_script *script)
@@ -129,8 +129,8 @@ static void read_top(struct vm_script *script)
         if (json_unpack(json_array_get(script->result, i), "{s:{s:s}}", "inserted", "node-name",
                         &node) != 0)
             continue;
-        script->top = vm_layer_of_node(node);
-        if (script->top <= vm_transit_of(script).overlays)
+        script->scope->top = vm_layer_of_node(node);
+        if (script->scope->top <= vm_transit_of(script).overlays)
             return;
     }
     vm_script_fail(script, PPN_ERROR_IO, "QEMU has another disk than the VM's record names");
@@ -164,12 +164,12 @@ static void go_on(struct vm_script *script)
 {
     char why[PPN_REASON_MAX + 1] = "";
     if (vm_status_is(script, "paused") || vm_status_is(script, "postmigrate")) {
-        if (vm_instance_may_run(script->instance, why))
+        if (vm_instance_may_run(vm_instance_of(script), why))
             vm_script_command(script, "cont", NULL);
         else
             vm_script_fail(script, PPN_ERROR_CONFLICT, "the guest stays paused: %s", why);
     } else if (vm_status_is(script, "finish-migrate")) {
-        vm_script_back(script, 2);
+        vm_script_go_to(script, ask_status);
         vm_script_sleep(script, ppn_ms(VM_SCRIPT_POLL_MS));
     }
 }
@@ -206,7 +206,7 @@ void vm_commit_layer(struct vm_script *script, const struct vm_record *record, u
     char paths[VM_OVERLAYS_MAX + 1][VM_PATH_MAX + 1];
     struct vm_img_config config = {.arguments = arguments};
     struct vm_image image;
-    if (!vm_host_image(script->host, record, &image)) {
+    if (!vm_host_image(script->scope->host, record, &image)) {
         vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the VM's base image is not on this node");
         return;
     }

@@ -3,7 +3,8 @@
 
 /* Steps that several scripts share. */
 
-#include "vm/move/vm_script.h"
+#include "vm/disk/vm_layer.h"
+#include "vm/host/vm_scope.h"
 
 struct vm_transit vm_transit_of(const struct vm_script *script);
 /* Changes the record; vm_step_written waits for the disk. */
@@ -14,13 +15,13 @@ bool vm_is_encrypted(const struct vm_script *script);
 /* Waits until the VM is off, or its QEMU answers. */
 void vm_step_settle(struct vm_script *script);
 void vm_step_written(struct vm_script *script);
-/* Sets script->top to the layer into which the running guest writes. For an encrypted VM, it sets
- * script->below to that layer's backing layer in QEMU, or to 0. */
+/* Sets script->scope->top to the layer into which the running guest writes. For an encrypted VM, it sets
+ * script->scope->below to that layer's backing layer in QEMU, or to 0. */
 void vm_step_find_top(struct vm_script *script);
 /* What the result of query-blockstats says about the node beneath QEMU's luks driver. NULL: there is
  * none. Its "parent" is the next node towards the file. */
 const json_t *vm_beneath_luks(const struct vm_script *script);
-/* Freezes script->layer, by an overlay on top of it that the record names first. Repeatable. */
+/* Freezes script->scope->layer, by an overlay on top of it that the record names first. Repeatable. */
 void vm_step_add_overlay(struct vm_script *script);
 /* Makes QEMU write the tables of an encrypted guest's inner qcow2; only then are its writes in the
  * layers. The guest waits for this, so sync the top layer first. */

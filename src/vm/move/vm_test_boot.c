@@ -33,7 +33,7 @@ void vm_test_boot_reserve(struct vm_arrival *arrival)
 
 static struct ppn_instant now_of(const struct vm_test_boot *test)
 {
-    return os_now(test->folder->host->loop);
+    return os_now(test->folder->loop);
 }
 
 static void on_running(void *context)
@@ -118,14 +118,14 @@ static void connect_qemu(struct vm_test_boot *test)
                                                   .on_lost = on_lost};
     char path[VM_SOCKET_PATH], uuid[PPN_UUID_TEXT];
     vm_socket_path(test->directory_fd, "qmp.sock", path);
-    ppn_request_id_text(&test->folder->id, uuid);
-    (void)!vm_qmp_open(test->folder->host->loop, path, uuid, &handler, test, &test->qmp, NULL);
+    ppn_request_id_text(&test->folder->scope->id, uuid);
+    (void)!vm_qmp_open(test->folder->loop, path, uuid, &handler, test, &test->qmp, NULL);
 }
 
 static void check_qemu(struct vm_test_boot *test)
 {
     char words[PPN_REASON_MAX + 1];
-    if (test->folder->host->off) {
+    if (test->folder->scope->host->off) {
         (void)ppn_fail(&test->failure, PPN_ERROR_CANCELLED, "the machine shuts down");
     } else if (test->qmp == NULL && !vm_process_alive(test->folder->directory)) {
         vm_last_words(test->folder->directory, words, sizeof(words));
@@ -156,7 +156,7 @@ static void look(void *context)
 
 static enum ppn_error launch(const struct vm_arrival *arrival, struct ppn_failure *failure)
 {
-    struct vm_host *host = arrival->script.host;
+    struct vm_host *host = arrival->scope.host;
     struct os_child *child = NULL;
     struct vm_launch what = {.loop = host->loop,
                              .directory = arrival->script.directory,
@@ -177,13 +177,13 @@ enum ppn_error vm_test_boot_begin(struct vm_arrival *arrival, bool reports, vm_t
                                   void *context, struct vm_test_boot **out,
                                   struct ppn_failure *failure)
 {
-    struct os_loop *loop = arrival->script.host->loop;
+    struct os_loop *loop = arrival->script.loop;
     struct vm_test_boot *test = calloc(1, sizeof(*test));
     if (test == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     *test = (struct vm_test_boot){
         .folder = &arrival->script,
-        .log = vm_host_log_folder(arrival->script.host, &arrival->expected.record,
+        .log = vm_host_log_folder(arrival->scope.host, &arrival->expected.record,
                                   arrival->script.directory),
         .verdict = vm_boot_verdict_begin(os_now(loop), arrival->expected.record.kvm, reports),
         .directory_fd = open(arrival->script.directory, O_PATH | O_DIRECTORY | O_CLOEXEC),

@@ -36,7 +36,7 @@ static struct vm_replica *find(const struct vm_replicas *replicas, const struct 
 {
     for (uint32_t i = 0; i < replicas->count; i++)
         if (replicas->all[i]->removed == removed &&
-            ppn_request_id_equal(&replicas->all[i]->script.id, id))
+            ppn_request_id_equal(&replicas->all[i]->scope.id, id))
             return replicas->all[i];
     return NULL;
 }
@@ -62,7 +62,7 @@ struct vm_replica_status vm_replica_status(const struct vm_replica *replica)
     static const struct ppn_hash none;
     bool good = vm_replica_state(replica) == VM_REPLICA_GOOD;
     return (struct vm_replica_status){
-        .id = replica->script.id,
+        .id = replica->scope.id,
         .state = vm_replica_state(replica),
         .origin = facts->origin,
         .record = replica->has_record ? &replica->record : NULL,
@@ -128,7 +128,7 @@ static void serve_next(struct vm_replica *replica)
 /* Discards our arrival if its disk is damaged, or if it is partial and would block increments. */
 static void withdraw_arrival(const struct vm_replica *replica, bool promote_failed)
 {
-    struct vm_arrival *arrival = vm_arrival_find(replica->script.host, &replica->script.id);
+    struct vm_arrival *arrival = vm_arrival_find(replica->scope.host, &replica->scope.id);
     if (!arrival || !replica->facts.promoting || arrival->accepting)
         return;
     if ((replica->facts.damage[0] && replica->shared) ||
@@ -156,7 +156,7 @@ static void on_done(void *context, const struct ppn_failure *failure)
     if (request.done)
         request.done(request.context, failure);
     if (changed && config->changed)
-        config->changed(config->context, &replica->script.id);
+        config->changed(config->context, &replica->scope.id);
 }
 
 static void ask(struct vm_replica *replica, const struct vm_replica_request *request)
@@ -253,7 +253,7 @@ static struct vm_replica *add(struct vm_replicas *replicas, const struct ppn_req
         return NULL;
     replica->replicas = replicas;
     vm_move_directory(replicas->root, id, directory);
-    vm_script_init(&replica->script, replicas->config.host, id, directory, replica);
+    vm_scope_init(&replica->scope, &replica->script, replicas->config.host, id, directory, replica);
     replicas->all[replicas->count++] = replica;
     if (!os_timer_armed(&replicas->maintenance))
         os_timer_after(&replicas->maintenance, ppn_ms(FIRST_MAINTENANCE_MS));
@@ -416,7 +416,7 @@ static enum vm_replica_state read_facts(struct vm_replica *replica)
     vm_replica_file(replica->script.directory, VM_REPLICA_STATE, path);
     enum ppn_error error = os_file_read(path, VM_REPLICA_FACTS_MAX, &text, &size, NULL);
     if (!error)
-        error = vm_replica_facts_parse(ppn_slice(text, size), &replica->script.id, &replica->facts);
+        error = vm_replica_facts_parse(ppn_slice(text, size), &replica->scope.id, &replica->facts);
     free(text);
     vm_replica_file(replica->script.directory, VM_REPLICA_DISK, path);
     if (error == PPN_ERROR_NOT_FOUND && !os_file_exists(path))

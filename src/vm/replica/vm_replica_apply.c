@@ -94,7 +94,7 @@ static void check_record(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
     const struct vm_replica_increment *increment = increment_of(script);
-    replica->received = (void *)script->data;
+    replica->received = script->data;
     script->data = NULL;
     if (!increment->has_disk)
         replica->received->disk_bytes = replica->facts.disk_bytes;

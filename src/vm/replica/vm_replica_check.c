@@ -144,7 +144,7 @@ static void pass_check(struct vm_script *script)
     struct vm_replica *replica = script->owner;
     if (replica->hashed.next_block == 0)
         all_matched(replica);
-    replica->checked_until = ppn_after(os_now(script->host->loop), ppn_seconds(CHECK_LASTS_S));
+    replica->checked_until = ppn_after(os_now(script->loop), ppn_seconds(CHECK_LASTS_S));
 }
 
 vm_script_step *const vm_replica_checking[] = {vm_replica_step_look,
@@ -183,7 +183,7 @@ static void end_slice(struct vm_script *script)
     if (replica->hashed.next_block == 0)
         all_matched(replica);
     else if (replica->facts.scrubbed_unix_ms == 0 && replica->request_count == 0)
-        vm_script_back(script, 3);
+        vm_script_go_to(script, compare_slice);
 }
 
 static void scrub(struct vm_script *script)
@@ -208,7 +208,7 @@ static void retry_journal(struct vm_script *script)
     const struct vm_replica *replica = script->owner;
     if (replica->facts.journal != VM_JOURNAL_NONE &&
         replica->free_bytes > replica->journal_bytes + JOURNAL_SLACK_BYTES &&
-        ppn_due(replica->retry_at, os_now(script->host->loop)))
+        ppn_due(replica->retry_at, os_now(script->loop)))
         vm_script_call(script, steps);
 }
 

@@ -45,7 +45,7 @@ static struct path own(const struct vm_work *work, const char *name)
 
 static struct vm_replica_job *job_of(const struct vm_work *work)
 {
-    return (void *)work->data;
+    return work->data;
 }
 
 static enum ppn_error fail_file(struct vm_work *work, const char *name)

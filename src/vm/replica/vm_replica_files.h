@@ -5,7 +5,7 @@
  * vm_work (vm_script.h) whose `data` is a struct vm_replica_job. */
 
 #include "os/os_file.h"
-#include "vm/move/vm_script.h"
+#include "vm/host/vm_scope.h"
 #include "vm/replica/vm_replica_facts.h"
 
 #define VM_REPLICA_STATE     "state.json"

@@ -29,6 +29,7 @@ enum vm_blame {
 struct vm_replica {
     struct vm_replicas *replicas;
     struct vm_script script;
+    struct vm_scope scope;
     struct vm_replica_request requests[VM_REPLICA_STEPS_MAX]; /* the oldest first */
     uint32_t request_count;
     bool serving; /* the running script serves the first request, and is not maintenance */

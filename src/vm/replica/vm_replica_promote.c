@@ -11,7 +11,7 @@
 
 static struct vm_arrival *arrival_of(const struct vm_script *script)
 {
-    return vm_arrival_find(script->host, &script->id);
+    return vm_arrival_find(script->scope->host, &script->scope->id);
 }
 
 void vm_replica_forget_arrival(struct vm_replica *replica)
@@ -30,7 +30,7 @@ static void check(struct vm_script *script)
         vm_script_return(script);
     else if (arrival && !replica->facts.promoting)
         vm_script_fail(script, PPN_ERROR_EXISTS, "this VM is arriving here in another way");
-    else if (ppn_due(replica->checked_until, os_now(script->host->loop)) ||
+    else if (ppn_due(replica->checked_until, os_now(script->loop)) ||
              replica->facts.journal != VM_JOURNAL_NONE)
         vm_script_call(script, vm_replica_checking);
 }
@@ -56,9 +56,9 @@ static void open_arrival(struct vm_script *script)
         vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
         return;
     }
-    struct vm_arriving arriving = {script->id, ppn_slice(text, strlen(text)), promotion->kvm,
+    struct vm_arriving arriving = {script->scope->id, ppn_slice(text, strlen(text)), promotion->kvm,
                                    promotion->isolation};
-    if (vm_arrival_open(script->host, &arriving, &arrival, &failure))
+    if (vm_arrival_open(script->scope->host, &arriving, &arrival, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
     free(text);
 }

@@ -19,7 +19,7 @@ enum { DAMAGED_JOURNAL_RETRY_S = 300 };
 void vm_replica_log_step(const struct vm_replica *replica, const char *step)
 {
     char uuid[PPN_UUID_TEXT];
-    ppn_request_id_text(&replica->script.id, uuid);
+    ppn_request_id_text(&replica->scope.id, uuid);
     ppn_log(PPN_LOG_INFO, "task-step", "kind=copy step=%s id=%s", step, uuid);
 }
 
@@ -27,7 +27,7 @@ bool vm_replica_is_promoted(const struct vm_replica *replica)
 {
     return replica->is_vm ||
            (replica->facts.promoting &&
-            (replica->shared || vm_arrival_find(replica->script.host, &replica->script.id)));
+            (replica->shared || vm_arrival_find(replica->scope.host, &replica->scope.id)));
 }
 
 bool vm_replica_may_change(struct vm_script *script)
@@ -45,9 +45,9 @@ bool vm_replica_may_change(struct vm_script *script)
 
 void vm_replica_fill_job(const struct vm_replica *replica, struct vm_replica_job *job)
 {
-    const struct vm_host *host = replica->script.host;
+    const struct vm_host *host = replica->scope.host;
     struct vm_image image;
-    job->id = replica->script.id;
+    job->id = replica->scope.id;
     job->facts = replica->facts;
     if (!ppn_hash_is_zero(&job->facts.image_hash) &&
         host->hooks.image(host->context, &job->facts.image_hash, &image))
@@ -71,7 +71,7 @@ void vm_replica_work(struct vm_script *script, enum ppn_error (*run)(struct vm_w
 
 const struct vm_replica_job *vm_replica_found(const struct vm_script *script)
 {
-    return (const void *)script->data;
+    return script->data;
 }
 
 static void suspect(struct vm_replica *replica)
@@ -166,7 +166,7 @@ void vm_replica_step_tidy(struct vm_script *script)
 bool vm_replica_chain(struct vm_script *script, const char *top, const char *lower,
                       const struct ppn_hash *image, struct vm_replica_chain *chain)
 {
-    const struct vm_host *host = script->host;
+    const struct vm_host *host = script->scope->host;
     const char *const names[] = {top, lower};
     char hex[PPN_HEX_MAX];
     for (chain->count = 0; chain->count < (lower ? 2 : 1); chain->count++) {
@@ -213,7 +213,7 @@ void vm_replica_run_checksums(struct vm_script *script, const struct vm_replica_
         vm_replica_file(script->directory, list, list_path);
     memcpy(config.layers, chain->layers, chain->count * sizeof(chain->layers[0]));
     config.layer_count = chain->count;
-    config.loop = script->host->loop;
+    config.loop = script->loop;
     config.block_bits = VM_REPLICA_BLOCK_BITS;
     config.table = table ? table_path : NULL;
     config.list = list ? list_path : NULL;
@@ -222,7 +222,7 @@ void vm_replica_run_checksums(struct vm_script *script, const struct vm_replica_
     if (vm_checksums_run(&config, &replica->checksums, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
     else
-        script->waiting = true;
+        vm_script_suspend(script, NULL);
 }
 
 void vm_replica_img(struct vm_script *script, const char *name, const char *const *arguments)
@@ -374,7 +374,7 @@ static void blame(struct vm_script *script)
                        "the increment is refused: %s", cause.text);
         return;
     }
-    replica->retry_at = ppn_after(os_now(script->host->loop), ppn_seconds(DAMAGED_JOURNAL_RETRY_S));
+    replica->retry_at = ppn_after(os_now(script->loop), ppn_seconds(DAMAGED_JOURNAL_RETRY_S));
     vm_replica_set_damage(replica, cause.text);
     (void)ppn_fail(
         failure, replica->blame == VM_BLAME_NO_CHECKSUMS ? PPN_ERROR_NOT_FOUND : PPN_ERROR_CORRUPT,

@@ -14,7 +14,7 @@ set_tests_properties(vm_boot PROPERTIES COST 100) # it takes long, so it starts 
 target_sources(unit_vm PRIVATE core_change_test.c)
 ppn_test(unit_vm_fields SOURCES fields_test.c LINK ppn_vm_shell ppn_wire)
 target_sources(unit_vm PRIVATE core_hold_test.c)
-ppn_test(unit_vm_snapshots SOURCES qemu_test.c snapshot_plan_test.c snapshots_test.c LINK ppn_vm_shell)
+ppn_test(unit_vm_snapshots SOURCES qemu_test.c script_test.c snapshot_plan_test.c snapshots_test.c LINK ppn_vm_shell)
 # Beside ppn-confine.so, where it looks for it.
 set_target_properties(unit_vm_snapshots PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 add_dependencies(unit_vm_snapshots ppn-confine)

@@ -12,7 +12,7 @@
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "os/os_stream.h"
-#include "vm/disk/vm_img.h"
+#include "vm/job/vm_img.h"
 #include "vm/qemu/vm_launch.h"
 #include "vm/qemu/vm_qmp.h"
 #include "vm/qemu/vm_qmp_call.h"

@@ -16,11 +16,11 @@
 #include "os/os_clock.h"
 #include "track_rig.h"
 #include "vm/core/vm_start.h"
-#include "vm/disk/vm_img.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_growth.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_snapshot.h"
+#include "vm/job/vm_img.h"
 
 static struct consumer copy = {.name = "copy"};
 static struct consumer backup = {

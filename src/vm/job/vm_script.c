@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
-#include "vm/move/vm_script.h"
+#include "vm/job/vm_script.h"
 
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,10 +9,13 @@
 
 #include "base/assert.h"
 #include "base/name.h"
-#include "vm/host/vm_hold.h"
 
 static void stop_waiting(struct vm_script *script)
 {
+    vm_script_step *stop = script->stop;
+    script->stop = NULL;
+    if (stop)
+        stop(script);
     os_timer_stop(&script->timer);
     vm_qmp_cancel(&script->call);
     vm_qmp_job_forget(&script->job);
@@ -25,29 +29,45 @@ static void stop_waiting(struct vm_script *script)
 static void start_at(struct vm_script *script, vm_script_step *const *steps)
 {
     stop_waiting(script);
-    script->next[0] = steps;
-    script->depth = steps ? 1 : 0;
+    script->depth = 0;
+    if (steps)
+        vm_script_call(script, steps);
     vm_script_sleep(script, ppn_ms(0));
 }
 
-void vm_script_fail(struct vm_script *script, enum ppn_error code, const char *format, ...)
+void vm_script_abort(struct vm_script *script, const struct ppn_failure *failure)
 {
     if (!script->active)
         return;
-    if (code == PPN_ERROR_CLOSED && script->plan.repeat && !script->undoing &&
+    if (failure->code == PPN_ERROR_CLOSED && script->plan.repeat && !script->undoing &&
         script->repeats++ < VM_SCRIPT_REPEATS_MAX) {
         start_at(script, script->plan.steps);
         return;
     }
-    if (!script->failure.code) {
-        va_list arguments;
-        va_start(arguments, format);
-        (void)vsnprintf(script->failure.text, sizeof(script->failure.text), format, arguments);
-        va_end(arguments);
-        script->failure.code = code;
-    }
+    if (!script->failure.code)
+        script->failure = *failure;
     start_at(script, script->undoing ? NULL : script->plan.undo);
     script->undoing = true;
+}
+
+void vm_script_fail(struct vm_script *script, enum ppn_error code, const char *format, ...)
+{
+    struct ppn_failure failure = {.code = code};
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(failure.text, sizeof(failure.text), format, arguments);
+    va_end(arguments);
+    uint32_t depth = script->active ? script->depth : 0;
+    while (depth > 0 && !script->frames[depth - 1].attempt)
+        depth--;
+    if (depth == 0) {
+        vm_script_abort(script, &failure);
+        return;
+    }
+    stop_waiting(script);
+    script->caught = failure;
+    script->depth = depth - 1;
+    vm_script_sleep(script, ppn_ms(0));
 }
 
 static void finish(struct vm_script *script)
@@ -69,28 +89,25 @@ static void run(void *context)
             finish(script);
             return;
         }
-        vm_script_step *step = *script->next[script->depth - 1]++;
-        script->instance = script->on_instance ? vm_instance_find(script->host, &script->id) : NULL;
+        vm_script_step *step = *script->frames[script->depth - 1].next++;
         if (!step)
-            script->depth--;
-        else if (script->on_instance && !script->instance)
-            vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the VM is no longer on this node");
-        else
+            vm_script_return(script);
+        else if (!script->before_step || script->before_step(script))
             step(script);
         if (!os_timer_armed(&script->timer))
             script->give_up_at = PPN_NEVER;
     }
 }
 
-void vm_script_init(struct vm_script *script, struct vm_host *host, const struct ppn_request_id *id,
-                    const char *directory, void *owner)
+void vm_script_init(struct vm_script *script, struct os_loop *loop, const char *directory,
+                    void *owner)
 {
-    script->host = host;
-    script->id = *id;
+    script->loop = loop;
     script->owner = owner;
-    bool whole = ppn_text_copy(script->directory, sizeof(script->directory), directory);
+    bool whole =
+        ppn_text_copy(script->directory, sizeof(script->directory), directory ? directory : "");
     PPN_ASSERT(whole);
-    os_timer_init(&script->timer, host->loop, run, script);
+    os_timer_init(&script->timer, loop, run, script);
 }
 
 void vm_script_begin(struct vm_script *script, const struct vm_plan *plan)
@@ -121,25 +138,48 @@ void vm_script_close(struct vm_script *script)
 
 struct vm_qmp *vm_script_qmp(const struct vm_script *script)
 {
-    return script->on_instance && !script->qmp ? vm_host_qmp(script->host, &script->id)
-                                               : script->qmp;
+    return script->qmp || !script->find_qmp ? script->qmp : script->find_qmp(script);
 }
+
+/* ---- choosing the next step ---- */
 
 void vm_script_call(struct vm_script *script, vm_script_step *const *steps)
 {
     PPN_ASSERT(script->depth < VM_SCRIPT_DEPTH);
-    script->next[script->depth++] = steps;
+    script->frames[script->depth++] = (struct vm_script_frame){.steps = steps, .next = steps};
+}
+
+void vm_script_attempt(struct vm_script *script, vm_script_step *const *steps)
+{
+    vm_script_call(script, steps);
+    script->frames[script->depth - 1].attempt = true;
 }
 
 void vm_script_return(struct vm_script *script)
 {
-    script->depth--;
+    if (script->frames[--script->depth].attempt)
+        script->caught = (struct ppn_failure){0};
 }
 
-void vm_script_back(struct vm_script *script, uint32_t steps)
+void vm_script_go_to(struct vm_script *script, vm_script_step *step)
 {
-    script->next[script->depth - 1] -= steps;
+    struct vm_script_frame *frame = &script->frames[script->depth - 1];
+    uint32_t found = 0;
+    for (vm_script_step *const *at = frame->steps; *at; at++) {
+        if (*at == step) {
+            frame->next = at;
+            found++;
+        }
+    }
+    PPN_ASSERT(found == 1);
 }
+
+void vm_script_again(struct vm_script *script)
+{
+    script->frames[script->depth - 1].next--;
+}
+
+/* ---- waiting ---- */
 
 void vm_script_sleep(struct vm_script *script, struct ppn_duration time)
 {
@@ -149,15 +189,31 @@ void vm_script_sleep(struct vm_script *script, struct ppn_duration time)
 
 void vm_script_wait(struct vm_script *script, const char *what)
 {
-    struct ppn_instant now = os_now(script->host->loop);
+    struct ppn_instant now = os_now(script->loop);
     if (script->give_up_at.ns == PPN_NEVER.ns)
         script->give_up_at = ppn_after(now, ppn_seconds(VM_SCRIPT_PATIENCE_S));
     if (what && ppn_due(script->give_up_at, now)) {
         vm_script_fail(script, PPN_ERROR_TIMEOUT, "%s", what);
         return;
     }
-    vm_script_back(script, 1);
+    vm_script_again(script);
     vm_script_sleep(script, ppn_ms(VM_SCRIPT_POLL_MS));
+}
+
+void vm_script_suspend(struct vm_script *script, vm_script_step *stop)
+{
+    script->waiting = true;
+    script->stop = stop;
+}
+
+void vm_script_resume(void *context, const struct ppn_failure *failure)
+{
+    struct vm_script *script = context;
+    script->stop = NULL;
+    if (failure)
+        vm_script_fail(script, failure->code, "%s", failure->text);
+    else
+        vm_script_sleep(script, ppn_ms(0));
 }
 
 /* ---- QEMU ---- */
@@ -190,11 +246,12 @@ static void on_reply(void *context, json_t *result, const struct ppn_failure *fa
 
 static void execute(struct vm_script *script, struct vm_qmp_command command, bool trying)
 {
+    command.timeout = script->command_timeout;
     command.done = on_reply;
     command.context = script;
     script->waiting = true;
     script->trying = trying;
-    vm_qmp_execute(&script->call, script->host->loop, vm_script_qmp(script), &command);
+    vm_qmp_execute(&script->call, script->loop, vm_script_qmp(script), &command);
 }
 
 void vm_script_command(struct vm_script *script, const char *name, json_t *arguments)
@@ -207,11 +264,22 @@ void vm_script_try(struct vm_script *script, const char *name, json_t *arguments
     execute(script, (struct vm_qmp_command){.name = name, .arguments = arguments}, true);
 }
 
+void vm_script_command_fd(struct vm_script *script, const char *name, json_t *arguments, int fd)
+{
+    execute(script, (struct vm_qmp_command){.name = name, .arguments = arguments, .fd = fd}, false);
+}
+
 void vm_script_pass(struct vm_script *script, const char *name, int fd)
 {
-    json_t *arguments = json_pack("{s:s}", "fdname", name);
-    execute(script, (struct vm_qmp_command){.name = "getfd", .arguments = arguments, .fd = fd},
-            false);
+    vm_script_command_fd(script, "getfd", json_pack("{s:s}", "fdname", name), fd);
+}
+
+void vm_script_send(struct vm_script *script, const char *name, json_t *arguments)
+{
+    struct vm_qmp_call call = {0};
+    struct vm_qmp_command command = {.name = name, .arguments = arguments, .done = on_reply};
+    vm_qmp_execute(&call, script->loop, vm_script_qmp(script), &command);
+    vm_qmp_cancel(&call);
 }
 
 void vm_script_job(struct vm_script *script, const char *id, enum vm_qmp_job_goal goal,
@@ -221,7 +289,7 @@ void vm_script_job(struct vm_script *script, const char *id, enum vm_qmp_job_goa
         .id = id, .goal = goal, .on_progress = on_progress, .done = on_answer, .context = script};
     script->waiting = true;
     script->trying = false;
-    vm_qmp_job_await(&script->job, script->host->loop, vm_script_qmp(script), &wait);
+    vm_qmp_job_await(&script->job, script->loop, vm_script_qmp(script), &wait);
 }
 
 void vm_script_job_gone(struct vm_script *script, const char *id)
@@ -236,26 +304,42 @@ static void on_img(void *context, int exit_code, struct ppn_slice out,
                    const struct ppn_failure *failure)
 {
     struct vm_script *script = context;
-    (void)out;
     script->img = NULL;
-    go_on(script, exit_code == script->img_exit_tolerated ? NULL : failure);
+    script->exit_code = exit_code;
+    if (exit_code == script->img_exit_tolerated)
+        failure = NULL;
+    json_decref(script->result);
+    script->result = failure ? NULL : json_loadb((const char *)out.data, out.size, 0, NULL);
+    go_on(script, failure);
 }
 
-void vm_script_img(struct vm_script *script, struct vm_img_config *config, int exit_tolerated)
+static void run_img(struct vm_script *script, struct vm_img_config *config, bool waits)
 {
     struct ppn_failure failure = {0};
-    config->loop = script->host->loop;
-    config->directory = script->directory;
+    config->loop = script->loop;
+    config->directory = script->directory[0] ? script->directory : NULL;
     config->done = on_img;
     config->context = script;
-    script->img_exit_tolerated = exit_tolerated;
+    script->exit_code = 0;
     enum ppn_error error = vm_img_run(config, &script->img, &failure);
-    if (error == PPN_ERROR_BUSY)
+    if (error == PPN_ERROR_BUSY && waits)
         vm_script_wait(script, failure.text);
     else if (error)
         vm_script_fail(script, error, "%s", failure.text);
     else
         script->waiting = true;
+}
+
+void vm_script_img(struct vm_script *script, struct vm_img_config *config, int exit_tolerated)
+{
+    script->img_exit_tolerated = exit_tolerated;
+    run_img(script, config, true);
+}
+
+void vm_script_img_now(struct vm_script *script, struct vm_img_config *config)
+{
+    script->img_exit_tolerated = INT_MIN;
+    run_img(script, config, false);
 }
 
 static void do_work(void *context)
@@ -300,7 +384,7 @@ void vm_script_work(struct vm_script *script, const struct vm_work *wanted)
         work->script = script;
         memcpy(work->directory, script->directory, sizeof(work->directory));
     }
-    if (!work || os_worker_submit(script->host->mover, do_work, on_work, work)) {
+    if (!work || os_worker_submit(script->worker, do_work, on_work, work)) {
         free(wanted->text);
         free(wanted->data);
         free(work);

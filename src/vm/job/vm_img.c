@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/disk/vm_img.h"
+#include "vm/job/vm_img.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Runs qemu-img on the disk of a VM. A guest may have taken over the QEMU that wrote that disk. So
+ * qemu-img runs as nobody under ppn-confine.so, with the files as descriptors. Each layer has an
+ * explicit driver and backing, and a header that asks for an external data file is refused.
+ *
+ * It ends with the daemon. Until it has ended it holds the VM's lock, so that neither QEMU nor the
+ * next daemon's qemu-img can start beside it. */
+
+#include "base/error.h"
+#include "base/slice.h"
+#include "base/time.h"
+#include "image/image_format.h"
+#include "os/os_loop.h"
+
+enum { VM_IMG_LAYERS_MAX = 12, VM_IMG_ARGUMENTS_MAX = 24 };
+
+/* Among the arguments, these stand for the layers and for output_fd. */
+#define VM_IMG_DISK   "@disk"
+#define VM_IMG_OUTPUT "@output"
+/* Likewise, given a key (vm_luks.h): the guest's disk in the layers, the same in output_fd, and the
+ * LUKS volume in output_fd. As the target of `convert -n` they need -O qcow2, or -O luks. */
+#define VM_IMG_CLEAR         "@clear"
+#define VM_IMG_OUTPUT_CLEAR  "@output-clear"
+#define VM_IMG_OUTPUT_VOLUME "@output-volume"
+/* The id of the QEMU secret object that holds the key. */
+#define VM_IMG_SECRET "key"
+
+struct vm_key;
+
+struct vm_img_layer {
+    const char *path; /* no symbolic link */
+    enum image_format format;
+    bool writable;
+    int fd; /* > 0: this open file, and `path` is only for messages; it stays the caller's */
+};
+
+/* Which dirty bitmaps to remove first. qemu-img applies no snapshot to a disk with bitmaps, and
+ * resizes no disk with a broken one, which is one that was in use when its QEMU died. */
+enum vm_img_drop { VM_IMG_DROP_NONE, VM_IMG_DROP_BROKEN, VM_IMG_DROP_ALL };
+
+/* failure NULL: it exited with 0. NO_SPACE; TIMEOUT; else IO with qemu-img's message. exit_code is
+ * -1 if a signal ended it. `out` is untrusted, ends with a NUL, and is valid during the call. */
+typedef void vm_img_done_fn(void *context, int exit_code, struct ppn_slice out,
+                            const struct ppn_failure *failure);
+
+struct vm_img_config {
+    struct os_loop *loop;
+    /* After "qemu-img", ended by NULL: {"resize", VM_IMG_DISK, "4096", NULL}. Give no -f. */
+    const char *const *arguments;
+    struct vm_img_layer layers[VM_IMG_LAYERS_MAX]; /* the top first; the last has no backing */
+    uint32_t layer_count;
+    /* The folder whose lock it takes. NULL only for reading a snapshot or a layer that does not
+     * change, with -U, while QEMU may run. */
+    const char *directory;
+    enum vm_img_drop drop;       /* only with one layer, and with `directory` */
+    int output_fd;               /* > 0: open for reading and writing; it stays the caller's */
+    struct ppn_duration timeout; /* 0: none */
+    const struct vm_key *key;    /* read during the call only; not with `drop` */
+    vm_img_done_fn *done;
+    void *context;
+};
+
+struct vm_img;
+
+/* BUSY: another process has the lock; try again. CORRUPT: a header is refused. After an error `done`
+ * is not called; else once, from the loop, and *img is invalid from then on. */
+enum ppn_error vm_img_run(const struct vm_img_config *config, struct vm_img **img,
+                          struct ppn_failure *failure) PPN_CHECK;
+/* Kills it; `done` is not called. NULL is allowed. */
+void vm_img_cancel(struct vm_img *img);
+
+/* For callers that arrange the files in another way than as layers: QEMU's block options for the
+ * file of one layer, and for the guest's disk in output_fd. NULL: out of memory. */
+struct json_t;
+struct json_t *vm_img_layer_file(uint32_t layer);
+struct json_t *vm_img_output_clear(void);
+/* Turns block options into a "json:" file name to be freed. It takes `node`; NULL gives NULL. */
+char *vm_img_name(struct json_t *node);
+
+/* Whether the header of this qcow2 file says that it stores bitmaps. */
+bool vm_img_has_bitmaps(const char *path);

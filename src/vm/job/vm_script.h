@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Runs a list of steps, one after the other, so that a long exchange with QEMU, qemu-img and the
+ * disk reads from top to bottom. A step may start one operation; the next step begins when that has
+ * ended. After a failure the list `undo` runs, and then `done`.
+ *
+ * A script needs no VM and no running QEMU. vm/host/vm_scope.h binds one to a VM of this host. */
+
+#include <jansson.h>
+#include <sys/types.h>
+
+#include "os/os_worker.h"
+#include "vm/job/vm_img.h"
+#include "vm/qemu/vm_image.h"
+#include "vm/qemu/vm_qmp_call.h"
+
+enum {
+    VM_SCRIPT_DEPTH = 8,
+    VM_SCRIPT_POLL_MS = 20,
+    VM_SCRIPT_PATIENCE_S = 120, /* for one step; the time that a guest has to shut down is extra */
+    VM_SCRIPT_REPEATS_MAX = 3
+};
+
+struct vm_script;
+typedef void vm_script_step(struct vm_script *script);
+/* failure is NULL at success. */
+typedef void vm_done_fn(void *context, const struct ppn_failure *failure);
+
+/* A job for a worker thread, with its own copies of all that it needs. */
+struct vm_work {
+    enum ppn_error (*run)(struct vm_work *work);
+    char directory[VM_PATH_MAX + 1]; /* that of the script */
+    char other[VM_PATH_MAX + 1];
+    uint32_t number;
+    uint64_t bytes;
+    uid_t user;
+    char *text; /* owned by the job; at its end it becomes script->text */
+    void *data; /* likewise script->data */
+    struct ppn_failure failure;
+    struct vm_script *script; /* NULL: it was closed */
+    bool unwanted;
+};
+
+struct vm_plan {
+    vm_script_step *const *steps; /* NULL at the end */
+    vm_script_step *const *undo;  /* NULL: none */
+    bool repeat;                  /* from the start, when QEMU ends meanwhile */
+    vm_done_fn *done;             /* NULL: none. It may close the script. */
+    void *context;
+};
+
+/* A list of steps that is being run. */
+struct vm_script_frame {
+    vm_script_step *const *steps, *const *next;
+    bool attempt; /* see vm_script_attempt */
+};
+
+struct vm_script {
+    struct os_loop *loop;
+    char directory[VM_PATH_MAX + 1]; /* whose lock qemu-img takes; "": none */
+    void *owner;
+
+    /* The owner may set these at any time. */
+    struct os_worker *worker;            /* for vm_script_work */
+    struct vm_qmp *qmp;                  /* a connection that the owner has, or NULL */
+    struct ppn_duration command_timeout; /* 0: VM_QMP_TIMEOUT_S */
+
+    /* These three are set by vm_scope_init, or NULL. */
+    struct vm_scope *scope;
+    bool (*before_step)(struct vm_script *script); /* false: it has failed the script */
+    struct vm_qmp *(*find_qmp)(const struct vm_script *script); /* used while `qmp` is NULL */
+
+    json_t *result; /* of the last command or qemu-img; NULL if it failed or printed no JSON */
+    int exit_code;  /* of the last qemu-img; -1: a signal ended it */
+    char *text;     /* of the last work */
+    void *data;     /* likewise */
+    struct ppn_failure refusal; /* of the last command or job that was only tried */
+    struct ppn_failure caught;  /* of the last attempt */
+    struct ppn_failure failure; /* the first one */
+
+    struct vm_plan plan;
+    struct vm_script_frame frames[VM_SCRIPT_DEPTH];
+    uint32_t depth, repeats;
+    bool active, waiting, trying, undoing;
+    struct ppn_instant give_up_at; /* for the step that asks to be run again */
+    struct os_timer timer;
+    struct vm_qmp_call call;
+    struct vm_qmp_job job;
+    struct vm_img *img;
+    int img_exit_tolerated;
+    struct vm_work *work;
+    vm_script_step *stop; /* see vm_script_suspend */
+};
+
+/* The struct must be zeroed before this call. `directory` may be NULL. */
+void vm_script_init(struct vm_script *script, struct os_loop *loop, const char *directory,
+                    void *owner);
+/* Cancels what runs. The first step comes from the loop, once an earlier worker job has ended. */
+void vm_script_begin(struct vm_script *script, const struct vm_plan *plan);
+/* Stops the script. Neither `undo` nor `done` follows. */
+void vm_script_cancel(struct vm_script *script);
+/* Call it before the script is freed. */
+void vm_script_close(struct vm_script *script);
+/* Fails the present attempt, or else the script. It may also be called from outside a step, and
+ * then interrupts what runs. */
+void vm_script_fail(struct vm_script *script, enum ppn_error code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Like vm_script_fail, but no attempt catches it. */
+void vm_script_abort(struct vm_script *script, const struct ppn_failure *failure);
+struct vm_qmp *vm_script_qmp(const struct vm_script *script);
+
+/* ---- in a step: choosing the next step ---- */
+
+/* Runs these steps, and then goes on. */
+void vm_script_call(struct vm_script *script, vm_script_step *const *steps);
+/* Like vm_script_call, but a failure ends only these steps. It is left in `caught`, whose code is
+ * PPN_OK if there was none. */
+void vm_script_attempt(struct vm_script *script, vm_script_step *const *steps);
+/* Leaves out the rest of the present list. */
+void vm_script_return(struct vm_script *script);
+/* Goes on with this step, which must be in the present list exactly once. */
+void vm_script_go_to(struct vm_script *script, vm_script_step *step);
+/* Goes on with the present step once more. */
+void vm_script_again(struct vm_script *script);
+
+/* ---- in a step: operations ---- */
+
+/* Runs this step again in a moment. After VM_SCRIPT_PATIENCE_S the script fails with the text
+ * `what`; with NULL it waits for ever. */
+void vm_script_wait(struct vm_script *script, const char *what);
+void vm_script_sleep(struct vm_script *script, struct ppn_duration time);
+/* Waits for an operation that the step has started by itself, until vm_script_resume. If the script
+ * is failed or cancelled before that, `stop` must end the operation; it may be NULL. */
+void vm_script_suspend(struct vm_script *script, vm_script_step *stop);
+/* A vm_done_fn whose context is the script. The next step comes from the loop. */
+void vm_script_resume(void *context, const struct ppn_failure *failure);
+
+/* Runs a QMP command, whose answer goes to `result`. It takes `arguments`, which may be NULL. */
+void vm_script_command(struct vm_script *script, const char *name, json_t *arguments);
+/* Like vm_script_command, but the script goes on if QEMU refuses the command. */
+void vm_script_try(struct vm_script *script, const char *name, json_t *arguments);
+/* Like vm_script_command, and passes a descriptor along. It stays the caller's. */
+void vm_script_command_fd(struct vm_script *script, const char *name, json_t *arguments, int fd);
+/* Gives QEMU a descriptor under this name. It stays the caller's. */
+void vm_script_pass(struct vm_script *script, const char *name, int fd);
+/* Sends a command and ignores its answer, so that QEMU runs several back to back. This is no
+ * operation: a step may send any number, before and after its own. */
+void vm_script_send(struct vm_script *script, const char *name, json_t *arguments);
+/* Waits until a QEMU job reaches the goal. on_progress gets the script, and may be NULL. */
+void vm_script_job(struct vm_script *script, const char *id, enum vm_qmp_job_goal goal,
+                   void (*on_progress)(void *context, uint64_t done_bytes, uint64_t total_bytes));
+/* Waits until there is no such job, however it ends. */
+void vm_script_job_gone(struct vm_script *script, const char *id);
+
+/* Runs qemu-img under the folder's lock, and waits for the lock if another process has it. */
+void vm_script_img(struct vm_script *script, struct vm_img_config *config, int exit_tolerated);
+/* Likewise, but it fails with BUSY instead of waiting, and tolerates no failure. */
+void vm_script_img_now(struct vm_script *script, struct vm_img_config *config);
+void vm_script_work(struct vm_script *script, const struct vm_work *work);
