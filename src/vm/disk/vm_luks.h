@@ -5,11 +5,7 @@
  * volume, which holds the guest's disk as a second qcow2 (docs/internals/encryption.md). Each step
  * is a confined qemu-img (vm_img.h). No file gets anything in clear. */
 
-#include "vm/job/vm_img.h"
-
-/* failure NULL: done, and on the disk. NO_SPACE; BUSY: another process took the lock between two
- * steps; else as vm_img_done_fn. */
-typedef void vm_luks_done_fn(void *context, const struct ppn_failure *failure);
+#include "vm/job/vm_script.h"
 
 /* All of it is copied. */
 struct vm_luks_config {
@@ -22,14 +18,15 @@ struct vm_luks_config {
     struct vm_img_layer layers[VM_IMG_LAYERS_MAX];
     uint32_t layer_count;
     const char *directory; /* the folder whose lock each step takes; NULL: none */
-    vm_luks_done_fn *done;
+    /* Without a failure it is on the disk. BUSY: another process has the lock; else as in vm_img.h. */
+    vm_done_fn *done;
     void *context;
 };
 
 struct vm_luks;
 
 /* For both: after an error `done` is not called; else once, from the loop, and *job is invalid from
- * then on. BUSY: another process has the lock; try again. */
+ * then on. */
 
 /* Creates `path` with mode 0600, in place of what is there. After a failure, a cancel or a crash it
  * is half made, so use a temporary name, and rename or remove it. It takes some seconds even for an

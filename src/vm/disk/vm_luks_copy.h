@@ -20,7 +20,7 @@ struct vm_luks_copy_config {
     const struct vm_image *base; /* its path is "" if the disk has none */
     /* May be NULL. "copying" or "comparing" of a state begins; the last is the present disk. */
     void (*on_step)(void *context, const char *step, uint32_t state, uint32_t states);
-    vm_luks_done_fn *done; /* CORRUPT: the copy differs */
+    vm_done_fn *done; /* CORRUPT: the copy differs */
     void *context;
 };
 

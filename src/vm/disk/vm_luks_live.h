@@ -22,7 +22,6 @@
  *   QEMU or the power     the volume may be larger than needed, which does no harm */
 
 #include "vm/disk/vm_luks.h"
-#include "vm/qemu/vm_qmp_call.h"
 
 /* What query-named-block-nodes says. A size is 0 if there is no such node. */
 struct vm_luks_nodes {
@@ -37,7 +36,7 @@ struct vm_luks_live_config {
     struct vm_luks_nodes nodes;          /* as they are now */
     uint64_t disk_bytes, file_bytes;     /* to grow to; nothing shrinks */
     bool (*may_continue)(void *context); /* false: the guest stays paused */
-    vm_luks_done_fn *done;               /* CLOSED: the connection ended, at any step */
+    vm_done_fn *done;                    /* CLOSED: the connection ended, at any step */
     void *context;
 };
 

@@ -27,6 +27,9 @@ enum { VM_IMG_LAYERS_MAX = 12, VM_IMG_ARGUMENTS_MAX = 24 };
 /* The id of the QEMU secret object that holds the key. */
 #define VM_IMG_SECRET "key"
 
+/* The `arguments` below, in place: VM_IMG_ARGUMENTS("check", VM_IMG_DISK). */
+#define VM_IMG_ARGUMENTS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
 struct vm_key;
 
 struct vm_img_layer {
