@@ -33,36 +33,20 @@ enum file { SPARE, DIFF, VIEW, OTHER_VIEW, PLAIN, BASE };
 enum { VIEW_SPARE_BYTES = 1 << 30 /* for tables beyond the end of the plain file */ };
 enum { EXIT_DIFFERENT = 1 };
 
-enum step {
-    LIST,
-    DROP_BITMAPS,
-    /* For each state. */
-    MAKE_VIEW,
-    APPLY,
-    MEASURE,
-    WIDEN, /* grows the view: past its end, `rebase` would only mark zeros in the diff image */
-    FIT,   /* makes the container, or grows it to the size of this state */
-    COPY_ALL,
-    MAKE_DIFF,
-    COPY_DIFFERENCES,
-    COMPARE,
-    KEEP,
-    /* At the end. */
-    CHECK,
-    DONE
-};
-
 struct vm_luks_copy {
+    struct vm_script script;
     struct vm_luks_copy_config config; /* its pointers are stale: use the copies below */
     struct vm_key key;
     struct vm_image base;
-    char directory[VM_PATH_MAX + 1], plain[VM_PATH_MAX + 1], path[VM_PATH_MAX + 1];
-    enum step step;
+    char plain[VM_PATH_MAX + 1], path[VM_PATH_MAX + 1];
+    /* Arguments of qemu-img. The bare view has no base image, since `info` refuses its options. */
+    char *bare_view, *view, *other_view, *diff, *diff_layout;
+    char disk_size[24];
     json_t *snapshots;
     uint32_t state;
     uint64_t state_bytes, disk_bytes; /* of this state, and of the disk in the container */
+    bool comparing;
     int memory[IN_MEMORY], container;
-    struct vm_img *img;
     struct vm_luks *luks;
 };
 
@@ -70,13 +54,17 @@ void vm_luks_copy_cancel(struct vm_luks_copy *copy)
 {
     if (!copy)
         return;
-    vm_img_cancel(copy->img);
-    vm_luks_cancel(copy->luks);
+    vm_script_close(&copy->script);
     for (enum file file = 0; file < IN_MEMORY; file++)
         if (copy->memory[file] >= 0)
             close(copy->memory[file]);
     if (copy->container >= 0)
         close(copy->container);
+    free(copy->bare_view);
+    free(copy->view);
+    free(copy->other_view);
+    free(copy->diff);
+    free(copy->diff_layout);
     json_decref(copy->snapshots);
     sodium_memzero(&copy->key, sizeof(copy->key));
     free(copy);
@@ -97,24 +85,25 @@ static const char *snapshot_text(const struct vm_luks_copy *copy, const char *ke
 
 static json_t *base_node(const struct vm_luks_copy *copy)
 {
-    if (!copy->base.path[0] || copy->step < COPY_ALL) /* `info` refuses options for a backing */
+    if (!copy->base.path[0])
         return json_null();
     return json_pack("{s:s, s:o, s:o*}", "driver", image_format_name(copy->base.format), "file",
                      vm_img_layer_file(BASE), "backing",
                      copy->base.format == IMAGE_QCOW2 ? json_null() : NULL);
 }
 
-static json_t *view_node(const struct vm_luks_copy *copy, enum file view)
+static json_t *view_node(enum file view, json_t *base)
 {
     return json_pack("{s:s, s:{s:s, s:o, s:{s:s, s:o}}, s:o}", "driver", "qcow2", "file", "driver",
                      "qcow2", "file", vm_img_layer_file(view), "backing", "driver", "raw", "file",
-                     vm_img_layer_file(PLAIN), "backing", base_node(copy));
+                     vm_img_layer_file(PLAIN), "backing", base);
 }
 
 static json_t *diff_node(const struct vm_luks_copy *copy)
 {
     return json_pack("{s:s, s:o, s:o, s:o}", "driver", "qcow2", "file", vm_img_layer_file(DIFF),
-                     "data-file", vm_img_output_clear(), "backing", view_node(copy, VIEW));
+                     "data-file", vm_img_output_clear(), "backing",
+                     view_node(VIEW, base_node(copy)));
 }
 
 /* `create` empties the data file that it is given, so it gets a spare one, not the real disk. */
@@ -129,220 +118,258 @@ static char *diff_layout(void)
     return text;
 }
 
-static void add_files(const struct vm_luks_copy *copy, struct vm_img_config *config)
+/* Runs a qemu-img on the arrangements. */
+static void run_on_views(struct vm_script *script, int output_fd, const struct vm_key *key,
+                         const char *const *arguments)
 {
+    const struct vm_luks_copy *copy = script->owner;
+    struct vm_img_config config = {
+        .arguments = arguments,
+        .layers = {[PLAIN] = {.path = copy->plain, .format = IMAGE_QCOW2},
+                   [BASE] = {.path = copy->base.path, .format = copy->base.format}},
+        .layer_count = copy->base.path[0] ? BASE + 1 : BASE,
+        .output_fd = output_fd,
+        .key = key};
     for (enum file file = 0; file < IN_MEMORY; file++)
-        config->layers[file] = (struct vm_img_layer){
+        config.layers[file] = (struct vm_img_layer){
             .path = "a file in memory", .format = IMAGE_RAW, .fd = copy->memory[file]};
-    config->layers[PLAIN] = (struct vm_img_layer){.path = copy->plain, .format = IMAGE_QCOW2};
-    config->layers[BASE] =
-        (struct vm_img_layer){.path = copy->base.path, .format = copy->base.format};
-    config->layer_count = copy->base.path[0] ? BASE + 1 : BASE;
-    config->output_fd = copy->step == MAKE_VIEW   ? copy->memory[VIEW]
-                        : copy->step == MAKE_DIFF ? copy->memory[DIFF]
-                                                  : copy->container;
+    vm_script_img_now(script, &config);
 }
 
-/* ---- the steps ---- */
-
-static void on_img(void *context, int exit_code, struct ppn_slice out,
-                   const struct ppn_failure *failure);
-static void on_fitted(void *context, const struct ppn_failure *failure);
-
-struct words {
-    char *view, *other_view, *diff, *layout;
-    char view_size[24], disk_size[24];
-};
-
-static enum ppn_error run_with(struct vm_luks_copy *copy, const struct words *words,
-                               struct ppn_failure *failure)
+static void run_on_file(struct vm_script *script, const char *path, bool writable,
+                        enum vm_img_drop drop, const char *const *arguments)
 {
-    const char *const steps[][VM_IMG_ARGUMENTS_MAX] = {
-        [LIST] = {"info", "--output=json", VM_IMG_DISK},
-        [DROP_BITMAPS] = {"info", VM_IMG_DISK},
-        [MAKE_VIEW] = {"create", "-qfqcow2", VM_IMG_OUTPUT, words->view_size},
-        [APPLY] = {"snapshot", "-a", snapshot_text(copy, "id"), words->view},
-        [MEASURE] = {"info", "--output=json", words->view},
-        [WIDEN] = {"resize", "-q", words->view, words->disk_size},
-        [COPY_ALL] = {"convert", "-n", "--target-is-zero", "-twriteback", "-Oqcow2", words->view,
-                      VM_IMG_OUTPUT_CLEAR},
-        [MAKE_DIFF] = {"create", "-qfqcow2", words->layout, VM_IMG_OUTPUT, words->disk_size},
-        [COPY_DIFFERENCES] = {"rebase", "-Fqcow2", "-b", words->other_view, words->diff},
-        [COMPARE] = {"compare", "-q", words->view, VM_IMG_OUTPUT_CLEAR},
-        [KEEP] = {"snapshot", "-c", snapshot_text(copy, "name"), VM_IMG_DISK},
-        [CHECK] = {"check", "-q", VM_IMG_DISK},
-    };
-    enum step step = copy->step;
-    struct vm_img_config config = {.loop = copy->config.loop,
-                                   .arguments = steps[step],
-                                   .layers = {{.path = step >= KEEP ? copy->path : copy->plain,
-                                               .format = IMAGE_QCOW2,
-                                               .writable = step == KEEP || step == DROP_BITMAPS}},
-                                   .layer_count = 1,
-                                   .directory = copy->directory,
-                                   .drop =
-                                       step == DROP_BITMAPS ? VM_IMG_DROP_ALL : VM_IMG_DROP_NONE,
-                                   .key = step > FIT && step < KEEP ? &copy->key : NULL,
-                                   .done = on_img,
-                                   .context = copy};
-    if (step >= MAKE_VIEW && step < KEEP)
-        add_files(copy, &config);
-    return vm_img_run(&config, &copy->img, failure);
+    struct vm_img_config config = {
+        .arguments = arguments,
+        .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = writable}},
+        .layer_count = 1,
+        .drop = drop};
+    vm_script_img_now(script, &config);
 }
 
-static enum ppn_error run_img(struct vm_luks_copy *copy, struct ppn_failure *failure)
+/* ---- the plain disk ---- */
+
+static void list(struct vm_script *script)
 {
+    const struct vm_luks_copy *copy = script->owner;
+    run_on_file(script, copy->plain, false, VM_IMG_DROP_NONE,
+                VM_IMG_ARGUMENTS("info", "--output=json", VM_IMG_DISK));
+}
+
+static void fail_unusable(struct vm_script *script)
+{
+    const struct vm_luks_copy *copy = script->owner;
+    vm_script_fail(script, PPN_ERROR_INVALID,
+                   "the disk has a size or snapshots that PPN cannot use; see qemu-img info %s",
+                   copy->plain);
+}
+
+static void read_size(struct vm_script *script)
+{
+    struct vm_luks_copy *copy = script->owner;
+    json_int_t bytes = json_integer_value(json_object_get(script->result, "virtual-size"));
+    copy->state_bytes = (uint64_t)bytes;
+    if (bytes <= 0 || (uint64_t)bytes > VM_DISK_MAX)
+        fail_unusable(script);
+}
+
+static void read_snapshots(struct vm_script *script)
+{
+    struct vm_luks_copy *copy = script->owner;
+    copy->snapshots = json_incref(json_object_get(script->result, "snapshots"));
+    bool usable = json_array_size(copy->snapshots) <= VM_LUKS_SNAPSHOTS_MAX;
+    for (size_t i = 0; usable && i < json_array_size(copy->snapshots); i++) {
+        const char *id = NULL, *name = NULL;
+        /* vm_img would take a text that begins with @ for one of its placeholders. */
+        usable = json_unpack(json_array_get(copy->snapshots, i), "{s:s, s:s}", "id", &id, "name",
+                             &name) == 0 &&
+                 name[0] != '@' && id[0] != '@';
+    }
+    if (!usable)
+        fail_unusable(script);
+}
+
+static void drop_bitmaps(struct vm_script *script)
+{
+    const struct vm_luks_copy *copy = script->owner;
+    if (snapshot_count(copy) > 0)
+        run_on_file(script, copy->plain, true, VM_IMG_DROP_ALL,
+                    VM_IMG_ARGUMENTS("info", VM_IMG_DISK));
+}
+
+/* ---- one state ---- */
+
+static void tell_step(const struct vm_luks_copy *copy, const char *step)
+{
+    if (copy->config.on_step)
+        copy->config.on_step(copy->config.context, step, copy->state, snapshot_count(copy) + 1);
+}
+
+static void make_view(struct vm_script *script)
+{
+    const struct vm_luks_copy *copy = script->owner;
     struct stat plain;
-    if (stat(copy->plain, &plain) != 0)
-        return ppn_fail(failure, PPN_ERROR_IO, "%s: %s", copy->plain, strerror(errno));
-    struct words words = {.view = vm_img_name(view_node(copy, VIEW)),
-                          .other_view = vm_img_name(view_node(copy, OTHER_VIEW)),
-                          .diff = vm_img_name(diff_node(copy)),
-                          .layout = diff_layout()};
-    (void)snprintf(words.view_size, sizeof(words.view_size), "%" PRIu64,
-                   (uint64_t)plain.st_size + VIEW_SPARE_BYTES);
-    (void)snprintf(words.disk_size, sizeof(words.disk_size), "%" PRIu64, copy->disk_bytes);
-    enum ppn_error error = words.view && words.other_view && words.diff && words.layout
-                               ? run_with(copy, &words, failure)
-                               : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    free(words.view);
-    free(words.other_view);
-    free(words.diff);
-    free(words.layout);
-    return error;
+    char size[24];
+    tell_step(copy, "copying");
+    if (stat(copy->plain, &plain) != 0) {
+        vm_script_fail(script, PPN_ERROR_IO, "%s: %s", copy->plain, strerror(errno));
+        return;
+    }
+    (void)snprintf(size, sizeof(size), "%" PRIu64, (uint64_t)plain.st_size + VIEW_SPARE_BYTES);
+    run_on_views(script, copy->memory[VIEW], NULL,
+                 VM_IMG_ARGUMENTS("create", "-qfqcow2", VM_IMG_OUTPUT, size));
 }
 
-static enum ppn_error fit(struct vm_luks_copy *copy, struct ppn_failure *failure)
+static void apply(struct vm_script *script)
+{
+    const struct vm_luks_copy *copy = script->owner;
+    if (copy->state < snapshot_count(copy))
+        run_on_views(
+            script, -1, NULL,
+            VM_IMG_ARGUMENTS("snapshot", "-a", snapshot_text(copy, "id"), copy->bare_view));
+}
+
+static void measure(struct vm_script *script)
+{
+    const struct vm_luks_copy *copy = script->owner;
+    run_on_views(script, -1, NULL, VM_IMG_ARGUMENTS("info", "--output=json", copy->bare_view));
+}
+
+/* Grows the view: past its end, `rebase` would only mark zeros in the diff image. */
+static void widen(struct vm_script *script)
+{
+    const struct vm_luks_copy *copy = script->owner;
+    if (copy->state_bytes < copy->disk_bytes)
+        run_on_views(script, -1, NULL,
+                     VM_IMG_ARGUMENTS("resize", "-q", copy->bare_view, copy->disk_size));
+}
+
+static void stop_fitting(struct vm_script *script)
+{
+    const struct vm_luks_copy *copy = script->owner;
+    vm_luks_cancel(copy->luks);
+}
+
+/* Makes the container, or grows it to the size of this state. */
+static void fit(struct vm_script *script)
 {
     static const struct ppn_vm_config encrypted = {.demand.encrypted = true};
-    struct vm_luks_config config = {.loop = copy->config.loop,
+    struct vm_luks_copy *copy = script->owner;
+    struct ppn_failure failure;
+    if (copy->state_bytes <= copy->disk_bytes)
+        return;
+    struct vm_luks_config config = {.loop = script->loop,
                                     .key = &copy->key,
                                     .disk_bytes = copy->state_bytes,
                                     .file_bytes = ppn_vm_file_bytes(&encrypted, copy->state_bytes),
                                     .path = copy->path,
-                                    .directory = copy->directory,
-                                    .done = on_fitted,
-                                    .context = copy};
+                                    .directory = script->directory,
+                                    .done = vm_script_resume,
+                                    .context = script};
     copy->disk_bytes = copy->state_bytes;
-    return (copy->state == 0 ? vm_luks_make : vm_luks_grow)(&config, &copy->luks, failure);
-}
-
-static bool is_needed(const struct vm_luks_copy *copy)
-{
-    enum step step = copy->step;
-    if (step == DROP_BITMAPS || step == APPLY || step == KEEP)
-        return copy->state < snapshot_count(copy);
-    if (step == WIDEN)
-        return copy->state_bytes < copy->disk_bytes;
-    if (step == FIT)
-        return copy->state_bytes > copy->disk_bytes;
-    if (step == MAKE_DIFF || step == COPY_DIFFERENCES)
-        return copy->state > 0;
-    return step != COPY_ALL || copy->state == 0;
-}
-
-static void next_step(struct vm_luks_copy *copy)
-{
-    if (copy->step == KEEP) {
-        int view = copy->memory[VIEW];
-        copy->memory[VIEW] = copy->memory[OTHER_VIEW];
-        copy->memory[OTHER_VIEW] = view;
-        copy->state++;
-        copy->step = MAKE_VIEW;
-        return;
-    }
-    do
-        copy->step++;
-    while (!is_needed(copy));
-}
-
-static void finish(struct vm_luks_copy *copy, const struct ppn_failure *failure)
-{
-    struct vm_luks_copy_config config = copy->config;
-    vm_luks_copy_cancel(copy);
-    config.done(config.context, failure);
-}
-
-static void go_on(struct vm_luks_copy *copy)
-{
-    struct ppn_failure failure;
-    next_step(copy);
-    if (copy->config.on_step && (copy->step == MAKE_VIEW || copy->step == COMPARE))
-        copy->config.on_step(copy->config.context, copy->step == COMPARE ? "comparing" : "copying",
-                             copy->state, snapshot_count(copy) + 1);
-    if (copy->step == DONE)
-        finish(copy, NULL);
-    else if (copy->step == FIT ? fit(copy, &failure) : run_img(copy, &failure))
-        finish(copy, &failure);
-}
-
-static void on_fitted(void *context, const struct ppn_failure *failure)
-{
-    struct vm_luks_copy *copy = context;
-    struct ppn_failure why;
-    copy->luks = NULL;
-    if (!failure && copy->container < 0)
-        copy->container = open(copy->path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
-    if (!failure && copy->container < 0) {
-        (void)ppn_fail(&why, PPN_ERROR_IO, "%s: %s", copy->path, strerror(errno));
-        failure = &why;
-    }
-    if (failure)
-        finish(copy, failure);
+    (void)snprintf(copy->disk_size, sizeof(copy->disk_size), "%" PRIu64, copy->disk_bytes);
+    if ((copy->state == 0 ? vm_luks_make : vm_luks_grow)(&config, &copy->luks, &failure))
+        vm_script_abort(script, &failure);
     else
-        go_on(copy);
+        vm_script_suspend(script, stop_fitting);
 }
 
-static bool take_snapshots(struct vm_luks_copy *copy, const json_t *image)
+static void copy_all(struct vm_script *script)
 {
-    copy->snapshots = json_incref(json_object_get(image, "snapshots"));
-    for (size_t i = 0; i < json_array_size(copy->snapshots); i++) {
-        const char *id = NULL, *name = NULL;
-        if (json_unpack(json_array_get(copy->snapshots, i), "{s:s, s:s}", "id", &id, "name", &name))
-            return false;
-        /* vm_img would take such a name for one of its placeholders. */
-        if (name[0] == '@' || id[0] == '@')
-            return false;
-    }
-    return json_array_size(copy->snapshots) <= VM_LUKS_SNAPSHOTS_MAX;
+    struct vm_luks_copy *copy = script->owner;
+    copy->container = open(copy->path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
+    if (copy->container < 0)
+        vm_script_fail(script, PPN_ERROR_IO, "%s: %s", copy->path, strerror(errno));
+    else
+        run_on_views(script, copy->container, &copy->key,
+                     VM_IMG_ARGUMENTS("convert", "-n", "--target-is-zero", "-twriteback", "-Oqcow2",
+                                      copy->view, VM_IMG_OUTPUT_CLEAR));
 }
 
-static enum ppn_error take_info(struct vm_luks_copy *copy, struct ppn_slice out,
-                                struct ppn_failure *failure)
+static void make_diff(struct vm_script *script)
 {
-    json_t *image = json_loadb((const char *)out.data, out.size, 0, NULL);
-    json_int_t bytes = json_integer_value(json_object_get(image, "virtual-size"));
-    bool usable = bytes > 0 && (uint64_t)bytes <= VM_DISK_MAX &&
-                  (copy->step != LIST || take_snapshots(copy, image));
-    json_decref(image);
-    copy->state_bytes = (uint64_t)bytes;
-    return usable ? PPN_OK
-                  : ppn_fail(failure, PPN_ERROR_INVALID,
-                             "the disk has a size or snapshots that PPN cannot use; see qemu-img "
-                             "info %s",
-                             copy->plain);
+    const struct vm_luks_copy *copy = script->owner;
+    run_on_views(
+        script, copy->memory[DIFF], &copy->key,
+        VM_IMG_ARGUMENTS("create", "-qfqcow2", copy->diff_layout, VM_IMG_OUTPUT, copy->disk_size));
 }
 
-static void on_img(void *context, int exit_code, struct ppn_slice out,
-                   const struct ppn_failure *failure)
+static void copy_differences(struct vm_script *script)
+{
+    const struct vm_luks_copy *copy = script->owner;
+    run_on_views(script, copy->container, &copy->key,
+                 VM_IMG_ARGUMENTS("rebase", "-Fqcow2", "-b", copy->other_view, copy->diff));
+}
+
+static void copy_state(struct vm_script *script)
+{
+    static vm_script_step *const first[] = {copy_all, NULL};
+    static vm_script_step *const later[] = {make_diff, copy_differences, NULL};
+    const struct vm_luks_copy *copy = script->owner;
+    vm_script_call(script, copy->state == 0 ? first : later);
+}
+
+static void compare(struct vm_script *script)
+{
+    struct vm_luks_copy *copy = script->owner;
+    tell_step(copy, "comparing");
+    copy->comparing = true;
+    run_on_views(script, copy->container, &copy->key,
+                 VM_IMG_ARGUMENTS("compare", "-q", copy->view, VM_IMG_OUTPUT_CLEAR));
+}
+
+static void keep_snapshot(struct vm_script *script)
+{
+    struct vm_luks_copy *copy = script->owner;
+    copy->comparing = false;
+    if (copy->state < snapshot_count(copy))
+        run_on_file(script, copy->path, true, VM_IMG_DROP_NONE,
+                    VM_IMG_ARGUMENTS("snapshot", "-c", snapshot_text(copy, "name"), VM_IMG_DISK));
+}
+
+static void next_state(struct vm_script *script)
+{
+    struct vm_luks_copy *copy = script->owner;
+    if (copy->state++ == snapshot_count(copy))
+        return;
+    int view = copy->memory[VIEW];
+    copy->memory[VIEW] = copy->memory[OTHER_VIEW];
+    copy->memory[OTHER_VIEW] = view;
+    vm_script_go_to(script, make_view);
+}
+
+/* ---- the whole ---- */
+
+static void copy_states(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {make_view,     apply,      measure,    read_size,
+                                            widen,         fit,        copy_state, compare,
+                                            keep_snapshot, next_state, NULL};
+    vm_script_call(script, steps);
+}
+
+static void check(struct vm_script *script)
+{
+    const struct vm_luks_copy *copy = script->owner;
+    run_on_file(script, copy->path, false, VM_IMG_DROP_NONE,
+                VM_IMG_ARGUMENTS("check", "-q", VM_IMG_DISK));
+}
+
+static void on_done(void *context, const struct ppn_failure *failure)
 {
     static const struct ppn_failure differs = {
         PPN_ERROR_CORRUPT, "the encrypted disk differs from the original; the disk or the memory "
                            "of this machine may be failing"};
     struct vm_luks_copy *copy = context;
-    struct ppn_failure why;
-    copy->img = NULL;
-    if (failure)
-        finish(copy, copy->step == COMPARE && exit_code == EXIT_DIFFERENT ? &differs : failure);
-    else if ((copy->step == LIST || copy->step == MEASURE) && take_info(copy, out, &why))
-        finish(copy, &why);
-    else
-        go_on(copy);
+    struct vm_luks_copy_config config = copy->config;
+    if (failure && copy->comparing && copy->script.exit_code == EXIT_DIFFERENT)
+        failure = &differs;
+    vm_luks_copy_cancel(copy);
+    config.done(config.context, failure);
 }
 
 static enum ppn_error prepare(struct vm_luks_copy *copy, struct ppn_failure *failure)
 {
-    const struct vm_luks_copy_config *config = &copy->config;
     enum ppn_error error = PPN_OK;
     for (enum file file = 0; file < IN_MEMORY; file++) {
         copy->memory[file] = memfd_create("tables", MFD_CLOEXEC);
@@ -350,28 +377,38 @@ static enum ppn_error prepare(struct vm_luks_copy *copy, struct ppn_failure *fai
             error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "no file can be made in memory: %s",
                              strerror(errno));
     }
-    if (!ppn_text_copy(copy->directory, sizeof(copy->directory), config->directory) ||
-        !ppn_text_copy(copy->plain, sizeof(copy->plain), config->plain) ||
-        !ppn_text_copy(copy->path, sizeof(copy->path), config->path))
+    if (!ppn_text_copy(copy->plain, sizeof(copy->plain), copy->config.plain) ||
+        !ppn_text_copy(copy->path, sizeof(copy->path), copy->config.path))
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path of the VM's folder is too long");
+    copy->bare_view = vm_img_name(view_node(VIEW, json_null()));
+    copy->view = vm_img_name(view_node(VIEW, base_node(copy)));
+    copy->other_view = vm_img_name(view_node(OTHER_VIEW, base_node(copy)));
+    copy->diff = vm_img_name(diff_node(copy));
+    copy->diff_layout = diff_layout();
+    if (!copy->bare_view || !copy->view || !copy->other_view || !copy->diff || !copy->diff_layout)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return error;
 }
 
 enum ppn_error vm_luks_copy(const struct vm_luks_copy_config *config, struct vm_luks_copy **out,
                             struct ppn_failure *failure)
 {
+    static vm_script_step *const steps[] = {
+        list, read_size, read_snapshots, drop_bitmaps, copy_states, check, NULL};
     PPN_ASSERT(config->done);
     struct vm_luks_copy *copy = malloc(sizeof(*copy));
     if (!copy)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     *copy = (struct vm_luks_copy){
         .config = *config, .key = *config->key, .base = *config->base, .container = -1};
+    vm_script_init(&copy->script, config->loop, config->directory, copy);
     enum ppn_error error = prepare(copy, failure);
-    if (!error)
-        error = run_img(copy, failure);
-    if (error)
+    if (error) {
         vm_luks_copy_cancel(copy);
-    else
-        *out = copy;
-    return error;
+        return error;
+    }
+    vm_script_begin(&copy->script,
+                    &(struct vm_plan){.steps = steps, .done = on_done, .context = copy});
+    *out = copy;
+    return PPN_OK;
 }
