@@ -13,9 +13,15 @@
 #include "os/os_process.h"
 #include "os/os_stream.h"
 #include "vm/guest/vm_agent.h"
+#include "vm/json/vm_json.h"
 #include "vm/qemu/vm_launch.h"
 
 enum { NOBODY = 65534 };
+
+bool vm_freeze_has_agent(const json_t *ports)
+{
+    return json_is_true(json_object_get(vm_json_item(ports, "label", "agent"), "frontend-open"));
+}
 
 static void hang_up(struct vm_freeze *freeze)
 {

@@ -23,6 +23,10 @@ struct vm_freeze {
     void *context;
 };
 
+/* Whether the guest has an agent, by the result of query-chardev: an agent keeps its port open. */
+struct json_t;
+bool vm_freeze_has_agent(const struct json_t *ports);
+
 /* `directory` is the VM's. `done` says whether the guest froze. Call vm_freeze_end either way. */
 enum ppn_error vm_freeze_begin(struct vm_freeze *freeze, struct os_loop *loop,
                                const char *directory, vm_freeze_fn *done, void *context,

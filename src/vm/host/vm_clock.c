@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "vm/host/vm_clock.h"
 
-#include <string.h>
-
 #include "base/log.h"
 #include "os/os_clock.h"
 #include "vm/host/vm_instance.h"
@@ -17,20 +15,6 @@ static void on_set(void *context, bool set)
             set ? "set" : "not-set");
 }
 
-/* A guest has an agent if the agent's port is open. */
-static bool has_agent(json_t *ports)
-{
-    for (size_t i = 0; i < json_array_size(ports); i++) {
-        const char *label = "";
-        int is_open = 0;
-        if (json_unpack(json_array_get(ports, i), "{s:s, s:b}", "label", &label, "frontend-open",
-                        &is_open) == 0 &&
-            strcmp(label, "agent") == 0)
-            return is_open;
-    }
-    return false;
-}
-
 static void on_ports(void *context, json_t *ports, const struct ppn_failure *failure)
 {
     struct vm_instance *instance = context;
@@ -38,7 +22,7 @@ static void on_ports(void *context, json_t *ports, const struct ppn_failure *fai
     struct ppn_failure why;
     clock->setting = false;
     clock->behind = failure != NULL;
-    if (!has_agent(ports))
+    if (!vm_freeze_has_agent(ports))
         return;
     clock->setting = vm_freeze_set_time(&clock->helper, instance->host->loop, instance->directory,
                                         on_set, instance, &why) == PPN_OK;

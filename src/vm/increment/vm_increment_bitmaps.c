@@ -6,18 +6,9 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "vm/json/vm_json.h"
 
 #define OURS "ppn/"
-
-const json_t *vm_json_item(const json_t *list, const char *key, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *value = json_string_value(json_object_get(json_array_get(list, i), key));
-        if (value && strcmp(value, text) == 0)
-            return json_array_get(list, i);
-    }
-    return NULL;
-}
 
 bool vm_bitmap_consumer_valid(const char *consumer)
 {

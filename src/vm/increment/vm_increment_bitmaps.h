@@ -30,6 +30,3 @@ const char *vm_bitmap_stale(const json_t *node, const struct vm_bitmap_key *key)
 const json_t *vm_bitmap_named(const json_t *node, const char *name);
 /* Returns how many bytes the bitmap marks as dirty, or UINT64_MAX if QEMU does not say. */
 uint64_t vm_bitmap_bytes(const json_t *bitmap);
-
-/* The item of a JSON array whose `key` is this text; NULL: there is none. */
-const json_t *vm_json_item(const json_t *list, const char *key, const char *text);

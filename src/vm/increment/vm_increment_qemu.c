@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/increment/vm_increment_session.h"
+#include "vm/json/vm_json.h"
 #include "vm/qemu/vm_output.h"
 
 enum {

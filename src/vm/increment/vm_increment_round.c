@@ -222,7 +222,6 @@ static enum ppn_error give_to_qemu(struct vm_work *work)
 
 static enum ppn_error create_target(struct vm_work *work)
 {
-    struct os_child_result result;
     char options[64];
     (void)snprintf(options, sizeof(options), "-ocompat=1.1,cluster_size=%" PRIu32 ",size=%" PRIu64,
                    work->number, work->bytes);
@@ -232,13 +231,7 @@ static enum ppn_error create_target(struct vm_work *work)
                                      .directory = work->directory,
                                      .timeout = ppn_seconds(VM_SCRIPT_PATIENCE_S),
                                      .ends_with_us = true};
-    enum ppn_error error = os_child_run_sync(&config, &result, &work->failure);
-    if (error)
-        return error;
-    if (!os_child_ok(&result))
-        error = vm_output_fail(&work->failure, PPN_ERROR_IO, "qemu-img",
-                               result.err.size > 0 ? (const char *)result.err.data : result.text);
-    os_child_result_free(&result);
+    enum ppn_error error = vm_output_run(&config, "qemu-img", &work->failure);
     return error ? error : give_to_qemu(work);
 }
 
@@ -308,13 +301,11 @@ static void on_thawed(void *context, bool stayed_frozen)
     on_frozen(session, session->increment.frozen && stayed_frozen);
 }
 
-/* The guest has an agent if the agent's port is open, since a running agent keeps it open. */
 static void ask_agent(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
     struct ppn_failure failure;
-    if (!json_is_true(
-            json_object_get(vm_json_item(script->result, "label", "agent"), "frontend-open")))
+    if (!vm_freeze_has_agent(script->result))
         return;
     if (vm_freeze_begin(&session->freeze, script->loop, script->directory, on_frozen, session,
                         &failure))

@@ -14,6 +14,7 @@
 #include "vm/increment/vm_checksums.h"
 #include "vm/increment/vm_increment_bitmaps.h"
 #include "vm/increment/vm_increment_file.h"
+#include "vm/json/vm_json.h"
 #include "vm/qemu/vm_qmp_call.h"
 
 enum { TEXT = 2048, NUMBERS_MAX = 8000, LONG_JOB_BYTES = 16 << 20 };
