@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "vm/host/vm_instance.h"
+#include "vm/json/vm_json.h"
 #include "vm/qemu/vm_argv.h"
 
 #define SET_PREFIX "/dev/fdset/"
@@ -56,163 +57,151 @@ void vm_cds_close(struct vm_launch *what)
     }
 }
 
-void vm_cds_forget(struct vm_instance *instance)
+/* ---- the drives of a running QEMU ---- */
+
+static struct vm_cds *cds_of(const struct vm_script *script)
 {
-    vm_qmp_cancel(&instance->cds.call);
-    instance->cds = (struct vm_cds){0};
+    return &((struct vm_instance *)script->owner)->cds;
 }
 
-static void execute(struct vm_instance *instance, const char *name, json_t *arguments, int fd,
-                    vm_qmp_reply_fn *done)
+static struct vm_qmp *qmp_of(const struct vm_script *script)
 {
-    struct vm_qmp_command command = {
-        .name = name, .arguments = arguments, .fd = fd, .done = done, .context = instance};
-    instance->cds.busy = true;
-    vm_qmp_execute(&instance->cds.call, instance->host->loop, instance->qmp, &command);
+    return ((const struct vm_instance *)script->owner)->qmp;
 }
 
-static void give_up(struct vm_instance *instance, const char *why)
+static json_t *device_name(uint32_t drive)
 {
-    ppn_log(PPN_LOG_WARN, "vm-cd", "vm=%s %s", instance->vm.record.config.name, why);
-    vm_cds_forget(instance);
-    instance->cds.retry_at = ppn_after(os_now(instance->host->loop), ppn_seconds(VM_CDS_RETRY_S));
+    return json_sprintf(VM_CD_DEVICE "%" PRIu32, drive);
 }
 
-static void changed(struct vm_instance *instance, uint32_t set)
+static void query_drives(struct vm_script *script)
 {
-    instance->cds.sets[instance->cds.drive] = set;
-    instance->cds.busy = false;
-    vm_cds_reconcile(instance);
+    vm_script_command(script, "query-block", NULL);
 }
-
-static const char *device_name(uint32_t drive, char name[static NAME_BYTES])
-{
-    (void)snprintf(name, NAME_BYTES, VM_CD_DEVICE "%" PRIu32, drive);
-    return name;
-}
-
-/* ---- inserting ---- */
-
-static void on_inserted(void *context, json_t *result, const struct ppn_failure *failure)
-{
-    struct vm_instance *instance = context;
-    (void)result;
-    if (failure)
-        give_up(instance, failure->text);
-    else
-        changed(instance, instance->cds.next_set);
-}
-
-static void on_passed(void *context, json_t *result, const struct ppn_failure *failure)
-{
-    struct vm_instance *instance = context;
-    char device[NAME_BYTES], file[NAME_BYTES];
-    (void)result;
-    if (failure) {
-        give_up(instance, failure->text);
-        return;
-    }
-    (void)snprintf(file, sizeof(file), SET_PREFIX "%" PRIu32, instance->cds.next_set);
-    execute(instance, "blockdev-change-medium",
-            json_pack("{s:s, s:s, s:s, s:s, s:b}", "id", device_name(instance->cds.drive, device),
-                      "filename", file, "format", "raw", "read-only-mode", "read-only", "force",
-                      true),
-            0, on_inserted);
-}
-
-static void insert(struct vm_instance *instance, const struct ppn_cd *cd)
-{
-    int fd = open_iso(instance->host, cd);
-    if (fd == 0) {
-        give_up(instance, "the ISO cannot be opened");
-        return;
-    }
-    execute(instance, "add-fd", json_pack("{s:I}", "fdset-id", (json_int_t)instance->cds.next_set),
-            fd, on_passed);
-    close(fd);
-}
-
-/* ---- ejecting ---- */
-
-/* QEMU may have dropped the fd set by itself, so a failure is ignored. */
-static void on_released(void *context, json_t *result, const struct ppn_failure *failure)
-{
-    (void)result;
-    (void)failure;
-    changed(context, 0);
-}
-
-static void on_ejected(void *context, json_t *result, const struct ppn_failure *failure)
-{
-    struct vm_instance *instance = context;
-    json_int_t set = instance->cds.sets[instance->cds.drive];
-    (void)result;
-    if (failure)
-        give_up(instance, failure->text);
-    else
-        execute(instance, "remove-fd", json_pack("{s:I}", "fdset-id", set), 0, on_released);
-}
-
-static void eject(struct vm_instance *instance)
-{
-    char device[NAME_BYTES];
-    execute(instance, "eject",
-            json_pack("{s:s, s:b}", "id", device_name(instance->cds.drive, device), "force", true),
-            0, on_ejected);
-}
-
-/* ---- comparing ---- */
 
 static uint32_t set_in(const json_t *disks, uint32_t drive)
 {
     char device[NAME_BYTES];
-    for (size_t i = 0; i < json_array_size(disks); i++) {
-        const char *name = NULL, *file = NULL;
-        if (json_unpack(json_array_get(disks, i), "{s:s, s:{s:s}}", "qdev", &name, "inserted",
-                        "file", &file) == 0 &&
-            strcmp(name, device_name(drive, device)) == 0 &&
-            strncmp(file, SET_PREFIX, strlen(SET_PREFIX)) == 0)
-            return (uint32_t)strtoul(file + strlen(SET_PREFIX), NULL, 10);
-    }
-    return 0;
+    const char *file = NULL;
+    (void)snprintf(device, sizeof(device), VM_CD_DEVICE "%" PRIu32, drive);
+    json_t *medium = json_object_get(vm_json_item(disks, "qdev", device), "inserted");
+    if (json_unpack(medium, "{s:s}", "file", &file) != 0 ||
+        strncmp(file, SET_PREFIX, strlen(SET_PREFIX)) != 0)
+        return 0;
+    return (uint32_t)strtoul(file + strlen(SET_PREFIX), NULL, 10);
 }
 
-static void on_disks(void *context, json_t *result, const struct ppn_failure *failure)
+static void read_drives(struct vm_script *script)
 {
-    struct vm_instance *instance = context;
-    if (failure) {
-        give_up(instance, failure->text);
+    for (uint32_t drive = 0; drive < PPN_CDS; drive++)
+        cds_of(script)->sets[drive] = set_in(script->result, drive);
+    cds_of(script)->known = true;
+}
+
+static void eject(struct vm_script *script)
+{
+    vm_script_command(
+        script, "eject",
+        json_pack("{s:o, s:b}", "id", device_name(cds_of(script)->drive), "force", true));
+}
+
+static void remove_set(struct vm_script *script)
+{
+    struct vm_cds *cds = cds_of(script);
+    vm_script_command(script, "remove-fd",
+                      json_pack("{s:I}", "fdset-id", (json_int_t)cds->sets[cds->drive]));
+    cds->sets[cds->drive] = 0;
+}
+
+/* QEMU may have dropped the fd set by itself, so a failure is ignored. */
+static void release_iso(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {remove_set, NULL};
+    vm_script_attempt(script, steps);
+}
+
+static void pass_iso(struct vm_script *script)
+{
+    const struct vm_instance *instance = script->owner;
+    const struct vm_cds *cds = &instance->cds;
+    int fd = open_iso(instance->host, &instance->vm.record.config.demand.cds[cds->drive]);
+    if (fd == 0) {
+        vm_script_fail(script, PPN_ERROR_IO, "the ISO cannot be opened");
         return;
     }
-    for (uint32_t drive = 0; drive < PPN_CDS; drive++)
-        instance->cds.sets[drive] = set_in(result, drive);
-    instance->cds.known = true;
-    instance->cds.busy = false;
-    vm_cds_reconcile(instance);
+    vm_script_command_fd(script, "add-fd",
+                         json_pack("{s:I}", "fdset-id", (json_int_t)cds->next_set), fd);
+    close(fd);
+}
+
+/* After a failure, `sets` is read from QEMU again. */
+static void insert(struct vm_script *script)
+{
+    struct vm_cds *cds = cds_of(script);
+    vm_script_command(script, "blockdev-change-medium",
+                      json_pack("{s:o, s:o, s:s, s:s, s:b}", "id", device_name(cds->drive),
+                                "filename", json_sprintf(SET_PREFIX "%" PRIu32, cds->next_set),
+                                "format", "raw", "read-only-mode", "read-only", "force", true));
+    cds->sets[cds->drive] = cds->next_set;
+}
+
+/* The steps that bring the drives nearer to the config. NULL: there is nothing to do now. */
+static vm_script_step *const *next_change(struct vm_instance *instance)
+{
+    static vm_script_step *const reading[] = {query_drives, read_drives, NULL};
+    static vm_script_step *const ejecting[] = {eject, release_iso, NULL};
+    static vm_script_step *const inserting[] = {pass_iso, insert, NULL};
+    const struct ppn_demand *demand = &instance->vm.record.config.demand;
+    struct vm_cds *cds = &instance->cds;
+    if (!ppn_demand_by_hand(demand) || !instance->vm.answers || !vm_qmp_negotiated(instance->qmp))
+        return NULL;
+    if (!cds->known)
+        return reading;
+    for (cds->drive = 0; cds->drive < PPN_CDS; cds->drive++) {
+        const struct ppn_cd *cd = &demand->cds[cds->drive];
+        struct vm_image image;
+        cds->next_set = find_iso(instance->host, cd, &image) ? vm_cd_set(&cd->hash, cds->drive) : 0;
+        if (cds->sets[cds->drive] != cds->next_set)
+            return cds->sets[cds->drive] != 0 ? ejecting : inserting;
+    }
+    return NULL;
+}
+
+static void change_until_equal(struct vm_script *script)
+{
+    vm_script_step *const *steps = next_change(script->owner);
+    if (!steps)
+        return;
+    vm_script_again(script);
+    vm_script_call(script, steps);
+}
+
+void vm_cds_forget(struct vm_instance *instance)
+{
+    vm_script_close(&instance->cds.script);
+    instance->cds = (struct vm_cds){0};
+}
+
+static void on_done(void *context, const struct ppn_failure *failure)
+{
+    struct vm_instance *instance = context;
+    if (!failure)
+        return;
+    ppn_log(PPN_LOG_WARN, "vm-cd", "vm=%s %s", instance->vm.record.config.name, failure->text);
+    vm_cds_forget(instance);
+    instance->cds.retry_at = ppn_after(os_now(instance->host->loop), ppn_seconds(VM_CDS_RETRY_S));
 }
 
 void vm_cds_reconcile(struct vm_instance *instance)
 {
-    const struct ppn_demand *demand = &instance->vm.record.config.demand;
-    struct vm_cds *cds = &instance->cds;
-    if (!ppn_demand_by_hand(demand) || cds->busy || !instance->vm.answers ||
-        !vm_qmp_negotiated(instance->qmp) || !ppn_due(cds->retry_at, os_now(instance->host->loop)))
+    static vm_script_step *const steps[] = {change_until_equal, NULL};
+    struct vm_script *script = &instance->cds.script;
+    struct os_loop *loop = instance->host->loop;
+    if (script->active || !ppn_due(instance->cds.retry_at, os_now(loop)) || !next_change(instance))
         return;
-    if (!cds->known) {
-        execute(instance, "query-block", NULL, 0, on_disks);
-        return;
-    }
-    for (uint32_t drive = 0; drive < PPN_CDS; drive++) {
-        const struct ppn_cd *cd = &demand->cds[drive];
-        struct vm_image image;
-        cds->drive = drive;
-        cds->next_set = find_iso(instance->host, cd, &image) ? vm_cd_set(&cd->hash, drive) : 0;
-        if (cds->sets[drive] == cds->next_set)
-            continue;
-        if (cds->sets[drive] != 0)
-            eject(instance);
-        else
-            insert(instance, cd);
-        return;
-    }
+    if (!script->loop)
+        vm_script_init(script, loop, NULL, instance);
+    script->find_qmp = qmp_of;
+    vm_script_begin(script,
+                    &(struct vm_plan){.steps = steps, .done = on_done, .context = instance});
 }

@@ -11,7 +11,7 @@
  *   QEMU refuses or is silent    a line in the log, and another try after VM_CDS_RETRY_S */
 
 #include "base/vm.h"
-#include "vm/qemu/vm_qmp_call.h"
+#include "vm/job/vm_script.h"
 
 struct vm_host;
 struct vm_instance;
@@ -21,8 +21,7 @@ enum { VM_CDS_RETRY_S = 10 };
 
 /* Part of an instance; it starts as zeros. */
 struct vm_cds {
-    struct vm_qmp_call call;
-    bool busy;
+    struct vm_script script;
     bool known;             /* `sets` has been read from QEMU */
     uint32_t sets[PPN_CDS]; /* QEMU's fd set for each drive (vm_cd_set); 0: empty */
     uint32_t drive;         /* the one that is being changed */
@@ -36,7 +35,7 @@ void vm_cds_open(const struct vm_host *host, struct vm_launch *what);
 void vm_cds_note(const struct vm_launch *what, char text[static PPN_REASON_MAX + 1]);
 void vm_cds_close(struct vm_launch *what);
 
-/* Sends the next command if a drive differs from the config. It is cheap if none does. */
+/* Begins to mend the drives that differ from the config. It is cheap if none does. */
 void vm_cds_reconcile(struct vm_instance *instance);
 /* Call it when the VM's QEMU has ended, or before the instance is freed. */
 void vm_cds_forget(struct vm_instance *instance);

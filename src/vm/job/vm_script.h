@@ -66,7 +66,7 @@ struct vm_script {
     struct vm_qmp *qmp;                  /* a connection that the owner has, or NULL */
     struct ppn_duration command_timeout; /* 0: VM_QMP_TIMEOUT_S */
 
-    /* These three are set by vm_scope_init, or NULL. */
+    /* vm_scope_init sets these three. Without it they are NULL, or the owner's. */
     struct vm_scope *scope;
     bool (*before_step)(struct vm_script *script); /* false: it has failed the script */
     struct vm_qmp *(*find_qmp)(const struct vm_script *script); /* used while `qmp` is NULL */
