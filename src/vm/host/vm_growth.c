@@ -14,8 +14,8 @@
 #include "vm/host/vm_hold.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
+#include "vm/host/vm_scope.h"
 #include "vm/qemu/vm_argv.h"
-#include "vm/qemu/vm_qmp_call.h"
 
 enum { IMG_TIMEOUT_S = 120 };
 #define HOLD_TEXT "its disk grows"
@@ -23,12 +23,13 @@ enum { IMG_TIMEOUT_S = 120 };
 struct job {
     struct job *next;
     struct vm_growth *growth;
-    struct ppn_request_id id;
-    uint64_t bytes; /* to grow to */
-    struct vm_qmp_call call;
+    struct vm_scope scope;
+    struct vm_script script;
+    uint64_t bytes;  /* to grow to */
+    uint64_t larger; /* the size of a disk that has that already; else 0 */
+    bool postponed;  /* it ends without a result, and is begun anew when it is due */
     struct vm_hold *hold;
-    struct vm_img *img;
-    struct vm_luks *luks;
+    struct vm_luks *luks; /* these two are valid only while the script waits for them */
     struct vm_luks_live *live;
 };
 
@@ -41,7 +42,7 @@ struct vm_growth {
 static struct job *find_job(const struct vm_growth *growth, const struct ppn_request_id *id)
 {
     struct job *job = growth->jobs;
-    while (job && !ppn_request_id_equal(&job->id, id))
+    while (job && !ppn_request_id_equal(&job->scope.id, id))
         job = job->next;
     return job;
 }
@@ -52,10 +53,7 @@ static void free_job(struct job *job)
     while (*link != job)
         link = &(*link)->next;
     *link = job->next;
-    vm_qmp_cancel(&job->call);
-    vm_img_cancel(job->img);
-    vm_luks_cancel(job->luks);
-    vm_luks_live_abandon(job->live);
+    vm_script_close(&job->script);
     vm_hold_release(job->hold);
     free(job);
 }
@@ -65,13 +63,17 @@ static uint64_t wanted_bytes(const struct vm_instance *instance)
     return ppn_vm_disk_rounded(&instance->vm.record.config);
 }
 
-/* bytes: the size of the disk now; 0: unknown. */
-static void finish(struct job *job, uint64_t bytes, const struct ppn_failure *failure)
+static void finish(void *context, const struct ppn_failure *failure)
 {
+    struct job *job = context;
     struct vm_growth *growth = job->growth;
-    struct vm_instance *instance = vm_instance_find(growth->host, &job->id);
+    struct vm_instance *instance = vm_instance_find(growth->host, &job->scope.id);
     bool overtaken = instance && wanted_bytes(instance) != job->bytes;
+    bool postponed = job->postponed;
+    uint64_t bytes = job->larger > 0 ? job->larger : job->bytes;
     free_job(job);
+    if (postponed)
+        return;
     os_defer(growth->host->loop, &growth->look);
     if (!instance || overtaken)
         return;
@@ -80,166 +82,172 @@ static void finish(struct job *job, uint64_t bytes, const struct ppn_failure *fa
     if (failure && failure->code != PPN_ERROR_CLOSED)
         ppn_log(PPN_LOG_WARN, "vm-grow", "vm=%s %s", instance->vm.record.config.name,
                 failure->text);
-    struct vm_event event = {.kind = VM_EVENT_DISK_SIZE, .disk_bytes = bytes};
+    struct vm_event event = {.kind = VM_EVENT_DISK_SIZE, .disk_bytes = failure ? 0 : bytes};
     enum ppn_error error = vm_instance_step(instance, &event);
     PPN_ASSERT(error == PPN_OK);
 }
 
-/* ---- while QEMU runs ---- */
-
-static void on_resized(void *context, json_t *result, const struct ppn_failure *failure)
+static enum ppn_error take_hold(struct job *job, struct ppn_failure *failure)
 {
-    struct job *job = context;
-    (void)result;
-    finish(job, failure ? 0 : job->bytes, failure);
+    return vm_hold_take(job->scope.host, &job->scope.id, HOLD_TEXT, NULL, NULL, &job->hold,
+                        failure);
 }
+
+/* ---- while QEMU runs ---- */
 
 static bool may_continue(void *context)
 {
     const struct job *job = context;
-    const struct vm_instance *instance = vm_instance_find(job->growth->host, &job->id);
+    const struct vm_instance *instance = vm_instance_find(job->scope.host, &job->scope.id);
     char why[PPN_REASON_MAX + 1];
     return instance && vm_instance_may_run(instance, why);
 }
 
+/* If the connection ends, the guest may be left paused, so the growth is tried again. */
 static void on_volume(void *context, const struct ppn_failure *failure)
 {
     struct job *job = context;
-    job->live = NULL;
-    if (failure && failure->code == PPN_ERROR_CLOSED)
-        free_job(job); /* the guest may be left paused, so the growth is tried again */
-    else
-        finish(job, failure ? 0 : job->bytes, failure);
+    job->postponed = failure && failure->code == PPN_ERROR_CLOSED;
+    vm_script_resume(&job->script, failure);
+}
+
+static void abandon_volume(struct vm_script *script)
+{
+    vm_luks_live_abandon(((struct job *)script->owner)->live);
 }
 
 static void grow_volume(struct job *job, const struct vm_luks_nodes *nodes, uint64_t file_bytes)
 {
-    struct vm_host *host = job->growth->host;
     struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
-    struct vm_luks_live_config config = {.loop = host->loop,
-                                         .qmp = vm_host_qmp(host, &job->id),
+    struct vm_luks_live_config config = {.loop = job->script.loop,
+                                         .qmp = vm_script_qmp(&job->script),
                                          .nodes = *nodes,
                                          .disk_bytes = job->bytes,
                                          .file_bytes = file_bytes,
                                          .may_continue = may_continue,
                                          .done = on_volume,
                                          .context = job};
-    if (vm_hold_take(host, &job->id, HOLD_TEXT, NULL, NULL, &job->hold, &failure) == PPN_OK)
+    if (take_hold(job, &failure) == PPN_OK)
         job->live = vm_luks_live_grow(&config);
-    if (!job->live)
-        finish(job, 0, &failure);
+    if (job->live)
+        vm_script_suspend(&job->script, abandon_volume);
+    else
+        vm_script_abort(&job->script, &failure);
+}
+
+static void query_nodes(struct vm_script *script)
+{
+    vm_script_command(script, "query-named-block-nodes", json_pack("{s:b}", "flat", true));
 }
 
 /* block_resize would also shrink a disk, so the size is asked for first. */
-static void on_nodes(void *context, json_t *nodes, const struct ppn_failure *failure)
+static void measure(struct vm_script *script)
 {
-    static const struct ppn_failure unsaid = {PPN_ERROR_IO, "QEMU does not tell the disk's size"};
-    struct job *job = context;
-    struct vm_host *host = job->growth->host;
-    const struct vm_instance *instance = vm_instance_find(host, &job->id);
-    if (!instance || !vm_disk_due(&instance->vm)) {
-        free_job(job); /* a task or a stop came between */
-        return;
-    }
-    const struct ppn_vm_config *config = &instance->vm.record.config;
-    struct vm_luks_nodes sizes = vm_luks_nodes(nodes);
+    static vm_script_step *const steps[] = {query_nodes, NULL};
+    vm_script_attempt(script, steps);
+}
+
+/* A task or a stop may have come between. A paused guest's disk is due again when it goes on. */
+static void check_due(struct vm_script *script)
+{
+    struct job *job = script->owner;
+    const struct vm *vm = &vm_instance_of(script)->vm;
+    job->postponed =
+        !vm_disk_due(vm) || (!vm_luks_nodes(script->result).gap && vm->pause != VM_PAUSE_NONE);
+    if (job->postponed)
+        vm_script_return(script);
+    else if (script->caught.code)
+        vm_script_abort(script, &script->caught);
+}
+
+static void grow_running(struct vm_script *script)
+{
+    struct job *job = script->owner;
+    const struct ppn_vm_config *config = &vm_record_of(script)->config;
+    struct vm_luks_nodes sizes = vm_luks_nodes(script->result);
     bool encrypted = config->demand.encrypted;
     uint64_t bytes = encrypted ? sizes.disk_bytes : sizes.file_bytes;
     uint64_t file_bytes = ppn_vm_file_bytes(config, job->bytes);
-    if (!sizes.gap && instance->vm.pause != VM_PAUSE_NONE)
-        free_job(job); /* it is due again when the guest goes on */
-    else if (encrypted && (sizes.gap || (bytes > 0 && sizes.file_bytes < file_bytes)))
+    if (encrypted && (sizes.gap || (bytes > 0 && sizes.file_bytes < file_bytes)))
         grow_volume(job, &sizes, file_bytes);
     else if (bytes == 0)
-        finish(job, 0, failure ? failure : &unsaid);
+        vm_script_fail(script, PPN_ERROR_IO, "QEMU does not tell the disk's size");
     else if (bytes >= job->bytes)
-        finish(job, bytes, NULL);
+        job->larger = bytes;
     else
-        vm_qmp_execute(
-            &job->call, host->loop, vm_host_qmp(host, &job->id),
-            &(struct vm_qmp_command){.name = "block_resize",
-                                     .arguments = json_pack("{s:s, s:I}", "node-name",
-                                                            encrypted ? VM_NODE_CLEAR : "disk",
-                                                            "size", (json_int_t)job->bytes),
-                                     .done = on_resized,
-                                     .context = job});
-}
-
-static void grow_running(struct job *job)
-{
-    struct vm_host *host = job->growth->host;
-    struct vm_qmp_command command = {.name = "query-named-block-nodes",
-                                     .arguments = json_pack("{s:b}", "flat", true),
-                                     .done = on_nodes,
-                                     .context = job};
-    vm_qmp_execute(&job->call, host->loop, vm_host_qmp(host, &job->id), &command);
+        vm_script_command(script, "block_resize",
+                          json_pack("{s:s, s:I}", "node-name", encrypted ? VM_NODE_CLEAR : "disk",
+                                    "size", (json_int_t)job->bytes));
 }
 
 /* ---- while it is off ---- */
 
-static void on_img(void *context, int exit_code, struct ppn_slice out,
-                   const struct ppn_failure *failure)
+static void cancel_container(struct vm_script *script)
 {
-    struct job *job = context;
-    (void)exit_code;
-    (void)out;
-    job->img = NULL;
-    finish(job, failure ? 0 : job->bytes, failure);
+    vm_luks_cancel(((struct job *)script->owner)->luks);
 }
 
-static void on_container(void *context, const struct ppn_failure *failure)
+static void grow_container(struct vm_script *script, const char *path)
 {
-    struct job *job = context;
-    job->luks = NULL;
-    finish(job, failure ? 0 : job->bytes, failure);
-}
-
-static enum ppn_error grow_container(struct job *job, const struct vm_instance *instance,
-                                     const char *path, struct ppn_failure *failure)
-{
-    struct vm_host *host = job->growth->host;
-    const struct ppn_vm_config *vm = &instance->vm.record.config;
+    struct job *job = script->owner;
+    const struct ppn_vm_config *vm = &vm_record_of(script)->config;
+    struct ppn_failure failure = {0};
     struct vm_key key;
-    if (!vm_keys_have(host, &vm->lock, &key))
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                        "it is encrypted, and its node waits for the key; see ppn encryption");
-    struct vm_luks_config config = {.loop = host->loop,
+    if (!vm_keys_have(job->scope.host, &vm->lock, &key)) {
+        vm_script_fail(script, PPN_ERROR_UNAUTHORIZED,
+                       "it is encrypted, and its node waits for the key; see ppn encryption");
+        return;
+    }
+    struct vm_luks_config config = {.loop = script->loop,
                                     .key = &key,
                                     .disk_bytes = job->bytes,
                                     .file_bytes = ppn_vm_file_bytes(vm, job->bytes),
                                     .path = path,
-                                    .directory = instance->directory,
-                                    .done = on_container,
-                                    .context = job};
-    enum ppn_error error = vm_luks_grow(&config, &job->luks, failure);
+                                    .directory = script->directory,
+                                    .done = vm_script_resume,
+                                    .context = script};
+    if (vm_luks_grow(&config, &job->luks, &failure))
+        vm_script_abort(script, &failure);
+    else
+        vm_script_suspend(script, cancel_container);
     sodium_memzero(&key, sizeof(key));
-    return error;
 }
 
 /* Without --shrink, qemu-img refuses to make a disk smaller. It needs no base image, because that
  * ends below the old size. */
-static void grow_stopped(struct job *job, const struct vm_instance *instance)
+static void grow_stopped(struct vm_script *script)
 {
-    struct vm_host *host = job->growth->host;
-    struct ppn_failure failure = {0};
+    const struct job *job = script->owner;
     char path[OS_PATH_MAX], size[24];
-    (void)snprintf(path, sizeof(path), "%s/disk.qcow2", instance->directory);
+    (void)snprintf(path, sizeof(path), "%s/disk.qcow2", script->directory);
     (void)snprintf(size, sizeof(size), "%" PRIu64, job->bytes);
     struct vm_img_config config = {
-        .loop = host->loop,
         .arguments = (const char *const[]){"resize", "-q", VM_IMG_DISK, size, NULL},
         .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = true}},
         .layer_count = 1,
-        .directory = instance->directory,
         .drop = VM_IMG_DROP_BROKEN,
-        .timeout = ppn_seconds(IMG_TIMEOUT_S),
-        .done = on_img,
-        .context = job,
-    };
-    if (vm_hold_take(host, &job->id, HOLD_TEXT, NULL, NULL, &job->hold, &failure) ||
-        (instance->vm.record.config.demand.encrypted ? grow_container(job, instance, path, &failure)
-                                                     : vm_img_run(&config, &job->img, &failure)))
-        finish(job, 0, &failure);
+        .timeout = ppn_seconds(IMG_TIMEOUT_S)};
+    if (vm_record_of(script)->config.demand.encrypted)
+        grow_container(script, path);
+    else
+        vm_script_img_now(script, &config);
+}
+
+/* A VM that is off is held at once, so that it does not start before the first step. */
+static void begin(struct job *job, const struct vm_instance *instance)
+{
+    static vm_script_step *const running[] = {measure, check_due, grow_running, NULL};
+    static vm_script_step *const stopped[] = {grow_stopped, NULL};
+    struct ppn_failure failure = {0};
+    bool off = instance->vm.process == VM_PROCESS_NONE;
+    vm_scope_init(&job->scope, &job->script, instance->host, &instance->vm.record.id,
+                  instance->directory, job);
+    job->scope.on_instance = true;
+    struct vm_plan plan = {.steps = off ? stopped : running, .done = finish, .context = job};
+    if (off && take_hold(job, &failure))
+        finish(job, &failure);
+    else
+        vm_script_begin(&job->script, &plan);
 }
 
 /* ---- all VMs ---- */
@@ -256,13 +264,10 @@ static void look(void *context)
         struct job *job = malloc(sizeof(*job));
         if (!job)
             return;
-        *job = (struct job){
-            .next = growth->jobs, .growth = growth, .id = *id, .bytes = wanted_bytes(instance)};
+        *job =
+            (struct job){.next = growth->jobs, .growth = growth, .bytes = wanted_bytes(instance)};
         growth->jobs = job;
-        if (instance->vm.process == VM_PROCESS_NONE)
-            grow_stopped(job, instance);
-        else
-            grow_running(job);
+        begin(job, instance);
     }
 }
 
