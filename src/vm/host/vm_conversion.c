@@ -20,32 +20,10 @@
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
+#include "vm/job/vm_script.h"
 #include "vm/secret/vm_seed_crypt.h"
 
 enum { LOOK_MS = 100, STILL_LOOKS = 30, MIB = 1 << 20 };
-
-enum phase {
-    BEGUN,
-    STOPPING,
-    COPYING,
-    SEALING,
-    READY,
-    ASKED,
-    DECIDED,
-    RECORDING,
-    REPLACING,
-    WIPING
-};
-
-/* Work for the worker thread, with its own copies of all that it needs. */
-struct job {
-    struct vm_conversion *conversion; /* NULL: abandoned */
-    char directory[VM_PATH_MAX + 1], scratch[VM_PATH_MAX + 1];
-    bool wipes, tpm;
-    struct vm_key key;
-    struct vm_wipe wipe;
-    struct ppn_failure failure;
-};
 
 struct vm_conversion {
     struct vm_host *host;
@@ -54,16 +32,14 @@ struct vm_conversion {
     struct ppn_duration stop_timeout;
     const struct vm_conversion_hooks *hooks;
     void *context;
-    enum phase phase;
-    struct os_timer look;
-    struct ppn_failure failure; /* code PPN_OK: none */
+    struct vm_script script;
+    bool decided;
     struct vm_key key;
     struct ppn_vm_lock lock;
-    uint64_t total_bytes; /* to write in this phase */
+    uint64_t total_bytes; /* to copy, or to wipe */
     uint64_t used_bytes;  /* by the new disk */
     uint32_t still_looks; /* since that changed */
     struct vm_luks_copy *copy;
-    struct job *job;
     struct vm_wipe wipe;
 };
 
@@ -214,94 +190,44 @@ void vm_conversions_open(struct vm_host *host)
     host->reconcile_encryption = reconcile;
 }
 
-/* ---- the steps ---- */
+/* ---- the steps before the decision ---- */
 
-static const char *directory_of(const struct vm_conversion *conversion)
+static void announce(struct vm_script *script, const char *step)
 {
-    return vm_hold_directory(conversion->hold);
-}
-
-static void enter(struct vm_conversion *conversion, enum phase phase, const char *step)
-{
-    conversion->phase = phase;
+    const struct vm_conversion *conversion = script->owner;
     conversion->hooks->on_step(conversion->context, step, 0, 0);
 }
 
-void vm_conversion_abandon(struct vm_conversion *conversion)
+static void look_again(struct vm_script *script)
 {
-    if (!conversion)
+    vm_script_again(script);
+    vm_script_sleep(script, ppn_ms(LOOK_MS));
+}
+
+/* NULL: the script has failed. */
+static struct vm_instance *need_instance(struct vm_script *script)
+{
+    const struct vm_conversion *conversion = script->owner;
+    struct vm_instance *instance = vm_hold_instance(conversion->hold);
+    if (!instance)
+        vm_script_fail(script, PPN_ERROR_NOT_FOUND, "it is removed or damaged");
+    return instance;
+}
+
+static void announce_stopping(struct vm_script *script)
+{
+    if (need_instance(script))
+        announce(script, "stopping");
+}
+
+static void stop_guest(struct vm_script *script)
+{
+    const struct vm_conversion *conversion = script->owner;
+    if (!need_instance(script))
         return;
-    os_timer_stop(&conversion->look);
-    vm_luks_copy_cancel(conversion->copy);
-    if (conversion->job)
-        conversion->job->conversion = NULL;
-    sodium_memzero(&conversion->key, sizeof(conversion->key));
-    free(conversion);
-}
-
-static void finish(struct vm_conversion *conversion)
-{
-    const struct vm_conversion_hooks *hooks = conversion->hooks;
-    struct ppn_failure failure = conversion->failure;
-    const char *directory = directory_of(conversion);
-    void *context = conversion->context;
-    bool wiped = !conversion->wipe.skipped;
-    PPN_ASSERT(!failure.code || conversion->phase < RECORDING);
-    /* Without an instance the record is unreadable and may say "encrypted": keep the new files. */
-    const struct vm_instance *instance = vm_instance_find(conversion->host, &conversion->id);
-    vm_conversion_abandon(conversion);
-    if (instance && !instance->vm.record.config.demand.encrypted)
-        vm_conversion_discard(directory);
-    hooks->done(context, wiped, failure.code ? &failure : NULL);
-}
-
-static void work(void *context)
-{
-    struct job *job = context;
-    if (job->wipes)
-        vm_conversion_wipe(job->directory, &job->wipe);
-    else
-        (void)!vm_conversion_encrypt_files(job->directory, job->scratch, &job->key, job->tpm,
-                                           &job->failure);
-}
-
-static void on_worked(void *context, bool cancelled)
-{
-    struct job *job = context;
-    struct vm_conversion *conversion = job->conversion;
-    if (conversion) {
-        conversion->job = NULL;
-        conversion->wipe = job->wipe;
-        if (!conversion->failure.code)
-            conversion->failure = job->failure;
-        if (!job->wipes && !cancelled)
-            conversion->phase = READY;
-        os_timer_after(&conversion->look, ppn_ms(0));
-    }
-    sodium_memzero(&job->key, sizeof(job->key));
-    free(job);
-}
-
-/* If the job cannot be queued, the next on_look tries again. */
-static void submit(struct vm_conversion *conversion, bool tpm)
-{
-    const char *scratch = vm_keys_folder(conversion->host);
-    struct job *job = malloc(sizeof(*job));
-    if (!job)
-        return;
-    *job = (struct job){.conversion = conversion,
-                        .wipes = conversion->phase == WIPING,
-                        .tpm = tpm,
-                        .key = conversion->key,
-                        .wipe = conversion->wipe};
-    (void)ppn_text_copy(job->directory, sizeof(job->directory), directory_of(conversion));
-    (void)ppn_text_copy(job->scratch, sizeof(job->scratch), scratch ? scratch : "");
-    if (os_worker_submit(conversion->host->worker, work, on_worked, job) == PPN_OK) {
-        conversion->job = job;
-        return;
-    }
-    sodium_memzero(&job->key, sizeof(job->key));
-    free(job);
+    vm_hold_stop(conversion->hold, conversion->stop_timeout);
+    if (vm_hold_guest(conversion->hold) != VM_HOLD_OFF || !conversion->host->may_start)
+        look_again(script);
 }
 
 static void on_copy_step(void *context, const char *step, uint32_t state, uint32_t states)
@@ -314,161 +240,257 @@ static void on_copied(void *context, const struct ppn_failure *failure)
 {
     struct vm_conversion *conversion = context;
     conversion->copy = NULL;
-    if (failure && !conversion->failure.code)
-        conversion->failure = *failure;
-    if (!conversion->failure.code)
-        enter(conversion, SEALING, "sealing");
-    os_timer_after(&conversion->look, ppn_ms(0));
+    vm_script_resume(&conversion->script, failure);
 }
 
-static enum ppn_error begin_copy(struct vm_conversion *conversion,
-                                 const struct vm_instance *instance, struct ppn_failure *failure)
+static void begin_copy(struct vm_script *script)
 {
+    struct vm_conversion *conversion = script->owner;
+    const struct vm_instance *instance = vm_hold_instance(conversion->hold);
     char plain[OS_PATH_MAX], path[OS_PATH_MAX];
     struct vm_image image = {0};
-    (void)snprintf(plain, sizeof(plain), "%s/disk.qcow2", instance->directory);
-    (void)snprintf(path, sizeof(path), "%s/" VM_CONVERSION_NEW "/disk.qcow2", instance->directory);
-    struct vm_luks_copy_config config = {.loop = conversion->host->loop,
+    struct ppn_failure failure = {0};
+    (void)snprintf(plain, sizeof(plain), "%s/disk.qcow2", script->directory);
+    (void)snprintf(path, sizeof(path), "%s/" VM_CONVERSION_NEW "/disk.qcow2", script->directory);
+    struct vm_luks_copy_config config = {.loop = script->loop,
                                          .key = &conversion->key,
-                                         .directory = instance->directory,
+                                         .directory = script->directory,
                                          .plain = plain,
                                          .path = path,
                                          .base = &image,
                                          .on_step = on_copy_step,
                                          .done = on_copied,
                                          .context = conversion};
-    if (check_vm(instance, &image, failure) ||
-        vm_legacy_renew_seed(instance->directory, &instance->vm.record, failure) ||
-        vm_keys_make(conversion->host, &conversion->lock, &conversion->key, failure) ||
-        vm_conversion_open_folders(instance->directory, failure))
-        return failure->code;
-    conversion->total_bytes = needed_bytes(instance->directory, &image);
-    conversion->phase = COPYING;
-    return vm_luks_copy(&config, &conversion->copy, failure);
+    if (check_vm(instance, &image, &failure) ||
+        vm_legacy_renew_seed(script->directory, &instance->vm.record, &failure) ||
+        vm_keys_make(conversion->host, &conversion->lock, &conversion->key, &failure) ||
+        vm_conversion_open_folders(script->directory, &failure) ||
+        vm_luks_copy(&config, &conversion->copy, &failure))
+        vm_script_abort(script, &failure);
+    else
+        conversion->total_bytes = needed_bytes(script->directory, &image);
 }
 
 /* Reports progress, and fails at the disk's reserve, so that no other guest finds the disk full. */
-static void watch_copy(struct vm_conversion *conversion)
+static void watch_copy(struct vm_script *script)
 {
+    struct vm_conversion *conversion = script->owner;
     char folder[OS_PATH_MAX];
-    (void)snprintf(folder, sizeof(folder), "%s/" VM_CONVERSION_NEW, directory_of(conversion));
+    if (!conversion->copy || !need_instance(script))
+        return;
+    (void)snprintf(folder, sizeof(folder), "%s/" VM_CONVERSION_NEW, script->directory);
     uint64_t used = vm_layer_used_bytes(folder, 0), total = conversion->total_bytes;
     conversion->still_looks = used == conversion->used_bytes ? conversion->still_looks + 1 : 0;
     conversion->used_bytes = used;
     if (conversion->still_looks > STILL_LOOKS) /* comparing writes nothing, and is no stall */
         used = total = 0;
     conversion->hooks->on_progress(conversion->context, used, used < total ? total : used);
-    if (spare_bytes(directory_of(conversion)) == 0)
-        (void)ppn_fail(&conversion->failure, PPN_ERROR_NO_SPACE,
+    if (spare_bytes(script->directory) > 0)
+        look_again(script);
+    else
+        vm_script_fail(script, PPN_ERROR_NO_SPACE,
                        "the disk of its node has no room for a second copy of the disk; make room "
                        "there, or move the VM first");
 }
 
-/* The key is stored again, since the node drops an unused key during a long copy. */
-static void record_decision(struct vm_conversion *conversion, struct vm_instance *instance)
+static void announce_sealing(struct vm_script *script)
 {
-    struct vm_record sealed = instance->vm.record;
-    if (vm_keys_put(conversion->host, &conversion->lock, &conversion->key, &conversion->failure))
+    announce(script, "sealing");
+}
+
+/* `other` is the scratch folder, and `number` whether the VM has a TPM. */
+static enum ppn_error encrypt_files(struct vm_work *work)
+{
+    return vm_conversion_encrypt_files(work->directory, work->other, &work->key, work->number != 0,
+                                       &work->failure);
+}
+
+static void encrypt_other_files(struct vm_script *script)
+{
+    const struct vm_conversion *conversion = script->owner;
+    const struct vm_instance *instance = need_instance(script);
+    if (!instance)
         return;
+    const char *scratch = vm_keys_folder(conversion->host);
+    struct vm_work work = {.run = encrypt_files,
+                           .number = instance->vm.record.config.demand.tpm,
+                           .key = conversion->key,
+                           .patient = true};
+    (void)ppn_text_copy(work.other, sizeof(work.other), scratch ? scratch : "");
+    vm_script_work(script, &work);
+    sodium_memzero(&work.key, sizeof(work.key));
+}
+
+static void await_decision(struct vm_script *script)
+{
+    const struct vm_conversion *conversion = script->owner;
+    if (!need_instance(script))
+        return;
+    vm_script_suspend(script, NULL);
+    conversion->hooks->on_ready(conversion->context);
+}
+
+/* The key is stored again, since the node drops an unused key during a long copy. */
+static void record_decision(struct vm_script *script)
+{
+    struct vm_conversion *conversion = script->owner;
+    struct vm_instance *instance = need_instance(script);
+    struct ppn_failure failure = {0};
+    if (!instance)
+        return;
+    struct vm_record sealed = instance->vm.record;
+    if (vm_keys_put(conversion->host, &conversion->lock, &conversion->key, &failure)) {
+        vm_script_abort(script, &failure);
+        return;
+    }
     sealed.config.lock = conversion->lock;
     vm_login_encrypt(&sealed, &conversion->key);
     sodium_memzero(&conversion->key, sizeof(conversion->key));
-    enter(conversion, RECORDING, "recording");
+    announce(script, "recording");
     enum ppn_error error =
         vm_instance_step(instance, &(struct vm_event){.kind = VM_EVENT_ENCRYPT, .sealed = &sealed});
     PPN_ASSERT(error == PPN_OK);
 }
 
-static void look_before(struct vm_conversion *conversion)
+/* Does nothing if the record says "encrypted" already, as it may after a crash. */
+static void make_new_files(struct vm_script *script)
 {
-    struct vm_instance *instance = vm_hold_instance(conversion->hold);
-    enum phase phase = conversion->phase;
-    if (phase == ASKED)
-        return;
-    if (!instance) {
-        (void)ppn_fail(&conversion->failure, PPN_ERROR_NOT_FOUND, "it is removed or damaged");
-    } else if (phase <= STOPPING) {
-        if (phase == BEGUN)
-            enter(conversion, STOPPING, "stopping");
-        vm_hold_stop(conversion->hold, conversion->stop_timeout);
-        if (vm_hold_guest(conversion->hold) == VM_HOLD_OFF && conversion->host->may_start)
-            (void)!begin_copy(conversion, instance, &conversion->failure);
-    } else if (phase == COPYING) {
-        watch_copy(conversion);
-    } else if (phase == SEALING) {
-        submit(conversion, instance->vm.record.config.demand.tpm);
-    } else if (phase == READY) {
-        conversion->phase = ASKED;
-        conversion->hooks->on_ready(conversion->context);
-    } else if (phase == DECIDED) {
-        record_decision(conversion, instance);
-    }
+    static vm_script_step *const steps[] = {
+        announce_stopping,   stop_guest,     begin_copy,      watch_copy, announce_sealing,
+        encrypt_other_files, await_decision, record_decision, NULL};
+    const struct vm_conversion *conversion = script->owner;
+    if (!conversion->decided)
+        vm_script_call(script, steps);
 }
 
-static void look_after(struct vm_conversion *conversion)
+/* ---- the steps after the decision, which never fail ---- */
+
+/* NULL: the VM has no files to rename. */
+static struct vm_instance *encrypting_instance(const struct vm_conversion *conversion)
 {
     struct vm_instance *instance = vm_instance_find(conversion->host, &conversion->id);
-    char old[OS_PATH_MAX];
-    if (instance && instance->vm.record.encrypting) {
-        if (conversion->phase == RECORDING && vm_instance_written(instance))
-            enter(conversion, REPLACING, "replacing");
-        reconcile(instance);
-    } else if (conversion->phase != WIPING) {
-        (void)snprintf(old, sizeof(old), "%s/" VM_CONVERSION_OLD, directory_of(conversion));
-        conversion->total_bytes = vm_layer_used_bytes(old, 0);
-        enter(conversion, WIPING, "wiping");
-    } else {
-        uint64_t done = conversion->wipe.wiped_bytes, total = conversion->total_bytes;
-        conversion->hooks->on_progress(conversion->context, done < total ? done : total, total);
-        submit(conversion, false);
-    }
+    return instance && instance->vm.record.encrypting ? instance : NULL;
 }
 
-static void on_look(void *context)
+static void await_record(struct vm_script *script)
+{
+    const struct vm_instance *instance = encrypting_instance(script->owner);
+    if (instance && vm_instance_written(instance))
+        announce(script, "replacing");
+    else if (instance)
+        look_again(script);
+}
+
+static void replace_files(struct vm_script *script)
+{
+    struct vm_instance *instance = encrypting_instance(script->owner);
+    if (!instance)
+        return;
+    reconcile(instance);
+    look_again(script);
+}
+
+static void announce_wiping(struct vm_script *script)
+{
+    struct vm_conversion *conversion = script->owner;
+    char old[OS_PATH_MAX];
+    (void)snprintf(old, sizeof(old), "%s/" VM_CONVERSION_OLD, script->directory);
+    conversion->total_bytes = vm_layer_used_bytes(old, 0);
+    announce(script, "wiping");
+    vm_script_sleep(script, ppn_ms(LOOK_MS));
+}
+
+static enum ppn_error wipe_files(struct vm_work *work)
+{
+    vm_conversion_wipe(work->directory, work->data);
+    return PPN_OK;
+}
+
+static void wipe_part(struct vm_script *script)
+{
+    const struct vm_conversion *conversion = script->owner;
+    uint64_t done = conversion->wipe.wiped_bytes, total = conversion->total_bytes;
+    conversion->hooks->on_progress(conversion->context, done < total ? done : total, total);
+    struct vm_wipe *wipe = malloc(sizeof(*wipe));
+    if (!wipe) {
+        look_again(script);
+        return;
+    }
+    *wipe = conversion->wipe;
+    vm_script_work(script, &(struct vm_work){.run = wipe_files, .data = wipe, .patient = true});
+}
+
+static void repeat_until_wiped(struct vm_script *script)
+{
+    struct vm_conversion *conversion = script->owner;
+    conversion->wipe = *(const struct vm_wipe *)script->data;
+    if (!conversion->wipe.done)
+        vm_script_go_to(script, wipe_part);
+}
+
+/* ---- the conversion ---- */
+
+void vm_conversion_abandon(struct vm_conversion *conversion)
+{
+    if (!conversion)
+        return;
+    vm_script_close(&conversion->script);
+    vm_luks_copy_cancel(conversion->copy);
+    sodium_memzero(&conversion->key, sizeof(conversion->key));
+    free(conversion);
+}
+
+static void finish(void *context, const struct ppn_failure *failure)
 {
     struct vm_conversion *conversion = context;
-    os_timer_after(&conversion->look, ppn_ms(LOOK_MS));
-    if (conversion->job)
-        return;
-    if (conversion->failure.code || conversion->wipe.done)
-        finish(conversion);
-    else if (conversion->phase < RECORDING)
-        look_before(conversion);
-    else
-        look_after(conversion);
+    const struct vm_conversion_hooks *hooks = conversion->hooks;
+    const char *directory = vm_hold_directory(conversion->hold);
+    void *caller = conversion->context;
+    bool wiped = !conversion->wipe.skipped;
+    /* Without an instance the record is unreadable and may say "encrypted": keep the new files. */
+    const struct vm_instance *instance = vm_instance_find(conversion->host, &conversion->id);
+    bool plain = instance && !instance->vm.record.config.demand.encrypted;
+    vm_conversion_abandon(conversion);
+    if (plain)
+        vm_conversion_discard(directory);
+    hooks->done(caller, wiped, failure);
 }
 
 struct vm_conversion *vm_conversion_begin(struct vm_host *host, const struct ppn_request_id *id,
                                           struct vm_hold *hold, struct ppn_duration stop_timeout,
                                           const struct vm_conversion_hooks *hooks, void *context)
 {
+    static vm_script_step *const steps[] = {
+        make_new_files, await_record,       replace_files, announce_wiping,
+        wipe_part,      repeat_until_wiped, NULL};
     const struct vm_instance *instance = vm_instance_find(host, id);
     struct vm_conversion *conversion = malloc(sizeof(*conversion));
     if (!conversion)
         return NULL;
-    *conversion = (struct vm_conversion){
-        .host = host,
-        .id = *id,
-        .hold = hold,
-        .stop_timeout = stop_timeout,
-        .hooks = hooks,
-        .context = context,
-        .phase = instance && instance->vm.record.config.demand.encrypted ? RECORDING : BEGUN};
-    os_timer_init(&conversion->look, host->loop, on_look, conversion);
-    os_timer_after(&conversion->look, ppn_ms(0));
+    *conversion =
+        (struct vm_conversion){.host = host,
+                               .id = *id,
+                               .hold = hold,
+                               .stop_timeout = stop_timeout,
+                               .hooks = hooks,
+                               .context = context,
+                               .decided = instance && instance->vm.record.config.demand.encrypted};
+    vm_script_init(&conversion->script, host->loop, vm_hold_directory(hold), conversion);
+    conversion->script.worker = host->worker;
+    vm_script_begin(&conversion->script,
+                    &(struct vm_plan){.steps = steps, .done = finish, .context = conversion});
     return conversion;
 }
 
 void vm_conversion_decide(struct vm_conversion *conversion)
 {
-    PPN_ASSERT(conversion->phase == ASKED);
-    conversion->phase = DECIDED;
-    os_timer_after(&conversion->look, ppn_ms(0));
+    PPN_ASSERT(!conversion->decided);
+    conversion->decided = true;
+    vm_script_resume(&conversion->script, NULL);
 }
 
 void vm_conversion_cancel(struct vm_conversion *conversion, const struct ppn_failure *failure)
 {
-    PPN_ASSERT(conversion->phase < DECIDED && failure->code);
-    conversion->failure = *failure;
-    os_timer_after(&conversion->look, ppn_ms(0));
+    PPN_ASSERT(!conversion->decided && failure->code);
+    vm_script_abort(&conversion->script, failure);
 }

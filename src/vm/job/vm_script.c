@@ -2,6 +2,7 @@
 #include "vm/job/vm_script.h"
 
 #include <limits.h>
+#include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -351,6 +352,13 @@ static void do_work(void *context)
     work->failure.code = error;
 }
 
+static void free_work(struct vm_work *work)
+{
+    if (work)
+        sodium_memzero(&work->key, sizeof(work->key));
+    free(work);
+}
+
 static void on_work(void *context, bool cancelled)
 {
     struct vm_work *work = context;
@@ -366,7 +374,7 @@ static void on_work(void *context, bool cancelled)
         free(work->text);
         free(work->data);
     }
-    free(work);
+    free_work(work);
     if (!script)
         return;
     script->work = NULL;
@@ -387,8 +395,11 @@ void vm_script_work(struct vm_script *script, const struct vm_work *wanted)
     if (!work || os_worker_submit(script->worker, do_work, on_work, work)) {
         free(wanted->text);
         free(wanted->data);
-        free(work);
-        vm_script_fail(script, PPN_ERROR_BUSY, "this node is too busy; try again");
+        free_work(work);
+        if (wanted->patient)
+            vm_script_wait(script, NULL);
+        else
+            vm_script_fail(script, PPN_ERROR_BUSY, "this node is too busy; try again");
         return;
     }
     script->work = work;

@@ -10,6 +10,7 @@
 #include <jansson.h>
 #include <sys/types.h>
 
+#include "keys/vm_key.h"
 #include "os/os_worker.h"
 #include "vm/job/vm_img.h"
 #include "vm/qemu/vm_image.h"
@@ -35,8 +36,10 @@ struct vm_work {
     uint32_t number;
     uint64_t bytes;
     uid_t user;
-    char *text; /* owned by the job; at its end it becomes script->text */
-    void *data; /* likewise script->data */
+    struct vm_key key; /* erased when the job ends */
+    bool patient;      /* a full queue is no failure: the step runs again */
+    char *text;        /* owned by the job; at its end it becomes script->text */
+    void *data;        /* likewise script->data */
     struct ppn_failure failure;
     struct vm_script *script; /* NULL: it was closed */
     bool unwanted;
