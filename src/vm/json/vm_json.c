@@ -1,12 +1,207 @@
 // SPDX-License-Identifier: ISC
 #include "vm/json/vm_json.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/endpoint.h"
 #include "os/os_address.h"
+
+/* ---- fields, by their tables ---- */
+
+enum { BYTES_MAX = 80 }; /* the largest field is a sealed key */
+
+static json_t *labels_value(const struct ppn_label *labels, uint32_t count)
+{
+    json_t *object = json_object();
+    for (uint32_t i = 0; i < count; i++) {
+        if (json_object_set_new(object, labels[i].key, json_string(labels[i].value)) != 0) {
+            json_decref(object);
+            return NULL;
+        }
+    }
+    return object;
+}
+
+json_t *vm_json_value(const struct ppn_field *field, const void *owner)
+{
+    const void *at = ppn_field_at(field, owner);
+    char digits[2 * BYTES_MAX + 1];
+    switch ((int)field->type) {
+    case PPN_FIELD_BOOL:
+        return json_boolean(ppn_field_number(field, owner));
+    case PPN_FIELD_WORD:
+        return json_string(ppn_field_valid(field, owner)
+                               ? field->words[ppn_field_number(field, owner)]
+                               : "unknown");
+    case PPN_FIELD_TEXT:
+        return json_string(at);
+    case PPN_FIELD_BYTES:
+        PPN_ASSERT(field->size <= BYTES_MAX);
+        ppn_hex(at, field->size, digits);
+        return json_string(digits);
+    case PPN_FIELD_LABELS:
+        return labels_value(at, *ppn_field_label_count(field, owner));
+    default: {
+        uint64_t number = ppn_field_number(field, owner);
+        return json_integer(number > INT64_MAX ? INT64_MAX : (json_int_t)number);
+    }
+    }
+}
+
+static enum ppn_error must_be(const struct ppn_field *field, const char *what,
+                              struct ppn_failure *failure)
+{
+    return ppn_fail(failure, PPN_ERROR_INVALID, "field \"%s\" must be %s", field->key, what);
+}
+
+static enum ppn_error read_number(const struct ppn_field *field, const json_t *value, void *owner,
+                                  struct ppn_failure *failure)
+{
+    json_int_t number = json_integer_value(value);
+    if (!json_is_integer(value) || number < 0 || (uint64_t)number < field->min ||
+        (uint64_t)number > field->max)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "field \"%s\" must be a whole number from %" PRIu64 " to %" PRIu64,
+                        field->key, field->min, field->max);
+    ppn_field_set_number(field, owner, (uint64_t)number);
+    return PPN_OK;
+}
+
+static enum ppn_error read_word(const struct ppn_field *field, const char *word, void *owner,
+                                struct ppn_failure *failure)
+{
+    char words[PPN_FAILURE_TEXT_MAX] = "";
+    for (uint64_t i = 0; i <= field->max; i++) {
+        if (strcmp(field->words[i], word) == 0) {
+            ppn_field_set_number(field, owner, i);
+            return PPN_OK;
+        }
+        size_t size = strlen(words);
+        const char *joint = i == field->max ? " or " : ", ";
+        (void)snprintf(words + size, sizeof(words) - size, "%s%s", i == 0 ? "" : joint,
+                       field->words[i]);
+    }
+    return must_be(field, words, failure);
+}
+
+static enum ppn_error read_text(const struct ppn_field *field, const char *text, void *owner,
+                                struct ppn_failure *failure)
+{
+    char *to = ppn_field_at(field, owner);
+    if (strlen(text) >= field->size)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "field \"%s\" is over %u bytes", field->key,
+                        field->size - 1);
+    memset(to, 0, field->size);
+    (void)ppn_text_copy(to, field->size, text);
+    if (ppn_field_valid(field, owner))
+        return PPN_OK;
+    memset(to, 0, field->size);
+    return ppn_fail(failure, PPN_ERROR_INVALID, "field \"%s\": %s", field->key,
+                    field->rule != NULL ? field->rule : "it must not be empty");
+}
+
+static enum ppn_error read_labels(const struct ppn_field *field, const json_t *object, void *owner,
+                                  struct ppn_failure *failure)
+{
+    struct ppn_label *labels = ppn_field_at(field, owner);
+    uint32_t *count = ppn_field_label_count(field, owner);
+    const char *key;
+    json_t *value;
+    if (!json_is_object(object))
+        return must_be(field, "an object {\"key\":\"value\"}", failure);
+    if (json_object_size(object) > PPN_LABELS_MAX)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "field \"%s\" has over %d labels", field->key,
+                        PPN_LABELS_MAX);
+    memset(labels, 0, field->size);
+    *count = 0;
+    json_object_foreach((json_t *)object, key, value)
+    {
+        struct ppn_label *label = &labels[*count];
+        if (!ppn_name_valid(key))
+            return ppn_fail(failure, PPN_ERROR_INVALID,
+                            "label \"%.70s\": a key is 1 to 63 of a-z, 0-9 and '-'", key);
+        if (!json_is_string(value) || !ppn_label_value_valid(json_string_value(value)))
+            return ppn_fail(failure, PPN_ERROR_INVALID,
+                            "label \"%s\": a value is up to 63 printable characters without "
+                            "space, quote, backslash, comma or '='",
+                            key);
+        (void)ppn_text_copy(label->key, sizeof(label->key), key);
+        (void)ppn_text_copy(label->value, sizeof(label->value), json_string_value(value));
+        (*count)++;
+    }
+    return PPN_OK;
+}
+
+enum ppn_error vm_json_read_value(const struct ppn_field *field, const json_t *value, void *owner,
+                                  struct ppn_failure *failure)
+{
+    const char *text = json_string_value(value);
+    switch ((int)field->type) {
+    case PPN_FIELD_BOOL:
+        if (!json_is_boolean(value))
+            return must_be(field, "true or false", failure);
+        ppn_field_set_number(field, owner, json_is_true(value));
+        return PPN_OK;
+    case PPN_FIELD_NUMBER:
+    case PPN_FIELD_SIZE:
+        return read_number(field, value, owner, failure);
+    case PPN_FIELD_LABELS:
+        return read_labels(field, value, owner, failure);
+    default:
+        break;
+    }
+    if (text == NULL)
+        return must_be(field, "a text", failure);
+    if (field->type == PPN_FIELD_WORD)
+        return read_word(field, text, owner, failure);
+    if (field->type == PPN_FIELD_TEXT)
+        return read_text(field, text, owner, failure);
+    if (ppn_unhex(text, ppn_field_at(field, owner), field->size) != PPN_OK)
+        return must_be(field, "hex digits", failure);
+    return PPN_OK;
+}
+
+bool vm_json_store(const struct ppn_fields *fields, const void *owner, json_t *object)
+{
+    for (uint32_t i = 0; i < fields->count; i++) {
+        const struct ppn_field *field = &fields->rows[i];
+        bool observed = (field->flags & PPN_FIELD_OBSERVED) != 0;
+        if ((field->flags & PPN_FIELD_STORED) == 0)
+            continue;
+        if ((field->flags & PPN_FIELD_RARE) != 0 && ppn_field_is_zero(field, owner))
+            continue;
+        if (observed && json_object_get(object, "observed") == NULL &&
+            json_object_set_new(object, "observed", json_object()) != 0)
+            return false;
+        if (json_object_set_new(observed ? json_object_get(object, "observed") : object, field->key,
+                                vm_json_value(field, owner)) != 0)
+            return false;
+    }
+    return true;
+}
+
+const char *vm_json_load(const struct ppn_fields *fields, const json_t *object, void *owner)
+{
+    const char *wrong = NULL;
+    for (uint32_t i = 0; i < fields->count; i++) {
+        const struct ppn_field *field = &fields->rows[i];
+        bool observed = (field->flags & PPN_FIELD_OBSERVED) != 0;
+        const json_t *value =
+            json_object_get(observed ? json_object_get(object, "observed") : object, field->key);
+        if ((field->flags & PPN_FIELD_STORED) == 0 ||
+            (value == NULL && (field->flags & PPN_FIELD_OPTIONAL) != 0))
+            continue;
+        if (vm_json_read_value(field, value, owner, NULL) != PPN_OK && wrong == NULL)
+            wrong = field->key;
+    }
+    return wrong;
+}
+
+/* ---- configs and addresses ---- */
 
 #define PORT(member, type) PPN_FIELD(struct ppn_publication, member, #member, type)
 
