@@ -42,13 +42,13 @@ static bool readable(int fd, struct ppn_instant deadline)
 }
 
 /* An error is ignored: a guest that does not read will also miss the deadline for its answer. */
-static void say(const char *text)
+static void send_line(const char *text)
 {
     (void)send(VM_AGENT_FD_GUEST, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 /* Reads the agent's next answer. Returns VM_AGENT_NOTHING if the deadline passes first. */
-static enum vm_agent_answer hear(struct ppn_instant deadline, int64_t *number)
+static enum vm_agent_answer read_answer(struct ppn_instant deadline, int64_t *number)
 {
     while (readable(VM_AGENT_FD_GUEST, deadline)) {
         uint8_t byte = 0;
@@ -74,19 +74,19 @@ static bool synchronize(struct ppn_instant deadline)
     (void)snprintf(
         line, sizeof(line),
         "\xff{\"execute\":\"guest-sync-delimited\",\"arguments\":{\"id\":%" PRId64 "}}\n", token);
-    say(line);
+    send_line(line);
     while (number != token)
-        if (hear(deadline, &number) == VM_AGENT_NOTHING)
+        if (read_answer(deadline, &number) == VM_AGENT_NOTHING)
             return false;
     return true;
 }
 
 static enum vm_agent_answer command(const char *line, struct ppn_instant deadline, int64_t *count)
 {
-    say(line);
+    send_line(line);
     for (;;) {
         *count = 0;
-        enum vm_agent_answer answer = hear(deadline, count);
+        enum vm_agent_answer answer = read_answer(deadline, count);
         if (answer != VM_AGENT_NUMBER || *count != token)
             return answer;
     }

@@ -61,7 +61,7 @@ static void decide(void)
 }
 
 /* Makes the kernel freeze the guest if this process dies, by a signal from the closing pipe. */
-static bool set_tripwire(pid_t guest)
+static bool set_death_signal(pid_t guest)
 {
     bool set = pipe(tripwire) == 0;
     for (int i = 0; set && i < 2; i++)
@@ -140,7 +140,7 @@ static bool open_all(pid_t guest)
         watched[i].events = POLLIN;
     /* While the pidfd is not readable, the pid is still the guest's. */
     return watched[TIMER].fd >= 0 && watched[SIGNALS].fd >= 0 && poll(watched, 1, 0) == 0 &&
-           set_tripwire(guest);
+           set_death_signal(guest);
 }
 
 int main(int argc, char **argv)

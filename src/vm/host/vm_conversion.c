@@ -338,17 +338,17 @@ static void record_decision(struct vm_script *script)
     struct ppn_failure failure = {0};
     if (!instance)
         return;
-    struct vm_record sealed = instance->vm.record;
+    struct vm_record encrypted = instance->vm.record;
     if (vm_keys_put(conversion->host, &conversion->lock, &conversion->key, &failure)) {
         vm_script_abort(script, &failure);
         return;
     }
-    sealed.config.lock = conversion->lock;
-    vm_login_encrypt(&sealed, &conversion->key);
+    encrypted.config.lock = conversion->lock;
+    vm_login_encrypt(&encrypted, &conversion->key);
     sodium_memzero(&conversion->key, sizeof(conversion->key));
     announce(script, "recording");
-    enum ppn_error error =
-        vm_instance_step(instance, &(struct vm_event){.kind = VM_EVENT_ENCRYPT, .sealed = &sealed});
+    enum ppn_error error = vm_instance_step(
+        instance, &(struct vm_event){.kind = VM_EVENT_ENCRYPT, .sealed = &encrypted});
     PPN_ASSERT(error == PPN_OK);
 }
 

@@ -14,7 +14,7 @@ struct vm_hold {
     char why[PPN_REASON_MAX + 1];
     char directory[VM_PATH_MAX + 1];
     bool may_start;
-    bool told;
+    bool reported;
     enum vm_hold_guest guest; /* as last reported to the holder */
     struct os_closure look;
     void (*changed)(void *context);
@@ -44,7 +44,7 @@ static void step(struct vm_instance *instance, const struct vm_event *event)
     PPN_ASSERT(error == PPN_OK);
 }
 
-static void tell_core(const struct vm_hold *hold)
+static void update_core(const struct vm_hold *hold)
 {
     struct vm_event event = {
         .kind = VM_EVENT_HOLD, .text = hold->why, .keep_off = !hold->may_start};
@@ -58,10 +58,10 @@ static void on_instance(struct vm_instance *instance)
     if (!hold)
         return;
     if (!instance->vm.hold[0]) /* the instance was made after the hold */
-        tell_core(hold);
+        update_core(hold);
     /* The holder is told of a change even if it has been undone by the time on_look runs. */
     if (vm_hold_guest(hold) != hold->guest)
-        hold->told = false;
+        hold->reported = false;
     os_defer(host->loop, &hold->look);
 }
 
@@ -69,9 +69,9 @@ static void on_look(void *context)
 {
     struct vm_hold *hold = context;
     enum vm_hold_guest guest = vm_hold_guest(hold);
-    if (hold->told && guest == hold->guest)
+    if (hold->reported && guest == hold->guest)
         return;
-    hold->told = true;
+    hold->reported = true;
     hold->guest = guest;
     if (hold->changed)
         hold->changed(hold->context);
@@ -96,7 +96,7 @@ enum ppn_error vm_hold_take(struct vm_host *host, const struct ppn_request_id *i
     os_defer(host->loop, &hold->look);
     host->holds = hold;
     host->tell_hold = on_instance;
-    tell_core(hold);
+    update_core(hold);
     *out = hold;
     return PPN_OK;
 }
@@ -135,7 +135,7 @@ void vm_hold_allow_start(struct vm_hold *hold, bool allowed)
     if (instance && allowed && !hold->may_start)
         instance->shared_at = os_now(hold->host->loop);
     hold->may_start = allowed;
-    tell_core(hold);
+    update_core(hold);
 }
 
 void vm_hold_stop(struct vm_hold *hold, struct ppn_duration timeout)

@@ -12,7 +12,7 @@
 
 /* ---- fields, by their tables ---- */
 
-enum { BYTES_MAX = 80 }; /* the largest field is a sealed key */
+enum { BYTES_MAX = 80 }; /* the largest field is the wrapped key of a VM */
 
 static json_t *labels_value(const struct ppn_label *labels, uint32_t count)
 {

@@ -44,15 +44,15 @@ static enum ppn_error read_steady(int fd, uint8_t *bytes, uint8_t *again, size_t
 }
 
 /* Closes the file. */
-static enum ppn_error read_whole(int fd, enum vm_firmware_state small, uint8_t **bytes,
+static enum ppn_error read_whole(int fd, enum vm_firmware_state which, uint8_t **bytes,
                                  size_t *size)
 {
-    size_t room = vm_firmware_state_kind(small)->bytes_max + 1;
+    size_t room = vm_firmware_state_kind(which)->bytes_max + 1;
     uint8_t *both = malloc(2 * room);
     enum ppn_error error =
         both ? read_steady(fd, both, both + room, room, size) : PPN_ERROR_NO_MEMORY;
     close(fd);
-    if (!error && !vm_firmware_state_whole(small, ppn_slice(both, *size)))
+    if (!error && !vm_firmware_state_whole(which, ppn_slice(both, *size)))
         error = PPN_ERROR_CORRUPT;
     if (error)
         free(both);
@@ -61,10 +61,10 @@ static enum ppn_error read_whole(int fd, enum vm_firmware_state small, uint8_t *
     return error;
 }
 
-static enum ppn_error explain(enum ppn_error error, enum vm_firmware_state small,
+static enum ppn_error explain(enum ppn_error error, enum vm_firmware_state which,
                               struct ppn_failure *failure)
 {
-    const char *what = vm_firmware_state_kind(small)->what;
+    const char *what = vm_firmware_state_kind(which)->what;
     if (error == PPN_ERROR_NOT_FOUND || error == PPN_ERROR_CORRUPT)
         return ppn_fail(failure, error,
                         "the file with its %s is %s; see /usr/share/doc/ppn/reference/guests.md",
@@ -75,29 +75,29 @@ static enum ppn_error explain(enum ppn_error error, enum vm_firmware_state small
     return PPN_OK;
 }
 
-enum ppn_error vm_firmware_state_read(const char *directory, enum vm_firmware_state small,
+enum ppn_error vm_firmware_state_read(const char *directory, enum vm_firmware_state which,
                                       uint8_t **bytes, size_t *size, struct ppn_failure *failure)
 {
     int fd = -1;
-    enum ppn_error error = open_newest(directory, vm_firmware_state_kind(small), &fd);
-    return explain(error ? error : read_whole(fd, small, bytes, size), small, failure);
+    enum ppn_error error = open_newest(directory, vm_firmware_state_kind(which), &fd);
+    return explain(error ? error : read_whole(fd, which, bytes, size), which, failure);
 }
 
-enum ppn_error vm_firmware_state_read_copy(const char *directory, enum vm_firmware_state small,
+enum ppn_error vm_firmware_state_read_copy(const char *directory, enum vm_firmware_state which,
                                            const char *name, uint8_t **bytes, size_t *size,
                                            struct ppn_failure *failure)
 {
     int fd = -1;
     enum ppn_error error = open_file(directory, name, &fd);
-    return explain(error ? error : read_whole(fd, small, bytes, size), small, failure);
+    return explain(error ? error : read_whole(fd, which, bytes, size), which, failure);
 }
 
-uint64_t vm_firmware_state_stamp(const char *directory, enum vm_firmware_state small)
+uint64_t vm_firmware_state_stamp(const char *directory, enum vm_firmware_state which)
 {
     struct stat about = {0};
     uint64_t stamp = 0;
     int fd = -1;
-    if (open_newest(directory, vm_firmware_state_kind(small), &fd))
+    if (open_newest(directory, vm_firmware_state_kind(which), &fd))
         return 0;
     (void)fstat(fd, &about);
     close(fd);

@@ -9,13 +9,13 @@
 
 /* Reads the file as it was at one instant; the caller frees *bytes. NOT_FOUND: it is missing.
  * CORRUPT: it is incomplete. BUSY: it changed during every try. */
-enum ppn_error vm_firmware_state_read(const char *directory, enum vm_firmware_state small,
+enum ppn_error vm_firmware_state_read(const char *directory, enum vm_firmware_state which,
                                       uint8_t **bytes, size_t *size,
                                       struct ppn_failure *failure) PPN_CHECK;
 /* The same for a copy under another name, such as that of a snapshot. */
-enum ppn_error vm_firmware_state_read_copy(const char *directory, enum vm_firmware_state small,
+enum ppn_error vm_firmware_state_read_copy(const char *directory, enum vm_firmware_state which,
                                            const char *name, uint8_t **bytes, size_t *size,
                                            struct ppn_failure *failure) PPN_CHECK;
 
 /* Returns a number that changes whenever the file does. It is cheap enough for the event loop. */
-uint64_t vm_firmware_state_stamp(const char *directory, enum vm_firmware_state small);
+uint64_t vm_firmware_state_stamp(const char *directory, enum vm_firmware_state which);

@@ -26,27 +26,27 @@ enum { FD_CONTROL = 3, FD_KEY = 4, FILE_MODE = 0600 };
 
 /* One run of swtpm. All commands are queued before it starts, and its answers are read after it has
  * exited. The socket is SEQPACKET, since swtpm takes each read for one command. */
-struct talk {
-    int ours, its;
+struct control {
+    int ours, theirs;
     int send_errno;
 };
 
-static void say(struct talk *talk, struct ppn_slice bytes)
+static void queue_bytes(struct control *control, struct ppn_slice bytes)
 {
-    if (send(talk->ours, bytes.data, bytes.size, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
-        talk->send_errno = errno;
+    if (send(control->ours, bytes.data, bytes.size, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+        control->send_errno = errno;
 }
 
-static void command(struct talk *talk, const uint32_t *words, size_t count)
+static void command(struct control *control, const uint32_t *words, size_t count)
 {
     uint8_t bytes[HEAD_BYTES];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     for (size_t i = 0; i < count; i++)
         ppn_write_u32(&writer, words[i]);
-    say(talk, ppn_slice(bytes, count * WORD));
+    queue_bytes(control, ppn_slice(bytes, count * WORD));
 }
 
-static enum ppn_error run(struct talk *talk, const char *folder, const struct vm_key *key,
+static enum ppn_error run(struct control *control, const char *folder, const struct vm_key *key,
                           struct ppn_failure *failure)
 {
     const char *const argv[] = {PPN_SWTPM,
@@ -57,16 +57,16 @@ static enum ppn_error run(struct talk *talk, const char *folder, const struct vm
                                 key != NULL ? "--key=fd=4,format=hex,mode=aes-256-cbc" : NULL,
                                 NULL};
     int key_fd = -1;
-    command(talk, (const uint32_t[]){COMMAND_SHUTDOWN}, 1);
-    if (talk->send_errno != 0)
+    command(control, (const uint32_t[]){COMMAND_SHUTDOWN}, 1);
+    if (control->send_errno != 0)
         return ppn_fail(failure, PPN_ERROR_IO, "swtpm cannot be given its work: %s",
-                        strerror(talk->send_errno));
+                        strerror(control->send_errno));
     enum ppn_error error = PPN_OK;
     if (key != NULL)
         error = vm_handover_key(key, VM_KEY_TPM, 0, &key_fd, failure);
     struct os_child_config config = {.argv = argv,
                                      .directory = folder,
-                                     .fds = {{talk->its, FD_CONTROL}, {key_fd, FD_KEY}},
+                                     .fds = {{control->theirs, FD_CONTROL}, {key_fd, FD_KEY}},
                                      .fd_count = key != NULL ? 2 : 1,
                                      .no_new_privileges = true,
                                      .ends_with_us = true};
@@ -78,18 +78,18 @@ static enum ppn_error run(struct talk *talk, const char *folder, const struct vm
 }
 
 /* Reads all answers that wait in the socket, and returns their total size. */
-static size_t hear(const struct talk *talk, uint8_t answers[static ANSWERS_MAX])
+static size_t read_answers(const struct control *control, uint8_t answers[static ANSWERS_MAX])
 {
     size_t size = 0;
     ssize_t got = 0;
-    while ((got = recv(talk->ours, answers + size, ANSWERS_MAX - size, MSG_DONTWAIT)) > 0)
+    while ((got = recv(control->ours, answers + size, ANSWERS_MAX - size, MSG_DONTWAIT)) > 0)
         size += (size_t)got;
     return size;
 }
 
 struct recoding {
     char folder[OS_PATH_MAX], file[OS_PATH_MAX];
-    struct talk talk;
+    struct control control;
     uint8_t answers[ANSWERS_MAX];
     struct ppn_slice blob; /* in `answers`: the state in clear, in the form for another swtpm */
 };
@@ -98,15 +98,15 @@ static enum ppn_error take_out(struct recoding *work, struct ppn_slice state,
                                const struct vm_key *key, struct ppn_failure *failure)
 {
     enum ppn_error error = os_file_replace(work->file, state, FILE_MODE, failure);
-    command(&work->talk, (const uint32_t[]){COMMAND_INIT, 0}, 2);
-    command(&work->talk, (const uint32_t[]){COMMAND_GET_STATE, FLAG_DECRYPTED, STATE_PERMANENT, 0},
-            WORDS_MAX);
+    command(&work->control, (const uint32_t[]){COMMAND_INIT, 0}, 2);
+    command(&work->control,
+            (const uint32_t[]){COMMAND_GET_STATE, FLAG_DECRYPTED, STATE_PERMANENT, 0}, WORDS_MAX);
     if (error == PPN_OK)
-        error = run(&work->talk, work->folder, key, failure);
+        error = run(&work->control, work->folder, key, failure);
     if (error != PPN_OK)
         return error;
     /* The result of INIT; result, flags, two sizes and the state; the result of SHUTDOWN. */
-    size_t size = hear(&work->talk, work->answers);
+    size_t size = read_answers(&work->control, work->answers);
     const uint8_t *head = work->answers + WORD;
     if (size <= WORD + HEAD_BYTES + WORD || ppn_read_u32(work->answers) != 0 ||
         ppn_read_u32(head) != 0 || ppn_read_u32(head + TOTAL_AT) != size - WORD - HEAD_BYTES - WORD)
@@ -120,14 +120,14 @@ static enum ppn_error put_in(struct recoding *work, const struct vm_key *key,
                              struct ppn_failure *failure)
 {
     enum { RESULTS_BYTES = 3 * WORD };
-    command(&work->talk,
+    command(&work->control,
             (const uint32_t[]){COMMAND_SET_STATE, 0, STATE_PERMANENT, (uint32_t)work->blob.size},
             WORDS_MAX);
-    say(&work->talk, work->blob);
-    command(&work->talk, (const uint32_t[]){COMMAND_INIT, 0}, 2);
-    enum ppn_error error = run(&work->talk, work->folder, key, failure);
+    queue_bytes(&work->control, work->blob);
+    command(&work->control, (const uint32_t[]){COMMAND_INIT, 0}, 2);
+    enum ppn_error error = run(&work->control, work->folder, key, failure);
     /* If swtpm refused the state, INIT has made a new TPM, which must not pass for the old one. */
-    if (error == PPN_OK && (hear(&work->talk, work->answers) != RESULTS_BYTES ||
+    if (error == PPN_OK && (read_answers(&work->control, work->answers) != RESULTS_BYTES ||
                             !ppn_all_zero(work->answers, RESULTS_BYTES)))
         return ppn_fail(failure, PPN_ERROR_IO, "swtpm does not store its TPM state");
     return error;
@@ -143,7 +143,7 @@ static enum ppn_error recode(struct recoding *work, struct ppn_slice state,
     const int room = ANSWERS_MAX;
     (void)setsockopt(pair[0], SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
     (void)setsockopt(pair[1], SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
-    work->talk = (struct talk){.ours = pair[0], .its = pair[1]};
+    work->control = (struct control){.ours = pair[0], .theirs = pair[1]};
     enum ppn_error error = os_path_join(work->file, sizeof(work->file), work->folder, STATE_FILE);
     if (error == PPN_OK)
         error = take_out(work, state, from, failure);
