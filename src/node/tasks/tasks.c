@@ -72,6 +72,8 @@ static void free_task(struct node_task *task)
     *at = task->next;
     if (task->write != NULL)
         task->write->task = NULL;
+    if (task->kind != NULL && task->kind->kind->steps != NULL)
+        task_close_work(task);
     os_timer_stop(&task->timer);
     drop_change(task);
     task_record_free(&task->record);
@@ -187,6 +189,10 @@ static void fail_change(struct node_task *task, const struct ppn_failure *failur
     advance_soon(task);
     if (done != NULL)
         done(task->kind->context, task, failure);
+    else if (task->kind->kind->on_failure != NULL)
+        task->kind->kind->on_failure(task->work, failure);
+    else
+        node_task_end(task, failure, NULL);
 }
 
 static void write_failed(struct node_task *task, enum ppn_error error)
@@ -226,10 +232,14 @@ static void apply_change(struct node_task *task)
     answer_askers(task, NULL);
     if (node_task_finished(task))
         trim_history(task->tasks);
+    else if (first && task->kind->kind->steps != NULL)
+        task_open_work(task);
     else if (first)
         task->kind->kind->start(task->kind->context, task);
     else if (done != NULL)
         done(task->kind->context, task, NULL);
+    else
+        task_run_step(task);
 }
 
 static void after_write(struct node_task *task, enum ppn_error error)
@@ -313,6 +323,9 @@ static void advance(void *context)
     } else if (cancelling && !task->cancel_told && task->kind->kind->cancel != NULL) {
         task->cancel_told = true;
         task->kind->kind->cancel(task->kind->context, task);
+    } else if (cancelling && !task->cancel_told && task->kind->kind->on_cancel != NULL) {
+        task->cancel_told = true;
+        task->kind->kind->on_cancel(task->work);
     } else {
         answer_askers(task, NULL);
     }
@@ -322,17 +335,22 @@ static void advance(void *context)
 
 void node_task_step(struct node_task *task, const struct node_task_step *step)
 {
+    const struct node_task_kind *kind = task->kind->kind;
     struct task_change *change = &task->change;
     PPN_ASSERT(!change->wanted && !node_task_finished(task));
+    struct node_step_row own = {step->name, NULL, NULL, step->no_return, step->retry};
+    const struct node_step_row *row = kind->steps != NULL ? &kind->steps[step->row] : &own;
+    const char *text = step->text != NULL ? step->text : row->text;
     *change = (struct task_change){.wanted = true,
                                    .data = step->state,
-                                   .no_return = step->no_return,
-                                   .retry = step->retry,
+                                   .no_return = row->no_return,
+                                   .retry = row->retry,
                                    .done = step->done};
-    bool named = ppn_text_copy(change->step, sizeof(change->step), step->name);
+    bool named = ppn_text_copy(change->step, sizeof(change->step), row->name);
     PPN_ASSERT(named);
-    task_text_copy(change->text, sizeof(change->text),
-                   step->text != NULL ? step->text : step->name);
+    task_text_copy(change->text, sizeof(change->text), text != NULL ? text : row->name);
+    task->row = step->row;
+    os_timer_stop(&task->work_timer);
     advance_soon(task);
 }
 
@@ -351,6 +369,8 @@ void node_task_end(struct node_task *task, const struct ppn_failure *failure, js
         change->failure.code = failure->code;
         task_text_copy(change->failure.text, sizeof(change->failure.text), failure->text);
     }
+    if (task->kind->kind->steps != NULL)
+        task_close_work(task); /* last, because `failure` may lie in the work */
     task->work = NULL;
     advance_soon(task);
 }
@@ -407,8 +427,7 @@ static const struct task_kind *find_kind(const struct node_tasks *tasks, const c
 void node_tasks_register(struct node_tasks *tasks, const struct node_task_kind *kind, void *context)
 {
     PPN_ASSERT(tasks->kind_count < NODE_TASK_KINDS_MAX && find_kind(tasks, kind->name) == NULL);
-    PPN_ASSERT(strlen(kind->name) <= PPN_TASK_KIND_MAX && kind->start != NULL &&
-               kind->resume != NULL);
+    PPN_ASSERT(strlen(kind->name) <= PPN_TASK_KIND_MAX);
     tasks->kinds[tasks->kind_count++] = (struct task_kind){kind, context};
 }
 
@@ -452,14 +471,19 @@ static enum ppn_error begin_new(struct node_tasks *tasks, const struct node_task
     task_text_copy(record.subject, sizeof(record.subject),
                    request->subject != NULL ? request->subject : "");
     record.notes = json_array();
-    struct node_task *task = record.notes != NULL ? add_task(tasks, &record) : NULL;
+    void *work = request->kind->steps != NULL ? calloc(1, request->kind->work_size) : NULL;
+    bool made = record.notes != NULL && (work != NULL || request->kind->steps == NULL);
+    struct node_task *task = made ? add_task(tasks, &record) : NULL;
     if (task == NULL) {
+        free(work);
         task_record_free(&record);
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     }
+    task->work = work;
     task->kind = find_kind(tasks, request->kind->name);
     PPN_ASSERT(task->kind != NULL);
-    node_task_step(task, &(struct node_task_step){.name = request->step.name,
+    node_task_step(task, &(struct node_task_step){.row = request->step.row,
+                                                  .name = request->step.name,
                                                   .text = request->step.text,
                                                   .state = json_incref(request->step.state),
                                                   .no_return = request->step.no_return});
@@ -541,7 +565,9 @@ void node_tasks_resume(struct node_tasks *tasks)
         char id[PPN_UUID_TEXT];
         if (node_task_finished(task) || task->kind != NULL)
             continue;
-        if (kind == NULL || task->record.kind_version > kind->kind->version) {
+        if (kind == NULL || task->record.kind_version > kind->kind->version ||
+            (kind->kind->steps != NULL &&
+             !task_find_row(kind->kind, task->record.step, &task->row))) {
             node_task_note(task, "Only a newer ppn-node can go on with this task: upgrade %s",
                            tasks->config.pool->name);
             continue;
@@ -549,9 +575,18 @@ void node_tasks_resume(struct node_tasks *tasks)
         ppn_request_id_text(&task->record.id, id);
         ppn_log(PPN_LOG_INFO, "task-resumed", "kind=%s step=%s id=%s", task->record.kind,
                 task->record.step, id);
+        task->work = kind->kind->steps != NULL ? calloc(1, kind->kind->work_size) : NULL;
+        if (task->work == NULL && kind->kind->steps != NULL) {
+            node_fatal(tasks->config.pool, "tasks", "out of memory");
+            return;
+        }
         task->kind = kind;
+        task->resumed = true;
         advance_soon(task);
-        kind->kind->resume(kind->context, task);
+        if (kind->kind->steps != NULL)
+            task_open_work(task);
+        else
+            kind->kind->resume(kind->context, task);
     }
 }
 
@@ -566,6 +601,8 @@ void node_tasks_close(struct node_tasks *tasks)
         answer_askers(task, &stops);
         if (runs && !node_task_finished(task) && task->kind->kind->close != NULL)
             task->kind->kind->close(task->kind->context, task);
+        else if (task->opened)
+            task_close_work(task);
     }
     for (struct node_task *task = tasks->first, *next; task != NULL; task = next) {
         next = task->next;

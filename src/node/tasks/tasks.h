@@ -2,7 +2,8 @@
 #pragma once
 
 /* A task is long work that survives a closed terminal and a restart of the daemon. It lives on the
- * node that does the work. This module stores and shows it; its "kind" (move, clone) runs it.
+ * node that does the work. Its "kind" (move, clone) is a table of steps. This module stores each
+ * step, runs its function, and owns the task's memory and timer. change/route_restart.c is an example.
  *
  *     begin --> RUNNING --(step)*--> RUNNING, no return --(step)*--> DONE or FAILED
  *                  |--> DONE or FAILED
@@ -17,16 +18,16 @@
  *
  *   what fails                        what follows
  *   the first write                   the asker gets the error; there is no task, the kind never ran
- *   the write of a step               the kind gets the error, and the task keeps its earlier step;
+ *   the write of a step               `on_failure` gets the error, and the earlier step stays stored;
  *                                     with `retry` it is written again each second instead
  *   the write of a cancellation       the kind cancels all the same, since that may free the disk
  *   the write of the end              written again each second; the task says why it waits
- *   the daemon, or the machine        `resume` at the next start; then `cancel`, if it was asked for
+ *   the daemon, or the machine        the stored step runs again; `on_cancel` too, if that was asked for
  *   the asker, or its connection      nothing: the task goes on
- *   the kind or its version is newer  the task is shown and holds its VM, and is never run or erased
+ *   the kind, version or step is new  the task is shown and holds its VM, and is never run or erased
  *   the record is newer or damaged    it is logged, and never run or erased
  *
- * No function here calls a kind, or a `done`, before it returns. */
+ * Unless it says so, no function here calls a kind, or a `done`, before it returns. */
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -35,6 +36,7 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/name.h"
+#include "base/time.h"
 
 struct node_pool;
 struct node_task;
@@ -51,11 +53,39 @@ enum {
 
 /* ---- for the kinds ---- */
 
-/* `context` is the one given to node_tasks_register. */
+/* A row in a kind's table of steps. */
+struct node_step_row {
+    const char *name; /* "copy": stored, so it never changes; at most 31 characters */
+    const char *text; /* for people: "Copying the disk"; NULL: the name */
+    /* Called once the step is on the disk, and again after a restart of the daemon, when its work may
+     * be undone, half done or complete. It leads to node_task_go, _repeat or _end, now or later. */
+    void (*run)(void *work);
+    /* The point of no return: from here on the task cannot be cancelled. If it is being cancelled
+     * already, `on_failure` gets CANCELLED, and `on_cancel` is not called. */
+    bool no_return;
+    bool retry; /* a write that fails is repeated, and `on_failure` gets no such error */
+};
+
+/* A task's "work" is what it keeps in memory: `work_size` bytes, zero at first. */
 struct node_task_kind {
     const char *name; /* "move": in JSON and in the log; at most 15 characters */
     uint32_t version; /* of its state; a task that was stored with a higher one is left alone */
     bool replicated;  /* it changes its VM, so success waits for the replica to catch up */
+    const struct node_step_row *steps;
+    unsigned step_count;
+    size_t work_size;
+    /* Fills in the work of a task that is new or resumed; `context` is from node_tasks_register.
+     * Returns whether the step shall run; false if it has ended the task, or goes on by itself. A
+     * task is resumed before any VM autostarts, and perhaps before the mesh is up. */
+    bool (*open_work)(void *work, struct node_task *task, void *context);
+    bool resumes_at_once; /* a resumed step runs right after open_work, and not from the loop */
+    /* A step could not be stored. NULL: the task ends with that failure. */
+    void (*on_failure)(void *work, const struct ppn_failure *failure);
+    /* Undo the work, with further steps if needed, and end with PPN_ERROR_CANCELLED. Called once,
+     * after open_work and never while a step is being written. NULL: it cannot be cancelled. */
+    void (*on_cancel)(void *work);
+    /* The task ends, or the daemon stops: release what the work points to. May be NULL. */
+    void (*close_work)(void *work);
     /* Called once the new task is stored, at its first step. */
     void (*start)(void *context, struct node_task *task);
     /* Called at a start of the daemon for an unfinished task, before any VM autostarts and perhaps
@@ -75,7 +105,9 @@ void node_tasks_register(struct node_tasks *tasks, const struct node_task_kind *
 /* Reports a write of the task. `failure` is NULL if the task is on the disk. */
 typedef void node_task_fn(void *context, struct node_task *task, const struct ppn_failure *failure);
 
+/* A step to store. */
 struct node_task_step {
+    unsigned row;     /* in the kind's table */
     const char *name; /* "copy": at most 31 characters */
     const char *text; /* for people: "Copying the disk to attic"; NULL: the name */
     json_t *state;    /* replaces the kind's state, up to 256 KiB; taken over. NULL: it stays */
@@ -102,13 +134,28 @@ enum ppn_error node_task_begin(struct node_tasks *tasks, const struct node_task_
                                node_task_fn *done, void *context,
                                struct ppn_failure *failure) PPN_CHECK;
 
-/* Writes the step, logs it, and calls its `done`. One at a time: wait for `done` before the next
- * step or the end. A step with the present name only stores the state again. A new one resets the progress. */
+/* Stops the timer, writes the step, logs it, and runs it. One at a time: wait for that before the next
+ * step or the end. Going to the present step stores and runs it again. A new one resets the progress. */
+void node_task_go(struct node_task *task, unsigned row);
+/* The same, with a text or a state. */
 void node_task_step(struct node_task *task, const struct node_task_step *step);
-/* Ends the task; the kind must not use it afterwards. `failure` is NULL on success, and has the
- * code CANCELLED after a cancellation. The task takes ownership of `result`, which may be NULL;
- * `ppn` prints its "message". The kind's state is dropped. */
+/* For open_work: the task goes on at this row, whichever is stored. */
+void node_task_rewind(struct node_task *task, unsigned row);
+/* Set the task's one timer, to run the present step again or to call another function. */
+void node_task_repeat(struct node_task *task, struct ppn_duration delay);
+void node_task_after(struct node_task *task, struct ppn_duration delay, void (*run)(void *work));
+/* Whether this long has passed since the step was stored or resumed. */
+bool node_task_waited(const struct node_task *task, struct ppn_duration patience);
+/* Ends the task. It calls close_work and frees the work, so the kind must use neither afterwards.
+ * `failure` is NULL on success, and has the code CANCELLED after a cancellation. The task takes
+ * ownership of `result`, which may be NULL; `ppn` prints its "message". The state is dropped. */
 void node_task_end(struct node_task *task, const struct ppn_failure *failure, json_t *result);
+
+/* For a step that cleans up after a failure: keep that failure in a state, which is returned, and
+ * read it from the stored one. `fallback` is the text if none is stored. */
+json_t *node_task_add_failure(json_t *state, const struct ppn_failure *failure);
+void node_task_read_failure(const struct node_task *task, const char *fallback,
+                            struct ppn_failure *failure);
 
 /* Reports progress within the current step; a total of 0 means unknown. Cheap, and not stored. */
 void node_task_progress(struct node_task *task, uint64_t done_bytes, uint64_t total_bytes);
@@ -129,6 +176,13 @@ const char *node_task_subject(const struct node_task *task);
 /* Return the stored step and state. The state is valid until the next step is stored. */
 const char *node_task_step_name(const struct node_task *task);
 const json_t *node_task_state(const struct node_task *task);
+/* A string in that state, or "". */
+const char *node_task_state_text(const struct node_task *task, const char *key);
+/* The row that runs, or that is being stored. */
+unsigned node_task_row(const struct node_task *task);
+bool node_task_storing(const struct node_task *task);
+/* Whether an earlier daemon began it. */
+bool node_task_resumed(const struct node_task *task);
 /* The kind's version that wrote the state. */
 uint32_t node_task_version(const struct node_task *task);
 bool node_task_cancelling(const struct node_task *task);
@@ -142,7 +196,7 @@ void *node_task_work(const struct node_task *task);
 /* ---- for the daemon ---- */
 
 struct node_tasks_config {
-    const struct node_pool *pool;
+    struct node_pool *pool;
     void *context;
     /* The task began, ended, or has a new step or state. Not called for progress or notes. */
     void (*changed)(void *context, const struct node_task *task);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Shared by tasks.c, which changes tasks, and tasks_view.c, which only reads them. */
+/* Shared by tasks.c, which stores tasks, task_steps.c, which runs them, and tasks_view.c, which
+ * only reads them. */
 
 #include "node/tasks/task_record.h"
 #include "node/tasks/tasks.h"
@@ -37,6 +38,10 @@ struct node_task {
     struct node_task *next;
     const struct task_kind *kind; /* NULL: this daemon does not run it */
     void *work;
+    bool opened, resumed; /* `opened`: between open_work and close_work */
+    unsigned row;
+    struct ppn_instant step_began;
+    struct os_timer work_timer;
     struct node_task_origin origin;
     struct task_record record; /* as on the disk; its notes and a cancellation may be ahead */
     bool stored;               /* false until the first write is done */
@@ -57,6 +62,12 @@ struct node_tasks {
     uint32_t kind_count;
     struct task_kind kinds[NODE_TASK_KINDS_MAX];
 };
+
+bool task_find_row(const struct node_task_kind *kind, const char *name, unsigned *row);
+void task_open_work(struct node_task *task);
+void task_run_step(struct node_task *task);
+/* Also frees work that was never opened. */
+void task_close_work(struct node_task *task);
 
 /* Returns what node_task_cancel would return, without cancelling. */
 enum ppn_error task_check_cancel(const struct node_task *task,

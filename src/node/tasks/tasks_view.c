@@ -41,6 +41,27 @@ const json_t *node_task_state(const struct node_task *task)
     return node_task_finished(task) ? NULL : task->record.data;
 }
 
+const char *node_task_state_text(const struct node_task *task, const char *key)
+{
+    const char *text = json_string_value(json_object_get(node_task_state(task), key));
+    return text != NULL ? text : "";
+}
+
+unsigned node_task_row(const struct node_task *task)
+{
+    return task->row;
+}
+
+bool node_task_storing(const struct node_task *task)
+{
+    return task->change.wanted;
+}
+
+bool node_task_resumed(const struct node_task *task)
+{
+    return task->resumed;
+}
+
 uint32_t node_task_version(const struct node_task *task)
 {
     return task->record.kind_version;
@@ -130,7 +151,8 @@ enum ppn_error task_check_cancel(const struct node_task *task, struct ppn_failur
                         "only a newer ppn-node can end the %s of %s: upgrade %s", record->kind,
                         record->subject, task->tasks->config.pool->name);
     if (record->state == TASK_RUNNING &&
-        (record->no_return || task->change.no_return || task->kind->kind->cancel == NULL))
+        (record->no_return || task->change.no_return ||
+         (task->kind->kind->cancel == NULL && task->kind->kind->on_cancel == NULL)))
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "the %s of %s has gone too far to be cancelled, and ends by itself",
                         record->kind, record->subject);
