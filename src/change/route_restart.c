@@ -1,7 +1,4 @@
 // SPDX-License-Identifier: ISC
-#include <stdlib.h>
-#include <string.h>
-
 #include "api/api_json.h"
 #include "node/api/action.h"
 #include "node/api/vm_view.h"
@@ -9,85 +6,64 @@
 #include "node/vms/startup_wait.h"
 
 /* A restart is a task, so the VM comes back also if the asker or the daemon does not stay.
- *
- *   step "stop"    the guest is asked to shut down; a cancellation leaves it off
- *   step "start"   no return: it is started
- *
- * Asking for either a second time changes nothing, so a resumed task simply repeats its step. */
+ * A cancellation leaves it off. Asking for a stop or a start a second time changes nothing, so a
+ * resumed task simply repeats its step. */
 
 enum {
     POLL_MS = 50,
     RESUMED_PATIENCE_S = 60 /* a daemon that has just started lets no VM start at first */
 };
 
+enum step { STOP, START, STEPS };
+
 struct restart {
     const struct node_flows *flows;
     struct node_task *task;
     struct ppn_instant room_until;
     bool asked; /* the start has been requested */
-    struct os_timer timer;
 };
 
-static void close_restart(void *context, struct node_task *task)
+/* Returns false if the VM is gone, and the task has ended. */
+static bool find_vm(const struct restart *restart, struct node_vm *vm)
 {
-    struct restart *restart = node_task_work(task);
-    (void)context;
-    os_timer_stop(&restart->timer);
-    free(restart);
+    struct node_task *task = restart->task;
+    struct ppn_failure failure;
+    *vm = (struct node_vm){.node = restart->flows->pool->identity.id};
+    if (vm_host_find(restart->flows->host, node_task_vm(task), &vm->info))
+        return true;
+    (void)ppn_fail(&failure, PPN_ERROR_NOT_FOUND, "VM %s is gone", node_task_subject(task));
+    node_task_end(task, &failure, NULL);
+    return false;
 }
 
-static void end(struct node_task *task, const struct ppn_failure *failure, json_t *result)
+/* `error` is the host's answer to a stop or a start. */
+static void poll_or_fail(struct node_task *task, const struct ppn_vm_info *info,
+                         enum ppn_error error)
 {
-    close_restart(NULL, task);
-    node_task_end(task, failure, result);
-}
-
-static void on_start_step(void *context, struct node_task *task, const struct ppn_failure *failure)
-{
-    struct restart *restart = node_task_work(task);
-    (void)context;
-    if (failure != NULL) {
-        end(task, failure, NULL);
+    struct ppn_failure failure;
+    if (error == PPN_OK || error == PPN_ERROR_BUSY) {
+        node_task_repeat(task, ppn_ms(POLL_MS));
         return;
     }
-    restart->asked = false;
-    os_timer_after(&restart->timer, ppn_ms(0));
-}
-
-/* Words an error for the user. BUSY is passed through, and means that the caller polls again. */
-static enum ppn_error refusal(const struct ppn_vm_info *info, enum ppn_error error,
-                              struct ppn_failure *failure)
-{
     if (error == PPN_ERROR_CONFLICT)
-        return ppn_fail(failure, error, "VM %s is %s: this cannot be done to it now",
-                        info->config.name, ppn_vm_state_name(info->status.state));
-    return ppn_fail(failure, error, "VM %s: %s", info->config.name, ppn_error_text(error));
+        (void)ppn_fail(&failure, error, "VM %s is %s: this cannot be done to it now",
+                       info->config.name, ppn_vm_state_name(info->status.state));
+    else
+        (void)ppn_fail(&failure, error, "VM %s: %s", info->config.name, ppn_error_text(error));
+    node_task_end(task, &failure, NULL);
 }
 
-static enum ppn_error stop_guest(struct vm_host *host, const struct ppn_vm_info *info,
-                                 struct ppn_failure *failure)
+static void stop_guest(void *work)
 {
-    bool off = info->status.state == PPN_VM_STOPPED || info->status.state == PPN_VM_FAILED;
-    if (off)
-        return PPN_OK;
-    enum ppn_error error = vm_host_stop(host, &info->id, ppn_seconds(0));
-    return refusal(info, error == PPN_OK ? PPN_ERROR_BUSY : error, failure);
-}
-
-static enum ppn_error start_guest(struct restart *restart, struct vm_host *host,
-                                  const struct ppn_vm_info *info, struct ppn_failure *failure)
-{
-    char why[PPN_REASON_MAX + 1] = "";
-    if (restart->asked)
-        return vm_host_written(host, &info->id) ? PPN_OK : PPN_ERROR_BUSY;
-    if (!vm_host_room(host, &info->id, why))
-        return ppn_due(restart->room_until, os_now(restart->flows->pool->loop))
-                   ? ppn_fail(failure, PPN_ERROR_REFUSED, "VM %s cannot start: %s",
-                              info->config.name, why)
-                   : PPN_ERROR_BUSY;
-    enum ppn_error error = vm_host_start(host, &info->id);
-    restart->asked = error == PPN_OK;
-    return refusal(info, error == PPN_OK ? PPN_ERROR_BUSY : error, failure);
+    const struct restart *restart = work;
+    struct node_vm vm;
+    if (!find_vm(restart, &vm))
+        return;
+    if (vm.info.status.state == PPN_VM_STOPPED || vm.info.status.state == PPN_VM_FAILED)
+        node_task_go(restart->task, START);
+    else
+        poll_or_fail(restart->task, &vm.info,
+                     vm_host_stop(restart->flows->host, &vm.info.id, ppn_seconds(0)));
 }
 
 static json_t *result_of(const struct node_flows *flows, const struct node_vm *vm)
@@ -100,83 +76,68 @@ static json_t *result_of(const struct node_flows *flows, const struct node_vm *v
                      ppn_vm_state_name(vm->info.status.state), "vm", api_json_vm(&view));
 }
 
-static void go_on(void *context)
+static void start_guest(void *work)
 {
-    struct restart *restart = context;
-    struct node_task *task = restart->task;
-    struct vm_host *host = node_own_vms_host(restart->flows->own_vms);
-    struct node_vm vm = {.node = restart->flows->pool->identity.id};
+    struct restart *restart = work;
+    struct vm_host *host = restart->flows->host;
+    char why[PPN_REASON_MAX + 1] = "";
     struct ppn_failure failure;
-    bool stops = strcmp(node_task_step_name(task), "stop") == 0;
-    enum ppn_error error;
-    if (!vm_host_find(host, node_task_vm(task), &vm.info))
-        error = ppn_fail(&failure, PPN_ERROR_NOT_FOUND, "VM %s is gone", node_task_subject(task));
-    else if (stops)
-        error = stop_guest(host, &vm.info, &failure);
-    else
-        error = start_guest(restart, host, &vm.info, &failure);
-    if (error == PPN_ERROR_BUSY)
-        os_timer_after(&restart->timer, ppn_ms(POLL_MS));
-    else if (error != PPN_OK)
-        end(task, &failure, NULL);
-    else if (stops)
-        node_task_step(task, &(struct node_task_step){.name = "start",
-                                                      .text = "Starting it",
-                                                      .no_return = true,
-                                                      .retry = true,
-                                                      .done = on_start_step});
-    else
-        end(task, NULL, result_of(restart->flows, &vm));
+    struct node_vm vm;
+    if (!find_vm(restart, &vm))
+        return;
+    if (restart->asked && vm_host_written(host, &vm.info.id)) {
+        node_task_end(restart->task, NULL, result_of(restart->flows, &vm));
+    } else if (!restart->asked && vm_host_room(host, &vm.info.id, why)) {
+        enum ppn_error error = vm_host_start(host, &vm.info.id);
+        restart->asked = error == PPN_OK;
+        poll_or_fail(restart->task, &vm.info, error);
+    } else if (restart->asked ||
+               !ppn_due(restart->room_until, os_now(restart->flows->pool->loop))) {
+        node_task_repeat(restart->task, ppn_ms(POLL_MS));
+    } else {
+        (void)ppn_fail(&failure, PPN_ERROR_REFUSED, "VM %s cannot start: %s", vm.info.config.name,
+                       why);
+        node_task_end(restart->task, &failure, NULL);
+    }
 }
 
-static void take_up(const struct node_flows *flows, struct node_task *task, int64_t patience_s)
+static const struct node_step_row steps[STEPS] = {
+    [STOP] = {"stop", "Waiting for the guest to shut down", .run = stop_guest},
+    [START] = {"start", "Starting it", .run = start_guest, .no_return = true, .retry = true},
+};
+
+static bool open_restart(void *work, struct node_task *task, void *flows)
 {
-    struct restart *restart = calloc(1, sizeof(*restart));
-    if (restart == NULL) {
-        node_task_end(task, &(struct ppn_failure){PPN_ERROR_NO_MEMORY, "out of memory"}, NULL);
-        return;
-    }
+    struct restart *restart = work;
     restart->flows = flows;
     restart->task = task;
-    restart->room_until = ppn_after(os_now(flows->pool->loop), ppn_seconds(patience_s));
-    node_task_set_work(task, restart);
-    os_timer_init(&restart->timer, flows->pool->loop, go_on, restart);
-    os_timer_after(&restart->timer, ppn_ms(0));
+    restart->room_until = ppn_after(os_now(restart->flows->pool->loop),
+                                    ppn_seconds(node_task_resumed(task) ? RESUMED_PATIENCE_S : 0));
+    return true;
 }
 
-static void start_restart(void *context, struct node_task *task)
+static void cancel_restart(void *work)
 {
-    take_up(context, task, 0);
-}
-
-static void resume_restart(void *context, struct node_task *task)
-{
-    take_up(context, task, RESUMED_PATIENCE_S);
-}
-
-static void cancel_restart(void *context, struct node_task *task)
-{
+    const struct restart *restart = work;
     struct ppn_failure failure;
-    (void)context;
     (void)ppn_fail(&failure, PPN_ERROR_CANCELLED,
                    "the restart was cancelled: %s shuts down, and stays off",
-                   node_task_subject(task));
-    end(task, &failure, NULL);
+                   node_task_subject(restart->task));
+    node_task_end(restart->task, &failure, NULL);
 }
 
 static const struct node_task_kind restart_kind = {.name = "restart",
                                                    .version = 1,
-                                                   .start = start_restart,
-                                                   .resume = resume_restart,
-                                                   .cancel = cancel_restart,
-                                                   .close = close_restart};
+                                                   .steps = steps,
+                                                   .step_count = STEPS,
+                                                   .work_size = sizeof(struct restart),
+                                                   .open_work = open_restart,
+                                                   .on_cancel = cancel_restart};
 
 static void run_restart(const struct node_call *call)
 {
     node_startup_wait_skip(call->flows->startup_wait, &call->vm.info.id);
-    node_call_begin_task(
-        call, &restart_kind,
-        &(struct node_task_step){.name = "stop", .text = "Waiting for the guest to shut down"});
+    node_call_begin_task(call, &restart_kind, &(struct node_task_step){.row = STOP});
 }
 
 const struct node_action node_action_restart = {
