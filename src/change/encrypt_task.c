@@ -2,24 +2,23 @@
 #include "change/encrypt_task.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "os/os_loop.h"
+#include "node/pool/flows.h"
 #include "replica/replicas.h"
 #include "vm/host/vm_conversion.h"
 #include "vm/host/vm_host.h"
 
 enum { START_S = 30 }; /* the task waits this long for the guest to run again */
 
+enum step { BEGUN, DECIDING, STEPS };
+
 struct work {
     struct node_task *task;
-    struct vm_host *host;
-    struct node_replicas *replicas;
+    const struct node_flows *flows;
     struct vm_hold *hold;
     struct vm_conversion *conversion;
-    struct os_timer start; /* armed while it waits for the guest to run again */
-    bool resumed, wiped;
+    bool awaits_guest, wiped;
 };
 
 struct node_task_step node_encrypt_first_step(const struct ppn_vm_info *vm, const char *node,
@@ -30,37 +29,11 @@ struct node_task_step node_encrypt_first_step(const struct ppn_vm_info *vm, cons
     bool ran = vm->status.state == PPN_VM_RUNNING || vm->status.state == PPN_VM_STARTING;
     (void)snprintf(text, NODE_ENCRYPT_TEXT, "Encrypting %s", vm->config.name);
     return (struct node_task_step){
-        .name = "begun",
+        .row = BEGUN,
         .text = text,
         .state = json_pack("{s:I, s:b, s:s, s:s, s:s}", "grace_seconds", (json_int_t)grace_seconds,
                            "ran", ran, "node", node, "holder", holder, "image",
                            ppn_hash_is_zero(&demand->image_hash) ? "" : demand->image)};
-}
-
-static const char *stored_text(const struct node_task *task, const char *key)
-{
-    const char *text = json_string_value(json_object_get(node_task_state(task), key));
-    return text != NULL ? text : "";
-}
-
-void node_encrypt_task_close(void *context, struct node_task *task)
-{
-    struct work *work = node_task_work(task);
-    (void)context;
-    if (work == NULL)
-        return;
-    if (work->start.loop != NULL)
-        os_timer_stop(&work->start);
-    vm_conversion_abandon(work->conversion);
-    vm_hold_release(work->hold);
-    node_task_set_work(task, NULL);
-    free(work);
-}
-
-static void end(struct node_task *task, const struct ppn_failure *failure, json_t *result)
-{
-    node_encrypt_task_close(NULL, task);
-    node_task_end(task, failure, result);
 }
 
 /* ---- the final message ---- */
@@ -72,9 +45,10 @@ static void add(json_t *list, json_t *text)
 
 static json_t *list_remains(const struct work *work)
 {
-    const char *vm = node_task_subject(work->task), *node = stored_text(work->task, "node");
-    const char *holder = stored_text(work->task, "holder"),
-               *image = stored_text(work->task, "image");
+    const char *vm = node_task_subject(work->task),
+               *node = node_task_state_text(work->task, "node");
+    const char *holder = node_task_state_text(work->task, "holder"),
+               *image = node_task_state_text(work->task, "image");
     json_t *list = json_array();
     add(list,
         json_sprintf("Freed blocks on %s: those of files that were deleted earlier, and on an "
@@ -127,7 +101,8 @@ static void succeed(void *context)
         json_decref(message);
         message = longer;
     }
-    end(work->task, NULL, json_pack("{s:o, s:o}", "message", message, "remains", remains));
+    node_task_end(work->task, NULL,
+                  json_pack("{s:o, s:o}", "message", message, "remains", remains));
 }
 
 /* ---- the steps ---- */
@@ -135,7 +110,7 @@ static void succeed(void *context)
 static void on_guest(void *context)
 {
     struct work *work = context;
-    if (os_timer_armed(&work->start) && vm_hold_guest(work->hold) == VM_HOLD_RUNS)
+    if (work->awaits_guest && vm_hold_guest(work->hold) == VM_HOLD_RUNS)
         succeed(work);
 }
 
@@ -146,16 +121,16 @@ static void let_run(const struct work *work)
     const struct vm_record *record = vm_hold_record(work->hold);
     bool ran = json_is_true(json_object_get(node_task_state(work->task), "ran"));
     vm_hold_allow_start(work->hold, true);
-    if (record != NULL && work->resumed && ran && record->status.state == PPN_VM_STOPPED &&
-        record->status.reason[0])
-        (void)!vm_host_want(work->host, node_task_vm(work->task));
+    if (record != NULL && node_task_resumed(work->task) && ran &&
+        record->status.state == PPN_VM_STOPPED && record->status.reason[0])
+        (void)!vm_host_want(work->flows->host, node_task_vm(work->task));
 }
 
 static void on_step(void *context, const char *step, uint32_t state, uint32_t states)
 {
     const struct work *work = context;
     struct node_task *task = work->task;
-    node_task_log_step(NODE_ENCRYPT_KIND, step, node_task_id(task));
+    node_task_log_step(node_task_kind_name(task), step, node_task_id(task));
     if (strcmp(step, "stopping") == 0 && vm_hold_guest(work->hold) != VM_HOLD_OFF)
         node_task_note(task, "%s shuts down first.", node_task_subject(task));
     if (strcmp(step, "copying") == 0 && state + 1 < states)
@@ -164,7 +139,7 @@ static void on_step(void *context, const char *step, uint32_t state, uint32_t st
         node_task_note(task, "Copying and comparing the disk.");
     if (strcmp(step, "wiping") == 0) {
         let_run(work);
-        node_replicas_touch(work->replicas);
+        node_replicas_touch(work->flows->replicas);
     }
 }
 
@@ -174,24 +149,10 @@ static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes
     node_task_progress(work->task, done_bytes, total_bytes);
 }
 
-static void on_no_return(void *context, struct node_task *task, const struct ppn_failure *failure)
-{
-    const struct work *work = node_task_work(task);
-    (void)context;
-    if (failure != NULL)
-        vm_conversion_cancel(work->conversion, failure);
-    else
-        vm_conversion_decide(work->conversion);
-}
-
 static void on_ready(void *context)
 {
     const struct work *work = context;
-    node_task_step(work->task,
-                   &(struct node_task_step){.name = "deciding",
-                                            .text = "Replacing and overwriting the plain files",
-                                            .no_return = true,
-                                            .done = on_no_return});
+    node_task_go(work->task, DECIDING);
 }
 
 static void on_done(void *context, bool wiped, const struct ppn_failure *failure)
@@ -205,46 +166,81 @@ static void on_done(void *context, bool wiped, const struct ppn_failure *failure
         (void)ppn_fail(&told, failure->code, "%s stays as it was, not encrypted: %s",
                        node_task_subject(work->task), failure->text);
         let_run(work);
-        end(work->task, &told, NULL);
+        node_task_end(work->task, &told, NULL);
     } else if (record != NULL && record->want_running &&
                vm_hold_guest(work->hold) != VM_HOLD_RUNS) {
-        os_timer_after(&work->start, ppn_seconds(START_S));
+        work->awaits_guest = true;
+        node_task_after(work->task, ppn_seconds(START_S), succeed);
     } else {
         succeed(work);
     }
 }
 
-void node_encrypt_task_run(struct vm_host *host, struct node_replicas *replicas,
-                           struct node_task *task, bool resumed)
+static void convert(void *context)
 {
     static const struct vm_conversion_hooks hooks = {
         .on_step = on_step, .on_progress = on_progress, .on_ready = on_ready, .done = on_done};
+    struct work *work = context;
+    struct vm_host *host = work->flows->host;
     struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
-    const struct ppn_request_id *vm = node_task_vm(task);
+    const struct ppn_request_id *vm = node_task_vm(work->task);
     json_int_t grace_s =
-        json_integer_value(json_object_get(node_task_state(task), "grace_seconds"));
-    struct work *work = malloc(sizeof(*work));
-    if (work == NULL) {
-        node_task_end(task, &failure, NULL);
-        return;
-    }
-    *work = (struct work){.task = task, .host = host, .replicas = replicas, .resumed = resumed};
-    node_task_set_work(task, work);
+        json_integer_value(json_object_get(node_task_state(work->task), "grace_seconds"));
     if (vm_hold_take(host, vm, "it is being encrypted", on_guest, work, &work->hold, &failure) ==
-        PPN_OK) {
-        os_timer_init(&work->start, vm_hold_loop(work->hold), succeed, work);
+        PPN_OK)
         work->conversion =
             vm_conversion_begin(host, vm, work->hold, ppn_seconds(grace_s), &hooks, work);
-    }
     if (work->conversion == NULL)
-        end(task, &failure, NULL);
+        node_task_end(work->task, &failure, NULL);
 }
 
-void node_encrypt_task_cancel(void *context, struct node_task *task)
+static void decide(void *context)
+{
+    const struct work *work = context;
+    vm_conversion_decide(work->conversion);
+}
+
+static const struct node_step_row steps[STEPS] = {
+    [BEGUN] = {"begun", .run = convert},
+    [DECIDING] = {"deciding", "Replacing and overwriting the plain files", .run = decide,
+                  .no_return = true},
+};
+
+static bool open_work(void *work, struct node_task *task, void *flows)
+{
+    *(struct work *)work = (struct work){.task = task, .flows = flows};
+    node_task_rewind(task, BEGUN);
+    return true;
+}
+
+static void give_up(void *context, const struct ppn_failure *failure)
+{
+    const struct work *work = context;
+    if (work->conversion != NULL)
+        vm_conversion_cancel(work->conversion, failure);
+}
+
+static void cancel(void *work)
 {
     static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the task was cancelled"};
-    const struct work *work = node_task_work(task);
-    (void)context;
-    if (work != NULL && work->conversion != NULL)
-        vm_conversion_cancel(work->conversion, &cancelled);
+    give_up(work, &cancelled);
 }
+
+static void close_work(void *context)
+{
+    const struct work *work = context;
+    vm_conversion_abandon(work->conversion);
+    vm_hold_release(work->hold);
+}
+
+const struct node_task_kind node_encrypt_kind = {.name = "encrypt",
+                                                 .version = 1,
+                                                 .replicated = true,
+                                                 .steps = steps,
+                                                 .step_count = STEPS,
+                                                 .work_size = sizeof(struct work),
+                                                 .open_work = open_work,
+                                                 .resumes_at_once = true,
+                                                 .on_failure = give_up,
+                                                 .on_cancel = cancel,
+                                                 .close_work = close_work};

@@ -7,10 +7,8 @@
 #include "base/vm.h"
 #include "node/tasks/tasks.h"
 
-struct node_replicas;
-struct vm_host;
-
-#define NODE_ENCRYPT_KIND "encrypt"
+/* The context of this kind of task is the struct node_flows. */
+extern const struct node_task_kind node_encrypt_kind;
 
 enum { NODE_ENCRYPT_TEXT = 128 };
 
@@ -19,8 +17,3 @@ enum { NODE_ENCRYPT_TEXT = 128 };
 struct node_task_step node_encrypt_first_step(const struct ppn_vm_info *vm, const char *node,
                                               const char *holder, uint32_t grace_seconds,
                                               char text[static NODE_ENCRYPT_TEXT]);
-/* The callbacks for struct node_task_kind. */
-void node_encrypt_task_run(struct vm_host *host, struct node_replicas *replicas,
-                           struct node_task *task, bool resumed);
-void node_encrypt_task_cancel(void *context, struct node_task *task);
-void node_encrypt_task_close(void *context, struct node_task *task);

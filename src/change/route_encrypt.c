@@ -46,26 +46,6 @@ const struct node_action node_action_encrypt_plan = {
     .feature = PPN_FEATURE_ENCRYPTION,
     .run = run_plan};
 
-static void start(void *context, struct node_task *task)
-{
-    const struct node_flows *flows = context;
-    node_encrypt_task_run(node_own_vms_host(flows->own_vms), flows->replicas, task, false);
-}
-
-static void resume(void *context, struct node_task *task)
-{
-    const struct node_flows *flows = context;
-    node_encrypt_task_run(node_own_vms_host(flows->own_vms), flows->replicas, task, true);
-}
-
-static const struct node_task_kind kind = {.name = NODE_ENCRYPT_KIND,
-                                           .version = 1,
-                                           .replicated = true,
-                                           .start = start,
-                                           .resume = resume,
-                                           .cancel = node_encrypt_task_cancel,
-                                           .close = node_encrypt_task_close};
-
 static void read_grace(struct api_fields *fields, void *context)
 {
     struct arguments *arguments = context;
@@ -87,14 +67,14 @@ static void run(const struct node_call *call)
     struct node_task_step first =
         node_encrypt_first_step(&call->vm.info, flows->pool->name, copied ? holder.name : "",
                                 arguments->grace_seconds, text);
-    node_call_begin_task(call, &kind, &first);
+    node_call_begin_task(call, &node_encrypt_kind, &first);
 }
 
 const struct node_action node_action_encrypt = {
     .route = {.method = API_POST, .path = "vms/*/encrypt"},
     .feature = PPN_FEATURE_ENCRYPTION,
     .task = true,
-    .kind = &kind,
+    .kind = &node_encrypt_kind,
     .arguments_size = sizeof(struct arguments),
     .read = read_grace,
     .run = run};
