@@ -42,29 +42,6 @@ const struct node_action node_action_snapshots = {
     .while_held = true,
     .run = run_list};
 
-static void start(void *flows, struct node_task *task)
-{
-    node_snapshot_task_run(host_of(flows), task, false);
-}
-
-static void resume(void *flows, struct node_task *task)
-{
-    node_snapshot_task_run(host_of(flows), task, true);
-}
-
-#define KIND(word, reverts)                                                                        \
-    {.name = (word),                                                                               \
-     .version = 1,                                                                                 \
-     .replicated = (reverts),                                                                      \
-     .start = start,                                                                               \
-     .resume = resume,                                                                             \
-     .cancel = node_snapshot_task_cancel,                                                          \
-     .close = node_snapshot_task_close}
-static const struct node_task_kind kinds[] = {
-    [VM_SNAPSHOT_TAKE] = KIND(NODE_SNAPSHOT_TAKE, false),
-    [VM_SNAPSHOT_REMOVE] = KIND(NODE_SNAPSHOT_REMOVE, false),
-    [VM_SNAPSHOT_REVERT] = KIND(NODE_SNAPSHOT_REVERT, true)};
-
 /* After a snapshot the guest can fill its whole disk once more. */
 static bool fits_share(const struct node_call *call, char why[static PPN_REASON_MAX + 1])
 {
@@ -92,7 +69,7 @@ static void begin(const struct node_call *call, enum vm_snapshot_verb verb, cons
     } else {
         struct node_task_step first =
             node_snapshot_first_step(verb, &call->vm.info, name, arguments->grace_seconds, text);
-        node_call_begin_task(call, &kinds[verb], &first);
+        node_call_begin_task(call, &node_snapshot_kinds[verb], &first);
     }
 }
 
@@ -114,7 +91,7 @@ const struct node_action node_action_snapshot = {
     .route = {.method = API_POST, .path = "vms/*/snapshots"},
     .feature = PPN_FEATURE_VM_CHANGES,
     .task = true,
-    .kind = &kinds[VM_SNAPSHOT_TAKE],
+    .kind = &node_snapshot_kinds[VM_SNAPSHOT_TAKE],
     .arguments_size = sizeof(struct arguments),
     .read = read_name,
     .run = run_take};
@@ -128,7 +105,7 @@ const struct node_action node_action_snapshot_remove = {
     .route = {.method = API_POST, .path = "vms/*/snapshots/*/remove"},
     .feature = PPN_FEATURE_VM_CHANGES,
     .task = true,
-    .kind = &kinds[VM_SNAPSHOT_REMOVE],
+    .kind = &node_snapshot_kinds[VM_SNAPSHOT_REMOVE],
     .arguments_size = sizeof(struct arguments),
     .run = run_remove};
 
@@ -147,7 +124,7 @@ const struct node_action node_action_revert = {
     .route = {.method = API_POST, .path = "vms/*/snapshots/*/revert"},
     .feature = PPN_FEATURE_VM_CHANGES,
     .task = true,
-    .kind = &kinds[VM_SNAPSHOT_REVERT],
+    .kind = &node_snapshot_kinds[VM_SNAPSHOT_REVERT],
     .arguments_size = sizeof(struct arguments),
     .read = read_grace,
     .run = run_revert};

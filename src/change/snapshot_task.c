@@ -2,24 +2,23 @@
 #include "change/snapshot_task.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "os/os_loop.h"
+#include "node/pool/flows.h"
 #include "vm/host/vm_host.h"
 
 enum { START_S = 30 }; /* a revert waits this long for its guest to run again */
-#define FAILED_STEP "failed"
+
+enum step { BEGUN, FAILED, STEPS };
 
 struct work {
     struct node_task *task;
     struct vm_host *host;
     struct vm_hold *hold;
     struct vm_snapshot_op *op;
-    struct os_timer start; /* armed while it waits for the guest to run again */
     enum vm_snapshot_verb verb;
     char name[PPN_NAME_MAX + 1];
-    bool resumed, ran;
+    bool ran, awaits_guest;
     const char *step; /* the last one that was logged */
     struct vm_snapshot made;
 };
@@ -51,31 +50,11 @@ struct node_task_step node_snapshot_first_step(enum vm_snapshot_verb verb,
     else
         (void)snprintf(text, NODE_SNAPSHOT_TEXT, "%s the snapshot %s of %s",
                        verb == VM_SNAPSHOT_TAKE ? "Taking" : "Removing", name, vm->config.name);
-    return (struct node_task_step){.name = "begun",
+    return (struct node_task_step){.row = BEGUN,
                                    .text = text,
                                    .state =
                                        json_pack("{s:s, s:I, s:b}", "name", name, "grace_seconds",
                                                  (json_int_t)grace_seconds, "ran", ran)};
-}
-
-void node_snapshot_task_close(void *context, struct node_task *task)
-{
-    struct work *work = node_task_work(task);
-    (void)context;
-    if (work == NULL)
-        return;
-    if (work->start.loop != NULL)
-        os_timer_stop(&work->start);
-    vm_snapshot_abandon(work->op);
-    vm_hold_release(work->hold);
-    node_task_set_work(task, NULL);
-    free(work);
-}
-
-static void end(struct node_task *task, const struct ppn_failure *failure, json_t *result)
-{
-    node_snapshot_task_close(NULL, task);
-    node_task_end(task, failure, result);
 }
 
 /* What a reverted VM does now, as the end of a sentence. */
@@ -109,15 +88,15 @@ static void succeed(void *context)
     else
         message = json_sprintf("%s is back at %s%s. Its state before is the snapshot %s.", vm,
                                work->name, guest, work->made.name);
-    end(work->task, NULL,
-        json_pack("{s:o, s:o*}", "message", message, "snapshot",
-                  work->made.name[0] ? node_snapshot_json(&work->made) : NULL));
+    node_task_end(work->task, NULL,
+                  json_pack("{s:o, s:o*}", "message", message, "snapshot",
+                            work->made.name[0] ? node_snapshot_json(&work->made) : NULL));
 }
 
 static void on_guest(void *context)
 {
     struct work *work = context;
-    if (os_timer_armed(&work->start) && vm_hold_guest(work->hold) == VM_HOLD_RUNS)
+    if (work->awaits_guest && vm_hold_guest(work->hold) == VM_HOLD_RUNS)
         succeed(work);
 }
 
@@ -129,35 +108,22 @@ static void let_run(struct work *work)
     const struct ppn_request_id *vm = node_task_vm(work->task);
     char why[PPN_REASON_MAX + 1];
     vm_hold_allow_start(work->hold, true);
-    if (record != NULL && work->resumed && work->ran && record->status.state == PPN_VM_STOPPED &&
-        record->status.reason[0] && vm_host_room(work->host, vm, why))
+    if (record != NULL && node_task_resumed(work->task) && work->ran &&
+        record->status.state == PPN_VM_STOPPED && record->status.reason[0] &&
+        vm_host_room(work->host, vm, why))
         (void)!vm_host_start(work->host, vm);
 }
 
-static void end_failed_revert(struct vm_host *host, struct node_task *task)
+static void end_failed_revert(void *context)
 {
-    const json_t *state = node_task_state(task);
-    const char *text = json_string_value(json_object_get(state, "text"));
-    const char *name = json_string_value(json_object_get(state, "error"));
+    struct work *work = context;
     struct ppn_failure stored;
-    (void)ppn_fail(&stored, PPN_ERROR_IO, "%s", text ? text : "the revert failed");
-    for (enum ppn_error code = PPN_OK + 1; name != NULL && code < PPN_ERROR_COUNT; code++)
-        if (strcmp(name, ppn_error_name(code)) == 0)
-            stored.code = code;
+    node_task_read_failure(work->task, "the revert failed", &stored);
     if (stored.code == PPN_ERROR_CORRUPT) /* the guest's writes could also damage the snapshots */
-        (void)!vm_host_kill(host, node_task_vm(task));
-    else if (node_task_work(task) != NULL)
-        let_run(node_task_work(task));
-    end(task, &stored, NULL);
-}
-
-static void on_failure_stored(void *context, struct node_task *task,
-                              const struct ppn_failure *failure)
-{
-    const struct work *work = node_task_work(task);
-    (void)context;
-    (void)failure;
-    end_failed_revert(work->host, task);
+        (void)!vm_host_kill(work->host, node_task_vm(work->task));
+    else if (work->hold != NULL) /* a task that is resumed at this step has no hold */
+        let_run(work);
+    node_task_end(work->task, &stored, NULL);
 }
 
 static void on_done(void *context, const struct vm_snapshot *made,
@@ -168,23 +134,19 @@ static void on_done(void *context, const struct vm_snapshot *made,
     if (made != NULL)
         work->made = *made;
     if (failure != NULL && work->verb == VM_SNAPSHOT_REVERT && made != NULL) {
-        node_task_step(work->task,
-                       &(struct node_task_step){.name = FAILED_STEP,
-                                                .state = json_pack("{s:s, s:s}", "error",
-                                                                   ppn_error_name(failure->code),
-                                                                   "text", failure->text),
-                                                .retry = true,
-                                                .done = on_failure_stored});
+        json_t *state = node_task_add_failure(json_object(), failure);
+        node_task_step(work->task, &(struct node_task_step){.row = FAILED, .state = state});
         return;
     }
     if (work->verb == VM_SNAPSHOT_REVERT)
         let_run(work);
     const struct vm_record *record = vm_hold_record(work->hold);
+    work->awaits_guest = work->verb == VM_SNAPSHOT_REVERT && record != NULL &&
+                         record->want_running && vm_hold_guest(work->hold) != VM_HOLD_RUNS;
     if (failure != NULL)
-        end(work->task, failure, NULL);
-    else if (work->verb == VM_SNAPSHOT_REVERT && record != NULL && record->want_running &&
-             vm_hold_guest(work->hold) != VM_HOLD_RUNS)
-        os_timer_after(&work->start, ppn_seconds(START_S));
+        node_task_end(work->task, failure, NULL);
+    else if (work->awaits_guest)
+        node_task_after(work->task, ppn_seconds(START_S), succeed);
     else
         succeed(work);
 }
@@ -203,26 +165,16 @@ static void on_step(void *context, const char *step)
     node_task_log_step(node_task_kind_name(work->task), step, node_task_id(work->task));
 }
 
-static enum ppn_error begin(struct work *work, struct ppn_failure *failure)
+static void begin(void *context)
 {
     static const char *const reasons[] = {
         [VM_SNAPSHOT_TAKE] = "a snapshot of it is being taken",
         [VM_SNAPSHOT_REMOVE] = "a snapshot of it is being removed",
         [VM_SNAPSHOT_REVERT] = "it is being reverted to a snapshot"};
+    struct work *work = context;
     const json_t *state = node_task_state(work->task);
-    const char *kind = node_task_kind_name(work->task);
-    const char *name = json_string_value(json_object_get(state, "name"));
-    work->verb = strcmp(kind, NODE_SNAPSHOT_TAKE) == 0     ? VM_SNAPSHOT_TAKE
-                 : strcmp(kind, NODE_SNAPSHOT_REMOVE) == 0 ? VM_SNAPSHOT_REMOVE
-                                                           : VM_SNAPSHOT_REVERT;
-    work->ran = json_is_true(json_object_get(state, "ran"));
-    (void)ppn_text_copy(work->name, sizeof(work->name), name ? name : "");
-    enum ppn_error error = vm_hold_take(work->host, node_task_vm(work->task), reasons[work->verb],
-                                        on_guest, work, &work->hold, failure);
-    if (error != PPN_OK)
-        return error;
-    os_timer_init(&work->start, vm_hold_loop(work->hold), succeed, work);
     uint32_t grace_seconds = (uint32_t)json_integer_value(json_object_get(state, "grace_seconds"));
+    struct ppn_failure failure;
     struct vm_snapshot_request request = {.verb = work->verb,
                                           .id = *node_task_id(work->task),
                                           .name = work->name,
@@ -230,29 +182,57 @@ static enum ppn_error begin(struct work *work, struct ppn_failure *failure)
                                           .on_step = on_step,
                                           .done = on_done,
                                           .context = work};
-    return vm_snapshot_begin(work->hold, &request, &work->op, failure);
+    if (vm_hold_take(work->host, node_task_vm(work->task), reasons[work->verb], on_guest, work,
+                     &work->hold, &failure) != PPN_OK ||
+        vm_snapshot_begin(work->hold, &request, &work->op, &failure) != PPN_OK)
+        node_task_end(work->task, &failure, NULL);
 }
 
-void node_snapshot_task_run(struct vm_host *host, struct node_task *task, bool resumed)
+static const struct node_step_row steps[STEPS] = {
+    [BEGUN] = {"begun", .run = begin},
+    [FAILED] = {"failed", .run = end_failed_revert, .retry = true},
+};
+
+static bool open_work(void *context, struct node_task *task, void *flows)
 {
-    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
-    if (strcmp(node_task_step_name(task), FAILED_STEP) == 0) {
-        end_failed_revert(host, task);
-        return;
-    }
-    struct work *work = calloc(1, sizeof(*work));
-    if (work != NULL) {
-        *work = (struct work){.task = task, .host = host, .resumed = resumed};
-        node_task_set_work(task, work);
-    }
-    if (work == NULL || begin(work, &failure) != PPN_OK)
-        end(task, &failure, NULL);
+    struct work *work = context;
+    const char *kind = node_task_kind_name(task);
+    work->task = task;
+    work->host = ((const struct node_flows *)flows)->host;
+    work->verb = strcmp(kind, "snapshot") == 0      ? VM_SNAPSHOT_TAKE
+                 : strcmp(kind, "snapshot-rm") == 0 ? VM_SNAPSHOT_REMOVE
+                                                    : VM_SNAPSHOT_REVERT;
+    work->ran = json_is_true(json_object_get(node_task_state(task), "ran"));
+    (void)ppn_text_copy(work->name, sizeof(work->name), node_task_state_text(task, "name"));
+    return true;
 }
 
-void node_snapshot_task_cancel(void *context, struct node_task *task)
+static void cancel(void *context)
 {
-    const struct work *work = node_task_work(task);
-    (void)context;
-    if (work != NULL && work->op != NULL)
+    const struct work *work = context;
+    if (work->op != NULL)
         vm_snapshot_cancel(work->op);
 }
+
+static void close_work(void *context)
+{
+    const struct work *work = context;
+    vm_snapshot_abandon(work->op);
+    vm_hold_release(work->hold);
+}
+
+#define KIND(word, reverts)                                                                        \
+    {.name = (word),                                                                               \
+     .version = 1,                                                                                 \
+     .replicated = (reverts),                                                                      \
+     .steps = steps,                                                                               \
+     .step_count = STEPS,                                                                          \
+     .work_size = sizeof(struct work),                                                             \
+     .open_work = open_work,                                                                       \
+     .resumes_at_once = true,                                                                      \
+     .on_cancel = cancel,                                                                          \
+     .close_work = close_work}
+const struct node_task_kind node_snapshot_kinds[] = {[VM_SNAPSHOT_TAKE] = KIND("snapshot", false),
+                                                     [VM_SNAPSHOT_REMOVE] =
+                                                         KIND("snapshot-rm", false),
+                                                     [VM_SNAPSHOT_REVERT] = KIND("revert", true)};

@@ -12,9 +12,8 @@
 #include "node/tasks/tasks.h"
 #include "vm/host/vm_snapshot.h"
 
-#define NODE_SNAPSHOT_TAKE   "snapshot"
-#define NODE_SNAPSHOT_REMOVE "snapshot-rm"
-#define NODE_SNAPSHOT_REVERT "revert"
+/* One for each verb: take, remove and revert. Their context is the struct node_flows. */
+extern const struct node_task_kind node_snapshot_kinds[];
 
 enum { NODE_SNAPSHOT_TEXT = 192 };
 
@@ -23,10 +22,6 @@ struct node_task_step node_snapshot_first_step(enum vm_snapshot_verb verb,
                                                const struct ppn_vm_info *vm, const char *name,
                                                uint32_t grace_seconds,
                                                char text[static NODE_SNAPSHOT_TEXT]);
-/* The callbacks for struct node_task_kind. */
-void node_snapshot_task_run(struct vm_host *host, struct node_task *task, bool resumed);
-void node_snapshot_task_cancel(void *context, struct node_task *task);
-void node_snapshot_task_close(void *context, struct node_task *task);
 
 /* A snapshot as the API shows it. NULL: out of memory. */
 json_t *node_snapshot_json(const struct vm_snapshot *snapshot);
