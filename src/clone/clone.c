@@ -20,22 +20,6 @@ enum {
 
 enum step { SNAPSHOT, COPY, TIDY, SUM, RECEIVE, CHECK, FETCH, TAKE, ACCEPT, START, UNDO, STEPS };
 
-static const struct {
-    const char *name, *text;
-} steps[STEPS] = {
-    [SNAPSHOT] = {"snapshot", "Taking a snapshot"},
-    [COPY] = {"copy", "Copying the disk"},
-    [TIDY] = {"tidy", "Finishing the copy"},
-    [SUM] = {"sum", "Computing the checksums"},
-    [RECEIVE] = {"receive", "Receiving the disk"},
-    [CHECK] = {"check", "Checking the files"},
-    [FETCH] = {"fetch", "Restoring the disk"},
-    [TAKE] = {"take", "Checking the disk"},
-    [ACCEPT] = {"accept", "Making the VM"},
-    [START] = {"start", "Finishing the VM"},
-    [UNDO] = {"undo", "Removing the unfinished copy"},
-};
-
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
 
 struct node_clones {
@@ -51,12 +35,10 @@ struct clone {
     struct node_clones *clones;
     struct node_task *task;
     enum node_clone_kind kind;
-    enum step step;
     struct node_clone_order order;
     struct ppn_failure failure;
-    bool resumed, asked_to_start;
-    struct ppn_instant until;
-    struct os_timer timer;
+    bool asked_to_start;
+    char folder[OS_PATH_MAX];
     struct node_clone_source *source;
     bool source_works;
     struct vm_arrival *arrival;
@@ -75,60 +57,27 @@ static void stop_fetching(struct clone *clone)
     node_files_cancel(clone->clones->flows->images, clone);
 }
 
-static void close_clone(void *context, struct node_task *task)
+static void close_clone(void *work)
 {
-    struct clone *clone = node_task_work(task);
-    (void)context;
-    if (clone == NULL)
-        return;
+    struct clone *clone = work;
     struct clone **at = &clone->clones->first;
     while (*at != clone)
         at = &(*at)->next;
     *at = clone->next;
-    os_timer_stop(&clone->timer);
     node_clone_source_close(clone->source);
     node_spool_close(clone->spool);
     node_job_drop(clone->job);
     stop_fetching(clone);
     if (clone->arrival != NULL)
         vm_arrival_detach(clone->arrival);
-    node_task_set_work(task, NULL);
-    free(clone);
 }
 
 static void end(struct clone *clone, json_t *result)
 {
-    struct node_task *task = clone->task;
-    struct ppn_failure failure = clone->failure;
-    close_clone(NULL, task);
-    node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
+    node_task_end(clone->task, clone->failure.code != PPN_OK ? &clone->failure : NULL, result);
 }
 
 /* ---- from step to step ---- */
-
-static void fail(struct clone *clone, const struct ppn_failure *cause);
-
-static void on_step(void *context, struct node_task *task, const struct ppn_failure *failure)
-{
-    struct clone *clone = node_task_work(task);
-    (void)context;
-    clone->until = ppn_after(os_now(clone->timer.loop), ppn_seconds(PATIENCE_S));
-    if (failure != NULL)
-        fail(clone, failure);
-    else
-        os_timer_after(&clone->timer, ppn_ms(0));
-}
-
-static void go_to(struct clone *clone, enum step step, json_t *state)
-{
-    clone->step = step;
-    node_task_step(clone->task, &(struct node_task_step){.name = steps[step].name,
-                                                         .text = steps[step].text,
-                                                         .state = state,
-                                                         .no_return = step == ACCEPT,
-                                                         .retry = step > ACCEPT,
-                                                         .done = on_step});
-}
 
 static void delete_files(struct clone *clone)
 {
@@ -150,45 +99,134 @@ static void explain(struct clone *clone, const struct ppn_failure *cause)
 }
 
 /* The files are deleted before the step `undo` is stored, because storing it may need their room. */
-static void fail(struct clone *clone, const struct ppn_failure *cause)
+static void fail(void *work, const struct ppn_failure *cause)
 {
+    struct clone *clone = work;
     explain(clone, cause);
-    os_timer_stop(&clone->timer);
     if (clone->source_works) {
         node_clone_source_cancel(clone->source);
         return;
     }
     delete_files(clone);
-    json_t *state = node_clone_order_json(&clone->order);
-    (void)json_object_set_new(state, "error", json_string(ppn_error_name(clone->failure.code)));
-    (void)json_object_set_new(state, "text", json_string(clone->failure.text));
-    go_to(clone, UNDO, state);
+    json_t *state = node_task_add_failure(node_clone_order_json(&clone->order), &clone->failure);
+    node_task_step(clone->task, &(struct node_task_step){.row = UNDO, .state = state});
 }
 
 static void step_done(void *context, const struct ppn_failure *failure)
 {
     struct clone *clone = context;
+    enum step step = node_task_row(clone->task);
     clone->source_works = false;
     clone->fetch = NULL;
-    if (clone->step == UNDO)
+    if (step == UNDO)
         end(clone, NULL);
     else if (failure != NULL || clone->failure.code != PPN_OK)
         fail(clone, failure != NULL ? failure : &clone->failure);
-    else if (clone->step == CHECK || (clone->step == TIDY && clone->kind == NODE_CLONE))
-        go_to(clone, TAKE, NULL);
+    else if (step == CHECK || (step == TIDY && clone->kind == NODE_CLONE))
+        node_task_go(clone->task, TAKE);
     else
-        go_to(clone, clone->step + 1, NULL);
+        node_task_go(clone->task, step + 1);
+}
+
+/* ---- the folder that the steps fill ---- */
+
+static struct ppn_vm_spec *spec_of(const struct clone *clone)
+{
+    static struct ppn_vm_spec spec;
+    spec = (struct ppn_vm_spec){.id = *node_task_id(clone->task),
+                                .config = clone->order.manifest.config,
+                                .ownership = {.node = clone->clones->flows->pool->identity.id,
+                                              .assignment = clone->order.assignment}};
+    return &spec;
+}
+
+static enum ppn_error make_arrival(struct clone *clone, struct ppn_failure *failure)
+{
+    const struct node_flows *flows = clone->clones->flows;
+    if (node_clone_key_need(flows, &clone->order.manifest.config, failure) != PPN_OK)
+        return failure->code;
+    struct vm_prepare prepare = {.spec = spec_of(clone),
+                                 .kvm = clone->order.isolation != PPN_ISOLATION_TCG,
+                                 .isolation = clone->order.isolation,
+                                 .created_unix_ms = os_clock_wall().unix_ms};
+    /* Another request may have taken the room while this task was written. */
+    if (!node_task_resumed(clone->task) &&
+        node_clone_fit(flows, &prepare.spec->id, &clone->order, failure) != PPN_OK)
+        return failure->code;
+    return vm_arrival_create(flows->host, &prepare, &clone->arrival, failure);
+}
+
+/* BUSY means: try again. */
+static enum ppn_error make_folder(struct clone *clone, struct ppn_failure *failure)
+{
+    enum step step = node_task_row(clone->task);
+    if (clone->kind == NODE_EXPORT)
+        return node_export_make(&clone->clones->exports, node_task_id(clone->task), failure);
+    if (clone->arrival != NULL)
+        return PPN_OK;
+    if (step != SNAPSHOT && step != COPY && step != RECEIVE && step != FETCH)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the unfinished copy is gone; try again");
+    enum ppn_error error = make_arrival(clone, failure);
+    /* A daemon that has just started does not know the addresses of its guests yet. */
+    bool early =
+        node_task_resumed(clone->task) && !node_task_waited(clone->task, ppn_seconds(PATIENCE_S));
+    return error != PPN_OK && early ? PPN_ERROR_BUSY : error;
+}
+
+/* Makes sure that clone->folder exists. False: the step has failed, or will be repeated. */
+static bool need_folder(struct clone *clone)
+{
+    struct ppn_failure failure;
+    enum ppn_error error = make_folder(clone, &failure);
+    if (error == PPN_ERROR_BUSY)
+        node_task_repeat(clone->task, ppn_ms(POLL_MS));
+    else if (error != PPN_OK)
+        fail(clone, &failure);
+    else if (clone->kind == NODE_EXPORT)
+        node_export_path(&clone->clones->exports, node_task_id(clone->task), clone->folder);
+    else
+        (void)ppn_text_copy(clone->folder, OS_PATH_MAX, vm_arrival_directory(clone->arrival));
+    return error == PPN_OK;
+}
+
+/* ---- reading the source VM ---- */
+
+static bool begin_source_step(struct clone *clone)
+{
+    if (!need_folder(clone))
+        return false;
+    clone->source_works = true;
+    return true;
+}
+
+static void take_snapshot(void *work)
+{
+    struct clone *clone = work;
+    if (begin_source_step(clone))
+        node_clone_source_snapshot(clone->source);
+}
+
+static void copy_disk(void *work)
+{
+    struct clone *clone = work;
+    if (begin_source_step(clone))
+        node_clone_source_copy(clone->source, clone->folder);
+}
+
+static void remove_snapshot(void *work)
+{
+    struct clone *clone = work;
+    if (begin_source_step(clone))
+        node_clone_source_tidy(clone->source);
+}
+
+static void release_source(struct clone *clone)
+{
+    node_clone_source_close(clone->source);
+    clone->source = NULL;
 }
 
 /* ---- the files ---- */
-
-static void folder_of(const struct clone *clone, char path[static OS_PATH_MAX])
-{
-    if (clone->kind == NODE_EXPORT)
-        node_export_path(&clone->clones->exports, node_task_id(clone->task), path);
-    else
-        (void)ppn_text_copy(path, OS_PATH_MAX, vm_arrival_directory(clone->arrival));
-}
 
 static void on_received(void *context, const struct ppn_failure *failure)
 {
@@ -204,8 +242,11 @@ static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes
     node_task_progress(clone->task, done_bytes, total_bytes);
 }
 
-static void receive(struct clone *clone)
+static void receive(void *work)
 {
+    struct clone *clone = work;
+    if (!need_folder(clone))
+        return;
     struct node_spool_config config = {.pool = clone->clones->flows->pool,
                                        .transfers = clone->clones->flows->transfers,
                                        .task = *node_task_id(clone->task),
@@ -221,11 +262,14 @@ static void receive(struct clone *clone)
         fail(clone, &no_memory);
 }
 
-static void fetch(struct clone *clone, const char *folder)
+static void fetch(void *work)
 {
+    struct clone *clone = work;
     const struct node_clone_fetcher *fetcher = &clone->clones->fetcher;
-    struct node_clone_fetch request = {&clone->order, folder, clone, on_progress, step_done};
+    struct node_clone_fetch request = {&clone->order, clone->folder, clone, on_progress, step_done};
     struct ppn_failure failure = no_memory;
+    if (!need_folder(clone))
+        return;
     clone->fetch = fetcher->begin(fetcher->context, &request, &failure);
     if (clone->fetch == NULL)
         fail(clone, &failure);
@@ -252,10 +296,14 @@ static void on_summed(void *context, const struct vm_manifest *found,
                          vm_manifest_to_json(manifest)));
 }
 
-static void sum(struct clone *clone, const char *folder)
+static void sum(void *work)
 {
-    struct node_clone_files_request request = {clone->clones->flows->pool, folder, on_summed,
+    struct clone *clone = work;
+    struct node_clone_files_request request = {clone->clones->flows->pool, clone->folder, on_summed,
                                                clone};
+    release_source(clone);
+    if (!need_folder(clone))
+        return;
     clone->job =
         node_clone_files_hash(&request, clone->kind == NODE_IMPORT ? &clone->order.manifest : NULL);
     if (clone->job == NULL)
@@ -263,32 +311,6 @@ static void sum(struct clone *clone, const char *folder)
 }
 
 /* ---- the new VM ---- */
-
-static struct ppn_vm_spec *spec_of(const struct clone *clone)
-{
-    static struct ppn_vm_spec spec;
-    spec = (struct ppn_vm_spec){.id = *node_task_id(clone->task),
-                                .config = clone->order.manifest.config,
-                                .ownership = {.node = clone->clones->flows->pool->identity.id,
-                                              .assignment = clone->order.assignment}};
-    return &spec;
-}
-
-static enum ppn_error make_arrival(struct clone *clone, struct ppn_failure *failure)
-{
-    const struct node_flows *flows = clone->clones->flows;
-    if (node_clone_key_need(flows, &clone->order.manifest.config, failure) != PPN_OK)
-        return failure->code;
-    struct vm_prepare prepare = {.spec = spec_of(clone),
-                                 .kvm = clone->order.isolation != PPN_ISOLATION_TCG,
-                                 .isolation = clone->order.isolation,
-                                 .created_unix_ms = os_clock_wall().unix_ms};
-    /* Another request may have taken the room while this task was written. */
-    if (!clone->resumed &&
-        node_clone_fit(flows, &prepare.spec->id, &clone->order, failure) != PPN_OK)
-        return failure->code;
-    return vm_arrival_create(flows->host, &prepare, &clone->arrival, failure);
-}
 
 static void on_taken(void *context, const struct ppn_failure *failure)
 {
@@ -310,10 +332,15 @@ static void take(void *context, const struct ppn_failure *unfetched)
     vm_arrival_take(clone->arrival, 0, on_taken, clone);
 }
 
-static void fetch_cds_and_take(struct clone *clone, struct node_images *images)
+static void fetch_cds_and_take(void *work)
 {
+    struct clone *clone = work;
+    struct node_images *images = clone->clones->flows->images;
     const struct ppn_demand *demand = &clone->order.manifest.config.demand;
     struct node_fetch_caller caller = {.context = clone, .progress = on_progress, .done = take};
+    release_source(clone);
+    if (!need_folder(clone))
+        return;
     if (node_files_lacking(images, demand))
         node_files_fetch(images, demand, &(struct ppn_node_id){0}, &caller);
     else
@@ -328,8 +355,9 @@ static void on_accepted(void *context, const struct ppn_failure *failure)
     step_done(clone, failure);
 }
 
-static void start_vm(struct clone *clone)
+static void start_vm(void *work)
 {
+    struct clone *clone = work;
     struct vm_host *host = clone->clones->flows->host;
     const struct ppn_request_id *id = node_task_id(clone->task);
     struct ppn_vm_info info;
@@ -343,8 +371,8 @@ static void start_vm(struct clone *clone)
     enum ppn_vm_state state = info.status.state;
     bool comes = state == PPN_VM_STARTING || state == PPN_VM_WAITING;
     if ((!clone->order.stopped && !clone->asked_to_start) || !vm_host_written(host, id) ||
-        (comes && !ppn_due(clone->until, os_now(clone->timer.loop)))) {
-        os_timer_after(&clone->timer, ppn_ms(POLL_MS));
+        (comes && !node_task_waited(clone->task, ppn_seconds(PATIENCE_S)))) {
+        node_task_repeat(clone->task, ppn_ms(POLL_MS));
         return;
     }
     if (state == PPN_VM_FAILED)
@@ -355,135 +383,84 @@ static void start_vm(struct clone *clone)
                    : node_clone_result(&clone->order, clone->clones->flows->pool->name, &info));
 }
 
-/* Makes sure that the destination folder exists. BUSY means: try again. */
-static enum ppn_error need_folder(struct clone *clone, struct ppn_failure *failure)
+/* A task that is resumed at this step finds no arrival if its VM was accepted already. */
+static void accept_vm(void *work)
 {
-    if (clone->kind == NODE_EXPORT)
-        return node_export_make(&clone->clones->exports, node_task_id(clone->task), failure);
+    struct clone *clone = work;
     if (clone->arrival != NULL)
-        return PPN_OK;
-    if (clone->step != SNAPSHOT && clone->step != COPY && clone->step != RECEIVE &&
-        clone->step != FETCH)
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the unfinished copy is gone; try again");
-    enum ppn_error error = make_arrival(clone, failure);
-    /* A daemon that has just started does not know the addresses of its guests yet. */
-    bool early = clone->resumed && !ppn_due(clone->until, os_now(clone->timer.loop));
-    return error != PPN_OK && early ? PPN_ERROR_BUSY : error;
-}
-
-static void work_in_folder(struct clone *clone)
-{
-    char folder[OS_PATH_MAX];
-    folder_of(clone, folder);
-    clone->source_works = clone->step <= TIDY;
-    if (clone->step == SNAPSHOT)
-        node_clone_source_snapshot(clone->source);
-    else if (clone->step == COPY)
-        node_clone_source_copy(clone->source, folder);
-    else if (clone->step == TIDY)
-        node_clone_source_tidy(clone->source);
-    else if (clone->step == RECEIVE)
-        receive(clone);
-    else if (clone->step == FETCH)
-        fetch(clone, folder);
-    else if (clone->step == SUM || clone->step == CHECK)
-        sum(clone, folder);
-    else if (clone->step == TAKE)
-        fetch_cds_and_take(clone, clone->clones->flows->images);
-    else
         vm_arrival_accept(clone->arrival, NULL, on_accepted, clone);
-}
-
-static void do_step(void *context)
-{
-    struct clone *clone = context;
-    struct ppn_failure failure;
-    if (clone->step > TIDY && clone->step != UNDO) {
-        node_clone_source_close(clone->source);
-        clone->source = NULL;
-    }
-    if (clone->step == UNDO) {
-        delete_files(clone);
-        if (clone->source != NULL)
-            node_clone_source_tidy(clone->source);
-        else
-            end(clone, NULL);
-    } else if (clone->step == START || (clone->step == ACCEPT && clone->arrival == NULL)) {
+    else
         start_vm(clone);
-    } else {
-        enum ppn_error error = need_folder(clone, &failure);
-        if (error == PPN_OK)
-            work_in_folder(clone);
-        else if (error == PPN_ERROR_BUSY)
-            os_timer_after(&clone->timer, ppn_ms(POLL_MS));
-        else
-            fail(clone, &failure);
-    }
 }
 
-static void take_up(struct node_clones *clones, struct node_task *task, bool resumed)
+/* ---- the task ---- */
+
+static void undo(void *work)
 {
-    struct os_loop *loop = clones->flows->pool->loop;
-    struct clone *clone = calloc(1, sizeof(*clone));
+    struct clone *clone = work;
+    delete_files(clone);
+    if (clone->source != NULL)
+        node_clone_source_tidy(clone->source);
+    else
+        end(clone, NULL);
+}
+
+static const struct node_step_row steps[STEPS] = {
+    [SNAPSHOT] = {"snapshot", "Taking a snapshot", .run = take_snapshot},
+    [COPY] = {"copy", "Copying the disk", .run = copy_disk},
+    [TIDY] = {"tidy", "Finishing the copy", .run = remove_snapshot},
+    [SUM] = {"sum", "Computing the checksums", .run = sum},
+    [RECEIVE] = {"receive", "Receiving the disk", .run = receive},
+    [CHECK] = {"check", "Checking the files", .run = sum},
+    [FETCH] = {"fetch", "Restoring the disk", .run = fetch},
+    [TAKE] = {"take", "Checking the disk", .run = fetch_cds_and_take},
+    [ACCEPT] = {"accept", "Making the VM", .run = accept_vm, .no_return = true},
+    [START] = {"start", "Finishing the VM", .run = start_vm, .retry = true},
+    [UNDO] = {"undo", "Removing the unfinished copy", .run = undo, .retry = true},
+};
+
+static bool open_clone(void *work, struct node_task *task, void *context)
+{
+    struct node_clones *clones = context;
+    struct clone *clone = work;
     struct ppn_failure failure;
-    if (clone == NULL) {
-        node_task_end(task, &no_memory, NULL);
-        return;
-    }
-    *clone = (struct clone){.next = clones->first,
-                            .clones = clones,
-                            .task = task,
-                            .resumed = resumed,
-                            .until = ppn_after(os_now(loop), ppn_seconds(PATIENCE_S))};
+    *clone = (struct clone){.next = clones->first, .clones = clones, .task = task};
     clones->first = clone;
-    node_task_set_work(task, clone);
-    os_timer_init(&clone->timer, loop, do_step, clone);
     while (strcmp(kinds[clone->kind].name, node_task_kind_name(task)) != 0)
         clone->kind++;
-    while (clone->step < UNDO && strcmp(steps[clone->step].name, node_task_step_name(task)) != 0)
-        clone->step++;
     if (clone->kind != NODE_EXPORT)
         clone->arrival = vm_arrival_find(clones->flows->host, node_task_id(task));
     if (!node_clone_order_read(node_task_state(task), &clone->order))
-        clone->step = UNDO;
-    if (clone->step == UNDO)
-        node_clone_failure_read(node_task_state(task), &clone->failure);
+        node_task_rewind(task, UNDO);
+    enum step step = node_task_row(task);
+    if (step == UNDO)
+        node_task_read_failure(task, "the copy failed", &clone->failure);
     node_clone_add_notes(task, clone->kind, &clone->order);
-    if (clone->kind < NODE_IMPORT && (clone->step <= TIDY || clone->step == UNDO) &&
-        node_clone_source_open(clones->flows, task, clone->order.snapshot, step_done, clone,
-                               &clone->source, &failure) != PPN_OK)
-        fail(clone, &failure);
-    else if (resumed)
-        os_timer_after(&clone->timer, ppn_ms(0));
-    else
-        do_step(clone);
+    bool reads_vm = clone->kind < NODE_IMPORT && (step <= TIDY || step == UNDO);
+    if (!reads_vm || node_clone_source_open(clones->flows, task, clone->order.snapshot, step_done,
+                                            clone, &clone->source, &failure) == PPN_OK)
+        return true;
+    fail(clone, &failure);
+    return false;
 }
 
-static void start_clone(void *context, struct node_task *task)
+static void cancel_clone(void *work)
 {
-    take_up(context, task, false);
-}
-
-static void resume_clone(void *context, struct node_task *task)
-{
-    take_up(context, task, true);
-}
-
-static void cancel_clone(void *context, struct node_task *task)
-{
-    struct clone *clone = node_task_work(task);
-    (void)context;
-    if (clone->step != UNDO)
+    struct clone *clone = work;
+    if (node_task_row(clone->task) != UNDO)
         fail(clone, &(struct ppn_failure){.code = PPN_ERROR_CANCELLED});
 }
 
 #define KIND(word)                                                                                 \
     {.name = (word),                                                                               \
      .version = 1,                                                                                 \
-     .start = start_clone,                                                                         \
-     .resume = resume_clone,                                                                       \
-     .cancel = cancel_clone,                                                                       \
-     .close = close_clone}
+     .steps = steps,                                                                               \
+     .step_count = STEPS,                                                                          \
+     .work_size = sizeof(struct clone),                                                            \
+     .open_work = open_clone,                                                                      \
+     .on_failure = fail,                                                                           \
+     .on_cancel = cancel_clone,                                                                    \
+     .close_work = close_clone}
 static const struct node_task_kind kinds[NODE_CLONE_KINDS] = {[NODE_CLONE] = KIND("clone"),
                                                               [NODE_EXPORT] = KIND("export"),
                                                               [NODE_IMPORT] = KIND("import"),
@@ -496,9 +473,7 @@ void node_clone_describe(enum node_clone_kind kind, const struct node_clone_orde
     if (kind >= NODE_IMPORT)
         first = kind == NODE_IMPORT ? RECEIVE : FETCH;
     request->kind = &kinds[kind];
-    request->step = (struct node_task_step){.name = steps[first].name,
-                                            .text = steps[first].text,
-                                            .state = node_clone_order_json(order)};
+    request->step = (struct node_task_step){.row = first, .state = node_clone_order_json(order)};
 }
 
 bool node_clones_busy_for(const struct node_clones *clones, const struct ppn_node_id *member)
@@ -515,7 +490,7 @@ struct node_spool *node_clones_spool(const struct node_clones *clones,
     *soon = false;
     for (const struct clone *clone = clones->first; clone != NULL; clone = clone->next) {
         if (ppn_request_id_equal(node_task_id(clone->task), task)) {
-            *soon = clone->step == RECEIVE && clone->spool == NULL;
+            *soon = node_task_row(clone->task) == RECEIVE && clone->spool == NULL;
             return clone->spool;
         }
     }
@@ -526,7 +501,7 @@ static bool holds_name(void *context, const char *name, struct ppn_request_id *v
 {
     const struct node_clones *clones = context;
     for (const struct clone *clone = clones->first; clone != NULL; clone = clone->next) {
-        if (clone->kind == NODE_EXPORT || clone->step == UNDO ||
+        if (clone->kind == NODE_EXPORT || node_task_row(clone->task) == UNDO ||
             strcmp(clone->order.manifest.config.name, name) != 0 ||
             !node_member_operates(clones->flows->pool, node_task_asker(clone->task)))
             continue;

@@ -94,16 +94,6 @@ void node_clone_explain(const struct node_task *task, const char *node,
         (void)ppn_fail(failure, cause->code, "the %s of %s failed: %s", kind, subject, cause->text);
 }
 
-void node_clone_failure_read(const json_t *state, struct ppn_failure *failure)
-{
-    const char *text = json_string_value(json_object_get(state, "text"));
-    const char *name = json_string_value(json_object_get(state, "error"));
-    (void)ppn_fail(failure, PPN_ERROR_IO, "%s", text != NULL ? text : "the copy failed");
-    for (enum ppn_error code = PPN_OK + 1; name != NULL && code < PPN_ERROR_COUNT; code++)
-        if (strcmp(name, ppn_error_name(code)) == 0)
-            failure->code = code;
-}
-
 void node_clone_add_notes(struct node_task *task, enum node_clone_kind kind,
                           const struct node_clone_order *order)
 {

@@ -33,8 +33,6 @@ bool node_clone_assignment_read(const json_t *object, struct ppn_vm_assignment *
 /* Turns `cause` into the message that the failed task shows. */
 void node_clone_explain(const struct node_task *task, const char *node,
                         const struct ppn_failure *cause, struct ppn_failure *failure);
-/* Reads why a task is being undone. */
-void node_clone_failure_read(const json_t *state, struct ppn_failure *failure);
 /* Adds warnings about the new VM to the task: no cloud-init, or emulation. */
 void node_clone_add_notes(struct node_task *task, enum node_clone_kind kind,
                           const struct node_clone_order *order);
