@@ -17,6 +17,8 @@
 
 enum { KEY_POLL_MS = 100 };
 
+enum step { LOOK, FETCH, BOOT, STEPS };
+
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
 
 struct test {
@@ -28,7 +30,6 @@ struct test {
     bool reports; /* the guest has cloud-init, and reports its boot */
     struct node_restic *job;
     struct vm_manifest manifest;
-    struct os_timer key_timer;
     struct vm_arrival *arrival;
     struct vm_test_boot *trial;
     bool removing;
@@ -52,24 +53,18 @@ static void unbind(struct ppn_vm_config *config)
 
 static void stop_work(struct test *test)
 {
-    os_timer_stop(&test->key_timer);
     node_restic_cancel(test->job);
     vm_test_boot_close(test->trial);
     test->job = NULL;
     test->trial = NULL;
 }
 
-static void close_test(void *context, struct node_task *task)
+static void close_test(void *work)
 {
-    struct test *test = node_task_work(task);
-    (void)context;
-    if (test == NULL)
-        return;
+    struct test *test = work;
     stop_work(test);
     vm_arrival_discard(test->arrival);
-    vm_launch_clean(node_task_id(task));
-    node_task_set_work(task, NULL);
-    free(test);
+    vm_launch_clean(node_task_id(test->task));
 }
 
 static json_t *result_of(const struct test *test)
@@ -90,13 +85,11 @@ static json_t *result_of(const struct test *test)
 static void on_removed(void *context, const struct ppn_failure *ignored)
 {
     struct test *test = context;
-    struct node_task *task = test->task;
-    struct ppn_failure failure = test->failure;
-    json_t *result = failure.code == PPN_OK ? result_of(test) : NULL;
+    bool passed = test->failure.code == PPN_OK;
+    json_t *result = passed ? result_of(test) : NULL;
     (void)ignored;
     test->tests->ended(test->tests->context, &test->event);
-    close_test(NULL, task);
-    node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
+    node_task_end(test->task, passed ? NULL : &test->failure, result);
 }
 
 /* QEMU's control group can be removed only when QEMU has ended. */
@@ -119,8 +112,9 @@ static void fail_verdict(struct test *test, const char *what, const char *cause)
     remove_guest(test);
 }
 
-static void fail(struct test *test, const struct ppn_failure *cause)
+static void fail(void *work, const struct ppn_failure *cause)
 {
+    struct test *test = work;
     if (cause->code == PPN_ERROR_CORRUPT) {
         fail_verdict(test, "is damaged", cause->text);
         return;
@@ -164,14 +158,10 @@ static void on_taken(void *context, const struct ppn_failure *failure)
         fail(test, &cause);
 }
 
-static void on_boot_step(void *context, struct node_task *task, const struct ppn_failure *failure)
+static void boot(void *work)
 {
-    struct test *test = node_task_work(task);
-    (void)context;
-    if (failure != NULL)
-        fail(test, failure);
-    else
-        vm_arrival_take(test->arrival, 0, on_taken, test);
+    struct test *test = work;
+    vm_arrival_take(test->arrival, 0, on_taken, test);
 }
 
 /* ---- fetch ---- */
@@ -190,21 +180,17 @@ static void on_fetched(void *context, const struct node_restic_result *result,
     if (failure != NULL)
         fail(test, failure);
     else
-        node_task_step(test->task, &(struct node_task_step){.name = "boot",
-                                                            .text = "Booting it without a network",
-                                                            .done = on_boot_step});
+        node_task_go(test->task, BOOT);
 }
 
-static void on_fetch_step(void *context, struct node_task *task, const struct ppn_failure *failure)
+static void fetch(void *work)
 {
-    struct test *test = node_task_work(task);
+    struct test *test = work;
     struct node_restic_request request = {&test->repo, test, on_fetched, on_progress};
-    (void)context;
-    if (failure == NULL)
-        test->job = node_restic_fetch(node_backups_restics(test->tests->backups), &request,
-                                      test->snapshot, vm_arrival_directory(test->arrival));
+    test->job = node_restic_fetch(node_backups_restics(test->tests->backups), &request,
+                                  test->snapshot, vm_arrival_directory(test->arrival));
     if (test->job == NULL)
-        fail(test, failure != NULL ? failure : &no_memory);
+        fail(test, &no_memory);
 }
 
 /* ---- look ---- */
@@ -250,13 +236,11 @@ static void arrive(void *context)
     struct ppn_failure cause;
     enum ppn_error error = node_clone_key_need(test->flows, &test->manifest.config, &cause);
     if (error == PPN_ERROR_BUSY)
-        os_timer_after(&test->key_timer, ppn_ms(KEY_POLL_MS));
+        node_task_after(test->task, ppn_ms(KEY_POLL_MS), arrive);
     else if (error != PPN_OK || make_arrival(test, &test->manifest, &cause) != PPN_OK)
         fail(test, &cause);
     else
-        node_task_step(test->task, &(struct node_task_step){.name = "fetch",
-                                                            .text = "Restoring the disk",
-                                                            .done = on_fetch_step});
+        node_task_go(test->task, FETCH);
 }
 
 static void on_described(void *context, const struct node_restic_result *result,
@@ -300,31 +284,12 @@ static void on_listed(void *context, const struct node_restic_result *result,
         fail(test, &no_memory);
 }
 
-static struct test *take_up(struct node_restore_tests *tests, struct node_task *task)
+static void look(void *work)
 {
-    const char *vm = json_string_value(json_object_get(node_task_state(task), "vm"));
-    struct test *test = calloc(1, sizeof(*test));
-    if (test == NULL) {
-        node_task_end(task, &no_memory, NULL);
-        return NULL;
-    }
-    test->tests = tests;
-    test->flows = node_backups_flows(tests->backups);
-    test->task = task;
-    os_timer_init(&test->key_timer, test->flows->pool->loop, arrive, test);
-    (void)!ppn_request_id_parse(vm != NULL ? vm : "", &test->event.vm);
-    node_task_set_work(task, test);
-    return test;
-}
-
-static void start_test(void *context, struct node_task *task)
-{
-    const char *repo = json_string_value(json_object_get(node_task_state(task), "place"));
-    struct test *test = take_up(context, task);
-    struct ppn_failure failure = no_memory;
-    if (test == NULL)
-        return;
+    struct test *test = work;
+    const char *repo = node_task_state_text(test->task, "place");
     struct node_restic_request request = {&test->repo, test, on_listed, NULL};
+    struct ppn_failure failure = no_memory;
     restic_repository_key(repo, test->event.repo);
     if (node_repository_find(test->tests->backups, repo, &test->repo, &failure) == PPN_OK)
         test->job = node_restic_list(node_backups_restics(test->tests->backups), &request);
@@ -332,30 +297,45 @@ static void start_test(void *context, struct node_task *task)
         fail(test, &failure);
 }
 
-/* The test is not resumed, because it may be what brought the machine down. */
-static void resume_test(void *context, struct node_task *task)
+/* ---- the task ---- */
+
+static const struct node_step_row steps[STEPS] = {
+    [LOOK] = {"look", "Looking for the newest backup", .run = look},
+    [FETCH] = {"fetch", "Restoring the disk", .run = fetch},
+    [BOOT] = {"boot", "Booting it without a network", .run = boot},
+};
+
+static bool open_test(void *work, struct node_task *task, void *tests)
 {
-    struct test *test = take_up(context, task);
-    if (test == NULL)
-        return;
+    struct test *test = work;
+    test->tests = tests;
+    test->flows = node_backups_flows(test->tests->backups);
+    test->task = task;
+    (void)!ppn_request_id_parse(node_task_state_text(task, "vm"), &test->event.vm);
+    if (!node_task_resumed(task))
+        return true;
+    /* The test does not go on, because it may be what brought the machine down. */
     test->arrival = vm_arrival_find(test->flows->host, node_task_id(task));
     fail(test, &(struct ppn_failure){PPN_ERROR_BUSY, "ppn-node was restarted; try again"});
+    return false;
 }
 
-static void cancel_test(void *context, struct node_task *task)
+static void cancel_test(void *work)
 {
-    struct test *test = node_task_work(task);
-    (void)context;
-    if (test != NULL && !test->removing)
+    struct test *test = work;
+    if (!test->removing)
         fail(test, &(struct ppn_failure){PPN_ERROR_CANCELLED, "the proof was cancelled"});
 }
 
 static const struct node_task_kind kind = {.name = NODE_RESTORE_TEST_KIND,
                                            .version = 1,
-                                           .start = start_test,
-                                           .resume = resume_test,
-                                           .cancel = cancel_test,
-                                           .close = close_test};
+                                           .steps = steps,
+                                           .step_count = STEPS,
+                                           .work_size = sizeof(struct test),
+                                           .open_work = open_test,
+                                           .on_failure = fail,
+                                           .on_cancel = cancel_test,
+                                           .close_work = close_test};
 
 void node_restore_tests_register(struct node_restore_tests *tests)
 {
@@ -370,9 +350,7 @@ void node_restore_test_describe(const struct ppn_vm_info *vm, const struct resti
     request->kind = &kind;
     request->subject = vm->config.name;
     request->step = (struct node_task_step){
-        .name = "look",
-        .text = "Looking for the newest backup",
-        .state = json_pack("{s:s, s:s}", "vm", id, "place", repo->location.text)};
+        .row = LOOK, .state = json_pack("{s:s, s:s}", "vm", id, "place", repo->location.text)};
 }
 
 /* ---- choosing the machine ---- */
