@@ -28,15 +28,7 @@ enum {
     FILE_PATH = NODE_PATH_MAX + 64
 };
 
-enum step { WAIT, LOOK, SUMS, TAKE, FETCH, STORE };
-
-static const struct {
-    const char *name, *text;
-} steps[] = {
-    [WAIT] = {"wait", "Waiting for its turn"},   [LOOK] = {"look", "Looking for the last backup"},
-    [SUMS] = {"sums", "Reading its checksums"},  [TAKE] = {"take", "Collecting the changes"},
-    [FETCH] = {"fetch", "Fetching the changes"}, [STORE] = {"store", "Storing the changes"},
-};
+enum step { WAIT, LOOK, SUMS, TAKE, FETCH, STORE, STEPS };
 
 static const char *const file_names[] = {"increment", "pack", "sums"};
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
@@ -45,12 +37,9 @@ struct node_backup {
     struct node_backup *next;
     struct node_backups *backups;
     struct node_task *task;
-    enum step step;
-    struct os_timer timer;
-    struct ppn_instant until;
     struct restic_repository repo;
     struct restic_snapshot parent, made; /* the parent is complete, or there is none */
-    bool sweep, stepping;
+    bool sweep;
     enum vm_increment_kind kind;
     uint32_t rounds;
     struct node_backup_link link;
@@ -78,7 +67,6 @@ static void delete_files(const struct node_backups *backups)
 
 static void stop_work(struct node_backup *backup)
 {
-    os_timer_stop(&backup->timer);
     node_restic_cancel(backup->job);
     node_pull_forget(backup->pull);
     node_backup_link_close(&backup->link);
@@ -88,24 +76,19 @@ static void stop_work(struct node_backup *backup)
     backup->taken = NULL;
 }
 
-static void close_backup(void *context, struct node_task *task)
+static void close_backup(void *work)
 {
-    struct node_backups *backups = context;
-    struct node_backup *backup = node_task_work(task), **at = &backups->first;
-    if (backup == NULL)
-        return;
+    struct node_backup *backup = work, **at = &backup->backups->first;
     stop_work(backup);
-    if (backup == backups->first) {
-        delete_files(backups);
+    if (backup == *at) {
+        delete_files(backup->backups);
         if (backup->next != NULL)
-            os_timer_after(&backup->next->timer, ppn_ms(0));
+            node_task_repeat(backup->next->task, ppn_ms(0));
     }
     while (*at != backup)
         at = &(*at)->next;
     *at = backup->next;
-    node_task_set_work(task, NULL);
     sodium_memzero(&backup->repo, sizeof(backup->repo));
-    free(backup);
 }
 
 static const char *location_of(const struct node_task *task)
@@ -124,14 +107,14 @@ static void end(struct node_backup *backup, const struct ppn_failure *failure, j
         *node_task_id(task), made.vm, repo, failure == NULL ? made.id : NULL,
         made.unix_ms,        failure};
     (void)ppn_text_copy(repo, sizeof(repo), location_of(task));
-    close_backup(backups, task);
     node_task_end(task, failure, result);
     if (backups->ended != NULL)
         backups->ended(backups->ended_context, &outcome);
 }
 
-static void fail(struct node_backup *backup, const struct ppn_failure *cause)
+static void fail(void *work, const struct ppn_failure *cause)
 {
+    struct node_backup *backup = work;
     const char *name = node_task_subject(backup->task);
     struct ppn_failure failure;
     if (cause->code == PPN_ERROR_CANCELLED)
@@ -141,33 +124,12 @@ static void fail(struct node_backup *backup, const struct ppn_failure *cause)
     end(backup, &failure, NULL);
 }
 
-static void on_step(void *context, struct node_task *task, const struct ppn_failure *failure)
-{
-    struct node_backup *backup = node_task_work(task);
-    (void)context;
-    backup->stepping = false;
-    backup->until = ppn_after(os_now(backup->timer.loop), ppn_seconds(KNOWN_S));
-    if (failure != NULL)
-        fail(backup, failure);
-    else
-        os_timer_after(&backup->timer, ppn_ms(0));
-}
-
-static void go_to(struct node_backup *backup, enum step step)
-{
-    backup->step = step;
-    backup->stepping = true;
-    node_task_step(backup->task, &(struct node_task_step){.name = steps[step].name,
-                                                          .text = steps[step].text,
-                                                          .done = on_step});
-}
-
 static void wait_or_fail(struct node_backup *backup, const struct ppn_failure *failure)
 {
-    if (ppn_due(backup->until, os_now(backup->timer.loop)))
+    if (node_task_waited(backup->task, ppn_seconds(KNOWN_S)))
         fail(backup, failure);
     else
-        os_timer_after(&backup->timer, ppn_ms(POLL_MS));
+        node_task_repeat(backup->task, ppn_ms(POLL_MS));
 }
 
 /* Begins another round, which may succeed after a restart of the source, a move or a bad parent. */
@@ -184,7 +146,7 @@ static void try_again(struct node_backup *backup, const struct ppn_failure *caus
         backup->parent.complete = false;
         backup->kind = VM_INCREMENT_FLAT;
     }
-    go_to(backup, TAKE);
+    node_task_go(backup->task, TAKE);
 }
 
 /* ---- restic ---- */
@@ -240,12 +202,12 @@ static void on_restic(void *context, const struct node_restic_result *result,
         try_again(backup, failure, true);
     } else if (failure != NULL) {
         fail(backup, failure);
-    } else if (backup->step == STORE) {
+    } else if (node_task_row(backup->task) == STORE) {
         succeed(backup, result->answer);
     } else {
-        if (backup->step == LOOK)
+        if (node_task_row(backup->task) == LOOK)
             choose_parent(backup, result);
-        go_to(backup, TAKE);
+        node_task_go(backup->task, TAKE);
     }
 }
 
@@ -274,8 +236,21 @@ static const char *path_of(const struct node_backup *backup, enum node_backup_fi
     return named == NULL || is_local(backup) ? json_string_value(named) : backup->paths[file];
 }
 
-static void store(struct node_backup *backup)
+static void look(void *work)
 {
+    run_restic(work, json_pack("{s:s}", "verb", "list"));
+}
+
+static void read_checksums(void *work)
+{
+    struct node_backup *backup = work;
+    run_restic(backup, json_pack("{s:s, s:s}", "verb", "sums", "output",
+                                 backup->paths[NODE_BACKUP_CHECKSUMS]));
+}
+
+static void store(void *work)
+{
+    struct node_backup *backup = work;
     memset(backup->made.id, '0', RESTIC_ID_TEXT - 1);
     run_restic(backup, json_pack("{s:s, s:o, s:O, s:b, s:s*, s:s*}", "verb", "store", "next",
                                  restic_snapshot_json(&backup->made), "manifest",
@@ -286,7 +261,7 @@ static void store(struct node_backup *backup)
 
 /* ---- the source ---- */
 
-static void fetch(struct node_backup *backup);
+static void fetch(void *work);
 
 static void on_pulled(void *context, const struct ppn_failure *failure)
 {
@@ -306,14 +281,15 @@ static void on_pulling(void *context, const struct node_pull_progress *progress)
     on_progress(context, progress->done_bytes, progress->total_bytes);
 }
 
-static void fetch(struct node_backup *backup)
+static void fetch(void *work)
 {
+    struct node_backup *backup = work;
     struct ppn_failure failure;
     while (backup->pulled <= NODE_BACKUP_PACK && path_of(backup, backup->pulled) == NULL)
         backup->pulled++;
     if (backup->pulled > NODE_BACKUP_PACK) {
         node_backup_link_close(&backup->link);
-        go_to(backup, STORE);
+        node_task_go(backup->task, STORE);
         return;
     }
     struct node_pull_config config = {
@@ -355,7 +331,7 @@ static void on_news(void *context, const json_t *answer, const struct ppn_failur
     struct node_backup *backup = context;
     const char *state = json_string_value(json_object_get(answer, "state"));
     /* While the step is being stored, ignore the answer: the next poll repeats it. */
-    if (backup->stepping) {
+    if (node_task_storing(backup->task)) {
         os_timer_after(&backup->link.timer, ppn_ms(POLL_MS));
     } else if (failure != NULL) {
         if (failure->code == PPN_ERROR_STALE || failure->code == PPN_ERROR_NOT_FOUND)
@@ -365,9 +341,9 @@ static void on_news(void *context, const json_t *answer, const struct ppn_failur
     } else if (strcmp(state, "unknown-point") == 0 && backup->kind == VM_INCREMENT_CHANGES) {
         node_backup_link_close(&backup->link);
         backup->kind = VM_INCREMENT_DIFFERENCES;
-        go_to(backup, SUMS);
+        node_task_go(backup->task, SUMS);
     } else if (strcmp(state, "ready") == 0 && read_taken(backup, answer)) {
-        go_to(backup, is_local(backup) ? STORE : FETCH);
+        node_task_go(backup->task, is_local(backup) ? STORE : FETCH);
     } else {
         fail(backup, &(struct ppn_failure){PPN_ERROR_INVALID,
                                            "the VM's machine gave an answer that makes no sense"});
@@ -394,8 +370,9 @@ static void drop_plain_parent(struct node_backup *backup, const struct node_vm *
     backup->kind = VM_INCREMENT_FLAT;
 }
 
-static void take(struct node_backup *backup)
+static void take(void *work)
 {
+    struct node_backup *backup = work;
     const struct node_flows *flows = backup->backups->flows;
     struct ppn_failure failure = {PPN_ERROR_NOT_FOUND, "the VM is gone"};
     char scratch[PPN_FINGERPRINT_TEXT];
@@ -435,8 +412,9 @@ static void take(struct node_backup *backup)
 
 /* ---- the task ---- */
 
-static void begin_work(struct node_backup *backup)
+static void begin_work(void *work)
 {
+    struct node_backup *backup = work;
     struct node_backups *backups = backup->backups;
     const struct node_pool *pool = backups->flows->pool;
     struct ppn_failure failure;
@@ -455,65 +433,51 @@ static void begin_work(struct node_backup *backup)
     if (os_directory_make_all(folder, 0700, &failure) != PPN_OK)
         fail(backup, &failure);
     else
-        go_to(backup, LOOK);
+        node_task_go(backup->task, LOOK);
 }
 
-static void do_step(void *context)
-{
-    struct node_backup *backup = context;
-    if (backup->step == WAIT)
-        begin_work(backup);
-    else if (backup->step == LOOK)
-        run_restic(backup, json_pack("{s:s}", "verb", "list"));
-    else if (backup->step == SUMS)
-        run_restic(backup, json_pack("{s:s, s:s}", "verb", "sums", "output",
-                                     backup->paths[NODE_BACKUP_CHECKSUMS]));
-    else if (backup->step == TAKE)
-        take(backup);
-    else if (backup->step == FETCH)
-        fetch(backup);
-    else
-        store(backup);
-}
+static const struct node_step_row steps[STEPS] = {
+    [WAIT] = {"wait", "Waiting for its turn", .run = begin_work},
+    [LOOK] = {"look", "Looking for the last backup", .run = look},
+    [SUMS] = {"sums", "Reading its checksums", .run = read_checksums},
+    [TAKE] = {"take", "Collecting the changes", .run = take},
+    [FETCH] = {"fetch", "Fetching the changes", .run = fetch},
+    [STORE] = {"store", "Storing the changes", .run = store},
+};
 
-static void take_up(void *context, struct node_task *task)
+/* Only the first backup in the queue runs. close_backup wakes the next one. */
+static bool open_backup(void *work, struct node_task *task, void *context)
 {
     struct node_backups *backups = context;
-    struct os_loop *loop = backups->flows->pool->loop;
-    const char *vm = json_string_value(json_object_get(node_task_state(task), "vm"));
-    struct node_backup *backup = calloc(1, sizeof(*backup)), **last = &backups->first;
-    if (backup == NULL) {
-        node_task_end(task, &no_memory, NULL);
-        return;
-    }
+    struct node_backup *backup = work, **last = &backups->first;
     backup->backups = backups;
     backup->task = task;
-    backup->until = ppn_after(os_now(loop), ppn_seconds(KNOWN_S));
     backup->link = (struct node_backup_link){
         .flows = backups->flows, .sources = backups->sources, .context = backup, .news = on_news};
     while (*last != NULL)
         last = &(*last)->next;
     *last = backup;
-    node_task_set_work(task, backup);
-    os_timer_init(&backup->timer, loop, do_step, backup);
-    if (vm == NULL || ppn_request_id_parse(vm, &backup->made.vm) != PPN_OK)
-        fail(backup, &(struct ppn_failure){PPN_ERROR_CORRUPT, "its task is damaged"});
-    else if (backup == backups->first)
-        os_timer_after(&backup->timer, ppn_ms(0));
+    node_task_rewind(task, WAIT);
+    if (ppn_request_id_parse(node_task_state_text(task, "vm"), &backup->made.vm) == PPN_OK)
+        return backup == backups->first;
+    fail(backup, &(struct ppn_failure){PPN_ERROR_CORRUPT, "its task is damaged"});
+    return false;
 }
 
-static void cancel_backup(void *context, struct node_task *task)
+static void cancel_backup(void *work)
 {
-    (void)context;
-    fail(node_task_work(task), &(struct ppn_failure){.code = PPN_ERROR_CANCELLED});
+    fail(work, &(struct ppn_failure){.code = PPN_ERROR_CANCELLED});
 }
 
 static const struct node_task_kind kind = {.name = NODE_BACKUP_KIND,
                                            .version = 1,
-                                           .start = take_up,
-                                           .resume = take_up,
-                                           .cancel = cancel_backup,
-                                           .close = close_backup};
+                                           .steps = steps,
+                                           .step_count = STEPS,
+                                           .work_size = sizeof(struct node_backup),
+                                           .open_work = open_backup,
+                                           .on_failure = fail,
+                                           .on_cancel = cancel_backup,
+                                           .close_work = close_backup};
 
 void node_backup_describe(const struct ppn_request_id *vm, const char *name,
                           const struct restic_repository *repo, struct node_task_request *request)
@@ -524,9 +488,7 @@ void node_backup_describe(const struct ppn_request_id *vm, const char *name,
     request->vm = (struct ppn_request_id){0};
     request->subject = name;
     request->step = (struct node_task_step){
-        .name = steps[WAIT].name,
-        .text = steps[WAIT].text,
-        .state = json_pack("{s:s, s:s}", "vm", id, "place", repo->location.text)};
+        .row = WAIT, .state = json_pack("{s:s, s:s}", "vm", id, "place", repo->location.text)};
 }
 
 struct node_backups *node_backups_open(const struct node_flows *flows, struct node_shared *shared)
