@@ -25,6 +25,8 @@ enum {
     KEY_PATIENCE_S = 5
 };
 
+enum step { CHECK, OWN, PROMOTE, START, STEPS };
+
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
 
 /* A caller of node_takeover_start that waits for the ownership record. */
@@ -47,7 +49,6 @@ struct takeover {
     struct node_task *task;
     struct node_takeover_order order;
     struct node_life_probe *probe;
-    struct os_timer timer;
     struct ppn_instant accepted_at;
     bool seized, accepting;
 };
@@ -87,12 +88,9 @@ static void tell_caller(struct node_takeovers *takeovers, const struct ppn_reque
     free(caller);
 }
 
-static void close_task(void *context, struct node_task *task)
+static void close_takeover(void *work)
 {
-    struct takeover *takeover = node_task_work(task);
-    (void)context;
-    if (takeover == NULL)
-        return;
+    struct takeover *takeover = work;
     struct vm_replica *replica = replica_of(takeover);
     struct vm_arrival *arrival = vm_arrival_find(takeover->flows->host, vm_of(takeover));
     if (replica != NULL)
@@ -103,24 +101,20 @@ static void close_task(void *context, struct node_task *task)
         node_replicas_release(takeover->flows->replicas, vm_of(takeover));
     node_ownership_forget(takeover->flows->ownership, takeover);
     node_life_probe_cancel(takeover->probe);
-    os_timer_stop(&takeover->timer);
-    node_task_set_work(task, NULL);
-    free(takeover);
 }
 
-static void end(struct node_takeovers *takeovers, struct node_task *task,
-                const struct ppn_failure *failure, json_t *result)
+static void end(const struct takeover *takeover, const struct ppn_failure *failure, json_t *result)
 {
-    struct ppn_request_id vm = *node_task_vm(task);
+    struct node_takeovers *takeovers = takeover->takeovers;
+    struct ppn_request_id vm = *node_task_vm(takeover->task);
     struct ppn_failure cause = failure != NULL ? *failure : (struct ppn_failure){PPN_OK, ""};
-    close_task(NULL, task);
-    node_task_end(task, failure != NULL ? &cause : NULL, result);
+    node_task_end(takeover->task, failure != NULL ? &cause : NULL, result);
     tell_caller(takeovers, &vm, failure != NULL ? &cause : NULL);
 }
 
-static void fail(struct takeover *takeover, const struct ppn_failure *failure)
+static void fail(void *work, const struct ppn_failure *failure)
 {
-    end(takeover->takeovers, takeover->task, failure, NULL);
+    end(work, failure, NULL);
 }
 
 /* ---- what must hold before the record ---- */
@@ -172,24 +166,11 @@ static enum ppn_error check_order(const struct node_flows *flows,
 
 static void go_on(void *context);
 
-static void on_step(void *context, struct node_task *task, const struct ppn_failure *failure)
-{
-    (void)context;
-    (void)failure; /* a step with `retry` cannot fail past the point of no return */
-    go_on(node_task_work(task));
-}
-
-static void step(struct takeover *takeover, const char *name, const char *text)
-{
-    node_task_step(takeover->task, &(struct node_task_step){
-                                       .name = name, .text = text, .retry = true, .done = on_step});
-}
-
 static void wait_and_repeat(struct takeover *takeover, const struct ppn_failure *failure)
 {
     node_task_note(takeover->task, "%s waits on %s, and goes on by itself: %s.",
                    node_task_subject(takeover->task), takeover->flows->pool->name, failure->text);
-    os_timer_after(&takeover->timer, ppn_ms(AGAIN_MS));
+    node_task_after(takeover->task, ppn_ms(AGAIN_MS), go_on);
 }
 
 static void on_accepted(void *context, const struct ppn_failure *failure)
@@ -234,11 +215,12 @@ static void on_promoted(void *context, const struct ppn_failure *failure)
     } else if (failure != NULL) {
         wait_and_repeat(takeover, failure);
     } else if (arrival == NULL) {
-        os_timer_after(&takeover->timer, ppn_ms(AGAIN_MS));
-    } else if (strcmp(node_task_step_name(takeover->task), "promote") == 0) {
+        node_task_after(takeover->task, ppn_ms(AGAIN_MS), go_on);
+    } else if (node_task_row(takeover->task) == PROMOTE) {
         bool waits =
             vm_arrival_record(arrival)->config.demand.encrypted && is_rented(takeover->flows->pool);
-        step(takeover, "start", waits ? "Making it ready for its move" : "Starting it");
+        const char *text = waits ? "Making it ready for its move" : NULL;
+        node_task_step(takeover->task, &(struct node_task_step){.row = START, .text = text});
     } else {
         accept_arrival(takeover, arrival);
     }
@@ -273,13 +255,13 @@ static void wait_for_launch(struct takeover *takeover, const struct ppn_vm_info 
         patience_s = 0;
     if ((state == PPN_VM_WAITING || state == PPN_VM_STARTING) &&
         !ppn_due(ppn_after(takeover->accepted_at, ppn_seconds(patience_s)), os_now(pool->loop))) {
-        os_timer_after(&takeover->timer, ppn_ms(POLL_MS));
+        node_task_after(takeover->task, ppn_ms(POLL_MS), go_on);
         return;
     }
     (void)snprintf(message, sizeof(message), "%s is %s on %s%s%s", info->config.name,
                    ppn_vm_state_name(state), pool->name, info->status.reason[0] != '\0' ? ": " : "",
                    info->status.reason);
-    end(takeover->takeovers, takeover->task, NULL,
+    end(takeover, NULL,
         json_pack("{s:s, s:s, s:s}", "message", message, "node", pool->name, "state",
                   ppn_vm_state_name(state)));
 }
@@ -306,8 +288,8 @@ static void go_on(void *context)
              info.ownership.epoch == grant->record.epoch &&
              info.ownership.standing == PPN_STANDING_HELD)
         wait_for_launch(takeover, &info);
-    else if (strcmp(node_task_step_name(takeover->task), "own") == 0)
-        step(takeover, "promote", "Making the copy a VM");
+    else if (node_task_row(takeover->task) == OWN)
+        node_task_go(takeover->task, PROMOTE);
     else
         promote(takeover);
 }
@@ -351,19 +333,17 @@ static void on_probed(void *context, enum node_life life)
 }
 
 /* The old machine is probed last, because checking the replica and storing the step take time. */
-static void on_own_step(void *context, struct node_task *task, const struct ppn_failure *failure)
+static void own(void *work)
 {
-    struct takeover *takeover = node_task_work(task);
-    (void)context;
-    if (failure == NULL && !by_person(&takeover->order)) {
+    struct takeover *takeover = work;
+    if (!by_person(&takeover->order)) {
         write_record(takeover);
         return;
     }
-    if (failure == NULL)
-        takeover->probe =
-            node_life_probe(takeover->flows->pool, &takeover->order.dead, on_probed, takeover);
+    takeover->probe =
+        node_life_probe(takeover->flows->pool, &takeover->order.dead, on_probed, takeover);
     if (takeover->probe == NULL)
-        fail(takeover, failure != NULL ? failure : &no_memory);
+        fail(takeover, &no_memory);
 }
 
 static void on_checked(void *context, const struct ppn_failure *failure)
@@ -371,11 +351,7 @@ static void on_checked(void *context, const struct ppn_failure *failure)
     struct takeover *takeover = context;
     struct ppn_failure damaged;
     if (failure == NULL) {
-        node_task_step(takeover->task,
-                       &(struct node_task_step){.name = "own",
-                                                .text = "Telling the other machines",
-                                                .no_return = true,
-                                                .done = on_own_step});
+        node_task_go(takeover->task, OWN);
         return;
     }
     (void)ppn_fail(&damaged, failure->code, "the copy of %s cannot be used: %.200s. %s",
@@ -388,31 +364,12 @@ static void on_seized(void *context)
 {
     struct takeover *takeover = context;
     struct vm_replica *replica = replica_of(takeover);
-    if (strcmp(node_task_step_name(takeover->task), "check") != 0)
+    if (node_task_row(takeover->task) != CHECK)
         go_on(takeover);
     else if (replica != NULL)
         vm_replica_check(replica, on_checked, takeover);
     else
         fail(takeover, &(struct ppn_failure){PPN_ERROR_NOT_FOUND, "its copy is gone"});
-}
-
-/* Sets up the task's working state. Returns NULL if that failed and the task has ended. */
-static struct takeover *take_up(struct node_takeovers *takeovers, struct node_task *task)
-{
-    struct takeover *takeover = calloc(1, sizeof(*takeover));
-    if (takeover == NULL) {
-        end(takeovers, task, &no_memory, NULL);
-        return NULL;
-    }
-    takeover->takeovers = takeovers;
-    takeover->flows = takeovers->flows;
-    takeover->task = task;
-    os_timer_init(&takeover->timer, takeovers->flows->pool->loop, go_on, takeover);
-    node_task_set_work(task, takeover);
-    if (node_takeover_order_read(node_task_state(task), &takeover->order))
-        return takeover;
-    fail(takeover, &(struct ppn_failure){PPN_ERROR_CORRUPT, "the stored task is damaged"});
-    return NULL;
 }
 
 static bool seize(struct takeover *takeover, struct ppn_failure *failure)
@@ -422,47 +379,69 @@ static bool seize(struct takeover *takeover, struct ppn_failure *failure)
     return takeover->seized;
 }
 
-static void start_task(void *context, struct node_task *task)
+static void check(void *work)
 {
     struct ppn_failure failure;
-    struct takeover *takeover = take_up(context, task);
-    if (takeover != NULL && !seize(takeover, &failure))
-        fail(takeover, &failure);
+    if (!seize(work, &failure))
+        fail(work, &failure);
 }
 
-static void resume_task(void *context, struct node_task *task)
+/* ---- the task ---- */
+
+static const struct node_step_row steps[STEPS] = {
+    [CHECK] = {"check", "Checking the copy", .run = check},
+    [OWN] = {"own", "Telling the other machines", .run = own, .no_return = true},
+    [PROMOTE] = {"promote", "Making the copy a VM", .run = go_on, .retry = true},
+    [START] = {"start", "Starting it", .run = go_on, .retry = true},
+};
+
+/* A resumed task never writes the record, so it goes on after it or fails. */
+static void resume(struct takeover *takeover)
 {
+    const struct node_pool *pool = takeover->flows->pool;
     struct ppn_failure failure;
-    struct takeover *takeover = take_up(context, task);
-    if (takeover == NULL)
-        return;
-    if (strcmp(node_task_step_name(task), "check") == 0 ||
-        node_ownership_grant_state(takeover->flows->pool, &takeover->order.grant) ==
-            NODE_GRANT_OPEN) {
+    if (node_task_row(takeover->task) == CHECK ||
+        node_ownership_grant_state(pool, &takeover->order.grant) == NODE_GRANT_OPEN) {
         (void)ppn_fail(&failure, PPN_ERROR_CLOSED,
                        "%s restarted before it had taken %s, so nothing has changed; give the "
                        "command again",
-                       takeover->flows->pool->name, node_task_subject(task));
+                       pool->name, node_task_subject(takeover->task));
         fail(takeover, &failure);
     } else if (!seize(takeover, &failure)) {
-        os_timer_after(&takeover->timer, ppn_ms(0)); /* the replica may be the VM by now */
+        node_task_after(takeover->task, ppn_ms(0), go_on); /* the replica may be the VM by now */
     }
 }
 
-static void cancel_task(void *context, struct node_task *task)
+static bool open_takeover(void *work, struct node_task *task, void *takeovers)
 {
-    end(context, task,
-        &(struct ppn_failure){PPN_ERROR_CANCELLED,
-                              "the takeover was cancelled; nothing has changed"},
-        NULL);
+    struct takeover *takeover = work;
+    takeover->takeovers = takeovers;
+    takeover->flows = takeover->takeovers->flows;
+    takeover->task = task;
+    if (!node_takeover_order_read(node_task_state(task), &takeover->order))
+        fail(takeover, &(struct ppn_failure){PPN_ERROR_CORRUPT, "the stored task is damaged"});
+    else if (node_task_resumed(task))
+        resume(takeover);
+    else
+        return true;
+    return false;
+}
+
+static void cancel_takeover(void *work)
+{
+    fail(work, &(struct ppn_failure){PPN_ERROR_CANCELLED,
+                                     "the takeover was cancelled; nothing has changed"});
 }
 
 static const struct node_task_kind kind = {.name = NODE_TAKEOVER_KIND,
                                            .version = 1,
-                                           .start = start_task,
-                                           .resume = resume_task,
-                                           .cancel = cancel_task,
-                                           .close = close_task};
+                                           .steps = steps,
+                                           .step_count = STEPS,
+                                           .work_size = sizeof(struct takeover),
+                                           .open_work = open_takeover,
+                                           .on_failure = fail,
+                                           .on_cancel = cancel_takeover,
+                                           .close_work = close_takeover};
 
 /* ---- beginning ---- */
 
@@ -485,14 +464,13 @@ enum ppn_error node_takeover_begin(struct node_takeovers *takeovers,
         error = check_order(flows, order, &offer, failure);
     if (error != PPN_OK)
         return error;
-    struct node_task_request request = {.id = record->task,
-                                        .kind = &kind,
-                                        .vm = record->vm,
-                                        .subject = offer.replica.record->config.name,
-                                        .asker = record->issuer,
-                                        .step = {.name = "check",
-                                                 .text = "Checking the copy",
-                                                 .state = node_takeover_order_json(order)}};
+    struct node_task_request request = {
+        .id = record->task,
+        .kind = &kind,
+        .vm = record->vm,
+        .subject = offer.replica.record->config.name,
+        .asker = record->issuer,
+        .step = {.row = CHECK, .state = node_takeover_order_json(order)}};
     return node_task_begin(flows->tasks, &request, done, context, failure);
 }
 
