@@ -2,8 +2,6 @@
 #include "move/drain.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/name.h"
 #include "move/moves.h"
@@ -16,6 +14,8 @@
 
 enum { POLL_MS = 500, PATIENCE_S = 60, TEXT_MAX = 255 };
 
+enum step { CORDON, MOVE, STEPS };
+
 /* The state has "node", "may_restart", "may_rent", the arrays "moved" and "left", and in the step "move" also
  * "vm" {"id", "name"} and the id of its "move". */
 struct drain {
@@ -23,12 +23,11 @@ struct drain {
     struct node_task *task;
     json_t *state;
     struct ppn_node_id node;
-    bool asking; /* node_move_start has not answered yet */
-    bool begun;  /* the present move has a task */
-    struct ppn_instant patient_until;
+    bool asking;                      /* node_move_start has not answered yet */
+    bool begun;                       /* the present move has a task */
+    struct ppn_instant patient_until; /* counted from the last news of that move */
     struct node_survey *survey;
     struct ppn_failure answer; /* the result of `survey` */
-    struct os_timer timer;
 };
 
 static const char *text_in(const json_t *object, const char *key)
@@ -49,26 +48,21 @@ static bool is_here(const struct drain *drain)
     return ppn_node_id_equal(&drain->node, &drain->flows->pool->identity.id);
 }
 
-static void close_drain(void *context, struct node_task *task)
+static void close_drain(void *work)
 {
-    struct drain *drain = node_task_work(task);
-    (void)context;
+    struct drain *drain = work;
     node_moves_forget(drain->flows->moves, drain);
     if (drain->survey != NULL)
         node_survey_cancel(drain->survey);
-    os_timer_stop(&drain->timer);
     json_decref(drain->state);
-    free(drain);
 }
 
 static void end(struct drain *drain, const struct ppn_failure *failure, const char *message)
 {
-    struct node_task *task = drain->task;
     json_t *result = json_pack("{ss* sO sO}", "message", message, "moved",
                                json_object_get(drain->state, "moved"), "left",
                                json_object_get(drain->state, "left"));
-    close_drain(NULL, task);
-    node_task_end(task, failure, result);
+    node_task_end(drain->task, failure, result);
 }
 
 static bool note_trash(void *context, const struct node_vm *vm)
@@ -96,23 +90,19 @@ static void end_with_summary(struct drain *drain)
     end(drain, left > 0 ? &failure : NULL, left > 0 ? NULL : message);
 }
 
-static void begin_waiting(struct drain *drain)
-{
-    drain->patient_until = ppn_after(os_now(drain->flows->pool->loop), ppn_seconds(PATIENCE_S));
-}
-
 /* Schedules a retry if it may help. A VM is briefly not found while it passes between two lists. */
 static bool waits(struct drain *drain, enum ppn_error error)
 {
     bool silent = error == PPN_ERROR_UNREACHABLE || error == PPN_ERROR_TIMEOUT ||
                   error == PPN_ERROR_CLOSED || error == PPN_ERROR_BUSY;
-    bool patient = !ppn_due(drain->patient_until, os_now(drain->flows->pool->loop));
+    bool patient = !node_task_waited(drain->task, ppn_seconds(PATIENCE_S)) ||
+                   !ppn_due(drain->patient_until, os_now(drain->flows->pool->loop));
     if (!(silent && drain->begun) && !(patient && (silent || error == PPN_ERROR_NOT_FOUND)))
         return false;
     if (!patient)
         node_task_note(drain->task, "%s does not answer. The drain goes on when it is back.",
                        node_task_subject(drain->task));
-    os_timer_after(&drain->timer, ppn_ms(POLL_MS));
+    node_task_repeat(drain->task, ppn_ms(POLL_MS));
     return true;
 }
 
@@ -151,19 +141,6 @@ static bool consider(void *context, const struct node_vm *vm)
     return true;
 }
 
-static void on_step(void *context, struct node_task *task, const struct ppn_failure *failure)
-{
-    struct drain *drain = node_task_work(task);
-    (void)context;
-    if (failure != NULL) {
-        end(drain, failure, NULL);
-        return;
-    }
-    drain->begun = false;
-    begin_waiting(drain);
-    os_timer_after(&drain->timer, ppn_ms(0));
-}
-
 static void take_next(struct drain *drain)
 {
     struct choice choice = {.drain = drain};
@@ -182,14 +159,15 @@ static void take_next(struct drain *drain)
     (void)json_object_set_new(drain->state, "vm", json_pack("{ss ss}", "id", vm, "name", name));
     (void)json_object_set_new(drain->state, "move", json_string(move));
     (void)snprintf(text, sizeof(text), "Moving %s", name);
-    node_task_step(drain->task, &(struct node_task_step){.name = "move",
-                                                         .text = text,
-                                                         .state = json_deep_copy(drain->state),
-                                                         .retry = true,
-                                                         .done = on_step});
+    drain->begun = false;
+    node_task_step(
+        drain->task,
+        &(struct node_task_step){.row = MOVE, .text = text, .state = json_deep_copy(drain->state)});
 }
 
 /* ---- one move ---- */
+
+static void cancel_drain(void *work);
 
 /* `outcome` is the VM's new node, or why it stays. */
 static void settle(struct drain *drain, bool moved, const char *outcome)
@@ -210,10 +188,10 @@ static void follow(struct drain *drain, const json_t *move)
     json_int_t done = json_integer_value(json_object_get(move, "done_bytes"));
     json_int_t total = json_integer_value(json_object_get(move, "total_bytes"));
     drain->begun = true;
-    begin_waiting(drain);
+    drain->patient_until = ppn_after(os_now(drain->flows->pool->loop), ppn_seconds(PATIENCE_S));
     if (!json_is_true(json_object_get(move, "finished"))) {
         node_task_progress(drain->task, (uint64_t)done, (uint64_t)total);
-        os_timer_after(&drain->timer, ppn_ms(POLL_MS));
+        node_task_repeat(drain->task, ppn_ms(POLL_MS));
     } else if (error != NULL) {
         settle(drain, false, text_in(error, "message"));
     } else {
@@ -230,7 +208,7 @@ static void on_move(void *context, const struct node_move_answer *answer,
     struct node_vm vm;
     drain->asking = false;
     if (node_task_cancelling(drain->task))
-        os_timer_after(&drain->timer, ppn_ms(0));
+        node_task_repeat(drain->task, ppn_ms(0));
     else if (failure == NULL)
         follow(drain, answer->task);
     else if (node_vm_by_id(drain->flows->directory, &id, &vm) == PPN_OK &&
@@ -251,13 +229,18 @@ static bool allows(const struct drain *drain, const char *consent)
     return json_is_true(allowed);
 }
 
-static void ask_for_move(struct drain *drain)
+static void ask_for_move(void *work)
 {
+    struct drain *drain = work;
     struct move_params params = {.vm = id_in(json_object_get(drain->state, "vm"), "id"),
                                  .may_restart = allows(drain, "may_restart"),
                                  .may_rent = allows(drain, "may_rent")};
     struct ppn_request_id id = id_in(drain->state, "move");
     struct ppn_failure failure;
+    if (node_task_cancelling(drain->task)) {
+        cancel_drain(drain);
+        return;
+    }
     drain->asking = true;
     if (node_move_start(drain->flows->moves, &params, &id, on_move, drain, &failure) != PPN_OK)
         on_move(drain, NULL, &failure);
@@ -300,17 +283,22 @@ static void on_cordoned(void *context)
     struct ppn_failure failure = drain->answer;
     drain->survey = NULL;
     if (node_task_cancelling(drain->task))
-        os_timer_after(&drain->timer, ppn_ms(0));
+        node_task_repeat(drain->task, ppn_ms(0));
     else if (failure.code == PPN_OK)
         take_next(drain);
     else if (!waits(drain, failure.code))
         end(drain, &failure, NULL);
 }
 
-static void cordon(struct drain *drain)
+static void cordon(void *work)
 {
+    struct drain *drain = work;
     struct node_pool *pool = drain->flows->pool;
     char path[TEXT_MAX + 1];
+    if (node_task_cancelling(drain->task)) {
+        cancel_drain(drain);
+        return;
+    }
     if (!is_here(drain)) {
         (void)snprintf(path, sizeof(path), "/v1/nodes/%s/cordon", text_in(drain->state, "node"));
         post(drain, path, on_cordoned);
@@ -336,11 +324,14 @@ static void on_move_cancelled(void *context)
     end(drain, &failure, NULL);
 }
 
-static void cancel_move(struct drain *drain)
+static void cancel_drain(void *work)
 {
+    struct drain *drain = work;
     struct ppn_request_id id = id_in(drain->state, "move");
     struct node_task *move = node_tasks_find(drain->flows->tasks, &id);
     char path[TEXT_MAX + 1];
+    if (drain->asking || drain->survey != NULL)
+        return; /* a cancellation waits for that answer, or it could overtake the move's start */
     if (!is_here(drain) && json_object_get(drain->state, "move") != NULL) {
         (void)snprintf(path, sizeof(path), "/v1/tasks/%s/cancel", text_in(drain->state, "move"));
         post(drain, path, on_move_cancelled);
@@ -350,62 +341,46 @@ static void cancel_move(struct drain *drain)
     on_move_cancelled(drain);
 }
 
-/* ---- the callbacks of the task ---- */
+/* ---- the task ---- */
 
-static void go_on(void *context)
-{
-    struct drain *drain = context;
-    if (drain->asking || drain->survey != NULL)
-        return; /* a cancellation waits for that answer, or it could overtake the move's start */
-    if (node_task_cancelling(drain->task))
-        cancel_move(drain);
-    else if (strcmp(node_task_step_name(drain->task), "cordon") == 0)
-        cordon(drain);
-    else
-        ask_for_move(drain);
-}
+static const struct node_step_row steps[STEPS] = {
+    [CORDON] = {"cordon", "Keeping new VMs away", .run = cordon},
+    [MOVE] = {"move", .run = ask_for_move, .retry = true},
+};
 
-static void take_up(void *context, struct node_task *task)
+static bool open_drain(void *work, struct node_task *task, void *flows)
 {
-    struct drain *drain = calloc(1, sizeof(*drain));
-    json_t *state = json_deep_copy(node_task_state(task));
-    if (drain == NULL || state == NULL ||
-        ppn_unhex(text_in(state, "node"), drain->node.bytes, PPN_ID_SIZE) != PPN_OK) {
-        free(drain);
-        json_decref(state);
-        node_task_end(task, &(struct ppn_failure){PPN_ERROR_CORRUPT, "run ppn drain again"}, NULL);
-        return;
-    }
-    drain->flows = context;
+    struct drain *drain = work;
+    drain->flows = flows;
     drain->task = task;
-    drain->state = state;
-    node_task_set_work(task, drain);
-    begin_waiting(drain);
-    os_timer_init(&drain->timer, drain->flows->pool->loop, go_on, drain);
-    os_timer_after(&drain->timer, ppn_ms(0));
+    drain->state = json_deep_copy(node_task_state(task));
+    if (ppn_unhex(text_in(drain->state, "node"), drain->node.bytes, PPN_ID_SIZE) == PPN_OK)
+        return true;
+    node_task_end(task, &(struct ppn_failure){PPN_ERROR_CORRUPT, "run ppn drain again"}, NULL);
+    return false;
 }
 
-static void cancel_drain(void *context, struct node_task *task)
+static void fail(void *work, const struct ppn_failure *failure)
 {
-    struct drain *drain = node_task_work(task);
-    (void)context;
-    os_timer_after(&drain->timer, ppn_ms(0));
+    end(work, failure, NULL);
 }
 
 const struct node_task_kind node_drain_kind = {.name = "drain",
                                                .version = 1,
-                                               .start = take_up,
-                                               .resume = take_up,
-                                               .cancel = cancel_drain,
-                                               .close = close_drain};
+                                               .steps = steps,
+                                               .step_count = STEPS,
+                                               .work_size = sizeof(struct drain),
+                                               .open_work = open_drain,
+                                               .on_failure = fail,
+                                               .on_cancel = cancel_drain,
+                                               .close_work = close_drain};
 
 struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json_t *may_restart,
                                             json_t *may_rent)
 {
     char id[PPN_HEX_MAX];
     ppn_hex(node->bytes, PPN_ID_SIZE, id);
-    return (struct node_task_step){.name = "cordon",
-                                   .text = "Keeping new VMs away",
+    return (struct node_task_step){.row = CORDON,
                                    .state = json_pack("{ss so so s[] s[]}", "node", id,
                                                       "may_restart", may_restart, "may_rent",
                                                       may_rent, "moved", "left")};
