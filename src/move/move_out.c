@@ -26,6 +26,9 @@ enum {
 
 _Static_assert(MOVE_OVERLAYS_MAX + 0 <= VM_OVERLAYS_MAX, "each round has its overlay");
 
+/* The task's rows are the core's stored steps, and then these. */
+enum { LEFT = MOVE_STEP_UNDO + 1, LEFT_WHILE_CANCELLING, STEPS };
+
 struct move {
     const struct node_flows *flows;
     struct node_task *task;
@@ -67,13 +70,11 @@ static void fail(struct move *move, enum ppn_error code, const char *text)
     done(move, &failure);
 }
 
-static void on_saved(void *context, struct node_task *task, const struct ppn_failure *failure)
+static void on_saved(void *work)
 {
-    struct move *move = node_task_work(task);
-    (void)context;
-    if (failure == NULL)
-        (void)node_move_state_read(node_task_state(task), &move->stored);
-    done(move, failure);
+    struct move *move = work;
+    (void)node_move_state_read(node_task_state(move->task), &move->stored);
+    done(move, NULL);
 }
 
 static void save(struct move *move)
@@ -91,10 +92,8 @@ static void save(struct move *move)
         state.wanted = status.wanted;
         state.revision = status.revision;
     }
-    struct node_task_step step = {.name = move_step_name(record->step),
-                                  .text = text,
-                                  .state = node_move_state_json(&state),
-                                  .done = on_saved};
+    struct node_task_step step = {
+        .row = record->step, .text = text, .state = node_move_state_json(&state)};
     if (step.state == NULL)
         fail(move, PPN_ERROR_NO_MEMORY, "out of memory");
     else
@@ -276,11 +275,9 @@ static void release(void *context)
 }
 
 /* This step only informs people. After a restart the ownership record decides. */
-static void on_handed_over(void *context, struct node_task *task, const struct ppn_failure *failure)
+static void on_handed_over(void *work)
 {
-    (void)context;
-    (void)failure;
-    done(node_task_work(task), NULL);
+    done(work, NULL);
 }
 
 static void on_left(void *context, const struct ppn_failure *failure)
@@ -299,11 +296,8 @@ static void on_left(void *context, const struct ppn_failure *failure)
     if (vm_host_left(move->flows->host, &granted(move)->vm, &vm.info))
         node_directory_left(move->flows->directory, &vm);
     (void)snprintf(text, sizeof(text), "Waiting for %s, which has the VM now", move->target);
-    struct node_task_step step = {.name = "left",
-                                  .text = text,
-                                  .no_return = !node_task_cancelling(move->task),
-                                  .done = on_handed_over};
-    node_task_step(move->task, &step);
+    unsigned row = node_task_cancelling(move->task) ? LEFT_WHILE_CANCELLING : LEFT;
+    node_task_step(move->task, &(struct node_task_step){.row = row, .text = text});
 }
 
 static void on_merged(void *context, const struct ppn_failure *failure)
@@ -328,16 +322,17 @@ static void stay(struct move *move)
         vm_departure_merge(move->departure, on_merged, move);
 }
 
-static void free_move(struct move *move)
+static void close_move(void *work)
 {
+    struct move *move = work;
+    if (move->task == NULL) /* its state was damaged */
+        return;
     node_ownership_forget(move->flows->ownership, move);
     os_timer_stop(&move->lease_timer);
     os_timer_stop(&move->timer);
     withdraw(move);
     vm_departure_close(move->departure);
     node_move_tunnels_close(&move->tunnels);
-    node_task_set_work(move->task, NULL);
-    free(move);
 }
 
 /* Returns NULL if nobody has the VM, or if this node may have missed a takeover while away. */
@@ -367,7 +362,6 @@ static void finish(struct move *move)
     if (failure.code != PPN_OK)
         failure = node_move_failure(&move->core.record, node_task_subject(task),
                                     move->flows->pool->name, owner_name(move, scratch));
-    free_move(move);
     node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
 }
 
@@ -505,33 +499,46 @@ static void pump(void *context)
     }
 }
 
-/* ---- the callbacks of the task ---- */
+/* ---- the task ---- */
 
-static void start(void *context, struct node_task *task)
+/* The core chooses each step and its work, so a row only tells it that the step is stored. */
+static const struct node_step_row steps[STEPS] = {
+    [MOVE_STEP_OFFER] = {"offer", .run = on_saved},
+    [MOVE_STEP_COPY] = {"copy", .run = on_saved},
+    [MOVE_STEP_SWITCH] = {"switch", .run = on_saved},
+    [MOVE_STEP_HALT] = {"halt", .run = on_saved},
+    [MOVE_STEP_LAST] = {"last", .run = on_saved},
+    [MOVE_STEP_UNDO] = {"undo", .run = on_saved},
+    [LEFT] = {"left", .run = on_handed_over, .no_return = true},
+    [LEFT_WHILE_CANCELLING] = {"left", .run = on_handed_over},
+};
+
+static void on_unsaved(void *work, const struct ppn_failure *failure)
+{
+    struct move *move = work;
+    done(move, node_task_row(move->task) >= LEFT ? NULL : failure);
+}
+
+static bool open_move(void *work, struct node_task *task, void *context)
 {
     const struct node_flows *flows = context;
     struct ppn_failure failure = {PPN_ERROR_CORRUPT, "the state of the move is damaged"};
     char scratch[PPN_FINGERPRINT_TEXT];
-    struct move *move = calloc(1, sizeof(*move));
-    if (move == NULL || !node_move_state_read(node_task_state(task), &move->stored)) {
-        if (move == NULL)
-            node_fatal(flows->pool, "move", "out of memory");
-        else
-            node_task_end(task, &failure, NULL);
-        free(move);
-        return;
+    struct move *move = work;
+    if (!node_move_state_read(node_task_state(task), &move->stored)) {
+        node_task_end(task, &failure, NULL);
+        return false;
     }
     move->flows = flows;
     move->task = task;
     move->tunnels = (struct node_move_tunnels){.ready = send_guest, .context = move};
-    node_task_set_work(task, move);
     os_timer_init(&move->timer, flows->pool->loop, pump, move);
     os_timer_init(&move->lease_timer, flows->pool->loop, release, move);
     (void)ppn_text_copy(move->target, sizeof(move->target),
                         node_member_name(flows->pool, &granted(move)->node, scratch));
     bool released =
         node_ownership_grant_state(flows->pool, &move->stored.grant) == NODE_GRANT_RELEASED ||
-        strcmp(node_task_step_name(task), "left") == 0;
+        node_task_row(task) == LEFT;
     enum ppn_error error =
         vm_departure_open(flows->host, &granted(move)->vm, &move->departure, &failure);
     released |= error == PPN_ERROR_NOT_FOUND && node_move_went_on(flows->pool, granted(move));
@@ -539,33 +546,27 @@ static void start(void *context, struct node_task *task)
     if (error != PPN_OK)
         (void)move_source_cancel(&move->core, &failure);
     os_timer_at(&move->timer, now(move));
+    return false;
 }
 
-static void cancel(void *context, struct node_task *task)
+static void cancel(void *work)
 {
     static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the move was cancelled"};
-    struct move *move = node_task_work(task);
-    (void)context;
-    if (move == NULL)
-        return;
+    struct move *move = work;
     if (!move_source_cancel(&move->core, &cancelled))
-        node_task_note(task, "It is too late to cancel: the VM is being handed over.");
+        node_task_note(move->task, "It is too late to cancel: the VM is being handed over.");
     os_timer_at(&move->timer, now(move));
-}
-
-static void close_task(void *context, struct node_task *task)
-{
-    (void)context;
-    if (node_task_work(task) != NULL)
-        free_move(node_task_work(task));
 }
 
 const struct node_task_kind node_move_kind = {.name = NODE_MOVE_KIND,
                                               .version = 1,
-                                              .start = start,
-                                              .resume = start,
-                                              .cancel = cancel,
-                                              .close = close_task};
+                                              .steps = steps,
+                                              .step_count = STEPS,
+                                              .work_size = sizeof(struct move),
+                                              .open_work = open_move,
+                                              .on_failure = on_unsaved,
+                                              .on_cancel = cancel,
+                                              .close_work = close_move};
 
 void node_move_out_status(const struct node_flows *flows, const struct ppn_node_id *from,
                           const struct wire_move *message)

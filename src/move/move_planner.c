@@ -192,14 +192,13 @@ static enum ppn_error begin_task(const struct node_flows *flows, const struct pp
         .wanted = plan->way != MOVE_WAY_STOPPED};
     (void)snprintf(text, sizeof(text), "Reserving room on %s",
                    node_member_name(flows->pool, &plan->target, scratch));
-    struct node_task_request request = {.id = grant->record.task,
-                                        .kind = &node_move_kind,
-                                        .vm = grant->record.vm,
-                                        .subject = vm_name,
-                                        .asker = grant->record.issuer,
-                                        .step = {.name = move_step_name(MOVE_STEP_OFFER),
-                                                 .text = text,
-                                                 .state = node_move_state_json(&state)}};
+    struct node_task_request request = {
+        .id = grant->record.task,
+        .kind = &node_move_kind,
+        .vm = grant->record.vm,
+        .subject = vm_name,
+        .asker = grant->record.issuer,
+        .step = {.row = MOVE_STEP_OFFER, .text = text, .state = node_move_state_json(&state)}};
     if (request.step.state == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return node_task_begin(flows->tasks, &request, begun, context, failure);

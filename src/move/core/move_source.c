@@ -3,14 +3,6 @@
 
 #include "base/assert.h"
 
-const char *move_step_name(enum move_step step)
-{
-    static const char *const names[] = {"offer", "copy", "switch",  "halt",
-                                        "last",  "undo", "released"};
-    PPN_ASSERT(step <= MOVE_STEP_RELEASED);
-    return names[step];
-}
-
 static void enter(struct move_source *source, enum move_step step, struct ppn_instant now)
 {
     source->record.step = step;

@@ -86,4 +86,3 @@ bool move_source_next(struct move_source *source, const struct move_guest *guest
 struct ppn_instant move_source_deadline(const struct move_source *source);
 
 /* Returns the name of the step in logs and in `ppn tasks`, such as "copy". */
-const char *move_step_name(enum move_step step);
