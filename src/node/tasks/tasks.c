@@ -72,8 +72,7 @@ static void free_task(struct node_task *task)
     *at = task->next;
     if (task->write != NULL)
         task->write->task = NULL;
-    if (task->kind != NULL && task->kind->kind->steps != NULL)
-        task_close_work(task);
+    task_close_work(task);
     os_timer_stop(&task->timer);
     drop_change(task);
     task_record_free(&task->record);
@@ -179,7 +178,6 @@ static void answer_askers(struct node_task *task, const struct ppn_failure *fail
 
 static void fail_change(struct node_task *task, const struct ppn_failure *failure)
 {
-    node_task_fn *done = task->change.done;
     if (!task->stored) {
         answer_askers(task, failure);
         free_task(task);
@@ -187,9 +185,7 @@ static void fail_change(struct node_task *task, const struct ppn_failure *failur
     }
     drop_change(task);
     advance_soon(task);
-    if (done != NULL)
-        done(task->kind->context, task, failure);
-    else if (task->kind->kind->on_failure != NULL)
+    if (task->kind->kind->on_failure != NULL)
         task->kind->kind->on_failure(task->work, failure);
     else
         node_task_end(task, failure, NULL);
@@ -214,7 +210,6 @@ static void write_failed(struct node_task *task, enum ppn_error error)
 static void apply_change(struct node_task *task)
 {
     struct task_record record = changed_record(task);
-    node_task_fn *done = task->change.done;
     bool first = !task->stored, new_step = first || strcmp(record.step, task->record.step) != 0;
     json_incref(record.data);
     json_decref(task->record.data);
@@ -232,12 +227,8 @@ static void apply_change(struct node_task *task)
     answer_askers(task, NULL);
     if (node_task_finished(task))
         trim_history(task->tasks);
-    else if (first && task->kind->kind->steps != NULL)
-        task_open_work(task);
     else if (first)
-        task->kind->kind->start(task->kind->context, task);
-    else if (done != NULL)
-        done(task->kind->context, task, NULL);
+        task_open_work(task);
     else
         task_run_step(task);
 }
@@ -320,9 +311,6 @@ static void advance(void *context)
         write_failed(task, PPN_ERROR_TOO_BIG);
     } else if (task->change.wanted || (cancelling && task->cancel_unwritten)) {
         write_task(task);
-    } else if (cancelling && !task->cancel_told && task->kind->kind->cancel != NULL) {
-        task->cancel_told = true;
-        task->kind->kind->cancel(task->kind->context, task);
     } else if (cancelling && !task->cancel_told && task->kind->kind->on_cancel != NULL) {
         task->cancel_told = true;
         task->kind->kind->on_cancel(task->work);
@@ -338,14 +326,11 @@ void node_task_step(struct node_task *task, const struct node_task_step *step)
     const struct node_task_kind *kind = task->kind->kind;
     struct task_change *change = &task->change;
     PPN_ASSERT(!change->wanted && !node_task_finished(task));
-    struct node_step_row own = {step->name, NULL, NULL, step->no_return, step->retry};
-    const struct node_step_row *row = kind->steps != NULL ? &kind->steps[step->row] : &own;
+    PPN_ASSERT(step->row < kind->step_count);
+    const struct node_step_row *row = &kind->steps[step->row];
     const char *text = step->text != NULL ? step->text : row->text;
-    *change = (struct task_change){.wanted = true,
-                                   .data = step->state,
-                                   .no_return = row->no_return,
-                                   .retry = row->retry,
-                                   .done = step->done};
+    *change = (struct task_change){
+        .wanted = true, .data = step->state, .no_return = row->no_return, .retry = row->retry};
     bool named = ppn_text_copy(change->step, sizeof(change->step), row->name);
     PPN_ASSERT(named);
     task_text_copy(change->text, sizeof(change->text), text != NULL ? text : row->name);
@@ -369,9 +354,7 @@ void node_task_end(struct node_task *task, const struct ppn_failure *failure, js
         change->failure.code = failure->code;
         task_text_copy(change->failure.text, sizeof(change->failure.text), failure->text);
     }
-    if (task->kind->kind->steps != NULL)
-        task_close_work(task); /* last, because `failure` may lie in the work */
-    task->work = NULL;
+    task_close_work(task); /* last, because `failure` may lie in the work */
     advance_soon(task);
 }
 
@@ -427,7 +410,8 @@ static const struct task_kind *find_kind(const struct node_tasks *tasks, const c
 void node_tasks_register(struct node_tasks *tasks, const struct node_task_kind *kind, void *context)
 {
     PPN_ASSERT(tasks->kind_count < NODE_TASK_KINDS_MAX && find_kind(tasks, kind->name) == NULL);
-    PPN_ASSERT(strlen(kind->name) <= PPN_TASK_KIND_MAX);
+    PPN_ASSERT(strlen(kind->name) <= PPN_TASK_KIND_MAX && kind->steps != NULL &&
+               kind->open_work != NULL);
     tasks->kinds[tasks->kind_count++] = (struct task_kind){kind, context};
 }
 
@@ -471,9 +455,8 @@ static enum ppn_error begin_new(struct node_tasks *tasks, const struct node_task
     task_text_copy(record.subject, sizeof(record.subject),
                    request->subject != NULL ? request->subject : "");
     record.notes = json_array();
-    void *work = request->kind->steps != NULL ? calloc(1, request->kind->work_size) : NULL;
-    bool made = record.notes != NULL && (work != NULL || request->kind->steps == NULL);
-    struct node_task *task = made ? add_task(tasks, &record) : NULL;
+    void *work = calloc(1, request->kind->work_size);
+    struct node_task *task = record.notes != NULL && work != NULL ? add_task(tasks, &record) : NULL;
     if (task == NULL) {
         free(work);
         task_record_free(&record);
@@ -482,11 +465,8 @@ static enum ppn_error begin_new(struct node_tasks *tasks, const struct node_task
     task->work = work;
     task->kind = find_kind(tasks, request->kind->name);
     PPN_ASSERT(task->kind != NULL);
-    node_task_step(task, &(struct node_task_step){.row = request->step.row,
-                                                  .name = request->step.name,
-                                                  .text = request->step.text,
-                                                  .state = json_incref(request->step.state),
-                                                  .no_return = request->step.no_return});
+    json_incref(request->step.state);
+    node_task_step(task, &request->step);
     return add_asker(task, done, context, failure);
 }
 
@@ -566,8 +546,7 @@ void node_tasks_resume(struct node_tasks *tasks)
         if (node_task_finished(task) || task->kind != NULL)
             continue;
         if (kind == NULL || task->record.kind_version > kind->kind->version ||
-            (kind->kind->steps != NULL &&
-             !task_find_row(kind->kind, task->record.step, &task->row))) {
+            !task_find_row(kind->kind, task->record.step, &task->row)) {
             node_task_note(task, "Only a newer ppn-node can go on with this task: upgrade %s",
                            tasks->config.pool->name);
             continue;
@@ -575,18 +554,15 @@ void node_tasks_resume(struct node_tasks *tasks)
         ppn_request_id_text(&task->record.id, id);
         ppn_log(PPN_LOG_INFO, "task-resumed", "kind=%s step=%s id=%s", task->record.kind,
                 task->record.step, id);
-        task->work = kind->kind->steps != NULL ? calloc(1, kind->kind->work_size) : NULL;
-        if (task->work == NULL && kind->kind->steps != NULL) {
+        task->work = calloc(1, kind->kind->work_size);
+        if (task->work == NULL) {
             node_fatal(tasks->config.pool, "tasks", "out of memory");
             return;
         }
         task->kind = kind;
         task->resumed = true;
         advance_soon(task);
-        if (kind->kind->steps != NULL)
-            task_open_work(task);
-        else
-            kind->kind->resume(kind->context, task);
+        task_open_work(task);
     }
 }
 
@@ -597,12 +573,8 @@ void node_tasks_close(struct node_tasks *tasks)
         return;
     (void)ppn_fail(&stops, PPN_ERROR_CLOSED, "ppn-node stops");
     for (struct node_task *task = tasks->first; task != NULL; task = task->next) {
-        bool runs = task->stored && task->kind != NULL && !task->change.end;
         answer_askers(task, &stops);
-        if (runs && !node_task_finished(task) && task->kind->kind->close != NULL)
-            task->kind->kind->close(task->kind->context, task);
-        else if (task->opened)
-            task_close_work(task);
+        task_close_work(task);
     }
     for (struct node_task *task = tasks->first, *next; task != NULL; task = next) {
         next = task->next;

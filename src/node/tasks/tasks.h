@@ -86,36 +86,20 @@ struct node_task_kind {
     void (*on_cancel)(void *work);
     /* The task ends, or the daemon stops: release what the work points to. May be NULL. */
     void (*close_work)(void *work);
-    /* Called once the new task is stored, at its first step. */
-    void (*start)(void *context, struct node_task *task);
-    /* Called at a start of the daemon for an unfinished task, before any VM autostarts and perhaps
-     * before the mesh is up. The work of the current step may be undone, half done or complete. */
-    void (*resume)(void *context, struct node_task *task);
-    /* Undo the work, with further steps if needed, and end with PPN_ERROR_CANCELLED. Called once,
-     * after start or resume and never while a step is being written. NULL: it cannot be cancelled. */
-    void (*cancel)(void *context, struct node_task *task);
-    /* The daemon stops: free what belongs to the task, and leave its work as it is. May be NULL. */
-    void (*close)(void *context, struct node_task *task);
 };
 
 /* Before node_tasks_resume. `kind` must stay valid. */
 void node_tasks_register(struct node_tasks *tasks, const struct node_task_kind *kind,
                          void *context);
 
-/* Reports a write of the task. `failure` is NULL if the task is on the disk. */
+/* Reports the first write of a task. `failure` is NULL if the task is on the disk. */
 typedef void node_task_fn(void *context, struct node_task *task, const struct ppn_failure *failure);
 
 /* A step to store. */
 struct node_task_step {
     unsigned row;     /* in the kind's table */
-    const char *name; /* "copy": at most 31 characters */
-    const char *text; /* for people: "Copying the disk to attic"; NULL: the name */
+    const char *text; /* NULL: that of the row */
     json_t *state;    /* replaces the kind's state, up to 256 KiB; taken over. NULL: it stays */
-    /* The point of no return: from here on the task cannot be cancelled. If it is being cancelled
-     * already, `done` gets CANCELLED, and the kind's `cancel` is not called. */
-    bool no_return;
-    bool retry;         /* a write that fails is repeated, and `done` gets no such error */
-    node_task_fn *done; /* with the kind's context; not called once the daemon stops */
 };
 
 struct node_task_request {
@@ -124,11 +108,11 @@ struct node_task_request {
     struct ppn_request_id vm;   /* the VM that it holds; zero: none */
     const char *subject;        /* the name of that VM, or of the image or node that it is about */
     struct ppn_node_id asker;   /* may see and cancel it, as may members with `operate` */
-    struct node_task_step step; /* the first; its `retry` and `done` are not used */
+    struct node_task_step step; /* the first */
 };
 
 /* Stores and starts a task. If this returns OK, `done` (may be NULL) is called once, before the
- * kind's `start`; after a failure it gets no task. A known id yields that task and starts nothing.
+ * kind's open_work; after a failure it gets no task. A known id yields that task and starts nothing.
  * CONFLICT: another task holds the VM, or the id names other work. FULL, BUSY, NO_MEMORY. */
 enum ppn_error node_task_begin(struct node_tasks *tasks, const struct node_task_request *request,
                                node_task_fn *done, void *context,
@@ -189,8 +173,7 @@ bool node_task_cancelling(const struct node_task *task);
 bool node_task_finished(const struct node_task *task);
 /* Rises whenever node_task_json would differ, while this daemon runs. */
 uint64_t node_task_revision(const struct node_task *task);
-/* A pointer of the kind, for what it keeps in memory; NULL at first. */
-void node_task_set_work(struct node_task *task, void *work);
+/* NULL before open_work and after the end. */
 void *node_task_work(const struct node_task *task);
 
 /* ---- for the daemon ---- */
@@ -208,9 +191,9 @@ struct node_tasks_config {
 /* Loads the stored tasks, which hold their VMs from now on. */
 enum ppn_error node_tasks_open(const struct node_tasks_config *config, struct node_tasks **tasks,
                                struct ppn_failure *failure) PPN_CHECK;
-/* Once, when all kinds are registered. This one calls their `resume` before it returns. */
+/* Once, when all kinds are registered. This one calls their open_work before it returns. */
 void node_tasks_resume(struct node_tasks *tasks);
-/* Call this before the kinds close. It calls their `close`, and `done` of tasks not yet stored. */
+/* Call this before the kinds close. It calls their close_work, and `done` of tasks not yet stored. */
 void node_tasks_close(struct node_tasks *tasks);
 
 /* NULL: none. A pointer to a task is valid until the loop's next turn. */

@@ -30,7 +30,6 @@ struct task_change {
     char text[TASK_TEXT_MAX + 1];
     struct ppn_failure failure;
     json_t *data;
-    node_task_fn *done;
 };
 
 struct node_task {

@@ -82,14 +82,9 @@ uint64_t node_task_revision(const struct node_task *task)
     return task->revision;
 }
 
-void node_task_set_work(struct node_task *task, void *work)
-{
-    task->work = work;
-}
-
 void *node_task_work(const struct node_task *task)
 {
-    return task->work;
+    return task->opened ? task->work : NULL;
 }
 
 const struct node_task_origin *node_task_origin(const struct node_task *task)
@@ -151,8 +146,7 @@ enum ppn_error task_check_cancel(const struct node_task *task, struct ppn_failur
                         "only a newer ppn-node can end the %s of %s: upgrade %s", record->kind,
                         record->subject, task->tasks->config.pool->name);
     if (record->state == TASK_RUNNING &&
-        (record->no_return || task->change.no_return ||
-         (task->kind->kind->cancel == NULL && task->kind->kind->on_cancel == NULL)))
+        (record->no_return || task->change.no_return || task->kind->kind->on_cancel == NULL))
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "the %s of %s has gone too far to be cancelled, and ends by itself",
                         record->kind, record->subject);

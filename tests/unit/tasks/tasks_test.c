@@ -22,7 +22,7 @@ static bool disk_full;
 static unsigned writing;
 
 static struct {
-    unsigned starts, resumes, cancels, closes, answers, steps;
+    unsigned starts, resumes, cancels, closes, answers, steps, runs;
     struct ppn_failure failure; /* of the last answer or step */
 } told;
 
@@ -98,27 +98,47 @@ static void settle(void)
 
 /* ---- the kind ---- */
 
-static void on_start(void *context, struct node_task *task)
+enum { FIRST, COPY, COPY_RETRIED, SWITCH, STEPS };
+
+static void on_run(void *work)
 {
-    (void)context, (void)task;
-    told.starts++;
+    (void)work;
+    told.runs++;
 }
 
-static void on_resume(void *context, struct node_task *task)
+static void on_step_failure(void *work, const struct ppn_failure *failure)
 {
-    (void)context, (void)task;
-    told.resumes++;
+    (void)work;
+    told.steps++;
+    told.failure = *failure;
 }
 
-static void on_cancel(void *context, struct node_task *task)
+static void on_step(void *work)
 {
-    (void)context, (void)task;
+    on_step_failure(work, &(struct ppn_failure){PPN_OK, ""});
+}
+
+static bool runs_when_resumed;
+
+static bool on_open(void *work, struct node_task *task, void *context)
+{
+    (void)context;
+    cr_assert_eq(*(int *)work, 0);
+    *(int *)work = 1;
+    told.starts += !node_task_resumed(task);
+    told.resumes += node_task_resumed(task);
+    return !node_task_resumed(task) || runs_when_resumed;
+}
+
+static void on_cancel(void *work)
+{
+    (void)work;
     told.cancels++;
 }
 
-static void on_close(void *context, struct node_task *task)
+static void on_close(void *work)
 {
-    (void)context, (void)task;
+    cr_assert_eq(*(int *)work, 1);
     told.closes++;
 }
 
@@ -129,12 +149,22 @@ static void on_done(void *counter, struct node_task *task, const struct ppn_fail
     told.failure = failure != NULL ? *failure : (struct ppn_failure){PPN_OK, ""};
 }
 
+static const struct node_step_row steps[STEPS] = {
+    [FIRST] = {"first", "Beginning", .run = on_run},
+    [COPY] = {"copy", .run = on_step},
+    [COPY_RETRIED] = {"copy", .run = on_step, .retry = true},
+    [SWITCH] = {"switch", .run = on_step, .no_return = true},
+};
+
 static struct node_task_kind kind = {.name = "count",
                                      .version = 2,
-                                     .start = on_start,
-                                     .resume = on_resume,
-                                     .cancel = on_cancel,
-                                     .close = on_close};
+                                     .steps = steps,
+                                     .step_count = STEPS,
+                                     .work_size = sizeof(int),
+                                     .open_work = on_open,
+                                     .on_failure = on_step_failure,
+                                     .on_cancel = on_cancel,
+                                     .close_work = on_close};
 
 static void on_fatal(void *context, const char *text)
 {
@@ -151,7 +181,7 @@ static void open_tasks(bool with_kind)
                  PPN_OK, "%s", failure.text);
     cr_assert_eq(node_tasks_open(&(struct node_tasks_config){.pool = &pool}, &tasks, NULL), PPN_OK);
     if (with_kind)
-        node_tasks_register(tasks, &kind, &told.steps);
+        node_tasks_register(tasks, &kind, NULL);
     node_tasks_resume(tasks);
 }
 
@@ -192,7 +222,7 @@ static struct ppn_failure why;
 static enum ppn_error ask(unsigned number, unsigned vm)
 {
     struct node_task_request request = {
-        .kind = &kind, .subject = "web", .step = {.name = "first", .state = json_integer(0)}};
+        .kind = &kind, .subject = "web", .step = {.row = FIRST, .state = json_integer(0)}};
     request.id = *id(number);
     request.vm = *id(vm);
     return node_task_begin(tasks, &request, on_done, &told.answers, &why);
@@ -207,7 +237,6 @@ static struct node_task *begin(unsigned number, unsigned vm)
 
 static void step(struct node_task *task, struct node_task_step next)
 {
-    next.done = on_done;
     node_task_step(task, &next);
 }
 
@@ -227,7 +256,7 @@ Test(tasks, it_is_resumed_at_its_last_step_and_keeps_its_result)
     struct node_task *task = begin(1, 9);
     cr_assert(told.starts == 1 && told.answers == 1);
     node_task_note(task, "it takes %d minutes", 5);
-    step(task, (struct node_task_step){.name = "copy", .state = json_pack("{s:i}", "at", 7)});
+    step(task, (struct node_task_step){.row = COPY, .state = json_pack("{s:i}", "at", 7)});
     cr_assert_str_eq(node_task_step_name(task), "first");
     settle();
     node_task_progress(task, 3, 10);
@@ -242,9 +271,56 @@ Test(tasks, it_is_resumed_at_its_last_step_and_keeps_its_result)
     node_task_end(task, NULL, json_pack("{s:s}", "message", "copied"));
     settle();
     restart(true);
-    cr_expect(told.closes == 1 && told.resumes == 1);
+    cr_expect(told.closes == 2 && told.resumes == 1);
     cr_expect_str_eq(shown(1, "state"), "\"done\"");
     cr_expect_str_eq(shown(1, "result"), "{\"message\":\"copied\"}");
+}
+
+Test(tasks, a_step_is_repeated_until_the_task_goes_on_or_ends)
+{
+    struct node_task *task = begin(1, 9);
+    cr_expect_str_eq(shown(1, "text"), "\"Beginning\"");
+    node_task_repeat(task, ppn_ms(0));
+    settle();
+    cr_assert_eq(told.runs, 2);
+    node_task_repeat(task, ppn_ms(0));
+    node_task_go(task, COPY);
+    settle();
+    cr_assert(told.runs == 2 && told.steps == 1);
+    node_task_after(task, ppn_ms(0), on_run);
+    node_task_end(task, NULL, NULL);
+    cr_assert(told.closes == 1 && node_task_work(task) == NULL);
+    settle();
+    cr_expect_eq(told.runs, 2);
+}
+
+Test(tasks, a_resumed_task_runs_its_stored_step_if_the_table_has_it)
+{
+    runs_when_resumed = true;
+    node_task_go(begin(1, 9), SWITCH);
+    settle();
+    restart(true);
+    cr_assert_eq(told.steps, 1);
+    settle();
+    cr_assert_eq(told.steps, 2);
+    kind.resumes_at_once = true;
+    restart(true);
+    cr_assert_eq(told.steps, 3);
+    kind.step_count = SWITCH;
+    restart(true);
+    cr_expect(told.resumes == 2 && told.runs == 1);
+    cr_expect_not_null(strstr(shown(1, "notes"), "upgrade attic"));
+}
+
+Test(tasks, without_on_failure_a_step_that_is_not_stored_ends_the_task)
+{
+    struct node_task *task = begin(1, 9);
+    kind.on_failure = NULL;
+    cr_assert_eq(node_task_cancel(task, NULL), PPN_OK);
+    node_task_go(task, SWITCH);
+    settle();
+    cr_expect_str_eq(shown(1, "state"), "\"cancelled\"");
+    cr_expect(told.steps == 0 && told.closes == 1);
 }
 
 Test(tasks, a_repeated_request_starts_nothing)
@@ -290,14 +366,13 @@ Test(tasks, on_a_full_disk_none_begins_and_a_step_fails_or_waits)
     disk_full = false;
     struct node_task *task = begin(1, 9);
     disk_full = true;
-    step(task,
-         (struct node_task_step){.name = "copy", .state = json_integer(1), .no_return = true});
+    step(task, (struct node_task_step){.row = SWITCH, .state = json_integer(1)});
     settle();
     cr_assert(told.steps == 1 && told.failure.code == PPN_ERROR_NO_SPACE);
     cr_expect_str_eq(node_task_step_name(task), "first");
     cr_expect_eq(json_integer_value(node_task_state(task)), 0);
     cr_expect_str_eq(shown(1, "cancellable"), "true");
-    step(task, (struct node_task_step){.name = "copy", .retry = true});
+    step(task, (struct node_task_step){.row = COPY_RETRIED});
     settle();
     cr_assert_eq(told.steps, 1);
     disk_full = false;
@@ -313,8 +388,7 @@ Test(tasks, a_state_that_is_too_big_is_an_error)
 {
     static char text[300 * 1024];
     memset(text, 'x', sizeof(text) - 1);
-    step(begin(1, 9),
-         (struct node_task_step){.name = "big", .state = json_string(text), .retry = true});
+    step(begin(1, 9), (struct node_task_step){.row = COPY_RETRIED, .state = json_string(text)});
     settle();
     cr_expect_eq(told.failure.code, PPN_ERROR_TOO_BIG);
 }
@@ -322,7 +396,7 @@ Test(tasks, a_state_that_is_too_big_is_an_error)
 Test(tasks, a_cancellation_waits_for_the_step_and_survives_a_restart)
 {
     struct node_task *task = begin(1, 9);
-    step(task, (struct node_task_step){.name = "copy"});
+    step(task, (struct node_task_step){.row = COPY});
     turn();
     cr_assert_eq(node_task_cancel(task, NULL), PPN_OK);
     cr_assert_eq(node_task_cancel(task, NULL), PPN_OK);
@@ -342,15 +416,15 @@ Test(tasks, of_a_cancellation_and_the_point_of_no_return_the_first_wins)
 {
     struct node_task *task = begin(1, 9);
     cr_assert_eq(node_task_cancel(task, NULL), PPN_OK);
-    step(task, (struct node_task_step){.name = "switch", .no_return = true});
+    step(task, (struct node_task_step){.row = SWITCH});
     settle();
     cr_expect(told.failure.code == PPN_ERROR_CANCELLED && told.cancels == 0);
     cr_expect_str_eq(node_task_step_name(task), "first");
     task = begin(2, 8);
-    step(task, (struct node_task_step){.name = "switch", .no_return = true});
+    step(task, (struct node_task_step){.row = SWITCH});
     cr_expect_eq(node_task_cancel(task, NULL), PPN_ERROR_CONFLICT);
     settle();
-    step(task, (struct node_task_step){.name = "tidy"});
+    step(task, (struct node_task_step){.row = COPY});
     settle();
     restart(true);
     cr_expect_eq(node_task_cancel(node_tasks_find(tasks, id(2)), &why), PPN_ERROR_CONFLICT);
@@ -426,9 +500,8 @@ static void move_at_random(struct walk *walk, unsigned number, unsigned dice)
         walk->cancelled = walk->cancelled || node_task_cancel(task, NULL) == PPN_OK;
     } else if (dice < 6 && !walk->waits) {
         walk->asked++;
-        step(task, (struct node_task_step){.name = "next",
-                                           .state = json_integer(walk->asked),
-                                           .no_return = walk->asked == 6});
+        step(task, (struct node_task_step){.row = walk->asked == 6 ? SWITCH : COPY,
+                                           .state = json_integer(walk->asked)});
         walk->waits = true;
         walk->steps = told.steps;
     } else if (dice < 9) {
