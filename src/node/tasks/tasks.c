@@ -329,8 +329,10 @@ void node_task_step(struct node_task *task, const struct node_task_step *step)
     PPN_ASSERT(step->row < kind->step_count);
     const struct node_step_row *row = &kind->steps[step->row];
     const char *text = step->text != NULL ? step->text : row->text;
-    *change = (struct task_change){
-        .wanted = true, .data = step->state, .no_return = row->no_return, .retry = row->retry};
+    *change = (struct task_change){.wanted = true,
+                                   .data = step->state,
+                                   .no_return = row->no_return,
+                                   .retry = row->retry && task->stored};
     bool named = ppn_text_copy(change->step, sizeof(change->step), row->name);
     PPN_ASSERT(named);
     task_text_copy(change->text, sizeof(change->text), text != NULL ? text : row->name);

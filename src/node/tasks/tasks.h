@@ -63,7 +63,7 @@ struct node_step_row {
     /* The point of no return: from here on the task cannot be cancelled. If it is being cancelled
      * already, `on_failure` gets CANCELLED, and `on_cancel` is not called. */
     bool no_return;
-    bool retry; /* a write that fails is repeated, and `on_failure` gets no such error */
+    bool retry; /* a write that fails is repeated, unless it is the first of the task */
 };
 
 /* A task's "work" is what it keeps in memory: `work_size` bytes, zero at first. */
