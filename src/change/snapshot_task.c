@@ -141,7 +141,7 @@ static void on_done(void *context, const struct vm_snapshot *made,
     if (work->verb == VM_SNAPSHOT_REVERT)
         let_run(work);
     const struct vm_record *record = vm_hold_record(work->hold);
-    work->awaits_guest = work->verb == VM_SNAPSHOT_REVERT && record != NULL &&
+    work->awaits_guest = failure == NULL && work->verb == VM_SNAPSHOT_REVERT && record != NULL &&
                          record->want_running && vm_hold_guest(work->hold) != VM_HOLD_RUNS;
     if (failure != NULL)
         node_task_end(work->task, failure, NULL);
