@@ -84,5 +84,3 @@ void move_source_target_gone(struct move_source *source);
 bool move_source_next(struct move_source *source, const struct move_guest *guest,
                       struct ppn_instant now, struct move_source_action *action);
 struct ppn_instant move_source_deadline(const struct move_source *source);
-
-/* Returns the name of the step in logs and in `ppn tasks`, such as "copy". */
