@@ -52,11 +52,6 @@ void task_close_work(struct node_task *task)
     task->work = NULL;
 }
 
-void node_task_go(struct node_task *task, unsigned row)
-{
-    node_task_step(task, &(struct node_task_step){.row = row});
-}
-
 void node_task_rewind(struct node_task *task, unsigned row)
 {
     PPN_ASSERT(row < task->kind->kind->step_count);

@@ -341,6 +341,11 @@ void node_task_step(struct node_task *task, const struct node_task_step *step)
     advance_soon(task);
 }
 
+void node_task_go(struct node_task *task, unsigned row)
+{
+    node_task_step(task, &(struct node_task_step){.row = row});
+}
+
 void node_task_end(struct node_task *task, const struct ppn_failure *failure, json_t *result)
 {
     struct task_change *change = &task->change;
