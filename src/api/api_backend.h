@@ -1,104 +1,83 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* One function for each kind of request. src/node implements them, and the router calls them with
- * checked arguments. For a NULL function the router answers "unsupported".
+/* What the router needs of the daemon: a handler for each route. The router finds the route, checks
+ * who is calling, and calls the handler with checked arguments.
  *
- * Each function answers now or later through api_request.h. Nothing here blocks. */
+ * A handler answers now or later through api_request.h. Nothing here blocks. */
 
-#include "api/api_action.h"
+#include <jansson.h>
+
 #include "api/api_args.h"
 #include "api/api_request.h"
+#include "api/api_route.h"
+
+struct api_call;
+
+struct api_handler {
+    void (*serve)(void *context, struct api_request *request);
+    /* May be NULL. Fills `size` zeroed bytes, which `serve` gets from api_request_arguments. */
+    enum ppn_error (*parse)(const struct api_call *call, void *arguments,
+                            struct ppn_failure *failure);
+    size_t size;
+    void (*release)(void *arguments); /* frees the memory of parse; may be NULL */
+};
+
+/* Whom a backend serves. A route's row says whether it is open to admins and to devices. */
+enum api_socket { API_SOCKET_MAIN, API_SOCKET_ADMINS, API_SOCKET_DEVICES };
 
 struct api_backend {
     void *context;
-    const char *closed; /* error text for NULL functions; NULL: the default text */
+    enum api_socket socket;
+    const struct api_handler *(*handler)(const struct api_route *route);
 
-    /* May be NULL. Called before the function of a request. If it returns a note, `ended` gets that
+    /* May be NULL. Called before the handler of a request. If it returns a note, `ended` gets that
      * once: at the end of the answer, at an upgrade, or when the asker leaves. */
     void *(*began)(void *context, const struct api_request *request);
     void (*ended)(void *note, const struct api_outcome *outcome);
-
-    void (*status)(void *context, struct api_request *request);
-    void (*nodes)(void *context, struct api_request *request);
-    void (*vms)(void *context, struct api_request *request);
-    void (*events)(void *context, struct api_request *request);
-
-    /* Progress lines, then api_stream_vm() or api_reply_failure(). */
-    void (*run)(void *context, struct api_request *request, const struct api_run *run);
-    /* API_LIST_PLACEMENT, best first, then those that do not fit. */
-    void (*placement)(void *context, struct api_request *request, const struct api_run *run);
-
-    /* Routes of the backend itself, by index until NULL, and the function that serves them all. */
-    const struct api_action *(*action_route)(size_t index);
-    void (*action)(void *context, struct api_request *request, const struct api_action *route);
-
-    /* Its machine is gone: the VM belongs to nobody from now on. api_reply_done(). */
-    void (*vm_lost)(void *context, struct api_request *request, const struct api_vm_ref *vm);
-    /* API_LIST_VMS of those that were removed. */
-    void (*trash)(void *context, struct api_request *request);
-    void (*trash_restore)(void *context, struct api_request *request,
-                          const struct api_trash_ref *ref);
-    /* Deletes its disk permanently: api_reply_done(). */
-    void (*trash_purge)(void *context, struct api_request *request,
-                        const struct api_trash_ref *ref);
-    /* This machine shuts down: asks its guests to do so too, answers when the last one is off. */
-    void (*vms_off)(void *context, struct api_request *request);
-    /* API_STREAM_BYTES: the serial log as it is. */
-    void (*vm_logs)(void *context, struct api_request *request, const struct api_logs *logs);
-    /* api_upgrade() or an error. */
-    void (*vm_console)(void *context, struct api_request *request, const struct api_vm_ref *vm);
-    void (*vm_channel)(void *context, struct api_request *request, const struct api_vm_ref *vm);
-
-    /* API_LIST_PORTS: all that are published, as far as this machine sees them. */
-    void (*ports)(void *context, struct api_request *request);
-    /* api_reply_json(), with "port". */
-    void (*vm_publish)(void *context, struct api_request *request,
-                       const struct api_publish *publish);
-    /* Removes the publications with this `port` and `udp` on any node: api_reply_done(). */
-    void (*vm_unpublish)(void *context, struct api_request *request,
-                         const struct api_publish *publish);
-
-    /* api_reply_login(): a certificate for the person's key, and the VM's user and host key. */
-    void (*vm_login)(void *context, struct api_request *request, const struct api_login *login);
-    /* api_upgrade(): bytes to and from the guest's SSH server. */
-    void (*vm_ssh)(void *context, struct api_request *request, const struct api_vm_ref *vm);
-
-    void (*joins)(void *context, struct api_request *request);
-    /* These need the admin key of this node; they are never taken from another member. */
-    void (*join_admit)(void *context, struct api_request *request, const struct api_admit *admit);
-    void (*join_deny)(void *context, struct api_request *request, const struct api_who *who);
-    void (*node_revoke)(void *context, struct api_request *request,
-                        const struct api_revoke *revoke);
-    void (*node_rights)(void *context, struct api_request *request,
-                        const struct api_rights *rights);
-    void (*invite)(void *context, struct api_request *request, const struct api_invite *invite);
-
-    /* A node decides for itself whether it takes new VMs; elsewhere the request is forwarded. */
-    void (*node_cordon)(void *context, struct api_request *request, const struct api_who *who);
-    void (*node_uncordon)(void *context, struct api_request *request, const struct api_who *who);
-    void (*node_path)(void *context, struct api_request *request, const struct api_who *who);
-    void (*labels)(void *context, struct api_request *request, const struct api_labels *labels);
-    void (*rekey)(void *context, struct api_request *request);
-    void (*leave)(void *context, struct api_request *request);
-
-    /* API_LIST_LOG, parents before children. */
-    void (*log)(void *context, struct api_request *request);
-    /* API_STREAM_BYTES. */
-    void (*log_export)(void *context, struct api_request *request);
-    /* Answers when the log has been compared with another member's since the start, or refuses
-     * after some seconds. The admin key of this node signs nothing before that comparison. */
-    void (*log_latest)(void *context, struct api_request *request, const struct api_latest *latest);
-    void (*log_submit)(void *context, struct api_request *request,
-                       const struct api_entries *entries);
-
-    void (*images)(void *context, struct api_request *request);
-    /* Called before the body: install an api_watch with `body` and `body_end`. Progress lines are
-     * possible after body_end; then api_stream_image() or api_reply_failure(). */
-    void (*image_put)(void *context, struct api_request *request, const struct api_image_put *put);
-    void (*image_remove)(void *context, struct api_request *request,
-                         const struct api_image_ref *image);
-    /* Progress lines, then api_stream_image(). */
-    void (*image_fetch)(void *context, struct api_request *request,
-                        const struct api_image_ref *image);
 };
+
+/* Parsers of arguments, in api_parse*.c; each is the `parse` of some handlers. */
+enum ppn_error api_parse_vm(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_login(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_trash(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_publish(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_unpublish(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_logs(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_who(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_admit(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_revoke(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_rights(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_invite(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_latest(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_entries(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_image(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_image_put(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_labels(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_run(const struct api_call *, void *, struct ppn_failure *);
+enum ppn_error api_parse_placement(const struct api_call *, void *, struct ppn_failure *);
+void api_run_release(void *run);
+
+const struct api_route *api_request_route(const struct api_request *request);
+enum api_socket api_request_socket(const struct api_request *request);
+/* What the handler's `parse` filled. It lives as long as the request. */
+const void *api_request_arguments(const struct api_request *request);
+/* The segment of the path that stood for the first (0) or second (1) star, decoded; or "". */
+const char *api_request_segment(const struct api_request *request, unsigned star);
+/* The value of a parameter of the query, decoded; or NULL. */
+const char *api_request_parameter(const struct api_request *request, const char *key);
+
+/* Replaces the body, before the request is forwarded. False: out of memory. */
+bool api_request_set_body(struct api_request *request, const json_t *body);
+
+/* A name or id of a VM, as people write it. */
+enum ppn_error api_vm_ref_parse(const char *text, struct api_vm_ref *vm,
+                                struct ppn_failure *failure) PPN_CHECK;
+/* A name, fingerprint or id of a node. */
+enum ppn_error api_who_parse(const char *text, struct api_who *who,
+                             struct ppn_failure *failure) PPN_CHECK;
+
+/* Answers with the fields of `object` after "schema". It is taken over; NULL: out of memory. */
+void api_reply_json(struct api_request *request, json_t *object);
+/* One line of a stream, which the first line begins. `object` is taken over. FULL: no room. */
+enum ppn_error api_stream_json(struct api_request *request, json_t *object) PPN_CHECK;

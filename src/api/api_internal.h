@@ -19,11 +19,7 @@ bool api_queue_add(struct api_queue *queue, const void *bytes, size_t size);
 size_t api_queue_take(struct api_queue *queue, uint8_t *bytes, size_t capacity);
 void api_queue_free(struct api_queue *queue);
 
-/* Who may use a route. Routes that need the key or the files of this machine are local, because
- * another member may be broken or hostile. */
-enum api_scope { API_SCOPE_LOCAL, API_SCOPE_MEMBERS };
-
-enum { API_SEGMENTS_MAX = 5, API_SEGMENT_MAX = 80, API_QUERY_MAX = 8 };
+enum { API_SEGMENTS_MAX = 5, API_SEGMENT_MAX = 80, API_STARS_MAX = 2, API_QUERY_MAX = 8 };
 
 /* The query's parameters, decoded. */
 struct api_query {
@@ -32,7 +28,7 @@ struct api_query {
     char values[API_QUERY_MAX][API_SEGMENT_MAX + 1];
 };
 
-/* The input of a route's parser and caller. argument: the path segment that matched "*". */
+/* The input of a handler's parser. argument: the path segment that matched "*". */
 struct api_call {
     const char *argument;
     const struct api_query *query;
@@ -40,58 +36,11 @@ struct api_call {
     const struct api_question *question;
 };
 
-struct api_route {
-    enum api_method method;
-    const char *pattern; /* segments after "/v1/"; "*" is the argument */
-    enum api_scope scope;
-    enum api_route_shape shape;
-    size_t queue_max;
-    const char *query;     /* the parameters it knows, space-separated, or "" */
-    bool takes_body;       /* else a body is refused */
-    size_t arguments_size; /* of the struct that parse fills; 0: nothing to parse */
-    /* Fills *arguments (zeroed). */
-    enum ppn_error (*parse)(const struct api_call *call, void *arguments,
-                            struct ppn_failure *failure);
-    void (*release)(void *arguments); /* frees the memory of parse; may be NULL */
-    bool (*present)(const struct api_backend *backend);
-    void (*call)(const struct api_backend *backend, struct api_request *request,
-                 const void *arguments);
-};
-
-/* The route of a path, NULL with *failure when there is none. `argument` and `query` are decoded.
- */
+/* The route of a question, or NULL with *failure. It decodes the query, and the segments that stand
+ * for the pattern's stars. */
 const struct api_route *api_route_find(const struct api_question *question,
-                                       char argument[static API_SEGMENT_MAX + 1],
+                                       char stars[static API_STARS_MAX][API_SEGMENT_MAX + 1],
                                        struct api_query *query, struct ppn_failure *failure);
-
-/* Sets the request's route, arguments and query: from the backend's actions, or else from the routes
- * above. */
-enum ppn_error api_route_request(struct api_request *request,
-                                 struct ppn_failure *failure) PPN_CHECK;
-
-/* All routes, for tests and documentation. */
-const struct api_route *api_routes(size_t *count);
-
-/* Parsers of arguments, in api_parse_*.c; each is the `parse` of some routes. */
-enum ppn_error api_parse_vm(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_login(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_trash(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_publish(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_unpublish(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_logs(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_who(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_admit(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_revoke(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_rights(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_invite(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_latest(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_entries(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_image(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_image_put(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_labels(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_run(const struct api_call *, void *, struct ppn_failure *);
-enum ppn_error api_parse_placement(const struct api_call *, void *, struct ppn_failure *);
-void api_run_release(void *run);
 
 /* A JSON object of bounded depth and size, without duplicate keys; an empty body is {}. The caller
  * releases *object. */
@@ -103,12 +52,10 @@ struct api_request {
     struct api_transport transport;
     struct api_question question; /* its target points to `target` */
     char target[API_TARGET_MAX + 1];
-    char argument[API_SEGMENT_MAX + 1];
-    char second_argument[API_SEGMENT_MAX + 1];
+    char stars[API_STARS_MAX][API_SEGMENT_MAX + 1];
     struct api_query query;
-    const struct api_route *route;   /* NULL: the request was invalid */
-    const struct api_action *action; /* NULL: one of api_routes */
-    struct api_route action_route;
+    const struct api_route *route;     /* NULL: the request was invalid */
+    const struct api_handler *handler; /* set once the caller is allowed */
     void *arguments;
     uint8_t *body;
     size_t body_size, body_capacity;

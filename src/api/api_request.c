@@ -38,7 +38,23 @@ bool api_request_set_body(struct api_request *request, const json_t *body)
 
 const char *api_request_segment(const struct api_request *request, unsigned star)
 {
-    return star == 0 ? request->argument : request->second_argument;
+    PPN_ASSERT(star < API_STARS_MAX);
+    return request->stars[star];
+}
+
+const struct api_route *api_request_route(const struct api_request *request)
+{
+    return request->route;
+}
+
+enum api_socket api_request_socket(const struct api_request *request)
+{
+    return request->backend->socket;
+}
+
+const void *api_request_arguments(const struct api_request *request)
+{
+    return request->arguments;
 }
 
 bool api_request_is_stream(const struct api_request *request)
@@ -49,11 +65,6 @@ bool api_request_is_stream(const struct api_request *request)
 struct api_asker api_request_asker(const struct api_request *request)
 {
     return request->question.asker;
-}
-
-const char *api_request_pattern(const struct api_request *request)
-{
-    return request->route->pattern;
 }
 
 void api_request_note_bytes(struct api_request *request, const void *bytes, size_t size)
@@ -117,8 +128,8 @@ void api_request_answer_begin(struct api_request *request, enum api_answer_kind 
 static void destroy(struct api_request *request)
 {
     end_note(request, 0);
-    if (request->arguments != NULL && request->route->release != NULL)
-        request->route->release(request->arguments);
+    if (request->arguments != NULL && request->handler->release != NULL)
+        request->handler->release(request->arguments);
     free(request->arguments);
     free(request->body);
     api_queue_free(&request->queue);
@@ -146,23 +157,30 @@ void api_request_answer_end(struct api_request *request)
         api_request_wake(request);
 }
 
+static enum ppn_error check_socket(const struct api_request *request, struct ppn_failure *failure)
+{
+    if (request->backend->socket == API_SOCKET_ADMINS && !request->route->admins)
+        return ppn_fail(
+            failure, PPN_ERROR_UNSUPPORTED,
+            "an admin from outside can only read, and send signed entries; do this on a member");
+    if (request->backend->socket == API_SOCKET_DEVICES && request->route->no_devices)
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
+                        "a device cannot do that; use ppn or ppn web on a machine of the pool");
+    return PPN_OK;
+}
+
 static enum ppn_error prepare(struct api_request *request, struct ppn_failure *failure)
 {
-    const struct api_route *route = request->route;
-    if (!route->present(request->backend) && request->backend->closed != NULL)
-        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "%s", request->backend->closed);
-    if (!route->present(request->backend))
-        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
-                        "%s %s is not supported by this version of ppn-node (%s)",
-                        api_method_name(request->question.method), request->target, PPN_VERSION);
-    if (route->arguments_size == 0)
+    const struct api_handler *handler = request->backend->handler(request->route);
+    request->handler = handler;
+    if (handler->parse == NULL)
         return PPN_OK;
-    request->arguments = calloc(1, route->arguments_size);
+    request->arguments = calloc(1, handler->size);
     if (request->arguments == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "ppn-node is out of memory");
-    struct api_call call = {request->argument, &request->query, api_request_body_bytes(request),
+    struct api_call call = {request->stars[0], &request->query, api_request_body_bytes(request),
                             &request->question};
-    return route->parse(&call, request->arguments, failure);
+    return handler->parse(&call, request->arguments, failure);
 }
 
 static void dispatch(struct api_request *request)
@@ -173,11 +191,11 @@ static void dispatch(struct api_request *request)
     request->owed = true;
     if (request->backend->began != NULL)
         request->note = request->backend->began(request->backend->context, request);
-    if (prepare(request, &failure) != PPN_OK) {
+    if (check_socket(request, &failure) != PPN_OK || prepare(request, &failure) != PPN_OK) {
         api_reply_failure(request, &failure);
         return;
     }
-    request->route->call(request->backend, request, request->arguments);
+    request->handler->serve(request->backend->context, request);
 }
 
 /* An answer before any backend was asked. */
@@ -189,14 +207,21 @@ static void refuse(struct api_request *request, enum ppn_error code, const char 
     api_reply_error(request, code, "%s", text);
 }
 
+static bool takes_body(const struct api_route *route)
+{
+    return route->method != API_GET && route->method != API_DELETE && !route->no_body;
+}
+
 _Static_assert(API_BODY_MAX == 256 * 1024, "said in a text below");
 
 static enum ppn_error check_question(struct api_request *request, struct ppn_failure *failure)
 {
     const struct api_question *question = &request->question;
-    if (api_route_request(request, failure) != PPN_OK)
+    request->route = api_route_find(question, request->stars, &request->query, failure);
+    if (request->route == NULL)
         return failure->code;
-    request->queue_max = request->route->queue_max;
+    request->queue_max =
+        request->route->queue_max != 0 ? request->route->queue_max : API_STREAM_QUEUE_MAX;
     if (!question->asker.local && request->route->scope == API_SCOPE_LOCAL)
         return ppn_fail(
             failure, PPN_ERROR_UNAUTHORIZED,
@@ -208,7 +233,7 @@ static enum ppn_error check_question(struct api_request *request, struct ppn_fai
     if (request->route->shape == API_SHAPE_UPLOAD)
         return PPN_OK;
     uint64_t size = question->body_size == UINT64_MAX ? 0 : question->body_size;
-    if (size > 0 && !request->route->takes_body)
+    if (size > 0 && !takes_body(request->route))
         return ppn_fail(failure, PPN_ERROR_INVALID, "this request takes no body");
     if (size > API_BODY_MAX)
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the body is over 256 KiB");
@@ -257,7 +282,7 @@ static size_t feed_streamed(struct api_request *request, struct ppn_slice bytes)
 
 static void feed_buffered(struct api_request *request, struct ppn_slice bytes)
 {
-    if (!request->route->takes_body) {
+    if (!takes_body(request->route)) {
         refuse(request, PPN_ERROR_INVALID, "this request takes no body");
         return;
     }

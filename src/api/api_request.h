@@ -61,8 +61,6 @@ struct ppn_slice api_request_body_bytes(const struct api_request *request);
 /* Whether the asker keeps sending after the request: a console, a channel, SSH. */
 bool api_request_is_stream(const struct api_request *request);
 struct api_asker api_request_asker(const struct api_request *request);
-/* The pattern of its route: the path after "/v1/", with stars. */
-const char *api_request_pattern(const struct api_request *request);
 
 /* How a request ended. */
 struct api_outcome {

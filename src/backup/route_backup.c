@@ -105,8 +105,7 @@ static void run_backup(const struct node_call *call)
     }
 }
 
-const struct node_action node_action_backup = {.route = {.method = API_POST, .path = "backups"},
-                                               .task = true,
+const struct node_action node_action_backup = {.task = true,
                                                .no_vm = true,
                                                .arguments_size = sizeof(struct arguments),
                                                .read = read_backup,
@@ -136,13 +135,11 @@ static void run_increment(const struct node_call *call)
         api_reply_failure(call->request, &failure);
 }
 
-const struct node_action node_action_increment = {
-    .route = {.method = API_POST, .path = "vms/*/increment"},
-    .feature = PPN_FEATURE_BACKUPS,
-    .while_held = true,
-    .arguments_size = sizeof(struct arguments),
-    .read = read_increment,
-    .run = run_increment};
+const struct node_action node_action_increment = {.feature = PPN_FEATURE_BACKUPS,
+                                                  .while_held = true,
+                                                  .arguments_size = sizeof(struct arguments),
+                                                  .read = read_increment,
+                                                  .run = run_increment};
 
 /* ---- a remote job ---- */
 
@@ -189,12 +186,11 @@ static void run_remote_job(const struct node_call *call)
         api_reply_failure(call->request, &failure);
 }
 
-const struct node_action node_action_errand = {
-    .route = {.method = API_POST, .path = "backup-errands"},
-    .no_vm = true,
-    .arguments_size = sizeof(struct remote_job_arguments),
-    .read = read_remote_job,
-    .run = run_remote_job};
+const struct node_action node_action_remote_job = {.no_vm = true,
+                                                   .arguments_size =
+                                                       sizeof(struct remote_job_arguments),
+                                                   .read = read_remote_job,
+                                                   .run = run_remote_job};
 
 /* ---- the list ---- */
 
@@ -276,10 +272,7 @@ static void run_list(const struct node_call *call)
 }
 
 const struct node_action node_action_backups = {
-    .route = {.method = API_GET, .path = "backups", .query = "place"},
-    .no_vm = true,
-    .arguments_size = sizeof(struct arguments),
-    .run = run_list};
+    .no_vm = true, .arguments_size = sizeof(struct arguments), .run = run_list};
 
 /* ---- repositories ---- */
 
@@ -292,7 +285,7 @@ static json_t *repo_json(const struct restic_repository *repo)
                      kinds[repo->location.kind], "repository", repo->repository);
 }
 
-static void run_places(const struct node_call *call)
+static void run_repositories(const struct node_call *call)
 {
     struct restic_repository *repo = &((struct arguments *)call->arguments)->repo;
     if (!is_trusted(call))
@@ -304,15 +297,12 @@ static void run_places(const struct node_call *call)
                    json_pack("{s:s, s:o}", "node", call->flows->pool->name, "places", list));
 }
 
-const struct node_action node_action_places = {
-    .route = {.method = API_GET, .path = "backup-places", .local = true},
-    .no_vm = true,
-    .arguments_size = sizeof(struct arguments),
-    .run = run_places};
+const struct node_action node_action_repositories = {
+    .no_vm = true, .arguments_size = sizeof(struct arguments), .run = run_repositories};
 
 #define READ_TEXT(member) api_field_text(fields, #member, repo->member, sizeof(repo->member))
 
-static void read_place(struct api_fields *fields, void *context)
+static void read_repository(struct api_fields *fields, void *context)
 {
     struct arguments *arguments = context;
     struct restic_repository *repo = &arguments->repo;
@@ -340,7 +330,7 @@ static void on_changed(void *context, const struct restic_repository *repo, bool
                        json_pack("{s:o, s:b}", "place", repo_json(repo), "created", created));
 }
 
-static void run_place_add(const struct node_call *call)
+static void run_add(const struct node_call *call)
 {
     struct arguments *arguments = call->arguments;
     struct restic_repository *repo = &arguments->repo;
@@ -358,14 +348,12 @@ static void run_place_add(const struct node_call *call)
     sodium_memzero(repo, sizeof(*repo));
 }
 
-const struct node_action node_action_place_add = {
-    .route = {.method = API_POST, .path = "backup-places"},
-    .no_vm = true,
-    .arguments_size = sizeof(struct arguments),
-    .read = read_place,
-    .run = run_place_add};
+const struct node_action node_action_repository_add = {.no_vm = true,
+                                                       .arguments_size = sizeof(struct arguments),
+                                                       .read = read_repository,
+                                                       .run = run_add};
 
-static void run_place_forget(const struct node_call *call)
+static void run_forget(const struct node_call *call)
 {
     struct restic_repository *repo = &((struct arguments *)call->arguments)->repo;
     struct node_backups *backups = call->flows->backups;
@@ -377,14 +365,11 @@ static void run_place_forget(const struct node_call *call)
         api_reply_failure(call->request, &failure);
 }
 
-const struct node_action node_action_place_forget = {
-    .route = {.method = API_DELETE, .path = "backup-places/*", .local = true},
-    .no_vm = true,
-    .arguments_size = sizeof(struct arguments),
-    .run = run_place_forget};
+const struct node_action node_action_repository_forget = {
+    .no_vm = true, .arguments_size = sizeof(struct arguments), .run = run_forget};
 
 /* This is the only route whose answer contains the repository's secrets. */
-static void run_page(const struct node_call *call)
+static void run_key(const struct node_call *call)
 {
     struct restic_repository *repo = &((struct arguments *)call->arguments)->repo;
     struct ppn_failure failure;
@@ -400,8 +385,5 @@ static void run_page(const struct node_call *call)
                              repo->s3_secret, "s3_region", repo->s3_region, "ca", repo->ca));
 }
 
-const struct node_action node_action_page = {
-    .route = {.method = API_POST, .path = "backup-places/*/page", .local = true},
-    .no_vm = true,
-    .arguments_size = sizeof(struct arguments),
-    .run = run_page};
+const struct node_action node_action_repository_key = {
+    .no_vm = true, .arguments_size = sizeof(struct arguments), .run = run_key};

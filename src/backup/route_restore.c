@@ -240,9 +240,7 @@ static void run_restore(const struct node_call *call)
         describe(call, &repo);
 }
 
-const struct node_action node_action_restore = {.route = {.method = API_POST, .path = "restores"},
-                                                .operators = true,
-                                                .task = true,
+const struct node_action node_action_restore = {.task = true,
                                                 .no_vm = true,
                                                 .arguments_size = sizeof(struct arguments),
                                                 .read = read_restore,

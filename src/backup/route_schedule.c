@@ -22,10 +22,7 @@ static void run_show(const struct node_call *call)
                         "one of them");
 }
 
-const struct node_action node_action_schedule = {
-    .route = {.method = API_GET, .path = "backup-schedule", .local = true},
-    .no_vm = true,
-    .run = run_show};
+const struct node_action node_action_schedule = {.no_vm = true, .run = run_show};
 
 static void on_stored(void *context, const struct ppn_failure *failure)
 {
@@ -124,12 +121,11 @@ static void run_set(const struct node_call *call)
     await(call, error, &failure);
 }
 
-const struct node_action node_action_schedule_set = {
-    .route = {.method = API_POST, .path = "backup-schedule", .local = true},
-    .no_vm = true,
-    .arguments_size = sizeof(struct schedule_arguments),
-    .read = read_schedule,
-    .run = run_set};
+const struct node_action node_action_schedule_set = {.no_vm = true,
+                                                     .arguments_size =
+                                                         sizeof(struct schedule_arguments),
+                                                     .read = read_schedule,
+                                                     .run = run_set};
 
 static void run_off(const struct node_call *call)
 {
@@ -138,20 +134,17 @@ static void run_off(const struct node_call *call)
           &failure);
 }
 
-const struct node_action node_action_schedule_off = {
-    .route = {.method = API_DELETE, .path = "backup-schedule", .local = true},
-    .no_vm = true,
-    .run = run_off};
+const struct node_action node_action_schedule_off = {.no_vm = true, .run = run_off};
 
 /* ---- a restore test ---- */
 
-struct proof_arguments {
+struct restore_test_arguments {
     char vm[PPN_NAME_MAX + 1], repo[RESTIC_LOCATION_MAX + 1];
 };
 
-static void read_proof(struct api_fields *fields, void *context)
+static void read_restore_test(struct api_fields *fields, void *context)
 {
-    struct proof_arguments *arguments = context;
+    struct restore_test_arguments *arguments = context;
     if (!api_fields_has(fields, "vm"))
         api_fields_fail(fields, "field \"vm\" is missing");
     api_field_text(fields, "vm", arguments->vm, sizeof(arguments->vm));
@@ -163,7 +156,7 @@ static enum ppn_error find_tester(const struct node_call *call, const struct nod
                                   struct ppn_failure *failure)
 {
     const struct node_flows *flows = call->flows;
-    const char *named = ((struct proof_arguments *)call->arguments)->repo;
+    const char *named = ((struct restore_test_arguments *)call->arguments)->repo;
     *tester = flows->pool->identity.id;
     if (node_repository_check_asker(flows->pool, &call->asker, failure) != PPN_OK ||
         node_repository_find(flows->backups,
@@ -176,7 +169,7 @@ static enum ppn_error find_tester(const struct node_call *call, const struct nod
     return node_restore_test_choose(flows->backups, repo, vm, BACKUP_TEST_NOW, tester, failure);
 }
 
-static void run_proof(const struct node_call *call)
+static void run_restore_test(const struct node_call *call)
 {
     const struct node_flows *flows = call->flows;
     struct node_task_request task = {.id = call->task, .asker = call->asker};
@@ -185,7 +178,7 @@ static void run_proof(const struct node_call *call)
     struct ppn_node_id tester;
     struct api_vm_ref ref;
     struct node_vm vm;
-    if (api_vm_ref_parse(((struct proof_arguments *)call->arguments)->vm, &ref, &failure) !=
+    if (api_vm_ref_parse(((struct restore_test_arguments *)call->arguments)->vm, &ref, &failure) !=
         PPN_OK) {
         api_reply_failure(call->request, &failure);
         return;
@@ -202,10 +195,9 @@ static void run_proof(const struct node_call *call)
     }
 }
 
-const struct node_action node_action_proof = {.route = {.method = API_POST, .path = "proofs"},
-                                              .operators = true,
-                                              .task = true,
-                                              .no_vm = true,
-                                              .arguments_size = sizeof(struct proof_arguments),
-                                              .read = read_proof,
-                                              .run = run_proof};
+const struct node_action node_action_restore_test = {.task = true,
+                                                     .no_vm = true,
+                                                     .arguments_size =
+                                                         sizeof(struct restore_test_arguments),
+                                                     .read = read_restore_test,
+                                                     .run = run_restore_test};

@@ -345,11 +345,8 @@ static void run(const struct node_call *call)
     node_cds_resolve(call->flows->images, &loading->arguments.change.to.demand, on_cds, loading);
 }
 
-const struct node_action node_action_change = {
-    .route = {.method = API_POST, .path = "vms/*/change"},
-    .feature = PPN_FEATURE_VM_CHANGES,
-    .arguments_size = sizeof(struct arguments),
-    .read = read_change,
-    .prepare = prepare,
-    .run = run,
-};
+const struct node_action node_action_change = {.feature = PPN_FEATURE_VM_CHANGES,
+                                               .arguments_size = sizeof(struct arguments),
+                                               .read = read_change,
+                                               .prepare = prepare,
+                                               .run = run};

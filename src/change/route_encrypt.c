@@ -41,10 +41,8 @@ static void run_plan(const struct node_call *call)
                                  "free_bytes", (json_int_t)plan.free_bytes));
 }
 
-const struct node_action node_action_encrypt_plan = {
-    .route = {.method = API_GET, .path = "vms/*/encrypt"},
-    .feature = PPN_FEATURE_ENCRYPTION,
-    .run = run_plan};
+const struct node_action node_action_encrypt_plan = {.feature = PPN_FEATURE_ENCRYPTION,
+                                                     .run = run_plan};
 
 static void read_grace(struct api_fields *fields, void *context)
 {
@@ -70,11 +68,9 @@ static void run(const struct node_call *call)
     node_call_begin_task(call, &node_encrypt_kind, &first);
 }
 
-const struct node_action node_action_encrypt = {
-    .route = {.method = API_POST, .path = "vms/*/encrypt"},
-    .feature = PPN_FEATURE_ENCRYPTION,
-    .task = true,
-    .kind = &node_encrypt_kind,
-    .arguments_size = sizeof(struct arguments),
-    .read = read_grace,
-    .run = run};
+const struct node_action node_action_encrypt = {.feature = PPN_FEATURE_ENCRYPTION,
+                                                .task = true,
+                                                .kind = &node_encrypt_kind,
+                                                .arguments_size = sizeof(struct arguments),
+                                                .read = read_grace,
+                                                .run = run};

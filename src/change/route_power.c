@@ -43,10 +43,8 @@ static void run_stop(const struct node_call *call)
         answer(call, vm_host_stop(host_of(call), &call->vm.info.id, ppn_seconds(*seconds)));
 }
 
-const struct node_action node_action_stop = {.route = {.method = API_POST, .path = "vms/*/stop"},
-                                             .arguments_size = sizeof(uint32_t),
-                                             .read = read_grace,
-                                             .run = run_stop};
+const struct node_action node_action_stop = {
+    .arguments_size = sizeof(uint32_t), .read = read_grace, .run = run_stop};
 
 static void run_kill(const struct node_call *call)
 {
@@ -59,8 +57,7 @@ static void run_kill(const struct node_call *call)
 }
 
 /* Every task must survive a power cut anyway, so a kill is allowed while one holds the VM. */
-const struct node_action node_action_kill = {
-    .route = {.method = API_POST, .path = "vms/*/kill"}, .while_held = true, .run = run_kill};
+const struct node_action node_action_kill = {.while_held = true, .run = run_kill};
 
 static void run_start(const struct node_call *call)
 {
@@ -78,8 +75,7 @@ static void run_start(const struct node_call *call)
                         call->vm.info.config.name, why);
 }
 
-const struct node_action node_action_start = {.route = {.method = API_POST, .path = "vms/*/start"},
-                                              .run = run_start};
+const struct node_action node_action_start = {.run = run_start};
 
 static void run_remove(const struct node_call *call)
 {
@@ -87,5 +83,4 @@ static void run_remove(const struct node_call *call)
                        vm_host_remove(host_of(call), &call->vm.info.id), node_serve_removed);
 }
 
-const struct node_action node_action_remove = {.route = {.method = API_DELETE, .path = "vms/*"},
-                                               .run = run_remove};
+const struct node_action node_action_remove = {.run = run_remove};

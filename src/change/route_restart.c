@@ -141,8 +141,4 @@ static void run_restart(const struct node_call *call)
 }
 
 const struct node_action node_action_restart = {
-    .route = {.method = API_POST, .path = "vms/*/restart"},
-    .feature = PPN_FEATURE_VM_CHANGES,
-    .task = true,
-    .kind = &restart_kind,
-    .run = run_restart};
+    .feature = PPN_FEATURE_VM_CHANGES, .task = true, .kind = &restart_kind, .run = run_restart};

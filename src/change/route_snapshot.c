@@ -37,10 +37,7 @@ static void run_list(const struct node_call *call)
 }
 
 const struct node_action node_action_snapshots = {
-    .route = {.method = API_GET, .path = "vms/*/snapshots"},
-    .feature = PPN_FEATURE_VM_CHANGES,
-    .while_held = true,
-    .run = run_list};
+    .feature = PPN_FEATURE_VM_CHANGES, .while_held = true, .run = run_list};
 
 /* After a snapshot the guest can fill its whole disk once more. */
 static bool fits_share(const struct node_call *call, char why[static PPN_REASON_MAX + 1])
@@ -87,14 +84,12 @@ static void run_take(const struct node_call *call)
     begin(call, VM_SNAPSHOT_TAKE, arguments->name);
 }
 
-const struct node_action node_action_snapshot = {
-    .route = {.method = API_POST, .path = "vms/*/snapshots"},
-    .feature = PPN_FEATURE_VM_CHANGES,
-    .task = true,
-    .kind = &node_snapshot_kinds[VM_SNAPSHOT_TAKE],
-    .arguments_size = sizeof(struct arguments),
-    .read = read_name,
-    .run = run_take};
+const struct node_action node_action_snapshot = {.feature = PPN_FEATURE_VM_CHANGES,
+                                                 .task = true,
+                                                 .kind = &node_snapshot_kinds[VM_SNAPSHOT_TAKE],
+                                                 .arguments_size = sizeof(struct arguments),
+                                                 .read = read_name,
+                                                 .run = run_take};
 
 static void run_remove(const struct node_call *call)
 {
@@ -102,7 +97,6 @@ static void run_remove(const struct node_call *call)
 }
 
 const struct node_action node_action_snapshot_remove = {
-    .route = {.method = API_POST, .path = "vms/*/snapshots/*/remove"},
     .feature = PPN_FEATURE_VM_CHANGES,
     .task = true,
     .kind = &node_snapshot_kinds[VM_SNAPSHOT_REMOVE],
@@ -120,11 +114,9 @@ static void run_revert(const struct node_call *call)
     begin(call, VM_SNAPSHOT_REVERT, api_request_segment(call->request, 1));
 }
 
-const struct node_action node_action_revert = {
-    .route = {.method = API_POST, .path = "vms/*/snapshots/*/revert"},
-    .feature = PPN_FEATURE_VM_CHANGES,
-    .task = true,
-    .kind = &node_snapshot_kinds[VM_SNAPSHOT_REVERT],
-    .arguments_size = sizeof(struct arguments),
-    .read = read_grace,
-    .run = run_revert};
+const struct node_action node_action_revert = {.feature = PPN_FEATURE_VM_CHANGES,
+                                               .task = true,
+                                               .kind = &node_snapshot_kinds[VM_SNAPSHOT_REVERT],
+                                               .arguments_size = sizeof(struct arguments),
+                                               .read = read_grace,
+                                               .run = run_revert};

@@ -229,8 +229,7 @@ static void run_clone(const struct node_call *call)
         begin(call, NODE_CLONE);
 }
 
-const struct node_action node_action_clone = {.route = {.method = API_POST, .path = "vms/*/clone"},
-                                              .feature = PPN_FEATURE_VM_CHANGES,
+const struct node_action node_action_clone = {.feature = PPN_FEATURE_VM_CHANGES,
                                               .task = true,
                                               .arguments_size = sizeof(struct arguments),
                                               .read = read_clone,
@@ -247,13 +246,11 @@ static void run_export(const struct node_call *call)
         begin(call, NODE_EXPORT);
 }
 
-const struct node_action node_action_export = {
-    .route = {.method = API_POST, .path = "vms/*/export"},
-    .feature = PPN_FEATURE_VM_CHANGES,
-    .task = true,
-    .arguments_size = sizeof(struct arguments),
-    .read = read_snapshot,
-    .run = run_export};
+const struct node_action node_action_export = {.feature = PPN_FEATURE_VM_CHANGES,
+                                               .task = true,
+                                               .arguments_size = sizeof(struct arguments),
+                                               .read = read_snapshot,
+                                               .run = run_export};
 
 /* ---- import ---- */
 
@@ -292,8 +289,7 @@ static void run_import(const struct node_call *call)
         begin(call, NODE_IMPORT);
 }
 
-const struct node_action node_action_import = {.route = {.method = API_POST, .path = "imports"},
-                                               .task = true,
+const struct node_action node_action_import = {.task = true,
                                                .no_vm = true,
                                                .arguments_size = sizeof(struct arguments),
                                                .read = read_import,

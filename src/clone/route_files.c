@@ -85,10 +85,7 @@ static void run_sizes(const struct node_call *call)
     api_reply_json(call->request, json_pack("{s:o}", "files", sizes));
 }
 
-const struct node_action node_action_files = {
-    .route = {.method = API_GET, .path = "tasks/*/files", .query = "node"},
-    .no_vm = true,
-    .run = run_sizes};
+const struct node_action node_action_files = {.no_vm = true, .run = run_sizes};
 
 static void run_remove(const struct node_call *call)
 {
@@ -104,10 +101,7 @@ static void run_remove(const struct node_call *call)
     api_reply_done(call->request, "the files are removed");
 }
 
-const struct node_action node_action_files_remove = {
-    .route = {.method = API_DELETE, .path = "tasks/*/files", .query = "node"},
-    .no_vm = true,
-    .run = run_remove};
+const struct node_action node_action_files_remove = {.no_vm = true, .run = run_remove};
 
 /* ---- the bytes ---- */
 
@@ -317,15 +311,6 @@ static void run_pipe(const struct node_call *call)
         break_pipe(pipe);
 }
 
-const struct node_action node_action_file_get = {
-    .route = {.method = API_GET, .path = "tasks/*/files/*", .query = "node offset", .local = true},
-    .no_vm = true,
-    .run = run_pipe};
+const struct node_action node_action_file_get = {.no_vm = true, .run = run_pipe};
 
-const struct node_action node_action_file_put = {.route = {.method = API_PUT,
-                                                           .path = "tasks/*/files/*",
-                                                           .query = "node offset",
-                                                           .shape = API_SHAPE_UPLOAD,
-                                                           .local = true},
-                                                 .no_vm = true,
-                                                 .run = run_pipe};
+const struct node_action node_action_file_put = {.no_vm = true, .run = run_pipe};

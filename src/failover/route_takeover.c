@@ -73,11 +73,7 @@ static void run_report(const struct node_call *call)
                       &(struct api_watch){.context = reporting, .gone = on_reporting_gone});
 }
 
-const struct node_action node_action_takeover_report = {
-    .route = {.method = API_GET, .path = "nodes/*/takeover"},
-    .no_vm = true,
-    .operators = true,
-    .run = run_report};
+const struct node_action node_action_takeover_report = {.no_vm = true, .run = run_report};
 
 /* ---- at the holder ---- */
 
@@ -110,13 +106,11 @@ static void run_order(const struct node_call *call)
         api_reply_failure(call->request, &failure);
 }
 
-const struct node_action node_action_takeover_order = {
-    .route = {.method = API_POST, .path = "takeovers"},
-    .no_vm = true,
-    .operators = true,
-    .arguments_size = sizeof(struct node_takeover_order),
-    .read = read_order,
-    .run = run_order};
+const struct node_action node_action_takeover_order = {.no_vm = true,
+                                                       .arguments_size =
+                                                           sizeof(struct node_takeover_order),
+                                                       .read = read_order,
+                                                       .run = run_order};
 
 /* ---- at the node that is asked ---- */
 
@@ -395,9 +389,7 @@ static void run_takeover(const struct node_call *call)
     ask_all(asking);
 }
 
-const struct node_action node_action_takeover = {
-    .route = {.method = API_POST, .path = "nodes/*/takeover", .local = true},
-    .no_vm = true,
-    .arguments_size = sizeof(struct arguments),
-    .read = read_takeover,
-    .run = run_takeover};
+const struct node_action node_action_takeover = {.no_vm = true,
+                                                 .arguments_size = sizeof(struct arguments),
+                                                 .read = read_takeover,
+                                                 .run = run_takeover};

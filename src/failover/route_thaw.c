@@ -13,7 +13,5 @@ static void run_thaw(const struct node_call *call)
 }
 
 /* This is allowed while a task holds the VM, because that task cannot end before the thaw. */
-const struct node_action node_action_thaw = {.route = {.method = API_POST, .path = "vms/*/thaw"},
-                                             .feature = PPN_FEATURE_LEASES,
-                                             .while_held = true,
-                                             .run = run_thaw};
+const struct node_action node_action_thaw = {
+    .feature = PPN_FEATURE_LEASES, .while_held = true, .run = run_thaw};

@@ -396,9 +396,5 @@ static void run_pool(const struct node_call *call)
     api_reply_json(call->request, node_what_if_pool(call->flows));
 }
 
-const struct node_action node_action_what_if = {
-    .route = {.method = API_GET, .path = "what-if", .local = true}, .no_vm = true, .run = run_pool};
-const struct node_action node_action_what_if_node = {
-    .route = {.method = API_GET, .path = "what-if/*", .local = true},
-    .no_vm = true,
-    .run = run_node};
+const struct node_action node_action_what_if = {.no_vm = true, .run = run_pool};
+const struct node_action node_action_what_if_node = {.no_vm = true, .run = run_node};

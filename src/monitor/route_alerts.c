@@ -67,8 +67,7 @@ static void list(const struct node_call *call)
                                             (int)own, "untrusted", rented));
 }
 
-const struct node_action node_action_alerts = {
-    .route = {.method = API_GET, .path = "alerts", .local = true}, .no_vm = true, .run = list};
+const struct node_action node_action_alerts = {.no_vm = true, .run = list};
 
 /* Looks up the channel and counts all. For a bad name it answers the request and returns false. */
 static bool find(const struct node_call *call, char setting[static SETTING_TEXT], bool *exists,
@@ -143,11 +142,7 @@ static void add(const struct node_call *call)
 }
 
 const struct node_action node_action_alert_add = {
-    .route = {.method = API_PUT, .path = "alerts/*", .local = true},
-    .no_vm = true,
-    .arguments_size = sizeof(bool),
-    .read = read_add,
-    .run = add};
+    .no_vm = true, .arguments_size = sizeof(bool), .read = read_add, .run = add};
 
 static bool find_existing(const struct node_call *call, char setting[static SETTING_TEXT])
 {
@@ -167,10 +162,7 @@ static void remove_channel(const struct node_call *call)
         set(call, setting, NULL, NODE_SHARED_ALL);
 }
 
-const struct node_action node_action_alert_remove = {
-    .route = {.method = API_DELETE, .path = "alerts/*", .local = true},
-    .no_vm = true,
-    .run = remove_channel};
+const struct node_action node_action_alert_remove = {.no_vm = true, .run = remove_channel};
 
 /* True: this node sends it. Otherwise the request got an error, or was forwarded. */
 static bool is_for_this_node(const struct node_call *call)
@@ -215,8 +207,4 @@ static void test(const struct node_call *call)
         api_reply_failure(call->request, &failure);
 }
 
-const struct node_action node_action_alert_test = {
-    .route = {.method = API_POST, .path = "alerts/*/test", .query = "node"},
-    .no_vm = true,
-    .operators = true,
-    .run = test};
+const struct node_action node_action_alert_test = {.no_vm = true, .run = test};

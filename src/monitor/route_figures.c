@@ -248,16 +248,7 @@ static void run_node_day(const struct node_call *call)
         node_remote_forward(call->flows->remote, call->request, &member.id);
 }
 
-const struct node_action node_action_figures = {
-    .route = {.method = API_GET, .path = "figures", .local = true},
-    .no_vm = true,
-    .run = run_latest};
-const struct node_action node_action_node_figures = {
-    .route = {.method = API_GET, .path = "nodes/*/figures", .query = "minutes"},
-    .no_vm = true,
-    .run = run_node_day};
-const struct node_action node_action_vm_figures = {
-    .route = {.method = API_GET, .path = "vms/*/figures", .query = "minutes"},
-    .feature = PPN_FEATURE_METRICS,
-    .while_held = true,
-    .run = run_vm_day};
+const struct node_action node_action_latest_metrics = {.no_vm = true, .run = run_latest};
+const struct node_action node_action_node_metrics = {.no_vm = true, .run = run_node_day};
+const struct node_action node_action_vm_metrics = {
+    .feature = PPN_FEATURE_METRICS, .while_held = true, .run = run_vm_day};

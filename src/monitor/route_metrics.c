@@ -208,5 +208,4 @@ static void run(const struct node_call *call)
     node_metrics_serve(call->flows, call->request, answer);
 }
 
-const struct node_action node_action_metrics = {
-    .route = {.method = API_GET, .path = "metrics", .local = true}, .no_vm = true, .run = run};
+const struct node_action node_action_prometheus = {.no_vm = true, .run = run};

@@ -100,11 +100,9 @@ static void run_drain(const struct node_call *call)
                                           consent_json(&arguments->rented))});
 }
 
-const struct node_action node_action_drain = {
-    .route = {.method = API_POST, .path = "nodes/*/drain", .local = true},
-    .no_vm = true,
-    .task = true,
-    .kind = &node_drain_kind,
-    .arguments_size = sizeof(struct arguments),
-    .read = read_drain,
-    .run = run_drain};
+const struct node_action node_action_drain = {.no_vm = true,
+                                              .task = true,
+                                              .kind = &node_drain_kind,
+                                              .arguments_size = sizeof(struct arguments),
+                                              .read = read_drain,
+                                              .run = run_drain};

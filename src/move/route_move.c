@@ -119,8 +119,4 @@ static void run_move(const struct node_call *call)
 }
 
 const struct node_action node_action_move = {
-    .route = {.method = API_POST, .path = "vms/*/move", .local = true},
-    .no_vm = true,
-    .arguments_size = sizeof(struct arguments),
-    .read = read_move,
-    .run = run_move};
+    .no_vm = true, .arguments_size = sizeof(struct arguments), .read = read_move, .run = run_move};

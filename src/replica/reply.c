@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "api/api_action.h"
+#include "api/api_backend.h"
 #include "api/api_json.h"
 #include "node/api/survey.h"
 #include "node/api/vm_view.h"

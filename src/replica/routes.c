@@ -88,13 +88,10 @@ static void protect(const struct node_call *call)
     node_serve_outcome(call->flows, call->request, &call->vm, error, NULL);
 }
 
-const struct node_action node_action_protect = {
-    .route = {.method = API_POST, .path = "vms/*/protect"},
-    .feature = PPN_FEATURE_REPLICAS,
-    .arguments_size = sizeof(struct ppn_vm_change),
-    .read = read_protect,
-    .run = protect,
-};
+const struct node_action node_action_protect = {.feature = PPN_FEATURE_REPLICAS,
+                                                .arguments_size = sizeof(struct ppn_vm_change),
+                                                .read = read_protect,
+                                                .run = protect};
 
 /* ---- POST /v1/vms/VM/copy ---- */
 
@@ -114,12 +111,8 @@ static void update(const struct node_call *call)
     api_reply_json(call->request, json_pack("{s:I}", "asked_unix_ms", asked_unix_ms));
 }
 
-const struct node_action node_action_copy_update = {
-    .route = {.method = API_POST, .path = "vms/*/copy", .query = "wait"},
-    .feature = PPN_FEATURE_REPLICAS,
-    .while_held = true,
-    .run = update,
-};
+const struct node_action node_action_replica_update = {
+    .feature = PPN_FEATURE_REPLICAS, .while_held = true, .run = update};
 
 /* ---- GET /v1/copies, DELETE /v1/copies/VM ---- */
 
@@ -198,11 +191,7 @@ static void list(const struct node_call *call)
     api_reply_json(call->request, json_pack("{s:s, s:o}", "node", pool->name, "copies", copies));
 }
 
-const struct node_action node_action_copies = {
-    .route = {.method = API_GET, .path = "copies", .query = "node"},
-    .no_vm = true,
-    .run = list,
-};
+const struct node_action node_action_replicas = {.no_vm = true, .run = list};
 
 static enum ppn_error find(const struct node_call *call, struct ppn_request_id *vm,
                            struct ppn_failure *failure)
@@ -241,8 +230,4 @@ static void discard(const struct node_call *call)
         api_reply_json(call->request, json_pack("{s:s}", "done", "removed"));
 }
 
-const struct node_action node_action_copy_discard = {
-    .route = {.method = API_DELETE, .path = "copies/*", .query = "node"},
-    .no_vm = true,
-    .run = discard,
-};
+const struct node_action node_action_replica_discard = {.no_vm = true, .run = discard};

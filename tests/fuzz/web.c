@@ -17,12 +17,12 @@
 static void compare_routers(const struct web_request *request, enum web_right right)
 {
     static struct api_query query;
-    char argument[API_SEGMENT_MAX + 1], plain[WEB_TARGET_MAX] = "/v1/";
+    char stars[API_STARS_MAX][API_SEGMENT_MAX + 1], plain[WEB_TARGET_MAX] = "/v1/";
     struct ppn_failure failure;
     struct api_question question = {.target = request->target};
     PPN_ASSERT(api_method_parse(request->method, &question.method) == PPN_OK);
-    const struct api_route *route = api_route_find(&question, argument, &query, &failure);
-    if (route == NULL || strcmp(route->pattern, "events") == 0)
+    const struct api_route *route = api_route_find(&question, stars, &query, &failure);
+    if (route == NULL || route->page_query != NULL)
         return;
     (void)ppn_text_copy(plain + strlen(plain), sizeof(plain) - strlen(plain), route->pattern);
     PPN_ASSERT(web_route_find(request->method, plain).right <= right);

@@ -62,6 +62,16 @@ def api():
     yield from (f"request-field {key}" for key in re.findall(r'\bapi_field_\w+\(&?\w+,\s*"(\w+)"', text))
     yield from (f"answer-field {key}" for key in re.findall(r'\badd\w*\(&?\w+,\s*"(\w+)"', text))
     yield from tables()
+    yield from routes()
+
+
+def routes():
+    """Since 0.4.0 each route is a row in its subject's routes.def."""
+    rows = "".join(file.read_text() for file in SOURCE.glob("src/*/routes.def"))
+    for method, path, options in re.findall(r'^ROUTE\(\w+,\s+(\w+),\s+"([^"]+)"([^)]*)', rows, re.M):
+        yield f"route {method} {path}"
+        for query in re.findall(r'\.query = "([^"]*)"', options):
+            yield from (f"route {method} {path}?{key}" for key in query.split())
 
 
 def tables():

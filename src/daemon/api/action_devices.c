@@ -174,9 +174,5 @@ static void run_unlock(const struct node_call *call)
                         device.name, pool->name);
 }
 
-const struct node_action node_action_device_unlock = {
-    .route = {.method = API_POST, .path = "devices/*/unlock"}, .no_vm = true, .run = run_unlock};
-const struct node_action node_action_devices = {
-    .route = {.method = API_GET, .path = "devices", .local = true},
-    .no_vm = true,
-    .run = run_devices};
+const struct node_action node_action_device_unlock = {.no_vm = true, .run = run_unlock};
+const struct node_action node_action_devices = {.no_vm = true, .run = run_devices};

@@ -233,30 +233,12 @@ static void run_state(const struct node_call *call)
     api_reply_json(call->request, node_encryption_json(call->flows));
 }
 
-const struct node_action node_action_encryption = {
-    .route = {.method = API_GET, .path = "encryption", .local = true},
-    .no_vm = true,
-    .run = run_state};
-const struct node_action node_action_encryption_terms = {
-    .route = {.method = API_POST, .path = "encryption", .local = true},
-    .no_vm = true,
-    .arguments_size = sizeof(struct settings),
-    .read = read_settings,
-    .run = run_settings};
-const struct node_action node_action_encryption_key = {.route = {.method = API_PUT,
-                                                                 .path = "encryption/key",
-                                                                 .query = "default",
-                                                                 .shape = API_SHAPE_UPLOAD,
-                                                                 .local = true},
-                                                       .no_vm = true,
-                                                       .run = run_key};
-const struct node_action node_action_encryption_paper = {.route = {.method = API_PUT,
-                                                                   .path = "encryption/paper",
-                                                                   .shape = API_SHAPE_UPLOAD,
-                                                                   .local = true},
-                                                         .no_vm = true,
-                                                         .run = run_phrase};
-const struct node_action node_action_unlock = {
-    .route = {.method = API_POST, .path = "nodes/*/unlock", .local = true},
-    .no_vm = true,
-    .run = run_unlock};
+const struct node_action node_action_encryption = {.no_vm = true, .run = run_state};
+const struct node_action node_action_encryption_settings = {.no_vm = true,
+                                                            .arguments_size =
+                                                                sizeof(struct settings),
+                                                            .read = read_settings,
+                                                            .run = run_settings};
+const struct node_action node_action_encryption_key = {.no_vm = true, .run = run_key};
+const struct node_action node_action_recovery_phrase = {.no_vm = true, .run = run_phrase};
+const struct node_action node_action_unlock = {.no_vm = true, .run = run_unlock};

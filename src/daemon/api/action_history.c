@@ -164,10 +164,7 @@ static void run_history(const struct node_call *call)
     store_commit(call->flows->pool->store, &nothing, on_written, reading);
 }
 
-const struct node_action node_action_history = {
-    .route = {.method = API_GET, .path = "history", .query = "limit before subject"},
-    .no_vm = true,
-    .run = run_history};
+const struct node_action node_action_history = {.no_vm = true, .run = run_history};
 
 /* ---- POST /v1/tasks/ID/asker: the member that asked for a task names the user ---- */
 
@@ -196,9 +193,7 @@ static void run_task_asker(const struct node_call *call)
     api_reply_done(call->request, NULL);
 }
 
-const struct node_action node_action_task_asker = {
-    .route = {.method = API_POST, .path = "tasks/*/asker"},
-    .no_vm = true,
-    .arguments_size = sizeof(struct api_actor),
-    .read = read_actor,
-    .run = run_task_asker};
+const struct node_action node_action_task_asker = {.no_vm = true,
+                                                   .arguments_size = sizeof(struct api_actor),
+                                                   .read = read_actor,
+                                                   .run = run_task_asker};

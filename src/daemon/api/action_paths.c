@@ -153,5 +153,4 @@ static void run_paths(const struct node_call *call)
     api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
-const struct node_action node_action_paths = {
-    .route = {.method = API_GET, .path = "paths"}, .no_vm = true, .run = run_paths};
+const struct node_action node_action_paths = {.no_vm = true, .run = run_paths};

@@ -53,8 +53,4 @@ static void run(const struct node_call *call)
 }
 
 const struct node_action node_action_screen = {
-    .route = {.method = API_GET, .path = "vms/*/screen", .shape = API_SHAPE_CONSOLE},
-    .feature = PPN_FEATURE_SCREEN,
-    .while_held = true,
-    .run = run,
-};
+    .feature = PPN_FEATURE_SCREEN, .while_held = true, .run = run};

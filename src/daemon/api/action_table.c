@@ -1,53 +1,38 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/api/action_table.h"
 
-#include "backup/routes.h"
-#include "change/routes.h"
-#include "clone/routes.h"
-#include "failover/routes.h"
-#include "monitor/routes.h"
-#include "move/routes.h"
-#include "node/api/action.h"
-#include "replica/routes.h"
+#include "base/assert.h"
 
-/* The routes of each subject, and those of this folder. The first route that matches wins. */
-#define ACTIONS(X)                                                                                 \
-    REPLICA_ROUTES(X)                                                                              \
-    MOVE_ROUTES(X)                                                                                 \
-    CLONE_ROUTES(X)                                                                                \
-    BACKUP_ROUTES(X)                                                                               \
-    FAILOVER_ROUTES(X)                                                                             \
-    CHANGE_ROUTES(X)                                                                               \
-    MONITOR_ROUTES(X)                                                                              \
-    X(screen)                                                                                      \
-    X(history)                                                                                     \
-    X(encryption)                                                                                  \
-    X(encryption_terms)                                                                            \
-    X(encryption_key)                                                                              \
-    X(encryption_paper)                                                                            \
-    X(unlock)                                                                                      \
-    X(device_unlock)                                                                               \
-    X(devices)                                                                                     \
-    X(paths)                                                                                       \
-    X(own_events)                                                                                  \
-    X(task_asker)                                                                                  \
-    X(tasks)                                                                                       \
-    X(task)                                                                                        \
-    X(task_cancel)
+#define ROUTE(action, ...) extern const struct node_action action;
+#include "routes.def"
+#undef ROUTE
 
-#define DECLARE(name) extern const struct node_action node_action_##name;
-#define LIST(name)    &node_action_##name,
+/* In the order of api_routes. */
+static const struct node_action *const actions[] = {
+#define ROUTE(action, ...) &(action),
+#include "routes.def"
+    NULL};
 
-ACTIONS(DECLARE)
-
-static const struct node_action *const actions[] = {ACTIONS(LIST) NULL};
-
-const struct api_action *node_action_route(size_t index)
+const struct node_action *node_action_of(const struct api_route *route)
 {
-    return actions[index] != NULL ? &actions[index]->route : NULL;
+    size_t count;
+    return actions[route - api_routes(&count)];
 }
 
-const struct node_serve_actions node_actions = {node_action_route, node_serve_action};
+static void serve_action(void *flows, struct api_request *request)
+{
+    node_serve_action(flows, request, node_action_of(api_request_route(request)));
+}
+
+const struct api_handler *node_action_handler(const struct api_route *route)
+{
+    static const struct api_handler common = {.serve = serve_action};
+    const struct node_action *action = node_action_of(route);
+    if (action->direct.serve == NULL)
+        return &common;
+    PPN_ASSERT(route->scope != API_SCOPE_OPERATORS); /* only the common work checks that right */
+    return &action->direct;
+}
 
 void node_actions_register(struct node_flows *flows)
 {

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The table of all actions (node/api/action.h). */
+/* Binds each route to the action (node/api/action.h) that its row names. */
 
-#include <stddef.h>
+#include "node/api/action.h"
 
-#include "daemon/api/serve.h"
-
-extern const struct node_serve_actions node_actions;
-
-/* The route of the action with this index; NULL after the last. */
-const struct api_action *node_action_route(size_t index);
+const struct node_action *node_action_of(const struct api_route *route);
+/* The `handler` of the API's backend, whose context must be the struct node_flows. */
+const struct api_handler *node_action_handler(const struct api_route *route);
 /* Registers the kinds of tasks that actions bring with them. */
 void node_actions_register(struct node_flows *flows);

@@ -176,10 +176,7 @@ static void run_list(const struct node_call *call)
                tasks);
 }
 
-const struct node_action node_action_tasks = {
-    .route = {.method = API_GET, .path = "tasks", .query = "node unfinished"},
-    .no_vm = true,
-    .run = run_list};
+const struct node_action node_action_tasks = {.no_vm = true, .run = run_list};
 
 /* ---- finding one ---- */
 
@@ -308,10 +305,7 @@ static void run_show(const struct node_call *call)
         node_serve_task(call->request, task);
 }
 
-const struct node_action node_action_task = {
-    .route = {.method = API_GET, .path = "tasks/*", .query = "node follow"},
-    .no_vm = true,
-    .run = run_show};
+const struct node_action node_action_task = {.no_vm = true, .run = run_show};
 
 /* ---- cancelling ---- */
 
@@ -333,7 +327,4 @@ static void run_cancel(const struct node_call *call)
         node_serve_task(call->request, task);
 }
 
-const struct node_action node_action_task_cancel = {
-    .route = {.method = API_POST, .path = "tasks/*/cancel", .query = "node"},
-    .no_vm = true,
-    .run = run_cancel};
+const struct node_action node_action_task_cancel = {.no_vm = true, .run = run_cancel};

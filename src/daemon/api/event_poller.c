@@ -205,5 +205,4 @@ static void run_own_events(const struct node_call *call)
     node_events_subscribe(call->flows->events, call->request, NODE_WATCH_OWN);
 }
 
-const struct node_action node_action_own_events = {
-    .route = {.method = API_GET, .path = "events/own"}, .no_vm = true, .run = run_own_events};
+const struct node_action node_action_own_events = {.no_vm = true, .run = run_own_events};

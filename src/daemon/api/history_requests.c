@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "admission/admission.h"
-#include "api/api_action.h"
+#include "api/api_backend.h"
 #include "base/features.h"
 #include "daemon/api/history.h"
 #include "daemon/api/views.h"
@@ -19,61 +19,6 @@ enum {
     REPORTS_MAX = 512, /* twice the tasks of one takeover */
     HTTP_UPGRADE = 101,
     HTTP_OK = 200
-};
-
-struct words {
-    enum api_method method;
-    const char *pattern;
-    const char *action; /* NULL: it is left out of the history */
-};
-
-/* The names of routes in the history. Others get the last word of their path, tasks their kind. */
-static const struct words words[] = {
-    {API_POST, "vms", "run"},
-    {API_DELETE, "vms/*", "remove"},
-    {API_POST, "vms/*/lost", "give up"},
-    {API_POST, "vms/*/login", "ssh"},
-    {API_POST, "vms/*/ports", "publish"},
-    {API_DELETE, "vms/*/ports", "unpublish"},
-    {API_POST, "vms/*/snapshots", "snapshot"},
-    {API_POST, "vms/*/snapshots/*/remove", "remove snapshot"},
-    {API_DELETE, "copies/*", "discard copy"},
-    {API_POST, "trash/*/restore", "restore from trash"},
-    {API_DELETE, "trash/*", "delete from trash"},
-    {API_POST, "host/vms-off", "shut down all VMs"},
-    {API_POST, "nodes/*/rights", "set rights"},
-    {API_POST, "nodes/*/takeover", "take over"},
-    {API_POST, "invites", "invite"},
-    {API_PATCH, "labels", "set labels"},
-    {API_POST, "log/entries", "sign"},
-    {API_PUT, "images/*", "add image"},
-    {API_DELETE, "images/*", "remove image"},
-    {API_POST, "images/*/fetch", "fetch image"},
-    {API_PUT, "alerts/*", "add alert"},
-    {API_DELETE, "alerts/*", "remove alert"},
-    {API_POST, "alerts/*/test", "test alert"},
-    {API_POST, "imports", "import"},
-    {API_POST, "backups", "backup"},
-    {API_POST, "restores", "restore"},
-    {API_POST, "proofs", "prove"},
-    {API_POST, "backup-schedule", "schedule backups"},
-    {API_DELETE, "backup-schedule", "end backup schedule"},
-    {API_POST, "backup-places", "add backup place"},
-    {API_DELETE, "backup-places/*", "forget backup place"},
-    {API_POST, "backup-places/*/page", "show backup key"},
-    {API_POST, "encryption", "change encryption"},
-    {API_PUT, "encryption/key", "switch encryption on"},
-    {API_PUT, "encryption/paper", "unlock with paper"},
-    {API_POST, "devices/*/unlock", "unlock device"},
-    {API_POST, "tasks/*/cancel", "cancel task"},
-    /* Queries, and parts of a command that another request records. */
-    {API_POST, "placement", NULL},
-    {API_POST, "log/latest", NULL},
-    {API_POST, "vms/*/increment", NULL},
-    {API_POST, "backup-errands", NULL},
-    {API_POST, "tasks/*/asker", NULL},
-    {API_PUT, "tasks/*/files/*", NULL},
-    {API_DELETE, "tasks/*/files", NULL},
 };
 
 struct note {
@@ -143,16 +88,15 @@ static void write_note(struct note *note, enum history_result result)
 
 /* ---- the beginning ---- */
 
+/* The name of a request in the history; NULL: it is left out. A task is named by its kind. */
 static const char *action_of(const struct api_request *request)
 {
-    const char *pattern = api_request_pattern(request), *slash = strrchr(pattern, '/');
-    enum api_method method = api_request_method(request);
-    if (method == API_GET && !api_request_is_stream(request))
+    const struct api_route *route = api_request_route(request);
+    const char *pattern = route->pattern, *slash = strrchr(pattern, '/');
+    if (route->no_history || (route->method == API_GET && !api_request_is_stream(request)))
         return NULL;
-    for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
-        if (words[i].method == method && strcmp(words[i].pattern, pattern) == 0)
-            return words[i].action;
-    }
+    if (route->history != NULL)
+        return route->history;
     return slash != NULL && slash[1] != '*' ? slash + 1 : pattern;
 }
 
@@ -166,7 +110,8 @@ static bool keeps_history(const struct node_pool *pool, const struct ppn_node_id
 static void name_subject(const struct node_flows *flows, const struct api_request *request,
                          const json_t *body, struct history_entry *entry)
 {
-    const char *pattern = api_request_pattern(request), *name = api_request_segment(request, 0);
+    const char *pattern = api_request_route(request)->pattern,
+               *name = api_request_segment(request, 0);
     struct api_vm_ref ref = {.is_id = true};
     struct node_vm vm;
     struct node_device device;
@@ -203,7 +148,7 @@ void *node_requests_began(void *context, const struct api_request *request)
     struct note model = {.asker = asker.local ? flows->pool->identity.id : asker.member,
                          .entry.actor =
                              asker.local ? asker.actor : (struct api_actor){.via = "cli"},
-                         .pattern = api_request_pattern(request)};
+                         .pattern = api_request_route(request)->pattern};
     history_text(model.entry.action, sizeof(model.entry.action), action);
     history_text(model.entry.node, sizeof(model.entry.node),
                  asker.local ? flows->pool->name

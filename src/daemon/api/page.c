@@ -186,25 +186,6 @@ void node_page_mesh(struct node_page *page)
     node_page_devices(page);
 }
 
-/* Limits what a compromised ppn-web can do. Each device's right is checked by ppn-web. */
-static void restrict_backend(struct api_backend *backend)
-{
-    backend->closed = "a device cannot do that; use ppn or ppn web on a machine of the pool";
-    backend->join_admit = NULL;
-    backend->join_deny = NULL;
-    backend->node_revoke = NULL;
-    backend->node_rights = NULL;
-    backend->invite = NULL;
-    backend->log_latest = NULL;
-    backend->log_submit = NULL;
-    backend->rekey = NULL;
-    backend->leave = NULL;
-    backend->vms_off = NULL;
-    backend->vm_login = NULL;
-    backend->vm_ssh = NULL;
-    backend->vm_channel = NULL;
-}
-
 struct node_page *node_page_open(const struct node_flows *flows)
 {
     struct node_page *page = calloc(1, sizeof(*page));
@@ -219,7 +200,7 @@ struct node_page *node_page_open(const struct node_flows *flows)
                                              .write_max = TABLES_MAX};
     page->flows = flows;
     page->backend = *flows->backend;
-    restrict_backend(&page->backend);
+    page->backend.socket = API_SOCKET_DEVICES;
     (void)snprintf(page->socket, sizeof(page->socket), "%s.web", flows->pool->options.socket);
     os_supervisor_init(&page->web, flows->pool->loop, &web);
     return page;

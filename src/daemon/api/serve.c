@@ -48,6 +48,8 @@ static void serve_status(void *context, struct api_request *request)
     api_reply_status(request, &status);
 }
 
+const struct node_action node_action_status = {.direct = {.serve = serve_status}};
+
 static void serve_nodes(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
@@ -63,6 +65,8 @@ static void serve_nodes(void *context, struct api_request *request)
     }
     api_list_end(request);
 }
+
+const struct node_action node_action_nodes = {.direct = {.serve = serve_nodes}};
 
 struct listing {
     const struct node_flows *flows;
@@ -127,10 +131,14 @@ static void serve_vms(void *context, struct api_request *request)
     list_vms(context, request, false);
 }
 
+const struct node_action node_action_vms = {.direct = {.serve = serve_vms}};
+
 static void serve_trash(void *context, struct api_request *request)
 {
     list_vms(context, request, true);
 }
+
+const struct node_action node_action_trash = {.direct = {.serve = serve_trash}};
 
 static void serve_events(void *context, struct api_request *request)
 {
@@ -140,17 +148,27 @@ static void serve_events(void *context, struct api_request *request)
     node_events_subscribe(flows->events, request, is_all ? NODE_WATCH_ALL : NODE_WATCH_PLAIN);
 }
 
-static void serve_run(void *context, struct api_request *request, const struct api_run *run)
+const struct node_action node_action_events = {.direct = {.serve = serve_events}};
+
+static void serve_run(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
-    node_spawn_origin_run(flows->spawn_origin, request, run);
+    node_spawn_origin_run(flows->spawn_origin, request, api_request_arguments(request));
 }
 
-static void serve_placement(void *context, struct api_request *request, const struct api_run *run)
+const struct node_action node_action_run = {
+    .direct = {.serve = serve_run, .parse = api_parse_run,
+               .size = sizeof(struct api_run), .release = api_run_release}};
+
+static void serve_placement(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
-    node_spawn_origin_placement(flows->spawn_origin, request, run);
+    node_spawn_origin_placement(flows->spawn_origin, request, api_request_arguments(request));
 }
+
+const struct node_action node_action_placement = {
+    .direct = {.serve = serve_placement, .parse = api_parse_placement,
+               .size = sizeof(struct api_run), .release = api_run_release}};
 
 /* A change of the settings that is being written, and its request. */
 struct change {
@@ -213,20 +231,26 @@ static void set_cordon(const struct node_flows *flows, struct api_request *reque
     change_settings(flows, request, &settings);
 }
 
-static void serve_cordon(void *context, struct api_request *request, const struct api_who *who)
+static void serve_cordon(void *context, struct api_request *request)
 {
-    set_cordon(context, request, who, true);
+    set_cordon(context, request, api_request_arguments(request), true);
 }
 
-static void serve_uncordon(void *context, struct api_request *request, const struct api_who *who)
+const struct node_action node_action_node_cordon = {
+    .direct = {.serve = serve_cordon, .parse = api_parse_who, .size = sizeof(struct api_who)}};
+
+static void serve_uncordon(void *context, struct api_request *request)
 {
-    set_cordon(context, request, who, false);
+    set_cordon(context, request, api_request_arguments(request), false);
 }
 
-static void serve_labels(void *context, struct api_request *request,
-                         const struct api_labels *labels)
+const struct node_action node_action_node_uncordon = {
+    .direct = {.serve = serve_uncordon, .parse = api_parse_who, .size = sizeof(struct api_who)}};
+
+static void serve_labels(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_labels *labels = api_request_arguments(request);
     struct ppn_failure failure = {0};
     struct wire_settings settings = flows->pool->settings;
     for (uint32_t i = 0; i < labels->change_count; i++) {
@@ -239,6 +263,10 @@ static void serve_labels(void *context, struct api_request *request,
     }
     change_settings(flows, request, &settings);
 }
+
+const struct node_action node_action_labels = {
+    .direct = {.serve = serve_labels, .parse = api_parse_labels,
+               .size = sizeof(struct api_labels)}};
 
 static void on_rekeyed(void *context, const struct ppn_failure *failure)
 {
@@ -253,6 +281,8 @@ static void serve_rekey(void *context, struct api_request *request)
     const struct node_flows *flows = context;
     node_rekey_begin(flows->rekey, on_rekeyed, request);
 }
+
+const struct node_action node_action_rekey = {.direct = {.serve = serve_rekey}};
 
 static void stop_soon(void *context)
 {
@@ -275,79 +305,15 @@ static void serve_leave(void *context, struct api_request *request)
     os_timer_after(&end, ppn_ms(LEAVE_MS));
 }
 
-static void fill_backend(struct api_backend *backend, struct node_flows *flows)
-{
-    *backend = (struct api_backend){
-        .context = flows,
-        .began = node_requests_began,
-        .ended = node_requests_ended,
-        .status = serve_status,
-        .nodes = serve_nodes,
-        .vms = serve_vms,
-        .events = serve_events,
-        .run = serve_run,
-        .placement = serve_placement,
-        .vm_lost = node_serve_vm_lost,
-        .trash = serve_trash,
-        .trash_restore = node_serve_trash_restore,
-        .trash_purge = node_serve_trash_purge,
-        .vms_off = node_serve_vms_off,
-        .ports = node_serve_ports,
-        .vm_publish = node_serve_vm_publish,
-        .vm_unpublish = node_serve_vm_unpublish,
-        .vm_logs = node_serve_vm_logs,
-        .vm_console = node_serve_vm_console,
-        .vm_channel = node_serve_vm_channel,
-        .vm_login = node_serve_vm_login,
-        .vm_ssh = node_serve_vm_ssh,
-        .joins = node_serve_joins,
-        .join_admit = node_serve_join_admit,
-        .join_deny = node_serve_join_deny,
-        .node_revoke = node_serve_node_revoke,
-        .node_rights = node_serve_node_rights,
-        .invite = node_serve_invite,
-        .node_cordon = serve_cordon,
-        .node_uncordon = serve_uncordon,
-        .node_path = node_serve_path,
-        .labels = serve_labels,
-        .rekey = serve_rekey,
-        .leave = serve_leave,
-        .log = node_serve_log,
-        .log_export = node_serve_log_export,
-        .log_latest = node_serve_log_latest,
-        .log_submit = node_serve_log_submit_here,
-        .images = node_serve_images,
-        .image_put = node_serve_image_put,
-        .image_remove = node_serve_image_remove,
-        .image_fetch = node_serve_image_fetch,
-    };
-}
-
-/* A remote admin may only read, and submit signed entries. This list names the allowed requests, so
- * a new request is not opened by mistake. */
-static void fill_admin_backend(struct api_backend *backend, struct node_flows *flows)
-{
-    *backend = (struct api_backend){
-        .context = flows,
-        .closed =
-            "an admin from outside can only read, and send signed entries; do this on a member",
-        .status = serve_status,
-        .nodes = serve_nodes,
-        .vms = serve_vms,
-        .ports = node_serve_ports,
-        .joins = node_serve_joins,
-        .log = node_serve_log,
-        .log_export = node_serve_log_export,
-        .log_submit = node_serve_log_submit,
-    };
-}
+const struct node_action node_action_leave = {.direct = {.serve = serve_leave}};
 
 const char *node_serve_admin_socket(const struct node_serve *serve)
 {
     return serve->admin_socket;
 }
 
-enum ppn_error node_serve_open(struct node_flows *flows, const struct node_serve_actions *actions,
+enum ppn_error node_serve_open(struct node_flows *flows,
+                               const struct api_handler *(*handler)(const struct api_route *),
                                struct node_serve **out, struct ppn_failure *failure)
 {
     struct node_serve *serve = calloc(1, sizeof(*serve));
@@ -357,10 +323,12 @@ enum ppn_error node_serve_open(struct node_flows *flows, const struct node_serve
         .path = flows->pool->options.socket, .group = "ppn", .backend = &serve->backend};
     serve->flows = flows;
     flows->backend = &serve->backend;
-    fill_backend(&serve->backend, flows);
-    fill_admin_backend(&serve->admin_backend, flows);
-    serve->backend.action_route = serve->admin_backend.action_route = actions->route;
-    serve->backend.action = actions->serve;
+    serve->backend = (struct api_backend){.context = flows,
+                                          .handler = handler,
+                                          .began = node_requests_began,
+                                          .ended = node_requests_ended};
+    serve->admin_backend =
+        (struct api_backend){.context = flows, .socket = API_SOCKET_ADMINS, .handler = handler};
     *out = serve;
     enum ppn_error error = api_server_open(flows->pool->loop, &config, &serve->server, failure);
     if (error != PPN_OK)

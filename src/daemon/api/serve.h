@@ -9,13 +9,9 @@
 struct node_flows;
 struct node_serve;
 
-/* The actions build on this backend, so it is given them (action_table.h, action.h). */
-struct node_serve_actions {
-    const struct api_action *(*route)(size_t index);
-    void (*serve)(void *flows, struct api_request *request, const struct api_action *route);
-};
-
-enum ppn_error node_serve_open(struct node_flows *flows, const struct node_serve_actions *actions,
+/* `handler` is passed in, because action_table.c needs the actions of this file. */
+enum ppn_error node_serve_open(struct node_flows *flows,
+                               const struct api_handler *(*handler)(const struct api_route *),
                                struct node_serve **serve, struct ppn_failure *failure) PPN_CHECK;
 void node_serve_close(struct node_serve *serve);
 

@@ -113,7 +113,7 @@ static struct deciding *new_deciding(const struct node_flows *flows, struct api_
     return deciding;
 }
 
-void node_serve_joins(void *context, struct api_request *request)
+static void serve_joins(void *context, struct api_request *request)
 {
     static struct node_view_buffer buffer;
     const struct node_flows *flows = context;
@@ -126,6 +126,8 @@ void node_serve_joins(void *context, struct api_request *request)
     }
     api_list_end(request);
 }
+
+const struct node_action node_action_joins = {.direct = {.serve = serve_joins}};
 
 static bool matches(const struct node_join *join, const struct api_who *who)
 {
@@ -178,11 +180,11 @@ static void take_labels(struct admission_labels *to, const struct ppn_label *lab
     qsort(to->items, count, sizeof(to->items[0]), compare_labels);
 }
 
-void node_serve_join_admit(void *context, struct api_request *request,
-                           const struct api_admit *asked)
+static void serve_join_admit(void *context, struct api_request *request)
 {
     static struct admission_made made;
     const struct node_flows *flows = context;
+    const struct api_admit *asked = api_request_arguments(request);
     struct ppn_failure why = {0};
     struct admission_keypair pair;
     if (!may_decide(flows, request))
@@ -228,10 +230,15 @@ void node_serve_join_admit(void *context, struct api_request *request,
         node_log_submit(flows->log, admission_made_slice(&made), on_done, deciding);
 }
 
-void node_serve_join_deny(void *context, struct api_request *request, const struct api_who *who)
+const struct node_action node_action_join_admit = {
+    .direct = {.serve = serve_join_admit, .parse = api_parse_admit,
+               .size = sizeof(struct api_admit)}};
+
+static void serve_join_deny(void *context, struct api_request *request)
 {
     static struct admission_made made;
     const struct node_flows *flows = context;
+    const struct api_who *who = api_request_arguments(request);
     struct ppn_failure why = {0};
     struct admission_keypair pair;
     if (!may_decide(flows, request))
@@ -253,11 +260,14 @@ void node_serve_join_deny(void *context, struct api_request *request, const stru
         node_log_submit(flows->log, admission_made_slice(&made), on_done, deciding);
 }
 
-void node_serve_node_revoke(void *context, struct api_request *request,
-                            const struct api_revoke *revoke)
+const struct node_action node_action_join_deny = {
+    .direct = {.serve = serve_join_deny, .parse = api_parse_who, .size = sizeof(struct api_who)}};
+
+static void serve_node_revoke(void *context, struct api_request *request)
 {
     static struct admission_made made;
     const struct node_flows *flows = context;
+    const struct api_revoke *revoke = api_request_arguments(request);
     struct node_member member;
     struct ppn_failure why = {0};
     struct admission_keypair pair;
@@ -281,11 +291,15 @@ void node_serve_node_revoke(void *context, struct api_request *request,
         node_log_submit(flows->log, admission_made_slice(&made), on_done, deciding);
 }
 
-void node_serve_node_rights(void *context, struct api_request *request,
-                            const struct api_rights *asked)
+const struct node_action node_action_node_revoke = {
+    .direct = {.serve = serve_node_revoke, .parse = api_parse_revoke,
+               .size = sizeof(struct api_revoke)}};
+
+static void serve_node_rights(void *context, struct api_request *request)
 {
     static struct admission_made made;
     const struct node_flows *flows = context;
+    const struct api_rights *asked = api_request_arguments(request);
     struct node_member member;
     struct ppn_failure why = {0};
     struct admission_keypair pair;
@@ -304,6 +318,10 @@ void node_serve_node_rights(void *context, struct api_request *request,
         node_log_submit(flows->log, admission_made_slice(&made), on_done, deciding);
 }
 
+const struct node_action node_action_node_rights = {
+    .direct = {.serve = serve_node_rights, .parse = api_parse_rights,
+               .size = sizeof(struct api_rights)}};
+
 /* Public addresses first; a token carries a few. */
 static void token_endpoints(const struct node_flows *flows, struct admission_token *token)
 {
@@ -313,10 +331,11 @@ static void token_endpoints(const struct node_flows *flows, struct admission_tok
         token->endpoints[token->endpoint_count++] = profile->candidates[i].endpoint;
 }
 
-void node_serve_invite(void *context, struct api_request *request, const struct api_invite *asked)
+static void serve_invite(void *context, struct api_request *request)
 {
     static struct admission_made made;
     const struct node_flows *flows = context;
+    const struct api_invite *asked = api_request_arguments(request);
     struct ppn_failure why = {0};
     struct admission_keypair pair, once;
     struct admission_token token = {.network = flows->pool->network};
@@ -360,9 +379,13 @@ void node_serve_invite(void *context, struct api_request *request, const struct 
     node_log_submit(flows->log, admission_made_slice(&made), on_done, deciding);
 }
 
+const struct node_action node_action_invite = {
+    .direct = {.serve = serve_invite, .parse = api_parse_invite,
+               .size = sizeof(struct api_invite)}};
+
 /* ---- the log ---- */
 
-void node_serve_log(void *context, struct api_request *request)
+static void serve_log(void *context, struct api_request *request)
 {
     static struct node_view_buffer buffer;
     const struct node_flows *flows = context;
@@ -375,6 +398,8 @@ void node_serve_log(void *context, struct api_request *request)
     }
     api_list_end(request);
 }
+
+const struct node_action node_action_log = {.direct = {.serve = serve_log}};
 
 /* The export format: the length of each envelope (4 bytes, big-endian), then the envelope. */
 struct exporting {
@@ -406,7 +431,7 @@ static void export_gone(void *context, struct api_request *request)
     free(context);
 }
 
-void node_serve_log_export(void *context, struct api_request *request)
+static void serve_log_export(void *context, struct api_request *request)
 {
     struct exporting *exporting = calloc(1, sizeof(*exporting));
     struct api_watch watch = {.context = exporting, .writable = export_on, .gone = export_gone};
@@ -419,6 +444,8 @@ void node_serve_log_export(void *context, struct api_request *request)
     api_stream_begin(request, API_STREAM_BYTES);
     export_on(exporting, request);
 }
+
+const struct node_action node_action_log_export = {.direct = {.serve = serve_log_export}};
 
 /* A request that waits until the log has been compared with another member's. */
 struct comparing {
@@ -451,10 +478,12 @@ static void look_again(void *context)
     free(comparing);
 }
 
-void node_serve_log_latest(void *context, struct api_request *request,
-                           const struct api_latest *asked)
+/* Answers when the log has been compared with another member's since the start, or refuses
+ * after some seconds. The admin key of this node signs nothing before that comparison. */
+static void serve_log_latest(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_latest *asked = api_request_arguments(request);
     struct comparing *comparing = NULL;
     if (asked->force && !node_log_latest(flows->log)) {
         ppn_log(PPN_LOG_WARN, "log-latest", "text=\"a person says that no other log is left\"");
@@ -479,6 +508,10 @@ void node_serve_log_latest(void *context, struct api_request *request,
     os_timer_init(&comparing->timer, flows->pool->loop, look_again, comparing);
     os_timer_after(&comparing->timer, ppn_ms(LATEST_LOOK_MS));
 }
+
+const struct node_action node_action_log_latest = {
+    .direct = {.serve = serve_log_latest, .parse = api_parse_latest,
+               .size = sizeof(struct api_latest)}};
 
 /* Whether the log has another entry of this author with this number. Accepting both would prove a
  * contradiction and remove the author. But the cause may be harmless: the person signed from a
@@ -512,10 +545,9 @@ static bool by_own_key(const struct node_flows *flows, struct ppn_slice envelope
            admission_key_equal(&entry.author, &own);
 }
 
-void node_serve_log_submit(void *context, struct api_request *request,
+static void submit_entries(const struct node_flows *flows, struct api_request *request,
                            const struct api_entries *entries)
 {
-    const struct node_flows *flows = context;
     struct ppn_slice left = entries->bytes;
     uint32_t count = 0;
     while (left.size >= 4) {
@@ -558,16 +590,22 @@ void node_serve_log_submit(void *context, struct api_request *request,
                     count + 1);
 }
 
-void node_serve_log_submit_here(void *context, struct api_request *request,
-                                const struct api_entries *entries)
+static void serve_log_submit(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_entries *entries = api_request_arguments(request);
     struct ppn_slice all = entries->bytes;
     struct admission_envelope parts;
     struct admission_entry entry;
-    if (all.size >= 4 && ppn_read_u32(all.data) == all.size - 4 &&
+    /* A node counts as at home only if a person on this machine admits it. */
+    if (api_request_socket(request) == API_SOCKET_MAIN &&
+        all.size >= 4 && ppn_read_u32(all.data) == all.size - 4 &&
         admission_envelope_decode(ppn_slice(all.data + 4, all.size - 4), &parts) == PPN_OK &&
         admission_body_decode(parts.body, &entry) == PPN_OK && entry.kind == ADMISSION_ADMIT)
         node_keys_admitted(flows->keys, &entry.as.admit.node);
-    node_serve_log_submit(context, request, entries);
+    submit_entries(flows, request, entries);
 }
+
+const struct node_action node_action_log_submit = {
+    .direct = {.serve = serve_log_submit, .parse = api_parse_entries,
+               .size = sizeof(struct api_entries)}};

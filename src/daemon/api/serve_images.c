@@ -90,7 +90,7 @@ static void end(void *context)
     free(listing);
 }
 
-void node_serve_images(void *context, struct api_request *request)
+static void serve_images(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
     struct image_store *store = node_images_store(flows->images);
@@ -123,6 +123,8 @@ void node_serve_images(void *context, struct api_request *request)
     }
     node_images_survey(flows->pool, flows->peers, each, end, listing);
 }
+
+const struct node_action node_action_images = {.direct = {.serve = serve_images}};
 
 /* ---- adding ---- */
 
@@ -220,10 +222,10 @@ static void adding_gone(void *context, struct api_request *request)
     free(adding);
 }
 
-void node_serve_image_put(void *context, struct api_request *request,
-                          const struct api_image_put *put)
+static void serve_image_put(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_image_put *put = api_request_arguments(request);
     struct ppn_failure failure = {0};
     struct adding *adding = calloc(1, sizeof(*adding));
     struct api_watch watch = {
@@ -248,6 +250,10 @@ void node_serve_image_put(void *context, struct api_request *request,
     api_request_watch(request, &watch);
 }
 
+const struct node_action node_action_image_put = {
+    .direct = {.serve = serve_image_put, .parse = api_parse_image_put,
+               .size = sizeof(struct api_image_put)}};
+
 static void removed(void *context, const struct ppn_failure *failure)
 {
     struct api_request **request = context;
@@ -264,10 +270,10 @@ static void removing_gone(void *context, struct api_request *request)
     *(struct api_request **)context = NULL;
 }
 
-void node_serve_image_remove(void *context, struct api_request *request,
-                             const struct api_image_ref *ref)
+static void serve_image_remove(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_image_ref *ref = api_request_arguments(request);
     struct image_store *store = node_images_store(flows->images);
     const struct image *image = image_store_find(store, ref->name);
     struct ppn_failure failure = {0};
@@ -292,6 +298,10 @@ void node_serve_image_remove(void *context, struct api_request *request,
     api_request_watch(request, &(struct api_watch){.context = waiting, .gone = removing_gone});
     image_store_saved(store, removed, waiting);
 }
+
+const struct node_action node_action_image_remove = {
+    .direct = {.serve = serve_image_remove, .parse = api_parse_image,
+               .size = sizeof(struct api_image_ref)}};
 
 /* ---- fetching ---- */
 
@@ -381,10 +391,10 @@ static void found(void *context, const struct node_image_found *image,
                       &caller);
 }
 
-void node_serve_image_fetch(void *context, struct api_request *request,
-                            const struct api_image_ref *ref)
+static void serve_image_fetch(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_image_ref *ref = api_request_arguments(request);
     struct fetching *fetching = calloc(1, sizeof(*fetching));
     struct api_watch watch = {.context = fetching, .gone = fetching_gone};
     if (fetching == NULL) {
@@ -395,3 +405,7 @@ void node_serve_image_fetch(void *context, struct api_request *request,
     api_request_watch(request, &watch);
     node_images_resolve(flows->images, ref->name, found, fetching);
 }
+
+const struct node_action node_action_image_fetch = {
+    .direct = {.serve = serve_image_fetch, .parse = api_parse_image,
+               .size = sizeof(struct api_image_ref)}};

@@ -66,9 +66,11 @@ static bool find_guest(const struct node_flows *flows, struct api_request *reque
     return false;
 }
 
-void node_serve_vm_login(void *context, struct api_request *request, const struct api_login *login)
+/* Answers with a certificate for the person's key, and the VM's user and host key. */
+static void serve_vm_login(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_login *login = api_request_arguments(request);
     struct api_asker asker = api_request_asker(request);
     char certificate[VM_LOGIN_LINE_MAX], host_key[VM_LOGIN_LINE_MAX], id[PPN_UUID_TEXT];
     char key_id[PPN_NAME_MAX + 16], scratch[PPN_FINGERPRINT_TEXT];
@@ -101,6 +103,10 @@ void node_serve_vm_login(void *context, struct api_request *request, const struc
                                   .no_cloud_init = vm.info.status.no_cloud_init};
     api_reply_login(request, &view);
 }
+
+const struct node_action node_action_vm_login = {
+    .direct = {.serve = serve_vm_login, .parse = api_parse_login,
+               .size = sizeof(struct api_login)}};
 
 /* ---- the connection ---- */
 
@@ -215,9 +221,10 @@ void node_serve_socket(struct os_loop *loop, struct api_request *request, int fd
     on_connect(session);
 }
 
-void node_serve_vm_ssh(void *context, struct api_request *request, const struct api_vm_ref *ref)
+static void serve_vm_ssh(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_vm_ref *ref = api_request_arguments(request);
     struct ppn_failure failure = {0};
     struct vm_guest guest;
     struct node_vm vm;
@@ -249,3 +256,6 @@ void node_serve_vm_ssh(void *context, struct api_request *request, const struct 
     }
     watch_person(session);
 }
+
+const struct node_action node_action_vm_ssh = {
+    .direct = {.serve = serve_vm_ssh, .parse = api_parse_vm, .size = sizeof(struct api_vm_ref)}};

@@ -108,10 +108,12 @@ static enum ppn_error sign(const struct node_flows *flows, const struct node_vm 
     return node_log_make_vm(flows->log, &next, made, why);
 }
 
-void node_serve_vm_lost(void *context, struct api_request *request, const struct api_vm_ref *ref)
+/* Its machine is gone: the VM belongs to nobody from now on. */
+static void serve_vm_lost(void *context, struct api_request *request)
 {
     static struct admission_made made;
     const struct node_flows *flows = context;
+    const struct api_vm_ref *ref = api_request_arguments(request);
     struct ppn_failure why = {0};
     struct node_vm vm;
     if (!node_serve_which(flows, request, ref, &vm) || !is_lost(flows, request, &vm))
@@ -130,3 +132,6 @@ void node_serve_vm_lost(void *context, struct api_request *request, const struct
     api_request_watch(request, &watch);
     node_log_submit(flows->log, admission_made_slice(&made), on_done, giving_up);
 }
+
+const struct node_action node_action_vm_lost = {
+    .direct = {.serve = serve_vm_lost, .parse = api_parse_vm, .size = sizeof(struct api_vm_ref)}};

@@ -359,9 +359,10 @@ static void describe_member(struct answer *answer)
         advise(answer, &status);
 }
 
-void node_serve_path(void *context, struct api_request *request, const struct api_who *who)
+static void serve_path(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_who *who = api_request_arguments(request);
     struct node_member member;
     if (!node_serve_member(flows, request, who, &member))
         return;
@@ -388,3 +389,6 @@ void node_serve_path(void *context, struct api_request *request, const struct ap
     }
     api_reply_path(request, &answer.view);
 }
+
+const struct node_action node_action_node_path = {
+    .direct = {.serve = serve_path, .parse = api_parse_who, .size = sizeof(struct api_who)}};

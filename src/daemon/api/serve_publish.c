@@ -133,13 +133,15 @@ static void list_port(void *context, const struct ppn_publication *publication,
     api_list_add_port(listing->request, &view);
 }
 
-void node_serve_ports(void *context, struct api_request *request)
+static void serve_ports(void *context, struct api_request *request)
 {
     struct listing listing = {context, request};
     api_list_begin(request, API_LIST_PORTS);
     node_publication_each(listing.flows->directory, list_port, &listing);
     api_list_end(request);
 }
+
+const struct node_action node_action_ports = {.direct = {.serve = serve_ports}};
 
 /* ---- publishing ---- */
 
@@ -218,10 +220,10 @@ static bool find_public(const struct node_pool *pool, struct node_member *found,
     return false;
 }
 
-void node_serve_vm_publish(void *context, struct api_request *request,
-                           const struct api_publish *asked)
+static void serve_vm_publish(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_publish *asked = api_request_arguments(request);
     struct node_member member = {.name = NULL};
     struct node_vm vm;
     if (!node_serve_which(flows, request, &asked->vm, &vm))
@@ -263,10 +265,15 @@ void node_serve_vm_publish(void *context, struct api_request *request,
                      &publishing->ask);
 }
 
-void node_serve_vm_unpublish(void *context, struct api_request *request,
-                             const struct api_publish *asked)
+const struct node_action node_action_vm_publish = {
+    .direct = {.serve = serve_vm_publish, .parse = api_parse_publish,
+               .size = sizeof(struct api_publish)}};
+
+/* Removes the publications with this `port` and `udp` on any node. */
+static void serve_vm_unpublish(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_publish *asked = api_request_arguments(request);
     struct ppn_publication publication = {.port = asked->port, .udp = asked->udp};
     struct node_vm vm;
     if (!node_serve_find(flows, request, &asked->vm, &vm))
@@ -283,3 +290,7 @@ void node_serve_vm_unpublish(void *context, struct api_request *request,
     else
         node_serve_outcome(flows, request, &vm, error, "closed");
 }
+
+const struct node_action node_action_vm_unpublish = {
+    .direct = {.serve = serve_vm_unpublish, .parse = api_parse_unpublish,
+               .size = sizeof(struct api_publish)}};

@@ -185,10 +185,10 @@ static void on_name(void *context, const struct ppn_failure *failure)
     free(restoring);
 }
 
-void node_serve_trash_restore(void *context, struct api_request *request,
-                              const struct api_trash_ref *ref)
+static void serve_trash_restore(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_trash_ref *ref = api_request_arguments(request);
     struct node_vm vm;
     if (!find_trashed(flows, request, ref, true, &vm))
         return;
@@ -210,13 +210,24 @@ void node_serve_trash_restore(void *context, struct api_request *request,
                     strcmp(name, vm.info.config.name) != 0, on_name, restoring);
 }
 
-void node_serve_trash_purge(void *context, struct api_request *request,
-                            const struct api_trash_ref *ref)
+const struct node_action node_action_trash_restore = {
+    .direct = {.serve = serve_trash_restore,
+               .parse = api_parse_trash,
+               .size = sizeof(struct api_trash_ref)}};
+
+/* Deletes the VM's disk permanently. */
+static void serve_trash_purge(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_trash_ref *ref = api_request_arguments(request);
     struct node_vm vm;
     if (find_trashed(flows, request, ref, false, &vm))
         node_serve_outcome(flows, request, &vm,
                            vm_host_purge(node_own_vms_host(flows->own_vms), &vm.info.id),
                            "deleted");
 }
+
+const struct node_action node_action_trash_purge = {
+    .direct = {.serve = serve_trash_purge,
+               .parse = api_parse_trash,
+               .size = sizeof(struct api_trash_ref)}};

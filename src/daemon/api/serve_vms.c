@@ -48,7 +48,8 @@ static void on_off_gone(void *context, struct api_request *request)
     end_going_off(context);
 }
 
-void node_serve_vms_off(void *context, struct api_request *request)
+/* This machine shuts down: asks its guests to do so too, answers when the last one is off. */
+static void serve_vms_off(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
     struct going_off *off = calloc(1, sizeof(*off));
@@ -63,6 +64,8 @@ void node_serve_vms_off(void *context, struct api_request *request)
     vm_host_off(node_own_vms_host(flows->own_vms));
     look_whether_off(off);
 }
+
+const struct node_action node_action_vms_off = {.direct = {.serve = serve_vms_off}};
 
 /* ---- the serial log ---- */
 
@@ -129,9 +132,10 @@ static void on_gone(void *context, struct api_request *request)
     end_reading(context);
 }
 
-void node_serve_vm_logs(void *context, struct api_request *request, const struct api_logs *logs)
+static void serve_vm_logs(void *context, struct api_request *request)
 {
     const struct node_flows *flows = context;
+    const struct api_logs *logs = api_request_arguments(request);
     struct vm_host *host = node_own_vms_host(flows->own_vms);
     struct node_vm vm;
     if (!node_serve_find(flows, request, &logs->vm, &vm))
@@ -153,6 +157,9 @@ void node_serve_vm_logs(void *context, struct api_request *request, const struct
     api_stream_begin(request, API_STREAM_BYTES);
     read_on(reading);
 }
+
+const struct node_action node_action_vm_logs = {
+    .direct = {.serve = serve_vm_logs, .parse = api_parse_logs, .size = sizeof(struct api_logs)}};
 
 /* ---- the console ---- */
 
@@ -248,12 +255,20 @@ static void attach(const struct node_flows *flows, struct api_request *request,
     api_upgrade(request);
 }
 
-void node_serve_vm_console(void *context, struct api_request *request, const struct api_vm_ref *ref)
+static void serve_vm_console(void *context, struct api_request *request)
 {
-    attach(context, request, ref, vm_host_console_attach);
+    attach(context, request, api_request_arguments(request), vm_host_console_attach);
 }
 
-void node_serve_vm_channel(void *context, struct api_request *request, const struct api_vm_ref *ref)
+const struct node_action node_action_vm_console = {.direct = {.serve = serve_vm_console,
+                                                              .parse = api_parse_vm,
+                                                              .size = sizeof(struct api_vm_ref)}};
+
+static void serve_vm_channel(void *context, struct api_request *request)
 {
-    attach(context, request, ref, vm_host_channel_attach);
+    attach(context, request, api_request_arguments(request), vm_host_channel_attach);
 }
+
+const struct node_action node_action_vm_channel = {.direct = {.serve = serve_vm_channel,
+                                                              .parse = api_parse_vm,
+                                                              .size = sizeof(struct api_vm_ref)}};

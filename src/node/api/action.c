@@ -177,16 +177,16 @@ static bool find_vm(struct call *call)
 static enum ppn_error check_asker(const struct call *call, struct ppn_failure *failure)
 {
     const struct node_pool *pool = call->shown.flows->pool;
-    if (!call->action->operators || node_member_operates(pool, &call->shown.asker))
+    if (api_request_route(call->shown.request)->scope != API_SCOPE_OPERATORS ||
+        node_member_operates(pool, &call->shown.asker))
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
                     "only machines with the right `operate` may do that; see ppn rights");
 }
 
-void node_serve_action(void *context, struct api_request *request, const struct api_action *route)
+void node_serve_action(const struct node_flows *flows, struct api_request *request,
+                       const struct node_action *action)
 {
-    const struct node_flows *flows = context;
-    const struct node_action *action = (const struct node_action *)route;
     struct api_asker asker = api_request_asker(request);
     struct ppn_failure failure;
     struct call *call = calloc(1, sizeof(*call));

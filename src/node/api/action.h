@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* An action is one route of the API, usually about a VM. It is one struct, defined beside its
- * functions and listed in its folder's routes.h. action.c does the common work in this order:
+/* An action is the handler of one route of the API, usually about a VM. It is defined beside its
+ * functions, and named by the route's row in routes.def. The first star in the path names the VM.
+ * action.c does the common work in this order:
  *
  *   at the node that is asked   read the body, find the VM, check that its node can do this,
  *                               `prepare`, forward to that node
@@ -12,7 +13,7 @@
  * The two may be the same node. Another member may send anything, so `run` cannot trust that
  * `prepare` ran, and must verify the fields that `prepare` adds. */
 
-#include "api/api_action.h"
+#include "api/api_backend.h"
 #include "api/api_fields.h"
 #include "base/features.h"
 #include "node/pool/flows.h"
@@ -31,9 +32,10 @@ struct node_call {
 };
 
 struct node_action {
-    struct api_action route; /* the first star in its path names the VM */
-    uint32_t feature;        /* PPN_FEATURE_* that the VM's node needs; 0: none */
-    bool operators;          /* callers need `operate`; if false, the VM's requester may call too */
+    /* For a route that needs none of the common work. Then no other field is set. */
+    struct api_handler direct;
+
+    uint32_t feature; /* PPN_FEATURE_* that the VM's node needs; 0: none */
     bool task;       /* the body has the field "id"; a repeated request gets the first one's task */
     bool while_held; /* allowed even while a task holds the VM */
     bool no_vm;      /* not about an existing VM: `run` is called at the node that is asked */
@@ -71,5 +73,6 @@ void node_serve_task(struct api_request *request, const struct node_task *task);
 enum ppn_error node_check_features(const struct node_pool *pool, const struct ppn_node_id *member,
                                    uint32_t features, struct ppn_failure *failure) PPN_CHECK;
 
-/* Handles a request for any action, as the API backend's `action`. `context` is the node_flows. */
-void node_serve_action(void *context, struct api_request *request, const struct api_action *route);
+/* Does the common work for an action that is not `direct`. */
+void node_serve_action(const struct node_flows *flows, struct api_request *request,
+                       const struct node_action *action);

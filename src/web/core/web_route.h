@@ -3,8 +3,8 @@
 
 /* Finds the handler of a request, and the right that it needs. Pure.
  *
- * A target is never decoded or repaired: it has one accepted spelling, the table is matched against
- * those bytes, and the same bytes go to ppn-node. So both always mean the same route. */
+ * A target is never decoded or repaired: it has one accepted spelling, the routes are matched
+ * against those bytes, and the same bytes go to ppn-node. So both always mean the same route. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,7 +29,6 @@ enum web_handler {
 struct web_route {
     enum web_handler handler;
     enum web_right right;
-    bool listed; /* the table names it; any other route of the API is the owner's alone */
 };
 
 /* "none", "look", "operate" or "owner". */

@@ -43,73 +43,79 @@ static void take_request(void *context, struct api_request *request)
     seen.calls++;
 }
 
-static void take_run(void *context, struct api_request *request, const struct api_run *run)
+static void take_run(void *context, struct api_request *request)
 {
+    const struct api_run *run = api_request_arguments(request);
     seen.run = *run;
     take_request(context, request);
 }
 
-static void take_who(void *context, struct api_request *request, const struct api_who *who)
+static void take_who(void *context, struct api_request *request)
 {
+    const struct api_who *who = api_request_arguments(request);
     seen.who = *who;
     take_request(context, request);
 }
 
-static void take_vm(void *context, struct api_request *request, const struct api_vm_ref *vm)
+static void take_vm(void *context, struct api_request *request)
 {
+    const struct api_vm_ref *vm = api_request_arguments(request);
     seen.vm = *vm;
     take_request(context, request);
 }
 
-static void take_labels(void *context, struct api_request *request, const struct api_labels *labels)
+static void take_labels(void *context, struct api_request *request)
 {
+    const struct api_labels *labels = api_request_arguments(request);
     seen.labels = *labels;
     take_request(context, request);
 }
 
-static void take_admit(void *context, struct api_request *request, const struct api_admit *admit)
+static void take_admit(void *context, struct api_request *request)
 {
+    const struct api_admit *admit = api_request_arguments(request);
     seen.admit = *admit;
     take_request(context, request);
 }
 
-static void take_rights(void *context, struct api_request *request, const struct api_rights *rights)
+static void take_rights(void *context, struct api_request *request)
 {
+    const struct api_rights *rights = api_request_arguments(request);
     seen.who = rights->who;
     take_request(context, request);
 }
 
-static const struct api_action *action_route(size_t index)
-{
-    static const struct api_action routes[] = {
-        {.method = API_POST, .path = "vms/*/kill"},
-        {.method = API_DELETE, .path = "vms/*/things/*", .query = "why", .local = true}};
-    return index < sizeof(routes) / sizeof(*routes) ? &routes[index] : NULL;
-}
-
-static void take_action(void *context, struct api_request *request, const struct api_action *route)
+static void take_action(void *context, struct api_request *request)
 {
     struct ppn_failure failure;
-    (void)route;
     if (api_vm_ref_parse(api_request_segment(request, 0), &seen.vm, &failure) == PPN_OK)
         take_request(context, request);
     else
         api_reply_failure(request, &failure);
 }
 
-static const struct api_backend backend = {.nodes = take_request,
-                                           .vms = take_request,
-                                           .run = take_run,
-                                           .events = take_request,
-                                           .log_export = take_request,
-                                           .action_route = action_route,
-                                           .action = take_action,
-                                           .vm_console = take_vm,
-                                           .join_admit = take_admit,
-                                           .join_deny = take_who,
-                                           .node_rights = take_rights,
-                                           .node_path = take_who,
-                                           .labels = take_labels};
+static const struct api_handler *handler(const struct api_route *route)
+{
+    static const struct fake_route routes[] = {
+        {API_GET, "nodes", {.serve = take_request}},
+        {API_GET, "vms", {.serve = take_request}},
+        {API_POST, "vms", {.serve = take_run, FAKE_PARSE(api_parse_run, api_run), api_run_release}},
+        {API_GET, "events", {.serve = take_request}},
+        {API_GET, "log/export", {.serve = take_request}},
+        {API_POST, "vms/*/kill", {.serve = take_action}},
+        {API_GET, "tasks/*/files/*", {.serve = take_action}},
+        {API_GET, "vms/*/console", {.serve = take_vm, FAKE_PARSE(api_parse_vm, api_vm_ref)}},
+        {API_POST, "joins/*/admit", {.serve = take_admit, FAKE_PARSE(api_parse_admit, api_admit)}},
+        {API_POST, "joins/*/deny", {.serve = take_who, FAKE_PARSE(api_parse_who, api_who)}},
+        {API_POST, "nodes/*/rights",
+         {.serve = take_rights, FAKE_PARSE(api_parse_rights, api_rights)}},
+        {API_GET, "nodes/*/path", {.serve = take_who, FAKE_PARSE(api_parse_who, api_who)}},
+        {API_PATCH, "labels", {.serve = take_labels, FAKE_PARSE(api_parse_labels, api_labels)}},
+        {.pattern = NULL}};
+    return fake_handler(routes, route);
+}
+
+static const struct api_backend backend = {.handler = handler};
 
 static struct api_request *open_as(enum api_method method, const char *target, const char *body,
                                    bool local)
@@ -161,13 +167,13 @@ Test(route, every_route_is_found_by_its_own_pattern)
     size_t count;
     const struct api_route *routes = api_routes(&count);
     for (size_t i = 0; i < count; i++) {
-        char target[128] = "/v1/", argument[API_SEGMENT_MAX + 1];
+        char target[128] = "/v1/", stars[API_STARS_MAX][API_SEGMENT_MAX + 1];
         struct api_query query;
         struct ppn_failure failure;
         for (const char *c = routes[i].pattern; *c != '\0'; c++)
             strcat(target, *c == '*' ? "some-name" : (char[]){*c, '\0'});
         struct api_question question = {.method = routes[i].method, .target = target};
-        cr_assert_eq(api_route_find(&question, argument, &query, &failure), &routes[i], "%s",
+        cr_assert_eq(api_route_find(&question, stars, &query, &failure), &routes[i], "%s",
                      target);
     }
 }
@@ -175,17 +181,17 @@ Test(route, every_route_is_found_by_its_own_pattern)
 Test(route, an_action_gets_both_names_of_its_path_and_its_query)
 {
     struct api_request *request =
-        open_as(API_DELETE, "/v1/vms/web/things/a%20b?why=old", NULL, true);
+        open_as(API_GET, "/v1/tasks/web/files/a%20b?node=old", NULL, true);
     cr_assert_eq(seen.calls, 1);
     cr_assert_str_eq(api_request_segment(request, 0), "web");
     cr_assert_str_eq(api_request_segment(request, 1), "a b");
-    cr_assert_str_eq(api_request_parameter(request, "why"), "old");
+    cr_assert_str_eq(api_request_parameter(request, "node"), "old");
     api_reply_done(request, NULL);
     api_request_release(request);
-    expect_refusal(API_DELETE, "/v1/vms/web/things/a", NULL, false, 403, "own socket");
-    expect_refusal(API_DELETE, "/v1/vms/web/things/a?how=1", NULL, true, 400, "not known");
-    expect_refusal(API_DELETE, "/v1/vms/web/things/a", "{}", true, 400, "no body");
-    expect_refusal(API_GET, "/v1/vms/web/things/a", NULL, true, 400, "does not take GET");
+    expect_refusal(API_GET, "/v1/tasks/web/files/a", NULL, false, 403, "own socket");
+    expect_refusal(API_GET, "/v1/tasks/web/files/a?how=1", NULL, true, 400, "not known");
+    expect_refusal(API_GET, "/v1/tasks/web/files/a", "{}", true, 400, "no body");
+    expect_refusal(API_POST, "/v1/tasks/web/files/a", NULL, true, 400, "does not take POST");
 }
 
 Test(route, refuses_odd_paths)
@@ -226,11 +232,6 @@ Test(route, members_get_no_say_in_admission)
     cr_assert_eq(seen.calls, 1);
     api_reply_done(request, NULL);
     api_request_release(request);
-}
-
-Test(route, what_the_node_lacks_is_said)
-{
-    expect_refusal(API_POST, "/v1/invites", "{}", true, 501, "unsupported");
 }
 
 #define ID "\"id\":\"01900000-0000-7000-8000-000000000009\""

@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "api/api_action.h"
+#include "api/api_backend.h"
 #include "api/api_json.h"
 #include "api/api_server.h"
 #include "os/os_loop.h"
@@ -176,8 +176,9 @@ static void next_step(void *context)
     free(step);
 }
 
-static void run(void *context, struct api_request *request, const struct api_run *asked)
+static void run(void *context, struct api_request *request)
 {
+    const struct api_run *asked = api_request_arguments(request);
     (void)context;
     if (strcmp(asked->spec.config.name, "stuck") == 0) {
         struct api_progress progress = {
@@ -192,8 +193,9 @@ static void run(void *context, struct api_request *request, const struct api_run
     os_timer_after(&step->timer, ppn_ms(1));
 }
 
-static void placement(void *context, struct api_request *request, const struct api_run *asked)
+static void placement(void *context, struct api_request *request)
 {
+    const struct api_run *asked = api_request_arguments(request);
     (void)context;
     struct api_placement_row good = {
         .id = {{1}}, .node = "n1", .fits = true, .rank = 1, .reason = "fits"};
@@ -223,28 +225,16 @@ static bool known(struct api_request *request, const struct api_vm_ref *vm)
     return false;
 }
 
-static const struct api_action *action_route(size_t index)
-{
-    static const struct api_action routes[] = {{.method = API_POST, .path = "vms/*/stop"},
-                                               {.method = API_DELETE, .path = "vms/*"},
-                                               {.method = API_POST, .path = "vms/*/kill"},
-                                               {.method = API_POST, .path = "vms/*/start"}};
-    return index < sizeof(routes) / sizeof(*routes) ? &routes[index] : NULL;
-}
-
-static void action(void *context, struct api_request *request, const struct api_action *route)
+static void action(void *context, struct api_request *request)
 {
     struct ppn_failure failure;
     struct api_vm_ref vm;
     (void)context;
-    if (route > action_route(1))
-        api_reply_error(request, PPN_ERROR_UNSUPPORTED,
-                        "not supported by this version of ppn-node");
-    else if (api_vm_ref_parse(api_request_segment(request, 0), &vm, &failure) != PPN_OK)
+    if (api_vm_ref_parse(api_request_segment(request, 0), &vm, &failure) != PPN_OK)
         api_reply_failure(request, &failure);
     else if (!known(request, &vm))
         return;
-    else if (route->method == API_POST)
+    else if (api_request_method(request) == API_POST)
         api_reply_json(request, json_pack("{so}", "vm", api_json_vm(fake_vm())));
     else
         api_reply_done(request, NULL);
@@ -278,8 +268,9 @@ static void logs_gone(void *context, struct api_request *request)
     free(context);
 }
 
-static void logs(void *context, struct api_request *request, const struct api_logs *asked)
+static void logs(void *context, struct api_request *request)
 {
+    const struct api_logs *asked = api_request_arguments(request);
     (void)context;
     if (!known(request, &asked->vm))
         return;
@@ -307,8 +298,9 @@ static size_t echo(void *context, struct api_request *request, struct ppn_slice 
     return bytes.size;
 }
 
-static void console(void *context, struct api_request *request, const struct api_vm_ref *vm)
+static void console(void *context, struct api_request *request)
 {
+    const struct api_vm_ref *vm = api_request_arguments(request);
     (void)context;
     struct api_watch watch = {.body = echo, .gone = on_gone};
     if (!known(request, vm))
@@ -365,8 +357,9 @@ static void put_gone(void *context, struct api_request *request)
     free(put);
 }
 
-static void image_put(void *context, struct api_request *request, const struct api_image_put *asked)
+static void image_put(void *context, struct api_request *request)
 {
+    const struct api_image_put *asked = api_request_arguments(request);
     (void)context;
     if (strcmp(asked->name, "taken") == 0) {
         api_reply_error(request, PPN_ERROR_EXISTS, "there is an image \"taken\" already");
@@ -387,14 +380,16 @@ static void images(void *context, struct api_request *request)
     api_list_end(request);
 }
 
-static void admit(void *context, struct api_request *request, const struct api_admit *asked)
+static void admit(void *context, struct api_request *request)
 {
+    const struct api_admit *asked = api_request_arguments(request);
     (void)context;
     api_reply_node(request, &asked->who.id, asked->who.text);
 }
 
-static void rights(void *context, struct api_request *request, const struct api_rights *asked)
+static void rights(void *context, struct api_request *request)
 {
+    const struct api_rights *asked = api_request_arguments(request);
     (void)context;
     api_reply_node(request, &asked->who.id, asked->who.text);
 }
@@ -412,19 +407,17 @@ static void joins(void *context, struct api_request *request)
     api_list_end(request);
 }
 
-static void latest(void *context, struct api_request *request, const struct api_latest *asked)
+static void latest(void *context, struct api_request *request)
 {
     (void)context;
-    (void)asked;
     api_reply_done(request, NULL);
 }
 
-static void invite(void *context, struct api_request *request, const struct api_invite *asked)
+static void invite(void *context, struct api_request *request)
 {
     static const struct api_invite_view view = {
         .id = "0123-4567-89ab-cdef", .token = "ppn1-secret", .uses = 1};
     (void)context;
-    (void)asked;
     api_reply_invite(request, &view);
 }
 
@@ -444,25 +437,51 @@ static void ports(void *context, struct api_request *request)
     api_list_end(request);
 }
 
-static const struct api_backend backend = {.status = status,
-                                           .nodes = nodes,
-                                           .vms = vms,
-                                           .ports = ports,
-                                           .trash = vms,
-                                           .events = events,
-                                           .run = run,
-                                           .placement = placement,
-                                           .action_route = action_route,
-                                           .action = action,
-                                           .vm_logs = logs,
-                                           .vm_console = console,
-                                           .images = images,
-                                           .joins = joins,
-                                           .invite = invite,
-                                           .log_latest = latest,
-                                           .image_put = image_put,
-                                           .join_admit = admit,
-                                           .node_rights = rights};
+static void unsupported(void *context, struct api_request *request)
+{
+    (void)context;
+    api_reply_error(request, PPN_ERROR_UNSUPPORTED, "not supported by this version of ppn-node");
+}
+
+const struct api_handler *fake_handler(const struct fake_route *routes,
+                                       const struct api_route *route)
+{
+    static const struct api_handler other = {.serve = unsupported};
+    for (; routes->pattern != NULL; routes++) {
+        if (routes->method == route->method && strcmp(routes->pattern, route->pattern) == 0)
+            return &routes->handler;
+    }
+    return &other;
+}
+
+static const struct api_handler *handler(const struct api_route *route)
+{
+    static const struct fake_route routes[] = {
+        {API_GET, "status", {.serve = status}},
+        {API_GET, "nodes", {.serve = nodes}},
+        {API_GET, "vms", {.serve = vms}},
+        {API_GET, "ports", {.serve = ports}},
+        {API_GET, "trash", {.serve = vms}},
+        {API_GET, "events", {.serve = events}},
+        {API_POST, "vms", {.serve = run, FAKE_PARSE(api_parse_run, api_run), api_run_release}},
+        {API_POST, "placement",
+         {.serve = placement, FAKE_PARSE(api_parse_placement, api_run), api_run_release}},
+        {API_POST, "vms/*/stop", {.serve = action}},
+        {API_DELETE, "vms/*", {.serve = action}},
+        {API_GET, "vms/*/logs", {.serve = logs, FAKE_PARSE(api_parse_logs, api_logs)}},
+        {API_GET, "vms/*/console", {.serve = console, FAKE_PARSE(api_parse_vm, api_vm_ref)}},
+        {API_GET, "images", {.serve = images}},
+        {API_GET, "joins", {.serve = joins}},
+        {API_POST, "invites", {.serve = invite, FAKE_PARSE(api_parse_invite, api_invite)}},
+        {API_POST, "log/latest", {.serve = latest, FAKE_PARSE(api_parse_latest, api_latest)}},
+        {API_PUT, "images/*", {.serve = image_put, FAKE_PARSE(api_parse_image_put, api_image_put)}},
+        {API_POST, "joins/*/admit", {.serve = admit, FAKE_PARSE(api_parse_admit, api_admit)}},
+        {API_POST, "nodes/*/rights", {.serve = rights, FAKE_PARSE(api_parse_rights, api_rights)}},
+        {.pattern = NULL}};
+    return fake_handler(routes, route);
+}
+
+static const struct api_backend backend = {.handler = handler};
 
 static void on_signal(void *context, int number)
 {

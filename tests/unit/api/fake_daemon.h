@@ -14,6 +14,18 @@
 
 enum { FAKE_LOG_BYTES = 3 * 1024 * 1024, FAKE_LOG_LINE = 64 };
 
+struct fake_route {
+    enum api_method method;
+    const char *pattern; /* NULL ends a list */
+    struct api_handler handler;
+};
+
+#define FAKE_PARSE(parser, type) .parse = parser, .size = sizeof(struct type)
+
+/* The list's handler for a route, or one that answers "unsupported". */
+const struct api_handler *fake_handler(const struct fake_route *routes,
+                                       const struct api_route *route);
+
 struct fake_daemon {
     char directory[64];
     char socket[96];

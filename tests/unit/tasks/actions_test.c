@@ -5,23 +5,9 @@
 
 #include "api/api_internal.h"
 #include "daemon/api/action_table.h"
-#include "node/api/action.h"
+#include "web/core/web_route.h"
 
 enum { ROUTES_MAX = 256, FILE_MAX = 512 * 1024, PATH_SIZE = 128 };
-
-/* Those of the router, and those of the daemon's actions. */
-static size_t all_routes(struct api_action routes[static ROUTES_MAX])
-{
-    size_t count;
-    const struct api_route *fixed = api_routes(&count);
-    for (size_t i = 0; i < count; i++)
-        routes[i] = (struct api_action){.method = fixed[i].method,
-                                        .path = fixed[i].pattern,
-                                        .local = fixed[i].scope == API_SCOPE_LOCAL};
-    for (size_t i = 0; node_action_route(i) != NULL; i++)
-        routes[count++] = *node_action_route(i);
-    return count;
-}
 
 /* "  /v1/vms/{vm}/stop:" gives the pattern of that route. */
 static void read_path(const char *line, char path[static PATH_SIZE])
@@ -44,7 +30,7 @@ static bool read_method(const char *line, enum api_method *method)
     return false;
 }
 
-static size_t documented_routes(struct api_action routes[static ROUTES_MAX])
+static size_t documented_routes(struct api_route routes[static ROUTES_MAX])
 {
     static char text[FILE_MAX], paths[ROUTES_MAX][PATH_SIZE];
     char path[PATH_SIZE] = "", *rest;
@@ -60,46 +46,111 @@ static size_t documented_routes(struct api_action routes[static ROUTES_MAX])
             read_path(line, path);
         } else if (read_method(line, &method)) {
             memcpy(paths[count], path, sizeof(path));
-            routes[count] =
-                (struct api_action){.method = method, .path = paths[count], .local = true};
+            routes[count] = (struct api_route){.method = method, .pattern = paths[count]};
             count++;
         } else if (strcmp(line, "      x-from: members") == 0 && count > 0) {
-            routes[count - 1].local = false;
+            routes[count - 1].scope = API_SCOPE_MEMBERS;
         }
     }
     return count;
 }
 
-static size_t times_in(const struct api_action *route, const struct api_action *list, size_t count)
+static size_t times_in(const struct api_route *route, const struct api_route *list, size_t count)
 {
     size_t times = 0;
     for (size_t i = 0; i < count; i++)
-        times += list[i].method == route->method && list[i].local == route->local &&
-                 strcmp(list[i].path, route->path) == 0;
+        times += list[i].method == route->method &&
+                 (list[i].scope == API_SCOPE_LOCAL) == (route->scope == API_SCOPE_LOCAL) &&
+                 strcmp(list[i].pattern, route->pattern) == 0;
     return times;
 }
 
 Test(actions, openapi_has_every_route_once_and_says_who_may_use_it)
 {
-    static struct api_action served[ROUTES_MAX], documented[ROUTES_MAX];
-    size_t served_count = all_routes(served), documented_count = documented_routes(documented);
+    static struct api_route documented[ROUTES_MAX];
+    size_t served_count, documented_count = documented_routes(documented);
+    const struct api_route *served = api_routes(&served_count);
     for (size_t i = 0; i < served_count; i++)
         cr_expect_eq(times_in(&served[i], documented, documented_count), 1,
                      "openapi.yaml lacks %s %s, or its x-from is wrong",
-                     api_method_name(served[i].method), served[i].path);
+                     api_method_name(served[i].method), served[i].pattern);
     for (size_t i = 0; i < documented_count; i++)
         cr_expect_eq(times_in(&documented[i], served, served_count), 1, "%s %s is not served so",
-                     api_method_name(documented[i].method), documented[i].path);
+                     api_method_name(documented[i].method), documented[i].pattern);
 }
 
 Test(actions, each_can_be_forwarded_and_names_its_vm_first)
 {
-    for (size_t i = 0; node_action_route(i) != NULL; i++) {
-        const struct node_action *action = (const struct node_action *)node_action_route(i);
-        const char *path = action->route.path;
-        cr_expect_neq(action->route.method, API_PATCH, "%s", path);
+    size_t count;
+    const struct api_route *routes = api_routes(&count);
+    for (size_t i = 0; i < count; i++) {
+        const struct node_action *action = node_action_of(&routes[i]);
+        const char *path = routes[i].pattern;
+        if (node_action_handler(&routes[i]) == &action->direct) {
+            cr_expect_null(action->run, "%s", path);
+            continue;
+        }
+        cr_expect_neq(routes[i].method, API_PATCH, "%s", path);
         cr_expect_not_null(action->run, "%s", path);
         cr_expect(action->no_vm || strncmp(path, "vms/*", strlen("vms/*")) == 0, "%s", path);
         cr_expect(action->no_vm || !action->task || action->feature != 0, "%s", path);
     }
+}
+
+static void note_call(void *called, struct api_request *request)
+{
+    *(const struct api_route **)called = api_request_route(request);
+    api_reply_done(request, NULL);
+}
+
+static const struct api_handler *noting_handler(const struct api_route *route)
+{
+    static const struct api_handler handler = {.serve = note_call};
+    (void)route;
+    return &handler;
+}
+
+/* The route whose handler the router calls for this caller; NULL: it refuses. */
+static const struct api_route *reached(const char *method, const char *target,
+                                       enum api_socket socket, bool local)
+{
+    const struct api_route *called = NULL;
+    const struct api_backend backend = {
+        .context = &called, .socket = socket, .handler = noting_handler};
+    const struct api_transport transport = {.context = NULL};
+    struct api_question question = {.target = target, .upgrade = true, .asker.local = local};
+    struct api_request *request;
+    cr_assert_eq(api_method_parse(method, &question.method), PPN_OK);
+    cr_assert_eq(api_request_open(&request, &backend, &transport, &question), PPN_OK);
+    api_request_feed_end(request);
+    api_request_release(request);
+    return called;
+}
+
+Test(actions, released_routes_keep_their_rights)
+{
+    char line[2 * PATH_SIZE], found[2 * PATH_SIZE], method[PATH_SIZE], target[PATH_SIZE];
+    int count = 0;
+    FILE *file = fopen(PPN_RIGHTS, "re");
+    cr_assert_not_null(file);
+    while (fgets(line, sizeof(line), file) != NULL) {
+        if (line[0] == '#')
+            continue;
+        cr_assert_eq(sscanf(line, "%127s %127s", method, target), 2);
+        const struct api_route *route = reached(method, target, API_SOCKET_MAIN, true);
+        cr_assert_not_null(route, "%s", line);
+        cr_assert_lt(
+            snprintf(found, sizeof(found), "%s %s %s%s%s%s%s\n", method, target,
+                     web_right_name(web_route_find(method, target).right),
+                     reached(method, target, API_SOCKET_MAIN, false) != NULL ? " members" : "",
+                     route->scope == API_SCOPE_OPERATORS ? " operators-only" : "",
+                     reached(method, target, API_SOCKET_ADMINS, true) != NULL ? " admins" : "",
+                     reached(method, target, API_SOCKET_DEVICES, true) != NULL ? ""
+                                                                               : " no-devices"),
+            sizeof(found));
+        cr_expect_str_eq(found, line);
+        count++;
+    }
+    (void)fclose(file);
+    cr_assert_gt(count, 100);
 }

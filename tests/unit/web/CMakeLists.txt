@@ -1,3 +1,2 @@
 ppn_test(unit_web SOURCES web_test.c LINK ppn_web ppn_web_arguments)
-target_compile_definitions(unit_web PRIVATE OPENAPI="${PROJECT_SOURCE_DIR}/docs/reference/openapi.yaml")
 ppn_check(unit_web_server COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/server_test.py $<TARGET_FILE:ppn>)

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
-#include <ctype.h>
 #include <stdio.h>
 
 #include "base/endpoint.h"
@@ -10,34 +9,6 @@
 #include "web/web_arguments.h"
 
 /* ---- routes ---- */
-
-Test(route, every_route_of_the_api_has_a_right)
-{
-    char line[4096], path[256] = "", method[8], colon;
-    int count = 0;
-    FILE *file = fopen(OPENAPI, "r");
-    cr_assert_not_null(file);
-    while (fgets(line, sizeof(line), file) != NULL && strncmp(line, "components:", 11) != 0) {
-        if (strncmp(line, "  /", 3) == 0) {
-            size_t size = 0;
-            for (const char *at = line + 2; *at != ':'; at++) {
-                if (*at != '{' && *at != '}')
-                    path[size++] = *at;
-            }
-            path[size] = '\0';
-        }
-        if (path[0] == '\0' || strspn(line, " ") != 4 ||
-            sscanf(line, " %7[a-z]%c", method, &colon) != 2 || colon != ':')
-            continue;
-        for (char *at = method; *at != '\0'; at++)
-            *at = (char)toupper(*at);
-        cr_expect(web_route_find(method, path).listed, "src/web/core/web_route.c lacks %s %s",
-                  method, path);
-        count++;
-    }
-    fclose(file);
-    cr_assert_gt(count, 80);
-}
 
 Test(route, has_one_spelling)
 {

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The routes of the API, and who may call them. Each is one row in the routes.def of its subject:
+ *
+ *   ROUTE(handler, method, pattern, scope, page, .option = value, ...)
+ *
+ * The table holds no handlers, so ppn-web links it too. */
+
+#include "api/api_request.h"
+
+/* Which machines may call. Routes that need the key or the files of this machine are local, because
+ * another member may be broken or hostile. */
+enum api_scope {
+    API_SCOPE_LOCAL,    /* only this machine, through its sockets */
+    API_SCOPE_MEMBERS,  /* other members too */
+    API_SCOPE_OPERATORS /* only machines with the right `operate`, be it this one or another */
+};
+
+/* The right that ppn-web demands of a browser. */
+enum api_page_right { API_PAGE_OWNER, API_PAGE_OPERATE, API_PAGE_LOOK };
+
+/* How a route takes its body and may answer. */
+enum api_route_shape {
+    API_SHAPE_PLAIN,   /* small body, any answer */
+    API_SHAPE_UPLOAD,  /* the body is streamed to the backend */
+    API_SHAPE_CONSOLE, /* may become two raw streams */
+};
+
+struct api_route {
+    enum api_method method; /* PATCH cannot be forwarded to another member */
+    const char *pattern;    /* the path after "/v1/"; up to two of its segments may be a star */
+    enum api_scope scope;
+    enum api_page_right page;
+
+    bool admins;            /* open to an admin from outside the pool */
+    bool no_devices;        /* closed to the devices' ppn-web, in case that is compromised */
+    const char *page_query; /* `page` holds only for exactly this query; others are the owner's */
+
+    const char *query; /* the parameters it knows, space-separated */
+    enum api_route_shape shape;
+    bool no_body;     /* a POST that takes no body; GET and DELETE never take one */
+    size_t queue_max; /* unsent bytes of its stream; 0: API_STREAM_QUEUE_MAX */
+
+    const char *history; /* its name in the history; NULL: the last word of the path */
+    bool no_history;     /* it only asks, or is part of a command that another request records */
+};
+
+const struct api_route *api_routes(size_t *count);
