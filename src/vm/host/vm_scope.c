@@ -9,6 +9,8 @@ static bool find_instance(struct vm_script *script)
                                             "the VM is no longer on this node"};
     struct vm_scope *scope = script->scope;
     scope->instance = scope->on_instance ? vm_instance_find(scope->host, &scope->id) : NULL;
+    if (scope->instance)
+        script->encrypted = scope->instance->vm.record.config.demand.encrypted;
     if (scope->instance || !scope->on_instance)
         return true;
     vm_script_abort(script, &gone);

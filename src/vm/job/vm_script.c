@@ -247,6 +247,8 @@ static void on_reply(void *context, json_t *result, const struct ppn_failure *fa
 
 static void execute(struct vm_script *script, struct vm_qmp_command command, bool trying)
 {
+    if (script->on_command)
+        script->on_command(script, command.name);
     command.timeout = script->command_timeout;
     command.done = on_reply;
     command.context = script;
@@ -268,11 +270,6 @@ void vm_script_try(struct vm_script *script, const char *name, json_t *arguments
 void vm_script_command_fd(struct vm_script *script, const char *name, json_t *arguments, int fd)
 {
     execute(script, (struct vm_qmp_command){.name = name, .arguments = arguments, .fd = fd}, false);
-}
-
-void vm_script_pass(struct vm_script *script, const char *name, int fd)
-{
-    vm_script_command_fd(script, "getfd", json_pack("{s:s}", "fdname", name), fd);
 }
 
 void vm_script_send(struct vm_script *script, const char *name, json_t *arguments)

@@ -68,6 +68,8 @@ struct vm_script {
     struct os_worker *worker;            /* for vm_script_work */
     struct vm_qmp *qmp;                  /* a connection that the owner has, or NULL */
     struct ppn_duration command_timeout; /* 0: VM_QMP_TIMEOUT_S */
+    bool encrypted;                      /* whether the disk is; a scope sets it before each step */
+    void (*on_command)(struct vm_script *script, const char *name); /* for a log, or NULL */
 
     /* vm_scope_init sets these three. Without it they are NULL, or the owner's. */
     struct vm_scope *scope;
@@ -139,14 +141,13 @@ void vm_script_suspend(struct vm_script *script, vm_script_step *stop);
 /* A vm_done_fn whose context is the script. The next step comes from the loop. */
 void vm_script_resume(void *context, const struct ppn_failure *failure);
 
-/* Runs a QMP command, whose answer goes to `result`. It takes `arguments`, which may be NULL. */
+/* Runs a QMP command, whose answer goes to `result`. It takes `arguments`, which may be NULL.
+ * vm_block.h and vm_control.h have the usual commands by name. */
 void vm_script_command(struct vm_script *script, const char *name, json_t *arguments);
 /* Like vm_script_command, but the script goes on if QEMU refuses the command. */
 void vm_script_try(struct vm_script *script, const char *name, json_t *arguments);
 /* Like vm_script_command, and passes a descriptor along. It stays the caller's. */
 void vm_script_command_fd(struct vm_script *script, const char *name, json_t *arguments, int fd);
-/* Gives QEMU a descriptor under this name. It stays the caller's. */
-void vm_script_pass(struct vm_script *script, const char *name, int fd);
 /* Sends a command and ignores its answer, so that QEMU runs several back to back. This is no
  * operation: a step may send any number, before and after its own. */
 void vm_script_send(struct vm_script *script, const char *name, json_t *arguments);

@@ -38,7 +38,7 @@ static void ask_status(struct vm_script *script)
     if (!vm_qmp_negotiated(script->qmp))
         vm_script_return(script);
     else
-        vm_script_command(script, "query-status", NULL);
+        vm_control_query_status(script);
 }
 
 /* "paused" means that the guest has arrived; the other two, that an earlier daemon resumed it. */
@@ -48,7 +48,7 @@ static void stop_server(struct vm_script *script)
     arrival->has_guest = vm_status_is(script, "paused") || vm_status_is(script, "running") ||
                          vm_status_is(script, "io-error");
     if (arrival->has_guest)
-        vm_script_try(script, "nbd-server-stop", NULL);
+        vm_block_try_stop_server(script);
 }
 
 static void look_for_guest(struct vm_script *script)
@@ -73,7 +73,7 @@ static void go_on(struct vm_script *script)
         return;
     if (script->scope->host->nic)
         vm_nic_away(script->scope->host->nic, record->slot, false);
-    vm_script_try(script, "cont", NULL);
+    vm_control_try_resume(script);
 }
 
 static void boot_instead(struct vm_script *script)

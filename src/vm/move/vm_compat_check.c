@@ -94,7 +94,7 @@ static void start(struct vm_script *script)
 static void ask_types(struct vm_script *script)
 {
     if (vm_qmp_negotiated(script->qmp))
-        vm_script_command(script, "query-machines", NULL);
+        vm_inspect_machine_types(script);
     else
         vm_script_wait(script, "QEMU does not answer on the target");
 }

@@ -131,7 +131,7 @@ static void ask_generation(struct vm_script *script)
     if (!vm_has_process(script) || record->status.state != PPN_VM_RUNNING)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "it does not run");
     else
-        vm_script_command(script, "query-chardev", NULL);
+        vm_control_query_ports(script);
 }
 
 static void ask_cards(struct vm_script *script)
@@ -144,31 +144,14 @@ static void ask_cards(struct vm_script *script)
         if (label && strncmp(label, prefix, strlen(prefix)) == 0)
             machine->generation = (uint32_t)strtoul(label + strlen(prefix), NULL, 10);
     }
-    /* query-rx-filter lists only virtio cards, which a Windows guest does not have. */
-    if (vm_record_of(script)->config.demand.windows)
-        vm_script_command(script, "qom-list", json_pack("{s:s}", "path", "/machine/peripheral"));
-    else
-        vm_script_command(script, "query-rx-filter", NULL);
-}
-
-static size_t count_cards(const struct vm_script *script)
-{
-    size_t count = 0;
-    if (!vm_record_of(script)->config.demand.windows)
-        return json_array_size(script->result);
-    for (size_t i = 0; i < json_array_size(script->result); i++) {
-        const char *name =
-            json_string_value(json_object_get(json_array_get(script->result, i), "name"));
-        count += name && strncmp(name, VM_CARD_DEVICE, strlen(VM_CARD_DEVICE)) == 0;
-    }
-    return count;
+    vm_inspect_cards(script);
 }
 
 static void read_cards(struct vm_script *script)
 {
     struct vm_machine *machine = ((struct vm_departure *)script->owner)->machine;
-    machine->network = count_cards(script) >= 1;
-    machine->lan = count_cards(script) >= 2;
+    machine->network = vm_inspect_card_count(script) >= 1;
+    machine->lan = vm_inspect_card_count(script) >= 2;
     if (machine->network && script->scope->host->nic)
         (void)vm_nic_gateway_mac(script->scope->host->nic, vm_record_of(script)->slot,
                                  machine->gateway_mac);

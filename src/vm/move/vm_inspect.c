@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* Reads the CPU that a QEMU really shows. The expansion of the model "max" names all features that
- * this QEMU can give on this machine, and the first CPU says which of them it has. */
+/* Asks a QEMU what hardware it really shows. The expansion of the model "max" names all CPU features
+ * that this QEMU can give on this machine, and the first CPU says which of them it has. */
 
 #include <string.h>
 
@@ -9,10 +9,10 @@
 
 static const char first_cpu[] = "/machine/unattached/device[0]";
 
-void vm_ask_property(struct vm_script *script, const char *path, const char *property)
+static void ask_cpu(struct vm_script *script, const char *property)
 {
     vm_script_command(script, "qom-get",
-                      json_pack("{s:s, s:s}", "path", path, "property", property));
+                      json_pack("{s:s, s:s}", "path", first_cpu, "property", property));
 }
 
 static void ask_features(struct vm_script *script)
@@ -48,7 +48,7 @@ static void each_feature(struct vm_script *script)
     if (!vm_words_next(&inspection->next, inspection->asked))
         return;
     vm_script_again(script);
-    vm_ask_property(script, first_cpu, inspection->asked);
+    ask_cpu(script, inspection->asked);
 }
 
 static void each_number(struct vm_script *script)
@@ -70,7 +70,7 @@ static void each_number(struct vm_script *script)
         *numbers[at - 1] = (uint32_t)(json_integer_value(script->result) /
                                       (numbers[at - 1] == &cpu->tsc_khz ? 1000 : 1));
     vm_script_again(script);
-    vm_ask_property(script, first_cpu, names[at]);
+    ask_cpu(script, names[at]);
 }
 
 void vm_inspect_cpu(struct vm_script *script)
@@ -78,4 +78,31 @@ void vm_inspect_cpu(struct vm_script *script)
     static vm_script_step *const steps[] = {ask_features, read_features, each_feature, each_number,
                                             NULL};
     vm_script_call(script, steps);
+}
+
+/* query-rx-filter lists only virtio cards, which a Windows guest does not have. */
+void vm_inspect_cards(struct vm_script *script)
+{
+    if (vm_record_of(script)->config.demand.windows)
+        vm_script_command(script, "qom-list", json_pack("{s:s}", "path", "/machine/peripheral"));
+    else
+        vm_script_command(script, "query-rx-filter", NULL);
+}
+
+size_t vm_inspect_card_count(const struct vm_script *script)
+{
+    size_t count = 0;
+    if (!vm_record_of(script)->config.demand.windows)
+        return json_array_size(script->result);
+    for (size_t i = 0; i < json_array_size(script->result); i++) {
+        const char *name =
+            json_string_value(json_object_get(json_array_get(script->result, i), "name"));
+        count += name && strncmp(name, VM_CARD_DEVICE, strlen(VM_CARD_DEVICE)) == 0;
+    }
+    return count;
+}
+
+void vm_inspect_machine_types(struct vm_script *script)
+{
+    vm_script_command(script, "query-machines", NULL);
 }

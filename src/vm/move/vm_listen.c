@@ -14,6 +14,7 @@
 #include "base/vm_fields.h"
 #include "os/os_stream.h"
 #include "vm/host/vm_encrypted.h"
+#include "vm/job/vm_control.h"
 #include "vm/move/vm_flusher.h"
 #include "vm/move/vm_move_internal.h"
 
@@ -274,7 +275,7 @@ static void pass_server(struct vm_script *script)
     if (os_listen_unix(path, 0600, (gid_t)-1, &arrival->server_fd, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
     else
-        vm_script_pass(script, VM_DISK_FD, arrival->server_fd);
+        vm_control_pass_fd(script, VM_DISK_FD, arrival->server_fd);
 }
 
 static void start_server(struct vm_script *script)
@@ -322,7 +323,7 @@ static void set_capabilities(struct vm_script *script)
 
 static void pass_memory(struct vm_script *script)
 {
-    vm_script_pass(script, VM_MEMORY_FD, ((struct vm_arrival *)script->owner)->memory_fd);
+    vm_control_pass_fd(script, VM_MEMORY_FD, ((struct vm_arrival *)script->owner)->memory_fd);
 }
 
 static void on_server_stopped(void *context, json_t *result, const struct ppn_failure *failure)

@@ -56,14 +56,13 @@ static void put_luks_on(struct vm_script *script, const char *node)
 {
     char text[VM_BLOCKDEV_TEXT];
     vm_luks_blockdev(node, text);
-    vm_script_command(script, "blockdev-reopen",
-                      json_pack("{s:[o]}", "options", json_loads(text, 0, NULL)));
+    vm_block_reopen(script, json_loads(text, 0, NULL));
 }
 
 static void add_parking(struct vm_script *script)
 {
-    vm_script_command(
-        script, "blockdev-add",
+    vm_block_add(
+        script,
         json_pack("{s:s, s:s, s:{s:s, s:o}, s:[{s:s, s:s}, {s:s, s:s}]}", "driver", "blkdebug",
                   "node-name", PARKED, "image", "driver", "null-co", "node-name",
                   json_sprintf(PARKED_FROM "%s", vm_layer(script->scope->top).node), "inject-error",
@@ -80,11 +79,6 @@ static void unpark_on_disk(struct vm_script *script)
     put_luks_on(script, vm_layer(0).node);
 }
 
-static void ask_nodes(struct vm_script *script)
-{
-    vm_script_command(script, "query-blockstats", NULL);
-}
-
 /* Puts a parked luks node back on its overlay, which is right however far the commit came. */
 static void unpark(struct vm_script *script)
 {
@@ -99,18 +93,19 @@ static void unpark(struct vm_script *script)
 
 static void close_parking(struct vm_script *script)
 {
-    vm_script_try(script, "blockdev-del", json_pack("{s:s}", "node-name", PARKED));
+    vm_block_try_delete(script, PARKED);
 }
 
 static void close_root(struct vm_script *script)
 {
-    vm_script_try(script, "blockdev-del", json_pack("{s:s}", "node-name", ROOT));
+    vm_block_try_delete(script, ROOT);
 }
 
 static void mend_nodes(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {ask_nodes, unpark, close_parking, close_root, NULL};
-    if (vm_is_encrypted(script))
+    static vm_script_step *const steps[] = {vm_block_query_stats, unpark, close_parking, close_root,
+                                            NULL};
+    if (script->encrypted)
         vm_script_call(script, steps);
 }
 
@@ -118,8 +113,7 @@ static void mend_nodes(struct vm_script *script)
 
 static void cancel_job(struct vm_script *script)
 {
-    vm_script_try(script, "block-job-cancel",
-                  json_pack("{s:s, s:b}", "device", JOB, "force", true));
+    vm_block_try_abort(script, JOB);
 }
 
 static void await_no_job(struct vm_script *script)
@@ -156,14 +150,10 @@ static void end_commit(struct vm_script *script)
 
 static void start_job(struct vm_script *script)
 {
-    if (script->scope->top == 0) {
+    if (script->scope->top == 0)
         vm_script_return(script);
-        return;
-    }
-    vm_script_command(script, "block-commit",
-                      json_pack("{s:s, s:s, s:s, s:b}", "job-id", JOB, "device",
-                                vm_layer(script->scope->top).node, "base-node", vm_layer(0).node,
-                                "auto-dismiss", false));
+    else
+        vm_block_commit(script, JOB, vm_layer(script->scope->top).node, NULL, vm_layer(0).node);
 }
 
 static void await_ready(struct vm_script *script)
@@ -174,12 +164,12 @@ static void await_ready(struct vm_script *script)
 static void stop_guest(struct vm_script *script)
 {
     vm_instance_of(script)->merging = true;
-    vm_script_command(script, "stop", NULL);
+    vm_control_pause(script);
 }
 
 static void complete_job(struct vm_script *script)
 {
-    vm_script_command(script, "block-job-complete", json_pack("{s:s}", "device", JOB));
+    vm_block_complete(script, JOB);
 }
 
 static void await_end(struct vm_script *script)
@@ -193,23 +183,19 @@ static void add_group(struct vm_script *script)
     if (script->scope->below == 0)
         vm_script_return(script);
     else
-        vm_script_try(script, "object-add",
-                      json_pack("{s:s, s:s}", "qom-type", "throttle-group", "id", ROOT));
+        vm_block_try_add_throttle_group(script, ROOT);
 }
 
 static void add_root(struct vm_script *script)
 {
-    vm_script_command(script, "blockdev-add",
-                      json_pack("{s:s, s:s, s:s, s:s}", "driver", "throttle", "node-name", ROOT,
-                                "throttle-group", ROOT, "file", vm_layer(script->scope->top).node));
+    vm_block_add(script,
+                 json_pack("{s:s, s:s, s:s, s:s}", "driver", "throttle", "node-name", ROOT,
+                           "throttle-group", ROOT, "file", vm_layer(script->scope->top).node));
 }
 
 static void start_frozen_job(struct vm_script *script)
 {
-    vm_script_command(script, "block-commit",
-                      json_pack("{s:s, s:s, s:s, s:s, s:b}", "job-id", JOB, "device", ROOT,
-                                "top-node", vm_layer(script->scope->below).node, "base-node",
-                                vm_layer(0).node, "auto-dismiss", false));
+    vm_block_commit(script, JOB, ROOT, vm_layer(script->scope->below).node, vm_layer(0).node);
 }
 
 /* Commits the frozen layers. The record may go on naming them, as they hold the same data. */
@@ -250,7 +236,7 @@ static void commit_live(struct vm_script *script)
     struct vm_merge *merge = script->owner;
     merge->layer = VM_OVERLAYS_MAX;
     merge->freezes = 0;
-    vm_script_call(script, vm_is_encrypted(script) ? encrypted : plain);
+    vm_script_call(script, script->encrypted ? encrypted : plain);
 }
 
 static void close_overlays(struct vm_script *script)
@@ -259,8 +245,7 @@ static void close_overlays(struct vm_script *script)
     if (merge->layer == 0)
         return;
     vm_script_again(script);
-    vm_script_try(script, "blockdev-del",
-                  json_pack("{s:s}", "node-name", vm_layer(merge->layer--).node));
+    vm_block_try_delete(script, vm_layer(merge->layer--).node);
 }
 
 /* ---- the VM is off: commit from the top down, so that the record is always right ---- */

@@ -26,7 +26,7 @@ struct vm_moves {
     uint32_t probes;                      /* so far */
 };
 
-/* ---- reading a CPU from QEMU (vm_inspect.c) ---- */
+/* ---- asking QEMU about its hardware (vm_inspect.c) ---- */
 
 /* The state of vm_inspect_cpu. It must be the first member of the script's owner. */
 struct vm_inspection {
@@ -38,8 +38,10 @@ struct vm_inspection {
 };
 /* Fills `cpu`. */
 void vm_inspect_cpu(struct vm_script *script);
-/* Sends qom-get. `path` is "/machine", or that of the first CPU. */
-void vm_ask_property(struct vm_script *script, const char *path, const char *property);
+/* Lists the guest's network cards, which the second function counts in `result`. */
+void vm_inspect_cards(struct vm_script *script);
+size_t vm_inspect_card_count(const struct vm_script *script);
+void vm_inspect_machine_types(struct vm_script *script);
 
 /* ---- what this machine can give (vm_compat_check.c) ---- */
 

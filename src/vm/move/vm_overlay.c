@@ -37,28 +37,26 @@ static void close_overlay(struct vm_script *script)
     else if (script->scope->top != script->scope->layer)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "QEMU lacks an overlay of the move; try again");
     else
-        vm_script_try(script, "blockdev-del",
-                      json_pack("{s:s}", "node-name", vm_layer(script->scope->top + 1).node));
+        vm_block_try_delete(script, vm_layer(script->scope->top + 1).node);
 }
 
 static void open_overlay(struct vm_script *script)
 {
     char text[VM_BLOCKDEV_TEXT];
     vm_layer_blockdev(script->scope->top + 1, NULL, false, text);
-    vm_script_command(script, "blockdev-add", json_loads(text, 0, NULL));
+    vm_block_add(script, json_loads(text, 0, NULL));
 }
 
 static void put_on_top(struct vm_script *script)
 {
-    vm_script_command(script, "blockdev-snapshot",
-                      json_pack("{s:s, s:s}", "node", vm_layer(script->scope->top).node, "overlay",
-                                vm_layer(script->scope->top + 1).node));
+    vm_block_overlay(script, vm_layer(script->scope->top).node,
+                     vm_layer(script->scope->top + 1).node);
 }
 
 static void switch_qemu(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_step_find_top, close_overlay, open_overlay,
-                                            vm_step_flush,    put_on_top,    NULL};
+    static vm_script_step *const steps[] = {vm_step_find_top,    close_overlay, open_overlay,
+                                            vm_block_flush_disk, put_on_top,    NULL};
     if (vm_has_process(script))
         vm_script_call(script, steps);
 }

@@ -49,49 +49,48 @@ static void make_stage(struct vm_script *script)
 /* The stage is never read after a crash, so it is never synced. */
 static void open_stage(struct vm_script *script)
 {
-    vm_script_command(script, "blockdev-add",
-                      json_pack("{s:s, s:s, s:n, s:{s:b}, s:{s:s, s:s}}", "driver", "qcow2",
-                                "node-name", STAGE, "backing", "cache", "no-flush", true, "file",
-                                "driver", "file", "filename",
-                                vm_layer(script->scope->top + 1).file));
+    vm_block_add(script,
+                 json_pack("{s:s, s:s, s:n, s:{s:b}, s:{s:s, s:s}}", "driver", "qcow2", "node-name",
+                           STAGE, "backing", "cache", "no-flush", true, "file", "driver", "file",
+                           "filename", vm_layer(script->scope->top + 1).file));
 }
 
 static void track_stage(struct vm_script *script)
 {
-    vm_script_command(script, "block-dirty-bitmap-add",
-                      json_pack("{s:s, s:s}", "node", STAGE, "name", BITMAP));
+    vm_block_add_bitmap(script, STAGE, BITMAP, 0);
 }
 
 /* The bitmap may exist from an earlier try. The first pass sends everything, and clears it. */
 static void track_top(struct vm_script *script)
 {
-    vm_script_try(
-        script, "block-dirty-bitmap-add",
-        json_pack("{s:s, s:s}", "node", vm_layer(script->scope->top).node, "name", BITMAP));
+    vm_block_try_add_bitmap(script, vm_layer(script->scope->top).node, BITMAP);
 }
 
 void vm_pass_open(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {make_stage, open_stage, track_stage, track_top, NULL};
-    if (vm_is_encrypted(script))
+    if (script->encrypted)
         vm_script_call(script, steps);
 }
 
 void vm_pass_close(struct vm_script *script)
 {
-    if (vm_is_encrypted(script))
-        vm_script_try(script, "blockdev-del", json_pack("{s:s}", "node-name", STAGE));
+    if (script->encrypted)
+        vm_block_try_delete(script, STAGE);
 }
 
 /* ---- passes ---- */
 
 static void start_job(struct vm_script *script, const char *from, const char *to, const char *sync)
 {
-    vm_script_command(script, "blockdev-backup",
-                      json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b, s:{s:i}}", "job-id",
-                                VM_MIRROR_JOB, "device", from, "target", to, "sync", sync, "bitmap",
-                                BITMAP, "bitmap-mode", "on-success", "auto-dismiss", false,
-                                "x-perf", "max-workers", WORKERS));
+    struct vm_block_backup backup = {.job = VM_MIRROR_JOB,
+                                     .device = from,
+                                     .target = to,
+                                     .sync = sync,
+                                     .bitmap = BITMAP,
+                                     .bitmap_mode = "on-success",
+                                     .workers = WORKERS};
+    vm_block_backup(script, &backup);
 }
 
 static void start_staging(struct vm_script *script)
@@ -170,12 +169,11 @@ json_t *vm_peer_options(bool read_only)
 /* A backup job does not flush its target. A read-only reopen does, and reports an error. */
 static void flush_peer(struct vm_script *script)
 {
-    vm_script_command(script, "blockdev-reopen",
-                      json_pack("{s:[o]}", "options", vm_peer_options(true)));
+    vm_block_reopen(script, vm_peer_options(true));
 }
 
 void vm_pass_last(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_step_flush, vm_pass_once, flush_peer, NULL};
+    static vm_script_step *const steps[] = {vm_block_flush_disk, vm_pass_once, flush_peer, NULL};
     vm_script_call(script, steps);
 }

@@ -95,8 +95,7 @@ static void await_no_migration(struct vm_script *script)
 
 static void abort_mirror(struct vm_script *script)
 {
-    vm_script_try(script, "block-job-cancel",
-                  json_pack("{s:s, s:b}", "device", VM_MIRROR_JOB, "force", true));
+    vm_block_try_abort(script, VM_MIRROR_JOB);
 }
 
 static void await_no_mirror(struct vm_script *script)
@@ -106,7 +105,7 @@ static void await_no_mirror(struct vm_script *script)
 
 static void close_peer(struct vm_script *script)
 {
-    vm_script_try(script, "blockdev-del", json_pack("{s:s}", "node-name", VM_PEER_NODE));
+    vm_block_try_delete(script, VM_PEER_NODE);
 }
 
 void vm_send_undo(struct vm_script *script)
@@ -215,7 +214,7 @@ static void pass_disk(struct vm_script *script)
     else if (!sending_of(script)->relay)
         vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory or descriptors");
     else
-        vm_script_pass(script, VM_DISK_FD, sending_of(script)->disk_fd);
+        vm_control_pass_fd(script, VM_DISK_FD, sending_of(script)->disk_fd);
 }
 
 static void open_peer(struct vm_script *script)
@@ -225,7 +224,7 @@ static void open_peer(struct vm_script *script)
     sending->blocked = sending->moved = os_now(script->loop);
     os_timer_after(&sending->watchdog, ppn_ms(WATCH_MS));
     vm_qmp_watch(&sending->events, script->loop, vm_script_qmp(script), on_event, script);
-    vm_script_command(script, "blockdev-add", vm_peer_options(false));
+    vm_block_add(script, vm_peer_options(false));
 }
 
 static void start_mirror(struct vm_script *script)
@@ -252,7 +251,7 @@ static void send_disk(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {start_mirror, await_mirror, NULL};
     sending_of(script)->blocked = PPN_NEVER;
-    if (vm_is_encrypted(script))
+    if (script->encrypted)
         vm_pass_catch_up(script);
     else
         vm_script_call(script, steps);
@@ -260,7 +259,7 @@ static void send_disk(struct vm_script *script)
 
 static void keep_up(struct vm_script *script)
 {
-    if (vm_is_encrypted(script) && sending_of(script)->stopped.ns == PPN_NEVER.ns)
+    if (script->encrypted && sending_of(script)->stopped.ns == PPN_NEVER.ns)
         vm_pass_once(script);
 }
 
@@ -281,7 +280,7 @@ static void send_rest(struct vm_script *script)
     struct vm_sending *sending = sending_of(script);
     if (sending->stopped.ns == PPN_NEVER.ns)
         sending->stopped = os_now(script->loop);
-    if (vm_is_encrypted(script))
+    if (script->encrypted)
         vm_pass_last(script);
     else
         vm_script_call(script, steps);
@@ -314,7 +313,7 @@ static void set_parameters(struct vm_script *script)
 
 static void pass_memory(struct vm_script *script)
 {
-    vm_script_pass(script, VM_MEMORY_FD, sending_of(script)->memory_fd);
+    vm_control_pass_fd(script, VM_MEMORY_FD, sending_of(script)->memory_fd);
 }
 
 static void migrate(struct vm_script *script)

@@ -62,11 +62,6 @@ bool vm_has_process(const struct vm_script *script)
     return vm_instance_of(script)->vm.process == VM_PROCESS_ALIVE;
 }
 
-bool vm_is_encrypted(const struct vm_script *script)
-{
-    return vm_record_of(script)->config.demand.encrypted;
-}
-
 void vm_step_settle(struct vm_script *script)
 {
     const struct vm_instance *instance = vm_instance_of(script);
@@ -87,7 +82,10 @@ void vm_step_written(struct vm_script *script)
 
 static void ask_disks(struct vm_script *script)
 {
-    vm_script_command(script, vm_is_encrypted(script) ? "query-blockstats" : "query-block", NULL);
+    if (script->encrypted)
+        vm_block_query_stats(script);
+    else
+        vm_block_query_devices(script);
 }
 
 const json_t *vm_beneath_luks(const struct vm_script *script)
@@ -122,7 +120,7 @@ static bool read_encrypted_top(struct vm_script *script)
 
 static void read_top(struct vm_script *script)
 {
-    if (vm_is_encrypted(script) && read_encrypted_top(script))
+    if (script->encrypted && read_encrypted_top(script))
         return;
     for (size_t i = 0; i < json_array_size(script->result); i++) {
         const char *node = NULL;
@@ -142,41 +140,23 @@ void vm_step_find_top(struct vm_script *script)
     vm_script_call(script, steps);
 }
 
-void vm_step_flush(struct vm_script *script)
-{
-    if (vm_is_encrypted(script) && vm_has_process(script))
-        vm_script_command(script, "human-monitor-command",
-                          json_pack("{s:s}", "command-line", "qemu-io " VM_NODE_CLEAR " flush"));
-}
-
-bool vm_status_is(const struct vm_script *script, const char *status)
-{
-    const char *word = json_string_value(json_object_get(script->result, "status"));
-    return word && strcmp(word, status) == 0;
-}
-
-static void ask_status(struct vm_script *script)
-{
-    vm_script_command(script, "query-status", NULL);
-}
-
 static void go_on(struct vm_script *script)
 {
     char why[PPN_REASON_MAX + 1] = "";
     if (vm_status_is(script, "paused") || vm_status_is(script, "postmigrate")) {
         if (vm_instance_may_run(vm_instance_of(script), why))
-            vm_script_command(script, "cont", NULL);
+            vm_control_resume(script);
         else
             vm_script_fail(script, PPN_ERROR_CONFLICT, "the guest stays paused: %s", why);
     } else if (vm_status_is(script, "finish-migrate")) {
-        vm_script_go_to(script, ask_status);
+        vm_script_go_to(script, vm_control_query_status);
         vm_script_sleep(script, ppn_ms(VM_SCRIPT_POLL_MS));
     }
 }
 
 void vm_step_go_on(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {ask_status, go_on, NULL};
+    static vm_script_step *const steps[] = {vm_control_query_status, go_on, NULL};
     vm_script_call(script, steps);
 }
 

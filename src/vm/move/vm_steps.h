@@ -5,12 +5,15 @@
 
 #include "vm/disk/vm_layer.h"
 #include "vm/host/vm_scope.h"
+#include "vm/job/vm_block.h"
+#include "vm/job/vm_control.h"
 
 struct vm_transit vm_transit_of(const struct vm_script *script);
 /* Changes the record; vm_step_written waits for the disk. */
 void vm_transit_set(struct vm_instance *instance, struct vm_transit transit);
 bool vm_has_process(const struct vm_script *script);
-bool vm_is_encrypted(const struct vm_script *script);
+#define vm_is_encrypted(script) (script)->encrypted
+#define vm_step_flush           vm_block_flush_disk
 
 /* Waits until the VM is off, or its QEMU answers. */
 void vm_step_settle(struct vm_script *script);
@@ -23,14 +26,9 @@ void vm_step_find_top(struct vm_script *script);
 const json_t *vm_beneath_luks(const struct vm_script *script);
 /* Freezes script->scope->layer, by an overlay on top of it that the record names first. Repeatable. */
 void vm_step_add_overlay(struct vm_script *script);
-/* Makes QEMU write the tables of an encrypted guest's inner qcow2; only then are its writes in the
- * layers. The guest waits for this, so sync the top layer first. */
-void vm_step_flush(struct vm_script *script);
 /* Resumes a guest that is paused for a move or a merge, if the VM may run on this node. */
 void vm_step_go_on(struct vm_script *script);
 
-/* Whether the last result, of query-status or query-migrate, has this status. */
-bool vm_status_is(const struct vm_script *script, const char *status);
 /* Runs vm_layer_sync in a worker thread. */
 void vm_sync_layer(struct vm_script *script, uint32_t layer);
 /* Commits layer `top` into layer `into` of the script's folder, with qemu-img. Any layers between

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: ISC
+#include "vm/job/vm_block.h"
+
+#include "vm/qemu/vm_argv.h"
+
+/* ---- the guest's disk ---- */
+
+void vm_block_flush_disk(struct vm_script *script)
+{
+    if (script->encrypted)
+        vm_block_io(script, VM_NODE_CLEAR, "flush");
+}
+
+void vm_block_resize_disk(struct vm_script *script, uint64_t bytes)
+{
+    vm_block_resize(script, script->encrypted ? VM_NODE_CLEAR : "disk", bytes);
+}
+
+/* ---- block nodes ---- */
+
+void vm_block_query_nodes(struct vm_script *script)
+{
+    vm_script_command(script, "query-named-block-nodes", json_pack("{s:b}", "flat", true));
+}
+
+void vm_block_query_devices(struct vm_script *script)
+{
+    vm_script_command(script, "query-block", NULL);
+}
+
+void vm_block_query_stats(struct vm_script *script)
+{
+    vm_script_command(script, "query-blockstats", NULL);
+}
+
+void vm_block_add(struct vm_script *script, json_t *options)
+{
+    vm_script_command(script, "blockdev-add", options);
+}
+
+void vm_block_reopen(struct vm_script *script, json_t *options)
+{
+    vm_script_command(script, "blockdev-reopen", json_pack("{s:[o]}", "options", options));
+}
+
+void vm_block_delete(struct vm_script *script, const char *node)
+{
+    vm_script_command(script, "blockdev-del", json_pack("{s:s}", "node-name", node));
+}
+
+void vm_block_try_delete(struct vm_script *script, const char *node)
+{
+    vm_script_try(script, "blockdev-del", json_pack("{s:s}", "node-name", node));
+}
+
+void vm_block_resize(struct vm_script *script, const char *node, uint64_t bytes)
+{
+    vm_script_command(script, "block_resize",
+                      json_pack("{s:s, s:I}", "node-name", node, "size", (json_int_t)bytes));
+}
+
+void vm_block_overlay(struct vm_script *script, const char *node, const char *overlay)
+{
+    vm_script_command(script, "blockdev-snapshot",
+                      json_pack("{s:s, s:s}", "node", node, "overlay", overlay));
+}
+
+void vm_block_plug(struct vm_script *script, const char *device, const char *node)
+{
+    vm_script_command(
+        script, "qom-set",
+        json_pack("{s:s, s:s, s:s}", "path", device, "property", "drive", "value", node));
+}
+
+void vm_block_io(struct vm_script *script, const char *node, const char *command)
+{
+    vm_script_command(
+        script, "human-monitor-command",
+        json_pack("{s:o}", "command-line", json_sprintf("qemu-io %s \"%s\"", node, command)));
+}
+
+void vm_block_try_add_throttle_group(struct vm_script *script, const char *id)
+{
+    vm_script_try(script, "object-add",
+                  json_pack("{s:s, s:s}", "qom-type", "throttle-group", "id", id));
+}
+
+void vm_block_try_stop_server(struct vm_script *script)
+{
+    vm_script_try(script, "nbd-server-stop", NULL);
+}
+
+/* ---- dirty bitmaps ---- */
+
+static json_t *bitmap(const char *node, const char *name, uint32_t granularity)
+{
+    return json_pack("{s:s, s:s, s:o*}", "node", node, "name", name, "granularity",
+                     granularity > 0 ? json_integer(granularity) : NULL);
+}
+
+void vm_block_add_bitmap(struct vm_script *script, const char *node, const char *name,
+                         uint32_t granularity)
+{
+    vm_script_command(script, "block-dirty-bitmap-add", bitmap(node, name, granularity));
+}
+
+void vm_block_try_add_bitmap(struct vm_script *script, const char *node, const char *name)
+{
+    vm_script_try(script, "block-dirty-bitmap-add", bitmap(node, name, 0));
+}
+
+void vm_block_remove_bitmap(struct vm_script *script, const char *node, const char *name)
+{
+    vm_script_command(script, "block-dirty-bitmap-remove", bitmap(node, name, 0));
+}
+
+void vm_block_merge_bitmap(struct vm_script *script, const char *node, const char *name,
+                           const char *from_node, const char *from_name)
+{
+    vm_script_command(script, "block-dirty-bitmap-merge",
+                      json_pack("{s:s, s:s, s:[o]}", "node", node, "target", name, "bitmaps",
+                                bitmap(from_node, from_name, 0)));
+}
+
+/* ---- jobs ---- */
+
+void vm_block_backup(struct vm_script *script, const struct vm_block_backup *backup)
+{
+    json_t *job =
+        json_pack("{s:s, s:s, s:s, s:s, s:s*, s:s*, s:b, s:{s:i}}", "job-id", backup->job, "device",
+                  backup->device, "target", backup->target, "sync", backup->sync, "bitmap",
+                  backup->bitmap, "bitmap-mode", backup->bitmap_mode, "auto-dismiss", false,
+                  "x-perf", "max-workers", backup->workers);
+    if (!backup->next_bitmap) {
+        vm_script_command(script, "blockdev-backup", job);
+        return;
+    }
+    json_t *next =
+        json_pack("{s:s, s:s, s:i, s:b}", "node", backup->device, "name", backup->next_bitmap,
+                  "granularity", (int)backup->granularity, "persistent", true);
+    vm_script_command(script, "transaction",
+                      json_pack("{s:[{s:s, s:o}, {s:s, s:o}]}", "actions", "type",
+                                "block-dirty-bitmap-add", "data", next, "type", "blockdev-backup",
+                                "data", job));
+}
+
+void vm_block_commit(struct vm_script *script, const char *job, const char *device, const char *top,
+                     const char *base)
+{
+    vm_script_command(script, "block-commit",
+                      json_pack("{s:s, s:s, s:s*, s:s, s:b}", "job-id", job, "device", device,
+                                "top-node", top, "base-node", base, "auto-dismiss", false));
+}
+
+void vm_block_complete(struct vm_script *script, const char *job)
+{
+    vm_script_command(script, "block-job-complete", json_pack("{s:s}", "device", job));
+}
+
+void vm_block_try_abort(struct vm_script *script, const char *job)
+{
+    vm_script_try(script, "block-job-cancel",
+                  json_pack("{s:s, s:b}", "device", job, "force", true));
+}
+
+void vm_block_try_cancel(struct vm_script *script, const char *job)
+{
+    vm_script_try(script, "job-cancel", json_pack("{s:s}", "id", job));
+}

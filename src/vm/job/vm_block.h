@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Operations of a script (vm_script.h) on the disks of a running QEMU. Each takes the JSON that it
+ * is given. After one with "try" in its name, the script goes on even if QEMU refuses. */
+
+#include "vm/job/vm_script.h"
+
+/* ---- the guest's disk, whether it is encrypted or not (script->encrypted) ---- */
+
+/* Brings all that the guest has written into the layers. For an encrypted guest QEMU must write the
+ * tables of the inner qcow2. The guest waits for that, so sync the top layer first. */
+void vm_block_flush_disk(struct vm_script *script);
+/* This also shrinks. The container of an encrypted disk must be large enough (vm_luks_live.h). */
+void vm_block_resize_disk(struct vm_script *script, uint64_t bytes);
+
+/* ---- block nodes ---- */
+
+void vm_block_query_nodes(struct vm_script *script);
+void vm_block_query_devices(struct vm_script *script);
+/* Only this query shows which node lies beneath which. */
+void vm_block_query_stats(struct vm_script *script);
+void vm_block_add(struct vm_script *script, json_t *options);
+void vm_block_reopen(struct vm_script *script, json_t *options);
+void vm_block_delete(struct vm_script *script, const char *node);
+void vm_block_try_delete(struct vm_script *script, const char *node);
+void vm_block_resize(struct vm_script *script, const char *node, uint64_t bytes);
+/* Puts the node `overlay` on top of `node`. */
+void vm_block_overlay(struct vm_script *script, const char *node, const char *overlay);
+/* Connects the device with this QOM path to another node. */
+void vm_block_plug(struct vm_script *script, const char *device, const char *node);
+/* Runs a command of qemu-io, whose errors QEMU does not report. */
+void vm_block_io(struct vm_script *script, const char *node, const char *command);
+void vm_block_try_add_throttle_group(struct vm_script *script, const char *id);
+void vm_block_try_stop_server(struct vm_script *script);
+
+/* ---- dirty bitmaps ---- */
+
+/* With a granularity of 0, QEMU chooses one. */
+void vm_block_add_bitmap(struct vm_script *script, const char *node, const char *name,
+                         uint32_t granularity);
+void vm_block_try_add_bitmap(struct vm_script *script, const char *node, const char *name);
+void vm_block_remove_bitmap(struct vm_script *script, const char *node, const char *name);
+void vm_block_merge_bitmap(struct vm_script *script, const char *node, const char *name,
+                           const char *from_node, const char *from_name);
+
+/* ---- jobs; vm_script_job waits for them ---- */
+
+/* The fields are those of QMP's blockdev-backup. */
+struct vm_block_backup {
+    const char *job, *device, *target, *sync;
+    const char *bitmap, *bitmap_mode; /* or NULL */
+    int workers;
+    /* If set, a persistent bitmap of this name begins on the device at the same moment. */
+    const char *next_bitmap;
+    uint32_t granularity;
+};
+void vm_block_backup(struct vm_script *script, const struct vm_block_backup *backup);
+/* Commits the nodes from `top` down into `base`. With NULL for `top` that is the device itself. */
+void vm_block_commit(struct vm_script *script, const char *job, const char *device, const char *top,
+                     const char *base);
+void vm_block_complete(struct vm_script *script, const char *job);
+/* These two end a job at once. The first is for block jobs, and the second for any job. */
+void vm_block_try_abort(struct vm_script *script, const char *job);
+void vm_block_try_cancel(struct vm_script *script, const char *job);
