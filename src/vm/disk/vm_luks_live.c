@@ -4,15 +4,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "vm/job/vm_block.h"
+#include "vm/job/vm_control.h"
 #include "vm/qemu/vm_argv.h"
 
 #define GAP_NODE "gap"
 enum { DEVICE_PATH_MAX = 127, STEP_TIMEOUT_S = 3600 /* a flush may take long */ };
 
-enum step {
+/* The numbers by which the log names the steps. */
+enum {
     FIND_DEVICE,
     ADD_GAP,
     STOP,
@@ -25,17 +27,17 @@ enum step {
     MEASURE,
     GROW_DISK,
     CONTINUE,
-    DELETE_GAP,
-    DONE
+    DELETE_GAP
 };
 
 struct vm_luks_live {
+    struct vm_script script;
     struct vm_luks_live_config config;
-    enum step step;
+    struct vm_qmp_call watch; /* tells whether config.qmp is still there */
+    int logged_step;
     char device[DEVICE_PATH_MAX + 1];
     bool in_gap; /* the device is; QEMU aborts if it is plugged into the same node again */
-    struct vm_qmp_call call;
-    struct ppn_failure failure; /* the first */
+    struct ppn_failure failure; /* the first that was caught */
 };
 
 struct vm_luks_nodes vm_luks_nodes(const json_t *nodes)
@@ -61,151 +63,213 @@ struct vm_luks_nodes vm_luks_nodes(const json_t *nodes)
 
 void vm_luks_live_abandon(struct vm_luks_live *live)
 {
-    if (live)
-        vm_qmp_cancel(&live->call);
+    if (!live)
+        return;
+    vm_script_close(&live->script);
+    vm_qmp_cancel(&live->watch);
     free(live);
 }
 
-/* Flushes the inner qcow2 by reopening it read-only: QEMU reports the failure of no other flush. */
-static json_t *flush_arguments(void)
+static struct vm_luks_live *begin_step(struct vm_script *script, int number)
 {
-    json_t *options = json_loads(VM_CLEAR_OPTIONS, 0, NULL);
-    (void)json_object_set_new(options, "read-only", json_true());
-    return json_pack("{s:[o]}", "options", options);
+    struct vm_luks_live *live = script->owner;
+    live->logged_step = number;
+    return live;
 }
 
-static struct vm_qmp_command call(const char *name, json_t *arguments)
+static void log_command(struct vm_script *script, const char *name)
 {
-    return (struct vm_qmp_command){.name = name, .arguments = arguments};
+    const struct vm_luks_live *live = script->owner;
+    ppn_log(PPN_LOG_INFO, "vm-grow-step", "step=%d command=%s", live->logged_step, name);
 }
 
-static struct vm_qmp_command resize(const char *node, uint64_t bytes)
+/* Follows each attempt. The script goes on, to give the guest its disk back, and fails at its end. */
+static void keep_failure(struct vm_script *script)
 {
-    return call("block_resize",
-                json_pack("{s:s, s:I}", "node-name", node, "size", (json_int_t)bytes));
+    struct vm_luks_live *live = script->owner;
+    if (script->caught.code == PPN_ERROR_CLOSED)
+        vm_script_abort(script, &script->caught);
+    else if (!live->failure.code)
+        live->failure = script->caught;
 }
 
-static struct vm_qmp_command command_of(const struct vm_luks_live *live)
-{
-    const struct vm_luks_live_config *config = &live->config;
-    switch (live->step) {
-    case FIND_DEVICE:
-        return call("query-block", NULL);
-    case ADD_GAP:
-        return call("blockdev-add", json_pack("{s:s, s:s, s:i}", "driver", "null-co", "node-name",
-                                              GAP_NODE, "size", 0));
-    case STOP:
-        return call("stop", NULL);
-    case UNPLUG:
-    case PLUG_IN:
-        return call("qom-set",
-                    json_pack("{s:s, s:s, s:s}", "path", live->device, "property", "drive", "value",
-                              live->step == UNPLUG ? GAP_NODE : VM_NODE_CLEAR));
-    case FLUSH:
-        return call("blockdev-reopen", flush_arguments());
-    case CLOSE:
-    case DELETE_GAP:
-        return call("blockdev-del", json_pack("{s:s}", "node-name",
-                                              live->step == CLOSE ? VM_NODE_CLEAR : GAP_NODE));
-    case GROW_VOLUME:
-        return resize(VM_NODE_LUKS,
-                      config->nodes.volume_bytes + config->file_bytes - config->nodes.file_bytes);
-    case OPEN:
-        return call("blockdev-add", json_loads(VM_CLEAR_OPTIONS, 0, NULL));
-    case MEASURE:
-        return call("query-named-block-nodes", json_pack("{s:b}", "flat", true));
-    case GROW_DISK:
-        return resize(VM_NODE_CLEAR, config->disk_bytes);
-    case CONTINUE:
-        return call("cont", NULL);
-    case DONE:
-        break;
-    }
-    PPN_UNREACHABLE();
-}
+/* ---- taking the disk from the guest ---- */
 
-static bool is_needed(const struct vm_luks_live *live)
+static void find_device(struct vm_script *script)
 {
-    const struct vm_luks_live_config *config = &live->config;
-    enum step step = live->step;
-    if (step == ADD_GAP)
-        return !config->nodes.gap;
-    if (step == UNPLUG || step == PLUG_IN)
-        return live->in_gap == (step == PLUG_IN);
-    if (step == FLUSH || step == CLOSE)
-        return config->nodes.disk_bytes > 0;
-    if (step == GROW_VOLUME)
-        return config->nodes.file_bytes < config->file_bytes;
-    if (step == GROW_DISK)
-        return !live->failure.code && config->nodes.disk_bytes > 0 &&
-               config->nodes.disk_bytes < config->disk_bytes;
-    return step != CONTINUE || config->may_continue(config->context);
-}
-
-/* The step that follows a failed one. It gives the guest its disk back if that is possible. */
-static enum step step_after_failure(enum step step)
-{
-    if (step == STOP || step == UNPLUG || step == FLUSH)
-        return PLUG_IN;
-    return step == GROW_VOLUME || step == MEASURE || step == GROW_DISK ? step + 1 : DONE;
-}
-
-static bool find_device(struct vm_luks_live *live, const json_t *devices)
-{
-    for (size_t i = 0; i < json_array_size(devices); i++) {
+    struct vm_luks_live *live = script->owner;
+    for (size_t i = 0; i < json_array_size(script->result); i++) {
         const char *path = NULL, *node = NULL;
-        if (json_unpack(json_array_get(devices, i), "{s:s, s:{s:s}}", "qdev", &path, "inserted",
-                        "node-name", &node) != 0)
+        if (json_unpack(json_array_get(script->result, i), "{s:s, s:{s:s}}", "qdev", &path,
+                        "inserted", "node-name", &node) != 0)
             continue;
         live->in_gap = strcmp(node, GAP_NODE) == 0;
-        if (live->in_gap || strcmp(node, VM_NODE_CLEAR) == 0)
-            return ppn_text_copy(live->device, sizeof(live->device), path);
+        if ((live->in_gap || strcmp(node, VM_NODE_CLEAR) == 0) &&
+            ppn_text_copy(live->device, sizeof(live->device), path))
+            return;
     }
-    return false;
+    vm_script_fail(script, PPN_ERROR_IO, "QEMU names no device for the disk");
 }
 
-static void on_reply(void *context, json_t *result, const struct ppn_failure *failure);
-
-static void run_step(struct vm_luks_live *live)
+static void add_gap(struct vm_script *script)
 {
-    struct vm_qmp_command command = command_of(live);
-    ppn_log(PPN_LOG_INFO, "vm-grow-step", "step=%d command=%s", (int)live->step, command.name);
-    command.timeout = ppn_seconds(STEP_TIMEOUT_S);
-    command.done = on_reply;
-    command.context = live;
-    vm_qmp_execute(&live->call, live->config.loop, live->config.qmp, &command);
+    if (!begin_step(script, ADD_GAP)->config.nodes.gap)
+        vm_block_add(script, json_pack("{s:s, s:s, s:i}", "driver", "null-co", "node-name",
+                                       GAP_NODE, "size", 0));
 }
 
-static void on_reply(void *context, json_t *result, const struct ppn_failure *failure)
+static void stop(struct vm_script *script)
 {
-    static const struct ppn_failure no_device = {PPN_ERROR_IO, "QEMU names no device for the disk"};
-    struct vm_luks_live *live = context;
-    if (!failure && live->step == FIND_DEVICE && !find_device(live, result))
-        failure = &no_device;
-    live->in_gap |= !failure && live->step == UNPLUG;
-    if (!failure && live->step == MEASURE)
-        live->config.nodes = vm_luks_nodes(result);
-    bool closed = failure && failure->code == PPN_ERROR_CLOSED;
-    if (failure && (closed || !live->failure.code))
-        live->failure = *failure;
-    live->step = closed ? DONE : failure ? step_after_failure(live->step) : live->step + 1;
-    while (!is_needed(live))
-        live->step++;
-    if (live->step != DONE) {
-        run_step(live);
+    begin_step(script, STOP);
+    vm_control_pause(script);
+}
+
+static void unplug(struct vm_script *script)
+{
+    const struct vm_luks_live *live = begin_step(script, UNPLUG);
+    if (!live->in_gap)
+        vm_block_plug(script, live->device, GAP_NODE);
+}
+
+/* Flushes the inner qcow2 by reopening it read-only: QEMU reports the failure of no other flush. */
+static void flush(struct vm_script *script)
+{
+    struct vm_luks_live *live = begin_step(script, FLUSH);
+    live->in_gap = true;
+    if (live->config.nodes.disk_bytes == 0)
         return;
-    }
-    struct vm_luks_live ended = *live;
+    json_t *options = json_loads(VM_CLEAR_OPTIONS, 0, NULL);
+    (void)json_object_set_new(options, "read-only", json_true());
+    vm_block_reopen(script, options);
+}
+
+static void try_detaching(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {stop, unplug, flush, NULL};
+    vm_script_attempt(script, steps);
+}
+
+/* ---- the volume ---- */
+
+static void close_disk(struct vm_script *script)
+{
+    if (begin_step(script, CLOSE)->config.nodes.disk_bytes > 0)
+        vm_block_delete(script, VM_NODE_CLEAR);
+}
+
+static void resize_volume(struct vm_script *script)
+{
+    const struct vm_luks_live_config *config = &begin_step(script, GROW_VOLUME)->config;
+    if (config->nodes.file_bytes < config->file_bytes)
+        vm_block_resize(script, VM_NODE_LUKS,
+                        config->nodes.volume_bytes + config->file_bytes - config->nodes.file_bytes);
+}
+
+static void try_resizing_volume(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {resize_volume, NULL};
+    vm_script_attempt(script, steps);
+}
+
+static void open_disk(struct vm_script *script)
+{
+    begin_step(script, OPEN);
+    vm_block_add(script, json_loads(VM_CLEAR_OPTIONS, 0, NULL));
+}
+
+static void grow_volume(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {close_disk, try_resizing_volume, keep_failure,
+                                            open_disk, NULL};
+    const struct vm_luks_live *live = script->owner;
+    if (!live->failure.code)
+        vm_script_call(script, steps);
+}
+
+/* ---- giving the disk back ---- */
+
+static void plug_in(struct vm_script *script)
+{
+    const struct vm_luks_live *live = begin_step(script, PLUG_IN);
+    if (live->in_gap)
+        vm_block_plug(script, live->device, VM_NODE_CLEAR);
+}
+
+static void measure(struct vm_script *script)
+{
+    begin_step(script, MEASURE);
+    vm_block_query_nodes(script);
+}
+
+static void resize_disk(struct vm_script *script)
+{
+    const struct vm_luks_live *live = begin_step(script, GROW_DISK);
+    uint64_t bytes = vm_luks_nodes(script->result).disk_bytes;
+    if (!live->failure.code && bytes > 0 && bytes < live->config.disk_bytes)
+        vm_block_resize(script, VM_NODE_CLEAR, live->config.disk_bytes);
+}
+
+static void try_growing_disk(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {measure, resize_disk, NULL};
+    vm_script_attempt(script, steps);
+}
+
+static void resume(struct vm_script *script)
+{
+    const struct vm_luks_live *live = begin_step(script, CONTINUE);
+    if (live->config.may_continue(live->config.context))
+        vm_control_resume(script);
+}
+
+static void delete_gap(struct vm_script *script)
+{
+    begin_step(script, DELETE_GAP);
+    vm_block_delete(script, GAP_NODE);
+}
+
+/* ---- the whole ---- */
+
+static void on_done(void *context, const struct ppn_failure *failure)
+{
+    struct vm_luks_live *live = context;
+    struct vm_luks_live_config config = live->config;
+    struct ppn_failure first = live->failure;
     vm_luks_live_abandon(live);
-    ended.config.done(ended.config.context, ended.failure.code ? &ended.failure : NULL);
+    if (first.code && !(failure && failure->code == PPN_ERROR_CLOSED))
+        failure = &first;
+    config.done(config.context, failure);
+}
+
+static void ignore_event(void *context, const char *name, json_t *data)
+{
+    (void)context;
+    (void)name;
+    (void)data;
+}
+
+static struct vm_qmp *find_qmp(const struct vm_script *script)
+{
+    return vm_qmp_watched(&((const struct vm_luks_live *)script->owner)->watch);
 }
 
 struct vm_luks_live *vm_luks_live_grow(const struct vm_luks_live_config *config)
 {
+    static vm_script_step *const steps[] = {
+        vm_block_query_devices, find_device, add_gap,    try_detaching,
+        keep_failure,           grow_volume, plug_in,    try_growing_disk,
+        keep_failure,           resume,      delete_gap, NULL};
     struct vm_luks_live *live = calloc(1, sizeof(*live));
     if (!live)
         return NULL;
     live->config = *config;
-    run_step(live);
+    live->logged_step = FIND_DEVICE;
+    vm_qmp_watch(&live->watch, config->loop, config->qmp, ignore_event, NULL);
+    vm_script_init(&live->script, config->loop, NULL, live);
+    live->script.find_qmp = find_qmp;
+    live->script.on_command = log_command;
+    live->script.command_timeout = ppn_seconds(STEP_TIMEOUT_S);
+    vm_script_begin(&live->script,
+                    &(struct vm_plan){.steps = steps, .done = on_done, .context = live});
     return live;
 }

@@ -62,6 +62,11 @@ void vm_qmp_execute(struct vm_qmp_call *call, struct os_loop *loop, struct vm_qm
 /* Reports all events from now on. */
 void vm_qmp_watch(struct vm_qmp_call *call, struct os_loop *loop, struct vm_qmp *qmp,
                   vm_qmp_event_fn *on_event, void *context);
+/* The connection of a watch, or NULL as soon as that has ended. */
+static inline struct vm_qmp *vm_qmp_watched(const struct vm_qmp_call *watch)
+{
+    return watch->qmp;
+}
 /* No callback follows. QEMU still runs a command that was sent. */
 void vm_qmp_cancel(struct vm_qmp_call *call);
 
