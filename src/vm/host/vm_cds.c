@@ -10,10 +10,9 @@
 
 #include "base/log.h"
 #include "vm/host/vm_instance.h"
+#include "vm/job/vm_block.h"
 #include "vm/json/vm_json.h"
 #include "vm/qemu/vm_argv.h"
-
-#define SET_PREFIX "/dev/fdset/"
 
 enum { NAME_BYTES = 32 };
 
@@ -69,16 +68,6 @@ static struct vm_qmp *qmp_of(const struct vm_script *script)
     return ((const struct vm_instance *)script->owner)->qmp;
 }
 
-static json_t *device_name(uint32_t drive)
-{
-    return json_sprintf(VM_CD_DEVICE "%" PRIu32, drive);
-}
-
-static void query_drives(struct vm_script *script)
-{
-    vm_script_command(script, "query-block", NULL);
-}
-
 static uint32_t set_in(const json_t *disks, uint32_t drive)
 {
     char device[NAME_BYTES];
@@ -86,9 +75,9 @@ static uint32_t set_in(const json_t *disks, uint32_t drive)
     (void)snprintf(device, sizeof(device), VM_CD_DEVICE "%" PRIu32, drive);
     json_t *medium = json_object_get(vm_json_item(disks, "qdev", device), "inserted");
     if (json_unpack(medium, "{s:s}", "file", &file) != 0 ||
-        strncmp(file, SET_PREFIX, strlen(SET_PREFIX)) != 0)
+        strncmp(file, VM_BLOCK_FD_SET, strlen(VM_BLOCK_FD_SET)) != 0)
         return 0;
-    return (uint32_t)strtoul(file + strlen(SET_PREFIX), NULL, 10);
+    return (uint32_t)strtoul(file + strlen(VM_BLOCK_FD_SET), NULL, 10);
 }
 
 static void read_drives(struct vm_script *script)
@@ -100,16 +89,13 @@ static void read_drives(struct vm_script *script)
 
 static void eject(struct vm_script *script)
 {
-    vm_script_command(
-        script, "eject",
-        json_pack("{s:o, s:b}", "id", device_name(cds_of(script)->drive), "force", true));
+    vm_block_eject(script, cds_of(script)->drive);
 }
 
 static void remove_set(struct vm_script *script)
 {
     struct vm_cds *cds = cds_of(script);
-    vm_script_command(script, "remove-fd",
-                      json_pack("{s:I}", "fdset-id", (json_int_t)cds->sets[cds->drive]));
+    vm_block_remove_fd(script, cds->sets[cds->drive]);
     cds->sets[cds->drive] = 0;
 }
 
@@ -129,8 +115,7 @@ static void pass_iso(struct vm_script *script)
         vm_script_fail(script, PPN_ERROR_IO, "the ISO cannot be opened");
         return;
     }
-    vm_script_command_fd(script, "add-fd",
-                         json_pack("{s:I}", "fdset-id", (json_int_t)cds->next_set), fd);
+    vm_block_add_fd(script, cds->next_set, fd);
     close(fd);
 }
 
@@ -138,17 +123,14 @@ static void pass_iso(struct vm_script *script)
 static void insert(struct vm_script *script)
 {
     struct vm_cds *cds = cds_of(script);
-    vm_script_command(script, "blockdev-change-medium",
-                      json_pack("{s:o, s:o, s:s, s:s, s:b}", "id", device_name(cds->drive),
-                                "filename", json_sprintf(SET_PREFIX "%" PRIu32, cds->next_set),
-                                "format", "raw", "read-only-mode", "read-only", "force", true));
+    vm_block_insert(script, cds->drive, cds->next_set);
     cds->sets[cds->drive] = cds->next_set;
 }
 
 /* The steps that bring the drives nearer to the config. NULL: there is nothing to do now. */
 static vm_script_step *const *next_change(struct vm_instance *instance)
 {
-    static vm_script_step *const reading[] = {query_drives, read_drives, NULL};
+    static vm_script_step *const reading[] = {vm_block_query_devices, read_drives, NULL};
     static vm_script_step *const ejecting[] = {eject, release_iso, NULL};
     static vm_script_step *const inserting[] = {pass_iso, insert, NULL};
     const struct ppn_demand *demand = &instance->vm.record.config.demand;

@@ -15,7 +15,7 @@
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
 #include "vm/host/vm_scope.h"
-#include "vm/qemu/vm_argv.h"
+#include "vm/job/vm_block.h"
 
 enum { IMG_TIMEOUT_S = 120 };
 #define HOLD_TEXT "its disk grows"
@@ -135,15 +135,10 @@ static void grow_volume(struct job *job, const struct vm_luks_nodes *nodes, uint
         vm_script_abort(&job->script, &failure);
 }
 
-static void query_nodes(struct vm_script *script)
-{
-    vm_script_command(script, "query-named-block-nodes", json_pack("{s:b}", "flat", true));
-}
-
 /* block_resize would also shrink a disk, so the size is asked for first. */
 static void measure(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {query_nodes, NULL};
+    static vm_script_step *const steps[] = {vm_block_query_nodes, NULL};
     vm_script_attempt(script, steps);
 }
 
@@ -165,19 +160,16 @@ static void grow_running(struct vm_script *script)
     struct job *job = script->owner;
     const struct ppn_vm_config *config = &vm_record_of(script)->config;
     struct vm_luks_nodes sizes = vm_luks_nodes(script->result);
-    bool encrypted = config->demand.encrypted;
-    uint64_t bytes = encrypted ? sizes.disk_bytes : sizes.file_bytes;
+    uint64_t bytes = script->encrypted ? sizes.disk_bytes : sizes.file_bytes;
     uint64_t file_bytes = ppn_vm_file_bytes(config, job->bytes);
-    if (encrypted && (sizes.gap || (bytes > 0 && sizes.file_bytes < file_bytes)))
+    if (script->encrypted && (sizes.gap || (bytes > 0 && sizes.file_bytes < file_bytes)))
         grow_volume(job, &sizes, file_bytes);
     else if (bytes == 0)
         vm_script_fail(script, PPN_ERROR_IO, "QEMU does not tell the disk's size");
     else if (bytes >= job->bytes)
         job->larger = bytes;
     else
-        vm_script_command(script, "block_resize",
-                          json_pack("{s:s, s:I}", "node-name", encrypted ? VM_NODE_CLEAR : "disk",
-                                    "size", (json_int_t)job->bytes));
+        vm_block_resize_disk(script, job->bytes);
 }
 
 /* ---- while it is off ---- */

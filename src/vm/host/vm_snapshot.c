@@ -13,7 +13,8 @@
 #include "vm/disk/vm_layer.h"
 #include "vm/guest/vm_freeze.h"
 #include "vm/host/vm_instance.h"
-#include "vm/job/vm_script.h"
+#include "vm/job/vm_block.h"
+#include "vm/job/vm_control.h"
 #include "vm/json/vm_json.h"
 
 enum {
@@ -24,10 +25,6 @@ enum {
     DISK_WORK_S = 3600 /* QEMU and qemu-img walk all tables of the disk */
 };
 
-/* QEMU takes snapshots only through a block node that has no parent, but an encrypted disk lies
- * below its LUKS node. So the disk gets this node as a second parent for that moment. */
-#define HANDLE_NODE "snapshots"
-
 struct vm_snapshot_op {
     struct vm_hold *hold;
     struct vm_snapshot_request request;
@@ -35,8 +32,8 @@ struct vm_snapshot_op {
     struct vm_script script;
     struct ppn_instant settled; /* when the guest last ran or was off */
     struct vm_freeze freeze;
-    bool runs, encrypted; /* when the present action began */
-    uint64_t file_bytes;  /* likewise */
+    bool runs;           /* when the present action began */
+    uint64_t file_bytes; /* likewise */
 };
 
 static struct vm_snapshot_facts facts_of(const struct vm_instance *instance)
@@ -108,7 +105,7 @@ static void note_held_bytes(struct vm_script *script)
         instance->snapshot_bytes = written->list.held_bytes;
 }
 
-/* ---- the disk: by QMP while the guest runs, else by qemu-img; plain or encrypted ---- */
+/* ---- the disk: by QMP while the guest runs, else by qemu-img ---- */
 
 /* No action here reads the guest's data, so neither the base image nor a key is needed. */
 static void run_img(struct vm_script *script)
@@ -138,42 +135,13 @@ static void run_img(struct vm_script *script)
     vm_script_img_now(script, &config);
 }
 
-static void delete_handle(struct vm_script *script)
-{
-    vm_script_send(script, "blockdev-del", json_pack("{s:s}", "node-name", HANDLE_NODE));
-}
-
-/* During a snapshot QEMU holds back only the requests that pass the named node. Those of an
- * encrypted guest do not, so it is paused, which also flushes the tables of the qcow2 inside the
- * volume. The commands go back to back. If one before `command` fails, so does that; those after it
- * are sent again after a crash. */
-static void run_command(struct vm_script *script, const char *command, bool pauses)
+static void create_snapshot(struct vm_script *script)
 {
     const struct vm_snapshot_op *op = script->owner;
     char tag[VM_SNAPSHOT_TAG];
     vm_snapshot_tag(&op->plan.subject, tag);
-    json_t *arguments =
-        json_pack("{s:s, s:s}", "device", op->encrypted ? HANDLE_NODE : "disk", "name", tag);
-    if (!op->encrypted) {
-        vm_script_command(script, command, arguments);
-        return;
-    }
-    vm_script_send(
-        script, "blockdev-add",
-        json_pack("{s:s, s:s, s:s}", "driver", "raw", "node-name", HANDLE_NODE, "file", "disk"));
-    if (pauses)
-        vm_script_send(script, "stop", NULL);
-    vm_script_command(script, command, arguments);
-    if (pauses)
-        vm_script_send(script, "cont", NULL);
-    delete_handle(script);
-}
-
-static void create_snapshot(struct vm_script *script)
-{
-    const struct vm_snapshot_op *op = script->owner;
     if (op->runs)
-        run_command(script, "blockdev-snapshot-internal-sync", true);
+        vm_block_create_snapshot(script, tag);
     else
         run_img(script);
 }
@@ -184,11 +152,13 @@ static void delete_snapshot(struct vm_script *script)
 {
     const struct vm_snapshot_op *op = script->owner;
     struct os_space space;
+    char tag[VM_SNAPSHOT_TAG];
+    vm_snapshot_tag(&op->plan.subject, tag);
     if (!op->runs)
         run_img(script);
     else if (os_file_space(script->directory, &space, NULL) == PPN_OK &&
              space.free_bytes >> 20 >= TABLE_ROOM_MIB)
-        run_command(script, "blockdev-snapshot-delete-internal-sync", false);
+        vm_block_delete_snapshot(script, tag);
     else
         vm_script_fail(script, PPN_ERROR_NO_SPACE,
                        "the disk of the VM's node is full, and removing a snapshot needs %d MiB "
@@ -199,13 +169,10 @@ static void delete_snapshot(struct vm_script *script)
 static void query_image(struct vm_script *script)
 {
     const struct vm_snapshot_op *op = script->owner;
-    if (!op->runs) {
+    if (op->runs)
+        vm_block_query_snapshots(script);
+    else
         run_img(script);
-        return;
-    }
-    if (op->encrypted)
-        delete_handle(script);
-    vm_script_command(script, "query-named-block-nodes", json_pack("{s:b}", "flat", 1));
 }
 
 static const json_t *queried_image(const struct vm_snapshot_op *op)
@@ -226,18 +193,6 @@ static void on_frozen(void *context, bool frozen)
 {
     static const struct ppn_failure not_frozen = {PPN_ERROR_REFUSED, "the guest is not frozen"};
     vm_script_resume(context, frozen ? NULL : &not_frozen);
-}
-
-static void unpause(struct vm_script *script)
-{
-    const struct vm_snapshot_op *op = script->owner;
-    if (op->encrypted)
-        vm_script_send(script, "cont", NULL);
-}
-
-static void query_ports(struct vm_script *script)
-{
-    vm_script_command(script, "query-chardev", NULL);
 }
 
 /* Freezes, or thaws what an earlier run froze. A guest without an agent is not asked, or each of
@@ -273,8 +228,8 @@ static vm_script_step *const actions[][4] = {
     [VM_SNAPSHOT_DO_WRITE] = {write_list, note_held_bytes},
     [VM_SNAPSHOT_DO_LOOK] = {query_image, check_image},
     [VM_SNAPSHOT_DO_REPAIR] = {run_img},
-    [VM_SNAPSHOT_DO_RECOVER] = {unpause, query_ports, ask_agent},
-    [VM_SNAPSHOT_DO_FREEZE] = {query_ports, ask_agent},
+    [VM_SNAPSHOT_DO_RECOVER] = {vm_block_resume_after_snapshot, vm_control_query_ports, ask_agent},
+    [VM_SNAPSHOT_DO_FREEZE] = {vm_control_query_ports, ask_agent},
     [VM_SNAPSHOT_DO_THAW] = {thaw},
     [VM_SNAPSHOT_DO_CREATE] = {create_snapshot},
     [VM_SNAPSHOT_DO_DELETE] = {delete_snapshot},
@@ -321,7 +276,7 @@ static void act(struct vm_script *script)
                                          ? VM_SNAPSHOT_DO_END
                                          : vm_snapshot_plan_next(&op->plan, &facts);
     op->runs = facts.runs;
-    op->encrypted = instance->vm.record.config.demand.encrypted;
+    script->encrypted = instance->vm.record.config.demand.encrypted;
     op->file_bytes = facts.file_bytes;
     script->worker = instance->host->writer;
     script->exit_code = 0;

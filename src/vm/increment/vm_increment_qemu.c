@@ -141,11 +141,6 @@ void vm_session_disconnect(struct vm_script *script)
 
 /* ---- querying and cleaning QEMU ---- */
 
-void vm_session_query(struct vm_script *script)
-{
-    vm_script_command(script, "query-named-block-nodes", json_pack("{s:b}", "flat", true));
-}
-
 const json_t *vm_session_node(const struct vm_script *script, const char *name)
 {
     return vm_json_item(script->result, "node-name", name);
@@ -163,7 +158,7 @@ struct vm_bitmap_key vm_session_key(const struct vm_script *script)
 
 static void cancel_job(struct vm_script *script)
 {
-    vm_script_try(script, "job-cancel", json_pack("{s:s}", "id", VM_INCREMENT_TARGET));
+    vm_block_try_cancel(script, VM_INCREMENT_TARGET);
 }
 
 static void await_no_job(struct vm_script *script)
@@ -173,7 +168,7 @@ static void await_no_job(struct vm_script *script)
 
 static void close_target(struct vm_script *script)
 {
-    vm_script_command(script, "blockdev-del", json_pack("{s:s}", "node-name", VM_INCREMENT_TARGET));
+    vm_block_delete(script, VM_INCREMENT_TARGET);
 }
 
 static void remove_one(struct vm_script *script)
@@ -188,21 +183,19 @@ static void remove_one(struct vm_script *script)
     bool marks = vm_session_node(script, VM_INCREMENT_MARKS) != NULL;
     if (!target && !marks && !stale)
         return;
-    vm_script_go_to(script, vm_session_query);
+    vm_script_go_to(script, vm_block_query_nodes);
     if (++vm_session_of(script)->removals > REMOVALS_MAX)
         vm_script_fail(script, PPN_ERROR_IO, "the VM's disk has too many bitmaps");
     else if (target)
         vm_script_call(script, job);
     else if (marks)
-        vm_script_command(script, "blockdev-del",
-                          json_pack("{s:s}", "node-name", VM_INCREMENT_MARKS));
+        vm_block_delete(script, VM_INCREMENT_MARKS);
     else
-        vm_script_command(script, "block-dirty-bitmap-remove",
-                          json_pack("{s:s, s:s}", "node", disk, "name", stale));
+        vm_block_remove_bitmap(script, disk, stale);
 }
 
 void vm_session_clean(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_session_query, remove_one, NULL};
+    static vm_script_step *const steps[] = {vm_block_query_nodes, remove_one, NULL};
     vm_script_call(script, steps);
 }

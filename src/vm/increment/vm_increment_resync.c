@@ -23,31 +23,16 @@ static uint64_t blocks_of(const struct vm_session *session)
     return vm_checksums_blocks(session->increment.disk_bytes, session->checksum_bits);
 }
 
-static void add_bitmap(struct vm_script *script, const char *node, const char *name,
-                       uint32_t granularity)
-{
-    vm_script_command(
-        script, "block-dirty-bitmap-add",
-        json_pack("{s:s, s:s, s:i}", "node", node, "name", name, "granularity", (int)granularity));
-}
-
-static void qemu_io(struct vm_script *script, const char *node, const char *command)
-{
-    vm_script_command(
-        script, "human-monitor-command",
-        json_pack("{s:o}", "command-line", json_sprintf("qemu-io %s \"%s\"", node, command)));
-}
-
 static void record(struct vm_script *script)
 {
-    add_bitmap(script, VM_INCREMENT_NODE, VM_INCREMENT_RESYNC_BITMAP,
-               vm_session_of(script)->block_bytes);
+    vm_block_add_bitmap(script, VM_INCREMENT_NODE, VM_INCREMENT_RESYNC_BITMAP,
+                        vm_session_of(script)->block_bytes);
 }
 
 /* ppn-sums reads the file, so it sees only the qcow2 tables that QEMU has flushed. */
 static void flush(struct vm_script *script)
 {
-    qemu_io(script, VM_INCREMENT_NODE, "flush");
+    vm_block_io(script, VM_INCREMENT_NODE, "flush");
 }
 
 /* ---- the checksums ---- */
@@ -137,15 +122,14 @@ static void load_list(struct vm_script *script)
 
 static void open_marks(struct vm_script *script)
 {
-    vm_script_command(script, "blockdev-add",
-                      json_pack("{s:s, s:s, s:I}", "driver", "null-co", "node-name",
-                                VM_INCREMENT_MARKS, "size",
-                                (json_int_t)vm_session_of(script)->increment.disk_bytes));
+    vm_block_add(script,
+                 json_pack("{s:s, s:s, s:I}", "driver", "null-co", "node-name", VM_INCREMENT_MARKS,
+                           "size", (json_int_t)vm_session_of(script)->increment.disk_bytes));
 }
 
 static void record_marks(struct vm_script *script)
 {
-    add_bitmap(script, VM_INCREMENT_MARKS, VM_INCREMENT_MARKS, VM_INCREMENT_BLOCK_MIN);
+    vm_block_add_bitmap(script, VM_INCREMENT_MARKS, VM_INCREMENT_MARKS, VM_INCREMENT_BLOCK_MIN);
 }
 
 static bool differs(const uint8_t *bits, uint64_t block)
@@ -174,7 +158,7 @@ static void mark_next(struct vm_script *script)
     session->marked_bytes += bytes;
     (void)snprintf(command, sizeof(command), "write -z -q %" PRIu64 " %" PRIu64, offset, bytes);
     vm_script_again(script);
-    qemu_io(script, VM_INCREMENT_MARKS, command);
+    vm_block_io(script, VM_INCREMENT_MARKS, command);
 }
 
 /* qemu-io reports no errors to the monitor, so this checks the number of marked bytes instead. */
@@ -185,16 +169,14 @@ static void merge_marks(struct vm_script *script)
     if (bytes == UINT64_MAX || bytes < vm_session_of(script)->marked_bytes)
         vm_script_fail(script, PPN_ERROR_IO, "QEMU has not marked the blocks that differ");
     else
-        vm_script_command(script, "block-dirty-bitmap-merge",
-                          json_pack("{s:s, s:s, s:[{s:s, s:s}]}", "node", VM_INCREMENT_NODE,
-                                    "target", VM_INCREMENT_RESYNC_BITMAP, "bitmaps", "node",
-                                    VM_INCREMENT_MARKS, "name", VM_INCREMENT_MARKS));
+        vm_block_merge_bitmap(script, VM_INCREMENT_NODE, VM_INCREMENT_RESYNC_BITMAP,
+                              VM_INCREMENT_MARKS, VM_INCREMENT_MARKS);
 }
 
 void vm_session_compare(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {
-        record,       flush,     run_checksums,    load_list,   open_marks,
-        record_marks, mark_next, vm_session_query, merge_marks, NULL};
+        record,       flush,     run_checksums,        load_list,   open_marks,
+        record_marks, mark_next, vm_block_query_nodes, merge_marks, NULL};
     vm_script_call(script, steps);
 }

@@ -22,6 +22,7 @@
 #include "vm/increment/vm_checksums.h"
 #include "vm/increment/vm_increment_file.h"
 #include "vm/increment/vm_increment_session.h"
+#include "vm/job/vm_control.h"
 #include "vm/move/vm_steps.h"
 #include "vm/qemu/vm_firmware_file.h"
 #include "vm/qemu/vm_output.h"
@@ -73,7 +74,8 @@ static void read_size(struct vm_script *script)
 
 static void find_differences(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_session_compare, note_time, vm_session_query, NULL};
+    static vm_script_step *const steps[] = {vm_session_compare, note_time, vm_block_query_nodes,
+                                            NULL};
     if (vm_session_of(script)->kind == VM_INCREMENT_DIFFERENCES)
         vm_script_call(script, steps);
 }
@@ -90,8 +92,9 @@ static void sync_if_written(struct vm_script *script)
 /* This follows note_time, so that the increment has all that the guest wrote before that time. */
 static void flush_inner_image(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {sync_if_written, vm_step_flush, vm_session_query, NULL};
-    if (vm_is_encrypted(script) && !vm_session_of(script)->off)
+    static vm_script_step *const steps[] = {sync_if_written, vm_block_flush_disk,
+                                            vm_block_query_nodes, NULL};
+    if (script->encrypted && !vm_session_of(script)->off)
         vm_script_call(script, steps);
 }
 
@@ -261,14 +264,13 @@ static json_t *target_options(const struct vm_script *script, bool read_only)
 
 static void open_target(struct vm_script *script)
 {
-    vm_script_command(script, "blockdev-add", target_options(script, false));
+    vm_block_add(script, target_options(script, false));
 }
 
 /* Reopening as read-only writes the qcow2 tables. So would closing, but it reports no error. */
 static void flush_target(struct vm_script *script)
 {
-    vm_script_command(script, "blockdev-reopen",
-                      json_pack("{s:[o]}", "options", target_options(script, true)));
+    vm_block_reopen(script, target_options(script, true));
 }
 
 static void take_target_back(struct vm_script *script)
@@ -282,11 +284,6 @@ static void take_target_back(struct vm_script *script)
 }
 
 /* ---- the guest's file systems ---- */
-
-static void ask_ports(struct vm_script *script)
-{
-    vm_script_command(script, "query-chardev", NULL);
-}
 
 static void on_frozen(void *context, bool frozen)
 {
@@ -316,7 +313,7 @@ static void ask_agent(struct vm_script *script)
 
 static void freeze(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {ask_ports, ask_agent, NULL};
+    static vm_script_step *const steps[] = {vm_control_query_ports, ask_agent, NULL};
     if (vm_session_of(script)->wants_freeze && !vm_session_of(script)->off)
         vm_script_call(script, steps);
 }
@@ -330,17 +327,6 @@ static void thaw(struct vm_script *script)
     vm_freeze_end(&session->freeze, on_thawed);
 }
 
-static json_t *job_options(const struct vm_session *session)
-{
-    const char *source = session->source[0] ? session->source : NULL;
-    const char *all = session->kind == VM_INCREMENT_FLAT ? "full" : "top";
-    return json_pack("{s:s, s:s, s:s, s:s, s:s*, s:s*, s:b, s:{s:i}}", "job-id",
-                     VM_INCREMENT_TARGET, "device", VM_INCREMENT_NODE, "target",
-                     VM_INCREMENT_TARGET, "sync", source ? "bitmap" : all, "bitmap", source,
-                     "bitmap-mode", source ? "never" : NULL, "auto-dismiss", false, "x-perf",
-                     "max-workers", JOB_WORKERS);
-}
-
 static void start_job(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
@@ -351,12 +337,17 @@ static void start_job(struct vm_script *script)
     session->increment.point = ppn_request_id_make(session->increment.taken_wall.unix_ms, random);
     key.point = &session->increment.point;
     vm_bitmap_name(&key, session->contents, name);
-    json_t *bitmap = json_pack("{s:s, s:s, s:i, s:b}", "node", VM_INCREMENT_NODE, "name", name,
-                               "granularity", (int)session->block_bytes, "persistent", true);
-    vm_script_command(script, "transaction",
-                      json_pack("{s:[{s:s, s:o}, {s:s, s:o}]}", "actions", "type",
-                                "block-dirty-bitmap-add", "data", bitmap, "type", "blockdev-backup",
-                                "data", job_options(session)));
+    const char *source = session->source[0] ? session->source : NULL;
+    const char *all = session->kind == VM_INCREMENT_FLAT ? "full" : "top";
+    vm_block_backup(script, &(struct vm_block_backup){.job = VM_INCREMENT_TARGET,
+                                                      .device = VM_INCREMENT_NODE,
+                                                      .target = VM_INCREMENT_TARGET,
+                                                      .sync = source ? "bitmap" : all,
+                                                      .bitmap = source,
+                                                      .bitmap_mode = source ? "never" : NULL,
+                                                      .workers = JOB_WORKERS,
+                                                      .next_bitmap = name,
+                                                      .granularity = session->block_bytes});
 }
 
 static void await_job(struct vm_script *script)

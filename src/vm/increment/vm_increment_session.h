@@ -8,6 +8,7 @@
 #include "vm/guest/vm_freeze.h"
 #include "vm/host/vm_scope.h"
 #include "vm/increment/vm_increment_bitmaps.h"
+#include "vm/job/vm_block.h"
 
 /* Names of block nodes and bitmaps in QEMU. The backup job has the name of its target node. */
 #define VM_INCREMENT_NODE          "disk"
@@ -62,7 +63,7 @@ static inline struct vm_session *vm_session_of(const struct vm_script *script)
 
 /* ---- vm_increment_qemu.c ---- */
 
-/* Returns a block node from the last vm_session_query, or NULL. */
+/* Returns a block node from the last vm_block_query_nodes, or NULL. */
 const json_t *vm_session_node(const struct vm_script *script, const char *name);
 struct vm_bitmap_key vm_session_key(const struct vm_script *script);
 void vm_session_file(const char *consumer, const char *suffix, char name[static VM_INCREMENT_FILE]);
@@ -73,9 +74,8 @@ bool vm_session_path(const char *directory, const char *consumer, const char *su
 /* Fails the session. It may also be called from outside a step. */
 void vm_session_fail(struct vm_session *session, const struct ppn_failure *failure);
 
-/* The next four are steps of a script. */
+/* The next three are steps of a script. */
 void vm_session_connect(struct vm_script *script);
-void vm_session_query(struct vm_script *script);
 /* Removes the job, the temporary nodes and stale bitmaps, and ends with a query. */
 void vm_session_clean(struct vm_script *script);
 void vm_session_disconnect(struct vm_script *script);

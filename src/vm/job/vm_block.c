@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: ISC
 #include "vm/job/vm_block.h"
 
+#include <inttypes.h>
+
 #include "vm/qemu/vm_argv.h"
+
+/* QEMU takes snapshots only through a block node that has no parent, but an encrypted disk lies
+ * below its LUKS node. So the disk gets this node as a second parent for that moment. */
+#define HANDLE_NODE "snapshots"
 
 /* ---- the guest's disk ---- */
 
@@ -14,6 +20,85 @@ void vm_block_flush_disk(struct vm_script *script)
 void vm_block_resize_disk(struct vm_script *script, uint64_t bytes)
 {
     vm_block_resize(script, script->encrypted ? VM_NODE_CLEAR : "disk", bytes);
+}
+
+static void delete_handle(struct vm_script *script)
+{
+    if (script->encrypted)
+        vm_script_send(script, "blockdev-del", json_pack("{s:s}", "node-name", HANDLE_NODE));
+}
+
+/* During a snapshot QEMU holds back only the requests that pass the named node. Those of an
+ * encrypted guest do not, so it is paused, which also flushes the tables of the qcow2 inside the
+ * volume. The commands go back to back. If one before `command` fails, so does that; those after it
+ * are sent again after a crash. */
+static void change_snapshots(struct vm_script *script, const char *command, const char *name,
+                             bool pauses)
+{
+    const char *node = script->encrypted ? HANDLE_NODE : "disk";
+    if (script->encrypted)
+        vm_script_send(
+            script, "blockdev-add",
+            json_pack("{s:s, s:s, s:s}", "driver", "raw", "node-name", node, "file", "disk"));
+    if (pauses)
+        vm_script_send(script, "stop", NULL);
+    vm_script_command(script, command, json_pack("{s:s, s:s}", "device", node, "name", name));
+    if (pauses)
+        vm_script_send(script, "cont", NULL);
+    delete_handle(script);
+}
+
+void vm_block_create_snapshot(struct vm_script *script, const char *name)
+{
+    change_snapshots(script, "blockdev-snapshot-internal-sync", name, script->encrypted);
+}
+
+void vm_block_delete_snapshot(struct vm_script *script, const char *name)
+{
+    change_snapshots(script, "blockdev-snapshot-delete-internal-sync", name, false);
+}
+
+void vm_block_query_snapshots(struct vm_script *script)
+{
+    delete_handle(script);
+    vm_block_query_nodes(script);
+}
+
+void vm_block_resume_after_snapshot(struct vm_script *script)
+{
+    if (script->encrypted)
+        vm_script_send(script, "cont", NULL);
+}
+
+/* ---- CD drives ---- */
+
+void vm_block_add_fd(struct vm_script *script, uint32_t set, int fd)
+{
+    vm_script_command_fd(script, "add-fd", json_pack("{s:I}", "fdset-id", (json_int_t)set), fd);
+}
+
+void vm_block_remove_fd(struct vm_script *script, uint32_t set)
+{
+    vm_script_command(script, "remove-fd", json_pack("{s:I}", "fdset-id", (json_int_t)set));
+}
+
+static json_t *drive_id(uint32_t drive)
+{
+    return json_sprintf(VM_CD_DEVICE "%" PRIu32, drive);
+}
+
+void vm_block_insert(struct vm_script *script, uint32_t drive, uint32_t set)
+{
+    vm_script_command(script, "blockdev-change-medium",
+                      json_pack("{s:o, s:o, s:s, s:s, s:b}", "id", drive_id(drive), "filename",
+                                json_sprintf(VM_BLOCK_FD_SET "%" PRIu32, set), "format", "raw",
+                                "read-only-mode", "read-only", "force", true));
+}
+
+void vm_block_eject(struct vm_script *script, uint32_t drive)
+{
+    vm_script_command(script, "eject",
+                      json_pack("{s:o, s:b}", "id", drive_id(drive), "force", true));
 }
 
 /* ---- block nodes ---- */

@@ -14,6 +14,22 @@ void vm_block_flush_disk(struct vm_script *script);
 /* This also shrinks. The container of an encrypted disk must be large enough (vm_luks_live.h). */
 void vm_block_resize_disk(struct vm_script *script, uint64_t bytes);
 
+/* Internal snapshots. After a crash in one of the first two, the other two clean up. */
+void vm_block_create_snapshot(struct vm_script *script, const char *name);
+void vm_block_delete_snapshot(struct vm_script *script, const char *name);
+/* As vm_block_query_nodes. The node "disk" has the snapshots. */
+void vm_block_query_snapshots(struct vm_script *script);
+void vm_block_resume_after_snapshot(struct vm_script *script);
+
+/* ---- CD drives; an ISO is passed in an fd set ---- */
+
+#define VM_BLOCK_FD_SET "/dev/fdset/"
+/* The descriptor stays the caller's. */
+void vm_block_add_fd(struct vm_script *script, uint32_t set, int fd);
+void vm_block_remove_fd(struct vm_script *script, uint32_t set);
+void vm_block_insert(struct vm_script *script, uint32_t drive, uint32_t set);
+void vm_block_eject(struct vm_script *script, uint32_t drive);
+
 /* ---- block nodes ---- */
 
 void vm_block_query_nodes(struct vm_script *script);

@@ -12,8 +12,6 @@ struct vm_transit vm_transit_of(const struct vm_script *script);
 /* Changes the record; vm_step_written waits for the disk. */
 void vm_transit_set(struct vm_instance *instance, struct vm_transit transit);
 bool vm_has_process(const struct vm_script *script);
-#define vm_is_encrypted(script) (script)->encrypted
-#define vm_step_flush           vm_block_flush_disk
 
 /* Waits until the VM is off, or its QEMU answers. */
 void vm_step_settle(struct vm_script *script);
