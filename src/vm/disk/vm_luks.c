@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "keys/vm_key.h"
 #include "os/os_file.h"
+#include "vm/job/vm_img_bitmaps.h"
 
 /* A write that allocates in both layers costs one more fdatasync than in a single qcow2. So the outer
  * clusters are 16 times the inner ones, which are handed out in order. Larger outer clusters would
@@ -173,29 +174,34 @@ static void fill(struct vm_script *script)
 /* ---- growing ---- */
 
 static void resize(struct vm_script *script, const char *what, const char *size,
-                   enum vm_img_drop drop, const struct vm_key *key)
+                   const struct vm_key *key)
 {
     const struct vm_luks *job = script->owner;
     struct vm_img_config config = {
         .arguments = VM_IMG_ARGUMENTS("resize", "-q", what, size),
         .layers = {{.path = job->config.path, .format = IMAGE_QCOW2, .writable = true}},
         .layer_count = 1,
-        .drop = drop,
         .timeout = ppn_seconds(STEP_TIMEOUT_S),
         .key = key};
     vm_script_img_now(script, &config);
 }
 
+static void drop_bitmaps(struct vm_script *script)
+{
+    const struct vm_luks *job = script->owner;
+    vm_img_drop_bitmaps(script, job->config.path, VM_IMG_DROP_BROKEN, ppn_seconds(STEP_TIMEOUT_S));
+}
+
 static void grow_outer(struct vm_script *script)
 {
     const struct vm_luks *job = script->owner;
-    resize(script, VM_IMG_DISK, job->file_size, VM_IMG_DROP_BROKEN, NULL);
+    resize(script, VM_IMG_DISK, job->file_size, NULL);
 }
 
 static void grow_inner(struct vm_script *script)
 {
     const struct vm_luks *job = script->owner;
-    resize(script, VM_IMG_CLEAR, job->disk_size, VM_IMG_DROP_NONE, &job->key);
+    resize(script, VM_IMG_CLEAR, job->disk_size, &job->key);
 }
 
 /* ---- both ---- */
@@ -275,7 +281,7 @@ enum ppn_error vm_luks_make(const struct vm_luks_config *config, struct vm_luks 
 enum ppn_error vm_luks_grow(const struct vm_luks_config *config, struct vm_luks **job,
                             struct ppn_failure *failure)
 {
-    static vm_script_step *const steps[] = {grow_outer, grow_inner, NULL};
+    static vm_script_step *const steps[] = {drop_bitmaps, grow_outer, grow_inner, NULL};
     PPN_ASSERT(config->directory);
     return begin(config, steps, job, failure);
 }

@@ -26,6 +26,7 @@
 #include "base/vm_fields.h"
 #include "keys/vm_key.h"
 #include "vm/core/vm.h"
+#include "vm/job/vm_img_bitmaps.h"
 
 /* Each qemu-img that reads a view gets these as its layers. */
 enum file { SPARE, DIFF, VIEW, OTHER_VIEW, PLAIN, BASE };
@@ -137,13 +138,12 @@ static void run_on_views(struct vm_script *script, int output_fd, const struct v
 }
 
 static void run_on_file(struct vm_script *script, const char *path, bool writable,
-                        enum vm_img_drop drop, const char *const *arguments)
+                        const char *const *arguments)
 {
     struct vm_img_config config = {
         .arguments = arguments,
         .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = writable}},
-        .layer_count = 1,
-        .drop = drop};
+        .layer_count = 1};
     vm_script_img_now(script, &config);
 }
 
@@ -152,8 +152,7 @@ static void run_on_file(struct vm_script *script, const char *path, bool writabl
 static void list(struct vm_script *script)
 {
     const struct vm_luks_copy *copy = script->owner;
-    run_on_file(script, copy->plain, false, VM_IMG_DROP_NONE,
-                VM_IMG_ARGUMENTS("info", "--output=json", VM_IMG_DISK));
+    run_on_file(script, copy->plain, false, VM_IMG_ARGUMENTS("info", "--output=json", VM_IMG_DISK));
 }
 
 static void fail_unusable(struct vm_script *script)
@@ -193,8 +192,7 @@ static void drop_bitmaps(struct vm_script *script)
 {
     const struct vm_luks_copy *copy = script->owner;
     if (snapshot_count(copy) > 0)
-        run_on_file(script, copy->plain, true, VM_IMG_DROP_ALL,
-                    VM_IMG_ARGUMENTS("info", VM_IMG_DISK));
+        vm_img_drop_bitmaps(script, copy->plain, VM_IMG_DROP_ALL, ppn_seconds(0));
 }
 
 /* ---- one state ---- */
@@ -323,7 +321,7 @@ static void keep_snapshot(struct vm_script *script)
     struct vm_luks_copy *copy = script->owner;
     copy->comparing = false;
     if (copy->state < snapshot_count(copy))
-        run_on_file(script, copy->path, true, VM_IMG_DROP_NONE,
+        run_on_file(script, copy->path, true,
                     VM_IMG_ARGUMENTS("snapshot", "-c", snapshot_text(copy, "name"), VM_IMG_DISK));
 }
 
@@ -351,8 +349,7 @@ static void copy_states(struct vm_script *script)
 static void check(struct vm_script *script)
 {
     const struct vm_luks_copy *copy = script->owner;
-    run_on_file(script, copy->path, false, VM_IMG_DROP_NONE,
-                VM_IMG_ARGUMENTS("check", "-q", VM_IMG_DISK));
+    run_on_file(script, copy->path, false, VM_IMG_ARGUMENTS("check", "-q", VM_IMG_DISK));
 }
 
 static void on_done(void *context, const struct ppn_failure *failure)

@@ -16,6 +16,7 @@
 #include "vm/host/vm_keys.h"
 #include "vm/host/vm_scope.h"
 #include "vm/job/vm_block.h"
+#include "vm/job/vm_img_bitmaps.h"
 
 enum { IMG_TIMEOUT_S = 120 };
 #define HOLD_TEXT "its disk grows"
@@ -205,6 +206,15 @@ static void grow_container(struct vm_script *script, const char *path)
     sodium_memzero(&key, sizeof(key));
 }
 
+/* vm_luks_grow does this by itself. */
+static void drop_bitmaps(struct vm_script *script)
+{
+    char path[OS_PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/disk.qcow2", script->directory);
+    if (!script->encrypted)
+        vm_img_drop_bitmaps(script, path, VM_IMG_DROP_BROKEN, ppn_seconds(IMG_TIMEOUT_S));
+}
+
 /* Without --shrink, qemu-img refuses to make a disk smaller. It needs no base image, because that
  * ends below the old size. */
 static void grow_stopped(struct vm_script *script)
@@ -217,7 +227,6 @@ static void grow_stopped(struct vm_script *script)
         .arguments = (const char *const[]){"resize", "-q", VM_IMG_DISK, size, NULL},
         .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = true}},
         .layer_count = 1,
-        .drop = VM_IMG_DROP_BROKEN,
         .timeout = ppn_seconds(IMG_TIMEOUT_S)};
     if (vm_record_of(script)->config.demand.encrypted)
         grow_container(script, path);
@@ -229,7 +238,7 @@ static void grow_stopped(struct vm_script *script)
 static void begin(struct job *job, const struct vm_instance *instance)
 {
     static vm_script_step *const running[] = {measure, check_due, grow_running, NULL};
-    static vm_script_step *const stopped[] = {grow_stopped, NULL};
+    static vm_script_step *const stopped[] = {drop_bitmaps, grow_stopped, NULL};
     struct ppn_failure failure = {0};
     bool off = instance->vm.process == VM_PROCESS_NONE;
     vm_scope_init(&job->scope, &job->script, instance->host, &instance->vm.record.id,

@@ -15,6 +15,7 @@
 #include "vm/host/vm_instance.h"
 #include "vm/job/vm_block.h"
 #include "vm/job/vm_control.h"
+#include "vm/job/vm_img_bitmaps.h"
 #include "vm/json/vm_json.h"
 
 enum {
@@ -124,15 +125,20 @@ static void run_img(struct vm_script *script)
         [VM_SNAPSHOT_DO_APPLY] = {"snapshot", "-a", tag, VM_IMG_DISK},
         [VM_SNAPSHOT_DO_GROW] = {"resize", VM_IMG_DISK, size},
     };
-    /* A repair opens the file without its snapshots. If it finds a bitmap, it rewrites the header
-     * in that state, and all snapshots are lost. So bitmaps are removed first. */
-    bool drops = action == VM_SNAPSHOT_DO_APPLY || action == VM_SNAPSHOT_DO_REPAIR;
     struct vm_img_config config = {.arguments = arguments[action],
                                    .layers = {{path, IMAGE_QCOW2, action != VM_SNAPSHOT_DO_LOOK}},
                                    .layer_count = 1,
-                                   .drop = drops ? VM_IMG_DROP_ALL : VM_IMG_DROP_NONE,
                                    .timeout = ppn_seconds(DISK_WORK_S)};
     vm_script_img_now(script, &config);
+}
+
+/* A repair opens the file without its snapshots. If it finds a bitmap, it rewrites the header
+ * in that state, and all snapshots are lost. So bitmaps are removed first. */
+static void drop_bitmaps(struct vm_script *script)
+{
+    char path[OS_PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/disk.qcow2", script->directory);
+    vm_img_drop_bitmaps(script, path, VM_IMG_DROP_ALL, ppn_seconds(DISK_WORK_S));
 }
 
 static void create_snapshot(struct vm_script *script)
@@ -227,13 +233,13 @@ static void thaw(struct vm_script *script)
 static vm_script_step *const actions[][4] = {
     [VM_SNAPSHOT_DO_WRITE] = {write_list, note_held_bytes},
     [VM_SNAPSHOT_DO_LOOK] = {query_image, check_image},
-    [VM_SNAPSHOT_DO_REPAIR] = {run_img},
+    [VM_SNAPSHOT_DO_REPAIR] = {drop_bitmaps, run_img},
     [VM_SNAPSHOT_DO_RECOVER] = {vm_block_resume_after_snapshot, vm_control_query_ports, ask_agent},
     [VM_SNAPSHOT_DO_FREEZE] = {vm_control_query_ports, ask_agent},
     [VM_SNAPSHOT_DO_THAW] = {thaw},
     [VM_SNAPSHOT_DO_CREATE] = {create_snapshot},
     [VM_SNAPSHOT_DO_DELETE] = {delete_snapshot},
-    [VM_SNAPSHOT_DO_APPLY] = {run_img},
+    [VM_SNAPSHOT_DO_APPLY] = {drop_bitmaps, run_img},
     [VM_SNAPSHOT_DO_GROW] = {run_img},
 };
 

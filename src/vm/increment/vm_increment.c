@@ -12,6 +12,7 @@
 #include "base/name.h"
 #include "os/os_clock.h"
 #include "vm/increment/vm_increment_session.h"
+#include "vm/job/vm_img_bitmaps.h"
 
 enum {
     LOOK_MS = 100, /* the poll interval while a session runs */

@@ -44,18 +44,8 @@ static const char secret_option[] =
 enum { PREFIX_COUNT = sizeof(prefix) / sizeof(prefix[0]) };
 _Static_assert(FD_CONFINE == 3 && FD_OUTPUT == 5 && FD_KEY == 18, "as in the texts above");
 
-/* A command that is deferred until the disk's bitmaps are removed. */
-struct later {
-    struct vm_img_config config;
-    const char *arguments[VM_IMG_ARGUMENTS_MAX + 1];
-    json_t *texts;   /* keeps the strings of the two above */
-    json_t *bitmaps; /* the names that are left; NULL: not known yet */
-    struct vm_img *step;
-};
-
 struct vm_img {
     struct os_child *child;
-    struct later *later; /* one of the two is NULL */
     vm_img_done_fn *done;
     void *context;
 };
@@ -261,8 +251,8 @@ static bool fill_argv(const char **argv, char **words, const struct vm_img_confi
     return true;
 }
 
-static enum ppn_error spawn(const struct vm_img_config *config, struct vm_img **out,
-                            struct ppn_failure *failure)
+enum ppn_error vm_img_run(const struct vm_img_config *config, struct vm_img **out,
+                          struct ppn_failure *failure)
 {
     PPN_ASSERT(config->layer_count <= VM_IMG_LAYERS_MAX && config->done);
     const char *argv[PREFIX_COUNT + VM_IMG_ARGUMENTS_MAX + 2] = {0};
@@ -301,141 +291,9 @@ static enum ppn_error spawn(const struct vm_img_config *config, struct vm_img **
     return error;
 }
 
-static void end_child(struct vm_img *img)
+void vm_img_cancel(struct vm_img *img)
 {
     if (img)
         os_child_kill(img->child);
     free(img);
-}
-
-void vm_img_cancel(struct vm_img *img)
-{
-    if (img && img->later) {
-        end_child(img->later->step);
-        json_decref(img->later->texts);
-        json_decref(img->later->bitmaps);
-        free(img->later);
-    }
-    end_child(img);
-}
-
-/* ---- bitmaps ---- */
-
-bool vm_img_has_bitmaps(const char *path)
-{
-    enum { LOWEST_BYTE_AT = QCOW2_AUTOCLEAR_AT + 7, BITMAPS = 1 << 0 };
-    uint8_t features = 0;
-    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    bool whole = pread(fd, &features, 1, LOWEST_BYTE_AT) == 1;
-    close(fd);
-    return whole && (features & BITMAPS) != 0;
-}
-
-static bool is_broken(const json_t *bitmap)
-{
-    const json_t *flags = json_object_get(bitmap, "flags");
-    for (size_t i = 0; i < json_array_size(flags); i++) {
-        const char *flag = json_string_value(json_array_get(flags, i));
-        if (flag && strcmp(flag, "in-use") == 0)
-            return true;
-    }
-    return false;
-}
-
-static json_t *names_to_drop(struct ppn_slice info, enum vm_img_drop drop)
-{
-    json_t *image = json_loadb((const char *)info.data, info.size, 0, NULL), *names = json_array();
-    const json_t *qcow2 = json_object_get(json_object_get(image, "format-specific"), "data");
-    const json_t *bitmaps = json_object_get(qcow2, "bitmaps");
-    for (size_t i = 0; i < json_array_size(bitmaps); i++) {
-        json_t *bitmap = json_array_get(bitmaps, i), *name = json_object_get(bitmap, "name");
-        if (json_is_string(name) && (drop == VM_IMG_DROP_ALL || is_broken(bitmap)))
-            (void)json_array_append(names, name);
-    }
-    json_decref(image);
-    return names;
-}
-
-static void on_last(void *context, int exit_code, struct ppn_slice out,
-                    const struct ppn_failure *failure)
-{
-    struct vm_img *handle = context, img = *handle;
-    handle->later->step = NULL;
-    vm_img_cancel(handle);
-    img.done(img.context, exit_code, out, failure);
-}
-
-static void on_step(void *context, int exit_code, struct ppn_slice out,
-                    const struct ppn_failure *failure)
-{
-    struct later *later = ((struct vm_img *)context)->later;
-    struct vm_img_config config = later->config;
-    struct ppn_failure why = {0};
-    if (failure) {
-        on_last(context, exit_code, out, failure);
-        return;
-    }
-    if (later->bitmaps)
-        (void)json_array_remove(later->bitmaps, 0);
-    else
-        later->bitmaps = names_to_drop(out, config.drop);
-    const char *name = json_string_value(json_array_get(later->bitmaps, 0));
-    const char *const removal[] = {"bitmap", "--remove", "--", VM_IMG_DISK, name, NULL};
-    config.arguments = name ? removal : later->arguments;
-    config.done = name ? on_step : on_last;
-    if (spawn(&config, &later->step, &why))
-        on_last(context, 1, ppn_slice("", 0), &why);
-}
-
-/* Copies a text, which then lives as long as `later`. NULL: out of memory. */
-static const char *keep(struct later *later, const char *text)
-{
-    json_t *string = json_string_nocheck(text);
-    return json_array_append_new(later->texts, string) == 0 ? json_string_value(string) : NULL;
-}
-
-static bool copy_config(struct later *later, const struct vm_img_config *config)
-{
-    later->config = *config;
-    later->texts = json_array();
-    later->config.directory = keep(later, config->directory);
-    later->config.layers[0].path = keep(later, config->layers[0].path);
-    bool whole = later->config.directory && later->config.layers[0].path;
-    for (size_t i = 0; whole && config->arguments[i]; i++) {
-        PPN_ASSERT(i < VM_IMG_ARGUMENTS_MAX);
-        later->arguments[i] = keep(later, config->arguments[i]);
-        whole = later->arguments[i] != NULL;
-    }
-    return whole;
-}
-
-enum ppn_error vm_img_run(const struct vm_img_config *config, struct vm_img **out,
-                          struct ppn_failure *failure)
-{
-    static const char *const info[] = {"info", "--output=json", VM_IMG_DISK, NULL};
-    if (config->drop == VM_IMG_DROP_NONE || !vm_img_has_bitmaps(config->layers[0].path))
-        return spawn(config, out, failure);
-    PPN_ASSERT(config->layer_count == 1 && config->directory && !config->key);
-    struct vm_img *img = calloc(1, sizeof(*img));
-    if (img)
-        *img = (struct vm_img){.later = calloc(1, sizeof(*img->later)),
-                               .done = config->done,
-                               .context = config->context};
-    if (!img || !img->later || !copy_config(img->later, config)) {
-        vm_img_cancel(img);
-        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    }
-    img->later->config.context = img;
-    struct vm_img_config first = img->later->config;
-    first.arguments = info;
-    first.layers[0].writable = false;
-    first.done = on_step;
-    enum ppn_error error = spawn(&first, &img->later->step, failure);
-    if (error)
-        vm_img_cancel(img);
-    else
-        *out = img;
-    return error;
 }

@@ -39,10 +39,6 @@ struct vm_img_layer {
     int fd; /* > 0: this open file, and `path` is only for messages; it stays the caller's */
 };
 
-/* Which dirty bitmaps to remove first. qemu-img applies no snapshot to a disk with bitmaps, and
- * resizes no disk with a broken one, which is one that was in use when its QEMU died. */
-enum vm_img_drop { VM_IMG_DROP_NONE, VM_IMG_DROP_BROKEN, VM_IMG_DROP_ALL };
-
 /* failure NULL: it exited with 0. NO_SPACE; TIMEOUT; else IO with qemu-img's message. exit_code is
  * -1 if a signal ended it. `out` is untrusted, ends with a NUL, and is valid during the call. */
 typedef void vm_img_done_fn(void *context, int exit_code, struct ppn_slice out,
@@ -57,10 +53,9 @@ struct vm_img_config {
     /* The folder whose lock it takes. NULL only for reading a snapshot or a layer that does not
      * change, with -U, while QEMU may run. */
     const char *directory;
-    enum vm_img_drop drop;       /* only with one layer, and with `directory` */
     int output_fd;               /* > 0: open for reading and writing; it stays the caller's */
     struct ppn_duration timeout; /* 0: none */
-    const struct vm_key *key;    /* read during the call only; not with `drop` */
+    const struct vm_key *key;    /* read during the call only */
     vm_img_done_fn *done;
     void *context;
 };
@@ -81,6 +76,3 @@ struct json_t *vm_img_layer_file(uint32_t layer);
 struct json_t *vm_img_output_clear(void);
 /* Turns block options into a "json:" file name to be freed. It takes `node`; NULL gives NULL. */
 char *vm_img_name(struct json_t *node);
-
-/* Whether the header of this qcow2 file says that it stores bitmaps. */
-bool vm_img_has_bitmaps(const char *path);

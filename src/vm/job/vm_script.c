@@ -133,6 +133,7 @@ void vm_script_close(struct vm_script *script)
     if (script->work)
         script->work->script = NULL;
     json_decref(script->result);
+    json_decref(script->kept);
     free(script->text);
     free(script->data);
 }

@@ -77,6 +77,7 @@ struct vm_script {
     struct vm_qmp *(*find_qmp)(const struct vm_script *script); /* used while `qmp` is NULL */
 
     json_t *result; /* of the last command or qemu-img; NULL if it failed or printed no JSON */
+    json_t *kept;   /* what a step keeps of a result for later ones */
     int exit_code;  /* of the last qemu-img; -1: a signal ended it */
     char *text;     /* of the last work */
     void *data;     /* likewise */

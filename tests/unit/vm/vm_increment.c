@@ -20,7 +20,7 @@
 #include "vm/host/vm_growth.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_snapshot.h"
-#include "vm/job/vm_img.h"
+#include "vm/job/vm_img_bitmaps.h"
 
 static struct consumer copy = {.name = "copy"};
 static struct consumer backup = {
