@@ -332,7 +332,7 @@ static void on_news(void *context, const json_t *answer, const struct ppn_failur
     const char *state = json_string_value(json_object_get(answer, "state"));
     /* While the step is being stored, ignore the answer: the next poll repeats it. */
     if (node_task_storing(backup->task)) {
-        os_timer_after(&backup->link.timer, ppn_ms(POLL_MS));
+        node_rpc_repeat(&backup->link.call, ppn_ms(POLL_MS));
     } else if (failure != NULL) {
         if (failure->code == PPN_ERROR_STALE || failure->code == PPN_ERROR_NOT_FOUND)
             try_again(backup, failure, false);

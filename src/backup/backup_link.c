@@ -8,14 +8,14 @@
 #include "os/os_random.h"
 #include "vm/json/vm_manifest.h"
 
-enum { WORKING_MS = 200, READY_MS = 2000, ANSWER_MAX = 2 * VM_MANIFEST_TEXT_MAX };
+enum { ANSWER_S = 10, WORKING_MS = 200, READY_MS = 2000, ANSWER_MAX = 2 * VM_MANIFEST_TEXT_MAX };
 
 static bool is_local(const struct node_backup_link *link)
 {
     return ppn_node_id_equal(&link->source, &link->flows->pool->identity.id);
 }
 
-static void take_answer(void *context, const json_t *answer, const struct ppn_failure *failure)
+static void take_answer(void *context, json_t *answer, const struct ppn_failure *failure)
 {
     struct node_backup_link *link = context;
     const struct node_pool *pool = link->flows->pool;
@@ -38,7 +38,7 @@ static void take_answer(void *context, const json_t *answer, const struct ppn_fa
     }
     bool fresh = state != NULL && strcmp(state, "working") != 0 && !link->ready;
     link->ready = link->ready || fresh;
-    os_timer_after(&link->timer, ppn_ms(link->ready || state == NULL ? READY_MS : WORKING_MS));
+    node_rpc_repeat(&link->call, ppn_ms(link->ready || state == NULL ? READY_MS : WORKING_MS));
     if (fresh)
         link->news(link->context, answer, NULL);
 }
@@ -48,9 +48,8 @@ static bool send_question(struct node_backup_link *link)
     char vm[PPN_UUID_TEXT], path[sizeof("/v1/vms//increment") + PPN_UUID_TEXT];
     ppn_request_id_text(&link->vm, vm);
     (void)snprintf(path, sizeof(path), "/v1/vms/%s/increment", vm);
-    return node_question_ask(
-        &link->asking, link->flows->peers, &link->source, path,
-        json_pack("{s:o}", "question", node_backup_question_json(&link->question)));
+    json_auto_t *body = json_pack("{s:o}", "question", node_backup_question_json(&link->question));
+    return body != NULL && node_rpc_send(&link->call, WIRE_API_POST, path, "", body);
 }
 
 static json_t *ask_here(const struct node_backup_link *link, struct ppn_failure *failure)
@@ -89,13 +88,17 @@ enum ppn_error node_backup_link_open(struct node_backup_link *link,
     if (sums != NULL && !is_local(link) &&
         node_transfer_offer(link->flows->transfers, &key, source, sums, failure) != PPN_OK)
         return failure->code;
-    link->asking =
-        (struct node_question){.answer_max = ANSWER_MAX, .context = link, .answered = take_answer};
+    link->call = (struct node_rpc){.flows = link->flows,
+                                   .member = *source,
+                                   .timeout_s = ANSWER_S,
+                                   .answer_max = ANSWER_MAX,
+                                   .context = link,
+                                   .answered = take_answer,
+                                   .ask = ask};
     link->open = true;
     link->ready = false;
     link->heard = os_now(link->flows->pool->loop);
-    os_timer_init(&link->timer, link->flows->pool->loop, ask, link);
-    os_timer_after(&link->timer, ppn_ms(0));
+    node_rpc_repeat(&link->call, ppn_ms(0));
     return PPN_OK;
 }
 
@@ -107,11 +110,10 @@ void node_backup_link_close(struct node_backup_link *link)
         return;
     link->open = false;
     link->question.verb = NODE_BACKUP_END;
-    os_timer_stop(&link->timer);
     node_transfer_withdraw(link->flows->transfers, &key);
-    node_question_close(&link->asking);
+    node_rpc_close(&link->call);
     if (is_local(link))
         json_decref(ask_here(link, &unheard));
     else if (send_question(link))
-        node_question_leave(&link->asking);
+        node_rpc_detach(&link->call);
 }

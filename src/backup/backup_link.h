@@ -5,7 +5,7 @@
  * ready, and keeps polling afterwards so that the source does not drop the increment. */
 
 #include "backup/backup_source.h"
-#include "backup/question.h"
+#include "node/api/rpc.h"
 
 /* The caller embeds this struct, zeroed, and sets the fields of the first group. */
 struct node_backup_link {
@@ -22,8 +22,7 @@ struct node_backup_link {
     const char *sums;
     bool open, ready;
     struct ppn_instant heard;
-    struct os_timer timer;
-    struct node_question asking;
+    struct node_rpc call;
 };
 
 /* Begins a round with a random id. `sums`, the checksum file to compare with, must stay valid. */

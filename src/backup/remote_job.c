@@ -5,25 +5,23 @@
 #include <string.h>
 
 #include "backup/backup_source.h"
-#include "backup/question.h"
+#include "node/api/rpc.h"
 #include "node/transfer/transfer.h"
 #include "os/os_file.h"
 #include "os/os_random.h"
 
 #define ROUTE "/v1/backup-errands"
 
-enum { WORKING_MS = 300, PULLING_MS = 2000 };
+enum { ANSWER_S = 10, WORKING_MS = 300, PULLING_MS = 2000 };
 
 struct node_remote_job {
     struct node_remote_job_config config; /* its pointers to data are not kept valid */
     struct ppn_request_id id;
-    struct ppn_node_id node;
     char directory[OS_PATH_MAX];
     json_t *body, *ready;
     uint32_t begins;
     struct ppn_instant heard;
-    struct os_timer timer;
-    struct node_question question;
+    struct node_rpc call;
     enum vm_manifest_file file;
     struct node_pull *pull;
 };
@@ -44,7 +42,8 @@ static void give_up(const struct node_remote_job *remote, const char *what)
     char scratch[PPN_FINGERPRINT_TEXT];
     struct ppn_failure failure;
     (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT, "%s, which has the backups, %s; see ppn nodes",
-                   node_member_name(remote->config.flows->pool, &remote->node, scratch), what);
+                   node_member_name(remote->config.flows->pool, &remote->call.member, scratch),
+                   what);
     fail(remote, &failure);
 }
 
@@ -88,7 +87,7 @@ static void pull_next(struct node_remote_job *remote)
         return;
     }
     struct node_pull_config config = {.key = node_remote_job_file_key(&remote->id, remote->file),
-                                      .from = remote->node,
+                                      .from = remote->call.member,
                                       .path = path,
                                       .context = remote,
                                       .progress = on_pulling,
@@ -115,13 +114,13 @@ static uint64_t bytes_of(const json_t *answer, const char *key)
     return bytes > 0 ? (uint64_t)bytes : 0;
 }
 
-static void on_answer(void *context, const json_t *answer, const struct ppn_failure *failure)
+static void on_answer(void *context, json_t *answer, const struct ppn_failure *failure)
 {
     struct node_remote_job *remote = context;
     struct ppn_instant now = os_now(remote->config.flows->pool->loop);
     const char *state = json_string_value(json_object_get(answer, "state"));
     bool ready = state != NULL && strcmp(state, "ready") == 0;
-    os_timer_after(&remote->timer, ppn_ms(ready || state == NULL ? PULLING_MS : WORKING_MS));
+    node_rpc_repeat(&remote->call, ppn_ms(ready || state == NULL ? PULLING_MS : WORKING_MS));
     if (state != NULL)
         remote->heard = now;
     if (failure != NULL && failure->code != PPN_ERROR_CLOSED) {
@@ -139,7 +138,7 @@ static void on_answer(void *context, const json_t *answer, const struct ppn_fail
         remote->config.progress(remote->config.context, bytes_of(answer, "done_bytes"),
                                 bytes_of(answer, "total_bytes"));
     } else if (remote->ready == NULL) {
-        remote->ready = json_incref((json_t *)answer);
+        remote->ready = json_incref(answer);
         pull_next(remote);
     }
 }
@@ -147,23 +146,25 @@ static void on_answer(void *context, const json_t *answer, const struct ppn_fail
 static void ask(void *context)
 {
     struct node_remote_job *remote = context;
-    if (!node_question_ask(&remote->question, remote->config.flows->peers, &remote->node, ROUTE,
-                           json_incref(remote->body)))
+    if (!node_rpc_send(&remote->call, WIRE_API_POST, ROUTE, "", remote->body))
         on_answer(remote, NULL, NULL);
 }
 
 struct node_remote_job *node_remote_job_open(const struct node_remote_job_config *config)
 {
     struct node_remote_job *remote = calloc(1, sizeof(*remote));
-    struct os_loop *loop = config->flows->pool->loop;
     char id[PPN_UUID_TEXT];
     if (remote == NULL)
         return NULL;
     remote->config = *config;
-    remote->node = config->repo->node;
-    remote->heard = os_now(loop);
-    remote->question = (struct node_question){
-        .answer_max = config->answer_max, .context = remote, .answered = on_answer};
+    remote->heard = os_now(config->flows->pool->loop);
+    remote->call = (struct node_rpc){.flows = config->flows,
+                                     .member = config->repo->node,
+                                     .timeout_s = ANSWER_S,
+                                     .answer_max = config->answer_max,
+                                     .context = remote,
+                                     .answered = on_answer,
+                                     .ask = ask};
     os_random_bytes(&remote->id, sizeof(remote->id));
     ppn_request_id_text(&remote->id, id);
     remote->body = json_pack("{s:s, s:s, s:s, s:s*}", "errand", id, "verb", config->verb, "place",
@@ -175,8 +176,7 @@ struct node_remote_job *node_remote_job_open(const struct node_remote_job_config
         free(remote);
         return NULL;
     }
-    os_timer_init(&remote->timer, loop, ask, remote);
-    os_timer_after(&remote->timer, ppn_ms(0));
+    node_rpc_repeat(&remote->call, ppn_ms(0));
     return remote;
 }
 
@@ -184,11 +184,10 @@ void node_remote_job_close(struct node_remote_job *remote)
 {
     if (remote == NULL)
         return;
-    os_timer_stop(&remote->timer);
     stop_pulling(remote);
     (void)json_object_set_new(remote->body, "verb", json_string("end"));
-    if (node_question_ask(&remote->question, remote->config.flows->peers, &remote->node, ROUTE,
-                          remote->body))
-        node_question_leave(&remote->question);
+    (void)node_rpc_send(&remote->call, WIRE_API_POST, ROUTE, "", remote->body);
+    node_rpc_detach(&remote->call);
+    json_decref(remote->body);
     free(remote);
 }

@@ -9,9 +9,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "backup/question.h"
 #include "backup/remote_job.h"
 #include "backup/restic/restic_order.h"
+#include "node/api/rpc.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "os/os_process.h"

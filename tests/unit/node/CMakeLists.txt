@@ -53,3 +53,7 @@ foreach(replaced node_profile_by_id node_member_alive node_publication_each node
     target_link_options(unit_moving PRIVATE LINKER:--wrap=${replaced})
 endforeach()
 target_sources(unit_node PRIVATE outlook_test.c takeover_test.c)
+ppn_test(unit_rpc SOURCES rpc_test.c LINK ppn_node_api)
+foreach(replaced node_exchange_open node_exchange_send node_exchange_close)
+    target_link_options(unit_rpc PRIVATE LINKER:--wrap=${replaced})
+endforeach()
