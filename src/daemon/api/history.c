@@ -22,7 +22,7 @@ enum {
 struct node_history {
     const struct node_flows *flows;
     uint64_t last;
-    int64_t last_unix_ms;
+    int64_t last_unix_ms, last_clock_ms; /* the last entry's time, and what the clock said then */
 };
 
 /* The number is big-endian, so that a scan finds the entries in their order. */
@@ -54,12 +54,15 @@ static bool decode(struct ppn_slice value, struct history_entry *entry)
     return read;
 }
 
-/* Numbers the entry. Its time is unique, so that paging with "before" misses no entry. */
+/* Numbers the entry. Its time is unique, so that paging with "before" misses no entry. In a burst
+ * the times run ahead of the clock; they go back only if the clock itself is set back. */
 static void number(struct node_history *history, struct history_entry *entry)
 {
     int64_t now = os_clock_wall().unix_ms, last = history->last_unix_ms;
+    bool set_back = now <= history->last_clock_ms - TIE_MS;
     entry->number = ++history->last;
-    entry->unix_ms = history->last_unix_ms = now <= last && now > last - TIE_MS ? last + 1 : now;
+    entry->unix_ms = history->last_unix_ms = now <= last && !set_back ? last + 1 : now;
+    history->last_clock_ms = now;
 }
 
 void node_history_write(struct node_history *history, struct history_entry *entry,
