@@ -14,8 +14,7 @@
 #include "base/rights.h"
 #include "base/swtpm.h"
 #include "cli/common/cli_print.h"
-#include "cli/common/cli_range.h"
-#include "cli/node/domain_lookup.h"
+#include "cli/node/doctor_dns.h"
 #include "cli/sign/cli_admin.h"
 
 /* Each finding has a stable code, a description and the exact fix. Passed checks are shown, too. A

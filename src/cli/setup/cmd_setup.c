@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include <errno.h>
+#include <jansson.h>
 #include <limits.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -16,11 +17,13 @@
 #include "cli/setup/service.h"
 #include "cli/setup/settings.h"
 #include "cli/setup/setup.h"
-#include "cli/setup/stored.h"
 #include "cli/setup/validate.h"
 #include "input/text.h"
 #include "node/pool/options_file.h"
+#include "node/pool/settings.h"
 #include "os/os_file.h"
+#include "store/store.h"
+#include "wire/stored.h"
 
 /* Everything is checked before anything changes. Then come the settings, in one atomic step, and
  * the service. Each step may be repeated, so the same command finishes an interrupted one. */
@@ -155,6 +158,53 @@ static void use_socket(struct setup *setup, struct ppn_slice file)
     setup->cli->socket = setup->socket;
 }
 
+static void on_fatal(void *context, const char *text)
+{
+    (void)context; /* nothing is written here, and the daemon reports a broken disk */
+    (void)text;
+}
+
+static bool on_entry(void *context, struct ppn_slice key, struct ppn_slice value,
+                     enum ppn_error error)
+{
+    (void)key;
+    (void)value;
+    (void)error;
+    *(bool *)context = true;
+    return false;
+}
+
+/* What a node that does not run would say about its pool, from its state folder: "phase",
+ * "network" and "network_id" as in its status. The phase is "member", or "unknown" if the state
+ * cannot be read. NULL: it is in no pool. The caller releases it. */
+static json_t *stored_status(const char *folder)
+{
+    static struct wire_settings settings;
+    struct store_config config = {.directory = folder, .on_fatal = on_fatal};
+    struct ppn_failure failure = {0};
+    struct os_loop *loop = NULL;
+    struct store *store = NULL;
+    char id[2 * PPN_HASH_SIZE + 1];
+    bool has_log = false;
+    if (!node_options_has_node(folder))
+        return NULL;
+    bool read = os_loop_open(&loop, &failure) == PPN_OK &&
+                store_open(loop, &config, &store, &failure) == PPN_OK &&
+                node_settings_read(store, &settings, &failure) == PPN_OK &&
+                store_scan(store, STORE_LOG, ppn_slice(NULL, 0), on_entry, &has_log) == PPN_OK;
+    if (store != NULL)
+        store_close(store);
+    if (loop != NULL)
+        os_loop_close(loop);
+    if (!read)
+        return json_pack("{s:s}", "phase", "unknown");
+    if (!has_log)
+        return NULL;
+    return json_pack("{s:s, s:s, s:s}", "phase", "member", "network", settings.network_name,
+                     "network_id",
+                     sodium_bin2hex(id, sizeof(id), settings.network.bytes, PPN_HASH_SIZE));
+}
+
 static int read_present(struct setup *setup)
 {
     struct node_options_file file;
@@ -175,7 +225,7 @@ static int read_present(struct setup *setup)
     const char *given = setup_given(&setup->given, "state-dir");
     read_path(setup->old, "state-dir", SETUP_STATE_DIR, folder);
     if (setup->status == NULL && !setup->check)
-        setup->status = setup_stored_status(given != NULL ? given : folder);
+        setup->status = stored_status(given != NULL ? given : folder);
     return CLI_OK;
 }
 
