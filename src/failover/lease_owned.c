@@ -5,15 +5,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/features.h"
 #include "base/log.h"
 #include "base/name.h"
 #include "failover/core/owner.h"
-#include "failover/lease_choice.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
 #include "os/os_clock.h"
+#include "os/os_random.h"
 #include "vm/host/vm_fence.h"
 
 enum { LOOK_MS = 1000, DOUBT_S = 8, DOUBT_AGAIN_S = 10 };
@@ -34,6 +35,107 @@ struct node_owned_vm {
     struct shown shown;
     struct lease logged; /* the lease whose beginning was logged last */
 };
+
+/* ---- whether a VM should have a lease now, and with which voters ---- */
+
+#define NESTED_TEXT                                                                                \
+    "its machine is itself a VM: if that is paused, two copies may run for a moment afterwards"
+
+enum { NOTE_SIZE = PPN_PROTECTION_NOTE_MAX + 1 };
+
+static bool is_asked_for(const struct ppn_vm_info *info)
+{
+    return info->config.protection.restart_elsewhere && info->status.state != PPN_VM_TRASHED;
+}
+
+static bool is_able(const struct node_pool *pool, const struct ppn_node_id *id)
+{
+    struct ppn_profile profile;
+    return node_member_alive(pool, id) && node_profile_by_id(pool, id, &profile) &&
+           (profile.features & PPN_FEATURE_LEASES) != 0;
+}
+
+/* The choice is random, so a bad witness is not asked for ever. The last to fail ranks lowest. */
+static void choose_witness(const struct node_pool *pool, const struct lease_owner *core,
+                           struct lease *lease)
+{
+    struct node_member member;
+    uint64_t best = 0;
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
+        if (ppn_node_id_equal(&member.id, &lease->owner) ||
+            ppn_node_id_equal(&member.id, &lease->holder) || !is_able(pool, &member.id))
+            continue;
+        bool failed = core->troubled && ppn_node_id_equal(&member.id, &core->trouble);
+        uint64_t rank = failed ? 1 : os_random_u64() | 2;
+        if (rank > best)
+            lease->witness = member.id;
+        best = rank > best ? rank : best;
+    }
+}
+
+static bool has_two_others(const struct node_pool *pool)
+{
+    struct node_member member;
+    uint32_t cursor = 0, count = 0;
+    while (count < 2 && node_member_next(pool, &cursor, &member))
+        count += !ppn_node_id_equal(&member.id, &pool->identity.id) && is_able(pool, &member.id);
+    return count == 2;
+}
+
+/* Returns what on this node prevents a lease, or NULL. */
+static const char *own_obstacle(const struct node_lease_side *side, const struct ppn_vm_info *info)
+{
+    const struct node_leases_hooks *hooks = &side->config.hooks;
+    char why[PPN_REASON_MAX + 1];
+    if ((info->status.state != PPN_VM_RUNNING && info->status.state != PPN_VM_PAUSED) ||
+        !node_ownership_may_run(side->config.ownership, &info->id, &info->config, &info->ownership,
+                                why))
+        return "it does not run";
+    if (node_lease_leaves(side))
+        return "ppn-node stops on its machine";
+    return hooks->moves(hooks->context, &info->id) ? "it is being moved" : NULL;
+}
+
+static bool choose_voters(const struct node_lease_side *side, const struct lease_owner *core,
+                          struct lease *lease, char note[static NOTE_SIZE])
+{
+    const struct node_pool *pool = side->config.pool;
+    const struct node_leases_hooks *hooks = &side->config.hooks;
+    struct node_member holder;
+    if (core->state == LEASE_FREE && !has_two_others(pool))
+        (void)ppn_text_copy(note, NOTE_SIZE,
+                            "it needs a third machine that is on and has this version of PPN");
+    else if (!hooks->holder(hooks->context, &lease->vm, &lease->holder) ||
+             !node_member_by_id(pool, &lease->holder, &holder))
+        (void)ppn_text_copy(note, NOTE_SIZE, "it has no current copy");
+    else if ((holder.rights & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) != PPN_RIGHT_OPERATE)
+        (void)snprintf(note, NOTE_SIZE, "its copy is on %.32s, which %s and never takes a VM",
+                       holder.name,
+                       holder.rights & PPN_RIGHT_RENTED ? "is rented" : "lacks the right operate");
+    else if (core->state != LEASE_FREE)
+        return true; /* from here on the voters' own answers count, not gossip */
+    else if (!is_able(pool, &holder.id))
+        (void)snprintf(note, NOTE_SIZE, "%.32s, which has its copy, does not answer", holder.name);
+    else
+        choose_witness(pool, core, lease);
+    return note[0] == '\0';
+}
+
+/* Returns the value for lease_owner_facts.wanted. If its id is 0, `note` says why. */
+static struct lease choose_lease(const struct node_lease_side *side, const struct ppn_vm_info *info,
+                                 const struct lease_owner *core, char note[static NOTE_SIZE])
+{
+    struct lease lease = {.vm = info->id,
+                          .epoch = ppn_vm_epoch(&info->ownership),
+                          .owner = side->config.pool->identity.id};
+    const char *obstacle = own_obstacle(side, info);
+    (void)ppn_text_copy(note, NOTE_SIZE, obstacle != NULL ? obstacle : "");
+    if (obstacle == NULL && choose_voters(side, core, &lease, note))
+        lease.id = os_random_u64() | 1;
+    return lease;
+}
+
+/* ---- the list ---- */
 
 static struct vm_host *host_of(const struct node_owned *owned)
 {
@@ -83,7 +185,7 @@ bool node_owned_load(struct node_owned *owned, const struct ppn_request_id *vm,
 void node_owned_touch(struct node_owned *owned, const struct ppn_vm_info *info)
 {
     if (find(owned, &info->id) != NULL ||
-        (node_lease_asked_for(info) && add(owned, &info->id, NULL) != NULL))
+        (is_asked_for(info) && add(owned, &info->id, NULL) != NULL))
         node_lease_wake(owned->side);
 }
 
@@ -122,8 +224,7 @@ void node_owned_open(struct node_owned *owned)
         struct node_owned_vm *vm = find(owned, &info->id);
         if (vm != NULL && lease_owner_bound(&vm->core))
             set_fence(vm, info);
-        if (vm == NULL &&
-            (node_lease_asked_for(info) || vm_fence_exists(host_of(owned), &info->id)))
+        if (vm == NULL && (is_asked_for(info) || vm_fence_exists(host_of(owned), &info->id)))
             (void)add(owned, &info->id, NULL);
     }
     node_own_vms_add_describer(owned->side->config.own_vms, describe, owned);
@@ -175,7 +276,7 @@ static void explain_voters(const struct node_owned_vm *vm, bool encrypted, char 
     else if (note[0] != '\0')
         return;
     else if (lease_owner_in_force(&vm->core))
-        (void)ppn_text_copy(note, size, config->virtual_machine ? NODE_LEASE_NESTED_TEXT : "");
+        (void)ppn_text_copy(note, size, config->virtual_machine ? NESTED_TEXT : "");
     else if (vm->fence.failure.code != PPN_OK)
         (void)ppn_text_copy(note, size, vm->fence.failure.text);
     else if (vm->core.troubled)
@@ -208,7 +309,7 @@ static void show(struct node_owned_vm *vm, const struct ppn_vm_info *info, struc
     shown->in_force = lease_owner_in_force(&vm->core);
     if (info != NULL)
         explain_stall(vm, info, now, shown);
-    if (info != NULL && node_lease_asked_for(info))
+    if (info != NULL && is_asked_for(info))
         explain_voters(vm, info->config.demand.encrypted, shown->note, sizeof(shown->note));
     log_changes(vm, shown);
     if (shown->in_force == vm->shown.in_force && shown->frozen == vm->shown.frozen &&
@@ -248,14 +349,14 @@ static bool step(struct node_owned_vm *vm, struct ppn_instant now)
         .later = node_lease_later(side, &core->row.lease),
         .holder_removed = !node_member_now(side->config.pool, &core->row.lease.holder, &holder)};
     bool unfenced = lease_owner_in_force(core) && vm->fence.failure.code != PPN_OK;
-    if (info != NULL && node_lease_asked_for(info) && !unfenced)
-        facts.wanted = node_lease_choose(side, info, core, shown.note);
+    if (info != NULL && is_asked_for(info) && !unfenced)
+        facts.wanted = choose_lease(side, info, core, shown.note);
     lease_owner_step(core, now, &facts, &updates);
     set_fence(vm, info);
     node_lease_carry(side, &vm->entry, &core->row, &core->disk, &updates);
     doubt_links(vm, now);
     show(vm, info, now, &shown);
-    return (info != NULL && node_lease_asked_for(info)) || core->state != LEASE_FREE ||
+    return (info != NULL && is_asked_for(info)) || core->state != LEASE_FREE ||
            !lease_written(&core->disk) || vm->fence.needed || vm->fence.fd >= 0;
 }
 
