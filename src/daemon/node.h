@@ -95,12 +95,6 @@ enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure
 /* Before node_close_vms. Also closes the tasks. */
 void node_close_subjects(struct node *node);
 
-/* ---- open_backups.c: opens the flows in src/backup; open_subjects.c calls it ---- */
-
-enum ppn_error node_open_backups(struct node *node, struct ppn_failure *failure) PPN_CHECK;
-/* After the tasks have closed. */
-void node_close_backups(struct node *node);
-
 /* ---- open_api.c: opens the API ---- */
 
 /* After all other flows. */

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: ISC
+#include "backup/backup.h"
+#include "backup/restore.h"
+#include "backup/schedule.h"
 #include "clone/clone.h"
 #include "daemon/api/action_table.h"
 #include "daemon/api/events.h"
@@ -68,6 +71,36 @@ static enum ppn_error open_replicas(struct node *node, struct ppn_failure *failu
     return node_replicas_open(flows, &flows->replicas, failure);
 }
 
+static void write_history(void *context, struct retention_entry *done)
+{
+    struct node *node = context;
+    struct history_entry entry = {.number = done->number,
+                                  .unix_ms = done->unix_ms,
+                                  .result = done->running  ? HISTORY_RUNNING
+                                            : done->failed ? HISTORY_FAILED
+                                                           : HISTORY_DONE};
+    history_text(entry.node, sizeof(entry.node), node->pool.name);
+    history_text(entry.action, sizeof(entry.action), done->action);
+    history_text(entry.subject, sizeof(entry.subject), done->vm);
+    history_text(entry.note, sizeof(entry.note), done->note);
+    node_history_write(node->flows.history, &entry, &node->pool.identity.id);
+    done->number = entry.number;
+    done->unix_ms = entry.unix_ms;
+}
+
+static enum ppn_error open_backups(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    flows->backups = node_backups_open(flows, flows->shared);
+    if (flows->backups != NULL)
+        flows->schedule = node_schedule_open(flows->backups, flows->shared,
+                                             (struct retention_history){write_history, node});
+    if (flows->schedule == NULL)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    node_restore_register(flows->backups, flows->copies);
+    return PPN_OK;
+}
+
 static enum ppn_error open_alerts(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
@@ -96,8 +129,8 @@ typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* The subjects, in the order of opening. Each registers its kinds of tasks. */
 static open_fn *const openers[] = {
-    open_growth,       open_replicas, open_moves_and_clones, open_takeovers,
-    node_open_backups, open_alerts,   open_metrics,          NULL,
+    open_growth,  open_replicas, open_moves_and_clones, open_takeovers,
+    open_backups, open_alerts,   open_metrics,          NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -124,7 +157,10 @@ void node_close_subjects(struct node *node)
     node->flows.growth = NULL;
     node_tasks_close(node->flows.tasks);
     node->flows.tasks = NULL;
-    node_close_backups(node);
+    node_schedule_close(node->flows.schedule);
+    node->flows.schedule = NULL;
+    node_backups_close(node->flows.backups); /* after the tasks, which use it */
+    node->flows.backups = NULL;
     node_clones_close(node->flows.copies);
     node->flows.copies = NULL;
     node_moves_close(node->flows.moves);

@@ -10,12 +10,13 @@
 #include "admission/admission.h"
 #include "base/assert.h"
 #include "base/log.h"
+#include "keys/vm_key.h"
 #include "node/keys/keys_internal.h"
 #include "node/keys/reasons.h"
-#include "node/keys/relock.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "os/os_random.h"
+#include "vm/host/vm_host.h"
 #include "vm/host/vm_keys.h"
 #include "wire/keys.h"
 
@@ -101,6 +102,41 @@ static void look_at_router(struct node_keys *keys, bool slept)
     keys_network(keys->core, &router, moved || slept);
 }
 
+/* A VM from another pool needs that pool's recovery phrase after every power cut, until its key is
+ * sealed to the key of this pool ("relocked"). */
+static bool relock(struct vm_host *host, const struct keys_pool_public *pool,
+                   struct ppn_vm_info *info)
+{
+    struct vm_key key;
+    info->config.revision++;
+    bool done = vm_keys_have(host, &info->config.lock, &key) &&
+                vm_key_lock(&key, pool, &info->config.lock) == PPN_OK &&
+                vm_host_change(host, &info->id, &info->config, &info->ownership) == PPN_OK;
+    sodium_memzero(&key, sizeof(key));
+    if (done)
+        ppn_log(PPN_LOG_INFO, "keys-relocked", "name=%s", info->config.name);
+    return done;
+}
+
+/* Relocks each local VM whose key is in memory. Returns true if it should be called again, because
+ * a VM is busy or its key may still come. */
+static bool relock_all(struct vm_host *host, const struct keys_pool_public *pool)
+{
+    uint8_t id[PPN_POOL_KEY_ID_SIZE];
+    struct ppn_vm_info *infos = malloc(PPN_VMS_MAX * sizeof(*infos));
+    if (infos == NULL)
+        return true;
+    bool again = false;
+    keys_pool_id(pool, id);
+    for (uint32_t i = vm_host_list(host, infos, PPN_VMS_MAX); i-- > 0;) {
+        if (infos[i].config.demand.encrypted &&
+            memcmp(infos[i].config.lock.pool_key_id, id, sizeof(id)) != 0)
+            again |= !relock(host, pool, &infos[i]);
+    }
+    free(infos);
+    return again;
+}
+
 void node_keys_refresh(struct node_keys *keys)
 {
     tell_members(keys);
@@ -132,7 +168,7 @@ static void on_tick(void *context)
         (keys->relock_due || keys_phrase(keys->core) != NULL ||
          memcmp(&keys->relocked_to, &settings->pool, sizeof(settings->pool)) != 0)) {
         keys->relocked_to = settings->pool;
-        keys->relock_due = node_keys_relock(keys->host, &settings->pool);
+        keys->relock_due = relock_all(keys->host, &settings->pool);
     }
     node_keys_members(keys);
 }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* For directory.c, which keeps the lists, and directory_each.c and directory_find.c, which
- * read them. */
+/* For directory.c, which keeps the lists, and directory_find.c, which reads them. */
 
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
