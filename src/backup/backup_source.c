@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 
 #include "backup/restic/restic_pieces.h"
 #include "base/features.h"
@@ -25,12 +26,12 @@ _Static_assert(VM_INCREMENT_CHANGES == 0 && VM_INCREMENT_DIFFERENCES == 1 && VM_
 
 struct node_backup_sources {
     const struct node_flows *flows;
-    struct round *first;
+    LIST_HEAD(, round) rounds;
     char folder[NODE_PATH_MAX + 32]; /* holds the runners' checksum files */
 };
 
 struct round {
-    struct round *next;
+    LIST_ENTRY(round) link;
     struct node_backup_sources *sources;
     struct ppn_node_id runner;
     struct ppn_request_id vm;
@@ -102,11 +103,9 @@ static void remove_checksums(struct round *round)
 
 static void end_round(void *context)
 {
-    struct round *round = context, **at = &round->sources->first;
+    struct round *round = context;
     const struct node_flows *flows = round->sources->flows;
-    while (*at != round)
-        at = &(*at)->next;
-    *at = round->next;
+    LIST_REMOVE(round, link);
     for (enum node_backup_file file = NODE_BACKUP_INCREMENT; file <= NODE_BACKUP_PACK; file++) {
         struct ppn_hash key = node_backup_file_key(&round->question.round, file);
         node_transfer_withdraw(flows->transfers, &key);
@@ -213,12 +212,12 @@ static enum ppn_error make_room(struct node_backup_sources *sources, const struc
     const struct node_pool *pool = sources->flows->pool;
     char scratch[PPN_FINGERPRINT_TEXT];
     uint32_t count = 0;
-    for (struct round *round = sources->first, *next; round != NULL; round = next) {
+    for (struct round *round = LIST_FIRST(&sources->rounds), *next; round != NULL; round = next) {
         bool rival = ppn_request_id_equal(&round->vm, &wanted->vm) &&
                      strcmp(round->consumer, wanted->consumer) == 0;
         bool silent = !is_local(round) &&
                       ppn_due(ppn_after(round->heard, ppn_seconds(RIVAL_S)), os_now(pool->loop));
-        next = round->next;
+        next = LIST_NEXT(round, link);
         if (ppn_node_id_equal(&round->runner, &wanted->runner) || (rival && silent))
             end_round(round);
         else if (rival || ++count == NODE_BACKUP_ROUNDS_MAX)
@@ -255,8 +254,7 @@ static struct round *begin(struct node_backup_sources *sources, const struct rou
         return NULL;
     }
     *round = *wanted;
-    round->next = sources->first;
-    sources->first = round;
+    LIST_INSERT_HEAD(&sources->rounds, round, link);
     os_timer_init(&round->silence, sources->flows->pool->loop, end_round, round);
     if (round->question.kind == VM_INCREMENT_DIFFERENCES && sums == NULL)
         pull_checksums(round);
@@ -271,10 +269,10 @@ json_t *node_backup_source_answer(struct node_backup_sources *sources,
                                   struct ppn_failure *failure)
 {
     struct round wanted = {.sources = sources, .runner = *runner, .vm = *vm, .question = *question};
-    struct round *round = sources->first;
+    struct round *round = LIST_FIRST(&sources->rounds);
     while (round != NULL && !(ppn_request_id_equal(&round->question.round, &question->round) &&
                               ppn_node_id_equal(&round->runner, runner)))
-        round = round->next;
+        round = LIST_NEXT(round, link);
     (void)snprintf(wanted.consumer, sizeof(wanted.consumer), "backup-%s", question->repo);
     (void)ppn_fail(failure, PPN_ERROR_STALE, "%s has lost the changes that it had collected",
                    sources->flows->pool->name);
@@ -313,9 +311,9 @@ struct node_backup_sources *node_backup_sources_open(const struct node_flows *fl
 
 void node_backup_sources_close(struct node_backup_sources *sources)
 {
-    for (struct round *round = sources != NULL ? sources->first : NULL, *next; round != NULL;
-         round = next) {
-        next = round->next;
+    for (struct round *round = sources != NULL ? LIST_FIRST(&sources->rounds) : NULL, *next;
+         round != NULL; round = next) {
+        next = LIST_NEXT(round, link);
         end_round(round);
     }
     free(sources);

@@ -3,6 +3,8 @@
 
 /* The state of the backup service, which backup.c and repository.c share. */
 
+#include <sys/queue.h>
+
 #include "node/pool/flows.h"
 
 struct node_backup_outcome;
@@ -13,7 +15,7 @@ struct node_backups {
     struct node_restics *restics;
     struct node_backup_sources *sources;
     struct node_remote_job_host *remote_jobs;
-    struct node_repository_change *changes;
+    LIST_HEAD(, node_repository_change) changes;
     struct node_backup *first; /* the running backup, followed by the waiting ones */
     void (*ended)(void *context, const struct node_backup_outcome *outcome);
     void *ended_context;

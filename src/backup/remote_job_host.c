@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/queue.h>
 
 #include "backup/backup_source.h"
 #include "backup/remote_job.h"
@@ -15,12 +16,12 @@ static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory
 struct node_remote_job_host {
     const struct node_flows *flows;
     struct node_restics *restics;
-    struct remote *first;
+    LIST_HEAD(, remote) jobs;
     char folder[NODE_PATH_MAX + 32];
 };
 
 struct remote {
-    struct remote *next;
+    LIST_ENTRY(remote) link;
     struct node_remote_job_host *host;
     struct ppn_request_id id;
     struct ppn_node_id asker;
@@ -41,10 +42,8 @@ static void delete_folder(const char *folder)
 
 static void end_job(void *context)
 {
-    struct remote *remote = context, **at = &remote->host->first;
-    while (*at != remote)
-        at = &(*at)->next;
-    *at = remote->next;
+    struct remote *remote = context;
+    LIST_REMOVE(remote, link);
     for (enum vm_manifest_file file = 0; file < VM_MANIFEST_FILES; file++) {
         struct ppn_hash key = node_remote_job_file_key(&remote->id, file);
         node_transfer_withdraw(remote->host->flows->transfers, &key);
@@ -117,9 +116,8 @@ static json_t *begin(struct node_remote_job_host *host,
     struct remote *remote = malloc(sizeof(*remote));
     if (remote == NULL)
         return NULL;
-    *remote = (struct remote){
-        .next = host->first, .host = host, .id = request->id, .asker = request->asker};
-    host->first = remote;
+    *remote = (struct remote){.host = host, .id = request->id, .asker = request->asker};
+    LIST_INSERT_HEAD(&host->jobs, remote, link);
     os_timer_init(&remote->silence, host->flows->pool->loop, end_job, remote);
     os_timer_after(&remote->silence, ppn_seconds(NODE_BACKUP_PATIENCE_S));
     run(remote, request);
@@ -130,10 +128,10 @@ json_t *node_remote_job_host_answer(struct node_remote_job_host *host,
                                     const struct node_remote_job_request *request,
                                     struct ppn_failure *failure)
 {
-    struct remote *remote = host->first;
+    struct remote *remote = LIST_FIRST(&host->jobs);
     uint32_t count = 0;
     for (; remote != NULL && !ppn_request_id_equal(&remote->id, &request->id); count++)
-        remote = remote->next;
+        remote = LIST_NEXT(remote, link);
     *failure = no_memory;
     if (remote != NULL && !ppn_node_id_equal(&remote->asker, &request->asker)) {
         (void)ppn_fail(failure, PPN_ERROR_CONFLICT, "another machine uses this id");
@@ -175,9 +173,9 @@ struct node_remote_job_host *node_remote_job_host_open(const struct node_flows *
 
 void node_remote_job_host_close(struct node_remote_job_host *host)
 {
-    for (struct remote *remote = host != NULL ? host->first : NULL, *next; remote != NULL;
-         remote = next) {
-        next = remote->next;
+    for (struct remote *remote = host != NULL ? LIST_FIRST(&host->jobs) : NULL, *next;
+         remote != NULL; remote = next) {
+        next = LIST_NEXT(remote, link);
         end_job(remote);
     }
     free(host);

@@ -179,7 +179,7 @@ enum ppn_error node_repository_runner(const struct node_pool *pool,
 enum stage { PROBE, KEEP_PASSWORD, CREATE, PUBLISH, FORGET };
 
 struct node_repository_change {
-    struct node_repository_change *next;
+    LIST_ENTRY(node_repository_change) link;
     struct node_backups *backups;
     struct restic_repository repo;
     enum stage stage;
@@ -193,10 +193,7 @@ struct node_repository_change {
 
 static void free_change(struct node_repository_change *change)
 {
-    struct node_repository_change **at = &change->backups->changes;
-    while (*at != change)
-        at = &(*at)->next;
-    *at = change->next;
+    LIST_REMOVE(change, link);
     node_restic_cancel(change->job);
     node_shared_forget(change->backups->shared, change);
     sodium_memzero(change, sizeof(*change));
@@ -310,8 +307,8 @@ static struct node_repository_change *new_change(struct node_backups *backups,
                                                  node_repository_fn *done, void *context,
                                                  struct ppn_failure *failure)
 {
-    for (struct node_repository_change *other = backups->changes; other != NULL;
-         other = other->next) {
+    struct node_repository_change *other;
+    LIST_FOREACH (other, &backups->changes, link) {
         if (strcmp(other->repo.location.text, repo->location.text) == 0) {
             (void)ppn_fail(failure, PPN_ERROR_BUSY, "%s is being set up; try again in a moment",
                            repo->location.text);
@@ -323,12 +320,9 @@ static struct node_repository_change *new_change(struct node_backups *backups,
         *failure = no_memory;
         return NULL;
     }
-    *change = (struct node_repository_change){.next = backups->changes,
-                                              .backups = backups,
-                                              .repo = *repo,
-                                              .done = done,
-                                              .context = context};
-    backups->changes = change;
+    *change = (struct node_repository_change){
+        .backups = backups, .repo = *repo, .done = done, .context = context};
+    LIST_INSERT_HEAD(&backups->changes, change, link);
     return change;
 }
 
@@ -426,9 +420,9 @@ enum ppn_error node_repository_forget(struct node_backups *backups,
 
 void node_repositories_close(struct node_backups *backups)
 {
-    for (struct node_repository_change *change = backups->changes, *next; change != NULL;
-         change = next) {
-        next = change->next;
+    for (struct node_repository_change *change = LIST_FIRST(&backups->changes), *next;
+         change != NULL; change = next) {
+        next = LIST_NEXT(change, link);
         end_change(change, &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
     }
 }

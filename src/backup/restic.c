@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/queue.h>
 #include <unistd.h>
 
 #include "backup/remote_job.h"
@@ -30,13 +31,13 @@ static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory
 struct node_restics {
     const struct node_flows *flows;
     const struct node_pool *pool;
-    struct node_restic *first;
+    TAILQ_HEAD(, node_restic) jobs;
     struct os_timer timer;
     char work[OS_PATH_MAX];
 };
 
 struct node_restic {
-    struct node_restic *next;
+    TAILQ_ENTRY(node_restic) link;
     struct node_restics *restics;
     struct node_restic_request request;
     json_t *order;
@@ -48,10 +49,7 @@ struct node_restic {
 
 static void free_job(struct node_restics *restics, struct node_restic *job)
 {
-    struct node_restic **at = &restics->first;
-    while (*at != job)
-        at = &(*at)->next;
-    *at = job->next;
+    TAILQ_REMOVE(&restics->jobs, job, link);
     os_timer_after(&restics->timer, ppn_ms(0));
     if (job->progress >= 0)
         close(job->progress);
@@ -119,15 +117,9 @@ static enum ppn_error take_files(const json_t *order, const json_t *answer,
 /* Queues a light job as a normal one, since a concurrent prune may have moved what it read. */
 static void wait_for_turn(struct node_restic *job)
 {
-    struct node_restic **at = &job->restics->first;
-    while (*at != job)
-        at = &(*at)->next;
-    *at = job->next;
-    while (*at != NULL)
-        at = &(*at)->next;
-    *at = job;
+    TAILQ_REMOVE(&job->restics->jobs, job, link);
+    TAILQ_INSERT_TAIL(&job->restics->jobs, job, link);
     close(job->progress);
-    job->next = NULL;
     job->light = false;
     job->child = NULL;
     job->progress = -1;
@@ -210,7 +202,8 @@ static void go_on(void *context)
     struct ppn_failure failure;
     uint64_t bytes[2];
     unsigned light = 0;
-    for (struct node_restic *job = restics->first; job != NULL; job = job->next) {
+    struct node_restic *job;
+    TAILQ_FOREACH (job, &restics->jobs, link) {
         if (job->remote != NULL)
             continue;
         if (job->light ? light++ >= LIGHT_AT_ONCE : heavy != NULL)
@@ -247,11 +240,11 @@ struct node_restic *node_restic_order(struct node_restics *restics,
                                       const struct node_restic_request *request, json_t *order)
 {
     const char *verb = json_string_value(json_object_get(order, "verb"));
-    struct node_restic **last = &restics->first;
+    struct node_restic *job;
     size_t count = 0;
-    for (; *last != NULL; last = &(*last)->next)
+    TAILQ_FOREACH (job, &restics->jobs, link)
         count++;
-    struct node_restic *job = verb != NULL && count < JOBS_MAX ? calloc(1, sizeof(*job)) : NULL;
+    job = verb != NULL && count < JOBS_MAX ? calloc(1, sizeof(*job)) : NULL;
     if (job == NULL ||
         json_object_set_new(order, "place", restic_repository_json(request->repo)) != 0 ||
         json_object_set_new(order, "node", json_string(restics->pool->name)) != 0 ||
@@ -268,7 +261,7 @@ struct node_restic *node_restic_order(struct node_restics *restics,
                                       strcmp(verb, "describe") == 0,
                              .progress = -1};
     job->request.repo = NULL;
-    *last = job;
+    TAILQ_INSERT_TAIL(&restics->jobs, job, link);
     os_timer_after(&restics->timer, ppn_ms(0));
     return job;
 }
@@ -348,6 +341,7 @@ struct node_restics *node_restics_open(const struct node_flows *flows)
         return NULL;
     restics->flows = flows;
     restics->pool = pool;
+    TAILQ_INIT(&restics->jobs);
     (void)snprintf(restics->work, sizeof(restics->work), "%s/backup/places",
                    pool->options.state_dir);
     os_timer_init(&restics->timer, pool->loop, go_on, restics);
@@ -358,10 +352,10 @@ void node_restics_close(struct node_restics *restics)
 {
     if (restics == NULL)
         return;
-    while (restics->first != NULL) {
-        struct node_restic_request request = restics->first->request;
-        os_child_kill(restics->first->child);
-        free_job(restics, restics->first);
+    for (struct node_restic *job; (job = TAILQ_FIRST(&restics->jobs)) != NULL;) {
+        struct node_restic_request request = job->request;
+        os_child_kill(job->child);
+        free_job(restics, job);
         request.done(request.context, NULL,
                      &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
     }

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 
 #include "monitor/alerts.h"
 #include "monitor/core/metrics_codec.h"
@@ -28,7 +29,7 @@ struct source {
 
 /* A member that waits for the next sample. node_peers bounds their number. */
 struct asker {
-    struct asker *next;
+    LIST_ENTRY(asker) link;
     struct node_reports *reports;
     struct ppn_node_id id;
     struct node_exchange exchange;
@@ -41,7 +42,7 @@ struct node_reports {
     struct metrics_report *own;
     struct source *sources;
     uint32_t source_count;
-    struct asker *askers;
+    LIST_HEAD(, asker) askers;
     struct node_reports_wait *waits;
     struct os_timer forget;
 };
@@ -101,16 +102,13 @@ static struct metrics_report *report_for(const struct node_reports *reports,
 
 static void forget_asker(struct asker *asker)
 {
-    struct asker **link = &asker->reports->askers;
-    while (*link != asker)
-        link = &(*link)->next;
-    *link = asker->next;
+    LIST_REMOVE(asker, link);
     free(asker);
 }
 
 static void answer_newest(struct node_reports *reports)
 {
-    struct asker *asker = reports->askers;
+    struct asker *asker = LIST_FIRST(&reports->askers);
     struct metrics_report *report = report_for(reports, &asker->id);
     struct ppn_writer writer = ppn_writer(malloc(WIRE_METRICS_MAX), WIRE_METRICS_MAX);
     struct wire_peer_frame frame = {.kind = WIRE_PEER_FIGURES};
@@ -123,8 +121,7 @@ static void answer_newest(struct node_reports *reports)
     node_exchange_close(&asker->exchange, error != PPN_OK, error, ppn_error_text(error));
     free(writer.data);
     free(report);
-    reports->askers = asker->next;
-    free(asker);
+    forget_asker(asker);
 }
 
 static void on_asker_frame(void *context, const struct wire_peer_frame *frame)
@@ -149,7 +146,6 @@ void node_reports_frame(struct node_reports *reports, struct node_link *link,
     if (asker == NULL)
         return;
     *asker = (struct asker){
-        .next = reports->askers,
         .reports = reports,
         .id = *node_link_peer(link),
         .exchange = {.context = asker, .on_frame = on_asker_frame, .on_end = on_asker_end}};
@@ -157,7 +153,7 @@ void node_reports_frame(struct node_reports *reports, struct node_link *link,
         free(asker);
         return;
     }
-    reports->askers = asker;
+    LIST_INSERT_HEAD(&reports->askers, asker, link);
     if (!node_sampler_refresh(reports->sampler))
         answer_newest(reports);
 }
@@ -182,7 +178,7 @@ static void on_sampled(void *context)
 {
     struct node_reports *reports = context;
     reports->sampling = false;
-    while (reports->askers != NULL)
+    while (!LIST_EMPTY(&reports->askers))
         answer_newest(reports);
     look_at_waits(reports);
 }
@@ -369,8 +365,9 @@ void node_reports_close(struct node_reports *reports)
 {
     if (reports == NULL)
         return;
-    for (struct asker *asker = reports->askers, *next = NULL; asker != NULL; asker = next) {
-        next = asker->next;
+    for (struct asker *asker = LIST_FIRST(&reports->askers), *next = NULL; asker != NULL;
+         asker = next) {
+        next = LIST_NEXT(asker, link);
         node_exchange_close(&asker->exchange, true, PPN_ERROR_CLOSED, "ppn-node is stopping");
         free(asker);
     }

@@ -38,7 +38,7 @@ _Static_assert(NODE_REACH_NOTES_MAX + 0 <= MOVE_NOTES_MAX &&
 struct node_move_question {
     struct node_move_planner *planner;
     const struct node_flows *flows;
-    struct node_move_question *next;
+    LIST_ENTRY(node_move_question) link;
     struct ppn_node_id asker;
     struct wire_move asked; /* its slices are valid only during node_move_planner_ask */
     struct wire_move answer;
@@ -66,10 +66,7 @@ struct node_move_question {
 
 static void finish(struct node_move_question *question, const struct ppn_failure *failure)
 {
-    struct node_move_question **at = &question->planner->questions;
-    while (*at != question)
-        at = &(*at)->next;
-    *at = question->next;
+    LIST_REMOVE(question, link);
     vm_compat_check_cancel(question->fitting);
     (void)node_move_wait_cancel(&question->key);
     vm_departure_close(question->departure);
@@ -436,7 +433,8 @@ static bool has_room(const struct node_move_planner *planner, const struct ppn_n
 {
     const struct node_pool *pool = planner->flows->pool;
     uint32_t all = 0, own = 0;
-    for (const struct node_move_question *at = planner->questions; at != NULL; at = at->next) {
+    const struct node_move_question *at;
+    LIST_FOREACH (at, &planner->questions, link) {
         all++;
         own += ppn_node_id_equal(&at->asker, asker);
     }
@@ -460,8 +458,7 @@ void node_move_planner_ask(struct node_move_planner *planner, const struct ppn_n
     }
     question->planner = planner;
     question->flows = planner->flows;
-    question->next = planner->questions;
-    planner->questions = question;
+    LIST_INSERT_HEAD(&planner->questions, question, link);
     question->asker = *asker;
     question->asked = *message;
     question->answer.kind = WIRE_MOVE_ANSWER;
@@ -480,8 +477,9 @@ void node_move_planner_ask(struct node_move_planner *planner, const struct ppn_n
 void node_move_planner_close(struct node_move_planner *planner)
 {
     static const struct ppn_failure stopped = {PPN_ERROR_CLOSED, "ppn-node stops; try again"};
-    for (struct node_move_question *at = planner->questions, *next; at != NULL; at = next) {
-        next = at->next;
+    for (struct node_move_question *at = LIST_FIRST(&planner->questions), *next; at != NULL;
+         at = next) {
+        next = LIST_NEXT(at, link);
         finish(at, &stopped);
     }
 }

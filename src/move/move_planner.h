@@ -4,6 +4,8 @@
 /* Answers questions about moves: the source plans and begins them, and a target says whether and how
  * it could take a VM. */
 
+#include <sys/queue.h>
+
 #include "move/move_link.h"
 
 struct node_move_question;
@@ -11,7 +13,7 @@ struct node_move_question;
 /* The caller embeds it, zeroed, and sets `flows`. */
 struct node_move_planner {
     const struct node_flows *flows;
-    struct node_move_question *questions;
+    LIST_HEAD(, node_move_question) questions;
 };
 
 /* Answers a PLAN, START, FIND or PROBE from `asker`, which may be this node. `done` comes once,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/queue.h>
 
 #include "admission/admission.h"
 #include "api/api_backend.h"
@@ -23,7 +24,7 @@ enum {
 
 struct note {
     struct node_requests *requests; /* NULL: closed before the request ended */
-    struct note *next;
+    LIST_ENTRY(note) link;
     struct history_entry entry;
     struct ppn_node_id asker;
     const char *pattern;
@@ -37,7 +38,7 @@ struct note {
 
 struct node_requests {
     const struct node_flows *flows;
-    struct note *notes;
+    LIST_HEAD(, note) notes;
     uint32_t report_count;
     struct history_sessions sessions;
 };
@@ -59,20 +60,16 @@ static struct note *add_note(struct node_requests *requests, const struct note *
     if (note == NULL)
         return NULL;
     *note = (struct note){.requests = requests,
-                          .next = requests->notes,
                           .entry = model->entry,
                           .asker = model->asker,
                           .pattern = model->pattern};
-    requests->notes = note;
+    LIST_INSERT_HEAD(&requests->notes, note, link);
     return note;
 }
 
 static void detach(struct note *note)
 {
-    struct note **at = &note->requests->notes;
-    while (*at != note)
-        at = &(*at)->next;
-    *at = note->next;
+    LIST_REMOVE(note, link);
     os_timer_stop(&note->slow);
     note->requests = NULL;
 }
@@ -331,9 +328,9 @@ struct node_requests *node_requests_open(const struct node_flows *flows)
 
 void node_requests_close(struct node_requests *requests)
 {
-    struct note *next = requests != NULL ? requests->notes : NULL;
+    struct note *next = requests != NULL ? LIST_FIRST(&requests->notes) : NULL;
     for (struct note *note = next; note != NULL; note = next) {
-        next = note->next;
+        next = LIST_NEXT(note, link);
         if (note->report != NULL) {
             node_survey_cancel(note->report);
             end_report(note);

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/queue.h>
 
 #include "os/os_delete.h"
 #include "os/os_sparse.h"
@@ -10,7 +11,7 @@
 
 struct request {
     struct node_chunk_server *server;
-    struct request *next;
+    TAILQ_ENTRY(request) link;
     struct node_exchange exchange;
     struct wire_image_want want;
 };
@@ -29,17 +30,14 @@ struct node_chunk_server {
     struct image_store *store;
     struct os_worker *worker; /* made for the first request */
     struct os_closure next;
-    struct request *requests; /* the oldest first */
+    TAILQ_HEAD(, request) requests; /* the oldest first */
     struct reading *reading;
 };
 
 static void forget(struct request *request)
 {
     struct node_chunk_server *server = request->server;
-    struct request **at = &server->requests;
-    while (*at != request)
-        at = &(*at)->next;
-    *at = request->next;
+    TAILQ_REMOVE(&server->requests, request, link);
     if (server->reading != NULL && server->reading->request == request)
         server->reading->request = NULL;
     node_exchange_close(&request->exchange, false, PPN_OK, NULL);
@@ -104,9 +102,9 @@ static bool start_reading(struct node_chunk_server *server, struct request *requ
 static void serve_next(void *context)
 {
     struct node_chunk_server *server = context;
-    for (struct request *request = server->requests, *next = NULL;
+    for (struct request *request = TAILQ_FIRST(&server->requests), *next = NULL;
          request != NULL && server->reading == NULL; request = next) {
-        next = request->next;
+        next = TAILQ_NEXT(request, link);
         if (!node_exchange_congested(&request->exchange) && !start_reading(server, request))
             answer(request, NULL);
     }
@@ -134,7 +132,7 @@ static void on_end(void *context, enum ppn_error reason, const char *text)
 void node_chunk_server_frame(struct node_chunk_server *server, struct node_link *link,
                              const struct wire_peer_frame *frame)
 {
-    struct request *request = calloc(1, sizeof(*request)), **end = &server->requests;
+    struct request *request = calloc(1, sizeof(*request));
     if (request == NULL)
         return;
     request->server = server;
@@ -145,9 +143,7 @@ void node_chunk_server_frame(struct node_chunk_server *server, struct node_link 
         free(request);
         return;
     }
-    while (*end != NULL)
-        end = &(*end)->next;
-    *end = request;
+    TAILQ_INSERT_TAIL(&server->requests, request, link);
     os_defer(server->loop, &server->next);
 }
 
@@ -158,6 +154,7 @@ struct node_chunk_server *node_chunk_server_new(struct os_loop *loop, struct ima
         return NULL;
     server->loop = loop;
     server->store = store;
+    TAILQ_INIT(&server->requests);
     os_closure_init(&server->next, serve_next, server);
     return server;
 }
@@ -166,9 +163,9 @@ void node_chunk_server_free(struct node_chunk_server *server)
 {
     if (server == NULL)
         return;
-    for (struct request *request = server->requests, *next = NULL; request != NULL;
+    for (struct request *request = TAILQ_FIRST(&server->requests), *next = NULL; request != NULL;
          request = next) {
-        next = request->next;
+        next = TAILQ_NEXT(request, link);
         forget(request);
     }
     os_worker_close(server->worker);
