@@ -136,13 +136,6 @@ json_t *node_clone_result(const struct node_clone_order *order, const char *node
                      "name", info->config.name, "node", node, "state", state);
 }
 
-/* A VM that stays off needs only a machine that is large enough, and room on its disk. */
-static void as_if_idle(struct ppn_load *load)
-{
-    load->memory_reserved_bytes = load->vcpus_reserved = 0;
-    load->memory_available_bytes = UINT64_MAX;
-}
-
 /* Picks the row with the highest merit. An eligible `favourite`, which may be NULL, always wins. */
 static bool choose(const struct placement_row *rows, size_t count,
                    const struct node_clone_wish *wish, const struct ppn_node_id *favourite,
@@ -183,8 +176,8 @@ enum ppn_error node_clone_place(const struct node_flows *flows, const struct ppn
     memcpy(&request.seed, &id->bytes[PPN_REQUEST_ID_SIZE - sizeof(request.seed)],
            sizeof(request.seed));
     for (size_t i = 0; rows != NULL && i < count; i++)
-        if (order->stopped && nodes[i].load != NULL)
-            as_if_idle((struct ppn_load *)nodes[i].load); /* the view owns this load */
+        if (order->stopped && nodes[i].load != NULL) /* the view owns this load */
+            node_placement_as_if_idle((struct ppn_load *)nodes[i].load);
     size_t fitting = rows != NULL ? placement_rank(nodes, count, &request, rows) : 0;
     if (rows == NULL) {
         error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
@@ -217,7 +210,7 @@ static bool has_room(const struct node_flows *flows, const struct ppn_request_id
     if (unused < load.disk_free_bytes)
         load.disk_free_bytes = unused;
     if (order->stopped)
-        as_if_idle(&load);
+        node_placement_as_if_idle(&load);
     if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
         placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
         return false;

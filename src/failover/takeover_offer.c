@@ -98,10 +98,8 @@ static bool fits(const struct placement_node *node, const struct ppn_demand *dem
     struct placement_request request = {.demand = &named, .arch = ""};
     (void)ppn_text_copy(named.node, sizeof(named.node), node->name);
     changed.load = &load;
-    if (idle) {
-        load.memory_reserved_bytes = load.vcpus_reserved = 0;
-        load.memory_available_bytes = UINT64_MAX;
-    }
+    if (idle)
+        node_placement_as_if_idle(&load);
     why[0] = '\0';
     if (placement_fit(&changed, &request, verdict) != PLACEMENT_FITS)
         placement_verdict_text(&changed, &request, verdict, why, PPN_REASON_MAX + 1);

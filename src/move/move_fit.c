@@ -58,13 +58,6 @@ static void describe(const struct node_pool *pool, const struct vm_record *recor
         request->asker_rights = requester.rights;
 }
 
-/* A VM that stays off needs only a machine that is large enough, and room on its disk. */
-static void as_if_idle(struct ppn_load *load)
-{
-    load->memory_reserved_bytes = load->vcpus_reserved = 0;
-    load->memory_available_bytes = UINT64_MAX;
-}
-
 /* A replica on the target is deleted when the VM arrives, so the VM may count on the space that is
  * reserved for the replica to grow. */
 static void credit_replica(struct ppn_demand *demand, const struct wire_move_vm *vm)
@@ -83,7 +76,7 @@ static size_t keep_targets(const struct node_pool *pool, const struct vm_record 
             (!ppn_node_id_is_zero(target) && !ppn_node_id_equal(&nodes[i].id, target)))
             continue;
         if (!record->want_running && nodes[i].load != NULL)
-            as_if_idle((struct ppn_load *)nodes[i].load); /* a private copy */
+            node_placement_as_if_idle((struct ppn_load *)nodes[i].load); /* a private copy */
         nodes[kept++] = nodes[i];
     }
     return kept;
@@ -184,7 +177,7 @@ static bool has_room(const struct node_flows *flows, const struct wire_move_vm *
     if (unused < load.disk_free_bytes)
         load.disk_free_bytes = unused;
     if (!record->want_running)
-        as_if_idle(&load);
+        node_placement_as_if_idle(&load);
     if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
         placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
         return false;

@@ -15,12 +15,6 @@ enum { TRANSCRIPT_MAX = sizeof(domain) + PPN_HASH_SIZE + sizeof(struct ppn_owner
 
 _Static_assert(PPN_ASSIGNMENT_SIGNATURE == crypto_sign_BYTES, "an Ed25519 signature");
 
-static void write_u64(struct ppn_writer *writer, uint64_t value)
-{
-    ppn_write_u32(writer, (uint32_t)(value >> 32));
-    ppn_write_u32(writer, (uint32_t)value);
-}
-
 static struct ppn_slice transcript(const struct ppn_hash *network,
                                    const struct ppn_ownership_record *record,
                                    enum ownership_signature which,
@@ -33,7 +27,7 @@ static struct ppn_slice transcript(const struct ppn_hash *network,
     ppn_write_u32(&writer, which);
     ppn_write(&writer, ppn_slice(network->bytes, PPN_HASH_SIZE));
     ppn_write(&writer, ppn_slice(record->vm.bytes, PPN_REQUEST_ID_SIZE));
-    write_u64(&writer, record->epoch);
+    ppn_write_u64(&writer, record->epoch);
     ppn_write_u32(&writer, record->kind);
     for (size_t i = 0; i < sizeof(nodes) / sizeof(nodes[0]); i++)
         ppn_write(&writer, ppn_slice(nodes[i]->bytes, PPN_ID_SIZE));
@@ -41,11 +35,11 @@ static struct ppn_slice transcript(const struct ppn_hash *network,
     ppn_write_u32(&writer, record->attempt);
     ppn_write(&writer, ppn_slice(record->task.bytes, PPN_REQUEST_ID_SIZE));
     ppn_write(&writer, ppn_slice(record->naming.bytes, PPN_HASH_SIZE));
-    write_u64(&writer, (uint64_t)record->granted_unix_ms);
+    ppn_write_u64(&writer, (uint64_t)record->granted_unix_ms);
     if (which == OWNERSHIP_RELEASE)
         ppn_write(&writer, ppn_slice(record->assignment, sizeof(record->assignment)));
     if (which == OWNERSHIP_END)
-        write_u64(&writer, (uint64_t)record->ended_unix_ms);
+        ppn_write_u64(&writer, (uint64_t)record->ended_unix_ms);
     ppn_write(&writer, ppn_slice(record->extension, record->extension_size));
     PPN_ASSERT(!writer.overflow);
     return ppn_written(&writer);

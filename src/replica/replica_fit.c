@@ -61,10 +61,9 @@ static void describe(const struct ppn_vm_info *info, uint64_t image_bytes, uint3
         wish->to_store.features_required |= PPN_FEATURE_ENCRYPTION;
 }
 
-static void as_if_idle(struct ppn_load *load)
+static void as_if_idle_on_mains(struct ppn_load *load)
 {
-    load->memory_reserved_bytes = load->vcpus_reserved = 0;
-    load->memory_available_bytes = UINT64_MAX;
+    node_placement_as_if_idle(load);
     load->power = PPN_POWER_MAINS;
 }
 
@@ -120,7 +119,7 @@ static struct rating rate(struct placement_node *node, const struct wish *wish, 
         survey->degraded = node->path_degraded;
     }
     bool now = placement_fit(node, &wish->to_run, &verdict) == PLACEMENT_FITS;
-    as_if_idle((struct ppn_load *)node->load);
+    as_if_idle_on_mains((struct ppn_load *)node->load);
     enum placement_reason reason = placement_fit(node, &wish->to_run, &verdict);
     bool if_idle = reason == PLACEMENT_FITS || reason == PLACEMENT_CORDONED;
     rating.tier = now ? RUNS_NOW : if_idle ? RUNS_IF_IDLE : ONLY_STORES;
@@ -284,7 +283,7 @@ enum ppn_error node_replica_admit(const struct node_flows *flows,
     uint64_t unused = vm_host_disk_free(flows->host);
     if (unused < load.disk_free_bytes)
         load.disk_free_bytes = unused;
-    as_if_idle(&load);
+    as_if_idle_on_mains(&load);
     profile.cordoned &= offer->held_bytes == 0;
     if (placement_fit(&self, &wish.to_store, &verdict) != PLACEMENT_FITS) {
         placement_verdict_text(&self, &wish.to_store, &verdict, why, sizeof(why));
