@@ -30,11 +30,7 @@ static json_t *await_state(struct cli *cli, json_t *state,
 
 static const json_t *find_node(const json_t *state, const char *who)
 {
-    const json_t *nodes = json_object_get(state, "nodes");
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        if (cli_node_meant(json_array_get(nodes, i), who))
-            return json_array_get(nodes, i);
-    return NULL;
+    return cli_node_find(json_object_get(state, "nodes"), who);
 }
 
 static bool key_status_is_known(const json_t *state, const char *who)

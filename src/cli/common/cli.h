@@ -115,6 +115,10 @@ bool cli_read_file(const char *path, size_t max, char **bytes, size_t *size);
 
 /* The list "ports" of "/v1/ports", and so on. NULL after an error, which is not printed. */
 json_t *cli_fetch_list(struct cli *cli, const char *target);
+/* Whether `typed` is the name or id of this VM. */
+bool cli_vm_meant(const json_t *vm, const char *typed);
+/* That VM as this machine lists it now; the caller releases it. NULL: it is not listed. */
+json_t *cli_vm_listed(struct cli *cli, const char *typed);
 /* Whether the node with this id, or the one that has this VM, announces the feature
  * (base/features.h). */
 bool cli_node_has(struct cli *cli, const char *id, uint32_t feature);

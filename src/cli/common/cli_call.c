@@ -7,6 +7,7 @@
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
+#include "input/name.h"
 
 int cli_admin_failed(struct cli *cli, enum ppn_error error, const struct ppn_failure *failure)
 {
@@ -55,6 +56,26 @@ json_t *cli_fetch_list(struct cli *cli, const char *target)
     json_decref(answer);
     free(text);
     return list;
+}
+
+bool cli_vm_meant(const json_t *vm, const char *typed)
+{
+    return input_name_means(typed, cli_text(vm, "name")) ||
+           input_name_means(typed, cli_text(vm, "id"));
+}
+
+json_t *cli_vm_listed(struct cli *cli, const char *typed)
+{
+    json_t *vms = cli_fetch_list(cli, "/v1/vms"), *found = NULL;
+    for (size_t i = 0; i < json_array_size(vms); i++) {
+        json_t *vm = json_array_get(vms, i);
+        /* An id comes first, because one VM may have the id of another as its name. */
+        if (strcmp(cli_text(vm, "id"), typed) == 0 || (found == NULL && cli_vm_meant(vm, typed)))
+            found = vm;
+    }
+    json_incref(found);
+    json_decref(vms);
+    return found;
 }
 
 bool cli_node_has(struct cli *cli, const char *id, uint32_t feature)

@@ -46,6 +46,8 @@ int cli_on_rented(struct cli *cli, bool *rented);
 
 /* Whether `who` is the name, fingerprint or id of this node. */
 bool cli_node_meant(const json_t *node, const char *who);
+/* The first such node in a list, or NULL. */
+const json_t *cli_node_find(const json_t *nodes, const char *who);
 
 /* ppn admit, deny and revoke with --key. body: "rights", "lease_seconds" and "labels"; the function
  * releases it. */

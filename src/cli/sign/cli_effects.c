@@ -28,15 +28,6 @@ static void tell(const char *format, ...)
     (void)fprintf(stderr, "%s\n", text);
 }
 
-static const json_t *find_node(const json_t *nodes, const char *who)
-{
-    for (size_t i = 0; i < json_array_size(nodes); i++) {
-        if (cli_node_meant(json_array_get(nodes, i), who))
-            return json_array_get(nodes, i);
-    }
-    return NULL;
-}
-
 /* ---- published ports ---- */
 
 static bool same(const json_t *a, const json_t *b, const char *key)
@@ -169,7 +160,7 @@ static bool is_of_revoked(const struct effects *effects, const json_t *port)
         return false;
     for (uint32_t i = 0; i < effects->id_count; i++) {
         if (ppn_node_id_equal(&effects->ids[i], &signer))
-            return find_node(effects->nodes, text) == NULL;
+            return cli_node_find(effects->nodes, text) == NULL;
     }
     return false;
 }
@@ -177,7 +168,8 @@ static bool is_of_revoked(const struct effects *effects, const json_t *port)
 /* Whether ppn publish can make this port again where it was. */
 static bool can_republish(const struct effects *effects, const json_t *port)
 {
-    return cli_flag(port, "lan_only") || find_node(effects->nodes, cli_text(port, "node")) != NULL;
+    return cli_flag(port, "lan_only") ||
+           cli_node_find(effects->nodes, cli_text(port, "node")) != NULL;
 }
 
 static void describe(const struct effects *effects, const json_t *port, char text[static TEXT_MAX])
@@ -417,7 +409,7 @@ void cli_compare_replacement(struct cli *cli, const char *who, uint32_t old_righ
 {
     char text[PPN_RIGHTS_TEXT];
     json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
-    const json_t *node = find_node(nodes, who);
+    const json_t *node = cli_node_find(nodes, who);
     if (node != NULL && cli_take_rights(node) != old_rights)
         tell("It has the rights %s. For those of the machine that it replaces: ppn rights %s %s",
              cli_text(node, "rights"), cli_text(node, "name"), ppn_rights_text(old_rights, text));

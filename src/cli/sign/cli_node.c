@@ -15,6 +15,14 @@ bool cli_node_meant(const json_t *node, const char *who)
            strcasecmp(cli_text(node, "id"), who) == 0;
 }
 
+const json_t *cli_node_find(const json_t *nodes, const char *who)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (cli_node_meant(json_array_get(nodes, i), who))
+            return json_array_get(nodes, i);
+    return NULL;
+}
+
 uint32_t cli_take_rights(const json_t *body)
 {
     uint32_t rights;

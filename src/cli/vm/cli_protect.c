@@ -69,16 +69,6 @@ int cli_protect_take(struct cli *cli, int letter, json_t *body)
     return take(cli, letter, body);
 }
 
-json_t *cli_protect_listed(struct cli *cli, const char *id)
-{
-    json_t *vms = cli_fetch_list(cli, "/v1/vms"), *found = NULL;
-    for (size_t i = 0; found == NULL && i < json_array_size(vms); i++)
-        if (strcmp(cli_text(json_array_get(vms, i), "id"), id) == 0)
-            found = json_incref(json_array_get(vms, i));
-    json_decref(vms);
-    return found;
-}
-
 static bool is_in(const json_t *vm, const char *state)
 {
     return strcmp(cli_text(vm, "copy_state"), state) == 0;
@@ -171,7 +161,7 @@ void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *
     cli_voters_tell_new(cli, vm);
     /* The VM's node chooses the holder at about the time that it starts the VM. */
     for (int polls = 0; polls < NEW_POLLS_MAX && note[0] == '\0'; polls++) {
-        json_t *listed = cli_protect_listed(cli, cli_text(vm, "id"));
+        json_t *listed = cli_vm_listed(cli, cli_text(vm, "id"));
         bool has_one = listed != NULL && !is_in(listed, "none");
         (void)snprintf(note, sizeof(note), "%s", cli_text(listed, "copy_note"));
         json_decref(listed);

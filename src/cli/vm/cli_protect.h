@@ -19,9 +19,6 @@ enum {
 /* Puts one of these options, with its optarg, into a request. Returns the exit code. */
 int cli_protect_take(struct cli *cli, int letter, json_t *body);
 
-/* The VM as this machine lists it now; the caller releases it. NULL: it is not listed. */
-json_t *cli_protect_listed(struct cli *cli, const char *id);
-
 void cli_protect_cell(struct cli_table *table, const json_t *vm);
 void cli_protect_show(const struct cli *cli, const json_t *vm);
 /* After ppn run: says so if the VM has no replica, and why. */

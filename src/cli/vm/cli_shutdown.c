@@ -8,7 +8,6 @@
 #include "base/vm.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
-#include "input/name.h"
 
 enum {
     TARGET_MAX = 512,
@@ -37,9 +36,7 @@ static bool is_listed_as_stopping(struct cli *cli, const char *name)
     bool stopping = false;
     for (size_t i = 0; i < json_array_size(vms); i++) {
         const json_t *vm = json_array_get(vms, i);
-        stopping |= is_stopping(vm) && cli_text(vm, "task")[0] == '\0' &&
-                    (input_name_means(name, cli_text(vm, "name")) ||
-                     input_name_means(name, cli_text(vm, "id")));
+        stopping |= is_stopping(vm) && cli_text(vm, "task")[0] == '\0' && cli_vm_meant(vm, name);
     }
     json_decref(vms);
     return stopping;

@@ -35,15 +35,11 @@ void cli_voters_wait(struct cli *cli, json_t **vm)
     static const struct timespec pause = {0, POLL_MS * 1000000L};
     for (int polls = 0; polls < POLLS_MAX && may_get_voters(*vm); polls++) {
         (void)nanosleep(&pause, NULL);
-        json_t *vms = cli_fetch_list(cli, "/v1/vms");
-        for (size_t i = 0; i < json_array_size(vms); i++) {
-            json_t *listed = json_array_get(vms, i);
-            if (strcmp(cli_text(listed, "id"), cli_text(*vm, "id")) != 0)
-                continue;
+        json_t *listed = cli_vm_listed(cli, cli_text(*vm, "id"));
+        if (listed != NULL) {
             json_decref(*vm);
-            *vm = json_incref(listed);
+            *vm = listed;
         }
-        json_decref(vms);
     }
 }
 

@@ -21,26 +21,12 @@ enum {
 
 static const struct option plain_options[] = {CLI_COMMON_OPTIONS};
 
-/* The VM as this machine lists it; the caller releases it. NULL: none. */
-static json_t *listed(struct cli *cli, const char *typed)
-{
-    json_t *vms = cli_fetch_list(cli, "/v1/vms"), *found = NULL;
-    for (size_t i = 0; found == NULL && i < json_array_size(vms); i++) {
-        json_t *vm = json_array_get(vms, i);
-        if (input_name_means(typed, cli_text(vm, "name")) ||
-            input_name_means(typed, cli_text(vm, "id")))
-            found = json_incref(vm);
-    }
-    json_decref(vms);
-    return found;
-}
-
 /* The list of VMs lags behind a VM's own node, and the next command may use the new name. */
 static void wait_until_listed(struct cli *cli, const json_t *vm)
 {
     static const struct timespec pause = {0, POLL_MS * 1000000L};
     for (int polls = 0; polls < POLLS_MAX; polls++) {
-        json_t *known = listed(cli, cli_text(vm, "id"));
+        json_t *known = cli_vm_listed(cli, cli_text(vm, "id"));
         bool current = cli_number(known, "revision", 0) >= cli_number(vm, "revision", 0);
         json_decref(known);
         if (current)
@@ -124,7 +110,7 @@ static int make_alone(struct cli *cli, const char *typed, json_t *body)
 {
     if (json_object_get(body, "group") != NULL)
         return cli_usage(cli, "give --group or --alone, not both");
-    json_t *vm = listed(cli, typed);
+    json_t *vm = cli_vm_listed(cli, typed);
     int code = vm != NULL && json_object_set(body, "group", json_object_get(vm, "id")) == 0
                    ? CLI_OK
                    : CLI_NOT_FOUND;

@@ -5,7 +5,6 @@
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/vm/cli_shutdown.h"
-#include "input/name.h"
 
 /* ppn stop, kill, thaw, start and restart. */
 
@@ -163,9 +162,7 @@ static bool host_has_tasks(struct cli *cli, const char *name)
     bool has = false;
     for (size_t i = 0; i < json_array_size(vms) && !has; i++) {
         const json_t *vm = json_array_get(vms, i);
-        has = (input_name_means(name, cli_text(vm, "name")) ||
-               input_name_means(name, cli_text(vm, "id"))) &&
-              cli_host_has(cli, vm, PPN_FEATURE_VM_CHANGES);
+        has = cli_vm_meant(vm, name) && cli_host_has(cli, vm, PPN_FEATURE_VM_CHANGES);
     }
     json_decref(vms);
     return has;

@@ -71,7 +71,7 @@ static int wait_for_replica(struct cli *cli, const json_t *changed, json_t **vm)
     json_decref(asked);
     for (int64_t problem_ms = 0;; (void)nanosleep(&pause, NULL)) {
         json_decref(*vm);
-        *vm = cli_protect_listed(cli, cli_text(changed, "id"));
+        *vm = cli_vm_listed(cli, cli_text(changed, "id"));
         const char *state = cli_text(*vm, "copy_state");
         bool arrived = has_arrived(*vm, changed, asked_unix_ms);
         problem_ms = problem_of(*vm)[0] != '\0' ? problem_ms + POLL_MS : 0;

@@ -9,7 +9,6 @@
 #include "cli/common/cli_request.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/vm/cli_shutdown.h"
-#include "input/name.h"
 
 /* Removing VMs, and the trash from which they come back. */
 
@@ -53,12 +52,6 @@ static bool said_yes(void)
     return fgets(answer, sizeof(answer), stdin) != NULL && (answer[0] == 'y' || answer[0] == 'Y');
 }
 
-static bool is_meant(const json_t *vm, const char *name)
-{
-    return input_name_means(name, cli_text(vm, "name")) ||
-           input_name_means(name, cli_text(vm, "id"));
-}
-
 /* Asks about each VM that exists; one that does not is refused by the node. */
 static bool confirmed(const json_t *vms, const char *name, bool lost)
 {
@@ -68,7 +61,7 @@ static bool confirmed(const json_t *vms, const char *name, bool lost)
     {
         const char *state = cli_text(vm, "state");
         bool off = strcmp(state, "stopped") == 0 || strcmp(state, "failed") == 0;
-        if (!is_meant(vm, name))
+        if (!cli_vm_meant(vm, name))
             continue;
         const char *copy = cli_text(vm, "copy_state");
         if (lost && (strcmp(copy, "current") == 0 || strcmp(copy, "behind") == 0))
@@ -119,7 +112,7 @@ static bool is_in_trash(struct cli *cli, const json_t *vm)
         cli_request(cli, &call, &text, &failure) == PPN_OK ? json_loads(text, 0, NULL) : NULL;
     const json_t *vms = json_object_get(answer, "vms");
     for (size_t i = 0; i < json_array_size(vms); i++)
-        found |= is_meant(json_array_get(vms, i), cli_text(vm, "id")) &&
+        found |= cli_vm_meant(json_array_get(vms, i), cli_text(vm, "id")) &&
                  strcmp(cli_text(json_array_get(vms, i), "node"), cli_text(vm, "node")) == 0;
     json_decref(answer);
     free(text);
@@ -171,7 +164,7 @@ static int remove_one(struct cli *cli, const char *name)
     const json_t *vm = NULL;
     size_t count = 0;
     for (size_t i = 0; i < json_array_size(vms); i++)
-        if (is_meant(json_array_get(vms, i), name) && count++ == 0)
+        if (cli_vm_meant(json_array_get(vms, i), name) && count++ == 0)
             vm = json_array_get(vms, i);
     bool graceful = count == 1 && cli_host_has(cli, vm, PPN_FEATURE_GRACEFUL_REMOVE);
     if (!graceful && count > 0)
@@ -285,7 +278,7 @@ static size_t matches(const json_t *vms, const char *word, const struct said *sa
     json_t *vm;
     json_array_foreach(vms, index, vm)
     {
-        if (!is_meant(vm, word) ||
+        if (!cli_vm_meant(vm, word) ||
             (said->node != NULL && strcmp(cli_text(vm, "node"), said->node) != 0))
             continue;
         *first = count++ == 0 ? vm : *first;

@@ -11,7 +11,6 @@
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_protect.h"
 #include "cli/vm/cli_publish.h"
-#include "input/name.h"
 
 enum { TARGET_MAX = 512, VMS_OFF_TIMEOUT_S = PPN_SHUTDOWN_WINDOWS_S + 30, OPTION_RAW = CLI_LONG };
 
@@ -208,8 +207,7 @@ int cmd_show(struct cli *cli, int argc, char **argv)
                       json_object_get(ports, "ports")};
     json_array_foreach(all.vms, index, vm)
     {
-        if (input_name_means(argv[optind], cli_text(vm, "name")) ||
-            input_name_means(argv[optind], cli_text(vm, "id")))
+        if (cli_vm_meant(vm, argv[optind]))
             (void)json_array_append(found, vm);
     }
     if (ports != NULL && json_array_size(found) == 0) {
