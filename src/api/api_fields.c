@@ -8,6 +8,7 @@
 #include "api/api_internal.h"
 #include "base/assert.h"
 #include "base/name.h"
+#include "vm/json/vm_json.h"
 
 enum { JSON_DEPTH_MAX = 8, JSON_VALUES_MAX = 4096 };
 
@@ -117,6 +118,19 @@ json_t *api_field_take(struct api_fields *fields, const char *key)
     json_incref(value);
     (void)json_object_del(fields->object, key);
     return value;
+}
+
+void api_fields_read(struct api_fields *fields, const struct api_field *table, void *owner)
+{
+    for (const struct api_field *row = table; row != NULL && row->value.key != NULL; row++) {
+        struct ppn_failure cause;
+        json_t *json = api_field_take(fields, row->value.key);
+        if (json == NULL && row->required)
+            api_fields_fail(fields, "field \"%s\" is missing", row->value.key);
+        if (json != NULL && vm_json_read_value(&row->value, json, owner, &cause) != PPN_OK)
+            api_fields_fail(fields, "%s", cause.text);
+        json_decref(json);
+    }
 }
 
 void api_field_bool(struct api_fields *fields, const char *key, bool *value)

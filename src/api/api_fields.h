@@ -11,6 +11,7 @@
 
 #include "base/error.h"
 #include "base/facts.h"
+#include "base/field.h"
 #include "base/slice.h"
 
 struct api_fields {
@@ -28,6 +29,22 @@ enum ppn_error api_fields_close(struct api_fields *fields) PPN_CHECK;
 /* Records an error, unless one is recorded already. */
 void api_fields_fail(struct api_fields *fields, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* One row of a table that describes a body: {API_TEXT(struct arguments, vm, "vm")}. */
+struct api_field {
+    struct ppn_field value;
+    bool required;
+};
+
+#define API_BOOL(owner, member, key) .value = {PPN_FIELD(owner, member, key, BOOL)}
+#define API_NUMBER(owner, member, key, most)                                                       \
+    .value = {PPN_FIELD(owner, member, key, NUMBER), .max = (most)}
+#define API_TEXT(owner, member, key)                                                               \
+    .value = {PPN_FIELD(owner, member, key, TEXT), .flags = PPN_FIELD_EMPTY}
+#define API_FIELDS_END {.value.key = NULL}
+
+/* Reads the rows in their order into the struct that they describe. `table` may be NULL. */
+void api_fields_read(struct api_fields *fields, const struct api_field *table, void *owner);
 
 bool api_fields_has(const struct api_fields *fields, const char *key);
 void api_field_bool(struct api_fields *fields, const char *key, bool *value);

@@ -68,14 +68,10 @@ static bool runs_here(const struct node_call *call, const struct restic_reposito
 
 /* ---- a backup ---- */
 
-static void read_backup(struct api_fields *fields, void *context)
-{
-    struct arguments *arguments = context;
-    if (!api_fields_has(fields, "vm"))
-        api_fields_fail(fields, "field \"vm\" is missing");
-    api_field_text(fields, "vm", arguments->vm, sizeof(arguments->vm));
-    api_field_text(fields, "place", arguments->text, sizeof(arguments->text));
-}
+static const struct api_field backup_fields[] = {
+    {API_TEXT(struct arguments, vm, "vm"), .required = true},
+    {API_TEXT(struct arguments, text, "place")},
+    API_FIELDS_END};
 
 static void run_backup(const struct node_call *call)
 {
@@ -108,7 +104,7 @@ static void run_backup(const struct node_call *call)
 const struct node_action node_action_backup = {.task = true,
                                                .no_vm = true,
                                                .arguments_size = sizeof(struct arguments),
-                                               .read = read_backup,
+                                               .fields = backup_fields,
                                                .run = run_backup};
 
 static void read_increment(struct api_fields *fields, void *context)
@@ -300,23 +296,18 @@ static void run_repositories(const struct node_call *call)
 const struct node_action node_action_repositories = {
     .no_vm = true, .arguments_size = sizeof(struct arguments), .run = run_repositories};
 
-#define READ_TEXT(member) api_field_text(fields, #member, repo->member, sizeof(repo->member))
-
-static void read_repository(struct api_fields *fields, void *context)
-{
-    struct arguments *arguments = context;
-    struct restic_repository *repo = &arguments->repo;
-    api_field_text(fields, "place", arguments->text, sizeof(arguments->text));
-    api_field_bool(fields, "create", &arguments->create);
-    api_field_bool(fields, "system_disk", &repo->system_disk);
-    READ_TEXT(password);
-    READ_TEXT(s3_key_id);
-    READ_TEXT(s3_secret);
-    READ_TEXT(s3_region);
-    READ_TEXT(ssh_key);
-    READ_TEXT(host_key);
-    READ_TEXT(ca);
-}
+static const struct api_field repository_fields[] = {
+    {API_TEXT(struct arguments, text, "place")},
+    {API_BOOL(struct arguments, create, "create")},
+    {API_BOOL(struct arguments, repo.system_disk, "system_disk")},
+    {API_TEXT(struct arguments, repo.password, "password")},
+    {API_TEXT(struct arguments, repo.s3_key_id, "s3_key_id")},
+    {API_TEXT(struct arguments, repo.s3_secret, "s3_secret")},
+    {API_TEXT(struct arguments, repo.s3_region, "s3_region")},
+    {API_TEXT(struct arguments, repo.ssh_key, "ssh_key")},
+    {API_TEXT(struct arguments, repo.host_key, "host_key")},
+    {API_TEXT(struct arguments, repo.ca, "ca")},
+    API_FIELDS_END};
 
 static void on_changed(void *context, const struct restic_repository *repo, bool created,
                        const struct ppn_failure *failure)
@@ -350,7 +341,7 @@ static void run_add(const struct node_call *call)
 
 const struct node_action node_action_repository_add = {.no_vm = true,
                                                        .arguments_size = sizeof(struct arguments),
-                                                       .read = read_repository,
+                                                       .fields = repository_fields,
                                                        .run = run_add};
 
 static void run_forget(const struct node_call *call)

@@ -142,14 +142,10 @@ struct restore_test_arguments {
     char vm[PPN_NAME_MAX + 1], repo[RESTIC_LOCATION_MAX + 1];
 };
 
-static void read_restore_test(struct api_fields *fields, void *context)
-{
-    struct restore_test_arguments *arguments = context;
-    if (!api_fields_has(fields, "vm"))
-        api_fields_fail(fields, "field \"vm\" is missing");
-    api_field_text(fields, "vm", arguments->vm, sizeof(arguments->vm));
-    api_field_text(fields, "place", arguments->repo, sizeof(arguments->repo));
-}
+static const struct api_field restore_test_fields[] = {
+    {API_TEXT(struct restore_test_arguments, vm, "vm"), .required = true},
+    {API_TEXT(struct restore_test_arguments, repo, "place")},
+    API_FIELDS_END};
 
 static enum ppn_error find_tester(const struct node_call *call, const struct node_vm *vm,
                                   struct restic_repository *repo, struct ppn_node_id *tester,
@@ -199,5 +195,5 @@ const struct node_action node_action_restore_test = {.task = true,
                                                      .no_vm = true,
                                                      .arguments_size =
                                                          sizeof(struct restore_test_arguments),
-                                                     .read = read_restore_test,
+                                                     .fields = restore_test_fields,
                                                      .run = run_restore_test};

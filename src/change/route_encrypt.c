@@ -44,11 +44,9 @@ static void run_plan(const struct node_call *call)
 const struct node_action node_action_encrypt_plan = {.feature = PPN_FEATURE_ENCRYPTION,
                                                      .run = run_plan};
 
-static void read_grace(struct api_fields *fields, void *context)
-{
-    struct arguments *arguments = context;
-    api_field_u32(fields, "grace_seconds", 0, API_GRACE_SECONDS_MAX, &arguments->grace_seconds);
-}
+static const struct api_field grace_fields[] = {
+    {API_NUMBER(struct arguments, grace_seconds, "grace_seconds", API_GRACE_SECONDS_MAX)},
+    API_FIELDS_END};
 
 static void run(const struct node_call *call)
 {
@@ -72,5 +70,5 @@ const struct node_action node_action_encrypt = {.feature = PPN_FEATURE_ENCRYPTIO
                                                 .task = true,
                                                 .kind = &node_encrypt_kind,
                                                 .arguments_size = sizeof(struct arguments),
-                                                .read = read_grace,
+                                                .fields = grace_fields,
                                                 .run = run};

@@ -31,20 +31,24 @@ static bool refuse_frozen(const struct node_call *call)
     return frozen;
 }
 
-static void read_grace(struct api_fields *fields, void *seconds)
-{
-    api_field_u32(fields, "grace_seconds", 0, API_GRACE_SECONDS_MAX, seconds);
-}
+struct arguments {
+    uint32_t grace_seconds;
+};
+
+static const struct api_field grace_fields[] = {
+    {API_NUMBER(struct arguments, grace_seconds, "grace_seconds", API_GRACE_SECONDS_MAX)},
+    API_FIELDS_END};
 
 static void run_stop(const struct node_call *call)
 {
-    const uint32_t *seconds = call->arguments;
+    const struct arguments *arguments = call->arguments;
     if (!refuse_frozen(call))
-        answer(call, vm_host_stop(host_of(call), &call->vm.info.id, ppn_seconds(*seconds)));
+        answer(call, vm_host_stop(host_of(call), &call->vm.info.id,
+                                  ppn_seconds(arguments->grace_seconds)));
 }
 
 const struct node_action node_action_stop = {
-    .arguments_size = sizeof(uint32_t), .read = read_grace, .run = run_stop};
+    .arguments_size = sizeof(struct arguments), .fields = grace_fields, .run = run_stop};
 
 static void run_kill(const struct node_call *call)
 {

@@ -103,11 +103,9 @@ const struct node_action node_action_snapshot_remove = {
     .arguments_size = sizeof(struct arguments),
     .run = run_remove};
 
-static void read_grace(struct api_fields *fields, void *context)
-{
-    struct arguments *arguments = context;
-    api_field_u32(fields, "grace_seconds", 0, API_GRACE_SECONDS_MAX, &arguments->grace_seconds);
-}
+static const struct api_field grace_fields[] = {
+    {API_NUMBER(struct arguments, grace_seconds, "grace_seconds", API_GRACE_SECONDS_MAX)},
+    API_FIELDS_END};
 
 static void run_revert(const struct node_call *call)
 {
@@ -118,5 +116,5 @@ const struct node_action node_action_revert = {.feature = PPN_FEATURE_VM_CHANGES
                                                .task = true,
                                                .kind = &node_snapshot_kinds[VM_SNAPSHOT_REVERT],
                                                .arguments_size = sizeof(struct arguments),
-                                               .read = read_grace,
+                                               .fields = grace_fields,
                                                .run = run_revert};

@@ -33,11 +33,14 @@ static void read_list(struct api_fields *fields, const char *key, struct consent
     json_decref(list);
 }
 
+static const struct api_field drain_fields[] = {
+    {API_BOOL(struct arguments, restart.all, "allow_restart")},
+    {API_BOOL(struct arguments, rented.all, "allow_rented")},
+    API_FIELDS_END};
+
 static void read_drain(struct api_fields *fields, void *context)
 {
     struct arguments *arguments = context;
-    api_field_bool(fields, "allow_restart", &arguments->restart.all);
-    api_field_bool(fields, "allow_rented", &arguments->rented.all);
     read_list(fields, "restart_vms", &arguments->restart);
     read_list(fields, "rented_vms", &arguments->rented);
 }
@@ -104,5 +107,6 @@ const struct node_action node_action_drain = {.no_vm = true,
                                               .task = true,
                                               .kind = &node_drain_kind,
                                               .arguments_size = sizeof(struct arguments),
+                                              .fields = drain_fields,
                                               .read = read_drain,
                                               .run = run_drain};

@@ -20,15 +20,18 @@ struct waiter {
     char vm[PPN_NAME_MAX + 1];
 };
 
+static const struct api_field move_fields[] = {
+    {API_TEXT(struct arguments, node, "node")},
+    {API_BOOL(struct arguments, dry_run, "dry_run")},
+    {API_BOOL(struct arguments, params.restart, "restart")},
+    {API_BOOL(struct arguments, params.may_restart, "allow_restart")},
+    {API_BOOL(struct arguments, params.may_rent, "allow_rented")},
+    API_FIELDS_END};
+
 static void read_move(struct api_fields *fields, void *context)
 {
     struct arguments *arguments = context;
     char id[PPN_UUID_TEXT] = "";
-    api_field_text(fields, "node", arguments->node, sizeof(arguments->node));
-    api_field_bool(fields, "dry_run", &arguments->dry_run);
-    api_field_bool(fields, "restart", &arguments->params.restart);
-    api_field_bool(fields, "allow_restart", &arguments->params.may_restart);
-    api_field_bool(fields, "allow_rented", &arguments->params.may_rent);
     api_field_text(fields, "id", id, sizeof(id));
     arguments->params.may_restart |= arguments->params.restart;
     if (!arguments->dry_run && ppn_request_id_parse(id, &arguments->id) != PPN_OK)
@@ -118,5 +121,8 @@ static void run_move(const struct node_call *call)
     api_request_watch(call->request, &(struct api_watch){.context = waiter, .gone = on_gone});
 }
 
-const struct node_action node_action_move = {
-    .no_vm = true, .arguments_size = sizeof(struct arguments), .read = read_move, .run = run_move};
+const struct node_action node_action_move = {.no_vm = true,
+                                             .arguments_size = sizeof(struct arguments),
+                                             .fields = move_fields,
+                                             .read = read_move,
+                                             .run = run_move};

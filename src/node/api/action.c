@@ -69,6 +69,7 @@ static enum ppn_error read_body(struct call *call, struct ppn_failure *failure)
     memset(shown->arguments, 0, action->arguments_size);
     if (action->task)
         read_task_id(&fields, &shown->task);
+    api_fields_read(&fields, action->fields, shown->arguments);
     if (action->read != NULL && fields.error == PPN_OK)
         action->read(&fields, shown->arguments);
     return api_fields_close(&fields);

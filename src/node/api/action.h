@@ -27,7 +27,7 @@ struct node_call {
     struct ppn_node_id asker;   /* the calling member; this node for a local user */
     struct node_vm vm;          /* not set with `no_vm` */
     struct ppn_request_id task; /* with `task`: the id from the body */
-    void *arguments;            /* filled by the action's `read` */
+    void *arguments;            /* filled by the action's `fields` and `read` */
     json_t *body;               /* `prepare` may change it */
 };
 
@@ -44,9 +44,11 @@ struct node_action {
      * struct node_flows as its context. */
     const struct node_task_kind *kind;
 
-    /* Parses the body into `arguments`, which are `arguments_size` zeroed bytes. A field that it
-     * does not take is an error. NULL: the body has no fields. */
+    /* The body is parsed into `arguments`, which are `arguments_size` zeroed bytes: first by the
+     * table `fields`, then by `read`, for lists, objects and rules that span fields. Either may be
+     * NULL. A field that neither takes is an error. */
     size_t arguments_size;
+    const struct api_field *fields;
     void (*read)(struct api_fields *fields, void *arguments);
     /* May be NULL. It must end, now or later, with node_call_proceed or node_call_fail, and must
      * not answer `request` itself. The call lives until then, even if the caller has gone. */
@@ -55,7 +57,7 @@ struct node_action {
     void (*run)(const struct node_call *call);
 };
 
-/* Ends `prepare`. call->body replaces the request's body, and is parsed again by `read`. */
+/* Ends `prepare`. call->body replaces the request's body, and is parsed again. */
 void node_call_proceed(struct node_call *call);
 void node_call_fail(struct node_call *call, const struct ppn_failure *failure);
 

@@ -97,6 +97,36 @@ Test(actions, each_can_be_forwarded_and_names_its_vm_first)
     }
 }
 
+Test(actions, a_table_reads_a_body_and_names_the_first_wrong_field)
+{
+    struct arguments {
+        char vm[4];
+        bool force;
+        uint32_t seconds;
+    } read;
+    static const struct api_field table[] = {
+        {API_TEXT(struct arguments, vm, "vm"), .required = true},
+        {API_BOOL(struct arguments, force, "force")},
+        {API_NUMBER(struct arguments, seconds, "seconds", 9)},
+        API_FIELDS_END};
+    static const char *const cases[][2] = {
+        {"{\"force\":1}", "field \"vm\" is missing"},
+        {"{\"vm\":\"long\"}", "field \"vm\" is over 3 bytes"},
+        {"{\"vm\":\"\",\"seconds\":10}", "field \"seconds\" must be a whole number from 0 to 9"},
+        {"{\"vm\":\"web\",\"other\":1}", "field \"other\" is not known here"},
+        {"{\"vm\":\"web\",\"force\":true,\"seconds\":9}", ""}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct ppn_failure failure = {.text = ""};
+        struct api_fields fields =
+            api_fields_open(ppn_slice(cases[i][0], strlen(cases[i][0])), &failure);
+        read = (struct arguments){.vm = ""};
+        api_fields_read(&fields, table, &read);
+        cr_expect_eq(api_fields_close(&fields) == PPN_OK, cases[i][1][0] == '\0');
+        cr_expect_str_eq(failure.text, cases[i][1]);
+    }
+    cr_expect(strcmp(read.vm, "web") == 0 && read.force && read.seconds == 9);
+}
+
 static void note_call(void *called, struct api_request *request)
 {
     *(const struct api_route **)called = api_request_route(request);
