@@ -146,7 +146,7 @@ static const struct api_route *reached(const char *method, const char *target,
 {
     const struct api_route *called = NULL;
     const struct api_backend backend = {
-        .context = &called, .socket = socket, .handler = noting_handler};
+        .context = (void *)&called, .socket = socket, .handler = noting_handler};
     const struct api_transport transport = {.context = NULL};
     struct api_question question = {.target = target, .upgrade = true, .asker.local = local};
     struct api_request *request;
