@@ -12,7 +12,7 @@
 #include "node/vms/directory.h"
 #include "node/vms/spawn/placement_view.h"
 #include "os/os_clock.h"
-#include "vm/move/vm_test_boot.h"
+#include "vm/arrival/vm_test_boot.h"
 #include "vm/qemu/vm_launch.h"
 
 enum { KEY_POLL_MS = 100 };

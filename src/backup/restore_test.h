@@ -3,7 +3,7 @@
 
 /* The restore test (task kind `proof`) restores a VM's newest backup as `ppn restore` would, boots
  * it, and throws it away. It runs on a machine that may read the repository. The guest is an
- * arrival (vm/move/vm_test_boot.h) with the task's id, the name "proof", new keys, and no network card.
+ * arrival (vm/arrival/vm_test_boot.h) with the task's id, the name "proof", new keys, and no network card.
  *
  *   look -> fetch -> boot -> remove          a failure or a cancellation -> remove
  *

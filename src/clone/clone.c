@@ -11,7 +11,7 @@
 #include "node/vms/spawn/name_claims.h"
 #include "node/vms/vm_owner.h"
 #include "os/os_clock.h"
-#include "vm/move/vm_arrival.h"
+#include "vm/arrival/vm_arrival.h"
 
 enum {
     POLL_MS = 50,

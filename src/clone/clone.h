@@ -2,7 +2,7 @@
 #pragma once
 
 /* The clone tasks: clone, export, import and restore. The first two run on the source VM's node, the
- * others on the new VM's. A new VM has its task's id, and is built as an arrival (vm/move/vm_arrival.h).
+ * others on the new VM's. A new VM has its task's id, and is built as an arrival (vm/arrival/vm_arrival.h).
  *
  *   clone    snapshot -> copy -> tidy -> take -> accept -> start
  *   export   snapshot -> copy -> tidy -> sum; the files then wait (clone_exports.h)

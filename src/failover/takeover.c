@@ -15,7 +15,7 @@
 #include "node/vms/ownership.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
-#include "vm/move/vm_arrival.h"
+#include "vm/arrival/vm_arrival.h"
 #include "vm/replica/vm_replica.h"
 
 enum {

@@ -6,7 +6,7 @@
 
 #include "failover/takeover_offer.h"
 #include "keys/keys_view.h"
-#include "vm/move/vm_verify.h"
+#include "vm/arrival/vm_verify.h"
 
 /* Compares a replica's key id with what this node has heard of the VM from unrented machines.
  * `info` needs the VM's id, the key's id and the requester. */

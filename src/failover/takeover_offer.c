@@ -15,8 +15,8 @@
 #include "node/vms/spawn/spawn_room.h"
 #include "ownership/record.h"
 #include "placement/placement.h"
-#include "vm/move/vm_arrival.h"
-#include "vm/move/vm_verify.h"
+#include "vm/arrival/vm_arrival.h"
+#include "vm/arrival/vm_verify.h"
 
 struct ppn_vm_info node_takeover_info(const struct node_replica *replica)
 {

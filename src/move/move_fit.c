@@ -15,9 +15,9 @@
 #include "node/vms/spawn/spawn_room.h"
 #include "ownership/record.h"
 #include "replica/replicas.h"
+#include "vm/arrival/vm_arrival.h"
+#include "vm/arrival/vm_verify.h"
 #include "vm/host/vm_file.h"
-#include "vm/move/vm_arrival.h"
-#include "vm/move/vm_verify.h"
 
 void node_move_measure(const struct node_flows *flows, const struct vm_departure *departure,
                        const struct ppn_demand *demand, struct wire_move_vm *vm)

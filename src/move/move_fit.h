@@ -5,7 +5,7 @@
 
 #include "move/core/move_codec.h"
 #include "node/pool/flows.h"
-#include "vm/move/vm_departure.h"
+#include "vm/migrate/vm_departure.h"
 
 enum { NODE_MOVE_CANDIDATES_MAX = 8 };
 

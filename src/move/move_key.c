@@ -4,8 +4,8 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "vm/arrival/vm_arrival.h"
 #include "vm/host/vm_keys.h"
-#include "vm/move/vm_arrival.h"
 
 enum { POLL_MS = 20, CLAIM_SIZE = NODE_MOVE_PROOF_SIZE - PPN_ENCRYPTION_OVERHEAD };
 

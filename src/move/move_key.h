@@ -10,7 +10,7 @@
 #include "base/vm.h"
 #include "move/core/move_codec.h"
 #include "os/os_loop.h"
-#include "vm/move/vm_departure.h"
+#include "vm/migrate/vm_departure.h"
 
 /* Polls for a VM's key until this node has it. The caller embeds it, zeroed. */
 struct node_move_wait {

@@ -17,7 +17,7 @@
 #include "placement/placement.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_keys.h"
-#include "vm/move/vm_arrival.h"
+#include "vm/migrate/vm_listen.h"
 
 enum {
     QUESTIONS_MAX = 2 * PPN_VMS_MAX,

@@ -6,7 +6,7 @@
 
 #include "move/move_key.h"
 #include "move/move_link.h"
-#include "vm/move/vm_arrival.h"
+#include "vm/migrate/vm_listen.h"
 
 struct node_move_pull;
 typedef void node_move_stage(struct node_move_pull *pull);

@@ -22,7 +22,7 @@
 #include "node/vms/vm_owner.h"
 #include "os/os_file.h"
 #include "vm/guest/vm_legacy.h"
-#include "vm/move/vm_moves.h"
+#include "vm/migrate/vm_moves.h"
 #include "vm/increment/vm_increment.h"
 #include "wire/vm.h"
 

@@ -35,7 +35,7 @@ enum vm_mirror {
     VM_MIRROR_LOST /* and QEMU died, so the layer may lack some of them */
 };
 
-/* How far a move away from this node has come (vm/move/vm_departure.h). Zeros: there is none. */
+/* How far a move away from this node has come (vm/migrate/vm_departure.h). Zeros: there is none. */
 struct vm_transit {
     uint32_t overlays; /* on disk.qcow2 (vm_layer.h) */
     bool merging;      /* they go back into it; the guest stands for a moment at the end */

@@ -13,6 +13,7 @@
 #include "vm/qemu/vm_argv.h"
 
 enum { VM_LAYER_HEADER = 104 };
+enum { VM_LAYER_PACK = VM_OVERLAYS_MAX + 1 }; /* stands for the pack (vm_pack.h) */
 
 /* The files of increments in the same folder have this prefix (vm/increment/vm_increment.h). */
 #define VM_INCREMENT_PREFIX "increment-"

@@ -75,7 +75,7 @@ struct vm_host_config {
  * assigns to directory users. A user with the id of a VM could read its memory. */
 enum { VM_UID_BASE = 2100000000 };
 
-enum { VM_ARRIVALS_MAX = 32 }; /* at one time (vm/move/vm_arrival.h) */
+enum { VM_ARRIVALS_MAX = 32 }; /* at one time (vm/arrival/vm_arrival.h) */
 
 /* Makes the directories. Without root everything still works, but QEMU runs as our own user and VMs
  * have no network; vm_host_warning says so. */

@@ -109,7 +109,7 @@ struct vm_damaged {
     struct ppn_vm_ownership ownership; /* vm_host_own */
 };
 
-/* What the host knows of a VM that is arriving (vm/move/vm_arrival.h). */
+/* What the host knows of a VM that is arriving (vm/arrival/vm_arrival.h). */
 struct vm_expected {
     struct vm_record record;
     uint64_t disk_used_bytes;
@@ -155,7 +155,8 @@ struct vm_host {
     struct vm_damaged damaged[PPN_VMS_MAX];
     uint32_t expected_count;
     struct vm_expected *expected[VM_ARRIVALS_MAX];
-    /* All NULL before vm_moves_open. */
+    /* All NULL or empty before vm_moves_open. */
+    char incoming[VM_PATH_MAX + 1]; /* the folder of the arrivals */
     struct vm_moves *moves;
     struct os_worker *mover; /* for their files, which take long */
     void (*reconcile_moves)(struct vm_host *host);

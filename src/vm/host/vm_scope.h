@@ -13,7 +13,9 @@ struct vm_scope {
      * and commands go to that instance's QEMU. */
     bool on_instance;
     struct vm_instance *instance;
-    uint32_t top, below, layer; /* for vm_steps.h */
+    /* For the steps of vm/migrate. */
+    uint32_t top, below, layer;
+    struct vm_inspection *inspection;
 };
 
 /* In place of vm_script_init. Both structs must be zeroed. The worker is host->mover. */

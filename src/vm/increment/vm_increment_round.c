@@ -19,11 +19,11 @@
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
+#include "vm/host/vm_folder.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/increment/vm_increment_file.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/job/vm_control.h"
-#include "vm/move/vm_steps.h"
 #include "vm/qemu/vm_firmware_file.h"
 #include "vm/qemu/vm_output.h"
 

@@ -10,7 +10,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/vm_fields.h"
-#include "vm/move/vm_move_internal.h"
+#include "vm/arrival/vm_arrival_internal.h"
 #include "vm/replica/vm_replica_internal.h"
 #include "vm/replica/vm_replica_shred.h"
 
@@ -481,7 +481,7 @@ enum ppn_error vm_replicas_open(const struct vm_replicas_config *config, struct 
     if (!replicas)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     /* "replicas" is beside "incoming", on the VMs' file system. The names have equal length. */
-    const char *incoming = host->moves->incoming;
+    const char *incoming = host->incoming;
     (void)snprintf(replicas->root, sizeof(replicas->root), "%.*s/replicas",
                    (int)(strrchr(incoming, '/') - incoming), incoming);
     replicas->config = *config;

@@ -34,7 +34,7 @@
  * Call everything from the loop. The steps of one replica run in turn; at most VM_REPLICA_STEPS_MAX
  * may be unfinished. `done` comes once, never from inside the call; failure is NULL at success. */
 
-#include "vm/move/vm_departure.h"
+#include "vm/arrival/vm_arrival.h"
 
 enum {
     VM_REPLICAS_MAX = 512,

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "vm/arrival/vm_arrival_internal.h"
 #include "vm/host/vm_file.h"
-#include "vm/move/vm_move_internal.h"
 #include "vm/replica/vm_replica_internal.h"
 
 static struct vm_arrival *arrival_of(const struct vm_script *script)

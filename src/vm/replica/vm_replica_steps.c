@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/name.h"
 #include "os/os_random.h"
-#include "vm/move/vm_move_internal.h"
+#include "vm/arrival/vm_arrival_internal.h"
 #include "vm/replica/vm_replica_internal.h"
 #include "vm/replica/vm_replica_shred.h"
 
@@ -53,7 +53,7 @@ void vm_replica_fill_job(const struct vm_replica *replica, struct vm_replica_job
         host->hooks.image(host->context, &job->facts.image_hash, &image))
         memcpy(job->base, image.path, sizeof(job->base));
     vm_host_directory(host, &job->id, job->vm_directory);
-    vm_move_directory(host->moves->incoming, &job->id, job->arrival_directory);
+    vm_move_directory(host->incoming, &job->id, job->arrival_directory);
     job->has_disk = replica->serving && replica->requests[0].increment.has_disk;
     job->has_pack = replica->serving && replica->requests[0].increment.has_pack;
 }

@@ -15,7 +15,7 @@
 #include "os/os_worker.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
-#include "vm/move/vm_moves.h"
+#include "vm/migrate/vm_moves.h"
 
 enum { RANGES_MAX = 64, COMMAND_MAX = 64 };
 

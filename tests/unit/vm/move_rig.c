@@ -16,7 +16,7 @@
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_keys.h"
 #include "vm/increment/vm_increment.h"
-#include "vm/move/vm_moves.h"
+#include "vm/migrate/vm_moves.h"
 #include "vm/qemu/vm_launch.h"
 
 enum { MIB = 1024 * 1024, STRIDE_BYTES = 256 * 512, LOG_MAX = 4 * MIB };

@@ -6,7 +6,8 @@
  * "B" and goes on after the last number that it finds. So a lost write shows as a number twice. */
 
 #include "vm/core/vm.h"
-#include "vm/move/vm_arrival.h"
+#include "vm/migrate/vm_departure.h"
+#include "vm/migrate/vm_listen.h"
 
 struct node {
     char state[256], runtime[256];

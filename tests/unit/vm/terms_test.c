@@ -2,7 +2,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "vm/move/vm_verify.h"
+#include "vm/arrival/vm_verify.h"
 #include "vm/net/vm_address.h"
 
 /* What the target of a move believes of a record. */

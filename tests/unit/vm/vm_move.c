@@ -20,7 +20,7 @@
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_hold.h"
 #include "vm/host/vm_instance.h"
-#include "vm/move/vm_move_internal.h"
+#include "vm/migrate/vm_migrate_internal.h"
 #include "vm/qemu/vm_qmp_call.h"
 #include "vm/qemu/vm_uefi.h"
 

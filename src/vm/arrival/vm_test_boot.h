@@ -5,8 +5,8 @@
  * (vm/core/vm_boot_verdict.h). QEMU is confined as for a VM, and gets no network card. Discarding the
  * arrival ends that QEMU, even under a later daemon. */
 
+#include "vm/arrival/vm_arrival.h"
 #include "vm/core/vm_boot_verdict.h"
-#include "vm/move/vm_arrival.h"
 
 struct vm_test_boot;
 

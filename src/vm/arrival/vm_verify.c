@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/move/vm_verify.h"
+#include "vm/arrival/vm_verify.h"
 
 #include <string.h>
 

@@ -10,8 +10,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "vm/move/vm_move_internal.h"
-#include "vm/move/vm_steps.h"
+#include "vm/migrate/vm_migrate_internal.h"
+#include "vm/migrate/vm_steps.h"
 #include "vm/qemu/vm_output.h"
 
 enum {

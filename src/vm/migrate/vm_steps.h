@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Steps that several scripts share. */
+/* Steps that a departure and a merge share. */
 
-#include "vm/disk/vm_layer.h"
-#include "vm/host/vm_scope.h"
+#include "vm/host/vm_folder.h"
 #include "vm/job/vm_block.h"
 #include "vm/job/vm_control.h"
 
@@ -26,12 +25,3 @@ const json_t *vm_beneath_luks(const struct vm_script *script);
 void vm_step_add_overlay(struct vm_script *script);
 /* Resumes a guest that is paused for a move or a merge, if the VM may run on this node. */
 void vm_step_go_on(struct vm_script *script);
-
-/* Runs vm_layer_sync in a worker thread. */
-void vm_sync_layer(struct vm_script *script, uint32_t layer);
-/* Commits layer `top` into layer `into` of the script's folder, with qemu-img. Any layers between
- * them are left out. */
-void vm_commit_layer(struct vm_script *script, const struct vm_record *record, uint32_t top,
-                     uint32_t into);
-/* A worker job that makes a rename durable: it syncs the parent of `directory`, and `other`. */
-enum ppn_error vm_sync_directories(struct vm_work *work);

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: ISC
-#include "vm/move/vm_test_boot.h"
+#include "vm/arrival/vm_test_boot.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "vm/arrival/vm_arrival_internal.h"
 #include "vm/host/vm_encrypted.h"
-#include "vm/move/vm_move_internal.h"
 #include "vm/qemu/vm_log.h"
 
 enum { SAMPLE_MS = 1000, SILENT_S = 120 /* for QEMU to answer, not its guest */ };

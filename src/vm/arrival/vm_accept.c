@@ -9,10 +9,11 @@
 
 #include "base/log.h"
 #include "os/os_delete.h"
+#include "vm/arrival/vm_arrival_internal.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_aside.h"
-#include "vm/move/vm_move_internal.h"
-#include "vm/move/vm_steps.h"
+#include "vm/job/vm_block.h"
+#include "vm/job/vm_control.h"
 
 bool vm_arrival_is_whole(const struct vm_arrival *arrival)
 {
@@ -53,7 +54,7 @@ static void stop_server(struct vm_script *script)
 
 static void look_for_guest(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {vm_listen_connect, ask_status, stop_server, NULL};
+    static vm_script_step *const steps[] = {vm_arrival_connect, ask_status, stop_server, NULL};
     struct vm_arrival *arrival = script->owner;
     arrival->has_guest = arrival->loaded;
     if (!arrival->loaded)
@@ -82,7 +83,7 @@ static void boot_instead(struct vm_script *script)
     if (arrival->has_guest && script->result)
         arrival->expected.record.status.state = PPN_VM_RUNNING;
     else
-        vm_listen_end(script);
+        vm_arrival_end_qemu(script);
 }
 
 /* ---- the folder ---- */
@@ -128,7 +129,7 @@ static void move_in(struct vm_script *script)
         return;
     }
     memcpy(script->directory, path, sizeof(path));
-    memcpy(work.other, script->scope->host->moves->incoming, sizeof(work.other));
+    memcpy(work.other, script->scope->host->incoming, sizeof(work.other));
     vm_script_work(script, &work);
 }
 
@@ -143,7 +144,7 @@ static void become_vm(struct vm_script *script)
     }
     if (!os_path_join(path, sizeof(path), script->directory, VM_LAYERS_FILE))
         (void)!os_delete(path, NULL);
-    vm_listen_close(arrival);
+    vm_arrival_disconnect(arrival);
     instance->arrived = true;
     instance->disk_used_bytes = vm_layer_used_bytes(script->directory, 0);
     vm_instances_sort(script->scope->host);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/move/vm_departure.h"
+#include "vm/migrate/vm_departure.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -11,8 +11,8 @@
 #include "os/os_delete.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
-#include "vm/move/vm_move_internal.h"
-#include "vm/move/vm_steps.h"
+#include "vm/migrate/vm_migrate_internal.h"
+#include "vm/migrate/vm_steps.h"
 #include "vm/qemu/vm_tpm.h"
 
 static struct vm_instance *instance_of(const struct vm_departure *departure)
@@ -39,6 +39,7 @@ enum ppn_error vm_departure_open(struct vm_host *host, const struct ppn_request_
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     vm_scope_init(&departure->scope, &departure->script, host, id, instance->directory, departure);
     departure->scope.on_instance = true;
+    departure->scope.inspection = &departure->inspection;
     departure->sending.disk_fd = departure->sending.memory_fd = -1;
     instance->departing = true;
     *out = departure;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/move/vm_arrival.h"
+#include "vm/arrival/vm_arrival.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,14 +10,13 @@
 #include "base/name.h"
 #include "base/vm_fields.h"
 #include "os/os_delete.h"
+#include "vm/arrival/vm_arrival_internal.h"
+#include "vm/arrival/vm_verify.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/disk/vm_snapshots.h"
 #include "vm/guest/vm_seed.h"
 #include "vm/host/vm_encrypted.h"
 #include "vm/host/vm_file.h"
-#include "vm/move/vm_move_internal.h"
-#include "vm/move/vm_steps.h"
-#include "vm/move/vm_verify.h"
 #include "vm/net/vm_address.h"
 #include "vm/qemu/vm_uefi.h"
 
@@ -86,11 +85,11 @@ static struct vm_arrival *add(struct vm_host *host, const struct vm_record *reco
     struct vm_arrival *arrival = calloc(1, sizeof(*arrival));
     if (!arrival)
         return NULL;
-    vm_move_directory(host->moves->incoming, &record->id, directory);
+    vm_move_directory(host->incoming, &record->id, directory);
     vm_scope_init(&arrival->scope, &arrival->script, host, &record->id, directory, arrival);
     arrival->expected.record = *record;
     arrival->expected.arrival = arrival;
-    arrival->disk_fd = arrival->memory_fd = arrival->server_fd = arrival->directory_fd = -1;
+    arrival->directory_fd = -1;
     host->expected[host->expected_count++] = &arrival->expected;
     return arrival;
 }
@@ -102,7 +101,7 @@ void vm_arrival_free(struct vm_arrival *arrival)
         if (host->expected[i] == &arrival->expected)
             host->expected[i] = host->expected[--host->expected_count];
     vm_script_close(&arrival->script);
-    vm_listen_close(arrival);
+    vm_arrival_disconnect(arrival);
     free(arrival->seed);
     free(arrival);
 }
@@ -113,7 +112,8 @@ void vm_arrival_discard(struct vm_arrival *arrival)
     if (!arrival)
         return;
     vm_script_cancel(&arrival->script);
-    vm_listen_kill(arrival);
+    vm_arrival_disconnect(arrival);
+    vm_arrival_drop_guest(arrival);
     if (vm_move_delete(arrival->script.directory, &failure))
         ppn_log(PPN_LOG_WARN, "vm-arrival", "cause=\"%s\"", failure.text);
     vm_arrival_free(arrival);
@@ -155,7 +155,7 @@ void vm_arrival_write_record(struct vm_script *script)
     }
     if (work.data)
         memcpy(work.data, arrival->seed, work.bytes);
-    memcpy(work.other, script->scope->host->moves->incoming, sizeof(work.other));
+    memcpy(work.other, script->scope->host->incoming, sizeof(work.other));
     vm_script_work(script, &work);
 }
 
@@ -269,7 +269,7 @@ static enum ppn_error open_folder(struct vm_host *host, const struct vm_record *
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     }
     arrival->seed = seed;
-    enum ppn_error error = os_directory_make(host->moves->incoming, 0700, failure);
+    enum ppn_error error = os_directory_make(host->incoming, 0700, failure);
     if (!error)
         error = vm_move_delete(arrival->script.directory, failure);
     if (!error)
@@ -327,7 +327,7 @@ static void restore(struct vm_host *host, const struct ppn_request_id *id)
 {
     char directory[VM_PATH_MAX + 1], path[OS_PATH_MAX], text[16] = "";
     struct vm_record record;
-    vm_move_directory(host->moves->incoming, id, directory);
+    vm_move_directory(host->incoming, id, directory);
     enum ppn_error error = vm_file_read(directory, VM_FILE_NAME, &record, NULL);
     if (!os_path_join(path, sizeof(path), directory, VM_LAYERS_FILE))
         (void)!os_file_read_text(path, text, sizeof(text));
@@ -362,7 +362,7 @@ static bool restore_one(void *context, const char *name)
 
 enum ppn_error vm_arrivals_restore(struct vm_host *host, struct ppn_failure *failure)
 {
-    return os_directory_each(host->moves->incoming, restore_one, host, failure);
+    return os_directory_each(host->incoming, restore_one, host, failure);
 }
 
 /* ---- layers ---- */
@@ -486,8 +486,8 @@ static void delete_layer(struct vm_script *script)
 
 void vm_arrival_take(struct vm_arrival *arrival, uint32_t layer, vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {check_header, vm_listen_end, use_layer,
-                                            count_layer,  delete_layer,  NULL};
+    static vm_script_step *const steps[] = {check_header, vm_arrival_end_qemu, use_layer,
+                                            count_layer,  delete_layer,        NULL};
     arrival->layer = layer;
     vm_script_begin(&arrival->script,
                     &(struct vm_plan){.steps = steps, .done = done, .context = context});
@@ -543,7 +543,7 @@ static void take_record(struct vm_script *script)
 
 void vm_arrival_unpack(struct vm_arrival *arrival, vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {vm_listen_end, unpack, take_record,
+    static vm_script_step *const steps[] = {vm_arrival_end_qemu, unpack, take_record,
                                             vm_arrival_write_record, NULL};
     vm_script_begin(&arrival->script,
                     &(struct vm_plan){.steps = steps, .done = done, .context = context});

@@ -14,8 +14,8 @@
 
 #include "base/log.h"
 #include "os/os_delete.h"
-#include "vm/move/vm_move_internal.h"
-#include "vm/move/vm_steps.h"
+#include "vm/migrate/vm_migrate_internal.h"
+#include "vm/migrate/vm_steps.h"
 
 #define JOB         "merge"
 #define ROOT        "merge-root" /* a filter on the top layer: a commit needs a parentless node */

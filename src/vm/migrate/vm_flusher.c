@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/move/vm_flusher.h"
+#include "vm/migrate/vm_flusher.h"
 
 #include <fcntl.h>
 #include <stdio.h>

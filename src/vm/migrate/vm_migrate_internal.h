@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Shared by the files of vm/move only. */
+/* Shared by the files of vm/migrate only. */
 
 #include "vm/core/vm_convergence.h"
 #include "vm/host/vm_scope.h"
-#include "vm/move/vm_arrival.h"
-#include "vm/move/vm_relay.h"
+#include "vm/migrate/vm_departure.h"
+#include "vm/migrate/vm_listen.h"
+#include "vm/migrate/vm_relay.h"
 
 /* Names in QEMU. */
 #define VM_EXPORT     "disk"
@@ -15,20 +16,17 @@
 #define VM_DISK_FD    "move-disk"
 #define VM_MEMORY_FD  "move-memory"
 
-/* In the folder of an arrival: how many layers were taken. */
-#define VM_LAYERS_FILE "layers"
-
 struct vm_merge;
 
 struct vm_moves {
-    char incoming[VM_PATH_MAX + 1], outgoing[VM_PATH_MAX + 1];
+    char outgoing[VM_PATH_MAX + 1];
     struct vm_merge *merges[PPN_VMS_MAX]; /* by slot */
     uint32_t probes;                      /* so far */
 };
 
 /* ---- asking QEMU about its hardware (vm_inspect.c) ---- */
 
-/* The state of vm_inspect_cpu. It must be the first member of the script's owner. */
+/* The state of vm_inspect_cpu. The script's scope points to it. */
 struct vm_inspection {
     struct vm_cpu cpu;
     char candidates[VM_FEATURES_TEXT];
@@ -115,51 +113,7 @@ void vm_send_undo(struct vm_script *script);
 /* Runs vm_send_undo, and unlocks the VM. It needs no departure. */
 void vm_step_resume(struct vm_script *script);
 
-/* ---- the target (vm_arrival.c, vm_listen.c, vm_accept.c) ---- */
+/* ---- the target (vm_listen.c) ---- */
 
-struct vm_arrival {
-    struct vm_inspection inspection;
-    struct vm_script script;
-    struct vm_scope scope;
-    struct vm_expected expected;
-    uint32_t layers, layer;
-    uint8_t *seed; /* of a new VM, until layer 0 is taken */
-    bool accepting, has_guest;
-    vm_done_fn *done; /* of `accept` */
-    void *context;
-
-    struct vm_machine machine;
-    struct vm_compat_check *compat;
-    char cpu[VM_CPU_TEXT];
-    int disk_fd, memory_fd, server_fd, directory_fd; /* -1: none */
-    struct vm_relay *relay;
-    struct vm_flusher *flusher;
-    struct vm_qmp_call events, aside;
-    bool loaded; /* its QEMU has said that it has the guest */
-};
-
-/* Steps of an arrival. */
-void vm_arrival_write_record(struct vm_script *script);
-/* Connects to its QEMU, if there is one: script->qmp. */
-void vm_listen_connect(struct vm_script *script);
-/* Ends that QEMU, and waits until it has ended. */
-void vm_listen_end(struct vm_script *script);
-
-/* Closes all connections to its QEMU and to the source. */
-void vm_listen_close(struct vm_arrival *arrival);
-void vm_listen_kill(struct vm_arrival *arrival);
 /* Kills a QEMU that is still receiving its guest, so that the guest stays at the source. */
 void vm_listen_reject_guest(const struct vm_arrival *arrival);
-/* EXISTS: this host has files of the VM that the arrival must not replace. */
-enum ppn_error vm_arrival_check_existing(const struct vm_host *host,
-                                         const struct ppn_request_id *id,
-                                         struct ppn_failure *failure) PPN_CHECK;
-void vm_arrival_free(struct vm_arrival *arrival);
-struct vm_arrival *vm_arrival_at(const struct vm_host *host, uint32_t index);
-enum ppn_error vm_arrivals_restore(struct vm_host *host, struct ppn_failure *failure) PPN_CHECK;
-/* STATE/incoming/ID or STATE/outgoing/ID. */
-void vm_move_directory(const char *root, const struct ppn_request_id *id,
-                       char path[static VM_PATH_MAX + 1]);
-void vm_move_path(const char *directory, uint32_t layer, char path[static VM_PATH_MAX + 1]);
-/* Renames the folder before deleting it, so that a half-deleted folder is never taken for a VM. */
-enum ppn_error vm_move_delete(const char *directory, struct ppn_failure *failure) PPN_CHECK;

@@ -8,8 +8,8 @@
  *
  * The stage has the file name of the next overlay, and is deleted like any unrecorded overlay. */
 
-#include "vm/move/vm_move_internal.h"
-#include "vm/move/vm_steps.h"
+#include "vm/migrate/vm_migrate_internal.h"
+#include "vm/migrate/vm_steps.h"
 
 #define BITMAP "move"
 #define STAGE  "stage"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* An arrival is a VM that comes here with a disk: by a move, a clone or an import. It is built in
- * STATE/incoming/ID and is in no list, but has its slot, its memory, its disk space and its base
- * image from the start. Nothing received is trusted.
+/* An arrival is a VM that comes here with a disk: by a move, a takeover, a clone, an import or a
+ * restore. It is built in STATE/incoming/ID and is in no list, but has its slot, its memory, its
+ * disk space and its base image from the start. Nothing received is trusted.
  *
  *   open --> the caller writes layer 0 --> take(0) --> layer 1 --> take(1) ... --> unpack --+
  *                                                                                           |
@@ -19,10 +19,13 @@
  *   QEMU, after `send` ended  `accept` boots the guest from its disk, which is complete
  *   anything, in accept       it is a VM of this host, or still an arrival: accept it again
  *
- * Steps are as in vm_departure.h. An arrival belongs to the host: it stays until it is accepted or
- * discarded, and vm_host_close frees it without calling `done`. */
+ * Steps run one at a time, and may be repeated after a crash. `done` comes once, from the loop. An
+ * arrival belongs to the host: it stays until it is accepted or discarded, and vm_host_close frees
+ * it without calling `done`. */
 
-#include "vm/move/vm_departure.h"
+#include "vm/disk/vm_layer.h"
+#include "vm/host/vm_host.h"
+#include "vm/job/vm_script.h"
 
 struct vm_arrival;
 
@@ -73,11 +76,8 @@ uint32_t vm_arrival_layers(const struct vm_arrival *arrival);
 /* Checks the pack and writes its files and its record, durably. A later pack replaces them. */
 void vm_arrival_unpack(struct vm_arrival *arrival, vm_done_fn *done, void *context);
 
-/* Starts a QEMU that waits for the guest on these two connected sockets, which it takes. All frozen
- * layers must be taken, and the pack unpacked. After `done` the source may send. */
-void vm_arrival_listen(struct vm_arrival *arrival, const struct vm_machine *machine, int disk_fd,
-                       int memory_fd, vm_done_fn *done, void *context);
-/* Ends that QEMU, if there is one, so that layers can be taken again. It may interrupt `listen`. */
+/* Ends the arrival's QEMU, if there is one, so that layers can be taken again. It may interrupt
+ * `listen` (vm/migrate/vm_listen.h). */
 void vm_arrival_hang_up(struct vm_arrival *arrival, vm_done_fn *done, void *context);
 
 /* Whether it has a disk and the files of a pack, so that `accept` can take it. */
@@ -100,12 +100,3 @@ void vm_arrival_accept(struct vm_arrival *arrival, const struct ppn_vm_ownership
 void vm_arrival_discard(struct vm_arrival *arrival);
 /* For a caller that goes away: the present step goes on, but its `done` is not called. */
 void vm_arrival_detach(struct vm_arrival *arrival);
-
-/* Checks whether a guest could move here live, by starting a QEMU, which takes a moment. If not,
- * `done` gets CONFLICT with the cause. `kvm` is as for vm_arrival_open. *guest is copied. */
-struct vm_compat_check;
-enum ppn_error vm_host_fits(struct vm_host *host, const struct vm_machine *guest, bool kvm,
-                            vm_done_fn *done, void *context, struct vm_compat_check **compat,
-                            struct ppn_failure *failure) PPN_CHECK;
-/* Before `done`, which then does not come. NULL is allowed. */
-void vm_compat_check_cancel(struct vm_compat_check *compat);

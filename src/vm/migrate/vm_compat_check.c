@@ -11,7 +11,7 @@
 
 #include "base/ovmf.h"
 #include "os/os_stream.h"
-#include "vm/move/vm_move_internal.h"
+#include "vm/migrate/vm_migrate_internal.h"
 
 enum { PROBE_S = 120, NAME_MAX_BYTES = 32, CPU_LINES_MAX = 64 };
 
@@ -175,6 +175,7 @@ enum ppn_error vm_host_fits(struct vm_host *host, const struct vm_machine *guest
     compat->done = done;
     compat->context = context;
     vm_scope_init(&compat->scope, &compat->script, host, &none, host->root, compat);
+    compat->scope.inspection = &compat->inspection;
     vm_script_begin(&compat->script,
                     &(struct vm_plan){.steps = steps, .done = on_done, .context = compat});
     *out = compat;

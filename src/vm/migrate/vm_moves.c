@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/move/vm_moves.h"
+#include "vm/migrate/vm_moves.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -7,8 +7,9 @@
 #include <string.h>
 
 #include "os/os_delete.h"
+#include "vm/arrival/vm_arrival_internal.h"
 #include "vm/host/vm_file.h"
-#include "vm/move/vm_move_internal.h"
+#include "vm/migrate/vm_migrate_internal.h"
 
 enum { THREADS = 2, NAME_ROOM = 32 };
 
@@ -146,10 +147,10 @@ enum ppn_error vm_moves_open(struct vm_host *host, struct ppn_failure *failure)
     host->close_moves = close_moves;
     enum ppn_error error = os_worker_open(host->loop, THREADS, &host->mover, failure);
     if (!error)
-        error = make_folder(host, "incoming", host->moves->incoming, failure);
+        error = make_folder(host, "incoming", host->incoming, failure);
     if (!error)
         error = make_folder(host, "outgoing", host->moves->outgoing, failure);
-    if (!error && os_file_exists(host->moves->incoming))
+    if (!error && os_file_exists(host->incoming))
         error = vm_arrivals_restore(host, failure);
     if (error)
         return error;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/name.h"
-#include "vm/move/vm_move_internal.h"
+#include "vm/migrate/vm_migrate_internal.h"
 
 static const char first_cpu[] = "/machine/unattached/device[0]";
 
@@ -23,7 +23,7 @@ static void ask_features(struct vm_script *script)
 
 static void read_features(struct vm_script *script)
 {
-    struct vm_inspection *inspection = script->owner;
+    struct vm_inspection *inspection = script->scope->inspection;
     json_t *all = json_object_get(json_object_get(script->result, "model"), "props"), *value;
     const char *name;
     bool whole = json_object_size(all) > 0;
@@ -41,7 +41,7 @@ static void read_features(struct vm_script *script)
 
 static void each_feature(struct vm_script *script)
 {
-    struct vm_inspection *inspection = script->owner;
+    struct vm_inspection *inspection = script->scope->inspection;
     struct vm_cpu *cpu = &inspection->cpu;
     if (inspection->asked[0] && json_is_true(script->result))
         (void)vm_words_add(cpu->features, sizeof(cpu->features), inspection->asked);
@@ -55,7 +55,7 @@ static void each_number(struct vm_script *script)
 {
     static const char *const names[] = {"family",    "model",         "stepping",
                                         "phys-bits", "tsc-frequency", "vendor"};
-    struct vm_inspection *inspection = script->owner;
+    struct vm_inspection *inspection = script->scope->inspection;
     struct vm_cpu *cpu = &inspection->cpu;
     uint32_t *const numbers[] = {&cpu->family, &cpu->model, &cpu->stepping, &cpu->address_bits,
                                  &cpu->tsc_khz};

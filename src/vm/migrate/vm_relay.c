@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/move/vm_relay.h"
+#include "vm/migrate/vm_relay.h"
 
 #include <errno.h>
 #include <netinet/in.h>

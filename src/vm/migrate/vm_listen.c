@@ -1,24 +1,33 @@
 // SPDX-License-Identifier: ISC
-/* The QEMU of an arrival, which receives a running guest. It outlives ppn-node. It is found only by
- * the lock on its folder, so a later daemon handles it just as the one that started it. */
+#include "vm/migrate/vm_listen.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "base/vm_fields.h"
 #include "os/os_stream.h"
+#include "vm/arrival/vm_arrival_internal.h"
 #include "vm/host/vm_encrypted.h"
 #include "vm/job/vm_control.h"
-#include "vm/move/vm_flusher.h"
-#include "vm/move/vm_move_internal.h"
+#include "vm/migrate/vm_flusher.h"
+#include "vm/migrate/vm_migrate_internal.h"
 
 #define SERVER_SOCKET "nbd.sock"
+
+struct vm_listener {
+    struct vm_machine machine;
+    struct vm_compat_check *compat;
+    struct vm_inspection inspection;
+    char cpu[VM_CPU_TEXT];
+    int disk_fd, memory_fd, server_fd; /* -1: none */
+    struct vm_relay *relay;
+    struct vm_flusher *flusher;
+    struct vm_qmp_call events, aside;
+};
 
 static void close_fd(int *fd)
 {
@@ -27,144 +36,59 @@ static void close_fd(int *fd)
     *fd = -1;
 }
 
-static void disconnect(struct vm_arrival *arrival)
+static void close_listener(struct vm_listener *listener)
 {
-    vm_qmp_cancel(&arrival->events);
-    vm_qmp_cancel(&arrival->aside);
-    vm_qmp_close(arrival->script.qmp);
-    arrival->script.qmp = NULL;
-    arrival->loaded = false;
-    vm_relay_close(arrival->relay);
-    arrival->relay = NULL;
-    vm_flusher_close(arrival->flusher);
-    arrival->flusher = NULL;
-    close_fd(&arrival->server_fd);
-    close_fd(&arrival->directory_fd);
+    vm_compat_check_cancel(listener->compat);
+    vm_qmp_cancel(&listener->events);
+    vm_qmp_cancel(&listener->aside);
+    vm_relay_close(listener->relay);
+    vm_flusher_close(listener->flusher);
+    close_fd(&listener->server_fd);
+    close_fd(&listener->disk_fd);
+    close_fd(&listener->memory_fd);
+    free(listener);
 }
 
-void vm_listen_close(struct vm_arrival *arrival)
+static struct vm_listener *listener_of(const struct vm_script *script)
 {
-    vm_compat_check_cancel(arrival->compat);
-    arrival->compat = NULL;
-    disconnect(arrival);
-    close_fd(&arrival->disk_fd);
-    close_fd(&arrival->memory_fd);
-}
-
-static void kill_qemu(const struct vm_arrival *arrival)
-{
-    const struct vm_script *script = &arrival->script;
-    uint32_t slot = arrival->expected.record.slot;
-    pid_t pid = 0;
-    int pidfd = -1;
-    if (vm_process_alive(script->directory) &&
-        !vm_process_find(&script->scope->id, script->directory,
-                         vm_host_uid(script->scope->host, slot), &pid, &pidfd)) {
-        (void)syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0);
-        close(pidfd);
-    }
-}
-
-void vm_listen_kill(struct vm_arrival *arrival)
-{
-    struct vm_nic *nic = arrival->scope.host->nic;
-    disconnect(arrival);
-    kill_qemu(arrival);
-    if (nic)
-        vm_nic_guest(nic, arrival->expected.record.slot, &(struct vm_address){0});
+    return ((const struct vm_arrival *)script->owner)->listener;
 }
 
 void vm_listen_reject_guest(const struct vm_arrival *arrival)
 {
-    if (arrival->relay && !arrival->loaded && !arrival->accepting)
-        kill_qemu(arrival);
+    if (arrival->listener && arrival->listener->relay && !arrival->loaded && !arrival->accepting)
+        vm_arrival_kill(arrival);
 }
-
-void vm_listen_end(struct vm_script *script)
-{
-    vm_listen_kill(script->owner);
-    if (vm_process_alive(script->directory))
-        vm_script_wait(script, "the QEMU that waited for the guest does not end");
-}
-
-static void hang_up(struct vm_script *script)
-{
-    vm_listen_close(script->owner);
-}
-
-static vm_script_step *const hang_up_steps[] = {hang_up, vm_listen_end, NULL};
-
-void vm_arrival_hang_up(struct vm_arrival *arrival, vm_done_fn *done, void *context)
-{
-    vm_listen_close(arrival);
-    vm_script_begin(&arrival->script,
-                    &(struct vm_plan){.steps = hang_up_steps, .done = done, .context = context});
-}
-
-bool vm_arrival_has_guest(const struct vm_arrival *arrival)
-{
-    return vm_process_alive(arrival->script.directory);
-}
-
-/* ---- connecting ---- */
-
-static void on_lost(void *context)
-{
-    struct vm_arrival *arrival = context;
-    arrival->script.qmp = NULL;
-    arrival->loaded = false;
-}
-
-static bool socket_path(struct vm_arrival *arrival, const char *name,
-                        char path[static VM_SOCKET_PATH])
-{
-    if (arrival->directory_fd < 0)
-        arrival->directory_fd = open(arrival->script.directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (arrival->directory_fd >= 0)
-        vm_socket_path(arrival->directory_fd, name, path);
-    return arrival->directory_fd >= 0;
-}
-
-void vm_listen_connect(struct vm_script *script)
-{
-    static const struct vm_qmp_handler handler = {.on_lost = on_lost};
-    struct ppn_failure failure = {0};
-    char path[VM_SOCKET_PATH];
-    if (vm_qmp_negotiated(script->qmp) || !vm_process_alive(script->directory))
-        return;
-    if (!script->qmp && socket_path(script->owner, "qmp.sock", path))
-        (void)!vm_qmp_open(script->loop, path, "", &handler, script->owner, &script->qmp, &failure);
-    vm_script_wait(script, "the QEMU that waits for the guest does not answer");
-}
-
-/* ---- listening ---- */
 
 static void on_fitted(void *context, const struct ppn_failure *failure)
 {
     struct vm_arrival *arrival = context;
+    struct vm_listener *listener = arrival->listener;
     struct vm_script *script = &arrival->script;
     const struct vm_record *record = &arrival->expected.record;
     /* The CPU type is the running one: that in the config may have changed since the boot. */
     struct vm_cpu_request request = {.type = vm_cpu_type_of(record->status.hardware.cpu_model),
-                                     .kvm = arrival->machine.kvm,
+                                     .kvm = listener->machine.kvm,
                                      .host = script->scope->host->cpu,
-                                     .hyperv = record->config.demand.windows &&
-                                               arrival->machine.generation >= VM_DEVICES_CPU_TYPES};
+                                     .hyperv =
+                                         record->config.demand.windows &&
+                                         listener->machine.generation >= VM_DEVICES_CPU_TYPES};
     char model[VM_CPU_MODEL_TEXT];
     vm_cpu_model(&request, model);
     if (failure)
         vm_script_fail(script, failure->code, "%s", failure->text);
     else
-        vm_machine_cpu(&arrival->machine, vm_compat_check_offer(arrival->compat), model,
-                       arrival->cpu);
-    arrival->compat = NULL;
+        vm_machine_cpu(&listener->machine, vm_compat_check_offer(listener->compat), model,
+                       listener->cpu);
+    listener->compat = NULL;
 }
 
 static void fit(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
+    struct vm_listener *listener = arrival->listener;
     struct vm_record *record = &arrival->expected.record;
-    const struct vm_machine *machine = &arrival->machine;
+    const struct vm_machine *machine = &listener->machine;
     struct ppn_failure failure = {0};
     struct ppn_vm_sizes sizes = ppn_vm_sizes_now(&record->config, &record->status);
     if (arrival->layers == 0 || machine->memory_bytes != sizes.memory_bytes ||
@@ -172,13 +96,13 @@ static void fit(struct vm_script *script)
         strcmp(machine->type, record->status.hardware.machine_type) != 0)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the guest is not as the VM's record says");
     else if (vm_host_fits(script->scope->host, machine, record->kvm, on_fitted, arrival,
-                          &arrival->compat, &failure))
+                          &listener->compat, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
 }
 
 static void await_fit(struct vm_script *script)
 {
-    if (((struct vm_arrival *)script->owner)->compat)
+    if (listener_of(script)->compat)
         vm_script_wait(script, NULL);
 }
 
@@ -186,7 +110,7 @@ static void await_fit(struct vm_script *script)
 static enum ppn_error match_cards(const struct vm_arrival *arrival, struct vm_launch *what,
                                   const char *lacks, struct ppn_failure *failure)
 {
-    const struct vm_machine *machine = &arrival->machine;
+    const struct vm_machine *machine = &arrival->listener->machine;
     if (!machine->network)
         close_fd(&what->tap_fd);
     if (!machine->lan)
@@ -203,6 +127,7 @@ static enum ppn_error match_cards(const struct vm_arrival *arrival, struct vm_la
 static void launch(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
+    struct vm_listener *listener = arrival->listener;
     struct vm_host *host = script->scope->host;
     struct ppn_failure failure = {0};
     struct os_child *child = NULL;
@@ -213,8 +138,8 @@ static void launch(struct vm_script *script)
                              .record = &arrival->expected.record,
                              .image = &image,
                              .program = host->program,
-                             .incoming_cpu = arrival->cpu,
-                             .generation = arrival->machine.generation,
+                             .incoming_cpu = listener->cpu,
+                             .generation = listener->machine.generation,
                              .tap_fd = -1,
                              .lan_fd = -1,
                              .uid = vm_host_uid(host, arrival->expected.record.slot)};
@@ -258,8 +183,8 @@ static bool has_all(const char *features, const char *wanted)
 
 static void check_cpu(struct vm_script *script)
 {
-    const struct vm_arrival *arrival = script->owner;
-    const char *given = arrival->inspection.cpu.features, *wanted = arrival->machine.cpu.features;
+    const struct vm_listener *listener = listener_of(script);
+    const char *given = listener->inspection.cpu.features, *wanted = listener->machine.cpu.features;
     if (!has_all(given, wanted) || !has_all(wanted, given))
         vm_script_fail(script, PPN_ERROR_CONFLICT,
                        "the target's QEMU cannot give the guest its CPU");
@@ -269,18 +194,19 @@ static void check_cpu(struct vm_script *script)
 static void pass_server(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
+    struct vm_listener *listener = arrival->listener;
     struct ppn_failure failure = {0};
     char path[VM_SOCKET_PATH];
     vm_socket_path(arrival->directory_fd, SERVER_SOCKET, path);
-    if (os_listen_unix(path, 0600, (gid_t)-1, &arrival->server_fd, &failure))
+    if (os_listen_unix(path, 0600, (gid_t)-1, &listener->server_fd, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
     else
-        vm_control_pass_fd(script, VM_DISK_FD, arrival->server_fd);
+        vm_control_pass_fd(script, VM_DISK_FD, listener->server_fd);
 }
 
 static void start_server(struct vm_script *script)
 {
-    close_fd(&((struct vm_arrival *)script->owner)->server_fd);
+    close_fd(&listener_of(script)->server_fd);
     vm_script_command(script, "nbd-server-start",
                       json_pack("{s:{s:s, s:{s:s}}, s:i}", "addr", "type", "fd", "data", "str",
                                 VM_DISK_FD, "max-connections", 1));
@@ -297,6 +223,7 @@ static void export_disk(struct vm_script *script)
 static void join_server(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
+    struct vm_listener *listener = arrival->listener;
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     vm_socket_path(arrival->directory_fd, SERVER_SOCKET, address.sun_path);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -306,10 +233,11 @@ static void join_server(struct vm_script *script)
         return;
     }
     (void)unlink(address.sun_path);
-    arrival->relay = vm_relay_open(script->loop, arrival->disk_fd, fd);
-    arrival->disk_fd = -1;
-    arrival->flusher = vm_flusher_open(script->loop, script->scope->host->mover, script->directory);
-    if (!arrival->relay || !arrival->flusher)
+    listener->relay = vm_relay_open(script->loop, listener->disk_fd, fd);
+    listener->disk_fd = -1;
+    listener->flusher =
+        vm_flusher_open(script->loop, script->scope->host->mover, script->directory);
+    if (!listener->relay || !listener->flusher)
         vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
@@ -323,7 +251,7 @@ static void set_capabilities(struct vm_script *script)
 
 static void pass_memory(struct vm_script *script)
 {
-    vm_control_pass_fd(script, VM_MEMORY_FD, ((struct vm_arrival *)script->owner)->memory_fd);
+    vm_control_pass_fd(script, VM_MEMORY_FD, listener_of(script)->memory_fd);
 }
 
 static void on_server_stopped(void *context, json_t *result, const struct ppn_failure *failure)
@@ -337,19 +265,21 @@ static void on_server_stopped(void *context, json_t *result, const struct ppn_fa
 static void on_event(void *context, const char *name, json_t *data)
 {
     struct vm_arrival *arrival = context;
+    struct vm_listener *listener = arrival->listener;
     const char *status = json_string_value(json_object_get(data, "status"));
     if (!name || strcmp(name, "MIGRATION") != 0 || !status || strcmp(status, "completed") != 0)
         return;
     struct vm_qmp_command stop = {
         .name = "nbd-server-stop", .done = on_server_stopped, .context = arrival};
-    vm_qmp_execute(&arrival->aside, arrival->script.loop, arrival->script.qmp, &stop);
+    vm_qmp_execute(&listener->aside, arrival->script.loop, arrival->script.qmp, &stop);
 }
 
 static void receive(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
-    close_fd(&arrival->memory_fd);
-    vm_qmp_watch(&arrival->events, script->loop, script->qmp, on_event, arrival);
+    struct vm_listener *listener = arrival->listener;
+    close_fd(&listener->memory_fd);
+    vm_qmp_watch(&listener->events, script->loop, script->qmp, on_event, arrival);
     vm_script_command(script, "migrate-incoming", json_pack("{s:s}", "uri", "fd:" VM_MEMORY_FD));
 }
 
@@ -357,16 +287,27 @@ void vm_arrival_listen(struct vm_arrival *arrival, const struct vm_machine *mach
                        int memory_fd, vm_done_fn *done, void *context)
 {
     static vm_script_step *const steps[] = {
-        vm_listen_end,    fit,         await_fit,   launch,       vm_listen_connect, check_start,
-        vm_inspect_cpu,   check_cpu,   pass_server, start_server, export_disk,       join_server,
-        set_capabilities, pass_memory, receive,     NULL};
-    vm_listen_close(arrival);
-    arrival->machine = *machine;
-    arrival->disk_fd = disk_fd;
-    arrival->memory_fd = memory_fd;
-    vm_relay_tune(disk_fd);
-    vm_relay_tune(memory_fd);
+        vm_arrival_end_guest, fit,          await_fit,      launch,
+        vm_arrival_connect,   check_start,  vm_inspect_cpu, check_cpu,
+        pass_server,          start_server, export_disk,    join_server,
+        set_capabilities,     pass_memory,  receive,        NULL};
+    static vm_script_step *const undo[] = {vm_arrival_end_qemu, NULL};
+    vm_arrival_disconnect(arrival);
     vm_script_begin(
         &arrival->script,
-        &(struct vm_plan){.steps = steps, .undo = hang_up_steps, .done = done, .context = context});
+        &(struct vm_plan){.steps = steps, .undo = undo, .done = done, .context = context});
+    struct vm_listener *listener = malloc(sizeof(*listener));
+    if (!listener) {
+        close(disk_fd);
+        close(memory_fd);
+        vm_script_fail(&arrival->script, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *listener = (struct vm_listener){
+        .machine = *machine, .disk_fd = disk_fd, .memory_fd = memory_fd, .server_fd = -1};
+    arrival->listener = listener;
+    arrival->close_listener = close_listener;
+    arrival->scope.inspection = &listener->inspection;
+    vm_relay_tune(disk_fd);
+    vm_relay_tune(memory_fd);
 }

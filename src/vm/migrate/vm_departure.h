@@ -88,8 +88,7 @@ void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done
 /* Writes the pack, one file with all but the disk: record, seed, firmware state, snapshot list and
  * console log. Call it after `lock`, or just before `send`. */
 void vm_departure_pack(struct vm_departure *departure, vm_done_fn *done, void *context);
-/* The files that the target pulls. */
-enum { VM_LAYER_PACK = VM_OVERLAYS_MAX + 1 };
+/* The files that the target pulls: the layers, and VM_LAYER_PACK. */
 void vm_departure_path(const struct vm_departure *departure, uint32_t layer,
                        char path[static VM_PATH_MAX + 1]);
 

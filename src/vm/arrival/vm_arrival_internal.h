@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* For this folder, and for vm/migrate and vm/replica, which build on an arrival. */
+
+#include "vm/arrival/vm_arrival.h"
+#include "vm/host/vm_folder.h"
+
+/* In the folder of an arrival: how many layers were taken. */
+#define VM_LAYERS_FILE "layers"
+
+struct vm_arrival {
+    struct vm_script script;
+    struct vm_scope scope;
+    struct vm_expected expected;
+    uint32_t layers, layer;
+    uint8_t *seed; /* of a new VM, until layer 0 is taken */
+    bool accepting, has_guest;
+    vm_done_fn *done; /* of `accept` */
+    void *context;
+
+    int directory_fd;             /* for the paths of QEMU's sockets; -1: none */
+    bool loaded;                  /* its QEMU has said that it has the guest */
+    struct vm_listener *listener; /* of a live move, or NULL */
+    void (*close_listener)(struct vm_listener *listener);
+};
+
+void vm_arrival_write_record(struct vm_script *script);
+/* EXISTS: this host has files of the VM that the arrival must not replace. */
+enum ppn_error vm_arrival_check_existing(const struct vm_host *host,
+                                         const struct ppn_request_id *id,
+                                         struct ppn_failure *failure) PPN_CHECK;
+void vm_arrival_free(struct vm_arrival *arrival);
+struct vm_arrival *vm_arrival_at(const struct vm_host *host, uint32_t index);
+enum ppn_error vm_arrivals_restore(struct vm_host *host, struct ppn_failure *failure) PPN_CHECK;
+
+/* ---- its QEMU (vm_arrival_qemu.c) ---- */
+
+/* Closes all connections to its QEMU and to the source. */
+void vm_arrival_disconnect(struct vm_arrival *arrival);
+void vm_arrival_kill(const struct vm_arrival *arrival);
+/* Kills its QEMU, and takes the guest's address from the network. */
+void vm_arrival_drop_guest(const struct vm_arrival *arrival);
+/* A step that connects to its QEMU, if there is one: script->qmp. */
+void vm_arrival_connect(struct vm_script *script);
+/* Steps that drop the guest and wait until its QEMU has ended. The second disconnects first. */
+void vm_arrival_end_guest(struct vm_script *script);
+void vm_arrival_end_qemu(struct vm_script *script);
