@@ -50,9 +50,9 @@ static void cancel(void *job)
     free(job);
 }
 
-void node_restore_register(struct node_backups *backups, struct node_clones *copies)
+void node_restore_register(struct node_backups *backups, struct node_clones *clones)
 {
-    node_clones_fetch_by(copies, &(struct node_clone_fetcher){backups, begin, cancel});
+    node_clones_fetch_by(clones, &(struct node_clone_fetcher){backups, begin, cancel});
 }
 
 void node_restore_order(const struct vm_manifest *manifest, const struct restic_repository *repo,

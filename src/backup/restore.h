@@ -9,7 +9,7 @@
 #include "clone/clone.h"
 
 /* Call it before node_tasks_resume. */
-void node_restore_register(struct node_backups *backups, struct node_clones *copies);
+void node_restore_register(struct node_backups *backups, struct node_clones *clones);
 
 /* Fills in the order from the manifest of a backup. The VM keeps its config, except for its
  * published ports and the settings that name a machine. */

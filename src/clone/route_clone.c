@@ -146,7 +146,7 @@ static enum ppn_error check_turn(const struct node_call *call, struct ppn_failur
     const struct node_pool *pool = call->flows->pool;
     if (ppn_node_id_equal(&call->asker, &pool->identity.id) ||
         node_member_operates(pool, &call->asker) ||
-        !node_clones_busy_for(call->flows->copies, &call->asker))
+        !node_clones_busy_for(call->flows->clones, &call->asker))
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_BUSY,
                     "%s still has another copy under way for this machine; see ppn tasks",

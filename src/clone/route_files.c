@@ -50,9 +50,9 @@ static bool find_address(const struct node_call *call, struct address *address)
 /* Returns NULL after answering the request with an error. */
 static struct node_spool *find_spool(const struct node_call *call, const struct address *address)
 {
-    struct node_clones *copies = call->flows->copies;
+    struct node_clones *clones = call->flows->clones;
     bool soon;
-    struct node_spool *spool = node_clones_spool(copies, &address->task, &soon);
+    struct node_spool *spool = node_clones_spool(clones, &address->task, &soon);
     if (spool != NULL && (api_request_asker(call->request).local ||
                           ppn_node_id_equal(node_spool_asker(spool), &call->asker)))
         return spool;
@@ -97,7 +97,7 @@ static void run_remove(const struct node_call *call)
         api_reply_error(call->request, PPN_ERROR_CONFLICT, "this is an import; cancel its task");
         return;
     }
-    node_export_remove(node_clones_exports(call->flows->copies), &address.task);
+    node_export_remove(node_clones_exports(call->flows->clones), &address.task);
     api_reply_done(call->request, "the files are removed");
 }
 

@@ -59,8 +59,8 @@ static enum ppn_error open_growth(struct node *node, struct ppn_failure *failure
 static enum ppn_error open_moves_and_clones(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
-    flows->copies = node_clones_open(flows, node_spawn_origin_names(flows->spawn_origin));
-    if (flows->copies == NULL)
+    flows->clones = node_clones_open(flows, node_spawn_origin_names(flows->spawn_origin));
+    if (flows->clones == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     return node_moves_open(flows, &flows->moves, failure);
 }
@@ -97,7 +97,7 @@ static enum ppn_error open_backups(struct node *node, struct ppn_failure *failur
                                              (struct retention_history){write_history, node});
     if (flows->schedule == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    node_restore_register(flows->backups, flows->copies);
+    node_restore_register(flows->backups, flows->clones);
     return PPN_OK;
 }
 
@@ -161,8 +161,8 @@ void node_close_subjects(struct node *node)
     node->flows.schedule = NULL;
     node_backups_close(node->flows.backups); /* after the tasks, which use it */
     node->flows.backups = NULL;
-    node_clones_close(node->flows.copies);
-    node->flows.copies = NULL;
+    node_clones_close(node->flows.clones);
+    node->flows.clones = NULL;
     node_moves_close(node->flows.moves);
     node->flows.moves = NULL;
     node_takeovers_close(node->flows.takeovers);

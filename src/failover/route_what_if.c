@@ -355,24 +355,24 @@ static json_t *pool_json(struct survey *s)
 {
     const char *blind = blindness(s);
     json_t *rows = json_array(), *worst = NULL;
-    const char *paper_without = NULL;
+    const char *phrase_without = NULL;
     int most = 0;
     for (uint32_t i = 0; blind == NULL && i < s->pool.node_count; i++) {
         json_t *row;
         int weighs = judge(s, i, &row);
-        if (paper_without == NULL && json_object_get(row, "needs_paper") != NULL)
-            paper_without = s->nodes[i].name;
+        if (phrase_without == NULL && json_object_get(row, "needs_paper") != NULL)
+            phrase_without = s->nodes[i].name;
         worst = weighs > most ? row : worst;
         most = weighs > most ? weighs : most;
         (void)json_array_append_new(rows, row);
     }
     json_t *answer = json_pack("{sb ss ss so}", "safe", blind == NULL && worst == NULL, "sentence",
                                "You can lose any one machine.", "fix", "", "nodes", rows);
-    if (paper_without != NULL)
+    if (phrase_without != NULL)
         (void)json_object_set_new(
             answer, "sentence",
             json_sprintf("You can lose any one machine. Without %s, encrypted VMs need the paper.",
-                         paper_without));
+                         phrase_without));
     if (worst != NULL)
         (void)json_object_update(answer, worst);
     if (blind != NULL)

@@ -162,7 +162,7 @@ static void pack(void *context, const struct ppn_failure *failure)
         vm_departure_pack(move->departure, on_packed, move);
 }
 
-static void seal(void *context, const struct ppn_failure *failure)
+static void lock_vm(void *context, const struct ppn_failure *failure)
 {
     struct move *move = context;
     if (failure != NULL)
@@ -179,9 +179,9 @@ static void halt(struct move *move, bool may_stop)
     else if (move->core.record.step == MOVE_STEP_LAST || (status.running && !may_stop))
         fail(move, PPN_ERROR_CONFLICT, "the VM was started meanwhile; ask for the move again");
     else if (status.running && status.sealed) /* a paused guest cannot shut down */
-        vm_departure_resume(move->departure, seal, move);
+        vm_departure_resume(move->departure, lock_vm, move);
     else
-        seal(move, NULL);
+        lock_vm(move, NULL);
 }
 
 /* ---- the live switch ---- */

@@ -108,7 +108,7 @@ enum ownership_fault ownership_check(const struct ppn_ownership_record *record,
         return OWNERSHIP_MALFORMED;
     if (record->epoch > ownership_epoch_limit(signers->log_entries))
         return OWNERSHIP_EPOCH_TOO_HIGH;
-    if (signers->vouched)
+    if (signers->accepted_before)
         return OWNERSHIP_SOUND;
     if (!has_right(record, signers))
         return OWNERSHIP_NO_RIGHT;

@@ -104,8 +104,8 @@ enum ownership_claim ownership_may_claim(const struct ownership_claimant *claima
 /* The rights are the present ones, according to the admission log of the deciding node. */
 struct ownership_signers {
     uint32_t issuer_rights, from_rights;
-    bool vouched; /* a member with `operate` accepted the record, or this node accepted its grant */
-    bool may_have_ended; /* ownership_table_may_have_ended */
+    bool accepted_before; /* the record by a member with `operate`, or its grant by this node */
+    bool may_have_ended;  /* ownership_table_may_have_ended */
     uint32_t log_entries;
 };
 

@@ -9,7 +9,7 @@
 static void take(struct ppn_slice input)
 {
     static const struct ppn_hash network;
-    static const struct ownership_signers signers = {.vouched = true, .log_entries = 1};
+    static const struct ownership_signers signers = {.accepted_before = true, .log_entries = 1};
     static struct wire_owners owners;
     struct ownership_table table = {0};
     struct ppn_request_id dropped;

@@ -48,7 +48,7 @@ struct node_flows {
     struct node_spawn_target *spawn_target;
     struct node_moves *moves;
     struct node_leases *leases;
-    struct node_clones *copies;
+    struct node_clones *clones;
     struct node_takeovers *takeovers;
     struct node_backups *backups;
     struct node_schedule *schedule;

@@ -19,11 +19,12 @@ static uint32_t rights_of(const struct node_pool *pool, const struct ppn_node_id
 }
 
 enum ownership_fault node_ownership_check(const struct node_pool *pool,
-                                          const struct ppn_ownership_record *record, bool vouched)
+                                          const struct ppn_ownership_record *record,
+                                          bool accepted_before)
 {
     struct ownership_signers signers = {.issuer_rights = rights_of(pool, &record->issuer),
                                         .from_rights = rights_of(pool, &record->from),
-                                        .vouched = vouched,
+                                        .accepted_before = accepted_before,
                                         .may_have_ended =
                                             ownership_table_may_have_ended(pool->owners, record),
                                         .log_entries = admission_entry_count(pool->log)};

@@ -59,7 +59,8 @@ bool node_ownership_writing(const struct node_ownership *ownership,
 
 /* Calls ownership_check with the signers' rights from the log. */
 enum ownership_fault node_ownership_check(const struct node_pool *pool,
-                                          const struct ppn_ownership_record *record, bool vouched);
+                                          const struct ppn_ownership_record *record,
+                                          bool accepted_before);
 /* Whether the record has all the signatures that its kind needs. */
 bool node_ownership_signed(const struct node_pool *pool, const struct ppn_ownership_record *record);
 /* Starts a new record, with the fields that every kind takes from the VM. */

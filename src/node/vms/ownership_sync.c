@@ -66,9 +66,9 @@ static const char *take(struct node_ownership *ownership, const struct ppn_node_
     enum ownership_news news = ownership_table_news(&ownership->table, record);
     if (news != OWNERSHIP_NEW)
         return news == OWNERSHIP_FULL ? "there are records of too many VMs" : NULL;
-    bool vouched =
+    bool accepted_before =
         node_member_operates(pool, sender) || (had != NULL && ownership_same_grant(had, record));
-    enum ownership_fault fault = node_ownership_check(pool, record, vouched);
+    enum ownership_fault fault = node_ownership_check(pool, record, accepted_before);
     if (fault != OWNERSHIP_SOUND)
         return ownership_fault_text(fault);
     if (!node_ownership_signed(pool, record))

@@ -44,11 +44,11 @@ static uint32_t rights_of(const struct ppn_node_id *id)
     return is_node(id, RENTED) ? PPN_RIGHTS_RENTED : PPN_RIGHTS_OWN;
 }
 
-bool is_sound(const struct ppn_ownership_record *record, bool vouched)
+bool is_sound(const struct ppn_ownership_record *record, bool accepted_before)
 {
     struct ownership_signers signers = {.issuer_rights = rights_of(&record->issuer),
                                         .from_rights = rights_of(&record->from),
-                                        .vouched = vouched,
+                                        .accepted_before = accepted_before,
                                         .log_entries = LOG_ENTRIES};
     return ownership_check(record, &signers) == OWNERSHIP_SOUND;
 }

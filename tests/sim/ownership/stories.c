@@ -110,7 +110,7 @@ static const char *signers(void)
     if (!counts(&stolen,
                 (struct ownership_signers){.issuer_rights = PPN_RIGHTS_OWN, .log_entries = 1}))
         return "a thief's highest epoch stands after his revocation";
-    if (!counts(&moved, (struct ownership_signers){.vouched = true}))
+    if (!counts(&moved, (struct ownership_signers){.accepted_before = true}))
         return "a new member does not learn what a retired machine moved";
     if (counts(&claimed, (struct ownership_signers){.issuer_rights = PPN_RIGHTS_ALL}))
         return "a rented machine with the right operate takes a VM";

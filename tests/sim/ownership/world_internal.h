@@ -88,7 +88,7 @@ void post(struct node *from, uint32_t to, struct message *message);
 const struct ppn_ownership_record *highest(const struct node *node);
 struct ownership_copy facts_of(const struct node *node);
 struct ppn_ownership_record sign(struct node *node, enum ppn_ownership_kind kind, uint64_t epoch);
-bool is_sound(const struct ppn_ownership_record *record, bool vouched);
+bool is_sound(const struct ppn_ownership_record *record, bool accepted_before);
 void push(struct node *node, const struct ppn_ownership_record *record);
 void hear_record(struct node *node, const struct message *message);
 void compare_tables(struct node *node);
