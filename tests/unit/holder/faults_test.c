@@ -15,6 +15,7 @@
 #include "vm/disk/vm_snapshots.h"
 #include "vm/host/vm_file.h"
 #include "vm/qemu/vm_uefi.h"
+#include "vm/replica/vm_replica_internal.h"
 
 static const struct vm_promotion promotion = {.isolation = PPN_ISOLATION_TCG};
 
@@ -75,6 +76,8 @@ void test_promotion(void)
     CHECK(!arrival());
     flip("base.raw", 0);
 
+    /* Maintenance removes a replica that has become the VM, so it must wait for the restart. */
+    os_timer_stop(&holder.replicas->maintenance);
     MUST(vm_replica_promote, replica(), &promotion);
     MUST(vm_replica_promote, replica(), &promotion);
     accept_and_compare();
