@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "vm/job/vm_script.h"
 
-#include <limits.h>
 #include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -305,7 +304,8 @@ static void on_img(void *context, int exit_code, struct ppn_slice out,
     struct vm_script *script = context;
     script->img = NULL;
     script->exit_code = exit_code;
-    if (exit_code == script->img_exit_tolerated)
+    /* A failure with exit code 0 is a failed flush, which no caller may tolerate. */
+    if (exit_code != 0 && exit_code == script->img_exit_tolerated)
         failure = NULL;
     json_decref(script->result);
     script->result = failure ? NULL : json_loadb((const char *)out.data, out.size, 0, NULL);
@@ -337,7 +337,7 @@ void vm_script_img(struct vm_script *script, struct vm_img_config *config, int e
 
 void vm_script_img_now(struct vm_script *script, struct vm_img_config *config)
 {
-    script->img_exit_tolerated = INT_MIN;
+    script->img_exit_tolerated = 0;
     run_img(script, config, false);
 }
 

@@ -158,7 +158,8 @@ void vm_script_job(struct vm_script *script, const char *id, enum vm_qmp_job_goa
 /* Waits until there is no such job, however it ends. */
 void vm_script_job_gone(struct vm_script *script, const char *id);
 
-/* Runs qemu-img under the folder's lock, and waits for the lock if another process has it. */
+/* Runs qemu-img under the folder's lock, and waits for the lock if another process has it. The exit
+ * code `exit_tolerated` counts as success; with 0, no failure does. */
 void vm_script_img(struct vm_script *script, struct vm_img_config *config, int exit_tolerated);
 /* Likewise, but it fails with BUSY instead of waiting, and tolerates no failure. */
 void vm_script_img_now(struct vm_script *script, struct vm_img_config *config);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -12,7 +13,7 @@
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "os/os_stream.h"
-#include "vm/job/vm_img.h"
+#include "vm/job/vm_script.h"
 #include "vm/qemu/vm_launch.h"
 #include "vm/qemu/vm_qmp.h"
 #include "vm/qemu/vm_qmp_call.h"
@@ -209,6 +210,32 @@ Test(qemu, qemu_img_needs_the_lock_and_follows_no_name_in_the_header)
     close(lock);
     create("data_file=other");
     cr_expect_eq(start(check), PPN_ERROR_CORRUPT);
+}
+
+/* blkdebug fails each flush with ENOSPC. `rebase -u` says so, but exits with 0. */
+static void rebase_on_a_full_disk(struct vm_script *script)
+{
+    char *name =
+        vm_img_name(json_pack("{s:s, s:{s:s, s:o, s:[{s:s, s:s, s:i}]}}", "driver", "qcow2", "file",
+                              "driver", "blkdebug", "image", vm_img_layer_file(0), "inject-error",
+                              "event", "none", "iotype", "flush", "errno", ENOSPC));
+    struct vm_img_config config = {.arguments = VM_IMG_ARGUMENTS("rebase", "-u", "-b", "", name),
+                                   .layers = {{file("disk"), IMAGE_QCOW2, true}},
+                                   .layer_count = 1};
+    vm_script_img(script, &config, 0);
+    free(name);
+}
+
+Test(qemu, a_script_fails_if_qemu_img_could_not_flush)
+{
+    static vm_script_step *const steps[] = {rebase_on_a_full_disk, NULL};
+    static struct vm_script script;
+    create("compat=1.1");
+    vm_script_init(&script, loop, folder, NULL);
+    vm_script_begin(&script, &(struct vm_plan){.steps = steps, .done = on_done});
+    cr_expect_eq(await(), PPN_ERROR_NO_SPACE, "%s", outcome.text);
+    cr_expect_eq(script.exit_code, 0);
+    vm_script_close(&script);
 }
 
 Test(qemu, qemu_img_keeps_the_lock_and_ends_with_its_parent, .timeout = 60)
