@@ -39,7 +39,7 @@ static inline enum ppn_firmware image_boot_firmware(const struct image_boot *boo
     return boot->kind == IMAGE_BOOT_UEFI ? PPN_FIRMWARE_UEFI : PPN_FIRMWARE_BIOS;
 }
 
-/* INVALID, with cause and cure, if the disk is shorter than its table or cannot boot. A disk that
- * could not be read is not refused for its boot code. */
+/* INVALID if the disk is shorter than its partition table says, or cannot boot; the text says what to
+ * do. A disk that could not be read is not refused for its boot code. */
 enum ppn_error image_boot_check(const struct image_boot *boot,
                                 struct ppn_failure *failure) PPN_CHECK;

@@ -15,7 +15,7 @@
 struct piece {
     struct piece *next;
     uint64_t offset;
-    size_t size; /* 0: the file gets the size `offset` */
+    size_t size; /* 0: nothing is written, and the file's length is set to `offset` */
     uint8_t bytes[];
 };
 

@@ -86,7 +86,8 @@ void keys_take_secret(struct keys *keys, const struct keys_pool_secret *secret,
 static void use_secret(struct keys *keys, struct ppn_instant now)
 {
     uint64_t lacks = keys_lacks(keys, 0);
-    /* A key kept from an earlier session gives no pass, or any new network would become home. */
+    /* Only a key that was opened in this session signs a pass (release.h). A machine with a pass
+     * counts as at home, so one that was carried away with its key must not get one. */
     if (KEYS_NONE(&keys->pass) && keys->secret_session == keys->session)
         keys->pass =
             keys_pass_make(&keys->stored.network, &keys->secret, &keys->stored.self, keys->session);

@@ -30,8 +30,8 @@ struct node_replica {
     struct ppn_node_id source;      /* the node that owned the VM at `epoch` */
     uint64_t epoch;
     enum ppn_replica_state state; /* FIRST, CURRENT or DAMAGED */
-    /* The replica has all that the guest wrote before this time. Both are 0 for FIRST. The age is
-     * counted by this machine's own clock, and may be too high, but never too low. */
+    /* The replica has all that the guest wrote before data_unix_ms. This machine's own clock counts
+     * the age, which may be too high, but never too low. In the state FIRST both are 0. */
     int64_t data_unix_ms, age_ms;
     uint64_t disk_bytes, used_bytes;
     bool seized;

@@ -21,7 +21,8 @@ struct cli_keys {
 
 struct cli_authority;
 
-/* The keys that sign an entry. With `authority` the key is in a VM; pairs[0] is its operator's. */
+/* The keys that sign an entry of the log. If `authority` is set, the admin key is in an authority VM,
+ * and pairs[0] is the key of the person who operates that VM. */
 struct cli_admin {
     bool broken; /* the log of the node that was asked does not verify */
     struct admission *log;
