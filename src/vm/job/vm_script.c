@@ -362,7 +362,9 @@ static void on_work(void *context, bool cancelled)
     struct vm_work *work = context;
     struct vm_script *script = work->script;
     struct ppn_failure failure = work->failure;
-    bool wanted = script && !work->unwanted && !cancelled;
+    bool wanted = script && !work->unwanted;
+    if (cancelled)
+        (void)ppn_fail(&failure, PPN_ERROR_CANCELLED, "ppn-node stops");
     if (wanted) {
         free(script->text);
         free(script->data);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "vm/job/vm_script.h"
 
@@ -134,5 +135,41 @@ Test(script, an_abort_stops_the_operation_and_passes_an_attempt)
     vm_script_abort(&script, &(struct ppn_failure){PPN_ERROR_CANCELLED, "cancelled"});
     os_loop_run(loop);
     cr_assert_str_eq(trace, "bau");
+    cr_assert_eq(outcome.code, PPN_ERROR_CANCELLED);
+}
+
+static void occupy_thread(void *worker)
+{
+    while (!os_worker_stopping(worker))
+        (void)usleep(1000);
+}
+
+static void ignore_end(void *context, bool cancelled)
+{
+    (void)context;
+    (void)cancelled;
+}
+
+static enum ppn_error note_work(struct vm_work *work)
+{
+    (void)work;
+    note('w');
+    return PPN_OK;
+}
+
+static void queue_work(struct vm_script *s)
+{
+    vm_script_work(s, &(struct vm_work){.run = note_work});
+    os_loop_stop(loop);
+}
+
+Test(script, work_that_never_ran_is_a_failure)
+{
+    cr_assert_eq(os_worker_open(loop, 1, &script.worker, NULL), PPN_OK);
+    cr_assert_eq(os_worker_submit(script.worker, occupy_thread, ignore_end, script.worker), PPN_OK);
+    begin_and_run((vm_script_step *const[]){queue_work, b, NULL});
+    os_worker_close(script.worker);
+    os_loop_run(loop);
+    cr_assert_str_eq(trace, "u");
     cr_assert_eq(outcome.code, PPN_ERROR_CANCELLED);
 }
