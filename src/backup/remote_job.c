@@ -123,6 +123,7 @@ static void on_answer(void *context, json_t *answer, const struct ppn_failure *f
     node_rpc_repeat(&remote->call, ppn_ms(ready || state == NULL ? PULLING_MS : WORKING_MS));
     if (state != NULL)
         remote->heard = now;
+    /* An error has no "state". So CLOSED, from a member that is stopping, counts as silence. */
     if (failure != NULL && failure->code != PPN_ERROR_CLOSED) {
         struct ppn_failure cause = *failure;
         /* NO_SPACE is not passed on, because callers would blame this machine's disk. */
