@@ -12,7 +12,9 @@
 #include "base/error.h"
 #include "base/facts.h"
 #include "base/field.h"
+#include "base/name.h"
 #include "base/slice.h"
+#include "base/vm_fields.h"
 
 struct api_fields {
     json_t *object; /* owned */
@@ -41,6 +43,8 @@ struct api_field {
     .value = {PPN_FIELD(owner, member, key, NUMBER), .max = (most)}
 #define API_TEXT(owner, member, key)                                                               \
     .value = {PPN_FIELD(owner, member, key, TEXT), .flags = PPN_FIELD_EMPTY}
+#define API_NAME(owner, member, key)                                                               \
+    .value = {PPN_FIELD(owner, member, key, TEXT), .valid = ppn_name_valid, .rule = ppn_name_rule}
 #define API_FIELDS_END {.value.key = NULL}
 
 /* Reads the rows in their order into the struct that they describe. `table` may be NULL. */
@@ -61,7 +65,6 @@ void api_field_name(struct api_fields *fields, const char *key, bool image, char
 void api_field_labels(struct api_fields *fields, const char *key, struct ppn_label *labels,
                       uint32_t *count);
 /* The fields of a VM's config that can be changed. */
-struct ppn_vm_change;
 void api_field_vm_change(struct api_fields *fields, struct ppn_vm_change *change);
 /* The value itself, taken out of the object (caller releases), or NULL. */
 json_t *api_field_take(struct api_fields *fields, const char *key);

@@ -140,20 +140,23 @@ const struct node_action node_action_increment = {.feature = PPN_FEATURE_BACKUPS
 /* ---- a remote job ---- */
 
 struct remote_job_arguments {
-    char text[RESTIC_LOCATION_MAX + 1];
+    char id[PPN_UUID_TEXT], verb[sizeof("describe")], text[RESTIC_LOCATION_MAX + 1];
     struct node_remote_job_request request;
 };
+
+static const struct api_field remote_job_fields[] = {
+    {API_TEXT(struct remote_job_arguments, id, "errand")},
+    {API_TEXT(struct remote_job_arguments, verb, "verb")},
+    {API_TEXT(struct remote_job_arguments, text, "place")},
+    {API_TEXT(struct remote_job_arguments, request.snapshot, "backup")},
+    API_FIELDS_END};
 
 static void read_remote_job(struct api_fields *fields, void *context)
 {
     static const char *const verbs[] = {"list", "describe", "fetch", "end"};
     struct remote_job_arguments *arguments = context;
     struct node_remote_job_request *request = &arguments->request;
-    char id[PPN_UUID_TEXT] = "", verb[sizeof("describe")] = "";
-    api_field_text(fields, "errand", id, sizeof(id));
-    api_field_text(fields, "verb", verb, sizeof(verb));
-    api_field_text(fields, "place", arguments->text, sizeof(arguments->text));
-    api_field_text(fields, "backup", request->snapshot, sizeof(request->snapshot));
+    const char *id = arguments->id, *verb = arguments->verb;
     while (request->verb < NODE_REMOTE_JOB_END && strcmp(verb, verbs[request->verb]) != 0)
         request->verb++;
     if (ppn_request_id_parse(id, &request->id) != PPN_OK || strcmp(verb, verbs[request->verb]) != 0)
@@ -185,6 +188,7 @@ static void run_remote_job(const struct node_call *call)
 const struct node_action node_action_remote_job = {.no_vm = true,
                                                    .arguments_size =
                                                        sizeof(struct remote_job_arguments),
+                                                   .fields = remote_job_fields,
                                                    .read = read_remote_job,
                                                    .run = run_remote_job};
 

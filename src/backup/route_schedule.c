@@ -51,12 +51,16 @@ struct schedule_arguments {
     char repo[RESTIC_LOCATION_MAX + 1], other_repo[RESTIC_LOCATION_MAX + 1];
 };
 
+static const struct api_field schedule_fields[] = {
+    {API_TEXT(struct schedule_arguments, repo, "place")},
+    {API_TEXT(struct schedule_arguments, other_repo, "other_place")},
+    API_FIELDS_END};
+
+/* Only accepts these fields: run_set applies them to the present schedule. */
 static void read_schedule(struct api_fields *fields, void *context)
 {
     static const char *const words[] = {"every", "at", "keep", "prove_every"};
-    struct schedule_arguments *arguments = context;
-    api_field_text(fields, "place", arguments->repo, sizeof(arguments->repo));
-    api_field_text(fields, "other_place", arguments->other_repo, sizeof(arguments->other_repo));
+    (void)context;
     for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
         json_decref(api_field_take(fields, words[i]));
 }
@@ -124,6 +128,7 @@ static void run_set(const struct node_call *call)
 const struct node_action node_action_schedule_set = {.no_vm = true,
                                                      .arguments_size =
                                                          sizeof(struct schedule_arguments),
+                                                     .fields = schedule_fields,
                                                      .read = read_schedule,
                                                      .run = run_set};
 

@@ -20,7 +20,7 @@ enum {
     RARE = ADDED | PPN_FIELD_RARE
 };
 
-static const char name_rule[] =
+const char ppn_name_rule[] =
     "a name is 1 to 63 of a-z, 0-9 and '-', and does not begin or end with '-'";
 static const char image_rule[] =
     "a name is 1 to 63 of a-z, 0-9 and '-' (or '.'), and does not begin or end with '-'";
@@ -34,9 +34,9 @@ static const char *const replica_states[] = {"none", "first", "current", "behind
 /* The bounds of numbers are those of a request. vm_record_check has the lower ones of a node. */
 static const struct ppn_field config_rows[] = {
     {CONFIG(name, "name", TEXT), .flags = STORED | ASKED | SHOWN, .change = PPN_CHANGE_NOW,
-     .valid = ppn_name_valid, .rule = name_rule, .option = "name"},
+     .valid = ppn_name_valid, .rule = ppn_name_rule, .option = "name"},
     {CONFIG(group, "group", TEXT), .flags = STORED | ASKED | SHOWN | EMPTY,
-     .change = PPN_CHANGE_NOW, .valid = ppn_name_valid, .rule = name_rule, .option = "group"},
+     .change = PPN_CHANGE_NOW, .valid = ppn_name_valid, .rule = ppn_name_rule, .option = "group"},
     {CONFIG(revision, "revision", NUMBER), .flags = ADDED | SHOWN, .tag = 1, .max = UINT32_MAX},
     {CONFIG(demand.image, "image", TEXT), .flags = STORED | ASKED | SHOWN | EMPTY,
      .valid = ppn_image_name_valid, .rule = image_rule},
@@ -52,7 +52,7 @@ static const struct ppn_field config_rows[] = {
     {CONFIG(demand.firmware, "firmware", WORD), .flags = ADDED | ASKED | SHOWN,
      .max = PPN_FIRMWARE_UEFI, .words = firmwares},
     {CONFIG(demand.node, "required_node", TEXT), .flags = ADDED | SHOWN | EMPTY | IN_SPEC,
-     .change = PPN_CHANGE_NOW, .tag = 4, .valid = ppn_name_valid, .rule = name_rule,
+     .change = PPN_CHANGE_NOW, .tag = 4, .valid = ppn_name_valid, .rule = ppn_name_rule,
      .option = "node", .heading = "only on"},
     {CONFIG(demand.labels, "labels", LABELS), .flags = ADDED | ASKED | SHOWN | IN_SPEC,
      .count_offset = offsetof(struct ppn_vm_config, demand.label_count), .change = PPN_CHANGE_NOW,
@@ -76,7 +76,7 @@ static const struct ppn_field config_rows[] = {
     {CONFIG(protection.copy, "copy", WORD), .flags = ADDED | ASKED | SHOWN,
      .change = PPN_CHANGE_NOW, .tag = 11, .max = PPN_REPLICA_ANY, .words = replica_rules},
     {CONFIG(protection.replica_on, "copy_on", TEXT), .flags = ADDED | ASKED | SHOWN | EMPTY,
-     .change = PPN_CHANGE_NOW, .tag = 12, .valid = ppn_name_valid, .rule = name_rule},
+     .change = PPN_CHANGE_NOW, .tag = 12, .valid = ppn_name_valid, .rule = ppn_name_rule},
     {CONFIG(protection.replica_every_s, "copy_every_s", NUMBER), .flags = ADDED | ASKED | SHOWN,
      .change = PPN_CHANGE_NOW, .tag = 13, .max = 7ULL * 24 * 3600},
     {CONFIG(protection.restart_elsewhere, "restart_elsewhere", BOOL),
@@ -129,7 +129,7 @@ static const struct ppn_field status_rows[] = {
     {STATUS(protection.replica_state, "copy_state", WORD), .flags = SHOWN, .tag = 5,
      .max = PPN_REPLICA_DAMAGED, .words = replica_states},
     {STATUS(protection.replica_node, "copy_node", TEXT), .flags = SHOWN | EMPTY, .tag = 6,
-     .valid = ppn_name_valid, .rule = name_rule},
+     .valid = ppn_name_valid, .rule = ppn_name_rule},
     {STATUS(protection.replica_unix_ms, "copy_unix_ms", NUMBER), .flags = SHOWN, .tag = 7,
      .max = INT64_MAX},
     {STATUS(protection.replica_note, "copy_note", TEXT), .flags = SHOWN | EMPTY, .tag = 8},
@@ -137,7 +137,7 @@ static const struct ppn_field status_rows[] = {
     {STATUS(protection.backup_unix_ms, "backup_unix_ms", NUMBER), .flags = SHOWN, .tag = 10,
      .max = INT64_MAX},
     {STATUS(protection.backup_node, "backup_node", TEXT), .flags = SHOWN | EMPTY, .tag = 11,
-     .valid = ppn_name_valid, .rule = name_rule},
+     .valid = ppn_name_valid, .rule = ppn_name_rule},
     {STATUS(protection.backup_note, "backup_note", TEXT), .flags = SHOWN | EMPTY, .tag = 12},
     {STATUS(protection.restore_test_unix_ms, "proof_unix_ms", NUMBER), .flags = SHOWN, .tag = 13,
      .max = INT64_MAX},

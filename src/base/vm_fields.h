@@ -12,6 +12,8 @@
 extern const struct ppn_fields ppn_vm_config_fields; /* of struct ppn_vm_config */
 extern const struct ppn_fields ppn_vm_status_fields; /* of struct ppn_vm_status */
 
+extern const char ppn_name_rule[]; /* the `rule` of a field that ppn_name_valid checks */
+
 /* New values for some fields of a config. */
 struct ppn_vm_change {
     uint64_t fields; /* a bit for each row of ppn_vm_config_fields that `to` has */

@@ -70,13 +70,8 @@ static void begin(const struct node_call *call, enum vm_snapshot_verb verb, cons
     }
 }
 
-static void read_name(struct api_fields *fields, void *context)
-{
-    struct arguments *arguments = context;
-    if (!api_fields_has(fields, "name"))
-        api_fields_fail(fields, "field \"name\" is missing");
-    api_field_name(fields, "name", false, arguments->name, sizeof(arguments->name));
-}
+static const struct api_field name_fields[] = {
+    {API_NAME(struct arguments, name, "name"), .required = true}, API_FIELDS_END};
 
 static void run_take(const struct node_call *call)
 {
@@ -88,7 +83,7 @@ const struct node_action node_action_snapshot = {.feature = PPN_FEATURE_VM_CHANG
                                                  .task = true,
                                                  .kind = &node_snapshot_kinds[VM_SNAPSHOT_TAKE],
                                                  .arguments_size = sizeof(struct arguments),
-                                                 .read = read_name,
+                                                 .fields = name_fields,
                                                  .run = run_take};
 
 static void run_remove(const struct node_call *call)

@@ -8,7 +8,7 @@
 /* The node that is asked serves this route, because it signs the permission for the move. */
 
 struct arguments {
-    char node[2 * PPN_ID_SIZE + 1];
+    char node[2 * PPN_ID_SIZE + 1], id_text[PPN_UUID_TEXT];
     struct move_params params;
     struct ppn_request_id id;
     bool dry_run;
@@ -26,15 +26,14 @@ static const struct api_field move_fields[] = {
     {API_BOOL(struct arguments, params.restart, "restart")},
     {API_BOOL(struct arguments, params.may_restart, "allow_restart")},
     {API_BOOL(struct arguments, params.may_rent, "allow_rented")},
+    {API_TEXT(struct arguments, id_text, "id")},
     API_FIELDS_END};
 
 static void read_move(struct api_fields *fields, void *context)
 {
     struct arguments *arguments = context;
-    char id[PPN_UUID_TEXT] = "";
-    api_field_text(fields, "id", id, sizeof(id));
     arguments->params.may_restart |= arguments->params.restart;
-    if (!arguments->dry_run && ppn_request_id_parse(id, &arguments->id) != PPN_OK)
+    if (!arguments->dry_run && ppn_request_id_parse(arguments->id_text, &arguments->id) != PPN_OK)
         api_fields_fail(fields, "\"id\" must be a new UUID, which names the task");
 }
 

@@ -168,11 +168,13 @@ const struct node_action node_action_history = {.no_vm = true, .run = run_histor
 
 /* ---- POST /v1/tasks/ID/asker: the member that asked for a task names the user ---- */
 
+static const struct api_field actor_fields[] = {{API_TEXT(struct api_actor, via, "via")},
+                                                {API_TEXT(struct api_actor, who, "who")},
+                                                API_FIELDS_END};
+
 static void read_actor(struct api_fields *fields, void *arguments)
 {
-    struct api_actor said = {.via = ""};
-    api_field_text(fields, "via", said.via, sizeof(said.via));
-    api_field_text(fields, "who", said.who, sizeof(said.who));
+    const struct api_actor said = *(const struct api_actor *)arguments;
     if (!api_actor_read(said.via, said.who, arguments))
         api_fields_fail(fields, "\"via\" and \"who\" name nobody");
 }
@@ -195,5 +197,6 @@ static void run_task_asker(const struct node_call *call)
 
 const struct node_action node_action_task_asker = {.no_vm = true,
                                                    .arguments_size = sizeof(struct api_actor),
+                                                   .fields = actor_fields,
                                                    .read = read_actor,
                                                    .run = run_task_asker};
