@@ -28,7 +28,7 @@ enum {
     FILE_PATH = NODE_PATH_MAX + 64
 };
 
-enum step { WAIT, LOOK, SUMS, TAKE, FETCH, STORE, STEPS };
+enum step { WAIT, LOOK, CHECKSUMS, TAKE, FETCH, STORE, STEPS };
 
 static const char *const file_names[] = {"increment", "pack", "sums"};
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
@@ -341,7 +341,7 @@ static void on_news(void *context, const json_t *answer, const struct ppn_failur
     } else if (strcmp(state, "unknown-point") == 0 && backup->kind == VM_INCREMENT_CHANGES) {
         node_backup_link_close(&backup->link);
         backup->kind = VM_INCREMENT_DIFFERENCES;
-        node_task_go(backup->task, SUMS);
+        node_task_go(backup->task, CHECKSUMS);
     } else if (strcmp(state, "ready") == 0 && read_taken(backup, answer)) {
         node_task_go(backup->task, is_local(backup) ? STORE : FETCH);
     } else {
@@ -399,14 +399,15 @@ static void take(void *work)
     }
     drop_plain_parent(backup, &vm);
     struct node_backup_question question = {.kind = backup->kind, .point = backup->parent.point};
-    const char *sums =
+    const char *checksums_path =
         backup->kind == VM_INCREMENT_DIFFERENCES ? backup->paths[NODE_BACKUP_CHECKSUMS] : NULL;
     /* The time is read before the source acts, so the data is never older than its date. */
     backup->made.unix_ms = os_clock_wall().unix_ms;
     backup->listed = vm;
     node_backup_name(flows->pool, &vm, backup->made.name);
     restic_repository_key(backup->repo.location.text, question.repo);
-    if (node_backup_link_open(&backup->link, &vm.node, &backup->made.vm, &question, sums, &failure))
+    if (node_backup_link_open(&backup->link, &vm.node, &backup->made.vm, &question, checksums_path,
+                              &failure))
         fail(backup, &failure);
 }
 
@@ -439,7 +440,7 @@ static void begin_work(void *work)
 static const struct node_step_row steps[STEPS] = {
     [WAIT] = {"wait", "Waiting for its turn", .run = begin_work},
     [LOOK] = {"look", "Looking for the last backup", .run = look},
-    [SUMS] = {"sums", "Reading its checksums", .run = read_checksums},
+    [CHECKSUMS] = {"sums", "Reading its checksums", .run = read_checksums},
     [TAKE] = {"take", "Collecting the changes", .run = take},
     [FETCH] = {"fetch", "Fetching the changes", .run = fetch},
     [STORE] = {"store", "Storing the changes", .run = store},

@@ -55,7 +55,7 @@ static bool send_question(struct node_backup_link *link)
 static json_t *ask_here(const struct node_backup_link *link, struct ppn_failure *failure)
 {
     return node_backup_source_answer(link->sources, &link->source, &link->vm, &link->question,
-                                     link->sums, failure);
+                                     link->checksums_path, failure);
 }
 
 static void ask(void *context)
@@ -74,8 +74,8 @@ static void ask(void *context)
 enum ppn_error node_backup_link_open(struct node_backup_link *link,
                                      const struct ppn_node_id *source,
                                      const struct ppn_request_id *vm,
-                                     const struct node_backup_question *question, const char *sums,
-                                     struct ppn_failure *failure)
+                                     const struct node_backup_question *question,
+                                     const char *checksums_path, struct ppn_failure *failure)
 {
     node_backup_link_close(link);
     link->source = *source;
@@ -83,10 +83,11 @@ enum ppn_error node_backup_link_open(struct node_backup_link *link,
     link->question = *question;
     link->question.verb = NODE_BACKUP_BEGIN;
     os_random_bytes(&link->question.round, sizeof(link->question.round));
-    link->sums = sums;
+    link->checksums_path = checksums_path;
     struct ppn_hash key = node_backup_file_key(&link->question.round, NODE_BACKUP_CHECKSUMS);
-    if (sums != NULL && !is_local(link) &&
-        node_transfer_offer(link->flows->transfers, &key, source, sums, failure) != PPN_OK)
+    if (checksums_path != NULL && !is_local(link) &&
+        node_transfer_offer(link->flows->transfers, &key, source, checksums_path, failure) !=
+            PPN_OK)
         return failure->code;
     link->call = (struct node_rpc){.flows = link->flows,
                                    .member = *source,

@@ -19,17 +19,16 @@ struct node_backup_link {
     struct ppn_node_id source;
     struct ppn_request_id vm;
     struct node_backup_question question;
-    const char *sums;
+    const char *checksums_path;
     bool open, ready;
     struct ppn_instant heard;
     struct node_rpc call;
 };
 
-/* Begins a round with a random id. `sums`, the checksum file to compare with, must stay valid. */
-enum ppn_error node_backup_link_open(struct node_backup_link *link,
-                                     const struct ppn_node_id *source,
-                                     const struct ppn_request_id *vm,
-                                     const struct node_backup_question *question, const char *sums,
-                                     struct ppn_failure *failure) PPN_CHECK;
+/* Begins a round with a random id. `checksums_path`, the checksum file to compare with, must stay valid. */
+enum ppn_error
+node_backup_link_open(struct node_backup_link *link, const struct ppn_node_id *source,
+                      const struct ppn_request_id *vm, const struct node_backup_question *question,
+                      const char *checksums_path, struct ppn_failure *failure) PPN_CHECK;
 /* Tells the source, if it can, that its files are no longer needed. It may be called twice. */
 void node_backup_link_close(struct node_backup_link *link);

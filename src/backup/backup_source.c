@@ -37,7 +37,7 @@ struct round {
     struct ppn_request_id vm;
     struct node_backup_question question;
     char consumer[VM_INCREMENT_CONSUMER_MAX + 1];
-    char sums[OS_PATH_MAX]; /* the pulled checksum file, or "" */
+    char checksums_path[OS_PATH_MAX]; /* the pulled checksum file, or "" */
     struct node_pull *pull;
     struct vm_increment_round *taking;
     json_t *answer; /* set once the increment is taken */
@@ -96,9 +96,10 @@ static bool is_local(const struct round *round)
 static void remove_checksums(struct round *round)
 {
     struct ppn_failure failure;
-    if (round->sums[0] != '\0' && os_file_remove(round->sums, &failure) != PPN_OK)
+    if (round->checksums_path[0] != '\0' &&
+        os_file_remove(round->checksums_path, &failure) != PPN_OK)
         ppn_log(PPN_LOG_WARN, "backup-leftover", "%s", failure.text);
-    round->sums[0] = '\0';
+    round->checksums_path[0] = '\0';
 }
 
 static void end_round(void *context)
@@ -159,14 +160,14 @@ static void on_taken(void *context, const struct vm_increment *increment,
         (void)ppn_fail(&round->failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
 }
 
-static void take(struct round *round, const char *sums)
+static void take(struct round *round, const char *checksums_path)
 {
     struct vm_increment_request request = {.vm = round->vm,
                                            .consumer = round->consumer,
                                            .block_bytes = RESTIC_PIECE_BYTES,
                                            .kind = round->question.kind,
                                            .point = round->question.point,
-                                           .checksums_path = sums,
+                                           .checksums_path = checksums_path,
                                            .freeze = true,
                                            .patience = ppn_seconds(OCCUPIED_S),
                                            .done = on_taken,
@@ -182,7 +183,7 @@ static void on_checksums(void *context, const struct ppn_failure *failure)
     if (failure != NULL)
         round->failure = *failure;
     else
-        take(round, round->sums);
+        take(round, round->checksums_path);
 }
 
 static void pull_checksums(struct round *round)
@@ -190,11 +191,12 @@ static void pull_checksums(struct round *round)
     const struct node_backup_sources *sources = round->sources;
     char name[PPN_UUID_TEXT];
     ppn_request_id_text(&round->question.round, name);
-    (void)snprintf(round->sums, sizeof(round->sums), "%s/%s", sources->folder, name);
+    (void)snprintf(round->checksums_path, sizeof(round->checksums_path), "%s/%s", sources->folder,
+                   name);
     struct node_pull_config config = {
         .key = node_backup_file_key(&round->question.round, NODE_BACKUP_CHECKSUMS),
         .from = round->runner,
-        .path = round->sums,
+        .path = round->checksums_path,
         .patience = ppn_seconds(NODE_BACKUP_PATIENCE_S),
         .max_bytes = 2 * vm_checksums_offset(RESTIC_PIECES_MAX),
         .context = round,
@@ -244,7 +246,7 @@ static enum ppn_error check_runner(const struct round *wanted, struct ppn_failur
 }
 
 static struct round *begin(struct node_backup_sources *sources, const struct round *wanted,
-                           const char *sums, struct ppn_failure *failure)
+                           const char *checksums_path, struct ppn_failure *failure)
 {
     if (check_runner(wanted, failure) != PPN_OK || make_room(sources, wanted, failure) != PPN_OK)
         return NULL;
@@ -256,17 +258,17 @@ static struct round *begin(struct node_backup_sources *sources, const struct rou
     *round = *wanted;
     LIST_INSERT_HEAD(&sources->rounds, round, link);
     os_timer_init(&round->silence, sources->flows->pool->loop, end_round, round);
-    if (round->question.kind == VM_INCREMENT_DIFFERENCES && sums == NULL)
+    if (round->question.kind == VM_INCREMENT_DIFFERENCES && checksums_path == NULL)
         pull_checksums(round);
     else
-        take(round, sums);
+        take(round, checksums_path);
     return round;
 }
 
 json_t *node_backup_source_answer(struct node_backup_sources *sources,
                                   const struct ppn_node_id *runner, const struct ppn_request_id *vm,
-                                  const struct node_backup_question *question, const char *sums,
-                                  struct ppn_failure *failure)
+                                  const struct node_backup_question *question,
+                                  const char *checksums_path, struct ppn_failure *failure)
 {
     struct round wanted = {.sources = sources, .runner = *runner, .vm = *vm, .question = *question};
     struct round *round = LIST_FIRST(&sources->rounds);
@@ -277,7 +279,7 @@ json_t *node_backup_source_answer(struct node_backup_sources *sources,
     (void)ppn_fail(failure, PPN_ERROR_STALE, "%s has lost the changes that it had collected",
                    sources->flows->pool->name);
     if (round == NULL && question->verb == NODE_BACKUP_BEGIN)
-        round = begin(sources, &wanted, sums, failure);
+        round = begin(sources, &wanted, checksums_path, failure);
     if (round == NULL)
         return NULL;
     if (round->failure.code != PPN_OK) {

@@ -38,14 +38,14 @@ bool node_backup_question_read(const json_t *object, struct node_backup_question
 struct ppn_hash node_backup_file_key(const struct ppn_request_id *round,
                                      enum node_backup_file file);
 
-/* Answers a runner, which the caller has authorized. `sums` is a local runner's checksum file, or
+/* Answers a runner, which the caller has authorized. `checksums_path` is a local runner's checksum file, or
  * NULL. "state" is "working", "unknown-point" or "ready". A ready answer has "point", "manifest",
  * and for each existing file "increment" or "pack": true, or the path for a local runner. Returns
  * NULL on failure; BUSY means that another runner is at work. */
 json_t *node_backup_source_answer(struct node_backup_sources *sources,
                                   const struct ppn_node_id *runner, const struct ppn_request_id *vm,
-                                  const struct node_backup_question *question, const char *sums,
-                                  struct ppn_failure *failure);
+                                  const struct node_backup_question *question,
+                                  const char *checksums_path, struct ppn_failure *failure);
 
 /* `flows` must stay valid. NULL: out of memory. */
 struct node_backup_sources *node_backup_sources_open(const struct node_flows *flows);

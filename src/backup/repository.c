@@ -26,8 +26,8 @@ static void setting_name(const char *location, char name[static NAME_TEXT])
 }
 
 /* A folder belongs to whichever member has that name now. */
-static bool read_place(const struct node_backups *backups, const json_t *value,
-                       struct restic_repository *repo)
+static bool read_repository(const struct node_backups *backups, const json_t *value,
+                            struct restic_repository *repo)
 {
     struct node_member member;
     if (!restic_repository_read(value, repo))
@@ -43,7 +43,7 @@ bool node_repository_next(const struct node_backups *backups, uint32_t *cursor,
 {
     struct node_shared_entry entry;
     while (node_shared_next(backups->shared, PREFIX, cursor, &entry))
-        if (read_place(backups, entry.value, repo) && repo->repository[0] != '\0')
+        if (read_repository(backups, entry.value, repo) && repo->repository[0] != '\0')
             return true;
     return false;
 }
@@ -82,7 +82,7 @@ enum ppn_error node_repository_find(const struct node_backups *backups, const ch
         return PPN_ERROR_INVALID;
     else
         setting_name(location.text, name);
-    if (read_place(backups, node_shared_get(backups->shared, name), repo) &&
+    if (read_repository(backups, node_shared_get(backups->shared, name), repo) &&
         repo->repository[0] != '\0')
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the pool knows no place %s; see ppn backups",
@@ -373,7 +373,7 @@ enum ppn_error node_repository_add(struct node_backups *backups,
     struct restic_repository known;
     char name[NAME_TEXT];
     setting_name(repo->location.text, name);
-    bool stored = read_place(backups, node_shared_get(backups->shared, name), &known);
+    bool stored = read_repository(backups, node_shared_get(backups->shared, name), &known);
     bool ready = stored && known.repository[0] != '\0';
     if (!ready && count_repositories(backups) >= NODE_REPOSITORIES_MAX)
         return ppn_fail(failure, PPN_ERROR_FULL,

@@ -105,8 +105,8 @@ static enum ppn_error take_files(const json_t *order, const json_t *answer,
     enum ppn_error error = PPN_OK;
     if (disk != NULL && lchown(disk, geteuid(), getegid()) != 0)
         return ppn_fail(failure, os_errno(errno), "%s: %s", disk, strerror(errno));
-    for (enum vm_firmware_state small = 0; error == PPN_OK && small < VM_FIRMWARE_STATES; small++) {
-        const char *name = vm_firmware_state_kind(small)->name;
+    for (enum vm_firmware_state which = 0; error == PPN_OK && which < VM_FIRMWARE_STATES; which++) {
+        const char *name = vm_firmware_state_kind(which)->name;
         const char *path = json_string_value(json_object_get(order, name));
         if (path != NULL && !json_is_true(json_object_get(answer, name)))
             error = os_file_remove(path, failure);
@@ -318,8 +318,8 @@ struct node_restic *node_restic_fetch(struct node_restics *restics,
 {
     json_t *order = json_pack("{s:s, s:s, s:s++}", "verb", "fetch", "snapshot", snapshot, "disk",
                               directory, "/", vm_manifest_file_name(VM_MANIFEST_DISK));
-    for (enum vm_firmware_state small = 0; small < VM_FIRMWARE_STATES; small++) {
-        const char *name = vm_firmware_state_kind(small)->name;
+    for (enum vm_firmware_state which = 0; which < VM_FIRMWARE_STATES; which++) {
+        const char *name = vm_firmware_state_kind(which)->name;
         (void)json_object_set_new(order, name, json_pack("s++", directory, "/", name));
     }
     return run_remotely(node_restic_order(restics, request, order), request->repo, directory);

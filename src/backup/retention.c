@@ -82,7 +82,7 @@ static size_t judge(struct choice *choice, const struct ppn_request_id *vm)
 {
     struct node_retention *retention = choice->retention;
     const struct ppn_hash *pool = &node_backups_flows(retention->backups)->pool->network;
-    const char *proven =
+    const char *tested =
         node_report_find(retention->report, vm, REPORT_TEST_PASSED, retention->event.repo)
             ->snapshot;
     size_t count = 0;
@@ -94,7 +94,7 @@ static size_t judge(struct choice *choice, const struct ppn_request_id *vm)
             choice->items[count++] = (struct backup_item){
                 .sequence = snapshot->sequence,
                 .unix_ms = snapshot->unix_ms,
-                .pinned = proven[0] != '\0' && strncmp(snapshot->id, proven, strlen(proven)) == 0,
+                .pinned = tested[0] != '\0' && strncmp(snapshot->id, tested, strlen(tested)) == 0,
                 .index = i};
     }
     (void)backup_retain(&retention->rule, choice->items, count);

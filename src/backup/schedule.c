@@ -301,7 +301,7 @@ static bool find_test(void *context, const struct node_vm *vm)
     return false;
 }
 
-static void prove(struct node_schedule *schedule, struct backup_clock now)
+static void test_restores(struct node_schedule *schedule, struct backup_clock now)
 {
     struct search search = {.schedule = schedule, .now = now};
     struct node_task_request request = {0};
@@ -354,7 +354,7 @@ static void look(void *context)
                                 schedule->full);
     }
     if (schedule->retention.job == NULL)
-        prove(schedule, now);
+        test_restores(schedule, now);
 }
 
 /* ---- the setting ---- */

@@ -26,13 +26,13 @@
 static void change(const struct node_schedule *schedule, const struct schedule_setting *last,
                    bool on, struct schedule_request request, struct schedule_setting *setting)
 {
-    const char *places[] = {setting->repo, setting->other_repo};
+    const char *repos[] = {setting->repo, setting->other_repo};
     char key[RESTIC_REPOSITORY_KEY_TEXT];
-    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
-        if (places[i][0] == '\0' || (on && (strcmp(places[i], last->repo) == 0 ||
-                                            strcmp(places[i], last->other_repo) == 0)))
+    for (size_t i = 0; i < sizeof(repos) / sizeof(repos[0]); i++) {
+        if (repos[i][0] == '\0' ||
+            (on && (strcmp(repos[i], last->repo) == 0 || strcmp(repos[i], last->other_repo) == 0)))
             continue;
-        restic_repository_key(places[i], key);
+        restic_repository_key(repos[i], key);
         request.new_repo = true;
         request.untouched |= node_report_last_made(schedule->report, key) != 0;
     }

@@ -18,15 +18,15 @@ static json_t *waiting_json(const struct schedule_waiting *waiting)
 
 json_t *schedule_setting_json(const struct schedule_setting *setting)
 {
-    char every[BACKUP_WORD_TEXT], at[BACKUP_WORD_TEXT], prove[BACKUP_WORD_TEXT];
+    char every[BACKUP_WORD_TEXT], at[BACKUP_WORD_TEXT], test_every[BACKUP_WORD_TEXT];
     char keep[BACKUP_KEEP_TEXT];
     backup_every_text(setting->plan.every_s, every);
     backup_hour_text(setting->plan.at_s, at);
     backup_keep_text(&setting->plan.keep, keep);
-    backup_every_text(setting->plan.prove_s, prove);
+    backup_every_text(setting->plan.restore_test_s, test_every);
     return json_pack("{s:i, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:o}", "version", VERSION, "place",
-                     setting->repo, "every", every, "at", at, "keep", keep, "prove_every", prove,
-                     "since_unix_ms", (json_int_t)setting->since_ms, "other_place",
+                     setting->repo, "every", every, "at", at, "keep", keep, "prove_every",
+                     test_every, "since_unix_ms", (json_int_t)setting->since_ms, "other_place",
                      setting->other_repo, "waiting", waiting_json(&setting->waiting));
 }
 
@@ -41,12 +41,13 @@ enum ppn_error schedule_plan_change(const json_t *object, struct backup_plan *pl
                                     struct ppn_failure *failure)
 {
     const char *every = text_of(object, "every"), *at = text_of(object, "at");
-    const char *keep = text_of(object, "keep"), *prove = text_of(object, "prove_every");
+    const char *keep = text_of(object, "keep"), *test_every = text_of(object, "prove_every");
     struct backup_plan next = *plan;
     if ((every != NULL && backup_every_parse(every, false, &next.every_s, failure) != PPN_OK) ||
         (at != NULL && backup_hour_parse(at, &next.at_s, failure) != PPN_OK) ||
         (keep != NULL && backup_keep_parse(keep, &next.keep, failure) != PPN_OK) ||
-        (prove != NULL && backup_every_parse(prove, true, &next.prove_s, failure) != PPN_OK))
+        (test_every != NULL &&
+         backup_every_parse(test_every, true, &next.restore_test_s, failure) != PPN_OK))
         return PPN_ERROR_INVALID;
     *plan = next;
     return PPN_OK;

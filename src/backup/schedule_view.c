@@ -112,7 +112,7 @@ static void describe(const struct node_schedule *schedule, const struct ppn_node
         return;
     const struct report_event *made =
         node_report_find(schedule->report, &info->id, REPORT_MADE, NULL);
-    const struct report_event *proven =
+    const struct report_event *passed =
         node_report_find(schedule->report, &info->id, REPORT_TEST_PASSED, NULL);
     const struct report_event *untried =
         node_report_find(schedule->report, &info->id, REPORT_TEST_INCONCLUSIVE,
@@ -124,10 +124,11 @@ static void describe(const struct node_schedule *schedule, const struct ppn_node
         if (strcmp(schedule->folders[i].key, made->repo) == 0 &&
             node_member_now(pool, &schedule->folders[i].node, &member))
             (void)ppn_text_copy(status->backup_node, sizeof(status->backup_node), member.name);
-    status->restore_test_unix_ms = proven->at_ms;
-    status->restore_test_boot_s = proven->boot_s;
+    status->restore_test_unix_ms = passed->at_ms;
+    status->restore_test_boot_s = passed->boot_s;
     bool covered = schedule->on && schedule_covers(info);
-    if (verdict->kind != REPORT_TEST_FAILED && covered && schedule->setting.plan.prove_s != 0)
+    if (verdict->kind != REPORT_TEST_FAILED && covered &&
+        schedule->setting.plan.restore_test_s != 0)
         verdict = later(verdict, untried);
     report_note(status->restore_test_note, "%s", verdict->note);
     if (covered)

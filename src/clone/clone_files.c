@@ -101,17 +101,17 @@ struct node_job *node_clone_files_flush(const struct node_clone_files_request *r
     return start(request, make(request, flush));
 }
 
-static enum ppn_error copy_firmware(struct files *files, enum vm_firmware_state small,
+static enum ppn_error copy_firmware(struct files *files, enum vm_firmware_state which,
                                     struct ppn_failure *failure)
 {
     char path[OS_PATH_MAX], kept[VM_SNAPSHOT_TAG];
     uint8_t *bytes = NULL;
     size_t size = 0;
-    vm_snapshot_firmware_file(&files->source.snapshot, small, kept);
+    vm_snapshot_firmware_file(&files->source.snapshot, which, kept);
     enum ppn_error error =
-        os_path_join(path, sizeof(path), files->directory, vm_firmware_state_kind(small)->name);
+        os_path_join(path, sizeof(path), files->directory, vm_firmware_state_kind(which)->name);
     if (error == PPN_OK)
-        error = vm_firmware_state_read_copy(files->source.directory, small, kept, &bytes, &size,
+        error = vm_firmware_state_read_copy(files->source.directory, which, kept, &bytes, &size,
                                             failure);
     if (error == PPN_OK)
         error = os_file_replace(path, ppn_slice(bytes, size), 0600, failure);
@@ -123,10 +123,10 @@ static bool finish(struct node_job *job)
 {
     struct files *files = (struct files *)job;
     (void)flush(job);
-    for (enum vm_firmware_state small = 0;
-         job->failure.code == PPN_OK && small < VM_FIRMWARE_STATES; small++)
-        if (vm_firmware_state_wanted(small, &files->source.demand))
-            job->failure.code = copy_firmware(files, small, &job->failure);
+    for (enum vm_firmware_state which = 0;
+         job->failure.code == PPN_OK && which < VM_FIRMWARE_STATES; which++)
+        if (vm_firmware_state_wanted(which, &files->source.demand))
+            job->failure.code = copy_firmware(files, which, &job->failure);
     if (job->failure.code == PPN_OK)
         job->failure.code = os_directory_sync(files->directory, &job->failure);
     return false;

@@ -206,7 +206,7 @@ static void deliver(struct node *node, struct node_link *link, const struct wire
     case WIRE_PEER_IMAGE_WANT:
         node_images_frame(node->flows.images, link, frame);
         return;
-    case WIRE_PEER_FIGURES_WANT:
+    case WIRE_PEER_METRICS_WANT:
         node_reports_frame(node->flows.reports, link, frame);
         return;
     case WIRE_PEER_TRANSFER:
@@ -265,7 +265,7 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_VM_LIST_WANT:
     case WIRE_PEER_IMAGE_LIST_WANT:
     case WIRE_PEER_IMAGE_WANT:
-    case WIRE_PEER_FIGURES_WANT:
+    case WIRE_PEER_METRICS_WANT:
     case WIRE_PEER_TRANSFER:
     case WIRE_PEER_PUBLISH:
     case WIRE_PEER_NAME_CLAIM:
@@ -284,7 +284,7 @@ enum ppn_error node_dispatch(void *context, struct node_link *link,
     case WIRE_PEER_PUBLISHED:
     case WIRE_PEER_NAME_HOLDER:
     case WIRE_PEER_MOVE_ANSWER:
-    case WIRE_PEER_FIGURES:
+    case WIRE_PEER_METRICS:
     case WIRE_PEER_API_HEAD:
     case WIRE_PEER_API_DATA:
     case WIRE_PEER_API_END:

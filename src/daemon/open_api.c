@@ -15,13 +15,13 @@
 #include "node/api/remote.h"
 
 static bool describe_notice(const void *context, const struct ppn_vm_info *vm,
-                            struct alert_condition *trouble)
+                            struct alert_condition *condition)
 {
     struct schedule_notice notice;
     if (!node_schedule_notice(context, vm, &notice))
         return false;
-    trouble->level = (uint64_t)notice.asked_ms;
-    (void)snprintf(trouble->text, sizeof(trouble->text), "Some %.210s. To keep them, %.150s",
+    condition->level = (uint64_t)notice.asked_ms;
+    (void)snprintf(condition->text, sizeof(condition->text), "Some %.210s. To keep them, %.150s",
                    notice.text, notice.fix);
     return true;
 }

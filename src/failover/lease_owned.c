@@ -65,7 +65,7 @@ static void choose_witness(const struct node_pool *pool, const struct lease_owne
         if (ppn_node_id_equal(&member.id, &lease->owner) ||
             ppn_node_id_equal(&member.id, &lease->holder) || !is_able(pool, &member.id))
             continue;
-        bool failed = core->troubled && ppn_node_id_equal(&member.id, &core->trouble);
+        bool failed = core->voter_failed && ppn_node_id_equal(&member.id, &core->failed_voter);
         uint64_t rank = failed ? 1 : os_random_u64() | 2;
         if (rank > best)
             lease->witness = member.id;
@@ -279,10 +279,10 @@ static void explain_voters(const struct node_owned_vm *vm, bool encrypted, char 
         (void)ppn_text_copy(note, size, config->virtual_machine ? NESTED_TEXT : "");
     else if (vm->fence.failure.code != PPN_OK)
         (void)ppn_text_copy(note, size, vm->fence.failure.text);
-    else if (vm->core.troubled)
+    else if (vm->core.voter_failed)
         (void)snprintf(note, size,
                        "%.24s cannot be its keeper now: it is silent, shuts down, or lacks room%s",
-                       node_member_name(config->pool, &vm->core.trouble, scratch[0]),
+                       node_member_name(config->pool, &vm->core.failed_voter, scratch[0]),
                        encrypted ? " or a way to its key" : "");
     else
         (void)ppn_text_copy(note, size, "it is getting its keepers");

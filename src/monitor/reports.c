@@ -111,7 +111,7 @@ static void answer_newest(struct node_reports *reports)
     struct asker *asker = LIST_FIRST(&reports->askers);
     struct metrics_report *report = report_for(reports, &asker->id);
     struct ppn_writer writer = ppn_writer(malloc(WIRE_METRICS_MAX), WIRE_METRICS_MAX);
-    struct wire_peer_frame frame = {.kind = WIRE_PEER_FIGURES};
+    struct wire_peer_frame frame = {.kind = WIRE_PEER_METRICS};
     enum ppn_error error = report != NULL && writer.data != NULL
                                ? wire_metrics_encode(report, &writer)
                                : PPN_ERROR_NO_MEMORY;
@@ -196,7 +196,7 @@ static void on_report(void *context, const struct wire_peer_frame *frame)
 {
     struct source *source = context;
     struct metrics_report *whole = malloc(report_size(PPN_VMS_MAX)), *kept = NULL;
-    if (whole != NULL && frame->kind == WIRE_PEER_FIGURES &&
+    if (whole != NULL && frame->kind == WIRE_PEER_METRICS &&
         wire_metrics_decode(frame->metrics, whole) == PPN_OK)
         kept = realloc(source->report, report_size(whole->vm_count));
     if (kept != NULL) {
@@ -207,7 +207,7 @@ static void on_report(void *context, const struct wire_peer_frame *frame)
     free(whole);
     source->failed = kept == NULL;
     source->slow = ms_since(source->reports, source->asked_at) >= NODE_REPORTS_WAIT_MS;
-    node_exchange_close(&source->exchange, frame->kind != WIRE_PEER_FIGURES, PPN_ERROR_INVALID,
+    node_exchange_close(&source->exchange, frame->kind != WIRE_PEER_METRICS, PPN_ERROR_INVALID,
                         "figures are expected");
     look_at_waits(source->reports);
 }
@@ -268,7 +268,7 @@ static bool is_old(const struct node_pool *pool, const struct ppn_node_id *id)
 static void ask(struct node_reports *reports, const struct ppn_node_id *id)
 {
     const struct node_pool *pool = reports->config.pool;
-    struct wire_peer_frame frame = {.kind = WIRE_PEER_FIGURES_WANT};
+    struct wire_peer_frame frame = {.kind = WIRE_PEER_METRICS_WANT};
     if (ppn_node_id_equal(id, &pool->identity.id) || !node_member_may_hear(pool, id) ||
         is_old(pool, id))
         return;

@@ -66,6 +66,6 @@ struct node_report {
  * those that the member is known to have. */
 struct node_report node_report_of(struct node_reports *reports, const struct ppn_node_id *member);
 
-/* Handles a member's request for metrics (the frame FIGURES_WANT). */
+/* Handles a member's request for metrics (the frame METRICS_WANT). */
 void node_reports_frame(struct node_reports *reports, struct node_link *link,
                         const struct wire_peer_frame *frame);

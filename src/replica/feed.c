@@ -391,7 +391,7 @@ static void note(const struct node_feed *feed, char text[static PPN_PROTECTION_N
     const char *holder = node_member_name(feed->flows->pool, &core->holder, scratch);
     if (ppn_node_id_is_zero(&core->holder))
         (void)ppn_text_copy(whole, sizeof(whole), feed->why_none);
-    else if (core->trouble == REPLICA_SILENT)
+    else if (core->fault == REPLICA_SILENT)
         (void)snprintf(whole, sizeof(whole), "%s does not answer", holder);
     else if (waits_for_unlock(feed))
         (void)snprintf(whole, sizeof(whole), "its machine is on another network; see ppn unlock %s",

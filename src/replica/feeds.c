@@ -184,9 +184,9 @@ void node_feeds_state(struct node_feeds *feeds, const struct ppn_node_id *from,
         feed = add_for_stray(feeds, &message->vm);
     if (feed == NULL)
         return;
-    enum replica_trouble before = feed->core.trouble;
+    enum replica_fault before = feed->core.fault;
     replica_source_state(&feed->core, from, &message->state, node_replica_now_ms());
-    if (told || feed->core.trouble != before)
+    if (told || feed->core.fault != before)
         feed->choose_ms = 0;
     node_feed_wake(feed);
 }

@@ -32,7 +32,7 @@ static void share_fields(struct wire_codec *c, struct keys_share *share)
 }
 
 /* These fields are signed, so no later version can append one. */
-static void terms_fields(struct wire_codec *c, struct keys_settings *settings)
+static void settings_fields(struct wire_codec *c, struct keys_settings *settings)
 {
     wire_tuple(c, 6);
     wire_u64(c, &settings->revision);
@@ -50,7 +50,7 @@ static void terms_fields(struct wire_codec *c, struct keys_settings *settings)
 static void news_fields(struct wire_codec *c, struct keys_status *status)
 {
     wire_array(c, 7);
-    terms_fields(c, &status->settings);
+    settings_fields(c, &status->settings);
     wire_u64(c, &status->session);
     BYTES(c, status->pass);
     BYTES(c, status->release);
@@ -129,7 +129,7 @@ static void stored_fields(struct wire_codec *c, struct keys_stored *stored)
     BYTES(c, stored->network);
     BYTES(c, stored->self);
     BYTES(c, stored->first);
-    terms_fields(c, &stored->settings);
+    settings_fields(c, &stored->settings);
     BYTES(c, stored->release);
     BYTES(c, stored->earlier);
     wire_bool(c, &stored->used);

@@ -118,7 +118,7 @@ static void exchange_fields(struct wire_codec *c, struct wire_peer_frame *frame)
     case WIRE_PEER_IMAGE_LIST:
         wire_bin(c, &frame->images, 1, WIRE_IMAGE_LIST_MAX);
         return;
-    case WIRE_PEER_FIGURES:
+    case WIRE_PEER_METRICS:
         wire_bin(c, &frame->metrics, 1, WIRE_OPAQUE_MAX);
         return;
     case WIRE_PEER_IMAGE_WANT:

@@ -78,8 +78,8 @@ enum wire_peer_rule {
     X(ALERTS, 91, CONNECTION, 1)      /* what the sender has told, and its own troubles */         \
     X(LEASE, 77, CONNECTION, 1)      /* a question or an answer between the keepers of a VM */     \
     X(REPLICA, 71, CONNECTION, 1)     /* an order or a state of the copy of a VM */                \
-    X(FIGURES_WANT, 110, OPENER, 0)                                                                \
-    X(FIGURES, 111, ANSWERER, 1)      /* the latest figures; ends the stream */                    \
+    X(METRICS_WANT, 110, OPENER, 0)                                                                \
+    X(METRICS, 111, ANSWERER, 1)      /* the latest metrics; ends the stream */                    \
     X(KEYS, 115, CONNECTION, 1)       /* all that concerns the pool's key */                       \
     X(API_REQUEST, 32, OPENER, 6)     /* method, path, query, body, flags */                       \
     X(API_HEAD, 33, ANSWERER, 2)      /* status, content type */                                   \

@@ -9,7 +9,7 @@ struct backup_plan backup_plan_default(void)
     return (struct backup_plan){
         .every_s = BACKUP_DAY_S,
         .at_s = 3 * BACKUP_HOUR_S,
-        .prove_s = BACKUP_WEEK_S,
+        .restore_test_s = BACKUP_WEEK_S,
         .keep.counts = {[BACKUP_DAYS] = 7, [BACKUP_WEEKS] = 4, [BACKUP_MONTHS] = 12}};
 }
 
@@ -127,8 +127,8 @@ enum backup_urgency backup_test_due(const struct backup_plan *plan, struct backu
 {
     const int64_t day_ms = (int64_t)BACKUP_DAY_S * 1000;
     /* A failed test is repeated on a newer backup, but at most daily: each test boots a VM. */
-    bool again = past->failed && past->newer_backup && plan->prove_s > BACKUP_DAY_S;
-    uint32_t length_s = again ? BACKUP_DAY_S : plan->prove_s;
+    bool again = past->failed && past->newer_backup && plan->restore_test_s > BACKUP_DAY_S;
+    uint32_t length_s = again ? BACKUP_DAY_S : plan->restore_test_s;
     if (length_s == 0 || past->first_backup_ms == 0 ||
         !in_other_slot(plan, length_s, now, past->tried_ms))
         return BACKUP_TEST_NOT_DUE;

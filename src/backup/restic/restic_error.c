@@ -12,7 +12,7 @@
 /* restic puts this prefix before what the server prints, such as its banner. */
 #define PASSED_ON "subprocess ssh: "
 
-enum { IMPATIENT_PAUSE_S = 3, PLACE_SHOWN_MAX = 72 };
+enum { IMPATIENT_PAUSE_S = 3, LOCATION_SHOWN_MAX = 72 };
 
 enum cause {
     LOCKED,
@@ -229,10 +229,10 @@ static void quote(const struct restic_repository *repo, struct ppn_slice line, s
 }
 
 /* Shortens a long location, which would leave no room for the cause. */
-static void shorten(const char *text, char shown[static PLACE_SHOWN_MAX + sizeof("...")])
+static void shorten(const char *text, char shown[static LOCATION_SHOWN_MAX + sizeof("...")])
 {
-    size_t size = input_utf8_size(ppn_slice(text, strnlen(text, PLACE_SHOWN_MAX)));
-    (void)snprintf(shown, PLACE_SHOWN_MAX + sizeof("..."), "%.*s%s", (int)size, text,
+    size_t size = input_utf8_size(ppn_slice(text, strnlen(text, LOCATION_SHOWN_MAX)));
+    (void)snprintf(shown, LOCATION_SHOWN_MAX + sizeof("..."), "%.*s%s", (int)size, text,
                    text[size] != '\0' ? "..." : "");
 }
 
@@ -240,7 +240,7 @@ enum ppn_error restic_error_explain(const struct restic_output *said,
                                     char words[static RESTIC_WORDS_MAX + 1],
                                     struct ppn_failure *failure)
 {
-    char repo[PLACE_SHOWN_MAX + sizeof("...")], start[PPN_FAILURE_TEXT_MAX];
+    char repo[LOCATION_SHOWN_MAX + sizeof("...")], start[PPN_FAILURE_TEXT_MAX];
     struct finding found = {PATTERNS, input_string("")};
     search(said->repo, said->ssh, &found);
     search(said->repo, said->errors, &found);

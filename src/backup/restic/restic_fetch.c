@@ -121,20 +121,20 @@ static bool read_piece(struct fetch *fetch, uint32_t number, const char *path)
     bool whole = read(fd, fetch->bytes, size + 1) == (ssize_t)size;
     close(fd);
     struct vm_checksum sum = vm_checksum_of(ppn_slice(fetch->bytes, size));
-    return whole && vm_checksum_matches(&sum, &fetch->pieces.sums[number]);
+    return whole && vm_checksum_matches(&sum, &fetch->pieces.checksums[number]);
 }
 
-static enum ppn_error take_firmware(struct restic_job *job, enum vm_firmware_state small,
+static enum ppn_error take_firmware(struct restic_job *job, enum vm_firmware_state which,
                                     struct ppn_slice piece)
 {
-    int fd = job->files[RESTIC_FIRMWARE + small];
-    size_t size = vm_firmware_state_size(small, piece);
+    int fd = job->files[RESTIC_FIRMWARE + which];
+    size_t size = vm_firmware_state_size(which, piece);
     if (size == 0)
         return damaged(job, "its TPM state is cut off");
     errno = ENOSPC;
     if (write(fd, piece.data, size) != (ssize_t)size || fsync(fd) != 0)
         return restic_local_failure(job, RESTORE);
-    (void)json_object_set_new(job->answer, vm_firmware_state_kind(small)->name, json_true());
+    (void)json_object_set_new(job->answer, vm_firmware_state_kind(which)->name, json_true());
     return PPN_OK;
 }
 
@@ -144,7 +144,7 @@ static enum ppn_error take_piece(struct fetch *fetch, uint32_t number)
     char path[RESTIC_PIECE_PATH];
     uint64_t offset = (uint64_t)number << RESTIC_PIECE_BITS;
     size_t size = restic_piece_size(number);
-    restic_piece_path(number, &fetch->pieces.sums[number], path);
+    restic_piece_path(number, &fetch->pieces.checksums[number], path);
     if (!read_piece(fetch, number, path) ||
         (number < RESTIC_FIRMWARE_PIECE && offset >= fetch->disk_bytes))
         return damaged(job, "a piece does not match its checksum");
@@ -203,7 +203,7 @@ static enum ppn_error fetch_all(struct fetch *fetch)
     struct restic_job *job = fetch->job;
     const json_t *manifest = json_object_get(job->answer, "manifest");
     const char *expected = json_string_value(json_object_get(manifest, "sums"));
-    char sums[PPN_HEX_MAX];
+    char checksums[PPN_HEX_MAX];
     fetch->disk_bytes = (uint64_t)json_integer_value(json_object_get(manifest, "disk_bytes"));
     fetch->count = (uint32_t)json_integer_value(json_object_get(manifest, "pieces"));
     errno = ENOSPC;
@@ -215,8 +215,8 @@ static enum ppn_error fetch_all(struct fetch *fetch)
     if (errno != 0)
         return restic_local_failure(job, RESTORE);
     struct ppn_hash digest = restic_pieces_digest(&fetch->pieces, NULL);
-    ppn_hex(digest.bytes, sizeof(digest.bytes), sums);
-    if (expected == NULL || strcmp(sums, expected) != 0)
+    ppn_hex(digest.bytes, sizeof(digest.bytes), checksums);
+    if (expected == NULL || strcmp(checksums, expected) != 0)
         return damaged(job, "pieces are missing");
     return make_disk(fetch);
 }

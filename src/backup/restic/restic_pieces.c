@@ -18,7 +18,7 @@ _Static_assert((uint64_t)RESTIC_PIECES_MAX *RESTIC_PIECE_BYTES >= IMAGE_VIRTUAL_
 
 void restic_pieces_set(struct restic_pieces *pieces, uint32_t number, const struct vm_checksum *sum)
 {
-    pieces->sums[number] = *sum;
+    pieces->checksums[number] = *sum;
     if (number < RESTIC_FIRMWARE_PIECE && number >= pieces->end)
         pieces->end = number + 1;
 }
@@ -26,8 +26,8 @@ void restic_pieces_set(struct restic_pieces *pieces, uint32_t number, const stru
 void restic_pieces_cut(struct restic_pieces *pieces, uint32_t end)
 {
     for (; pieces->end > end; pieces->end--)
-        if (!vm_checksum_is_zero(&pieces->sums[pieces->end - 1]))
-            pieces->sums[pieces->end - 1] = (struct vm_checksum){0};
+        if (!vm_checksum_is_zero(&pieces->checksums[pieces->end - 1]))
+            pieces->checksums[pieces->end - 1] = (struct vm_checksum){0};
 }
 
 bool restic_pieces_next(const struct restic_pieces *pieces, uint32_t *number)
@@ -35,7 +35,7 @@ bool restic_pieces_next(const struct restic_pieces *pieces, uint32_t *number)
     for (; *number < RESTIC_PIECES_END; ++*number) {
         if (*number >= pieces->end && *number < RESTIC_FIRMWARE_PIECE)
             *number = RESTIC_FIRMWARE_PIECE;
-        if (!vm_checksum_is_zero(&pieces->sums[*number]))
+        if (!vm_checksum_is_zero(&pieces->checksums[*number]))
             return true;
     }
     return false;
@@ -49,7 +49,7 @@ struct ppn_hash restic_pieces_digest(const struct restic_pieces *pieces, uint32_
     (void)crypto_generichash_init(&state, NULL, 0, sizeof(digest.bytes));
     for (uint32_t number = 0; restic_pieces_next(pieces, &number); number++, found++) {
         char path[RESTIC_PIECE_PATH];
-        restic_piece_path(number, &pieces->sums[number], path);
+        restic_piece_path(number, &pieces->checksums[number], path);
         (void)crypto_generichash_update(&state, (const uint8_t *)path, strlen(path) + 1);
     }
     (void)crypto_generichash_final(&state, digest.bytes, sizeof(digest.bytes));
@@ -171,7 +171,7 @@ static int mend_entry(const char *path, const struct stat *about, int kind, stru
         return 0;
     }
     bool right = kind == FTW_F && restic_piece_parse(path + strlen("./"), &number, &sum) &&
-                 vm_checksum_matches(&sum, &being_mended->sums[number]) &&
+                 vm_checksum_matches(&sum, &being_mended->checksums[number]) &&
                  about->st_mode == S_IFREG && about->st_size == (off_t)restic_piece_size(number) &&
                  about->st_mtim.tv_sec == PIECE_TIME && about->st_mtim.tv_nsec == 0;
     return right ? 0 : unlink(path);
@@ -183,9 +183,9 @@ int restic_tree_sync(const struct restic_pieces *pieces)
     int error = nftw(".", mend_entry, OPEN_FOLDERS, FTW_PHYS | FTW_DEPTH) == 0 ? 0 : errno;
     for (uint32_t number = 0; error == 0 && restic_pieces_next(pieces, &number); number++) {
         char path[RESTIC_PIECE_PATH];
-        restic_piece_path(number, &pieces->sums[number], path);
+        restic_piece_path(number, &pieces->checksums[number], path);
         if (access(path, F_OK) != 0)
-            error = restic_tree_put(number, &pieces->sums[number], NULL);
+            error = restic_tree_put(number, &pieces->checksums[number], NULL);
     }
     return error;
 }

@@ -31,7 +31,7 @@ enum {
 /* The checksum of each piece. The array is large, but is touched only where the disk has data. */
 struct restic_pieces {
     uint32_t end; /* one past the disk's last piece */
-    struct vm_checksum sums[RESTIC_PIECES_END];
+    struct vm_checksum checksums[RESTIC_PIECES_END];
 };
 
 /* ---- pure ---- */

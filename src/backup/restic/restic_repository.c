@@ -7,7 +7,7 @@
 
 #include "base/hash.h"
 
-enum { PLACE_VERSION = 2 };
+enum { REPOSITORY_VERSION = 2 };
 
 #define TEXT(member)                                                                               \
     {#member, offsetof(struct restic_repository, member),                                          \
@@ -21,8 +21,9 @@ enum { TEXTS = sizeof(texts) / sizeof(texts[0]) };
 
 int restic_repository_version(const struct restic_repository *repo)
 {
-    return repo->ca[0] == '\0' && restic_location_is_first_version(&repo->location) ? 1
-                                                                                    : PLACE_VERSION;
+    return repo->ca[0] == '\0' && restic_location_is_first_version(&repo->location)
+               ? 1
+               : REPOSITORY_VERSION;
 }
 
 json_t *restic_repository_json(const struct restic_repository *repo)
@@ -54,7 +55,7 @@ bool restic_repository_read(const json_t *object, struct restic_repository *repo
             return false;
     }
     json_int_t version = json_integer_value(json_object_get(object, "version"));
-    return version >= 1 && version <= PLACE_VERSION && location != NULL && node != NULL &&
+    return version >= 1 && version <= REPOSITORY_VERSION && location != NULL && node != NULL &&
            repo->password[0] != '\0' &&
            ppn_unhex(node, repo->node.bytes, sizeof(repo->node.bytes)) == PPN_OK &&
            restic_location_parse(location, "", &repo->location, NULL) == PPN_OK;

@@ -55,7 +55,7 @@ bool restic_snapshot_read(const json_t *entry, struct restic_snapshot *snapshot)
         !read_number(text_of(tags, "bytes="), &snapshot->data_bytes) ||
         !read_number(text_of(tags, "seq="), &snapshot->sequence) ||
         !read_hash(text_of(tags, "pool="), &snapshot->pool) ||
-        !read_hash(text_of(tags, "sums="), &snapshot->sums) ||
+        !read_hash(text_of(tags, "sums="), &snapshot->checksums) ||
         ppn_request_id_parse(text_of(tags, "vm="), &snapshot->vm) != PPN_OK ||
         ppn_request_id_parse(text_of(tags, "point="), &snapshot->point) != PPN_OK ||
         !ppn_name_valid(text_of(tags, "name=")))
@@ -71,16 +71,16 @@ bool restic_snapshot_read(const json_t *entry, struct restic_snapshot *snapshot)
 void restic_snapshot_tags(const struct restic_snapshot *snapshot,
                           char tags[static RESTIC_TAGS_TEXT])
 {
-    char pool[PPN_HEX_MAX], sums[PPN_HEX_MAX], vm[PPN_UUID_TEXT], point[PPN_UUID_TEXT];
+    char pool[PPN_HEX_MAX], checksums[PPN_HEX_MAX], vm[PPN_UUID_TEXT], point[PPN_UUID_TEXT];
     ppn_hex(snapshot->pool.bytes, sizeof(snapshot->pool.bytes), pool);
-    ppn_hex(snapshot->sums.bytes, sizeof(snapshot->sums.bytes), sums);
+    ppn_hex(snapshot->checksums.bytes, sizeof(snapshot->checksums.bytes), checksums);
     ppn_request_id_text(&snapshot->vm, vm);
     ppn_request_id_text(&snapshot->point, point);
     int length =
         snprintf(tags, RESTIC_TAGS_TEXT,
                  "name=%s,ppn=%" PRIu32 ",vm=%s,pool=%s,point=%s,sums=%s,taken=%" PRId64
                  ",bytes=%" PRIu64 ",seq=%" PRIu64 "%s",
-                 snapshot->name, snapshot->format, vm, pool, point, sums, snapshot->unix_ms,
+                 snapshot->name, snapshot->format, vm, pool, point, checksums, snapshot->unix_ms,
                  snapshot->data_bytes, snapshot->sequence, snapshot->complete ? ",complete" : "");
     PPN_ASSERT(length > 0 && length < RESTIC_TAGS_TEXT);
 }

@@ -19,7 +19,7 @@ struct restic_snapshot {
     char name[PPN_NAME_MAX + 1]; /* of the VM, at that time */
     int64_t unix_ms;             /* when the data was captured */
     struct ppn_request_id point; /* the increment point that it holds */
-    struct ppn_hash sums;        /* the digest of its pieces (restic_pieces.h) */
+    struct ppn_hash checksums;   /* the digest of its pieces (restic_pieces.h) */
     uint64_t data_bytes;         /* in these pieces */
     uint64_t sequence; /* counts the VM's backups, and orders them even if a clock was wrong */
     uint32_t format;

@@ -76,7 +76,7 @@ static enum ppn_error enter_tree(struct restic_job *job, const struct ppn_reques
 static bool has_pieces_of(const struct store *store, const struct restic_snapshot *parent)
 {
     struct ppn_hash digest = restic_pieces_digest(&store->pieces, NULL);
-    return ppn_hash_equal(&digest, &parent->sums);
+    return ppn_hash_equal(&digest, &parent->checksums);
 }
 
 static enum ppn_error list_pieces(struct store *store, const struct restic_snapshot *parent)
@@ -84,7 +84,7 @@ static enum ppn_error list_pieces(struct store *store, const struct restic_snaps
     const char *const arguments[] = {"ls", "--no-lock", parent->id, NULL};
     struct os_child_result result;
     restic_pieces_cut(&store->pieces, 0);
-    memset(&store->pieces.sums[RESTIC_FIRMWARE_PIECE], 0,
+    memset(&store->pieces.checksums[RESTIC_FIRMWARE_PIECE], 0,
            VM_FIRMWARE_STATES * sizeof(struct vm_checksum));
     enum ppn_error error = run_in_tree(store, arguments, &result);
     if (error != PPN_OK)
@@ -136,7 +136,7 @@ static enum ppn_error write_checksums(struct store *store)
     for (uint32_t number = 0;
          written && restic_pieces_next(&store->pieces, &number) && number < RESTIC_FIRMWARE_PIECE;
          number++)
-        written = pwrite(fd, &store->pieces.sums[number], VM_CHECKSUM_BYTES,
+        written = pwrite(fd, &store->pieces.checksums[number], VM_CHECKSUM_BYTES,
                          (off_t)vm_checksums_offset(number)) == VM_CHECKSUM_BYTES;
     return local_result(store, written ? 0 : errno);
 }
@@ -207,7 +207,7 @@ static void begin_reading(const struct store *store, struct reading *reading)
     if (reading->events < 0 || reading->stop < 0)
         return;
     for (uint32_t i = 0; i < store->staged_count; i++) {
-        restic_piece_path(store->staged[i], &store->pieces.sums[store->staged[i]], path);
+        restic_piece_path(store->staged[i], &store->pieces.checksums[store->staged[i]], path);
         (void)inotify_add_watch(reading->events, path, IN_CLOSE_NOWRITE | IN_ONESHOT);
     }
     reading->runs = pthread_create(&reading->thread, NULL, count_closed, reading) == 0;
@@ -268,7 +268,7 @@ static enum ppn_error run_backup(struct store *store)
     struct os_child_result result;
     struct tm parts;
     uint32_t count;
-    store->next.sums = restic_pieces_digest(&store->pieces, &count);
+    store->next.checksums = restic_pieces_digest(&store->pieces, &count);
     store->next.data_bytes = (uint64_t)count << RESTIC_PIECE_BITS;
     restic_snapshot_tags(&store->next, tags);
     if (gmtime_r(&seconds, &parts) != NULL)
@@ -297,7 +297,7 @@ static enum ppn_error run_backup(struct store *store)
     show_progress(store, 0);
     for (; store->staged_count > 0; store->staged_count--) {
         uint32_t number = store->staged[store->staged_count - 1];
-        int failed = restic_tree_put(number, &store->pieces.sums[number], NULL);
+        int failed = restic_tree_put(number, &store->pieces.checksums[number], NULL);
         if (failed != 0)
             return local_result(store, failed);
     }
@@ -307,7 +307,7 @@ static enum ppn_error run_backup(struct store *store)
 /* Stages a piece if it changed; bytes NULL means zeros. Each number is staged at most once. */
 static enum ppn_error stage(struct store *store, uint32_t number, const uint8_t *bytes)
 {
-    const struct vm_checksum *old = &store->pieces.sums[number];
+    const struct vm_checksum *old = &store->pieces.checksums[number];
     struct vm_checksum sum = {0};
     char path[RESTIC_PIECE_PATH];
     if (bytes != NULL)
@@ -344,7 +344,7 @@ static enum ppn_error finish_block(struct store *store)
     if (covered == 0)
         return PPN_OK;
     if (covered < (rest < RESTIC_PIECE_BYTES ? rest : RESTIC_PIECE_BYTES) &&
-        !vm_checksum_is_zero(&store->pieces.sums[store->block]))
+        !vm_checksum_is_zero(&store->pieces.checksums[store->block]))
         return bad_increment(store);
     return stage(store, (uint32_t)store->block, store->bytes);
 }
@@ -409,17 +409,17 @@ static enum ppn_error take_increment(struct store *store)
 }
 
 static enum ppn_error take_firmware(struct store *store, const char *folder,
-                                    enum vm_firmware_state small)
+                                    enum vm_firmware_state which)
 {
     uint8_t *bytes = NULL, *piece = NULL;
     size_t size = 0;
-    enum ppn_error error = vm_firmware_state_read(folder, small, &bytes, &size, NULL);
+    enum ppn_error error = vm_firmware_state_read(folder, which, &bytes, &size, NULL);
     if (error == PPN_ERROR_NOT_FOUND)
-        return stage(store, RESTIC_FIRMWARE_PIECE + small, NULL);
+        return stage(store, RESTIC_FIRMWARE_PIECE + which, NULL);
     if (error != PPN_OK)
         return bad_increment(store);
-    piece = calloc(1, vm_firmware_state_kind(small)->bytes_max);
-    error = piece != NULL ? stage(store, RESTIC_FIRMWARE_PIECE + small, memcpy(piece, bytes, size))
+    piece = calloc(1, vm_firmware_state_kind(which)->bytes_max);
+    error = piece != NULL ? stage(store, RESTIC_FIRMWARE_PIECE + which, memcpy(piece, bytes, size))
                           : local_result(store, ENOMEM);
     free(piece);
     free(bytes);
@@ -446,20 +446,20 @@ static enum ppn_error take_pack(struct store *store)
     free(record);
     if (error != PPN_OK)
         return error == PPN_ERROR_NO_SPACE ? local_result(store, ENOSPC) : bad_increment(store);
-    for (enum vm_firmware_state small = 0; error == PPN_OK && small < VM_FIRMWARE_STATES; small++)
-        error = take_firmware(store, folder, small);
+    for (enum vm_firmware_state which = 0; error == PPN_OK && which < VM_FIRMWARE_STATES; which++)
+        error = take_firmware(store, folder, which);
     return error;
 }
 
 static enum ppn_error write_manifest(struct store *store)
 {
-    char sums[PPN_HEX_MAX];
+    char checksums[PPN_HEX_MAX];
     uint32_t count;
     struct ppn_hash digest = restic_pieces_digest(&store->pieces, &count);
-    ppn_hex(digest.bytes, sizeof(digest.bytes), sums);
+    ppn_hex(digest.bytes, sizeof(digest.bytes), checksums);
     json_t *manifest = json_pack("{s:s, s:i, s:i, s:I, s:s}", "format", "ppn-backup", "version",
                                  (int)store->next.format, "piece_bytes", RESTIC_PIECE_BYTES,
-                                 "pieces", (json_int_t)count, "sums", sums);
+                                 "pieces", (json_int_t)count, "sums", checksums);
     errno = ENOMEM;
     bool written =
         json_object_update_missing(manifest, json_object_get(store->job->order, "manifest")) == 0 &&
@@ -517,7 +517,7 @@ static enum ppn_error complete(struct store *store)
     for (size_t i = 0; i < count; i++)
         if (all[i].complete && all[i].unix_ms == store->next.unix_ms &&
             ppn_request_id_equal(&all[i].vm, &store->next.vm) &&
-            ppn_hash_equal(&all[i].sums, &store->next.sums))
+            ppn_hash_equal(&all[i].checksums, &store->next.checksums))
             (void)json_object_set_new(job->answer, "snapshot", restic_snapshot_json(&all[i]));
     sweep(store, all, count);
     free(all);

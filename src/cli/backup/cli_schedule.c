@@ -53,7 +53,8 @@ static void print_waiting(const struct cli *cli, const json_t *schedule)
 
 static void print_setting(const struct cli *cli, const json_t *schedule)
 {
-    const char *runner = cli_text(schedule, "runner"), *prove = cli_text(schedule, "prove_every");
+    const char *runner = cli_text(schedule, "runner"),
+               *test_every = cli_text(schedule, "prove_every");
     char next[CLI_TEXT_MAX];
     if (!json_is_object(schedule)) {
         (void)puts("There is no schedule. To make one: ppn backup --to PLACE --every day");
@@ -65,7 +66,8 @@ static void print_setting(const struct cli *cli, const json_t *schedule)
     print_disks(cli, schedule);
     cli_fact(cli, "keeps", CLI_PLAIN, "%s", cli_text(schedule, "keep"));
     print_waiting(cli, schedule);
-    cli_fact(cli, "proofs", CLI_PLAIN, "%s%s", strcmp(prove, "never") != 0 ? "every " : "", prove);
+    cli_fact(cli, "proofs", CLI_PLAIN, "%s%s", strcmp(test_every, "never") != 0 ? "every " : "",
+             test_every);
     if (runner[0] != '\0')
         cli_fact(cli, "runs on", CLI_PLAIN, "%s", runner);
     else
@@ -84,17 +86,17 @@ static void add_row(struct cli_table *table, const json_t *vm)
     const char *backup_note = cli_text(vm, "backup_note"),
                *restore_test_note = cli_text(vm, "proof_note");
     int64_t backup_ms = cli_number(vm, "backup_unix_ms", 0);
-    int64_t proof_ms = cli_number(vm, "proof_unix_ms", 0);
+    int64_t tested_ms = cli_number(vm, "proof_unix_ms", 0);
     char when[CLI_TEXT_MAX];
     cli_cell(table, CLI_PLAIN, "%s", cli_text(vm, "name"));
     cli_when_text(backup_ms, when);
     cli_cell(table, backup_note[0] != '\0' ? CLI_RED : CLI_PLAIN, "%s%s",
              backup_ms != 0 ? when : "none", cli_flag(vm, "no_backup") ? " (left out)" : "");
-    cli_when_text(proof_ms, when);
+    cli_when_text(tested_ms, when);
     if (restore_test_note[0] != '\0')
-        cli_cell(table, CLI_RED, "failed%s%s", proof_ms != 0 ? "; last proven " : "",
-                 proof_ms != 0 ? when : "");
-    else if (proof_ms != 0)
+        cli_cell(table, CLI_RED, "failed%s%s", tested_ms != 0 ? "; last proven " : "",
+                 tested_ms != 0 ? when : "");
+    else if (tested_ms != 0)
         cli_cell(table, CLI_GREEN, "proven %s, up in %lld s%s", when,
                  (long long)cli_number(vm, "proof_boot_s", 0),
                  strcmp(cli_text(vm, "proof_sign"), "disk") == 0 ? " (by its disk alone)" : "");
@@ -177,8 +179,8 @@ void cli_schedule_print(struct cli *cli, const char *vm)
 
 void cli_schedule_take(struct cli_schedule *schedule, int letter)
 {
-    const char **texts[] = {&schedule->every, &schedule->at, &schedule->keep,
-                            &schedule->prove_every, &schedule->other_place};
+    const char **texts[] = {&schedule->every, &schedule->at, &schedule->keep, &schedule->test_every,
+                            &schedule->other_repo};
     if (letter >= CLI_SCHEDULE_EVERY && letter <= CLI_SCHEDULE_OR)
         *texts[letter - CLI_SCHEDULE_EVERY] = optarg;
     schedule->off |= letter == CLI_SCHEDULE_OFF;
@@ -188,7 +190,7 @@ void cli_schedule_take(struct cli_schedule *schedule, int letter)
 static bool has_settings(const struct cli_schedule *schedule)
 {
     return schedule->every != NULL || schedule->at != NULL || schedule->keep != NULL ||
-           schedule->prove_every != NULL || schedule->other_place != NULL;
+           schedule->test_every != NULL || schedule->other_repo != NULL;
 }
 
 bool cli_schedule_given(const struct cli_schedule *schedule)
@@ -207,8 +209,8 @@ static int check_options(struct cli *cli, const struct cli_schedule *given)
         return cli_usage(cli, "--at: %s", failure.text);
     if (given->keep && backup_keep_parse(given->keep, &plan.keep, &failure) != PPN_OK)
         return cli_usage(cli, "--keep: %s", failure.text);
-    if (given->prove_every &&
-        backup_every_parse(given->prove_every, true, &plan.prove_s, &failure) != PPN_OK)
+    if (given->test_every &&
+        backup_every_parse(given->test_every, true, &plan.restore_test_s, &failure) != PPN_OK)
         return cli_usage(cli, "--prove-every: %s", failure.text);
     return CLI_OK;
 }
@@ -251,14 +253,14 @@ static int set(struct cli *cli, const struct cli_schedule *given, const struct c
         code = cli_repository_resolve(cli, repo, location);
     if (repo->text == NULL)
         location[0] = '\0'; /* the schedule keeps its repository */
-    second.text = given->other_place;
+    second.text = given->other_repo;
     if (code == CLI_OK && second.text != NULL && strcmp(second.text, "none") != 0)
         code = cli_repository_resolve(cli, &second, other);
     if (code != CLI_OK)
         return code;
     json_t *body = json_pack("{s:s, s:s*, s:s*, s:s*, s:s*, s:s*}", "place", location, "every",
                              given->every, "at", given->at, "keep", given->keep, "prove_every",
-                             given->prove_every, "other_place", second.text != NULL ? other : NULL);
+                             given->test_every, "other_place", second.text != NULL ? other : NULL);
     json_decref(cli_call(cli, API_POST, TARGET, body, NULL, &code));
     if (code == CLI_OK)
         code = cli_simple(cli, API_GET, TARGET, NULL, &answer);

@@ -8,7 +8,7 @@
 
 /* The schedule's options as typed. Starts as all zeros. */
 struct cli_schedule {
-    const char *every, *at, *keep, *prove_every, *other_place;
+    const char *every, *at, *keep, *test_every, *other_repo;
     bool off, on;
 };
 
@@ -16,7 +16,7 @@ enum {
     CLI_SCHEDULE_EVERY = CLI_LONG + 64,
     CLI_SCHEDULE_AT,
     CLI_SCHEDULE_KEEP,
-    CLI_SCHEDULE_PROVE,
+    CLI_SCHEDULE_TEST_EVERY,
     CLI_SCHEDULE_OR,
     CLI_SCHEDULE_OFF,
     CLI_SCHEDULE_ON
@@ -26,7 +26,7 @@ enum {
     {"every", required_argument, NULL, CLI_SCHEDULE_EVERY},                                        \
         {"at", required_argument, NULL, CLI_SCHEDULE_AT},                                          \
         {"keep", required_argument, NULL, CLI_SCHEDULE_KEEP},                                      \
-        {"prove-every", required_argument, NULL, CLI_SCHEDULE_PROVE},                              \
+        {"prove-every", required_argument, NULL, CLI_SCHEDULE_TEST_EVERY},                         \
         {"or", required_argument, NULL, CLI_SCHEDULE_OR},                                          \
         {"off", no_argument, NULL, CLI_SCHEDULE_OFF},                                              \
     {                                                                                              \

@@ -55,8 +55,8 @@ static void blame(struct lease_owner *owner, size_t index, struct ppn_instant no
 {
     if (owner->state == LEASE_ENDING)
         return;
-    owner->troubled = true;
-    owner->trouble = *voter(owner, index);
+    owner->voter_failed = true;
+    owner->failed_voter = *voter(owner, index);
     end_lease(owner, now);
 }
 
@@ -70,7 +70,7 @@ static void extend(struct lease_owner *owner, struct ppn_instant asked)
 static void begin_asking(struct lease_owner *owner, const struct lease *lease,
                          struct ppn_instant now)
 {
-    if (lease->id == 0 || (owner->troubled && !has_passed(owner->since, LEASE_PAUSE_S, now)))
+    if (lease->id == 0 || (owner->voter_failed && !has_passed(owner->since, LEASE_PAUSE_S, now)))
         return;
     owner->asking = *lease;
     owner->heard[0] = owner->heard[1] = (struct lease_heard){.promised = now};
@@ -93,7 +93,7 @@ static void watch_voters(struct lease_owner *owner, struct ppn_instant now)
     if (owner->state == LEASE_ASKING && heard[0].answered && heard[1].answered) {
         begin_arming(owner, now);
     } else if (owner->state == LEASE_ARMING && heard[0].kept && heard[1].kept) {
-        owner->troubled = false;
+        owner->voter_failed = false;
         enter(owner, LEASE_ARMED, now);
     } else if (owner->state == LEASE_ARMED) {
         size_t quieter = ppn_before(heard[1].promised, heard[0].promised);

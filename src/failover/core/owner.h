@@ -20,12 +20,12 @@ struct lease_owner {
     struct lease asking;  /* the proposed lease, during ASKING */
     struct lease_disk disk;
     uint64_t run;
-    bool told;                   /* an ARM may have been sent */
-    bool troubled;               /* a voter caused the end of the last lease */
-    struct ppn_node_id trouble;  /* that voter */
-    struct lease_heard heard[2]; /* holder, witness */
-    struct ppn_instant until;    /* the fence's deadline; it never moves back */
-    struct ppn_instant since;    /* when `state` was entered */
+    bool told;                       /* an ARM may have been sent */
+    bool voter_failed;               /* a voter caused the end of the last lease */
+    struct ppn_node_id failed_voter; /* that voter */
+    struct lease_heard heard[2];     /* holder, witness */
+    struct ppn_instant until;        /* the fence's deadline; it never moves back */
+    struct ppn_instant since;        /* when `state` was entered */
     struct ppn_instant ask_at;
 };
 

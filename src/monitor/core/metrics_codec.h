@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The payload of the frame FIGURES (docs/internals/monitoring.md). */
+/* The payload of the frame METRICS (docs/internals/monitoring.md). */
 
 #include "base/slice.h"
 #include "monitor/core/metrics.h"

@@ -74,7 +74,7 @@ static bool has_waited(const struct replica_source *source, bool whole, int64_t 
 {
     int64_t grace_ms = whole ? source->grace_ms : source->grace_ms / FIRST_GRACE_SHARE;
     int64_t spare_ms = (int64_t)REPLICA_SPARE_S * 1000;
-    return now_ms - source->trouble_ms >= grace_ms &&
+    return now_ms - source->fault_ms >= grace_ms &&
            source->spare_ms >= (spare_ms < grace_ms ? spare_ms : grace_ms);
 }
 
@@ -82,9 +82,9 @@ static void leave_holder(struct replica_source *source, const struct replica_can
                          int64_t now_ms)
 {
     struct replica_peer *peer = replica_source_peer(source, &source->holder, true);
-    peer->away = source->trouble == REPLICA_SILENT;
-    peer->refused |= source->trouble == REPLICA_REFUSING;
-    if (source->trouble == REPLICA_REFUSING)
+    peer->away = source->fault == REPLICA_SILENT;
+    peer->refused |= source->fault == REPLICA_REFUSING;
+    if (source->fault == REPLICA_REFUSING)
         peer->avoided_until_ms = now_ms + (int64_t)REPLICA_AVOID_S * 1000;
     replica_source_switch(source, &spare->node, now_ms);
 }
@@ -104,21 +104,21 @@ void replica_choose(struct replica_source *source, const struct replica_candidat
             replica_source_switch(source, &spare->node, now_ms);
         return;
     }
-    if (!holder->alive && source->trouble == REPLICA_FINE) {
-        source->trouble = REPLICA_SILENT;
-        source->trouble_ms = now_ms;
+    if (!holder->alive && source->fault == REPLICA_FINE) {
+        source->fault = REPLICA_SILENT;
+        source->fault_ms = now_ms;
     }
     /* Only an answer ends the silence, so ask now: the next round may be a day away. */
     source->hurry |=
-        holder->alive && source->trouble == REPLICA_SILENT && source->phase == REPLICA_RESTING;
-    bool troubled = source->trouble != REPLICA_FINE;
-    bool counts = spare != NULL && troubled && step_ms <= STEP_MAX_MS;
+        holder->alive && source->fault == REPLICA_SILENT && source->phase == REPLICA_RESTING;
+    bool faulty = source->fault != REPLICA_FINE;
+    bool counts = spare != NULL && faulty && step_ms <= STEP_MAX_MS;
     source->spare_ms = counts ? source->spare_ms + step_ms : 0;
     if (spare == NULL)
         return;
     bool whole = replica_source_peer(source, &source->holder, true)->whole;
-    if (holder->fit == REPLICA_UNSUITED || (troubled && has_waited(source, whole, now_ms)) ||
-        (!whole && !source->damaged && (spare_is_whole || source->trouble == REPLICA_REFUSING)))
+    if (holder->fit == REPLICA_UNSUITED || (faulty && has_waited(source, whole, now_ms)) ||
+        (!whole && !source->damaged && (spare_is_whole || source->fault == REPLICA_REFUSING)))
         leave_holder(source, spare, now_ms);
 }
 
@@ -146,6 +146,6 @@ enum ppn_replica_state replica_shown(const struct replica_source *source, int64_
                    : PPN_REPLICA_CURRENT;
     if (source->damaged)
         return PPN_REPLICA_DAMAGED;
-    return source->accepted && source->trouble != REPLICA_REFUSING ? PPN_REPLICA_FIRST
-                                                                   : PPN_REPLICA_NONE;
+    return source->accepted && source->fault != REPLICA_REFUSING ? PPN_REPLICA_FIRST
+                                                                 : PPN_REPLICA_NONE;
 }

@@ -97,7 +97,7 @@ void replica_source_switch(struct replica_source *source, const struct ppn_node_
     source->holder = *holder;
     source->dirty = true;
     source->confirmed = source->accepted = source->damaged = false;
-    source->trouble = REPLICA_FINE;
+    source->fault = REPLICA_FINE;
     source->failures = 0;
     source->spare_ms = 0;
     if (ppn_node_id_is_zero(holder))
@@ -185,13 +185,12 @@ void replica_source_failed(struct replica_source *source, const struct ppn_failu
 
 /* ---- what members say ---- */
 
-static void note_trouble(struct replica_source *source, enum replica_trouble trouble,
-                         int64_t since_ms)
+static void note_fault(struct replica_source *source, enum replica_fault fault, int64_t since_ms)
 {
-    if (source->trouble == REPLICA_FINE)
-        source->trouble_ms = since_ms;
-    if (trouble > source->trouble)
-        source->trouble = trouble;
+    if (source->fault == REPLICA_FINE)
+        source->fault_ms = since_ms;
+    if (fault > source->fault)
+        source->fault = fault;
 }
 
 static void on_refusal(struct replica_source *source, const struct replica_state *state,
@@ -204,7 +203,7 @@ static void on_refusal(struct replica_source *source, const struct replica_state
     if (!sound)
         end_increment(source, REPLICA_SOURCE_ABANDON);
     if (code != PPN_ERROR_BUSY)
-        note_trouble(source, REPLICA_REFUSING, now_ms);
+        note_fault(source, REPLICA_REFUSING, now_ms);
     rest_after(source, &state->failure, now_ms);
 }
 
@@ -231,7 +230,7 @@ static void on_updated(struct replica_source *source, int64_t now_ms)
     source->data_ms = source->round_ms = source->taken_ms;
     source->lasted_ms = now_ms - source->taken_ms;
     source->confirmed = true;
-    source->trouble = REPLICA_FINE;
+    source->fault = REPLICA_FINE;
     source->failures = 0;
     source->failure.code = PPN_OK;
     end_increment(source, REPLICA_SOURCE_CONFIRM);
@@ -245,8 +244,8 @@ static void on_holder(struct replica_source *source, const struct replica_state 
                       int64_t now_ms)
 {
     source->heard_ms = now_ms;
-    if (source->trouble == REPLICA_SILENT)
-        source->trouble = REPLICA_FINE;
+    if (source->fault == REPLICA_SILENT)
+        source->fault = REPLICA_FINE;
     bool failed = state->answer == REPLICA_FAILED && source->phase != REPLICA_ASKING &&
                   state->ticket == source->ticket;
     if (state->answer == REPLICA_REFUSED || failed) {
@@ -322,7 +321,7 @@ static struct replica_action send(const struct replica_source *source, const str
 static bool may_drop(const struct replica_source *source, const struct replica_peer *peer)
 {
     bool stored = !source->dirty && !source->saving;
-    bool replaced = source->confirmed && source->trouble == REPLICA_FINE;
+    bool replaced = source->confirmed && source->fault == REPLICA_FINE;
     return stored && !is_good(source, &peer->node) && (replaced || peer->forbidden);
 }
 
@@ -369,7 +368,7 @@ static bool is_due(const struct replica_source *source, int64_t now_ms)
 static struct replica_action repeat(struct replica_source *source, int64_t now_ms)
 {
     if (now_ms - source->heard_ms >= (int64_t)REPLICA_SILENCE_S * 1000)
-        note_trouble(source, REPLICA_SILENT, source->heard_ms);
+        note_fault(source, REPLICA_SILENT, source->heard_ms);
     if (now_ms < source->repeat_ms)
         return (struct replica_action){.work = REPLICA_SOURCE_NOTHING};
     source->repeat_ms = now_ms + REPLICA_REPEAT_MS;

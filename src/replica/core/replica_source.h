@@ -51,7 +51,7 @@ struct replica_action {
     struct replica_order order;
 };
 
-enum replica_trouble { REPLICA_FINE, REPLICA_SILENT, REPLICA_REFUSING };
+enum replica_fault { REPLICA_FINE, REPLICA_SILENT, REPLICA_REFUSING };
 
 struct replica_source {
     uint64_t epoch;
@@ -78,9 +78,9 @@ struct replica_source {
     uint32_t failures;          /* in a row */
     struct ppn_failure failure; /* the last one */
 
-    enum replica_trouble trouble;
+    enum replica_fault fault;
     /* When the holder began to fail, how long a substitute has been ready, and the last choice. */
-    int64_t trouble_ms, spare_ms, chosen_ms;
+    int64_t fault_ms, spare_ms, chosen_ms;
 
     enum replica_source_work work, owed; /* TAKE or FETCH; CANCEL, CONFIRM or ABANDON */
     bool unwanted;                       /* the result of `work` will be discarded */

@@ -46,9 +46,9 @@ void vm_session_pack_mark(const struct vm_instance *instance,
         (void)stat(path, &seed);
     int64_t seed_stamp[] = {(int64_t)seed.st_ino, seed.st_mtim.tv_sec, seed.st_mtim.tv_nsec};
     (void)crypto_generichash_update(&state, (const uint8_t *)seed_stamp, sizeof(seed_stamp));
-    for (enum vm_firmware_state small = 0; small < VM_FIRMWARE_STATES; small++) {
-        uint64_t stamp = vm_firmware_state_wanted(small, &instance->vm.record.config.demand)
-                             ? vm_firmware_state_stamp(instance->directory, small)
+    for (enum vm_firmware_state which = 0; which < VM_FIRMWARE_STATES; which++) {
+        uint64_t stamp = vm_firmware_state_wanted(which, &instance->vm.record.config.demand)
+                             ? vm_firmware_state_stamp(instance->directory, which)
                              : 0;
         (void)crypto_generichash_update(&state, (const uint8_t *)&stamp, sizeof(stamp));
     }

@@ -22,7 +22,7 @@
 #include "vm/increment/vm_sums_protocol.h"
 
 _Static_assert((int)VM_CHAIN_LAYERS_MAX == (int)VM_IMG_LAYERS_MAX, "the same layers");
-enum { PAGE_SUMS = 256, NICEST = 19 };
+enum { PAGE_CHECKSUMS = 256, NICEST = 19 };
 enum { IOPRIO_OF_PROCESS = 1, IOPRIO_LOWEST = (2 << 13) | 7 }; /* the idle class could starve */
 
 static struct vm_checksums_request request;
@@ -123,9 +123,9 @@ static void check_table(void)
 
 static struct vm_checksum table_sum(uint64_t block)
 {
-    static struct vm_checksum page[PAGE_SUMS];
+    static struct vm_checksum page[PAGE_CHECKSUMS];
     static uint64_t loaded = UINT64_MAX;
-    uint64_t first = block - (block % PAGE_SUMS);
+    uint64_t first = block - (block % PAGE_CHECKSUMS);
     if (request.has_table && loaded != first &&
         os_sparse_read(VM_CHECKSUMS_FD_TABLE, vm_checksums_offset(first), (uint8_t *)page,
                        sizeof(page)) != 0)
@@ -138,7 +138,7 @@ static struct vm_checksum table_sum(uint64_t block)
 static uint64_t table_next(uint64_t block, uint64_t blocks)
 {
     for (; request.has_table && block < blocks; block++) {
-        if (block % PAGE_SUMS == 0) {
+        if (block % PAGE_CHECKSUMS == 0) {
             uint64_t data = os_sparse_next_data(VM_CHECKSUMS_FD_TABLE, vm_checksums_offset(block));
             block = (data - VM_CHECKSUMS_HEADER) / VM_CHECKSUM_BYTES;
         }

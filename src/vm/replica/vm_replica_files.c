@@ -350,9 +350,9 @@ enum ppn_error vm_replica_work_share(struct vm_work *work)
         error = check_pack_hash(work);
     if (!error && !is_same_file(disk.text, shared.text) && link(disk.text, shared.text) != 0)
         error = fail_file(work, shared.text);
-    for (enum vm_firmware_state small = 0; !error && small < VM_FIRMWARE_STATES; small++)
-        if (pack.smalls[small].size > 0)
-            error = give(work, vm_firmware_state_kind(small)->name, pack.smalls[small]);
+    for (enum vm_firmware_state which = 0; !error && which < VM_FIRMWARE_STATES; which++)
+        if (pack.firmware[which].size > 0)
+            error = give(work, vm_firmware_state_kind(which)->name, pack.firmware[which]);
     if (!error)
         error = give(work, "seed.img", pack.seed);
     free(bytes);

@@ -34,7 +34,7 @@ static bool split(struct ppn_slice rest, struct ppn_slice *record, struct vm_rep
         else if (strcmp(entry.name, "seed.img") == 0)
             pack->seed = bytes;
         else if (vm_firmware_state_named(entry.name) < VM_FIRMWARE_STATES)
-            pack->smalls[vm_firmware_state_named(entry.name)] = bytes;
+            pack->firmware[vm_firmware_state_named(entry.name)] = bytes;
     }
     return false;
 }
@@ -54,11 +54,11 @@ enum ppn_error vm_replica_pack_parse(struct ppn_slice bytes, const struct ppn_re
         return error;
     if (!ppn_request_id_equal(&pack->record.id, id))
         return ppn_fail(failure, PPN_ERROR_INVALID, "the record is of another VM");
-    for (enum vm_firmware_state small = 0; small < VM_FIRMWARE_STATES; small++)
-        if (vm_firmware_state_wanted(small, &pack->record.config.demand) &&
-            !vm_firmware_state_whole(small, pack->smalls[small]))
+    for (enum vm_firmware_state which = 0; which < VM_FIRMWARE_STATES; which++)
+        if (vm_firmware_state_wanted(which, &pack->record.config.demand) &&
+            !vm_firmware_state_whole(which, pack->firmware[which]))
             return ppn_fail(failure, PPN_ERROR_INVALID,
                             "the file with the VM's %s is missing or cut off",
-                            vm_firmware_state_kind(small)->what);
+                            vm_firmware_state_kind(which)->what);
     return PPN_OK;
 }

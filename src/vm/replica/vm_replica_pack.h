@@ -14,8 +14,8 @@ enum { VM_REPLICA_PACK_MAX = 2 * 1024 * 1024 };
 struct vm_replica_pack {
     struct vm_record record;
     struct ppn_slice seed;
-    struct ppn_slice smalls[VM_FIRMWARE_STATES]; /* empty if the VM has none */
-    struct ppn_hash hash;                        /* BLAKE2b of the whole pack */
+    struct ppn_slice firmware[VM_FIRMWARE_STATES]; /* empty if the VM has none */
+    struct ppn_hash hash;                          /* BLAKE2b of the whole pack */
 };
 
 /* INVALID: it is damaged, or of another VM. VERSION: its record is of a newer PPN; only the hash is set. */

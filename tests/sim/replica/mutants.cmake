@@ -46,7 +46,7 @@ without(replica_source.c "bool stored = @!source->dirty && !source->saving@" tru
 mutant(forbidden-gets-nothing)
 without(replica_choice.c "if (@ppn_node_id_equal(&source->holder, &peer->node)@)" false)
 mutant(grace)
-without(replica_choice.c "now_ms - source->trouble_ms >= grace_ms" true)
+without(replica_choice.c "now_ms - source->fault_ms >= grace_ms" true)
 mutant(grace-after-sleep)
 without(replica_choice.c "step_ms <= STEP_MAX_MS" true)
 

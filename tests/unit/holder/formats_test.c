@@ -54,7 +54,7 @@ Test(replica_formats, a_pack_must_be_whole_and_of_this_vm)
     static struct vm_replica_pack pack;
     struct sample file = sample("pack");
     cr_assert(!vm_replica_pack_parse(ppn_slice(file.bytes, file.size), &id, &pack, NULL));
-    cr_assert(pack.seed.size == 4 && pack.smalls[VM_FIRMWARE_STATE_UEFI].size == 0);
+    cr_assert(pack.seed.size == 4 && pack.firmware[VM_FIRMWARE_STATE_UEFI].size == 0);
     cr_assert_str_eq(pack.record.config.name, "web");
     cr_assert(vm_replica_pack_parse(ppn_slice(file.bytes, file.size), &other_id, &pack, NULL));
     for (size_t size = 0; size <= file.size + 1; size++)

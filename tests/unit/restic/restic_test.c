@@ -180,7 +180,7 @@ Test(snapshot, tags_keep_everything_and_each_is_needed)
     fill(&made.pool, sizeof(made.pool));
     fill(&made.vm, sizeof(made.vm));
     fill(&made.point, sizeof(made.point));
-    fill(&made.sums, sizeof(made.sums));
+    fill(&made.checksums, sizeof(made.checksums));
     memset(made.id, 'a', RESTIC_ID_TEXT - 1);
     memset(made.name, 'w', PPN_NAME_MAX);
     json_t *entry = restic_snapshot_json(&made), *tags = json_object_get(entry, "tags");

@@ -135,7 +135,7 @@ Test(plan, proofs)
     cr_assert_eq(backup_test_due(&plan, at(2, 4), &past), BACKUP_TEST_WHEN_IDLE);
     past.newer_backup = false;
     cr_assert_eq(backup_test_due(&plan, at(2, 4), &past), BACKUP_TEST_NOT_DUE);
-    plan.prove_s = 0;
+    plan.restore_test_s = 0;
     cr_assert_eq(backup_test_due(&plan, at(99, 4), &past), BACKUP_TEST_NOT_DUE);
 }
 
