@@ -36,12 +36,8 @@ static const struct node_flows *flows_of(const struct node_call *call)
 
 /* ---- the body ---- */
 
-static void read_snapshot(struct api_fields *fields, void *context)
-{
-    struct arguments *arguments = context;
-    api_field_name(fields, "snapshot", false, arguments->order.snapshot,
-                   sizeof(arguments->order.snapshot));
-}
+static const struct api_field snapshot_fields[] = {
+    {API_NAME(struct arguments, order.snapshot, "snapshot")}, API_FIELDS_END};
 
 static void read_new_vm(struct api_fields *fields, struct arguments *arguments)
 {
@@ -60,7 +56,7 @@ static void read_clone(struct api_fields *fields, void *context)
 {
     if (!api_fields_has(fields, "name"))
         api_fields_fail(fields, "field \"name\" is missing");
-    read_snapshot(fields, context);
+    api_fields_read(fields, snapshot_fields, context);
     read_new_vm(fields, context);
 }
 
@@ -249,7 +245,7 @@ static void run_export(const struct node_call *call)
 const struct node_action node_action_export = {.feature = PPN_FEATURE_VM_CHANGES,
                                                .task = true,
                                                .arguments_size = sizeof(struct arguments),
-                                               .read = read_snapshot,
+                                               .fields = snapshot_fields,
                                                .run = run_export};
 
 /* ---- import ---- */
