@@ -104,3 +104,10 @@ small_disk() { # NODE
 shrink_to_used() { mount -o "remount,size=$(df --output=used -k "$1" | tail -n 1 | tr -d ' ')k" "$1"; }
 disk_fills() { within 10 shrink_to_used "$lab_folder/nodes/$1/state" || fail "the disk of $1 does not fill"; }
 disk_frees() { mount -o remount,size=8g "$lab_folder/nodes/$1/state" || fail "the disk of $1 stays full"; }
+# A node accepts a VM by what it measured last, up to ten seconds ago. `ppn explain` shows what it has published, which
+# may be from before its disk filled. So its own measurement is asked first.
+has_room() { # NODE [AS-SEEN-BY]
+    on "$1" ppn nodes --json |
+        jq -e --arg n "$1" '.nodes[] | select(.name == $n) | .disk_free_bytes >= 1073741824 and (.disk_failed | not)' &&
+        on "${2:-$1}" ppn explain "${run_tiny[@]}" --disk 1G --node "$1" --json | jq -e '.nodes[0].fits'
+}
