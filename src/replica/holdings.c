@@ -260,7 +260,7 @@ static void look_after(struct node_held *held, int64_t now_ms)
         return;
     if (record != NULL && record->epoch != held->owner_epoch) {
         held->owner_epoch = record->epoch;
-        core->tell_ms = now_ms;
+        replica_holder_new_owner(core, now_ms);
     }
     if (has_owner && !ppn_node_id_equal(&owner.id, &pool->identity.id) &&
         node_member_alive(pool, &owner.id) && replica_holder_tell(core, now_ms, &message.state))
@@ -270,12 +270,14 @@ static void look_after(struct node_held *held, int64_t now_ms)
 static void on_tick(void *context)
 {
     struct node_holdings *holdings = context;
-    int64_t now_ms = node_replica_now_ms();
+    int64_t now_ms = node_replica_now_ms(), next_ms = now_ms + (int64_t)LOOK_S * 1000;
     for (struct node_held **at = &holdings->first, *held; (held = *at) != NULL;) {
         if (!held->gone)
             node_held_refresh(held);
         if (!held->gone && holdings->flows->pool->phase == NODE_MEMBER)
             look_after(held, now_ms);
+        if (held->core.tell_ms > now_ms && held->core.tell_ms < next_ms)
+            next_ms = held->core.tell_ms;
         if (held->gone && held->seized == NULL) {
             *at = held->next;
             node_held_free(held);
@@ -284,7 +286,7 @@ static void on_tick(void *context)
         }
     }
     if (holdings->first != NULL)
-        os_timer_after(&holdings->tick, ppn_seconds(LOOK_S));
+        os_timer_after(&holdings->tick, ppn_ms(next_ms - now_ms));
 }
 
 static void on_changed(void *context, const struct ppn_request_id *id)

@@ -3,6 +3,8 @@
 
 #include "base/assert.h"
 
+enum { EARLY_TELLS = 7 }; /* each halves the pause, so the first is about half a second */
+
 enum replica_right replica_judge(const struct replica_claim *claim)
 {
     if (claim->epoch < claim->replica_epoch)
@@ -94,6 +96,7 @@ enum replica_holder_work replica_holder_order(struct replica_holder *holder,
     if (holder->seized)
         return REPLICA_HOLDER_NOTHING;
     holder->tell_ms = now_ms + (int64_t)REPLICA_TELL_S * 1000;
+    holder->early_tells = 0;
     if (order->kind == REPLICA_ASK || order->kind == REPLICA_PROBE) {
         /* No ticket while the point is changing, because the asker bases its increment on it. */
         if (holder->work != REPLICA_HOLDER_DROP && holder->work != REPLICA_HOLDER_APPLY)
@@ -171,11 +174,19 @@ struct replica_state replica_holder_state(const struct replica_holder *holder, u
     return state;
 }
 
+void replica_holder_new_owner(struct replica_holder *holder, int64_t now_ms)
+{
+    holder->tell_ms = now_ms;
+    holder->early_tells = EARLY_TELLS;
+}
+
 bool replica_holder_tell(struct replica_holder *holder, int64_t now_ms, struct replica_state *state)
 {
     if (now_ms < holder->tell_ms || holder->seized)
         return false;
-    holder->tell_ms = now_ms + (int64_t)REPLICA_TELL_S * 1000;
+    holder->tell_ms = now_ms + ((int64_t)REPLICA_TELL_S * 1000 >> holder->early_tells);
+    if (holder->early_tells > 0)
+        holder->early_tells--;
     *state = (struct replica_state){.point = holder->point, .whole = holder->whole};
     return true;
 }

@@ -50,6 +50,7 @@ struct replica_holder {
     struct ppn_node_id asker; /* the member that has the ticket; zero: nobody */
     uint64_t round, ticket, tickets;
     int64_t ticket_ms, tell_ms;
+    uint32_t early_tells; /* how many reports are still repeated before REPLICA_TELL_S is over */
     enum replica_answer answer;
     struct ppn_failure failure;
 
@@ -74,6 +75,9 @@ enum replica_holder_work replica_holder_done(struct replica_holder *holder,
 enum replica_holder_work replica_holder_void(struct replica_holder *holder);
 
 struct replica_state replica_holder_state(const struct replica_holder *holder, uint64_t round);
+/* The VM has changed hands. The new owner ignores a report that arrives before the ownership record,
+ * and soon chooses another holder. So the report is repeated until the owner sends an order. */
+void replica_holder_new_owner(struct replica_holder *holder, int64_t now_ms);
 /* Whether to send *state to the VM's owner now, unasked. */
 bool replica_holder_tell(struct replica_holder *holder, int64_t now_ms,
                          struct replica_state *state);
