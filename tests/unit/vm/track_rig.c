@@ -89,11 +89,21 @@ void guest_writes(uint32_t count)
     }
 }
 
+/* A QEMU that dies is started again, and that would erase its last words. */
+static enum ppn_vm_state state_of_live_guest(void)
+{
+    static struct ppn_vm_info info;
+    CHECK(vm_host_find(here->host, &rig.spec.id, &info));
+    if (info.status.state != PPN_VM_RUNNING && info.status.state != PPN_VM_PAUSED)
+        rig_fail(__FILE__, __LINE__, info.status.reason);
+    return info.status.state;
+}
+
 void guest_pauses(bool paused)
 {
     rig.pauses = true;
     json_decref(qmp(paused ? "stop" : "cont", NULL));
-    UNTIL(node_state(here) == (paused ? PPN_VM_PAUSED : PPN_VM_RUNNING));
+    UNTIL(state_of_live_guest() == (paused ? PPN_VM_PAUSED : PPN_VM_RUNNING));
     UNTIL(vm_host_written(here->host, &rig.spec.id));
     rig.pauses = paused;
 }
