@@ -13,7 +13,7 @@ mkdir -p "$usb"
 backup_end() {
     local status=$?
     umount -l "$work/media"
-    rm -rf "/run/ppn-test-$LAB.programs"
+    rm -rf "/var/tmp/ppn-test-$LAB.programs"
     return $status
 }
 trap 'backup_end; counter_end; leave' EXIT

@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 # Servers for backups on a machine of the lab, after backup.sh. PPN_RESTIC names another restic for the nodes.
 # shellcheck disable=SC2154 # lab.sh and counter.sh set root, work and lab_folder
-programs=/run/ppn-test-$LAB.programs
+programs=/var/tmp/ppn-test-$LAB.programs
 mkdir -m 755 "$programs"
 install -m 755 "${PPN_RESTIC:-$(command -v restic)}" "$programs/restic"
 "$programs/restic" version

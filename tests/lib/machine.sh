@@ -93,7 +93,7 @@ machine_enter() {
         mount -t sysfs sysfs sys
         mount --rbind /sys/fs/cgroup sys/fs/cgroup
         mount --rbind /dev dev
-        mount -t tmpfs tmpfs run
+        mount -t tmpfs -o nosuid,nodev,noexec,size=400m,mode=755 tmpfs run # as on a laptop with 4 GB
         mount --bind "$2" var/cache/apt/archives
         shift 2
         mount --make-rprivate .

@@ -23,7 +23,7 @@ daemons_run() {
 }
 
 lab_down() { # [--check]
-    local tenths pids node status=0
+    local tenths pids node folder status=0
     trap '' INT TERM
     if [ ! -e "$lab" ] && ! ip netns list 2>/dev/null | grep -q "^ppn-$name-switch\b"; then
         die "no lab named '$name'"
@@ -52,6 +52,10 @@ lab_down() { # [--check]
     remove_cgroups
     network_remove
     [ ! -L "$lab/runtime" ] || rm -rf --one-file-system "$(readlink "$lab/runtime")"
+    if folder=$(readlink "$lab/mounted"); then
+        umount --lazy "$lab"
+        rm -rf --one-file-system "$folder"
+    fi
     rm -rf --one-file-system "$lab"
     lock_labs
     if [ -e "$labs/.made-wireguard" ] && [ -z "$(list_labs)" ]; then

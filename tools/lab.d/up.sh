@@ -60,11 +60,19 @@ need_tools() {
         die "needs ${missing[*]}; run: sudo tools/install-packages run"
 }
 
+# On a booted Debian /run is a tmpfs with a tenth of the memory, too small for VMs, and its files cannot be executed.
+mount_disk() {
+    local folder
+    [ "$(stat -f -c %T "$lab")" = tmpfs ] || return 0
+    [ $(($(stat -f -c '%a * %S' /var/tmp))) -gt $(($(stat -f -c '%a * %S' "$lab"))) ] || return 0
+    folder=$(mktemp -d "/var/tmp/ppn-lab-$name.XXXXXX") && ln -s "$folder" "$folder/mounted" && mount --bind "$folder" "$lab"
+}
+
 lab_make() { # COUNT MESH
     local i
     lock_labs
     [ -d /run/wireguard ] || { mkdir -p /run/wireguard "$labs" && touch "$labs/.made-wireguard"; }
-    mkdir -p "$lab/nodes" "$lab/bin" && chmod 0755 "$labs" "$lab" || die "cannot write to $labs"
+    mkdir -p "$lab" && mount_disk && mkdir "$lab/nodes" "$lab/bin" && chmod 0755 "$labs" "$lab" || die "cannot write to $labs"
     # Keys need a tmpfs, which /run is not in every container.
     ln -s "$(mktemp -d "/dev/shm/ppn-lab-$name.XXXXXX")" "$lab/runtime" || die "cannot write to /dev/shm"
     unlock_labs
