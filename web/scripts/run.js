@@ -32,6 +32,8 @@ try {
     platform: "node",
     format: "esm",
     sourcemap: "inline",
+    // Browsers have this global. Node.js 18, which Debian 12 has, gives it only to its prompt.
+    banner: { js: 'globalThis.crypto ??= (await import("node:crypto")).webcrypto;' },
   });
   const { status } = spawnSync(process.execPath, ["--enable-source-maps", outfile, ...rest], { stdio: "inherit" });
   process.exitCode = status ?? 1;
