@@ -121,6 +121,7 @@ static void answer_newest(struct node_reports *reports)
     node_exchange_close(&asker->exchange, error != PPN_OK, error, ppn_error_text(error));
     free(writer.data);
     free(report);
+    // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): it misses that LIST_REMOVE changes the head.
     forget_asker(asker);
 }
 

@@ -14,6 +14,7 @@ static uint32_t credit, cancels, ends, lines, asks;
 static json_t *last;
 static enum ppn_error code;
 
+// NOLINTBEGIN(*-reserved-identifier,cert-dcl*,readability-identifier-naming)
 enum ppn_error __wrap_node_exchange_open(struct node_peers *peers, const struct ppn_node_id *to,
                                          struct node_exchange *exchange,
                                          struct ppn_duration patience,
@@ -31,7 +32,8 @@ enum ppn_error __wrap_node_exchange_open(struct node_peers *peers, const struct 
     (void)peers;
     (void)to;
     cr_assert(first->kind == WIRE_PEER_API_REQUEST && patience.ns == ppn_seconds(7).ns);
-    exchange->link = (struct node_link *)(void *)&pool;
+    void *any_link = &pool;
+    exchange->link = any_link;
     return PPN_OK;
 }
 
@@ -51,6 +53,7 @@ void __wrap_node_exchange_close(struct node_exchange *exchange, bool tell, enum 
     cancels += exchange->link != NULL && tell;
     exchange->link = NULL;
 }
+// NOLINTEND(*-reserved-identifier,cert-dcl*,readability-identifier-naming)
 
 static void on_answer(void *context, json_t *answer, const struct ppn_failure *failure)
 {
