@@ -71,6 +71,7 @@ up() { # NODES [OPTION...]; with --copies yes, VMs get their copies
     shift
     # Without these CPU flags a /dev/kvm is too slow for guests, and each node would spend seconds to find that out.
     grep -qw 'vmx\|svm' /proc/cpuinfo || set -- --kvm none "$@"
+    rmdir "/run/ppn-lab/$LAB" 2>/dev/null # a program with ASan makes the folder of its reports when it starts
     lab up --nodes "$nodes" --bin "$PPN_BIN" --timeout 300 --copies no "$@" || fail "the lab did not come up"
 }
 # Captures packets in the background, and returns once every packet is seen. $capture is its process.
