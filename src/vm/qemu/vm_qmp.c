@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: ISC
 #include "vm/qemu/vm_qmp.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/id.h"
+#include "base/log.h"
 #include "base/name.h"
+#include "os/os_file.h"
 #include "os/os_loop.h"
 #include "os/os_stream.h"
 #include "vm/qemu/vm_argv.h"
@@ -26,6 +31,7 @@ enum {
     ID_SECRET
 };
 enum { LOOKS_MAX = 20, LOOK_MS = 50 }; /* polls for the line after the guest opened the port */
+enum { RECONNECT_S = 5 };
 
 static void send_text(struct vm_qmp *qmp, const char *text)
 {
@@ -188,6 +194,14 @@ static void on_event(struct vm_qmp *qmp)
     }
 }
 
+static void end_negotiation(struct vm_qmp *qmp)
+{
+    os_timer_stop(&qmp->reconnect);
+    if (qmp->socket_file >= 0)
+        close(qmp->socket_file);
+    qmp->socket_file = -1;
+}
+
 static void on_line(struct vm_qmp *qmp, struct ppn_slice line)
 {
     vm_qmp_parse(line, &qmp->message);
@@ -195,6 +209,7 @@ static void on_line(struct vm_qmp *qmp, struct ppn_slice line)
     if (!qmp->negotiated && qmp->message.kind == VM_QMP_RETURN &&
         qmp->message.id == ID_CAPABILITIES) {
         qmp->negotiated = true;
+        end_negotiation(qmp);
         if (qmp->handler->on_negotiated)
             qmp->handler->on_negotiated(qmp->context);
     }
@@ -203,6 +218,8 @@ static void on_line(struct vm_qmp *qmp, struct ppn_slice line)
     switch (qmp->message.kind) {
     case VM_QMP_GREETING:
         send_command(qmp, "qmp_capabilities", ID_CAPABILITIES);
+        if (!qmp->negotiated)
+            os_timer_after(&qmp->reconnect, ppn_seconds(RECONNECT_S));
         return;
     case VM_QMP_RETURN:
         on_return(qmp);
@@ -247,18 +264,39 @@ static void on_close(void *context, enum ppn_error reason, const char *text)
     (void)text;
     const struct vm_qmp_handler *handler = qmp->handler;
     void *owner = qmp->context;
+    end_negotiation(qmp);
     os_timer_stop(&qmp->look);
     vm_qmp_calls_end(qmp);
     free(qmp);
     handler->on_lost(owner);
 }
 
+static enum ppn_error connect_stream(struct vm_qmp *qmp, const char *path,
+                                     struct ppn_failure *failure)
+{
+    static const struct os_stream_handler handler = {.on_read = on_read, .on_close = on_close};
+    struct os_stream_config config = {.handler = &handler, .context = qmp};
+    return os_stream_connect_unix(qmp->loop, path, &config, &qmp->stream, failure);
+}
+
+/* A starting QEMU hands its monitor over to another thread. If it accepts a connection at that
+ * moment, it may greet and then never read from it. It does notice a close, and serves the next
+ * connection. A QEMU that is merely slow loses nothing, since no command has been sent yet. */
+static void reconnect(void *context)
+{
+    struct vm_qmp *qmp = context;
+    char path[32];
+    ppn_log(PPN_LOG_INFO, "vm-qmp", "QEMU has greeted but does not answer; connecting again");
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", qmp->socket_file);
+    os_stream_close(qmp->stream);
+    if (connect_stream(qmp, path, NULL))
+        on_close(qmp, PPN_ERROR_CLOSED, "");
+}
+
 enum ppn_error vm_qmp_open(struct os_loop *loop, const char *path, const char *uuid,
                            const struct vm_qmp_handler *handler, void *context, struct vm_qmp **out,
                            struct ppn_failure *failure)
 {
-    static const struct os_stream_handler stream_handler = {.on_read = on_read,
-                                                            .on_close = on_close};
     struct vm_qmp *qmp = calloc(1, sizeof(*qmp));
     if (!qmp)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
@@ -268,9 +306,14 @@ enum ppn_error vm_qmp_open(struct os_loop *loop, const char *path, const char *u
     bool whole = ppn_text_copy(qmp->uuid, sizeof(qmp->uuid), uuid);
     PPN_ASSERT(whole);
     os_timer_init(&qmp->look, loop, look_for_ready, qmp);
-    struct os_stream_config config = {.handler = &stream_handler, .context = qmp};
-    enum ppn_error error = os_stream_connect_unix(loop, path, &config, &qmp->stream, failure);
+    os_timer_init(&qmp->reconnect, loop, reconnect, qmp);
+    qmp->socket_file = open(path, O_PATH | O_CLOEXEC); /* the path may not outlive this call */
+    enum ppn_error error =
+        qmp->socket_file >= 0
+            ? connect_stream(qmp, path, failure)
+            : ppn_fail(failure, os_errno(errno), "cannot connect to %s: %s", path, strerror(errno));
     if (error) {
+        end_negotiation(qmp);
         free(qmp);
         return error;
     }
@@ -282,6 +325,7 @@ void vm_qmp_close(struct vm_qmp *qmp)
 {
     if (!qmp)
         return;
+    end_negotiation(qmp);
     os_timer_stop(&qmp->look);
     vm_qmp_calls_end(qmp);
     os_stream_close(qmp->stream);

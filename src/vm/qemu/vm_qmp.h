@@ -7,7 +7,8 @@
  *
  * A client negotiates, asks whether the guest's CPUs run, and then reports events. The guest's
  * readiness line is read from QEMU's ring buffer, at connect and whenever the guest touched the
- * port, so that it is not lost while no daemon runs. */
+ * port, so that it is not lost while no daemon runs. If QEMU greets but does not negotiate, the
+ * client connects again by itself. */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -13,6 +13,8 @@ struct vm_qmp {
     struct os_stream *stream;
     const struct vm_qmp_handler *handler;
     void *context;
+    int socket_file;           /* O_PATH, for connecting again; -1 once negotiated */
+    struct os_timer reconnect; /* runs from the greeting to the end of the negotiation */
     struct os_timer look;
     uint32_t looks_left;
     bool negotiated, running, hardware_told;

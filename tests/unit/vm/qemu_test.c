@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -17,6 +18,7 @@
 #include "vm/qemu/vm_launch.h"
 #include "vm/qemu/vm_qmp.h"
 #include "vm/qemu/vm_qmp_call.h"
+#include "vm/qemu/vm_qmp_internal.h"
 
 /* QMP calls and vm_img with the real programs. QEMU has no machine. */
 
@@ -131,6 +133,63 @@ Test(qemu, a_descriptor_an_error_a_time_out_and_the_end)
     qemu = NULL;
     cr_expect_eq(execute("query-status", "{}", 0, 0), PPN_ERROR_CLOSED);
     cr_expect_eq(execute("query-status", "{}", 0, 0), PPN_ERROR_CLOSED);
+}
+
+/* Plays a QEMU that greets the next connection, and returns its end of that. */
+static int greet(int listener)
+{
+    static const char greeting[] = "{\"QMP\": {\"capabilities\": []}}\r\n";
+    int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+    cr_assert_geq(fd, 0);
+    cr_assert_not(os_timer_armed(&qmp->reconnect), "a QEMU may take long to start");
+    cr_assert_gt(write(fd, greeting, strlen(greeting)), 0);
+    while (!os_timer_armed(&qmp->reconnect))
+        os_loop_turn(loop);
+    return fd;
+}
+
+static int open_mock(void)
+{
+    static const struct vm_qmp_handler bare = {.on_negotiated = on_negotiated, .on_lost = on_lost};
+    int listener = -1;
+    cr_assert_eq(os_listen_unix(file("qmp"), 0600, (gid_t)-1, &listener, NULL), PPN_OK);
+    cr_assert_eq(vm_qmp_open(loop, path, "", &bare, NULL, &qmp, NULL), PPN_OK);
+    return listener;
+}
+
+static void time_out_negotiation(void)
+{
+    os_timer_after(&qmp->reconnect, ppn_ms(0));
+    while (qmp && os_timer_armed(&qmp->reconnect))
+        os_loop_turn(loop);
+}
+
+Test(qemu, a_monitor_that_greets_and_never_reads_is_connected_again)
+{
+    static const char reply[] = "{\"return\": {}, \"id\": 1}\r\n";
+    char heard[128] = "";
+    int listener = open_mock(), deaf = greet(listener);
+    cr_assert_eq(unlink(path), 0);
+    time_out_negotiation();
+    cr_assert_eq(send(deaf, "\n", 1, MSG_NOSIGNAL), -1, "QEMU serves one connection at a time");
+    int second = greet(listener);
+    cr_assert_gt(read(second, heard, sizeof(heard) - 1), 0);
+    cr_assert(strstr(heard, "qmp_capabilities"));
+    cr_assert_gt(write(second, reply, strlen(reply)), 0);
+    (void)await();
+    cr_expect(vm_qmp_negotiated(qmp) && !os_timer_armed(&qmp->reconnect));
+    close(second);
+    close(deaf);
+    close(listener);
+}
+
+Test(qemu, a_monitor_that_takes_no_second_connection_is_lost)
+{
+    int listener = open_mock(), deaf = greet(listener);
+    close(listener);
+    time_out_negotiation();
+    cr_expect_null(qmp);
+    close(deaf);
 }
 
 static enum ppn_error await_job(enum vm_qmp_job_goal goal)
