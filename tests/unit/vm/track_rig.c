@@ -103,7 +103,15 @@ void guest_pauses(bool paused)
 {
     rig.pauses = true;
     json_decref(qmp(paused ? "stop" : "cont", NULL));
-    UNTIL(state_of_live_guest() == (paused ? PPN_VM_PAUSED : PPN_VM_RUNNING));
+    for (uint32_t naps = 0; state_of_live_guest() != (paused ? PPN_VM_PAUSED : PPN_VM_RUNNING);
+         naps++) {
+        if (naps == RIG_NAPS_MAX) { /* QEMU's own answer tells which side is at fault */
+            (void)fprintf(stderr, "the host does not follow QEMU, which says:\n");
+            (void)json_dumpf(qmp("query-status", NULL), stderr, JSON_INDENT(1));
+            rig_fail(__FILE__, __LINE__, paused ? "never paused" : "never resumed");
+        }
+        rig_nap();
+    }
     UNTIL(vm_host_written(here->host, &rig.spec.id));
     rig.pauses = paused;
 }
