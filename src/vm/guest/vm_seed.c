@@ -90,12 +90,20 @@ static const char root_script[] = "#!/bin/sh\n"
                                   "grep -qsxF \"$line\" $file || echo \"$line\" >>$file\n";
 
 /* Backgrounded, so that it neither delays nor is delayed by the person's own commands; cloud-init's
- * last unit leaves such processes alone (KillMode=process). */
+ * last unit leaves such processes alone (KillMode=process). A shutdown interrupts cloud-init, which
+ * records that as an error, so only the next boot reports. Late in a shutdown systemd no longer
+ * answers; the script then waits to be killed, but not for ever, since systemctl may be broken. */
 static const char ready_script[] =
     "#!/bin/sh\n"
     "(\n"
     "    until [ -e /run/cloud-init/result.json ]; do sleep 1; done\n"
-    "    [ \"$(systemctl is-system-running)\" != stopping ] || exit\n"
+    "    [ ! -d /run/systemd/system ] || for try in $(seq 60); do\n"
+    "        case $(systemctl is-system-running) in\n"
+    "        stopping) exit ;;\n"
+    "        '' | unknown) sleep 1 ;;\n"
+    "        *) break ;;\n"
+    "        esac\n"
+    "    done\n"
     "    sync\n"
     "    true >" INSTANCE_FOLDER "/ppn-ready && sync\n"
     "    result=errors\n"
