@@ -29,6 +29,8 @@ static const struct {
 
 static const char login_prompt[] = " login: ";
 static const char cloud_init_banner[] = "Cloud-init v. ";
+/* In the traceback of a cloud-init that got a signal, as it does when user-data reboots. */
+static const char cloud_init_signal[] = ", in _handle_exit";
 
 /* Where the last occurrence of the text ends; 0: there is none. */
 static size_t last_end(struct ppn_slice bytes, const char *text)
@@ -45,6 +47,8 @@ static enum ppn_vm_problem symptom_in(struct ppn_slice console, enum vm_boot_sta
 {
     size_t prompt = last_end(console, login_prompt);
     for (size_t i = 0; i < sizeof(symptoms) / sizeof(symptoms[0]); i++) {
+        if (symptoms[i].problem == PPN_PROBLEM_CLOUD_INIT && last_end(console, cloud_init_signal))
+            continue;
         /* A guest that got to its login prompt has recovered from all but a failed cloud-init. */
         size_t recovered = symptoms[i].problem == PPN_PROBLEM_CLOUD_INIT ? 0 : prompt;
         if (stage <= symptoms[i].last_stage && last_end(console, symptoms[i].text) > recovered)
