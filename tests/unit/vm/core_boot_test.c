@@ -183,6 +183,8 @@ Test(boot, the_console_of_an_adopted_guest_is_no_boot_log_if_it_may_be_up)
         {MIB, "failed run of stage init\nYou are in emergency mode", true, PPN_PROBLEM_NONE},
         {MIB, programs_print, false, PPN_PROBLEM_NONE},
         {MIB, "failed run of stage init", false, PPN_PROBLEM_CLOUD_INIT},
+        {MIB, "failed run of stage modules-final\nline 9, in _handle_exit", false,
+         PPN_PROBLEM_NONE},
         {0, "error: out of memory", false, PPN_PROBLEM_MEMORY},
     };
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
