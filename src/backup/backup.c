@@ -213,7 +213,7 @@ static void on_restic(void *context, const struct node_restic_result *result,
 
 static void run_restic(struct node_backup *backup, json_t *order)
 {
-    struct node_restic_request request = {&backup->repo, backup, on_restic, on_progress};
+    struct node_restic_request request = {&backup->repo, backup, on_restic, on_progress, 0};
     if (backup->parent.complete &&
         json_object_set_new(order, "parent", restic_snapshot_json(&backup->parent)) != 0) {
         json_decref(order);

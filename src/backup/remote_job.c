@@ -5,8 +5,9 @@
 #include <string.h>
 
 #include "backup/backup_source.h"
+#include "base/features.h"
 #include "node/api/rpc.h"
-#include "node/transfer/transfer.h"
+#include "node/transfer/tunnel.h"
 #include "os/os_file.h"
 #include "os/os_random.h"
 
@@ -15,7 +16,8 @@
 enum { ANSWER_S = 10, WORKING_MS = 300, PULLING_MS = 2000 };
 
 struct node_remote_job {
-    struct node_remote_job_config config; /* its pointers to data are not kept valid */
+    struct node_remote_job_config config; /* its `repo` and `directory` are not kept valid */
+    struct restic_repository repo;
     struct ppn_request_id id;
     char directory[OS_PATH_MAX];
     json_t *body, *ready;
@@ -24,6 +26,9 @@ struct node_remote_job {
     struct node_rpc call;
     enum vm_manifest_file file;
     struct node_pull *pull;
+    bool dump;
+    struct node_tunnel *tunnel;
+    struct node_restic *unpacking;
 };
 
 struct ppn_hash node_remote_job_file_key(const struct ppn_request_id *id,
@@ -47,12 +52,74 @@ static void give_up(const struct node_remote_job *remote, const char *what)
     fail(remote, &failure);
 }
 
+/* ---- a dump ---- */
+
+static void stop_unpacking(struct node_remote_job *remote)
+{
+    node_restic_cancel(remote->unpacking);
+    node_tunnel_close(remote->tunnel);
+    remote->unpacking = NULL;
+    remote->tunnel = NULL;
+}
+
+/* If the stream broke, the other machine knows why: its next answer fails the job or begins anew. */
+static void on_unpacked(void *context, const struct node_restic_result *result,
+                        const struct ppn_failure *failure)
+{
+    struct node_remote_job *remote = context;
+    remote->unpacking = NULL;
+    if (failure != NULL && failure->code == PPN_ERROR_CLOSED)
+        stop_unpacking(remote);
+    else
+        remote->config.done(remote->config.context, result != NULL ? result->answer : NULL,
+                            failure);
+}
+
+static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    const struct node_remote_job *remote = context;
+    remote->config.progress(remote->config.context, done_bytes, total_bytes);
+}
+
+static void on_tunnel(void *context, int fd, const struct ppn_failure *failure)
+{
+    struct node_remote_job *remote = context;
+    struct node_restic_request request = {&remote->repo, remote, on_unpacked, on_progress, fd};
+    if (failure != NULL) {
+        stop_unpacking(remote);
+        return;
+    }
+    json_t *order = json_copy(remote->config.order);
+    (void)json_object_set_new(order, "verb", json_string("unpack"));
+    remote->unpacking = node_restic_order(remote->config.restics, &request, order);
+    if (remote->unpacking == NULL)
+        fail(remote, &(struct ppn_failure){PPN_ERROR_NO_MEMORY, "out of memory"});
+}
+
+static void follow_dump(struct node_remote_job *remote, const char *state)
+{
+    struct node_tunnel_config config = {.key =
+                                            node_remote_job_file_key(&remote->id, VM_MANIFEST_DISK),
+                                        .peer = remote->call.member,
+                                        .context = remote,
+                                        .ready = on_tunnel};
+    struct ppn_failure failure;
+    if (strcmp(state, "begun") == 0) {
+        stop_unpacking(remote);
+        if (node_tunnel_dial(remote->config.flows->transfers, &config, &remote->tunnel, &failure))
+            fail(remote, &failure);
+    } else if (strcmp(state, "ready") == 0 && remote->tunnel == NULL) {
+        give_up(remote, "was cut off");
+    }
+}
+
+/* ---- the files of an older machine ---- */
+
 static void pull_next(struct node_remote_job *remote);
 
 static void on_pulling(void *context, const struct node_pull_progress *progress)
 {
-    const struct node_remote_job *remote = context;
-    remote->config.progress(remote->config.context, progress->done_bytes, progress->total_bytes);
+    on_progress(context, progress->done_bytes, progress->total_bytes);
 }
 
 static void on_pulled(void *context, const struct ppn_failure *failure)
@@ -108,6 +175,8 @@ static void stop_pulling(struct node_remote_job *remote)
     remote->file = VM_MANIFEST_DISK;
 }
 
+/* ---- polling ---- */
+
 static uint64_t bytes_of(const json_t *answer, const char *key)
 {
     json_int_t bytes = json_integer_value(json_object_get(answer, key));
@@ -134,6 +203,8 @@ static void on_answer(void *context, json_t *answer, const struct ppn_failure *f
             give_up(remote, "does not answer");
     } else if (strcmp(state, "begun") == 0 && ++remote->begins > NODE_REMOTE_JOB_BEGINS_MAX) {
         give_up(remote, "restarts again and again");
+    } else if (remote->dump) {
+        follow_dump(remote, state);
     } else if (!ready) {
         stop_pulling(remote);
         remote->config.progress(remote->config.context, bytes_of(answer, "done_bytes"),
@@ -154,10 +225,16 @@ static void ask(void *context)
 struct node_remote_job *node_remote_job_open(const struct node_remote_job_config *config)
 {
     struct node_remote_job *remote = calloc(1, sizeof(*remote));
+    const char *verb = json_string_value(json_object_get(config->order, "verb"));
+    struct ppn_profile profile;
     char id[PPN_UUID_TEXT];
     if (remote == NULL)
         return NULL;
     remote->config = *config;
+    remote->repo = *config->repo;
+    remote->dump = config->directory != NULL &&
+                   node_profile_by_id(config->flows->pool, &config->repo->node, &profile) &&
+                   (profile.features & PPN_FEATURE_BACKUP_STREAMS) != 0;
     remote->heard = os_now(config->flows->pool->loop);
     remote->call = (struct node_rpc){.flows = config->flows,
                                      .member = config->repo->node,
@@ -168,8 +245,9 @@ struct node_remote_job *node_remote_job_open(const struct node_remote_job_config
                                      .ask = ask};
     os_random_bytes(&remote->id, sizeof(remote->id));
     ppn_request_id_text(&remote->id, id);
-    remote->body = json_pack("{s:s, s:s, s:s, s:s*}", "errand", id, "verb", config->verb, "place",
-                             config->repo->location.text, "backup", config->snapshot);
+    remote->body = json_pack("{s:s, s:s, s:s, s:O*}", "errand", id, "verb",
+                             remote->dump ? "dump" : verb, "place", config->repo->location.text,
+                             "backup", json_object_get(config->order, "snapshot"));
     if (remote->body == NULL ||
         (config->directory != NULL &&
          !ppn_text_copy(remote->directory, sizeof(remote->directory), config->directory))) {
@@ -186,6 +264,7 @@ void node_remote_job_close(struct node_remote_job *remote)
     if (remote == NULL)
         return;
     stop_pulling(remote);
+    stop_unpacking(remote);
     (void)json_object_set_new(remote->body, "verb", json_string("end"));
     (void)node_rpc_send(&remote->call, WIRE_API_POST, ROUTE, "", remote->body);
     node_rpc_detach(&remote->call);

@@ -8,7 +8,7 @@
 #include "backup/backup_source.h"
 #include "backup/remote_job.h"
 #include "base/log.h"
-#include "node/transfer/transfer.h"
+#include "node/transfer/tunnel.h"
 #include "os/os_file.h"
 
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
@@ -26,6 +26,9 @@ struct remote {
     struct ppn_request_id id;
     struct ppn_node_id asker;
     char folder[OS_PATH_MAX]; /* of a fetch; else "" */
+    struct restic_repository repo;
+    char snapshot[RESTIC_ID_TEXT];
+    struct node_tunnel *tunnel; /* of a dump */
     struct node_restic *job;
     uint64_t done_bytes, total_bytes;
     json_t *ready;
@@ -50,6 +53,7 @@ static void end_job(void *context)
     }
     os_timer_stop(&remote->silence);
     node_restic_cancel(remote->job);
+    node_tunnel_close(remote->tunnel);
     delete_folder(remote->folder);
     json_decref(remote->ready);
     free(remote);
@@ -73,6 +77,8 @@ static void on_done(void *context, const struct node_restic_result *result,
 {
     struct remote *remote = context;
     remote->job = NULL;
+    node_tunnel_close(remote->tunnel);
+    remote->tunnel = NULL;
     if (failure == NULL)
         remote->ready =
             json_pack("{s:s, s:O, s:{}}", "state", "ready", "answer", result->answer, "files");
@@ -90,10 +96,40 @@ static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes
     remote->total_bytes = total_bytes;
 }
 
+/* After CLOSED the client asks again, which begins the job anew. */
+static void on_tunnel(void *context, int fd, const struct ppn_failure *failure)
+{
+    struct remote *remote = context;
+    struct node_restic_request work = {&remote->repo, remote, on_done, NULL, fd};
+    if (failure != NULL) {
+        (void)ppn_fail(&remote->failure, PPN_ERROR_CLOSED, "%s", failure->text);
+        return;
+    }
+    remote->job =
+        node_restic_order(remote->host->restics, &work,
+                          json_pack("{s:s, s:s}", "verb", "dump", "snapshot", remote->snapshot));
+    if (remote->job == NULL)
+        remote->failure = no_memory;
+}
+
+static void expect_tunnel(struct remote *remote, const struct node_remote_job_request *request)
+{
+    struct node_tunnel_config config = {.key =
+                                            node_remote_job_file_key(&remote->id, VM_MANIFEST_DISK),
+                                        .peer = remote->asker,
+                                        .context = remote,
+                                        .ready = on_tunnel};
+    struct ppn_failure failure;
+    remote->repo = *request->repo;
+    memcpy(remote->snapshot, request->snapshot, sizeof(remote->snapshot));
+    if (node_tunnel_expect(remote->host->flows->transfers, &config, &remote->tunnel, &failure))
+        remote->failure = failure;
+}
+
 static void run(struct remote *remote, const struct node_remote_job_request *request)
 {
     struct node_restics *restics = remote->host->restics;
-    struct node_restic_request work = {request->repo, remote, on_done, on_progress};
+    struct node_restic_request work = {request->repo, remote, on_done, on_progress, 0};
     char name[PPN_UUID_TEXT];
     if (request->verb == NODE_REMOTE_JOB_LIST) {
         remote->job = node_restic_list(restics, &work);
@@ -120,7 +156,10 @@ static json_t *begin(struct node_remote_job_host *host,
     LIST_INSERT_HEAD(&host->jobs, remote, link);
     os_timer_init(&remote->silence, host->flows->pool->loop, end_job, remote);
     os_timer_after(&remote->silence, ppn_seconds(NODE_BACKUP_PATIENCE_S));
-    run(remote, request);
+    if (request->verb == NODE_REMOTE_JOB_DUMP)
+        expect_tunnel(remote, request);
+    else
+        run(remote, request);
     return json_pack("{s:s}", "state", "begun");
 }
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The server side of a remote restic job (remote_job.h), on the machine with the folder. Fetched files wait
- * in STATE/backup/errands/ID until the client says "end" or falls silent, or the daemon restarts. */
+/* The server side of a remote restic job (remote_job.h), on the machine with the folder. A dump needs no
+ * room here. The files of a fetch, which only an older client asks for, wait in
+ * STATE/backup/errands/ID until it says "end" or falls silent, or the daemon restarts. */
 
 #include "backup/restic.h"
 
@@ -14,6 +15,7 @@ enum node_remote_job_verb {
     NODE_REMOTE_JOB_LIST,
     NODE_REMOTE_JOB_DESCRIBE,
     NODE_REMOTE_JOB_FETCH,
+    NODE_REMOTE_JOB_DUMP,
     NODE_REMOTE_JOB_END
 };
 

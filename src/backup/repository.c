@@ -212,7 +212,7 @@ static void on_prepared(void *context, const struct node_restic_result *result,
 
 static bool run_prepare(struct node_repository_change *change, enum stage stage)
 {
-    struct node_restic_request request = {&change->repo, change, on_prepared, NULL};
+    struct node_restic_request request = {&change->repo, change, on_prepared, NULL, 0};
     change->stage = stage;
     change->job = node_restic_order(change->backups->restics, &request,
                                     json_pack("{s:s, s:b, s:b}", "verb", "prepare", "create",

@@ -2,6 +2,7 @@
 #include "backup/restic.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,7 +44,8 @@ struct node_restic {
     json_t *order;
     bool light; /* it skips the queue */
     struct os_child *child;
-    int progress;
+    int progress, stream;
+    struct os_timer progress_timer;
     struct node_remote_job *remote; /* a remote job has no child */
 };
 
@@ -51,8 +53,11 @@ static void free_job(struct node_restics *restics, struct node_restic *job)
 {
     TAILQ_REMOVE(&restics->jobs, job, link);
     os_timer_after(&restics->timer, ppn_ms(0));
+    os_timer_stop(&job->progress_timer);
     if (job->progress >= 0)
         close(job->progress);
+    if (job->stream >= 0)
+        close(job->stream);
     node_remote_job_close(job->remote);
     json_decref(job->order);
     free(job);
@@ -178,47 +183,56 @@ static enum ppn_error spawn(struct node_restic *job, struct ppn_failure *failure
     char *input = job->progress >= 0 ? json_dumps(job->order, JSON_COMPACT) : NULL;
     if (input == NULL)
         return ppn_fail(failure, no_memory.code, "%s", no_memory.text);
-    struct os_child_config child = {.argv = (const char *const[]){program, NULL},
-                                    .environment = (const char *const[]){path, NULL},
-                                    .input = ppn_slice(input, strlen(input)),
-                                    .output_max = ANSWER_MAX,
-                                    .fds = {{job->progress, RESTIC_PROGRESS_FD}},
-                                    .fd_count = 1,
-                                    .no_new_privileges = true,
-                                    .ends_with_us = true,
-                                    .oom_score_adj = OOM_SCORE};
+    struct os_child_config child = {
+        .argv = (const char *const[]){program, NULL},
+        .environment = (const char *const[]){path, NULL},
+        .input = ppn_slice(input, strlen(input)),
+        .output_max = ANSWER_MAX,
+        .fds = {{job->progress, RESTIC_PROGRESS_FD}, {job->stream, RESTIC_STREAM_FD}},
+        .fd_count = job->stream >= 0 ? 2 : 1,
+        .no_new_privileges = true,
+        .ends_with_us = true,
+        .oom_score_adj = OOM_SCORE};
     enum ppn_error error =
         os_child_spawn(job->restics->pool->loop, &child, on_end, job, &job->child, failure);
     sodium_memzero(input, child.input.size);
     free(input);
+    if (job->request.progress != NULL)
+        os_timer_after(&job->progress_timer, ppn_ms(PROGRESS_MS));
     return error;
+}
+
+static void report_progress(void *context)
+{
+    struct node_restic *job = context;
+    uint64_t bytes[2];
+    os_timer_after(&job->progress_timer, ppn_ms(PROGRESS_MS));
+    if (pread(job->progress, bytes, sizeof(bytes), 0) == (ssize_t)sizeof(bytes))
+        job->request.progress(job->request.context, bytes[0], bytes[1]);
+}
+
+/* An unpack runs no restic. If it queued, two machines that restore from each other would wait for ever. */
+static bool is_queued(const struct node_restic *job)
+{
+    return strcmp(json_string_value(json_object_get(job->order, "verb")), "unpack") != 0;
 }
 
 /* Starts the jobs whose turn has come. It makes at most one callback, which may change the list. */
 static void go_on(void *context)
 {
     struct node_restics *restics = context;
-    struct node_restic *heavy = NULL;
     struct ppn_failure failure;
-    uint64_t bytes[2];
-    unsigned light = 0;
+    unsigned light = 0, heavy = 0;
     struct node_restic *job;
     TAILQ_FOREACH (job, &restics->jobs, link) {
-        if (job->remote != NULL)
-            continue;
-        if (job->light ? light++ >= LIGHT_AT_ONCE : heavy != NULL)
+        if (job->remote != NULL ||
+            (is_queued(job) && (job->light ? light++ >= LIGHT_AT_ONCE : heavy++ > 0)))
             continue;
         if (job->child == NULL && spawn(job, &failure) != PPN_OK) {
             finish(job, NULL, &failure);
             return;
         }
-        heavy = job->light ? heavy : job;
     }
-    if (heavy == NULL || heavy->request.progress == NULL)
-        return;
-    os_timer_after(&restics->timer, ppn_ms(PROGRESS_MS));
-    if (pread(heavy->progress, bytes, sizeof(bytes), 0) == (ssize_t)sizeof(bytes))
-        heavy->request.progress(heavy->request.context, bytes[0], bytes[1]);
 }
 
 static void on_remote_done(void *context, const json_t *answer, const struct ppn_failure *failure)
@@ -259,11 +273,18 @@ struct node_restic *node_restic_order(struct node_restics *restics,
                              .order = order,
                              .light = strcmp(verb, "list") == 0 || strcmp(verb, "prepare") == 0 ||
                                       strcmp(verb, "describe") == 0,
-                             .progress = -1};
+                             .progress = -1,
+                             .stream = -1};
     job->request.repo = NULL;
+    os_timer_init(&job->progress_timer, restics->pool->loop, report_progress, job);
     TAILQ_INSERT_TAIL(&restics->jobs, job, link);
     os_timer_after(&restics->timer, ppn_ms(0));
-    return job;
+    if (request->stream > 0)
+        job->stream = fcntl(request->stream, F_DUPFD_CLOEXEC, 0);
+    if (request->stream <= 0 || (job->stream >= 0 && fcntl(job->stream, F_SETFL, 0) == 0))
+        return job;
+    free_job(restics, job);
+    return NULL;
 }
 
 /* Turns a job that has not begun into a remote job, if the folder is another machine's. */
@@ -274,16 +295,16 @@ static struct node_restic *run_remotely(struct node_restic *job,
         strcmp(repo->location.host, job->restics->pool->name) == 0)
         return job;
     job->light = false;
-    job->remote = node_remote_job_open(&(struct node_remote_job_config){
-        .flows = job->restics->flows,
-        .repo = repo,
-        .verb = json_string_value(json_object_get(job->order, "verb")),
-        .snapshot = json_string_value(json_object_get(job->order, "snapshot")),
-        .directory = directory,
-        .answer_max = ANSWER_MAX,
-        .context = job,
-        .progress = on_remote_progress,
-        .done = on_remote_done});
+    job->remote =
+        node_remote_job_open(&(struct node_remote_job_config){.flows = job->restics->flows,
+                                                              .repo = repo,
+                                                              .restics = job->restics,
+                                                              .order = job->order,
+                                                              .directory = directory,
+                                                              .answer_max = ANSWER_MAX,
+                                                              .context = job,
+                                                              .progress = on_remote_progress,
+                                                              .done = on_remote_done});
     if (job->remote != NULL)
         return job;
     node_restic_cancel(job);

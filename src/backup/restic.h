@@ -43,6 +43,7 @@ struct node_restic_request {
     void (*done)(void *context, const struct node_restic_result *result,
                  const struct ppn_failure *failure);
     void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes); /* may be NULL */
+    int stream; /* if above 0, the socket of an order that has a stream; the job takes a duplicate */
 };
 
 struct node_restic *node_restic_list(struct node_restics *restics,

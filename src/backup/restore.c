@@ -31,7 +31,7 @@ static void *begin(void *context, const struct node_clone_fetch *fetch, struct p
     if (node_repository_find(context, fetch->order->repo, &repo, failure) != PPN_OK)
         return NULL;
     struct fetching *fetching = calloc(1, sizeof(*fetching));
-    struct node_restic_request request = {&repo, fetching, on_done, on_progress};
+    struct node_restic_request request = {&repo, fetching, on_done, on_progress, 0};
     if (fetching != NULL) {
         fetching->fetch = *fetch;
         fetching->job = node_restic_fetch(node_backups_restics(context), &request,

@@ -186,7 +186,7 @@ static void on_fetched(void *context, const struct node_restic_result *result,
 static void fetch(void *work)
 {
     struct test *test = work;
-    struct node_restic_request request = {&test->repo, test, on_fetched, on_progress};
+    struct node_restic_request request = {&test->repo, test, on_fetched, on_progress, 0};
     test->job = node_restic_fetch(node_backups_restics(test->tests->backups), &request,
                                   test->snapshot, vm_arrival_directory(test->arrival));
     if (test->job == NULL)
@@ -262,7 +262,7 @@ static void on_listed(void *context, const struct node_restic_result *result,
     static const struct ppn_failure none = {
         PPN_ERROR_NO_CANDIDATE, "the place has no backup of this VM; make one with ppn backup"};
     struct test *test = context;
-    struct node_restic_request request = {&test->repo, test, on_described, NULL};
+    struct node_restic_request request = {&test->repo, test, on_described, NULL, 0};
     const struct restic_snapshot *newest = NULL;
     test->job = NULL;
     for (size_t i = 0; failure == NULL && i < result->count; i++) {
@@ -288,7 +288,7 @@ static void look(void *work)
 {
     struct test *test = work;
     const char *repo = node_task_state_text(test->task, "place");
-    struct node_restic_request request = {&test->repo, test, on_listed, NULL};
+    struct node_restic_request request = {&test->repo, test, on_listed, NULL, 0};
     struct ppn_failure failure = no_memory;
     restic_repository_key(repo, test->event.repo);
     if (node_repository_find(test->tests->backups, repo, &test->repo, &failure) == PPN_OK)

@@ -153,7 +153,7 @@ static const struct api_field remote_job_fields[] = {
 
 static void read_remote_job(struct api_fields *fields, void *context)
 {
-    static const char *const verbs[] = {"list", "describe", "fetch", "end"};
+    static const char *const verbs[] = {"list", "describe", "fetch", "dump", "end"};
     struct remote_job_arguments *arguments = context;
     struct node_remote_job_request *request = &arguments->request;
     const char *id = arguments->id, *verb = arguments->verb;
@@ -260,7 +260,7 @@ static void run_list(const struct node_call *call)
         (void)ppn_text_copy(listing->repo, sizeof(listing->repo), repo->location.text);
         listing->job =
             node_restic_list(node_backups_restics(call->flows->backups),
-                             &(struct node_restic_request){repo, listing, on_listed, NULL});
+                             &(struct node_restic_request){repo, listing, on_listed, NULL, 0});
     }
     if (listing != NULL && listing->job != NULL) {
         api_request_watch(call->request,

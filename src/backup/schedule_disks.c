@@ -104,7 +104,7 @@ static bool try_disk(struct node_schedule *schedule, uint32_t index)
         node_repository_find(schedule->backups, disks->keys[index], &repo, NULL) == PPN_OK)
         disks->job =
             node_restic_list(node_backups_restics(schedule->backups),
-                             &(struct node_restic_request){&repo, schedule, on_listed, NULL});
+                             &(struct node_restic_request){&repo, schedule, on_listed, NULL, 0});
     return disks->job != NULL;
 }
 

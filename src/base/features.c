@@ -26,6 +26,7 @@ static const struct words {
     {"encryption", "run, hold or help to open an encrypted VM"},
     {"cpu-types", "give a VM a CPU type"},
     {"backup-places", "use this place for backups"},
+    {"backup-streams", "send a backup without staging it"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

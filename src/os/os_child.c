@@ -353,7 +353,7 @@ static enum ppn_error check(const struct os_child_config *config, struct ppn_fai
     PPN_ASSERT(config->argv && config->argv[0] && config->fd_count <= OS_CHILD_FDS_MAX);
     PPN_ASSERT(config->group_count <= OS_CHILD_GROUPS_MAX);
     for (uint32_t i = 0; i < config->fd_count; i++)
-        PPN_ASSERT(config->fds[i].child_fd >= 3 &&
+        PPN_ASSERT((config->fds[i].child_fd >= 3 || config->fds[i].child_fd == STDOUT_FILENO) &&
                    config->fds[i].child_fd < OS_CHILD_FD_NUMBER_MAX);
     if (config->input.size > OS_CHILD_STDIN_MAX)
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the input of %s is too large",

@@ -33,7 +33,7 @@ enum os_child_output {
 
 struct os_child_fd {
     int fd;       /* in this process; the caller still owns it */
-    int child_fd; /* its number in the child, >= 3 */
+    int child_fd; /* its number in the child: >= 3, or 1 to replace only its standard output */
 };
 
 /* Everything is copied or used before os_child_spawn returns. Zero is a sensible default. */

@@ -45,6 +45,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct restic_location location, again;
     struct vm_checksum sum;
     uint32_t number;
+    char path[RESTIC_PIECE_PATH];
+    size_t file_bytes;
     char *text = strndup((const char *)data, size);
     if (restic_location_parse(text, "here", &location, NULL) == PPN_OK) {
         PPN_ASSERT(restic_location_parse(location.text, "", &again, NULL) == PPN_OK);
@@ -56,6 +58,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                    location.path[0] != '\0');
     }
     PPN_ASSERT(!restic_piece_parse(text, &number, &sum) || number < RESTIC_PIECES_END);
+    if (size >= RESTIC_TAR_BLOCK && restic_tar_parse(data, path, &file_bytes))
+        PPN_ASSERT(file_bytes <= RESTIC_PIECE_BYTES && strlen(path) < sizeof(path));
     read_json(text);
     explain(text);
     free(text);

@@ -78,7 +78,9 @@ static const struct {
              {"run", run, true},
              {"sums", restic_job_checksums, true},
              {"store", restic_job_store, true},
-             {"fetch", restic_job_fetch, true}};
+             {"fetch", restic_job_fetch, true},
+             {"dump", restic_job_dump, true},
+             {"unpack", restic_job_unpack, false}};
 
 static enum ppn_error obey(struct restic_job *job)
 {

@@ -189,6 +189,8 @@ static enum ppn_error run_once(struct restic_job *job, const struct restic_call 
         .interrupts_context = &watch,
         .grace = ppn_seconds(UNLOCK_S),
         .timeout = ppn_seconds(call->patience == RESTIC_QUICK ? QUICK_S : LONG_S)};
+    if (call->output > 0)
+        child.fds[child.fd_count++] = (struct os_child_fd){call->output, STDOUT_FILENO};
     enum ppn_error error = os_child_run_sync(&child, result, &job->failure);
     free((void *)argv);
     ssh_log_path(up, log);
@@ -214,7 +216,7 @@ enum ppn_error restic_child_run(struct restic_job *job, const struct restic_call
                                 struct os_child_result *result)
 {
     const struct restic_call unlock = {(const char *const[]){"unlock", NULL}, RESTIC_QUICK,
-                                       call->in_tree};
+                                       call->in_tree, 0};
     struct os_child_result own;
     enum ppn_error error = run_once(job, call, &own);
     for (unsigned tries = 0; error == PPN_ERROR_BUSY && tries < LOCK_TRIES; tries++) {

@@ -15,6 +15,7 @@ struct restic_call {
     const char *const *arguments; /* ended by NULL */
     enum restic_patience patience;
     bool in_tree; /* the current folder is vms/ID */
+    int output;   /* if above 0, it takes restic's standard output */
 };
 
 /* Runs restic. It removes stale locks and waits for live ones. The errors are those of

@@ -86,7 +86,7 @@ static enum ppn_error open_files(struct restic_job *job, uid_t user)
                                 (made ? O_RDWR | O_CREAT | O_EXCL : O_RDONLY | O_NONBLOCK) |
                                     O_NOFOLLOW | O_CLOEXEC,
                                 0600);
-        /* qemu-io opens the disk again. */
+        /* qemu-img opens the disk again. */
         if (job->files[file] < 0 ||
             (file == RESTIC_DISK && fchown(job->files[file], user, (gid_t)-1) != 0))
             return restic_local_failure(job, "open the files of the backup");
@@ -197,6 +197,7 @@ enum ppn_error restic_job_enter(struct restic_job *job, bool alone)
         (repo->s3_key_id[0] == '\0' || repo->s3_secret[0] == '\0'))
         return ppn_fail(&job->failure, PPN_ERROR_INVALID, "S3 needs a key id and its secret");
     if ((repo->location.kind == RESTIC_FOLDER &&
+         strcmp(restic_job_text(job, "verb"), "unpack") != 0 &&
          restic_folder_open(job, create, &user) != PPN_OK) ||
         open_work(job, user) != PPN_OK || open_files(job, user) != PPN_OK ||
         give_up_root(job, user, group) != PPN_OK || (alone && wait_and_tidy(job) != PPN_OK))

@@ -1,13 +1,20 @@
 // SPDX-License-Identifier: ISC
-/* Makes a disk from a backup. restic restores the pieces; each is checked, written into the qcow2
- * file and deleted, so the two together need little more room than one. */
+/* Makes a disk from a backup. Each piece is checked, and goes into the qcow2 file with a few others.
+ * From a folder the pieces come as a tar archive, which may cross the network. `restic dump` waits
+ * for each piece in turn, which is slow with a server. So from there restic restores them into
+ * files, and each is deleted as the disk grows. */
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -15,16 +22,17 @@
 #include "backup/restic/restic_pieces.h"
 #include "os/os_file.h"
 
-enum { BATCH = 64, COMMAND_MAX = 128, QEMU_ARGUMENTS = 8, QEMU_S = 3600, FD_DISK = 3 };
+enum { BATCH = 32, QEMU_S = 3600, FD_DISK = 3, FD_BATCH = 4 };
 
-#define DISK    "/proc/self/fd/3"
-#define RESTORE "restore the backup"
+#define DISK       "/proc/self/fd/3"
+#define BATCH_FILE "/proc/self/fd/4"
+#define RESTORE    "restore the backup"
 
 struct fetch {
     struct restic_job *job;
     uint64_t disk_bytes;
-    uint32_t count, written, batch_count;
-    char paths[BATCH][RESTIC_PIECE_PATH], commands[BATCH][COMMAND_MAX];
+    uint32_t count, taken, batch_count;
+    int batch; /* a sparse raw disk in memory, with the pieces that are not written yet */
     uint8_t bytes[RESTIC_PIECE_BYTES + 1];
     struct restic_pieces pieces;
 };
@@ -34,6 +42,29 @@ static enum ppn_error damaged(struct restic_job *job, const char *why)
     return ppn_fail(&job->failure, PPN_ERROR_CORRUPT,
                     "the backup %.8s in %s is damaged: %s. Try another one; see ppn backups",
                     restic_job_text(job, "snapshot"), job->repo.location.text, why);
+}
+
+static enum ppn_error cut_off(struct restic_job *job)
+{
+    return ppn_fail(&job->failure, PPN_ERROR_CLOSED, "the backup from %s broke off; try again",
+                    job->repo.location.text);
+}
+
+static enum ppn_error take_manifest(struct restic_job *job, struct ppn_slice text)
+{
+    json_t *manifest = json_loadb((const char *)text.data, text.size, 0, NULL);
+    if (json_object_set_new(job->answer, "manifest", manifest) != 0)
+        return damaged(job, "its manifest is no JSON");
+    json_int_t version = json_integer_value(json_object_get(manifest, "version"));
+    json_int_t size = json_integer_value(json_object_get(manifest, "disk_bytes"));
+    json_int_t count = json_integer_value(json_object_get(manifest, "pieces"));
+    if (version > RESTIC_FORMAT)
+        return ppn_fail(&job->failure, PPN_ERROR_VERSION,
+                        "a newer PPN made this backup: upgrade %s", job->node);
+    if (version < 1 || size <= 0 || size > (json_int_t)RESTIC_PIECES_MAX * RESTIC_PIECE_BYTES ||
+        count < 0 || count > RESTIC_PIECES_END)
+        return damaged(job, "its manifest makes no sense");
+    return PPN_OK;
 }
 
 enum ppn_error restic_job_describe(struct restic_job *job)
@@ -49,30 +80,23 @@ enum ppn_error restic_job_describe(struct restic_job *job)
         restic_child_run(job, &(struct restic_call){.arguments = arguments}, &result);
     if (error != PPN_OK)
         return error == PPN_ERROR_CORRUPT ? damaged(job, job->words) : error;
-    json_t *manifest = json_loadb((const char *)result.out.data, result.out.size, 0, NULL);
+    error = take_manifest(job, result.out);
     os_child_result_free(&result);
-    if (json_object_set_new(job->answer, "manifest", manifest) != 0)
-        return damaged(job, "its manifest is no JSON");
-    json_int_t version = json_integer_value(json_object_get(manifest, "version"));
-    json_int_t size = json_integer_value(json_object_get(manifest, "disk_bytes"));
-    json_int_t count = json_integer_value(json_object_get(manifest, "pieces"));
-    if (version > RESTIC_FORMAT)
-        return ppn_fail(&job->failure, PPN_ERROR_VERSION,
-                        "a newer PPN made this backup: upgrade %s", job->node);
-    if (version < 1 || size <= 0 || size > (json_int_t)RESTIC_PIECES_MAX * RESTIC_PIECE_BYTES ||
-        count < 0 || count > RESTIC_PIECES_END)
-        return damaged(job, "its manifest makes no sense");
-    return PPN_OK;
+    return error;
 }
 
-static enum ppn_error run_qemu(struct restic_job *job, const char *const *argv)
+/* ---- the disk ---- */
+
+static enum ppn_error run_qemu(struct fetch *fetch, const char *const *argv)
 {
-    struct os_child_config child = {.argv = argv,
-                                    .directory = ".",
-                                    .fds = {{job->files[RESTIC_DISK], FD_DISK}},
-                                    .fd_count = 1,
-                                    .ends_with_us = true,
-                                    .timeout = ppn_seconds(QEMU_S)};
+    struct restic_job *job = fetch->job;
+    struct os_child_config child = {
+        .argv = argv,
+        .directory = ".",
+        .fds = {{job->files[RESTIC_DISK], FD_DISK}, {fetch->batch, FD_BATCH}},
+        .fd_count = 2,
+        .ends_with_us = true,
+        .timeout = ppn_seconds(QEMU_S)};
     struct os_child_result result;
     enum ppn_error error = os_child_run_sync(&child, &result, &job->failure);
     if (error != PPN_OK)
@@ -90,38 +114,17 @@ static enum ppn_error run_qemu(struct restic_job *job, const char *const *argv)
     return error;
 }
 
+/* With --target-is-zero qemu-img skips the holes of the batch, and so leaves earlier ones alone. */
 static enum ppn_error write_batch(struct fetch *fetch)
 {
-    const char *argv[QEMU_ARGUMENTS + 2 * BATCH] = {"qemu-io", "-f", "qcow2", "-t", "writeback"};
-    size_t used = 5;
-    if (fetch->batch_count == 0)
-        return PPN_OK;
-    for (uint32_t i = 0; i < fetch->batch_count; i++) {
-        argv[used++] = "-c";
-        argv[used++] = fetch->commands[i];
-    }
-    argv[used] = DISK;
-    if (run_qemu(fetch->job, argv) != PPN_OK)
+    const char *const argv[] = {"qemu-img", "convert", "-n", "--target-is-zero", "-fraw", "-Oqcow2",
+                                BATCH_FILE, DISK,      NULL};
+    if (fetch->batch_count > 0 && run_qemu(fetch, argv) != PPN_OK)
         return fetch->job->failure.code;
-    for (; fetch->batch_count > 0; fetch->written++)
-        (void)unlink(fetch->paths[--fetch->batch_count]);
-    restic_progress((uint64_t)fetch->written << RESTIC_PIECE_BITS,
-                    (uint64_t)fetch->count << RESTIC_PIECE_BITS);
+    fetch->batch_count = 0;
+    if (ftruncate(fetch->batch, 0) != 0 || ftruncate(fetch->batch, (off_t)fetch->disk_bytes) != 0)
+        return restic_local_failure(fetch->job, RESTORE);
     return PPN_OK;
-}
-
-/* The chmod is needed because restic may restore a piece with a placeholder's unreadable mode. */
-static bool read_piece(struct fetch *fetch, uint32_t number, const char *path)
-{
-    size_t size = restic_piece_size(number);
-    int fd =
-        chmod(path, 0400) == 0 ? open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
-    if (fd < 0)
-        return false;
-    bool whole = read(fd, fetch->bytes, size + 1) == (ssize_t)size;
-    close(fd);
-    struct vm_checksum sum = vm_checksum_of(ppn_slice(fetch->bytes, size));
-    return whole && vm_checksum_matches(&sum, &fetch->pieces.checksums[number]);
 }
 
 static enum ppn_error take_firmware(struct restic_job *job, enum vm_firmware_state which,
@@ -138,56 +141,88 @@ static enum ppn_error take_firmware(struct restic_job *job, enum vm_firmware_sta
     return PPN_OK;
 }
 
-static enum ppn_error take_piece(struct fetch *fetch, uint32_t number)
+/* Takes the piece that is in fetch->bytes. */
+static enum ppn_error take_piece(struct fetch *fetch, uint32_t number, size_t size)
 {
     struct restic_job *job = fetch->job;
-    char path[RESTIC_PIECE_PATH];
     uint64_t offset = (uint64_t)number << RESTIC_PIECE_BITS;
-    size_t size = restic_piece_size(number);
-    restic_piece_path(number, &fetch->pieces.checksums[number], path);
-    if (!read_piece(fetch, number, path) ||
+    struct vm_checksum sum = vm_checksum_of(ppn_slice(fetch->bytes, size));
+    if (size != restic_piece_size(number) ||
+        !vm_checksum_matches(&sum, &fetch->pieces.checksums[number]) ||
         (number < RESTIC_FIRMWARE_PIECE && offset >= fetch->disk_bytes))
         return damaged(job, "a piece does not match its checksum");
+    restic_progress((uint64_t)++fetch->taken << RESTIC_PIECE_BITS,
+                    (uint64_t)fetch->count << RESTIC_PIECE_BITS);
     if (number >= RESTIC_FIRMWARE_PIECE)
         return take_firmware(job, (enum vm_firmware_state)(number - RESTIC_FIRMWARE_PIECE),
                              ppn_slice(fetch->bytes, size));
-    memcpy(fetch->paths[fetch->batch_count], path, sizeof(path));
-    (void)snprintf(fetch->commands[fetch->batch_count++], COMMAND_MAX,
-                   "write -q -s %s %" PRIu64 " %" PRIu64, path, offset,
-                   fetch->disk_bytes - offset < size ? fetch->disk_bytes - offset : size);
-    return fetch->batch_count == BATCH ? write_batch(fetch) : PPN_OK;
+    size = fetch->disk_bytes - offset < size ? fetch->disk_bytes - offset : size;
+    errno = ENOMEM;
+    if (pwrite(fetch->batch, fetch->bytes, size, (off_t)offset) != (ssize_t)size)
+        return restic_local_failure(job, RESTORE);
+    return ++fetch->batch_count == BATCH ? write_batch(fetch) : PPN_OK;
 }
 
-static enum ppn_error make_disk(struct fetch *fetch)
+static enum ppn_error begin_disk(struct fetch *fetch)
 {
+    struct restic_job *job = fetch->job;
+    const json_t *manifest = json_object_get(job->answer, "manifest");
     char size[sizeof("18446744073709551615")];
     const char *const argv[] = {"qemu-img", "create", "-q", "-f", "qcow2", DISK, size, NULL};
+    fetch->disk_bytes = (uint64_t)json_integer_value(json_object_get(manifest, "disk_bytes"));
+    fetch->count = (uint32_t)json_integer_value(json_object_get(manifest, "pieces"));
     (void)snprintf(size, sizeof(size), "%" PRIu64, fetch->disk_bytes);
-    enum ppn_error error = run_qemu(fetch->job, argv);
-    for (uint32_t number = 0; error == PPN_OK && restic_pieces_next(&fetch->pieces, &number);
-         number++)
-        error = take_piece(fetch, number);
+    errno = ENOSPC;
+    if (restic_spare_bytes(job->work) >> RESTIC_PIECE_BITS < (uint64_t)fetch->count + BATCH)
+        return restic_local_failure(job, RESTORE);
+    return run_qemu(fetch, argv) != PPN_OK ? job->failure.code : write_batch(fetch);
+}
+
+static enum ppn_error finish_disk(struct fetch *fetch)
+{
+    struct restic_job *job = fetch->job;
+    const char *expected =
+        json_string_value(json_object_get(json_object_get(job->answer, "manifest"), "sums"));
+    struct ppn_hash digest = restic_pieces_digest(&fetch->pieces, NULL);
+    char checksums[PPN_HEX_MAX];
+    ppn_hex(digest.bytes, sizeof(digest.bytes), checksums);
+    if (expected == NULL || strcmp(checksums, expected) != 0)
+        return damaged(job, "pieces are missing");
+    if (write_batch(fetch) != PPN_OK)
+        return job->failure.code;
+    return fsync(job->files[RESTIC_DISK]) == 0 ? PPN_OK : restic_local_failure(job, RESTORE);
+}
+
+static enum ppn_error make_disk(struct restic_job *job, enum ppn_error (*fill)(struct fetch *fetch))
+{
+    struct fetch *fetch = calloc(1, sizeof(*fetch));
+    if (fetch == NULL)
+        return ppn_fail(&job->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    fetch->job = job;
+    fetch->batch = memfd_create("batch", MFD_CLOEXEC);
+    enum ppn_error error = fetch->batch >= 0 ? fill(fetch) : restic_local_failure(job, RESTORE);
     if (error == PPN_OK)
-        error = write_batch(fetch);
-    if (error == PPN_OK && fsync(fetch->job->files[RESTIC_DISK]) != 0)
-        return restic_local_failure(fetch->job, RESTORE);
+        error = finish_disk(fetch);
+    if (fetch->batch >= 0)
+        close(fetch->batch);
+    free(fetch);
     return error;
 }
 
-/* A folder needs no restic lock, since only this machine uses it, one job at a time. A server that
- * is full or read-only cannot store a lock, so the restore is then repeated without one. */
+/* ---- from a server ---- */
+
+/* A server that is full or read-only cannot store a lock, so the restore is then repeated without. */
 static enum ppn_error restore_pieces(struct restic_job *job)
 {
     static const char target[] = "--target=" RESTIC_WORK "/scratch";
     const char *id = restic_job_text(job, "snapshot");
     const char *const locked[] = {"restore", id, "--quiet", target, NULL};
     const char *const unlocked[] = {"restore", id, "--quiet", target, "--no-lock", NULL};
-    enum ppn_error error = PPN_OK;
-    if (job->folder < 0)
-        error = restic_child_run(job, &(struct restic_call){locked, RESTIC_LONG, false}, NULL);
-    if (job->folder >= 0 || error == PPN_ERROR_NO_SPACE || error == PPN_ERROR_REFUSED ||
+    enum ppn_error error =
+        restic_child_run(job, &(struct restic_call){locked, RESTIC_LONG, false, 0}, NULL);
+    if (error == PPN_ERROR_NO_SPACE || error == PPN_ERROR_REFUSED ||
         error == PPN_ERROR_UNAUTHORIZED)
-        error = restic_child_run(job, &(struct restic_call){unlocked, RESTIC_LONG, false}, NULL);
+        error = restic_child_run(job, &(struct restic_call){unlocked, RESTIC_LONG, false, 0}, NULL);
     errno = ENOSPC;
     if (error == PPN_ERROR_NO_SPACE)
         return restic_local_failure(job, RESTORE);
@@ -198,39 +233,161 @@ static enum ppn_error restore_pieces(struct restic_job *job)
     return error;
 }
 
-static enum ppn_error fetch_all(struct fetch *fetch)
+/* The chmod is needed because restic may restore a piece with a placeholder's unreadable mode. */
+static size_t read_and_delete(struct fetch *fetch, uint32_t number)
+{
+    char path[RESTIC_PIECE_PATH];
+    restic_piece_path(number, &fetch->pieces.checksums[number], path);
+    int fd =
+        chmod(path, 0400) == 0 ? open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
+    if (fd < 0)
+        return 0;
+    ssize_t size = read(fd, fetch->bytes, sizeof(fetch->bytes));
+    close(fd);
+    (void)unlink(path);
+    return size > 0 ? (size_t)size : 0;
+}
+
+static enum ppn_error fill_from_server(struct fetch *fetch)
+{
+    if (begin_disk(fetch) != PPN_OK || restore_pieces(fetch->job) != PPN_OK)
+        return fetch->job->failure.code;
+    errno = restic_tree_read(&fetch->pieces);
+    enum ppn_error error = errno != 0 ? restic_local_failure(fetch->job, RESTORE) : PPN_OK;
+    for (uint32_t number = 0; error == PPN_OK && restic_pieces_next(&fetch->pieces, &number);
+         number++)
+        error = take_piece(fetch, number, read_and_delete(fetch, number));
+    return error;
+}
+
+/* ---- from a folder ---- */
+
+static bool receive(int fd, void *bytes, size_t size)
+{
+    for (size_t done = 0; done < size;) {
+        ssize_t got = recv(fd, (uint8_t *)bytes + done, size - done, MSG_WAITALL);
+        if (got <= 0)
+            return false;
+        done += (size_t)got;
+    }
+    return true;
+}
+
+static enum ppn_error read_archive(struct fetch *fetch, int fd)
+{
+    uint8_t header[RESTIC_TAR_BLOCK];
+    while (receive(fd, header, sizeof(header))) {
+        char path[RESTIC_PIECE_PATH];
+        struct vm_checksum sum;
+        uint32_t number;
+        size_t size;
+        /* Two blocks of zeros end an archive. restic fails if it cannot write the second. */
+        if (header[0] == '\0')
+            return receive(fd, header, sizeof(header)) ? PPN_OK : cut_off(fetch->job);
+        if (!restic_tar_parse(header, path, &size))
+            return damaged(fetch->job, "it has a file that is no piece");
+        if (!receive(fd, fetch->bytes, size + -size % RESTIC_TAR_BLOCK))
+            break;
+        if (!restic_piece_parse(path, &number, &sum))
+            continue;
+        if (!vm_checksum_is_zero(&fetch->pieces.checksums[number]))
+            return damaged(fetch->job, "it has a piece twice");
+        restic_pieces_set(&fetch->pieces, number, &sum);
+        if (take_piece(fetch, number, size) != PPN_OK)
+            return fetch->job->failure.code;
+    }
+    return cut_off(fetch->job);
+}
+
+/* A folder needs no restic lock, since only this machine uses it, one job at a time. */
+static enum ppn_error write_archive(struct restic_job *job, int fd)
+{
+    const char *const arguments[] = {"dump", "--no-lock", restic_job_text(job, "snapshot"), "/",
+                                     NULL};
+    enum ppn_error error =
+        restic_child_run(job, &(struct restic_call){arguments, RESTIC_LONG, false, fd}, NULL);
+    if (error != PPN_OK && poll(&(struct pollfd){fd, POLLRDHUP, 0}, 1, 0) > 0)
+        return cut_off(job);
+    return error == PPN_ERROR_CORRUPT ? damaged(job, job->words) : error;
+}
+
+struct dumping {
+    struct restic_job job;
+    int fd;
+};
+
+static void *dump_and_shut(void *context)
+{
+    struct dumping *dumping = context;
+    (void)write_archive(&dumping->job, dumping->fd);
+    (void)shutdown(dumping->fd, SHUT_WR);
+    return NULL;
+}
+
+static enum ppn_error fill_from_folder(struct fetch *fetch)
 {
     struct restic_job *job = fetch->job;
-    const json_t *manifest = json_object_get(job->answer, "manifest");
-    const char *expected = json_string_value(json_object_get(manifest, "sums"));
-    char checksums[PPN_HEX_MAX];
-    fetch->disk_bytes = (uint64_t)json_integer_value(json_object_get(manifest, "disk_bytes"));
-    fetch->count = (uint32_t)json_integer_value(json_object_get(manifest, "pieces"));
-    errno = ENOSPC;
-    if (restic_spare_bytes(job->work) >> RESTIC_PIECE_BITS < (uint64_t)fetch->count + BATCH)
-        return restic_local_failure(job, RESTORE);
-    if (restore_pieces(job) != PPN_OK)
+    pthread_t thread;
+    int pair[2];
+    if (begin_disk(fetch) != PPN_OK)
         return job->failure.code;
-    errno = restic_tree_read(&fetch->pieces);
-    if (errno != 0)
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
         return restic_local_failure(job, RESTORE);
-    struct ppn_hash digest = restic_pieces_digest(&fetch->pieces, NULL);
-    ppn_hex(digest.bytes, sizeof(digest.bytes), checksums);
-    if (expected == NULL || strcmp(checksums, expected) != 0)
-        return damaged(job, "pieces are missing");
-    return make_disk(fetch);
+    struct dumping dumping = {*job, pair[1]};
+    errno = pthread_create(&thread, NULL, dump_and_shut, &dumping);
+    bool runs = errno == 0;
+    enum ppn_error error = runs ? read_archive(fetch, pair[0]) : restic_local_failure(job, RESTORE);
+    close(pair[0]);
+    if (runs)
+        (void)pthread_join(thread, NULL);
+    close(pair[1]);
+    if (error == PPN_ERROR_CLOSED && dumping.job.failure.code != PPN_OK)
+        job->failure = dumping.job.failure;
+    return job->failure.code;
 }
 
 enum ppn_error restic_job_fetch(struct restic_job *job)
 {
     if (restic_job_describe(job) != PPN_OK)
         return job->failure.code;
-    struct fetch *fetch = calloc(1, sizeof(*fetch));
-    if (fetch == NULL)
-        return ppn_fail(&job->failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    fetch->job = job;
-    enum ppn_error error = fetch_all(fetch);
-    free(fetch);
+    enum ppn_error error = make_disk(job, job->folder >= 0 ? fill_from_folder : fill_from_server);
     restic_job_tidy(job);
     return error;
+}
+
+/* ---- from the folder of another machine ---- */
+
+/* The disk's size is needed first, so the manifest goes before the archive, after its own size. */
+enum ppn_error restic_job_dump(struct restic_job *job)
+{
+    if (restic_job_describe(job) != PPN_OK)
+        return job->failure.code;
+    char *text = json_dumps(json_object_get(job->answer, "manifest"), JSON_COMPACT);
+    size_t size = text != NULL ? strlen(text) : 0;
+    uint32_t prefix = htobe32((uint32_t)size);
+    bool sent = size > 0 && send(RESTIC_STREAM_FD, &prefix, sizeof(prefix), MSG_NOSIGNAL) > 0 &&
+                send(RESTIC_STREAM_FD, text, size, MSG_NOSIGNAL) == (ssize_t)size;
+    free(text);
+    return sent ? write_archive(job, RESTIC_STREAM_FD) : cut_off(job);
+}
+
+static enum ppn_error fill_from_stream(struct fetch *fetch)
+{
+    uint32_t prefix;
+    if (!receive(RESTIC_STREAM_FD, &prefix, sizeof(prefix)))
+        return cut_off(fetch->job);
+    size_t size = be32toh(prefix);
+    if (size > sizeof(fetch->bytes))
+        return damaged(fetch->job, "its manifest makes no sense");
+    if (!receive(RESTIC_STREAM_FD, fetch->bytes, size))
+        return cut_off(fetch->job);
+    if (take_manifest(fetch->job, ppn_slice(fetch->bytes, size)) != PPN_OK ||
+        begin_disk(fetch) != PPN_OK)
+        return fetch->job->failure.code;
+    return read_archive(fetch, RESTIC_STREAM_FD);
+}
+
+enum ppn_error restic_job_unpack(struct restic_job *job)
+{
+    return make_disk(job, fill_from_stream);
 }

@@ -19,8 +19,12 @@
  *              increment and pack: files, if they exist
  *   fetch      snapshot; disk, uefi-vars.fd, tpm.state:      manifest; true for each firmware file
  *              files to make                                 that it has
+ *   dump       snapshot; it is written to the stream
+ *   unpack     as fetch, but from a stream that `dump`       as fetch
+ *              writes; it does not open the repository
  *
- * "parent" and "next" are snapshots (restic_snapshot.h). STALE: the parent is of no use.
+ * "parent" and "next" are snapshots (restic_snapshot.h). STALE: the parent is of no use. CLOSED:
+ * the stream broke.
  *
  * WORK/KEY belongs to that user and is only a cache: restic's own, the keys for ssh, a certificate,
  * and vms/ID with the trees of restic_pieces.h. */
@@ -31,6 +35,7 @@
 
 enum {
     RESTIC_PROGRESS_FD = 3,     /* a file with two uint64_t: bytes done and total bytes */
+    RESTIC_STREAM_FD = 4,       /* a blocking socket, for the verbs that have a stream */
     RESTIC_BATCH_PIECES = 1024, /* staged for one run of restic, unless the order says otherwise */
     RESTIC_CACHE_MAX_MIB = 1024,
     RESTIC_UNUSED_DAYS = 40 /* then the cache of a VM or a repository is deleted */
@@ -65,6 +70,8 @@ enum ppn_error restic_job_checksums(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_store(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_describe(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_fetch(struct restic_job *job) PPN_CHECK;
+enum ppn_error restic_job_dump(struct restic_job *job) PPN_CHECK;
+enum ppn_error restic_job_unpack(struct restic_job *job) PPN_CHECK;
 
 /* Returns to WORK/KEY and deletes its folder "scratch". The next job deletes any leftovers. */
 void restic_job_tidy(const struct restic_job *job);

@@ -102,6 +102,22 @@ bool restic_piece_parse(const char *path, uint32_t *number, struct vm_checksum *
     return strcmp(path, again) == 0;
 }
 
+bool restic_tar_parse(const uint8_t header[static RESTIC_TAR_BLOCK],
+                      char path[static RESTIC_PIECE_PATH], size_t *size)
+{
+    enum { SIZE_AT = 124, SIZE_DIGITS = 11 };
+    size_t length = strnlen((const char *)header, RESTIC_PIECE_PATH) % RESTIC_PIECE_PATH;
+    memcpy(path, header, length);
+    path[length] = '\0';
+    *size = 0;
+    for (const uint8_t *digit = header + SIZE_AT; digit < header + SIZE_AT + SIZE_DIGITS; digit++) {
+        *size = *size * 8 + (*digit & 7U);
+        if (*digit < '0' || *digit > '7' || *size > RESTIC_PIECE_BYTES)
+            return false;
+    }
+    return true;
+}
+
 static bool make_folders(const char *path)
 {
     char folder[RESTIC_PIECE_PATH];

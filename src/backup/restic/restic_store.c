@@ -57,7 +57,7 @@ static enum ppn_error local_result(struct store *store, int error)
 static enum ppn_error run_in_tree(struct store *store, const char *const *arguments,
                                   struct os_child_result *result)
 {
-    return restic_child_run(store->job, &(struct restic_call){arguments, RESTIC_LONG, true},
+    return restic_child_run(store->job, &(struct restic_call){arguments, RESTIC_LONG, true, 0},
                             result);
 }
 
@@ -481,9 +481,9 @@ static void sweep(struct store *store, const struct restic_snapshot *all, size_t
              all[i].unix_ms < store->next.unix_ms - ABANDONED_MS))
             arguments[used++] = all[i].id;
     enum ppn_error left =
-        used > 2
-            ? restic_child_run(&quiet, &(struct restic_call){arguments, RESTIC_LONG, false}, NULL)
-            : PPN_OK;
+        used > 2 ? restic_child_run(&quiet, &(struct restic_call){arguments, RESTIC_LONG, false, 0},
+                                    NULL)
+                 : PPN_OK;
     (void)left;
 }
 
@@ -498,7 +498,8 @@ static void list_and_sweep(struct store *store, bool prune)
     sweep(store, all, count);
     free(all);
     enum ppn_error left =
-        prune ? restic_child_run(&quiet, &(struct restic_call){arguments, RESTIC_LONG, false}, NULL)
+        prune ? restic_child_run(&quiet, &(struct restic_call){arguments, RESTIC_LONG, false, 0},
+                                 NULL)
               : PPN_OK;
     (void)left;
 }

@@ -218,6 +218,21 @@ Test(pieces, a_path_names_one_piece)
     }
 }
 
+Test(pieces, a_tar_header_names_no_more_than_a_piece)
+{
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        char header[RESTIC_TAR_BLOCK] = "", path[RESTIC_PIECE_PATH];
+        size_t length = draw() % 100, size = draw() % (2 * (size_t)RESTIC_PIECE_BYTES), read;
+        memset(header, 'p', length);
+        (void)snprintf(header + 124, 12, "%011zo", size);
+        bool valid = restic_tar_parse((const uint8_t *)header, path, &read);
+        cr_assert_eq(valid, size <= RESTIC_PIECE_BYTES);
+        cr_assert(!valid || (read == size && strlen(path) == (length < sizeof(path) ? length : 0)));
+        header[124 + draw() % 11] = '8';
+        cr_assert_not(restic_tar_parse((const uint8_t *)header, path, &read));
+    }
+}
+
 /* The values are those of b2sum. Stored backups depend on them. */
 Test(pieces, sums_are_as_the_format_says)
 {
