@@ -113,6 +113,7 @@ static const struct pattern {
     PATTERN(CLOSED, "open config file"),
     PATTERN(CLOSED, "(<config/"),
     PATTERN(DAMAGED, "ciphertext verification failed"),
+    PATTERN(DAMAGED, "nonce is invalid"),
     PATTERN(DAMAGED, "invalid data returned"),
     PATTERN(DAMAGED, "does not exist", .also = "Load(<data/"),
     PATTERN(DAMAGED, "no such file", .also = "Load(<data/"),

@@ -34,6 +34,8 @@ static const struct {
      PPN_ERROR_IO, ": Pay your bill"},
     {S3, "Load(<data/01>, 2, 0)" AGAIN "unexpected EOF\n", "", PPN_ERROR_IO, ": unexpected EOF"},
     {"n:/b", "Load(<data/01>, 2, 0)" AGAIN "unexpected EOF\n", "", PPN_ERROR_CORRUPT, "is damaged"},
+    {"n:/b", "cannot dump file: decrypting blob 3d failed: nonce is invalid\n", "",
+     PPN_ERROR_CORRUPT, "is damaged"},
     {S3, "Load(<data/01>, 2, 0) failed: The specified key does not exist.\n", "", PPN_ERROR_CORRUPT,
      "is damaged: The specified key does not exist"},
     {S3, NO_CONFIG("The specified key does not exist."), "", PPN_ERROR_NOT_FOUND, "no repository"},
