@@ -16,48 +16,9 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 
-MIB = 1 << 20
-PORT = 9000
+from common import LAB, MIB, PORT, daemon, finish, lab, on, peak_mib, report, results, sent_bytes, start_on, until
+
 HALTING = b"\xfa\xf4\xeb\xfd" + bytes(506) + b"\x55\xaa"
-LAB = pathlib.Path("/run/ppn-lab") / os.environ.get("PPN_LAB_NAME", "lab")
-results: list[dict[str, object]] = []
-
-
-def lab(*words: object) -> str:
-    done = subprocess.run(["tools/lab", *map(str, words)], capture_output=True, text=True, errors="replace")
-    if done.returncode != 0:
-        sys.exit(f"bench: lab {' '.join(map(str, words))}: {done.stderr}")
-    return done.stdout
-
-
-def on(node: str, *words: object) -> str:
-    return lab("exec", node, "--", *words)
-
-
-def start_on(node: str, *words: object) -> subprocess.Popen[bytes]:
-    return subprocess.Popen(["tools/lab", "exec", node, "--", *map(str, words)], stdout=subprocess.PIPE,
-                            stderr=subprocess.STDOUT)
-
-
-def finish(process: subprocess.Popen[bytes]) -> None:
-    said, _ = process.communicate(timeout=900)
-    if process.returncode != 0:
-        sys.exit(f"bench: {process.args!r}: {said.decode()}")
-
-
-def until(what: str, ready: Callable[[], object]) -> None:
-    end = time.monotonic() + 180
-    while not ready():
-        if time.monotonic() > end:
-            sys.exit(f"bench: waited in vain for {what}")
-        time.sleep(0.05)
-
-
-def report(what: str, value: float, beside: str, most: float | None = None, least: float | None = None) -> None:
-    holds = (most is None or value <= most) and (least is None or value >= least)
-    promise = f"at most {most}" if most is not None else f"at least {least}" if least is not None else ""
-    print(f"{what:<56} {value:8.2f}  {promise:<14} {'' if holds else 'MISSED':<7}{beside}", flush=True)
-    results.append({"what": what, "value": round(value, 3), "holds": holds})
 
 
 def ask(node: str, path: str) -> bytes:
@@ -67,23 +28,10 @@ def ask(node: str, path: str) -> bytes:
         return api.makefile("rb").read()
 
 
-def daemon(node: str) -> pathlib.Path:
-    return pathlib.Path("/proc") / (LAB / "nodes" / node / "pid").read_text().split()[0]
-
-
-def peak_mib(node: str) -> float:
-    return int(re.findall(r"VmHWM:\s*(\d+)", (daemon(node) / "status").read_text())[0]) / 1024
-
-
 def cpu_seconds() -> float:
     """Of both daemons."""
     ticks = sum(int(word) for node in ("n1", "n2") for word in (daemon(node) / "stat").read_text().split()[13:15])
     return ticks / os.sysconf("SC_CLK_TCK")
-
-
-def sent_bytes() -> int:
-    """What n1 has put on its cable."""
-    return int(re.findall(r"eth0:(.*)", (daemon("n1") / "net/dev").read_text())[0].split()[8])
 
 
 def images(node: str) -> pathlib.Path:
