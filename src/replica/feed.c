@@ -10,12 +10,13 @@
 #include "node/keys/keys.h"
 #include "node/membership/time.h"
 #include "node/tasks/tasks.h"
-#include "node/transfer/transfer.h"
+#include "node/transfer/tunnel.h"
 #include "node/vms/own_vms.h"
 #include "os/os_file.h"
 #include "replica/replica_fit.h"
 #include "vm/core/vm.h"
 #include "vm/increment/vm_increment.h"
+#include "vm/stream/vm_stream_job.h"
 #include "wire/vm.h"
 
 #define CONSUMER       "replica"
@@ -26,6 +27,7 @@ enum {
     /* After the VM changed hands, members get this long to report an old replica. */
     TELL_PATIENCE_MS = 3000,
     CHECKSUMS_PATIENCE_S = 60,
+    SLICE_S = 60,          /* as much of a first copy is lost when a machine is switched off */
     CHECKSUMS_SHARE = 512, /* a table is smaller than the disk divided by this */
     CHECKSUMS_MIN_BYTES = 1 << 20,
     KEY_SIZE = sizeof(NODE_FEED_KEY) - 1 + PPN_REQUEST_ID_SIZE
@@ -160,7 +162,60 @@ static void withdraw(struct node_feed *feed)
         node_transfer_withdraw(feed->flows->transfers, &key);
     }
     feed->offered = (struct replica_point){{0}};
+    node_tunnel_close(feed->tunnel);
+    feed->tunnel = NULL;
     vm_increment_discard(feed->flows->host, &feed->vm, CONSUMER);
+}
+
+static void on_tunnel(void *context, int fd, const struct ppn_failure *failure);
+
+static enum ppn_error expect_holder(struct node_feed *feed, struct ppn_failure *failure)
+{
+    struct node_tunnel_config config = {
+        .key = node_replica_key(NODE_REPLICA_INCREMENT, &feed->vm, &feed->offered),
+        .peer = feed->core.holder,
+        .context = feed,
+        .ready = on_tunnel};
+    node_tunnel_close(feed->tunnel);
+    feed->tunnel = NULL;
+    return node_tunnel_expect(feed->flows->transfers, &config, &feed->tunnel, failure);
+}
+
+/* A holder that dials after the stream has gone, as after its restart, gets a new round. */
+static void on_tunnel(void *context, int fd, const struct ppn_failure *failure)
+{
+    struct node_feed *feed = context;
+    struct ppn_failure cause;
+    enum ppn_error error =
+        failure == NULL ? vm_increment_send(feed->flows->host, &feed->vm, CONSUMER, fd, &cause)
+        : failure->code == PPN_ERROR_TIMEOUT ? expect_holder(feed, &cause)
+                                             : ppn_fail(&cause, failure->code, "%s", failure->text);
+    if (error != PPN_OK)
+        fail(feed, &cause);
+}
+
+/* Estimates the rest of a first copy by the speed of its last slice. */
+static void note_delivery(struct node_feed *feed, const struct vm_stream_result *result)
+{
+    int64_t lasted_ms = node_replica_now_ms() - feed->core.taken_ms;
+    uint64_t sent = result->data_bytes, total = result->total_bytes;
+    feed->offered_bytes = sent;
+    feed->first_left_bytes = result->filled_bytes > 0 && total > sent ? total - sent : 0;
+    feed->first_left_ms =
+        (int64_t)((double)feed->first_left_bytes * (double)lasted_ms / (double)(sent + 1));
+}
+
+static void on_stream(void *context, enum vm_stream_event event,
+                      const struct vm_stream_result *result, const struct ppn_failure *failure)
+{
+    struct node_feed *feed = context;
+    struct ppn_failure cause;
+    if (event == VM_INCREMENT_DELIVERED)
+        note_delivery(feed, result);
+    if (event == VM_INCREMENT_LOST)
+        fail(feed, failure);
+    else if (expect_holder(feed, &cause) != PPN_OK)
+        fail(feed, &cause);
 }
 
 static enum ppn_error offer(struct node_feed *feed, const struct vm_increment *increment,
@@ -172,7 +227,9 @@ static enum ppn_error offer(struct node_feed *feed, const struct vm_increment *i
     feed->offered_bytes = increment->file_bytes;
     feed->offered_ms = node_replica_now_ms();
     feed->has_pack = increment->pack_path[0] != '\0';
-    for (enum node_replica_file file = NODE_REPLICA_INCREMENT;
+    if (feed->stream)
+        error = expect_holder(feed, failure);
+    for (enum node_replica_file file = feed->stream ? NODE_REPLICA_PACK : NODE_REPLICA_INCREMENT;
          file <= NODE_REPLICA_PACK && error == PPN_OK && paths[file][0] != '\0'; file++) {
         struct ppn_hash key = node_replica_key(file, &feed->vm, &feed->offered);
         error = node_transfer_offer(feed->flows->transfers, &key, &feed->core.holder, paths[file],
@@ -185,7 +242,7 @@ static enum ppn_error offer(struct node_feed *feed, const struct vm_increment *i
 
 static bool is_usual(const struct node_feed *feed)
 {
-    return !feed->resync && !replica_point_is_zero(&feed->base);
+    return !feed->resync && !feed->partial && !replica_point_is_zero(&feed->base);
 }
 
 static void on_taken(void *context, const struct vm_increment *increment,
@@ -218,17 +275,29 @@ static void take(struct node_feed *feed)
     struct ppn_failure failure;
     feed->base = feed->core.held;
     feed->resync = feed->core.has_checksums;
+    feed->stream = feed->core.streams;
+    feed->partial = feed->core.filled_bytes > 0;
+    /* The first slice would replace a whole replica, as after `ppn encrypt`. So the disk is sent in
+     * one piece, unless that has failed. */
+    bool slices = ppn_node_id_is_zero(&feed->core.good) ||
+                  !ppn_node_id_equal(&feed->core.good, &feed->core.holder) ||
+                  feed->core.failures > 1;
     checksums_path(feed, checksums);
     struct vm_increment_request request = {.vm = feed->vm,
                                            .consumer = CONSUMER,
-                                           .kind = feed->resync     ? VM_INCREMENT_DIFFERENCES
-                                                   : is_usual(feed) ? VM_INCREMENT_CHANGES
-                                                                    : VM_INCREMENT_OVERLAY,
+                                           .kind = feed->resync ? VM_INCREMENT_DIFFERENCES
+                                                   : !replica_point_is_zero(&feed->base)
+                                                       ? VM_INCREMENT_CHANGES
+                                                       : VM_INCREMENT_OVERLAY,
                                            .point = node_replica_point_id(&feed->base),
                                            .checksums_path = feed->resync ? checksums : NULL,
                                            .while_stopping = is_usual(feed) && !has_task(feed),
                                            .done = on_taken,
-                                           .context = feed};
+                                           .context = feed,
+                                           .on_event = feed->stream ? on_stream : NULL,
+                                           .filled_bytes = feed->core.filled_bytes,
+                                           .slice = ppn_seconds(slices ? SLICE_S : 0),
+                                           .halves = slices};
     node_replica_log_step(feed->name, "take", is_usual(feed));
     if (vm_increment_take(feed->flows->host, &request, &feed->round, &failure) != PPN_OK)
         on_taken(feed, NULL, &failure);
@@ -285,10 +354,11 @@ static void confirm(struct node_feed *feed)
     feed->slow = replica_link_is_slow(feed->slow, feed->offered_bytes, lasted_ms);
     ppn_log(is_usual(feed) ? PPN_LOG_DEBUG : PPN_LOG_INFO, "copy-updated",
             "vm=%s on=%s kind=%s bytes=%" PRIu64 " ms=%" PRId64, feed->name,
-            node_member_name(feed->flows->pool, &feed->core.good, scratch),
-            feed->resync     ? "differences"
-            : is_usual(feed) ? "changes"
-                             : "full",
+            node_member_name(feed->flows->pool, &feed->core.holder, scratch),
+            feed->core.filled_bytes > 0 ? "slice"
+            : feed->resync              ? "differences"
+            : is_usual(feed)            ? "changes"
+                                        : "full",
             feed->offered_bytes, lasted_ms);
     withdraw(feed);
 }
@@ -303,7 +373,8 @@ static void send_order(struct node_feed *feed, const struct replica_action *acti
                                    .is_order = true,
                                    .order = action->order,
                                    .resync = feed->resync,
-                                   .has_pack = feed->has_pack};
+                                   .has_pack = feed->has_pack,
+                                   .stream = feed->stream};
     if (!node_member_may_hear(feed->flows->pool, &action->to))
         return;
     if (action->order.kind == REPLICA_ASK) {

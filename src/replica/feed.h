@@ -37,10 +37,14 @@ struct node_feed {
 
     struct vm_increment_round *round;
     struct node_pull *pull;
-    struct replica_point base, offered; /* points of this round; `offered` is zero without a file */
-    bool resync, has_pack;
+    struct replica_point base, offered; /* points of this round; `offered` is zero without data */
+    struct node_tunnel *tunnel;         /* on which the holder fetches a stream */
+    bool resync, has_pack, stream;
+    bool partial; /* the holder had only slices when this round began */
     uint64_t offered_bytes;
     int64_t offered_ms;
+    uint64_t first_left_bytes; /* what a first copy lacked after its last slice */
+    int64_t first_left_ms;
 };
 
 #define NODE_FEED_KEY "replica/" /* followed by the VM's id, in the table `meta` */

@@ -9,14 +9,15 @@
 #include "base/log.h"
 #include "node/images/images.h"
 #include "node/images/vm_files.h"
-#include "node/transfer/transfer.h"
+#include "node/transfer/tunnel.h"
 #include "node/vms/directory.h"
 #include "os/os_clock.h"
+#include "os/os_file.h"
 #include "vm/replica/vm_replica.h"
 #include "vm/replica/vm_replica_pack.h"
 
-/* After this timeout the source offers the same file again, and the pull resumes. */
-enum { PULL_PATIENCE_S = 600 };
+/* After so long without progress the holder gives up, and the source begins another round. */
+enum { PULL_PATIENCE_S = 600, REDIAL_MS = 1000 };
 
 typedef void step_fn(struct node_held *held);
 
@@ -36,6 +37,7 @@ void node_held_refresh(struct node_held *held)
     held->gone = replica == NULL;
     held->core.point = node_replica_point(&status.origin.point);
     held->core.whole = status.state == VM_REPLICA_GOOD;
+    held->core.filled_bytes = status.filled_bytes;
 }
 
 static void answer(struct node_held *held, const struct ppn_node_id *to, uint64_t round)
@@ -43,6 +45,7 @@ static void answer(struct node_held *held, const struct ppn_node_id *to, uint64_
     node_held_refresh(held);
     struct wire_replica message = {.vm = held->vm,
                                    .state = replica_holder_state(&held->core, round)};
+    message.state.streams = true;
     node_replica_send(held->flows, to, &message);
 }
 
@@ -139,6 +142,11 @@ static void fetch_image(struct node_held *held)
     node_files_fetch(held->flows->images, &files, &held->source, &caller);
 }
 
+static uint64_t disk_bytes_max(const struct node_held *held)
+{
+    return held->file_bytes > held->disk_bytes ? held->file_bytes : held->disk_bytes;
+}
+
 static void pull(struct node_held *held, enum node_replica_file file)
 {
     char path[VM_PATH_MAX + 1];
@@ -150,24 +158,97 @@ static void pull(struct node_held *held, enum node_replica_file file)
         .from = held->source,
         .path = path,
         .patience = ppn_seconds(PULL_PATIENCE_S),
-        .max_bytes = pack ? VM_REPLICA_PACK_MAX
-                          : node_replica_increment_max(held->file_bytes > held->disk_bytes
-                                                           ? held->file_bytes
-                                                           : held->disk_bytes),
+        .max_bytes = pack ? VM_REPLICA_PACK_MAX : node_replica_increment_max(disk_bytes_max(held)),
         .context = held,
         .done = proceed};
     if (node_pull_start(held->flows->transfers, &config, &held->pull, &failure) != PPN_OK)
         proceed(held, &failure);
 }
 
+/* Returns whether a stream was being received. */
+static bool stop_receiving(struct node_held *held)
+{
+    bool active = held->tunnel != NULL || os_timer_armed(&held->redial);
+    vm_stream_cancel(&held->receiver);
+    node_tunnel_close(held->tunnel);
+    held->tunnel = NULL;
+    os_timer_stop(&held->redial);
+    return active;
+}
+
+/* A part of a stream is of no use to a later one, and may take the room that guests need. */
+static void end_stream(struct node_held *held, const struct ppn_failure *failure)
+{
+    char path[VM_PATH_MAX + 1];
+    (void)stop_receiving(held);
+    if ((failure != NULL || held->core.cancelled) && replica_of(held) != NULL) {
+        vm_replica_path(replica_of(held), VM_REPLICA_INCREMENT, path);
+        (void)!os_file_remove(path, NULL);
+    }
+    proceed(held, failure);
+}
+
+static void on_received(void *context, const struct vm_stream_result *result,
+                        const struct ppn_failure *failure)
+{
+    static const struct ppn_failure grown = {PPN_ERROR_BUSY, "the VM's disk has grown meanwhile"};
+    struct node_held *held = context;
+    int64_t now_ms = node_replica_now_ms();
+    if (result->progress.position > held->received.progress.position)
+        held->progress_ms = now_ms;
+    held->received = *result;
+    if (failure == NULL || failure->code != PPN_ERROR_CLOSED ||
+        now_ms - held->progress_ms > (int64_t)PULL_PATIENCE_S * 1000) {
+        end_stream(held, failure != NULL && failure->code == PPN_ERROR_TOO_BIG ? &grown : failure);
+        return;
+    }
+    (void)stop_receiving(held);
+    os_timer_after(&held->redial, ppn_ms(REDIAL_MS));
+}
+
+static void on_tunnel(void *context, int fd, const struct ppn_failure *failure)
+{
+    struct node_held *held = context;
+    char path[VM_PATH_MAX + 1];
+    struct ppn_failure cause;
+    if (failure != NULL || replica_of(held) == NULL) {
+        end_stream(held, failure);
+        return;
+    }
+    vm_replica_path(replica_of(held), VM_REPLICA_INCREMENT, path);
+    held->receiver = (struct vm_stream_job){.done = on_received, .context = held};
+    if (vm_stream_receive(&held->receiver, held->flows->pool->loop, path, &held->received.progress,
+                          disk_bytes_max(held), fd, &cause) != PPN_OK)
+        end_stream(held, &cause);
+}
+
+static void dial(void *context)
+{
+    struct node_held *held = context;
+    struct ppn_failure failure;
+    struct node_tunnel_config config = {
+        .key = node_replica_key(NODE_REPLICA_INCREMENT, &held->vm, &held->core.order.point),
+        .peer = held->source,
+        .patience = ppn_seconds(PULL_PATIENCE_S),
+        .context = held,
+        .ready = on_tunnel};
+    if (node_tunnel_dial(held->flows->transfers, &config, &held->tunnel, &failure) != PPN_OK)
+        end_stream(held, &failure);
+}
+
 static void pull_increment(struct node_held *held)
 {
+    held->received = (struct vm_stream_result){0};
+    held->progress_ms = node_replica_now_ms();
     if (has_point(held)) {
         proceed(held, NULL);
         return;
     }
     node_replica_log_step(held->name, "receive", is_usual(held));
-    pull(held, NODE_REPLICA_INCREMENT);
+    if (held->stream)
+        dial(held);
+    else
+        pull(held, NODE_REPLICA_INCREMENT);
 }
 
 static void pull_pack(struct node_held *held)
@@ -212,6 +293,8 @@ static void apply(struct node_held *held)
                    .epoch = order->epoch,
                    .point = node_replica_point_id(&order->point),
                    .data_unix_ms = os_clock_wall().unix_ms - age_ms},
+        .from_filled_bytes = held->stream ? held->core.filled_bytes : 0,
+        .filled_bytes = held->received.filled_bytes,
         .has_disk = true,
         .has_pack = held->has_pack,
         .admit = admit};
@@ -292,6 +375,10 @@ static void cancel(struct node_held *held)
 {
     if (held->pull != NULL)
         node_pull_cancel(held->pull);
+    if (stop_receiving(held)) {
+        end_stream(held, NULL);
+        return;
+    }
     if (!held->fetching)
         return;
     node_files_cancel(held->flows->images, held);
@@ -326,6 +413,7 @@ void node_held_order(struct node_held *held, const struct ppn_node_id *from,
     if (work == REPLICA_HOLDER_RECEIVE) {
         held->resync = message->resync;
         held->has_pack = message->has_pack;
+        held->stream = message->stream;
     }
     begin(held, work);
     if (work == REPLICA_HOLDER_NOTHING || held->core.work != REPLICA_HOLDER_NOTHING)
@@ -365,6 +453,7 @@ struct node_held *node_held_new(const struct node_flows *flows, struct vm_replic
     held->epoch = status.origin.epoch;
     held->disk_bytes = status.disk_bytes;
     (void)ppn_text_copy(held->name, sizeof(held->name), status.name);
+    os_timer_init(&held->redial, flows->pool->loop, dial, held);
     os_closure_init(&held->settled, on_settled, held);
     replica_holder_init(&held->core, node_replica_seed(), now_ms);
     held->core.data_ms = now_ms - (age_ms > 0 ? age_ms : 0);
@@ -375,6 +464,7 @@ struct node_held *node_held_new(const struct node_flows *flows, struct vm_replic
 void node_held_free(struct node_held *held)
 {
     node_pull_forget(held->pull);
+    (void)stop_receiving(held);
     if (held->fetching)
         node_files_cancel(held->flows->images, held);
     vm_replicas_detach(held->store, held);

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The shell of replica/core/replica_holder.h for one replica on this node: it pulls increments, and
+/* The shell of replica/core/replica_holder.h for one replica on this node: it fetches increments, and
  * has vm/replica/vm_replica.h apply them. */
 
 #include "base/vm.h"
 #include "replica/core/replica_holder.h"
 #include "replica/replica_link.h"
+#include "vm/stream/vm_stream_job.h"
 
 struct vm_replicas;
 
@@ -29,10 +30,17 @@ struct node_held {
     uint8_t key_id[PPN_KEY_ID_SIZE]; /* zeros: it is not encrypted, or there was no ASK */
     uint64_t owner_epoch; /* the VM's epoch when this holder last reported to the owner */
 
-    bool resync, has_pack; /* of core.order */
+    bool resync, has_pack, stream; /* of core.order */
     void (*const *steps)(struct node_held *held);
     struct node_pull *pull;
     bool fetching;
+
+    /* While a stream is received, one of the first three is active. */
+    struct node_tunnel *tunnel;
+    struct vm_stream_job receiver;
+    struct os_timer redial;
+    struct vm_stream_result received;
+    int64_t progress_ms; /* when it last made any */
 
     struct os_closure settled;
     void (*seized)(void *context);

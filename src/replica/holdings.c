@@ -194,6 +194,7 @@ void node_holdings_order(struct node_holdings *holdings, const struct ppn_node_i
             node_held_refresh(held);
             refusal.state.point = held->core.point;
             refusal.state.whole = held->core.whole;
+            refusal.state.filled_bytes = held->core.filled_bytes;
         }
         /* The ticket of a PROBE is only good for DROP: nobody has checked the room. */
         if (brings_data && order->round != held->round) {
@@ -231,7 +232,8 @@ static const char *why_needless(const struct node_held *held, bool has_owner)
     struct vm_replica_status status = vm_replica_status(vm_replica_find(held->store, &held->vm));
     struct ppn_vm_info here;
     bool ended = record != NULL && record->ended_unix_ms != 0;
-    if (status.state == VM_REPLICA_EMPTY && (!has_owner || ended))
+    if ((status.state == VM_REPLICA_EMPTY || status.state == VM_REPLICA_PARTIAL) &&
+        (!has_owner || ended))
         return "it was never finished";
     if (record == NULL || ended)
         return NULL;

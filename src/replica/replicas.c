@@ -28,19 +28,20 @@ static bool describe_held(const struct node_held *held, struct node_replica *rep
         return false;
     struct vm_replica_status status = vm_replica_status(files);
     bool has_data = status.state == VM_REPLICA_GOOD || status.state == VM_REPLICA_DAMAGED;
-    *replica =
-        (struct node_replica){.vm = held->vm,
-                              .name = held->name,
-                              .record = status.record,
-                              .source = has_data ? status.origin.source : held->source,
-                              .epoch = has_data ? status.origin.epoch : held->epoch,
-                              .state = status.state == VM_REPLICA_GOOD    ? PPN_REPLICA_CURRENT
-                                       : status.state == VM_REPLICA_EMPTY ? PPN_REPLICA_FIRST
-                                                                          : PPN_REPLICA_DAMAGED,
-                              .disk_bytes = held->disk_bytes,
-                              .used_bytes = status.used_bytes,
-                              .problem = status.problem,
-                              .seized = held->core.seized};
+    *replica = (struct node_replica){.vm = held->vm,
+                                     .name = held->name,
+                                     .record = status.record,
+                                     .source = has_data ? status.origin.source : held->source,
+                                     .epoch = has_data ? status.origin.epoch : held->epoch,
+                                     .state = status.state == VM_REPLICA_GOOD ? PPN_REPLICA_CURRENT
+                                              : status.state == VM_REPLICA_EMPTY ||
+                                                      status.state == VM_REPLICA_PARTIAL
+                                                  ? PPN_REPLICA_FIRST
+                                                  : PPN_REPLICA_DAMAGED,
+                                     .disk_bytes = held->disk_bytes,
+                                     .used_bytes = status.used_bytes,
+                                     .problem = status.problem,
+                                     .seized = held->core.seized};
     if (!has_data)
         return true;
     /* The wall clock counts too, because it may have been wrong when the daemon started. */

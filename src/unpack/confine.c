@@ -13,6 +13,7 @@
 /* The allowed system calls. They are listed by name, because each architecture has only some. */
 static const char harmless[] =
     "read readv pread64 preadv preadv2 write writev pwrite64 pwritev pwritev2 lseek _llseek close "
+    "recvfrom sendto shutdown sync_file_range "
     "dup fstat fstat64 fstatfs fstatfs64 ftruncate ftruncate64 fsync fdatasync "
     "brk mmap mmap2 munmap mremap mprotect madvise "
     "futex futex_time64 set_robust_list rseq membarrier sched_yield sched_getaffinity "

@@ -10,13 +10,15 @@
  *   source                                    holder
  *   ASKING    -- ASK ---------------------->  checks owner, epoch and room
  *             <- STATE: point, new ticket --
- *   TAKING    what changed since that point, into a local file
+ *   TAKING    what changed since that point
  *     if the source has no bitmap for that point:
  *     HASHING   -- CHECKSUMS --------------->  offers its table of checksums
  *     FETCHING  pulls the table, then TAKING again
  *   SENDING   -- UPDATE: base, point ------>  RECEIVING, then APPLYING; at once if nothing changed
  *             <- STATE: that point --------
  *   RESTING
+ *
+ * A first increment comes in slices, each in a round of its own, so that a cut loses only one.
  *
  * A replica on any other machine is a stray. That machine reports it to the VM's owner until the
  * owner sends DROP, or makes it the holder again.
@@ -36,6 +38,7 @@
  *   a message is lost, late or doubled    It is repeated, or its ticket is old.
  *   the holder hangs, sleeps or is off    The replica ages, and changes collect in a bitmap. After
  *                                         REPLICA_GRACE_S another machine gets a new replica.
+ *   the link is cut                       The stream goes on where it was.
  *   the holder restarts                   Its tickets are void; the increment is offered again.
  *   the holder's disk is full             It refuses, keeps what it has, and counts as away.
  *   the holder lost or damaged its files  It names another point, and gets a resync or all data.
@@ -119,4 +122,7 @@ struct replica_state {
     struct replica_point point;
     bool whole; /* the replica can be started. A damaged one has a point, but is not whole */
     struct ppn_failure failure;
+    bool streams; /* the holder takes an increment as a stream; 0.3.0 pulls a file */
+    uint64_t
+        filled_bytes; /* unless 0, it has only the slices below this offset, and is not whole */
 };

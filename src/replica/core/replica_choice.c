@@ -117,8 +117,11 @@ void replica_choose(struct replica_source *source, const struct replica_candidat
     if (spare == NULL)
         return;
     bool whole = replica_source_peer(source, &source->holder, true)->whole;
-    if (holder->fit == REPLICA_UNSUITED || (faulty && has_waited(source, whole, now_ms)) ||
-        (!whole && !source->damaged && (spare_is_whole || source->fault == REPLICA_REFUSING)))
+    /* The slices that a holder has are worth waiting for, as a whole replica is. */
+    bool has_data = whole || source->filled_bytes > 0;
+    if (holder->fit == REPLICA_UNSUITED || (faulty && has_waited(source, has_data, now_ms)) ||
+        (!whole && !source->damaged &&
+         (spare_is_whole || (!has_data && source->fault == REPLICA_REFUSING))))
         leave_holder(source, spare, now_ms);
 }
 

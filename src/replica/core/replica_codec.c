@@ -36,7 +36,7 @@ static void time_ms(struct wire_codec *c, int64_t *ms)
 static void order_fields(struct wire_codec *c, struct wire_replica *message)
 {
     struct replica_order *order = &message->order;
-    wire_array(c, 11);
+    wire_array(c, 12);
     known(c, &order->kind, REPLICA_PROBE);
     wire_u64(c, &order->epoch);
     wire_u64(c, &order->round);
@@ -48,6 +48,8 @@ static void order_fields(struct wire_codec *c, struct wire_replica *message)
     wire_bool(c, &message->has_pack);
     wire_bin(c, &message->listed, 0, WIRE_REPLICA_VM_MAX);
     wire_u64(c, &message->image_bytes);
+    if (wire_more(c))
+        wire_bool(c, &message->stream);
     wire_end(c);
     if (order->epoch == 0 || order->round == 0)
         wire_fail(c, PPN_ERROR_INVALID);
@@ -55,7 +57,7 @@ static void order_fields(struct wire_codec *c, struct wire_replica *message)
 
 static void state_fields(struct wire_codec *c, struct replica_state *state)
 {
-    wire_array(c, 7);
+    wire_array(c, 9);
     known(c, &state->answer, REPLICA_ABSENT);
     wire_u64(c, &state->round);
     wire_u64(c, &state->ticket);
@@ -63,6 +65,10 @@ static void state_fields(struct wire_codec *c, struct replica_state *state)
     wire_bool(c, &state->whole);
     wire_enum(c, &state->failure.code, PPN_ERROR_COUNT - 1, PPN_ERROR_REFUSED);
     wire_text(c, state->failure.text, PPN_FAILURE_TEXT_MAX - 1);
+    if (wire_more(c)) {
+        wire_bool(c, &state->streams);
+        wire_u64(c, &state->filled_bytes);
+    }
     wire_end(c);
 }
 

@@ -19,6 +19,7 @@ struct wire_replica {
     /* Only in UPDATE. */
     bool resync; /* the increment was made from the holder's table of checksums */
     bool has_pack;
+    bool stream; /* it is a stream, made for the holder's `filled_bytes` */
 };
 
 enum ppn_error wire_replica_encode(const struct wire_replica *message,

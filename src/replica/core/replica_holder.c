@@ -160,8 +160,11 @@ struct replica_state replica_holder_state(const struct replica_holder *holder, u
 {
     static const struct ppn_failure seized = {PPN_ERROR_REFUSED,
                                               "the VM is being started from its copy"};
-    struct replica_state state = {
-        .answer = REPLICA_IDLE, .round = round, .point = holder->point, .whole = holder->whole};
+    struct replica_state state = {.answer = REPLICA_IDLE,
+                                  .round = round,
+                                  .point = holder->point,
+                                  .whole = holder->whole,
+                                  .filled_bytes = holder->filled_bytes};
     if (holder->seized) {
         state.answer = REPLICA_REFUSED;
         state.failure = seized;

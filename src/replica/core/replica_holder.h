@@ -41,9 +41,10 @@ enum replica_holder_work {
 };
 
 struct replica_holder {
-    /* The shell keeps these two in step with the replica's files. */
+    /* The shell keeps these three in step with the replica's files. */
     struct replica_point point;
     bool whole;
+    uint64_t filled_bytes;
     int64_t data_ms; /* the shell sets it once, from the stored time */
     bool seized;
 

@@ -100,6 +100,7 @@ void replica_source_switch(struct replica_source *source, const struct ppn_node_
     source->fault = REPLICA_FINE;
     source->failures = 0;
     source->spare_ms = 0;
+    source->filled_bytes = 0;
     if (ppn_node_id_is_zero(holder))
         return;
     struct replica_peer *peer = replica_source_peer(source, holder, true);
@@ -214,6 +215,8 @@ static void on_ticket(struct replica_source *source, const struct replica_state 
     source->ticket = state->ticket;
     source->ticket_ms = now_ms;
     source->held = state->point;
+    source->filled_bytes = state->filled_bytes;
+    source->streams = state->streams;
     source->has_checksums = false;
     bool fits = replica_point_equal(&source->base, &state->point) ||
                 replica_point_equal(&source->point, &state->point) ||
@@ -223,18 +226,30 @@ static void on_ticket(struct replica_source *source, const struct replica_state 
     enter(source, source->has_increment ? REPLICA_SENDING : REPLICA_TAKING, now_ms);
 }
 
-static void on_updated(struct replica_source *source, int64_t now_ms)
+static void end_good_round(struct replica_source *source)
 {
-    source->dirty |= !is_good(source, &source->holder) || now_ms - source->saved_ms > SAVE_TIME_MS;
-    source->good = source->holder;
-    source->data_ms = source->round_ms = source->taken_ms;
-    source->lasted_ms = now_ms - source->taken_ms;
-    source->confirmed = true;
     source->fault = REPLICA_FINE;
     source->failures = 0;
     source->failure.code = PPN_OK;
     end_increment(source, REPLICA_SOURCE_CONFIRM);
     end_round(source);
+}
+
+static void on_updated(struct replica_source *source, const struct replica_state *state,
+                       int64_t now_ms)
+{
+    source->filled_bytes = state->filled_bytes;
+    if (state->filled_bytes > 0) { /* the next slice follows at once */
+        source->hurry = true;
+        end_good_round(source);
+        return;
+    }
+    source->dirty |= !is_good(source, &source->holder) || now_ms - source->saved_ms > SAVE_TIME_MS;
+    source->good = source->holder;
+    source->data_ms = source->round_ms = source->taken_ms;
+    source->lasted_ms = now_ms - source->taken_ms;
+    source->confirmed = true;
+    end_good_round(source);
     for (uint32_t i = 0; i < source->peer_count; i++)
         source->peers[i].probe_ms = now_ms;
     replica_source_peer(source, &source->holder, true)->refused = false;
@@ -258,11 +273,12 @@ static void on_holder(struct replica_source *source, const struct replica_state 
         end_round(source);
     } else if (source->phase == REPLICA_HASHING && state->answer == REPLICA_NO_CHECKSUMS) {
         source->held = (struct replica_point){{0}};
+        source->filled_bytes = 0;
         source->phase = REPLICA_TAKING;
     } else if (source->phase == REPLICA_HASHING && state->answer == REPLICA_HASHED) {
         source->phase = REPLICA_FETCHING;
     } else if (source->phase == REPLICA_SENDING && state->answer == REPLICA_UPDATED) {
-        on_updated(source, now_ms);
+        on_updated(source, state, now_ms);
     }
 }
 
@@ -271,7 +287,8 @@ static void note_replica(struct replica_source *source, struct replica_peer *pee
 {
     peer->whole = state->whole;
     if (is_holder(source, &peer->node))
-        source->damaged = !state->whole && !replica_point_is_zero(&state->point);
+        source->damaged =
+            !state->whole && state->filled_bytes == 0 && !replica_point_is_zero(&state->point);
     if (!state->whole && is_good(source, &peer->node)) {
         forget_good(source);
         source->confirmed = false;

@@ -70,6 +70,8 @@ struct replica_source {
     enum replica_phase phase;
     uint64_t round, ticket, probes;
     struct replica_point held; /* the point that the holder reported in this round */
+    uint64_t filled_bytes;     /* likewise, as in struct replica_state */
+    bool streams;
     bool has_checksums;
     int64_t ticket_ms, repeat_ms, heard_ms;
     int64_t round_ms, rest_until_ms; /* start of the last good increment; end of a backoff */

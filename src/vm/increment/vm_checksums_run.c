@@ -9,13 +9,11 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "os/os_child.h"
 #include "os/os_file.h"
-#include "os/os_process.h"
 #include "vm/increment/vm_sums_protocol.h"
+#include "vm/job/vm_helper.h"
 #include "vm/qemu/vm_output.h"
 
-enum { NOBODY = 65534, OUTPUT_MAX = 1024 };
 /* The time limit only ends a program that hangs: no disk is this slow. */
 enum { PATIENCE_S = 1800, SLOWEST_BYTES_PER_S = 256 * 1024 };
 _Static_assert(VM_CHECKSUMS_FD_FIRST_LAYER - VM_CHECKSUMS_FD_TABLE + VM_IMG_LAYERS_MAX <=
@@ -23,7 +21,7 @@ _Static_assert(VM_CHECKSUMS_FD_FIRST_LAYER - VM_CHECKSUMS_FD_TABLE + VM_IMG_LAYE
                "all fit");
 
 struct vm_checksums {
-    struct os_child *child;
+    struct vm_helper *helper;
     vm_checksums_done_fn *done;
     void *context;
 };
@@ -60,16 +58,11 @@ static enum ppn_error add_files(struct os_child_config *child,
     return error;
 }
 
-static enum ppn_error read_answer(const struct os_child_result *child,
+static enum ppn_error read_answer(const void *bytes, const char *words,
                                   struct vm_checksums_result *result, struct ppn_failure *failure)
 {
     struct vm_checksums_answer answer;
-    const char *words = child->err.size > 0 ? (const char *)child->err.data : child->text;
-    if (!os_child_ok(child) || child->out.size != sizeof(answer))
-        return vm_output_fail(failure,
-                              child->error == PPN_ERROR_TIMEOUT ? child->error : PPN_ERROR_IO,
-                              "ppn-sums", words);
-    memcpy(&answer, child->out.data, sizeof(answer));
+    memcpy(&answer, bytes, sizeof(answer));
     if (answer.error != PPN_OK || answer.disk_bytes > IMAGE_VIRTUAL_MAX)
         return vm_output_fail(failure,
                               answer.error == PPN_ERROR_INVALID ? PPN_ERROR_INVALID : PPN_ERROR_IO,
@@ -84,14 +77,15 @@ static enum ppn_error read_answer(const struct os_child_result *child,
     return PPN_OK;
 }
 
-static void on_end(void *context, const struct os_child_result *child)
+static void on_end(void *context, const void *answer, const struct ppn_failure *failed,
+                   const char *words)
 {
     struct vm_checksums checksums = *(struct vm_checksums *)context;
     struct ppn_failure failure = {0};
     struct vm_checksums_result result = {0};
     free(context);
-    if (read_answer(child, &result, &failure))
-        checksums.done(checksums.context, NULL, &failure);
+    if (failed || read_answer(answer, words, &result, &failure))
+        checksums.done(checksums.context, NULL, failed ? failed : &failure);
     else
         checksums.done(checksums.context, &result, NULL);
 }
@@ -121,22 +115,8 @@ enum ppn_error vm_checksums_run(const struct vm_checksums_config *config, struct
     PPN_ASSERT(config->layer_count >= 1 && config->layer_count <= VM_IMG_LAYERS_MAX);
     PPN_ASSERT(config->block_bits >= VM_CHECKSUMS_BITS_MIN &&
                config->block_bits <= VM_CHECKSUMS_BITS_MAX);
-    char program[OS_PROGRAM_MAX];
-    os_process_helper("ppn-sums", PPN_HELPERS_FROM_SBIN, program);
-    if (!os_file_exists(program))
-        return ppn_fail(failure, PPN_ERROR_IO, "ppn-sums is missing; install PPN again");
-    const char *const argv[] = {program, NULL};
     struct vm_checksums_request request;
-    bool root = os_process_is_root();
-    struct os_child_config child = {.argv = argv,
-                                    .input = ppn_slice(&request, sizeof(request)),
-                                    .output_max = OUTPUT_MAX,
-                                    .set_user = root,
-                                    .uid = NOBODY,
-                                    .gid = NOBODY,
-                                    .no_new_privileges = true,
-                                    .ends_with_us = true,
-                                    .drop_bounding_set = root,
+    struct os_child_config child = {.input = ppn_slice(&request, sizeof(request)),
                                     .timeout = ppn_seconds(PATIENCE_S)};
     struct vm_checksums *checksums = calloc(1, sizeof(*checksums));
     if (!checksums)
@@ -147,8 +127,13 @@ enum ppn_error vm_checksums_run(const struct vm_checksums_config *config, struct
     uint32_t own = child.fd_count;
     if (config->data_fd > 0)
         child.fds[child.fd_count++] = (struct os_child_fd){config->data_fd, VM_CHECKSUMS_FD_DATA};
+    struct vm_helper_config helper = {.loop = config->loop,
+                                      .name = "ppn-sums",
+                                      .answer_size = sizeof(struct vm_checksums_answer),
+                                      .done = on_end,
+                                      .context = checksums};
     if (!error)
-        error = os_child_spawn(config->loop, &child, on_end, checksums, &checksums->child, failure);
+        error = vm_helper_run(&helper, &child, &checksums->helper, failure);
     for (uint32_t i = 0; i < own; i++)
         close(child.fds[i].fd);
     if (error)
@@ -162,6 +147,6 @@ void vm_checksums_cancel(struct vm_checksums *checksums)
 {
     if (!checksums)
         return;
-    os_child_kill(checksums->child);
+    vm_helper_cancel(checksums->helper);
     free(checksums);
 }

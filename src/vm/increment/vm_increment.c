@@ -50,6 +50,7 @@ struct job {
     struct vm_increments *increments;
     struct vm_increment_round *consumer; /* NULL: it only cleans up, or was cancelled */
     bool takes;
+    bool taken;         /* the consumer has been told of its stream, and now waits for events */
     struct stamp stamp; /* of the disk file before the job began */
     struct vm_session session;
 };
@@ -59,7 +60,7 @@ struct vm_increments {
     struct os_closure look;
     struct os_timer again;
     struct vm_increment_round *consumers;
-    struct job *jobs; /* at most one for each VM */
+    struct job *jobs; /* up to VM_INCREMENT_ROUNDS_MAX for each VM */
     uint64_t turns;
 };
 
@@ -96,7 +97,7 @@ static bool is_held(const struct vm_instance *instance)
 static bool others_go_first(const struct vm_instance *instance,
                             const struct vm_increment_round *consumer)
 {
-    bool while_stopping = consumer && consumer->request.done && consumer->request.while_stopping;
+    bool while_stopping = consumer && !consumer->gone && consumer->request.while_stopping;
     const struct vm *vm = &instance->vm;
     const struct vm_transit *transit = &vm->record.transit;
     if (is_held(instance) || instance->departing || transit->overlays > 0 || transit->merging ||
@@ -164,6 +165,32 @@ static struct job *job_of(const struct vm_increments *increments, const struct p
     return job;
 }
 
+/* Returns the job that uses this consumer's files and bitmaps, even if it has been cancelled. */
+static struct job *job_for(const struct vm_increment_round *consumer)
+{
+    struct job *job = consumer->increments->jobs;
+    while (job && !(ppn_request_id_equal(&job->session.scope.id, &consumer->request.vm) &&
+                    strcmp(job->session.consumer, consumer->name) == 0))
+        job = job->next;
+    return job;
+}
+
+/* Returns a slot for the consumer's session, or VM_INCREMENT_ROUNDS_MAX if it must wait. It may run
+ * beside those that only read the disk of a running VM, which can take hours. */
+static uint32_t free_slot(const struct vm_increment_round *consumer)
+{
+    uint32_t used = 0;
+    for (const struct job *job = consumer->increments->jobs; job; job = job->next) {
+        const struct vm_session *session = &job->session;
+        if (!ppn_request_id_equal(&session->scope.id, &consumer->request.vm))
+            continue;
+        if (session->off || !(session->exported || session->checksums) || job == job_for(consumer))
+            return VM_INCREMENT_ROUNDS_MAX;
+        used |= 1u << session->slot;
+    }
+    return (uint32_t)__builtin_ctz(~used);
+}
+
 static struct vm_increment_round *find_consumer(const struct vm_increments *increments,
                                                 const struct ppn_request_id *id, const char *name)
 {
@@ -204,7 +231,7 @@ static struct vm_increment_round *get_consumer(struct vm_increments *increments,
         if (!ppn_request_id_equal(&other->request.vm, id))
             continue;
         count++;
-        if (!waits(other) && (!oldest || other->turn < oldest->turn))
+        if (!waits(other) && !job_for(other) && (!oldest || other->turn < oldest->turn))
             oldest = other;
     }
     if (count >= VM_INCREMENT_CONSUMERS_MAX && !oldest)
@@ -259,8 +286,12 @@ static void note_stamps(const struct job *job, struct stamp stamp, bool has_poin
 static void release(const struct job *job, struct vm_instance *instance)
 {
     /* After one more attempt to clean up, commands no longer wait for a QEMU that hangs. */
-    instance->tidied = job->session.tidy || !job->takes;
+    if (!job->session.consumer[0] || (job->takes && !job->session.tidy))
+        instance->tidied = !job->takes;
     instance->tracking = false;
+    for (const struct job *other = job->increments->jobs; other; other = other->next)
+        instance->tracking |=
+            other != job && ppn_request_id_equal(&other->session.scope.id, &job->session.scope.id);
     if (instance->host->tell_hold)
         instance->host->tell_hold(instance);
     vm_instance_continue(instance);
@@ -276,6 +307,23 @@ static bool tries_again(const struct job *job, enum ppn_error error)
            ++job->consumer->tries < TRIES_MAX;
 }
 
+static void on_exported(void *context)
+{
+    struct job *job = context;
+    struct vm_increment increment = job->session.increment;
+    increment.path[0] = 0;
+    job->taken = true;
+    if (job->consumer)
+        answer(job->consumer, &increment, NULL);
+}
+
+static void on_cut(void *context)
+{
+    const struct vm_increment_round *consumer = ((struct job *)context)->consumer;
+    if (consumer)
+        consumer->request.on_event(consumer->request.context, VM_INCREMENT_CUT, NULL, NULL);
+}
+
 static void on_done(void *context, const struct ppn_failure *failure)
 {
     struct job *job = context;
@@ -283,9 +331,11 @@ static void on_done(void *context, const struct ppn_failure *failure)
     struct vm_increment_round *consumer = job->consumer;
     const struct vm_session *session = &job->session;
     struct vm_increment increment = session->increment;
+    struct vm_stream_result sent = session->sent;
     struct vm_instance *instance = vm_instance_find(increments->host, &session->scope.id);
     struct ppn_failure why = failure ? *failure : (struct ppn_failure){0};
-    bool takes = job->takes, again = consumer && failure && tries_again(job, why.code);
+    bool takes = job->takes, taken = job->taken,
+         again = consumer && failure && tries_again(job, why.code);
     if (why.code == PPN_ERROR_NOT_FOUND) /* it would wrongly mean that the VM is gone */
         why.code = PPN_ERROR_IO;
     if (session->off)
@@ -294,15 +344,23 @@ static void on_done(void *context, const struct ppn_failure *failure)
                         increment.outcome != VM_INCREMENT_UNKNOWN_POINT);
     if (takes && (failure || !consumer))
         delete_files(increments->host, &session->scope.id, session->consumer);
+    else if (taken)
+        (void)!os_file_remove(increment.path, NULL);
+    if (taken && again) /* only the consumer can begin another round */
+        (void)ppn_fail(&why, PPN_ERROR_BUSY, "%s", gave_way.text);
     if (instance && !takes && failure && !again && why.code != PPN_ERROR_CLOSED)
         ppn_log(PPN_LOG_WARN, "vm-bitmaps", "vm=%s %s", instance->vm.record.config.name, why.text);
     if (instance)
         release(job, instance);
     free_job(increments, job);
     look_soon(increments);
-    if (!consumer || again)
+    if (!consumer || (again && !taken))
         return;
-    if (takes)
+    if (taken)
+        consumer->request.on_event(consumer->request.context,
+                                   failure ? VM_INCREMENT_LOST : VM_INCREMENT_DELIVERED,
+                                   failure ? NULL : &sent, failure ? &why : NULL);
+    else if (takes)
         answer(consumer, failure ? NULL : &increment, failure ? &why : NULL);
     else
         consumer->forgotten = consumer->gone;
@@ -317,6 +375,9 @@ static void begin(struct vm_increments *increments, struct vm_instance *instance
     if (!job)
         return;
     struct vm_session *session = &job->session;
+    session->slot = consumer ? free_slot(consumer) : 0;
+    session->on_exported = on_exported;
+    session->on_cut = on_cut;
     job->next = increments->jobs;
     job->increments = increments;
     job->consumer = consumer;
@@ -325,12 +386,11 @@ static void begin(struct vm_increments *increments, struct vm_instance *instance
     if (consumer)
         memcpy(session->consumer, consumer->name, sizeof(session->consumer));
     if (job->takes) {
-        session->kind = consumer->request.kind;
-        session->block_bytes = consumer->request.block_bytes;
-        session->wants_freeze = consumer->request.freeze;
+        session->request = consumer->request;
+        session->request.consumer = session->request.checksums_path = NULL;
         memcpy(session->checksums_path, consumer->checksums_path, sizeof(session->checksums_path));
-        if (session->kind == VM_INCREMENT_CHANGES)
-            session->from = consumer->request.point;
+        if (session->request.kind != VM_INCREMENT_CHANGES)
+            session->request.point = (struct ppn_request_id){0};
     }
     increments->jobs = job;
     instance->tracking = true;
@@ -355,12 +415,17 @@ static void watch_jobs(struct vm_increments *increments)
 
 /* ---- scheduling ---- */
 
+static bool reads_all(const struct vm_increment_request *request)
+{
+    return request->kind != VM_INCREMENT_CHANGES || request->filled_bytes > 0;
+}
+
 /* Answers from file stamps for a VM that is off, because starting QEMU would write to its disk. */
 static bool is_unchanged(const struct vm_increment_round *consumer,
                          const struct vm_instance *instance)
 {
     char mark[VM_INCREMENT_PACK_MARK];
-    if (!consumer->request.done || consumer->request.kind != VM_INCREMENT_CHANGES ||
+    if (!consumer->request.done || reads_all(&consumer->request) ||
         instance->vm.process != VM_PROCESS_NONE ||
         !ppn_request_id_equal(&consumer->request.point, &consumer->point) ||
         !same_stamp(consumer->stamp, stamp_of(instance)))
@@ -374,11 +439,10 @@ static bool has_capacity(const struct vm_increment_round *consumer,
 {
     uint32_t whole = 0, own = 0;
     for (const struct job *job = consumer->increments->jobs; job; job = job->next) {
-        whole += job->session.kind != VM_INCREMENT_CHANGES;
+        whole += reads_all(&job->session.request);
         own += job->session.off;
     }
-    if (consumer->request.done && consumer->request.kind != VM_INCREMENT_CHANGES &&
-        whole >= WHOLE_DISKS_MAX)
+    if (consumer->request.done && reads_all(&consumer->request) && whole >= WHOLE_DISKS_MAX)
         return false;
     return instance->vm.process != VM_PROCESS_NONE || own < OWN_QEMUS_MAX;
 }
@@ -390,7 +454,8 @@ static struct vm_increment_round *next_consumer(const struct vm_increments *incr
     for (struct vm_increment_round *consumer = increments->consumers; consumer;
          consumer = consumer->next) {
         const struct vm_instance *instance = living(increments->host, &consumer->request.vm);
-        if ((instance && !waits(consumer)) || job_of(increments, &consumer->request.vm))
+        if (instance ? !waits(consumer) || free_slot(consumer) >= VM_INCREMENT_ROUNDS_MAX
+                     : job_of(increments, &consumer->request.vm) != NULL)
             continue;
         if (!instance)
             return consumer;
@@ -432,7 +497,7 @@ static struct vm_increment_round *timed_out_consumer(const struct vm_increments 
         if (!consumer->request.done || consumer->request.patience.ns == 0)
             continue;
         const struct vm_instance *instance = living(increments->host, &consumer->request.vm);
-        const struct job *job = job_of(increments, &consumer->request.vm);
+        const struct job *job = job_for(consumer);
         if (!instance || !others_go_first(instance, consumer))
             consumer->free_at = now;
         else if ((!job || job->consumer != consumer) &&
@@ -466,13 +531,15 @@ static void look(void *context)
 enum ppn_error vm_increment_take(struct vm_host *host, const struct vm_increment_request *request,
                                  struct vm_increment_round **round, struct ppn_failure *failure)
 {
-    uint32_t block = request->block_bytes ? request->block_bytes : VM_INCREMENT_BLOCK_MIN;
+    uint32_t least = request->on_event ? VM_STREAM_ALIGNMENT : VM_INCREMENT_BLOCK_MIN;
+    uint32_t most = request->on_event ? VM_STREAM_DATA_MAX : VM_INCREMENT_BLOCK_MAX;
+    uint32_t block = request->block_bytes ? request->block_bytes : least;
     const char *checksums_path =
         request->kind == VM_INCREMENT_DIFFERENCES ? request->checksums_path : "";
     PPN_ASSERT(host->increments && request->done && checksums_path);
     if (!vm_bitmap_consumer_valid(request->consumer) || strlen(checksums_path) > VM_PATH_MAX ||
-        block < VM_INCREMENT_BLOCK_MIN || block > VM_INCREMENT_BLOCK_MAX ||
-        (block & (block - 1)) != 0)
+        block < least || block > most || (block & (block - 1)) != 0 ||
+        request->filled_bytes % block != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID, "the request for an increment is not valid");
     if (!living(host, &request->vm))
         return ppn_fail(failure, removed.code, "%s", removed.text);
@@ -482,7 +549,7 @@ enum ppn_error vm_increment_take(struct vm_host *host, const struct vm_increment
         return ppn_fail(failure, PPN_ERROR_FULL, "too many backups of this VM wait; try again");
     if (consumer->request.done)
         return ppn_fail(failure, PPN_ERROR_BUSY, "the VM's changes are being taken; try again");
-    delete_files(host, &request->vm, consumer->name);
+    vm_increment_discard(host, &request->vm, consumer->name);
     (void)ppn_text_copy(consumer->checksums_path, sizeof(consumer->checksums_path), checksums_path);
     consumer->request = *request;
     consumer->request.consumer = consumer->name;
@@ -501,7 +568,7 @@ void vm_increment_cancel(struct vm_increment_round *round)
 {
     if (!round)
         return;
-    struct job *job = job_of(round->increments, &round->request.vm);
+    struct job *job = job_for(round);
     round->request.done = NULL;
     if (job && job->takes && job->consumer == round) {
         job->consumer = NULL;
@@ -509,11 +576,23 @@ void vm_increment_cancel(struct vm_increment_round *round)
     }
 }
 
-void vm_increment_discard(struct vm_host *host, const struct ppn_request_id *vm, const char *name)
+enum ppn_error vm_increment_send(struct vm_host *host, const struct ppn_request_id *vm,
+                                 const char *name, int fd, struct ppn_failure *failure)
 {
     const struct vm_increment_round *consumer = find_consumer(host->increments, vm, name);
-    if (consumer && !consumer->request.done)
-        delete_files(host, vm, name);
+    struct job *job = consumer ? job_for(consumer) : NULL;
+    if (!job || !job->consumer || !job->session.exported)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "the VM's changes must be taken again");
+    return vm_session_send(&job->session, fd, failure);
+}
+
+void vm_increment_discard(struct vm_host *host, const struct ppn_request_id *vm, const char *name)
+{
+    struct vm_increment_round *consumer = find_consumer(host->increments, vm, name);
+    if (!consumer || consumer->request.done)
+        return;
+    vm_increment_cancel(consumer);
+    delete_files(host, vm, name);
 }
 
 void vm_increment_forget(struct vm_host *host, const struct ppn_request_id *vm, const char *name)
@@ -523,7 +602,7 @@ void vm_increment_forget(struct vm_host *host, const struct ppn_request_id *vm, 
                                               : NULL;
     if (!consumer || consumer->gone || consumer->request.done)
         return;
-    delete_files(host, vm, name);
+    vm_increment_discard(host, vm, name);
     consumer->gone = true;
     consumer->stamp = (struct stamp){0};
     look_soon(host->increments);

@@ -2,16 +2,21 @@
 #pragma once
 
 /* Takes increments of a VM's disk for named consumers (its replica, a backup repository), whether
- * the VM runs or not. An increment is a local qcow2 file (vm_increment_file.h) that brings a consumer
- * from one point to the next. A point is the disk and the pack (vm_pack.h) at one instant, with a
- * random id. QEMU never writes to a consumer, so none can slow the guest. One round:
+ * the VM runs or not. An increment brings a consumer from one point to the next. A point is the
+ * disk and the pack (vm_pack.h) at one instant, with a random id.
+ *
+ * QEMU exports the point, and keeps what the guest overwrites meanwhile in a scratch file (image
+ * fleecing). ppn-stream sends it from there as a stream (vm_stream.h). For a consumer on a node of
+ * 0.3.0, QEMU instead writes all of it into a local qcow2 file (vm_increment_file.h). QEMU never
+ * writes to a consumer, so none can slow the guest. One round:
  *
  *   queued --> clean up --> has a bitmap for the consumer's point? --no--> UNKNOWN_POINT
  *     ^                       | yes, or none is needed                     (ask for DIFFERENCES)
  *     |                       +-- nothing changed --> UNCHANGED
  *     |                       v
  *     +-- a command or a    [checksums] --> [freeze] --> new bitmap and job, at once --> TAKEN
- *         start goes first
+ *         start goes first                                                                 |
+ *                           DELIVERED or LOST <-- clean up <-- send; again after a CUT <---+
  *
  * Invariants:
  * - A dirty bitmap is named after a consumer and a point, and has every change since then. There is
@@ -19,17 +24,18 @@
  * - Nothing is acknowledged. The consumer's next request names the point that it has, so an
  *   increment or its receipt may be lost at any moment.
  * - A consumer has at most one increment here. Its next request deletes it.
+ * - The export ends before the job that keeps it still, so no stream mixes two points.
  * - A round leaves VM_INCREMENT_RESERVE times the free space that resumes guests (vm_start.h).
  * - No round runs while a task keeps the VM from starting (vm_hold.h), or it moves or grows.
  *   Requests wait for up to their `patience`.
  *
  *   what happens                           then
- *   a consumer hangs, or is away for weeks one file waits, and the bitmaps collect the rest
+ *   a consumer hangs, or is away for weeks LOST, and the bitmaps collect the changes
  *   ppn-node dies                          the next one ends the job and deletes all increments;
  *                                          the bitmaps of a running guest are still good
  *   QEMU is killed, or the power fails     UNKNOWN_POINT
  *   revert, move, takeover                 UNKNOWN_POINT
- *   snapshot, resize, move, start, stop    the round is given up, and begins again by itself
+ *   snapshot, resize, move, start, stop    the round begins again by itself; once TAKEN, it is LOST
  *   the disk fills up                      NO_SPACE; the file is deleted, the bitmaps stay */
 
 #include <stdbool.h>
@@ -42,11 +48,14 @@
 
 struct vm_host;
 struct vm_increment_round;
+struct vm_stream_result;
 
 enum {
     VM_INCREMENT_CONSUMER_MAX = 63,     /* letters, digits, '-', '_' and '.' */
     VM_INCREMENT_CONSUMERS_MAX = 16,    /* per VM; one more drops the oldest's bitmaps */
-    VM_INCREMENT_BLOCK_MIN = 64 * 1024, /* QEMU copies no less */
+    VM_INCREMENT_ROUNDS_MAX = 3,        /* at once for a running VM; one for a VM that is off */
+    VM_INCREMENT_IDLE_S = 600,          /* a stream that nobody reads for so long is LOST */
+    VM_INCREMENT_BLOCK_MIN = 64 * 1024, /* QEMU copies no less into a file */
     VM_INCREMENT_BLOCK_MAX = 4096 * 1024,
     VM_INCREMENT_RESERVE = 2
 };
@@ -74,7 +83,7 @@ struct vm_increment {
     bool frozen;         /* the guest's file systems were frozen, or it was off */
     /* The files are not synced. They stay until the consumer's next request or
      * vm_increment_discard, or until the VM's folder leaves this machine. */
-    char path[VM_PATH_MAX + 1]; /* it holds no range if only the pack has changed */
+    char path[VM_PATH_MAX + 1]; /* "" for a stream. It may hold no range at all */
     uint64_t file_bytes;
     /* The pack (vm_pack.h) without console log and snapshots, or "" if it has not changed. */
     char pack_path[VM_PATH_MAX + 1];
@@ -85,11 +94,23 @@ struct vm_increment {
 typedef void vm_increment_done_fn(void *context, const struct vm_increment *increment,
                                   const struct ppn_failure *failure);
 
+enum vm_stream_event {
+    VM_INCREMENT_CUT,       /* the socket broke; vm_increment_send takes another */
+    VM_INCREMENT_DELIVERED, /* the reader has the whole stream, and `result` describes it */
+    VM_INCREMENT_LOST       /* `failure` says why; BUSY if other work on the VM went first */
+};
+/* Called from the loop after TAKEN, until the stream is DELIVERED or LOST, or is discarded. The
+ * pack outlives a delivery. */
+typedef void vm_increment_event_fn(void *context, enum vm_stream_event event,
+                                   const struct vm_stream_result *result,
+                                   const struct ppn_failure *failure);
+
 struct vm_increment_request {
     struct ppn_request_id vm;
     const char *consumer; /* the string is copied */
     /* An increment consists of whole blocks of this size, including data from the base image. It is
-     * a power of two. 0 means VM_INCREMENT_BLOCK_MIN, which an OVERLAY always uses. */
+     * a power of two; 0 means the smallest. A stream allows VM_STREAM_ALIGNMENT to
+     * VM_STREAM_DATA_MAX. */
     uint32_t block_bytes;
     enum vm_increment_kind kind;
     struct ppn_request_id point;
@@ -99,6 +120,15 @@ struct vm_increment_request {
     struct ppn_duration patience; /* how long to wait for other work on the VM; 0: for ever */
     vm_increment_done_fn *done;
     void *context;
+
+    /* The rest is for a stream. Without `on_event` the increment is a file. */
+    vm_increment_event_fn *on_event;
+    /* With CHANGES or DIFFERENCES, unless 0: the consumer has got slices up to this offset, and
+     * has nothing above. It gets the rest as by OVERLAY, or with `flat` as by FLAT. */
+    uint64_t filled_bytes;
+    bool flat;
+    struct ppn_duration slice; /* these two end a slice; see struct vm_stream_source */
+    bool halves;
 };
 
 /* Queues a round. The caller must not hold the VM, or the round waits for ever. NOT_FOUND. BUSY:
@@ -109,7 +139,13 @@ enum ppn_error vm_increment_take(struct vm_host *host, const struct vm_increment
 /* Ends the round without calling `done`. Call it before vm_host_close. NULL is allowed. */
 void vm_increment_cancel(struct vm_increment_round *round);
 
-/* Deletes the files of the consumer's last increment, delivered or not. It returns quickly. */
+/* Sends the consumer's stream to a socket, which stays the caller's, in place of any earlier one.
+ * BUSY: the stream is no longer there, so take a new increment. */
+enum ppn_error vm_increment_send(struct vm_host *host, const struct ppn_request_id *vm,
+                                 const char *consumer, int fd,
+                                 struct ppn_failure *failure) PPN_CHECK;
+
+/* Ends the consumer's last increment, delivered or not, and deletes its files. It returns quickly. */
 void vm_increment_discard(struct vm_host *host, const struct ppn_request_id *vm,
                           const char *consumer);
 /* Deletes the files of a consumer that is gone and has no round, and soon also its bitmaps. */

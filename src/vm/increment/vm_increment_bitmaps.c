@@ -72,7 +72,7 @@ const json_t *vm_bitmap_find(const json_t *node, const struct vm_bitmap_key *key
         const json_t *bitmap = json_array_get(bitmaps_of(node), i);
         if (after(name_of(bitmap), start) && strlen(name_of(bitmap)) < VM_BITMAP_NAME &&
             !is_broken(bitmap) && json_is_true(json_object_get(bitmap, "recording")) &&
-            json_integer_value(json_object_get(bitmap, "granularity")) == key->block_bytes)
+            json_integer_value(json_object_get(bitmap, "granularity")) >= key->block_bytes)
             return bitmap;
     }
     return NULL;
@@ -89,7 +89,9 @@ const char *vm_bitmap_stale(const json_t *node, const struct vm_bitmap_key *key)
         const json_t *bitmap = json_array_get(bitmaps_of(node), i);
         const char *name = name_of(bitmap), *consumer = after(name, epoch);
         const char *point = consumer ? strchr(consumer, '/') : NULL;
-        if (!name || bitmap == wanted || (!after(name, OURS) && !is_broken(bitmap)))
+        if (!name || bitmap == wanted || json_is_true(json_object_get(bitmap, "busy")) ||
+            (after(name, VM_BITMAP_RESYNC) && !is_broken(bitmap)) ||
+            (!after(name, OURS) && !is_broken(bitmap)))
             continue;
         if (is_broken(bitmap) || !point ||
             (key->consumer && after(consumer, key->consumer) == point))

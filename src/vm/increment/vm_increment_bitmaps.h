@@ -9,13 +9,15 @@
 
 #include "vm/increment/vm_increment.h"
 
+#define VM_BITMAP_RESYNC "ppn/resync" /* begins the names of bitmaps that a round removes itself */
+
 enum { VM_BITMAP_NAME = 224, VM_BITMAP_CONTENTS = 64 };
 
 struct vm_bitmap_key {
     uint64_t epoch;
     const char *consumer;               /* NULL: no particular consumer */
     const struct ppn_request_id *point; /* NULL: the consumer has no point yet */
-    uint32_t block_bytes;
+    uint32_t block_bytes;               /* a bitmap with a finer granularity does not count */
 };
 
 bool vm_bitmap_consumer_valid(const char *consumer);

@@ -18,6 +18,16 @@ enum {
     REMOVALS_MAX = 8 * VM_INCREMENT_CONSUMERS_MAX
 };
 
+/* The first slot has the names that 0.3.0 used, and may have left behind. */
+struct vm_session_names vm_session_names(uint32_t slot)
+{
+    struct vm_session_names names;
+    (void)snprintf(names.target, sizeof(names.target), "increment%.0u", slot % 10);
+    (void)snprintf(names.marks, sizeof(names.marks), "marks%.0u", slot % 10);
+    (void)snprintf(names.resync, sizeof(names.resync), VM_BITMAP_RESYNC "%.0u", slot % 10);
+    return names;
+}
+
 void vm_session_file(const char *consumer, const char *suffix, char name[static VM_INCREMENT_FILE])
 {
     int length = snprintf(name, VM_INCREMENT_FILE, VM_INCREMENT_PREFIX "%s%s", consumer, suffix);
@@ -37,6 +47,7 @@ void vm_session_fail(struct vm_session *session, const struct ppn_failure *failu
     vm_checksums_cancel(session->checksums);
     session->checksums = NULL;
     vm_freeze_forget(&session->freeze);
+    vm_session_stop_sending(session);
     session->closing = true;
     vm_script_fail(&session->script, failure->code, "%s", failure->text);
 }
@@ -149,49 +160,61 @@ const json_t *vm_session_node(const struct vm_script *script, const char *name)
 struct vm_bitmap_key vm_session_key(const struct vm_script *script)
 {
     const struct vm_session *session = script->owner;
-    return (struct vm_bitmap_key){
-        .epoch = ppn_vm_epoch(&vm_record_of(script)->ownership),
-        .consumer = session->consumer[0] ? session->consumer : NULL,
-        .point = ppn_all_zero(session->from.bytes, PPN_REQUEST_ID_SIZE) ? NULL : &session->from,
-        .block_bytes = session->block_bytes};
+    const struct ppn_request_id *from = &session->request.point;
+    return (struct vm_bitmap_key){.epoch = ppn_vm_epoch(&vm_record_of(script)->ownership),
+                                  .consumer = session->consumer[0] ? session->consumer : NULL,
+                                  .point =
+                                      ppn_all_zero(from->bytes, PPN_REQUEST_ID_SIZE) ? NULL : from,
+                                  .block_bytes = session->request.block_bytes};
 }
 
 static void cancel_job(struct vm_script *script)
 {
-    vm_block_try_cancel(script, VM_INCREMENT_TARGET);
+    vm_block_try_cancel(script, vm_session_of(script)->names.target);
 }
 
 static void await_no_job(struct vm_script *script)
 {
-    vm_script_job_gone(script, VM_INCREMENT_TARGET);
+    vm_script_job_gone(script, vm_session_of(script)->names.target);
 }
 
 static void close_target(struct vm_script *script)
 {
-    vm_block_delete(script, VM_INCREMENT_TARGET);
+    vm_block_delete(script, vm_session_of(script)->names.target);
+}
+
+static bool has_leftovers(const struct vm_script *script, const struct vm_session_names *names)
+{
+    return vm_session_node(script, names->target) || vm_session_node(script, names->marks) ||
+           vm_bitmap_named(vm_session_node(script, VM_INCREMENT_NODE), names->resync);
 }
 
 static void remove_one(struct vm_script *script)
 {
-    static vm_script_step *const job[] = {cancel_job, await_no_job, close_target, NULL};
+    static vm_script_step *const job[] = {vm_session_unexport, cancel_job, await_no_job,
+                                          close_target, NULL};
+    struct vm_session *session = script->owner;
+    struct vm_session_names *names = &session->names;
     struct vm_bitmap_key key = vm_session_key(script);
-    const char *disk = VM_INCREMENT_NODE;
-    if (vm_session_of(script)->keeps_points)
+    if (session->keeps_points)
         key = (struct vm_bitmap_key){.epoch = key.epoch};
-    const char *stale = vm_bitmap_stale(vm_session_node(script, disk), &key);
-    bool target = vm_session_node(script, VM_INCREMENT_TARGET) != NULL;
-    bool marks = vm_session_node(script, VM_INCREMENT_MARKS) != NULL;
-    if (!target && !marks && !stale)
+    const char *stale = vm_bitmap_stale(vm_session_node(script, VM_INCREMENT_NODE), &key);
+    /* A session without a consumer is the VM's only one, and cleans up after all. */
+    for (uint32_t slot = 0;
+         !session->consumer[0] && slot < VM_INCREMENT_ROUNDS_MAX && !has_leftovers(script, names);
+         slot++)
+        *names = vm_session_names(slot);
+    if (!has_leftovers(script, names) && !stale)
         return;
     vm_script_go_to(script, vm_block_query_nodes);
-    if (++vm_session_of(script)->removals > REMOVALS_MAX)
+    if (++session->removals > REMOVALS_MAX)
         vm_script_fail(script, PPN_ERROR_IO, "the VM's disk has too many bitmaps");
-    else if (target)
+    else if (vm_session_node(script, names->target))
         vm_script_call(script, job);
-    else if (marks)
-        vm_block_delete(script, VM_INCREMENT_MARKS);
+    else if (vm_session_node(script, names->marks))
+        vm_block_delete(script, names->marks);
     else
-        vm_block_remove_bitmap(script, disk, stale);
+        vm_block_remove_bitmap(script, VM_INCREMENT_NODE, stale ? stale : names->resync);
 }
 
 void vm_session_clean(struct vm_script *script)

@@ -25,8 +25,8 @@ static uint64_t blocks_of(const struct vm_session *session)
 
 static void record(struct vm_script *script)
 {
-    vm_block_add_bitmap(script, VM_INCREMENT_NODE, VM_INCREMENT_RESYNC_BITMAP,
-                        vm_session_of(script)->block_bytes);
+    vm_block_add_bitmap(script, VM_INCREMENT_NODE, vm_session_of(script)->names.resync,
+                        vm_session_of(script)->request.block_bytes);
 }
 
 /* ppn-sums reads the file, so it sees only the qcow2 tables that QEMU has flushed. */
@@ -120,16 +120,22 @@ static void load_list(struct vm_script *script)
 
 /* ---- marking the differing blocks in QEMU ---- */
 
+/* Returns the name of the node that stores nothing, and of its bitmap. */
+static const char *marks_of(const struct vm_script *script)
+{
+    return vm_session_of(script)->names.marks;
+}
+
 static void open_marks(struct vm_script *script)
 {
     vm_block_add(script,
-                 json_pack("{s:s, s:s, s:I}", "driver", "null-co", "node-name", VM_INCREMENT_MARKS,
+                 json_pack("{s:s, s:s, s:I}", "driver", "null-co", "node-name", marks_of(script),
                            "size", (json_int_t)vm_session_of(script)->increment.disk_bytes));
 }
 
 static void record_marks(struct vm_script *script)
 {
-    vm_block_add_bitmap(script, VM_INCREMENT_MARKS, VM_INCREMENT_MARKS, VM_INCREMENT_BLOCK_MIN);
+    vm_block_add_bitmap(script, marks_of(script), marks_of(script), VM_INCREMENT_BLOCK_MIN);
 }
 
 static bool differs(const uint8_t *bits, uint64_t block)
@@ -158,19 +164,19 @@ static void mark_next(struct vm_script *script)
     session->marked_bytes += bytes;
     (void)snprintf(command, sizeof(command), "write -z -q %" PRIu64 " %" PRIu64, offset, bytes);
     vm_script_again(script);
-    vm_block_io(script, VM_INCREMENT_MARKS, command);
+    vm_block_io(script, marks_of(script), command);
 }
 
 /* qemu-io reports no errors to the monitor, so this checks the number of marked bytes instead. */
 static void merge_marks(struct vm_script *script)
 {
     uint64_t bytes = vm_bitmap_bytes(
-        vm_bitmap_named(vm_session_node(script, VM_INCREMENT_MARKS), VM_INCREMENT_MARKS));
+        vm_bitmap_named(vm_session_node(script, marks_of(script)), marks_of(script)));
     if (bytes == UINT64_MAX || bytes < vm_session_of(script)->marked_bytes)
         vm_script_fail(script, PPN_ERROR_IO, "QEMU has not marked the blocks that differ");
     else
-        vm_block_merge_bitmap(script, VM_INCREMENT_NODE, VM_INCREMENT_RESYNC_BITMAP,
-                              VM_INCREMENT_MARKS, VM_INCREMENT_MARKS);
+        vm_block_merge_bitmap(script, VM_INCREMENT_NODE, vm_session_of(script)->names.resync,
+                              marks_of(script), marks_of(script));
 }
 
 void vm_session_compare(struct vm_script *script)

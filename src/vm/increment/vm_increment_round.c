@@ -29,6 +29,12 @@
 
 /* QEMU's default of 64 would use 64 MiB of the VM's memory limit, and starve the guest's I/O. */
 enum { JOB_WORKERS = 4 };
+enum { SCRATCH_START_BYTES = 4 * 1024 * 1024 }; /* the room that a stream needs to begin */
+
+static bool streams(const struct vm_session *session)
+{
+    return session->request.on_event != NULL;
+}
 
 void vm_session_pack_mark(const struct vm_instance *instance,
                           char mark[static VM_INCREMENT_PACK_MARK])
@@ -63,10 +69,16 @@ static void note_time(struct vm_script *script)
     increment->taken_wall = os_clock_wall();
 }
 
+static json_int_t size_of(const struct vm_script *script, const char *node)
+{
+    const json_t *image = json_object_get(vm_session_node(script, node), "image");
+    return json_integer_value(json_object_get(image, "virtual-size"));
+}
+
 static void read_size(struct vm_script *script)
 {
-    const json_t *image = json_object_get(vm_session_node(script, VM_INCREMENT_NODE), "image");
-    json_int_t bytes = json_integer_value(json_object_get(image, "virtual-size"));
+    json_int_t bytes = size_of(script, VM_INCREMENT_NODE);
+    vm_session_of(script)->base_bytes = (uint64_t)size_of(script, "base");
     vm_session_of(script)->increment.disk_bytes = (uint64_t)bytes;
     if (bytes <= 0 || (uint64_t)bytes > VM_DISK_MAX)
         vm_script_fail(script, PPN_ERROR_IO, "QEMU does not describe the VM's disk");
@@ -76,7 +88,7 @@ static void find_differences(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {vm_session_compare, note_time, vm_block_query_nodes,
                                             NULL};
-    if (vm_session_of(script)->kind == VM_INCREMENT_DIFFERENCES)
+    if (vm_session_of(script)->request.kind == VM_INCREMENT_DIFFERENCES)
         vm_script_call(script, steps);
 }
 
@@ -107,7 +119,7 @@ static uint64_t expected_bytes(const struct vm_script *script, const json_t *bit
     if (!bitmap) {
         bytes = vm_layer_used_bytes(script->directory, 0);
         bytes -= bytes < instance->snapshot_bytes ? bytes : instance->snapshot_bytes;
-        if (session->kind == VM_INCREMENT_FLAT)
+        if (session->request.kind == VM_INCREMENT_FLAT)
             bytes += instance->vm.record.config.demand.image_bytes;
     }
     return bytes < session->increment.disk_bytes ? bytes : session->increment.disk_bytes;
@@ -119,14 +131,14 @@ static void decide(struct vm_script *script)
     struct vm_increment *increment = &session->increment;
     struct vm_bitmap_key key = vm_session_key(script);
     const json_t *disk = vm_session_node(script, VM_INCREMENT_NODE);
-    const json_t *bitmap = session->kind == VM_INCREMENT_DIFFERENCES
-                               ? vm_bitmap_named(disk, VM_INCREMENT_RESYNC_BITMAP)
+    const json_t *bitmap = session->request.kind == VM_INCREMENT_DIFFERENCES
+                               ? vm_bitmap_named(disk, session->names.resync)
                                : vm_bitmap_find(disk, &key);
-    if (!bitmap && session->kind == VM_INCREMENT_DIFFERENCES) {
+    if (!bitmap && session->request.kind == VM_INCREMENT_DIFFERENCES) {
         vm_script_fail(script, PPN_ERROR_IO, "QEMU has lost a bitmap");
         return;
     }
-    if (!bitmap && session->kind == VM_INCREMENT_CHANGES) {
+    if (!bitmap && session->request.kind == VM_INCREMENT_CHANGES) {
         *increment = (struct vm_increment){.outcome = VM_INCREMENT_UNKNOWN_POINT};
         vm_script_return(script);
         return;
@@ -141,9 +153,9 @@ static void decide(struct vm_script *script)
     increment->frozen = session->off;
     const char *slash = strrchr(session->source, '/');
     bool same = slash && strcmp(slash + 1, session->contents) == 0;
-    if (same && session->data_bytes == 0) {
+    if (same && session->data_bytes == 0 && session->request.filled_bytes == 0) {
         increment->outcome = VM_INCREMENT_UNCHANGED;
-        increment->point = session->from;
+        increment->point = session->request.point;
         vm_script_return(script);
     } else if (!vm_session_path(script->directory, session->consumer, VM_INCREMENT_DISK,
                                 increment->path)) {
@@ -169,7 +181,9 @@ static uint64_t lacking_bytes(const struct vm_session *session, uint64_t bytes)
 static void claim_room(struct vm_script *script)
 {
     struct vm_session *session = script->owner;
-    uint64_t bytes = vm_increment_bytes_max(session->increment.disk_bytes, session->data_bytes);
+    uint64_t bytes = streams(session) ? SCRATCH_START_BYTES
+                                      : vm_increment_bytes_max(session->increment.disk_bytes,
+                                                               session->data_bytes);
     uint64_t lacking = lacking_bytes(session, bytes + session->others_bytes);
     if (lacking == 0)
         session->promised_bytes = bytes;
@@ -186,8 +200,13 @@ void vm_session_watch(struct vm_session *session)
 {
     static const struct ppn_failure full = {
         PPN_ERROR_NO_SPACE, "the VM's node needs more free disk space to send its changes"};
+    static const struct ppn_failure unread = {PPN_ERROR_TIMEOUT, "nobody fetched the VM's changes"};
+    struct ppn_instant limit = ppn_after(session->idle_since, ppn_seconds(VM_INCREMENT_IDLE_S));
     if (session->promised_bytes > 0 && lacking_bytes(session, 0) > 0)
         vm_session_stop(session, &full);
+    else if (session->exported && !session->sender.helper &&
+             ppn_due(limit, os_now(session->script.loop)))
+        vm_session_stop(session, &unread);
 }
 
 static enum ppn_error write_pack(struct vm_work *work)
@@ -242,11 +261,12 @@ static void make_target(struct vm_script *script)
 {
     const struct vm_session *session = script->owner;
     uint64_t disk_bytes = session->increment.disk_bytes;
-    struct vm_work work = {
-        .run = create_target,
-        .bytes = disk_bytes,
-        .number = session->source[0] ? vm_increment_cluster_bytes(disk_bytes, session->data_bytes)
-                                     : VM_INCREMENT_BLOCK_MIN /* it may become a VM's disk */};
+    struct vm_work work = {.run = create_target,
+                           .bytes = disk_bytes,
+                           .number =
+                               session->source[0] && !streams(session)
+                                   ? vm_increment_cluster_bytes(disk_bytes, session->data_bytes)
+                                   : VM_INCREMENT_BLOCK_MIN /* it may become a VM's disk */};
     memcpy(work.other, session->increment.path, sizeof(work.other));
     vm_script_work(script, &work);
 }
@@ -255,11 +275,13 @@ static void make_target(struct vm_script *script)
  * reach the disk. */
 static json_t *target_options(const struct vm_script *script, bool read_only)
 {
+    const struct vm_session *session = script->owner;
     char name[VM_INCREMENT_FILE];
-    vm_session_file(vm_session_of(script)->consumer, VM_INCREMENT_DISK, name);
-    return json_pack("{s:s, s:s, s:n, s:b, s:{s:b}, s:{s:s, s:s}}", "driver", "qcow2", "node-name",
-                     VM_INCREMENT_TARGET, "backing", "read-only", read_only, "cache", "no-flush",
-                     true, "file", "driver", "file", "filename", name);
+    vm_session_file(session->consumer, VM_INCREMENT_DISK, name);
+    return json_pack("{s:s, s:s, s:s?, s:b, s:{s:b}, s:{s:s, s:s}}", "driver", "qcow2", "node-name",
+                     session->names.target, "backing", streams(session) ? VM_INCREMENT_NODE : NULL,
+                     "read-only", read_only, "cache", "no-flush", true, "file", "driver", "file",
+                     "filename", name);
 }
 
 static void open_target(struct vm_script *script)
@@ -314,7 +336,7 @@ static void ask_agent(struct vm_script *script)
 static void freeze(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {vm_control_query_ports, ask_agent, NULL};
-    if (vm_session_of(script)->wants_freeze && !vm_session_of(script)->off)
+    if (vm_session_of(script)->request.freeze && !vm_session_of(script)->off)
         vm_script_call(script, steps);
 }
 
@@ -338,29 +360,50 @@ static void start_job(struct vm_script *script)
     key.point = &session->increment.point;
     vm_bitmap_name(&key, session->contents, name);
     const char *source = session->source[0] ? session->source : NULL;
-    const char *all = session->kind == VM_INCREMENT_FLAT ? "full" : "top";
-    vm_block_backup(script, &(struct vm_block_backup){.job = VM_INCREMENT_TARGET,
-                                                      .device = VM_INCREMENT_NODE,
-                                                      .target = VM_INCREMENT_TARGET,
-                                                      .sync = source ? "bitmap" : all,
-                                                      .bitmap = source,
-                                                      .bitmap_mode = source ? "never" : NULL,
-                                                      .workers = JOB_WORKERS,
-                                                      .next_bitmap = name,
-                                                      .granularity = session->block_bytes});
+    /* The guest's writes to blocks that the job would not copy need no copy before them either. */
+    const char *selection = session->request.filled_bytes > 0 ? NULL : source;
+    const char *all = streams(session)                             ? "none"
+                      : session->request.kind == VM_INCREMENT_FLAT ? "full"
+                                                                   : "top";
+    vm_block_backup(script,
+                    &(struct vm_block_backup){.job = session->names.target,
+                                              .device = VM_INCREMENT_NODE,
+                                              .target = session->names.target,
+                                              .sync = selection ? "bitmap" : all,
+                                              .bitmap = selection,
+                                              .bitmap_mode = selection ? "never" : NULL,
+                                              .workers = JOB_WORKERS,
+                                              .fleecing = streams(session),
+                                              .next_bitmap = name,
+                                              .granularity = session->request.block_bytes,
+                                              .copied_bitmap = streams(session) ? source : NULL,
+                                              .copy = VM_INCREMENT_CHANGES_BITMAP});
 }
 
 static void await_job(struct vm_script *script)
 {
-    vm_script_job(script, VM_INCREMENT_TARGET, VM_QMP_JOB_CONCLUDED, NULL);
+    vm_script_job(script, vm_session_of(script)->names.target, VM_QMP_JOB_CONCLUDED, NULL);
 }
 
 /* From here on the consumer may get to either point, so cleaning must keep both bitmaps. */
 static void keep_points(struct vm_script *script)
 {
-    struct vm_session *session = script->owner;
-    session->closing = true;
-    session->keeps_points = true;
+    vm_session_of(script)->keeps_points = true;
+}
+
+static void begin_closing(struct vm_script *script)
+{
+    vm_session_of(script)->closing = true;
+}
+
+static void deliver(struct vm_script *script)
+{
+    static vm_script_step *const stream[] = {keep_points, vm_session_export, begin_closing,
+                                             vm_session_clean, NULL};
+    static vm_script_step *const file[] = {await_job,    keep_points,      begin_closing,
+                                           flush_target, vm_session_clean, take_target_back,
+                                           NULL};
+    vm_script_call(script, streams(script->owner) ? stream : file);
 }
 
 static void take(struct vm_script *script)
@@ -376,11 +419,7 @@ static void take(struct vm_script *script)
                                             freeze,
                                             start_job,
                                             thaw,
-                                            await_job,
-                                            keep_points,
-                                            flush_target,
-                                            vm_session_clean,
-                                            take_target_back,
+                                            deliver,
                                             NULL};
     vm_script_call(script, steps);
 }
@@ -409,6 +448,7 @@ void vm_session_begin(struct vm_session *session, struct vm_instance *instance, 
     vm_scope_init(&session->scope, &session->script, instance->host, &instance->vm.record.id,
                   instance->directory, session);
     session->scope.on_instance = true;
+    session->names = vm_session_names(session->slot);
     session->off = instance->vm.process == VM_PROCESS_NONE;
     vm_script_begin(&session->script, &(struct vm_plan){.steps = takes ? round : cleaning,
                                                         .undo = undo,
@@ -426,6 +466,15 @@ void vm_session_close(struct vm_session *session)
 {
     vm_checksums_cancel(session->checksums);
     vm_freeze_forget(&session->freeze);
+    /* Or the scratch file would grow until the next ppn-node cleans up. */
+    bool exported = session->exported;
+    vm_session_stop_sending(session);
+    if (exported && !session->off && vm_script_qmp(&session->script)) {
+        vm_script_send(&session->script, "block-export-del",
+                       json_pack("{s:s, s:s}", "id", session->names.target, "mode", "hard"));
+        vm_script_send(&session->script, "job-cancel",
+                       json_pack("{s:s}", "id", session->names.target));
+    }
     vm_script_close(&session->script);
     vm_qmp_close(session->script.qmp);
     if (session->qemu) { /* QEMU stores its bitmaps, and then frees the VM's lock */

@@ -9,12 +9,17 @@
 #include "vm/host/vm_scope.h"
 #include "vm/increment/vm_increment_bitmaps.h"
 #include "vm/job/vm_block.h"
+#include "vm/stream/vm_stream_job.h"
 
-/* Names of block nodes and bitmaps in QEMU. The backup job has the name of its target node. */
-#define VM_INCREMENT_NODE          "disk"
-#define VM_INCREMENT_TARGET        "increment"
-#define VM_INCREMENT_MARKS         "marks"
-#define VM_INCREMENT_RESYNC_BITMAP "ppn/resync"
+#define VM_INCREMENT_NODE           "disk"
+#define VM_INCREMENT_CHANGES_BITMAP "changes" /* on the target; what a stream has to send */
+
+/* The names in QEMU of what belongs to one session. The backup job and the export have the name of
+ * the target node. Each of a VM's VM_INCREMENT_ROUNDS_MAX slots has its own names. */
+struct vm_session_names {
+    char target[16], marks[16], resync[16];
+};
+struct vm_session_names vm_session_names(uint32_t slot);
 
 /* A file in the VM's folder is named by the prefix, the consumer and one of these suffixes. */
 #define VM_INCREMENT_DISK ".qcow2"
@@ -30,17 +35,20 @@ struct vm_session {
     struct vm_script script;
     struct vm_scope scope;
     char consumer[VM_INCREMENT_CONSUMER_MAX + 1]; /* "": the session only cleans up */
-    enum vm_increment_kind kind;
-    struct ppn_request_id from;
-    uint32_t block_bytes;
+    struct vm_increment_request request; /* without its strings; `point` is zero but for CHANGES */
     char checksums_path[VM_PATH_MAX + 1];
-    bool wants_freeze;
+    uint32_t slot;
+    /* For a stream. They get the context of vm_session_begin. */
+    void (*on_exported)(void *context);
+    void (*on_cut)(void *context);
 
+    struct vm_session_names names;
     struct vm_increment increment;
     char pack_mark[VM_INCREMENT_PACK_MARK];
     char source[VM_BITMAP_NAME]; /* the bitmap that selects what the job copies, or "" */
     char contents[VM_BITMAP_CONTENTS];
     uint64_t data_bytes;     /* how much the job is expected to copy */
+    uint64_t base_bytes;     /* the virtual size of the base image */
     uint64_t promised_bytes; /* disk space reserved for the file; 0: it writes none */
     uint64_t others_bytes;   /* disk space reserved by other sessions */
     uint32_t removals;
@@ -54,6 +62,13 @@ struct vm_session {
     struct vm_checksums *checksums;
     uint32_t checksum_bits;
     uint64_t next_block, marked_bytes;
+
+    bool exported; /* it waits until its stream has been read */
+    int server_fd; /* 0: none */
+    struct vm_stream_source stream_source;
+    struct vm_stream_job sender;
+    struct vm_stream_result sent;
+    struct ppn_instant idle_since;
 };
 
 static inline struct vm_session *vm_session_of(const struct vm_script *script)
@@ -85,6 +100,15 @@ void vm_session_disconnect(struct vm_script *script);
 /* A step. It leaves a recording bitmap that marks every block that differs from the table. */
 void vm_session_compare(struct vm_script *script);
 
+/* ---- vm_increment_export.c ---- */
+
+/* Two steps. The first exports the target node, and ends when a reader has got the whole stream. */
+void vm_session_export(struct vm_script *script);
+void vm_session_unexport(struct vm_script *script);
+enum ppn_error vm_session_send(struct vm_session *session, int fd,
+                               struct ppn_failure *failure) PPN_CHECK;
+void vm_session_stop_sending(struct vm_session *session);
+
 /* ---- vm_increment_round.c ---- */
 
 /* Zero the session and set its first group of fields first. Without `take` it only cleans up. */
@@ -92,7 +116,7 @@ void vm_session_begin(struct vm_session *session, struct vm_instance *instance, 
                       vm_done_fn *done, void *context);
 /* Aborts the session. `done` gets this failure, unless it has failed or nearly finished already. */
 void vm_session_stop(struct vm_session *session, const struct ppn_failure *why);
-/* Stops the session if the disk has become too full. */
+/* Stops the session if the disk has become too full, or nobody reads its stream. */
 void vm_session_watch(struct vm_session *session);
 /* Call it before the session is freed. `done` is not called afterwards. */
 void vm_session_close(struct vm_session *session);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 /* ppn-sums compares a disk with a table of checksums, and lists what differs. See vm_checksums.h. */
 
-#include <dlfcn.h>
 #include <errno.h>
 #include <signal.h>
 #include <sodium.h>
@@ -13,6 +12,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include <zstd.h>
 
 #include "os/os_clock.h"
 #include "os/os_sha256.h"
@@ -41,28 +41,11 @@ static _Noreturn void finish(enum ppn_error error, const char *words)
     _exit(write(STDOUT_FILENO, &answer, sizeof(answer)) != sizeof(answer));
 }
 
-/* zstd is loaded at run time, so that PPN builds without its headers; apt needs it anyway. */
-static struct {
-    size_t (*frame_size)(const void *packed, size_t size);
-    size_t (*unpack)(void *bytes, size_t capacity, const void *packed, size_t size);
-} zstd;
-
-static void load_zstd(void)
-{
-    void *library = dlopen("libzstd.so.1", RTLD_NOW);
-    void *frame_size = library ? dlsym(library, "ZSTD_findFrameCompressedSize") : NULL;
-    void *unpack = frame_size ? dlsym(library, "ZSTD_decompress") : NULL;
-    memcpy((void *)&zstd.frame_size, (const void *)&frame_size, sizeof(frame_size));
-    memcpy((void *)&zstd.unpack, (const void *)&unpack, sizeof(unpack));
-}
-
 /* zstd reports errors as very large sizes, so the two comparisons also catch those. */
 static bool unzstd(struct ppn_slice packed, uint8_t *bytes, size_t size)
 {
-    if (!zstd.unpack)
-        finish(PPN_ERROR_IO, "the image is compressed with zstd; install libzstd1");
-    size_t frame = zstd.frame_size(packed.data, packed.size);
-    return frame <= packed.size && zstd.unpack(bytes, size, packed.data, frame) == size;
+    size_t frame = ZSTD_findFrameCompressedSize(packed.data, packed.size);
+    return frame <= packed.size && ZSTD_decompress(bytes, size, packed.data, frame) == size;
 }
 
 static bool read_layer(void *context, uint64_t offset, uint8_t *bytes, size_t size)
@@ -250,7 +233,6 @@ static void confine(void)
         (void)setpriority(PRIO_PROCESS, 0, NICEST);
         (void)syscall(SYS_ioprio_set, IOPRIO_OF_PROCESS, 0, IOPRIO_LOWEST);
     }
-    load_zstd();
     if (request.has_list)
         list = fdopen(VM_CHECKSUMS_FD_LIST, "w");
     if (sodium_init() < 0 || (request.has_list && !list))

@@ -9,6 +9,8 @@
  * below its LUKS node. So the disk gets this node as a second parent for that moment. */
 #define HANDLE_NODE "snapshots"
 
+enum { FLEECING_CHUNK = 64 * 1024 }; /* the least that a backup job copies */
+
 /* ---- the guest's disk ---- */
 
 void vm_block_flush_disk(struct vm_script *script)
@@ -209,6 +211,11 @@ void vm_block_merge_bitmap(struct vm_script *script, const char *node, const cha
 
 /* ---- jobs ---- */
 
+static void add_action(json_t *actions, const char *type, json_t *data)
+{
+    (void)json_array_append_new(actions, json_pack("{s:s, s:o}", "type", type, "data", data));
+}
+
 void vm_block_backup(struct vm_script *script, const struct vm_block_backup *backup)
 {
     json_t *job =
@@ -216,17 +223,32 @@ void vm_block_backup(struct vm_script *script, const struct vm_block_backup *bac
                   backup->device, "target", backup->target, "sync", backup->sync, "bitmap",
                   backup->bitmap, "bitmap-mode", backup->bitmap_mode, "auto-dismiss", false,
                   "x-perf", "max-workers", backup->workers);
+    /* QEMU has no job that waits with a bitmap, so this one is slowed to a byte a second. After an
+     * error it pauses: if it ended, its target would silently show the guest's later writes. */
+    if (backup->fleecing)
+        (void)json_object_update_new(job, json_pack("{s:i, s:s, s:s, s:{s:i, s:i}}", "speed", 1,
+                                                    "on-source-error", "stop", "on-target-error",
+                                                    "stop", "x-perf", "max-workers", 1, "max-chunk",
+                                                    FLEECING_CHUNK));
     if (!backup->next_bitmap) {
         vm_script_command(script, "blockdev-backup", job);
         return;
     }
-    json_t *next =
-        json_pack("{s:s, s:s, s:i, s:b}", "node", backup->device, "name", backup->next_bitmap,
-                  "granularity", (int)backup->granularity, "persistent", true);
-    vm_script_command(script, "transaction",
-                      json_pack("{s:[{s:s, s:o}, {s:s, s:o}]}", "actions", "type",
-                                "block-dirty-bitmap-add", "data", next, "type", "blockdev-backup",
-                                "data", job));
+    json_t *actions = json_array();
+    add_action(actions, "block-dirty-bitmap-add",
+               json_pack("{s:s, s:s, s:i, s:b}", "node", backup->device, "name",
+                         backup->next_bitmap, "granularity", (int)backup->granularity, "persistent",
+                         true));
+    if (backup->copied_bitmap) {
+        add_action(actions, "block-dirty-bitmap-add",
+                   json_pack("{s:s, s:s, s:i, s:b}", "node", backup->target, "name", backup->copy,
+                             "granularity", (int)backup->granularity, "disabled", true));
+        add_action(actions, "block-dirty-bitmap-merge",
+                   json_pack("{s:s, s:s, s:[o]}", "node", backup->target, "target", backup->copy,
+                             "bitmaps", bitmap(backup->device, backup->copied_bitmap, 0)));
+    }
+    add_action(actions, "blockdev-backup", job);
+    vm_script_command(script, "transaction", json_pack("{s:o}", "actions", actions));
 }
 
 void vm_block_commit(struct vm_script *script, const char *job, const char *device, const char *top,

@@ -67,9 +67,13 @@ struct vm_block_backup {
     const char *job, *device, *target, *sync;
     const char *bitmap, *bitmap_mode; /* or NULL */
     int workers;
+    bool
+        fleecing; /* the job copies little but what the guest is about to overwrite, and never fails */
     /* If set, a persistent bitmap of this name begins on the device at the same moment. */
     const char *next_bitmap;
     uint32_t granularity;
+    /* If also set, the target gets the bitmap `copy` with what this one has at that moment. */
+    const char *copied_bitmap, *copy;
 };
 void vm_block_backup(struct vm_script *script, const struct vm_block_backup *backup);
 /* Commits the nodes from `top` down into `base`. With NULL for `top` that is the device itself. */

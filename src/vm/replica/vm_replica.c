@@ -18,8 +18,9 @@ enum { FIRST_MAINTENANCE_MS = 100 };
 
 const char *vm_replica_state_name(enum vm_replica_state state)
 {
-    static const char *const names[] = {"empty", "good", "damaged", "unreadable", "newer"};
-    _Static_assert(sizeof(names) / sizeof(names[0]) == VM_REPLICA_NEWER + 1, "a word for each");
+    static const char *const names[] = {"empty",      "good",  "damaged",
+                                        "unreadable", "newer", "partial"};
+    _Static_assert(sizeof(names) / sizeof(names[0]) == VM_REPLICA_PARTIAL + 1, "a word for each");
     return names[state];
 }
 
@@ -71,6 +72,7 @@ struct vm_replica_status vm_replica_status(const struct vm_replica *replica)
         .pack_hash = good && replica->has_record ? facts->pack_hash : none,
         .disk_bytes = facts->disk_bytes,
         .used_bytes = replica->used_bytes,
+        .filled_bytes = facts->damage[0] ? 0 : facts->filled_bytes,
         .scrubbed_unix_ms = facts->scrubbed_unix_ms,
         .busy = replica->request_count > 0,
         .promoted = vm_replica_is_promoted(replica),
@@ -220,9 +222,9 @@ enum ppn_error vm_replica_confirm(struct vm_replica *replica,
     struct vm_replica_origin *own = &replica->facts.origin;
     if (origin->epoch < own->epoch)
         return PPN_ERROR_STALE;
-    if (vm_replica_state(replica) != VM_REPLICA_GOOD || vm_replica_is_promoted(replica) ||
-        !ppn_request_id_equal(&origin->point, &own->point) || origin->epoch > INT64_MAX ||
-        origin->data_unix_ms < 0)
+    if (replica->known != VM_REPLICA_GOOD || replica->facts.damage[0] ||
+        vm_replica_is_promoted(replica) || !ppn_request_id_equal(&origin->point, &own->point) ||
+        origin->epoch > INT64_MAX || origin->data_unix_ms < 0)
         return PPN_ERROR_CONFLICT;
     /* Save a new epoch soon, or after a restart the increments of an earlier owner could pass. */
     if (origin->epoch != own->epoch)

@@ -12,8 +12,11 @@
  *      changed file        v | or the damage is gone     UNREADABLE --> GOOD: apply, full
  *                         DAMAGED                        NEWER: never touched
  *
+ * A first increment may come in slices. Until the last one the replica is PARTIAL, not GOOD.
+ *
  * Invariants:
  * - A GOOD replica is the VM's disk at its point, with the pack that was sent last before that.
+ * - A PARTIAL replica is that below `filled_bytes`, and has nothing but the base image above.
  * - An increment is checked to its last byte before one write makes it the journal. Until then
  *   the old state is untouched; from then on the new one can be made from the journal.
  * - A point names one content. Damage gives the replica a point that no source has.
@@ -82,7 +85,8 @@ enum vm_replica_state {
     VM_REPLICA_GOOD,
     VM_REPLICA_DAMAGED,
     VM_REPLICA_UNREADABLE, /* nothing is known of it but its id */
-    VM_REPLICA_NEWER       /* only the id is known, because a newer PPN wrote it */
+    VM_REPLICA_NEWER,      /* only the id is known, because a newer PPN wrote it */
+    VM_REPLICA_PARTIAL
 };
 
 /* Where and when the data is from. */
@@ -96,7 +100,7 @@ struct vm_replica_origin {
 struct vm_replica_status {
     struct ppn_request_id id;
     enum vm_replica_state state;
-    struct vm_replica_origin origin; /* zero unless GOOD or DAMAGED */
+    struct vm_replica_origin origin; /* zero unless GOOD, DAMAGED or PARTIAL */
     /* The VM's record as the source sent it, and no more trusted than the source. It is NULL if
      * none can be read, and valid until control returns to the loop. */
     const struct vm_record *record;
@@ -104,6 +108,7 @@ struct vm_replica_status {
     struct ppn_hash image_hash; /* of the base image; zero: none */
     struct ppn_hash pack_hash;  /* zero: the next increment must bring a pack */
     uint64_t disk_bytes, used_bytes;
+    uint64_t filled_bytes;    /* 0 unless PARTIAL */
     int64_t scrubbed_unix_ms; /* when all checksums last matched */
     bool busy;                /* a step runs */
     bool promoted;            /* an arrival or a VM shares its disk, so it takes no increment */
@@ -149,6 +154,8 @@ struct vm_replica_increment {
     enum vm_replica_apply_kind kind;
     struct ppn_request_id from;
     struct vm_replica_origin origin; /* of the replica once this is applied */
+    /* For a stream: the replica's `filled_bytes` that it was made for, and where it ended. */
+    uint64_t from_filled_bytes, filled_bytes;
     bool has_disk; /* a qcow2 file of the disk's size; a backing file that it names is ignored */
     bool has_pack; /* FULL needs both */
     /* Lets the caller refuse the record in a pack. If NULL, any valid record of this VM passes. */

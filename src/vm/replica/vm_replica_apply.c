@@ -46,6 +46,14 @@ static const char *misfit(const struct vm_replica *replica,
         return "needs a copy, and there is none";
     if (!ppn_request_id_equal(&increment->from, &replica->facts.origin.point))
         return "is for another state of the copy";
+    /* A file with the differences covers the whole disk, so it also completes a partial replica. */
+    bool covers_all = increment->kind == VM_REPLICA_APPLY_RESYNC &&
+                      increment->from_filled_bytes == 0 && increment->filled_bytes == 0;
+    if (increment->from_filled_bytes != replica->facts.filled_bytes && !covers_all)
+        return "is for another part of the copy";
+    if (increment->filled_bytes > 0 &&
+        (replica->facts.filled_bytes == 0 || increment->filled_bytes < replica->facts.filled_bytes))
+        return "leaves out a part of the copy";
     if (replica->facts.damage[0] &&
         (increment->kind != VM_REPLICA_APPLY_RESYNC || !replica->offered))
         return "cannot heal a damaged copy";
@@ -289,6 +297,7 @@ static void open_journal(struct vm_script *script)
     facts->journal = journal_of(script);
     facts->origin = increment_of(script)->origin;
     facts->disk_bytes = replica->received->disk_bytes;
+    facts->filled_bytes = increment_of(script)->filled_bytes;
     facts->damage[0] = 0;
     facts->checksums_given_up = facts->promoting = false;
     if (increment_of(script)->has_pack) {

@@ -118,7 +118,7 @@ static void all_matched(struct vm_replica *replica)
 static void need_content(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
-    if (replica->known == VM_REPLICA_EMPTY)
+    if (replica->known == VM_REPLICA_EMPTY || replica->facts.filled_bytes > 0)
         vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the first copy has not arrived");
     else if (replica->known == VM_REPLICA_NEWER)
         (void)vm_replica_may_change(script);
@@ -231,7 +231,9 @@ static void need_table(struct vm_script *script)
     struct vm_replica_chain chain;
     if (!vm_replica_may_change(script))
         return;
-    if (replica->known != VM_REPLICA_GOOD)
+    /* A resync does not reach damage above the part that has arrived. */
+    if (replica->known != VM_REPLICA_GOOD ||
+        (replica->facts.damage[0] && replica->facts.filled_bytes > 0))
         vm_script_fail(script, PPN_ERROR_NOT_FOUND, "there is no copy to compare with");
     else if (replica->facts.damage[0] && !replica->offered)
         replica->surveying =

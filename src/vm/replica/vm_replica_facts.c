@@ -24,6 +24,8 @@ static const struct ppn_field rows[] = {
     {FACT(image_hash, "image_hash", BYTES), .flags = STORED},
     {FACT(pack_hash, "pack_hash", BYTES), .flags = STORED},
     {FACT(disk_bytes, "disk_bytes", NUMBER), .flags = STORED, .max = IMAGE_VIRTUAL_MAX},
+    {FACT(filled_bytes, "filled_bytes", NUMBER),
+     .flags = STORED | PPN_FIELD_OPTIONAL | PPN_FIELD_RARE, .max = IMAGE_VIRTUAL_MAX},
     {FACT(journal, "journal", WORD), .flags = STORED, .max = VM_JOURNAL_REPLACE, .words = journals},
     {FACT(stamp, "stamp", BYTES), .flags = STORED},
     {FACT(scrubbed_unix_ms, "scrubbed_unix_ms", NUMBER), .flags = STORED, .max = INT64_MAX},
@@ -51,7 +53,8 @@ char *vm_replica_facts_text(const struct ppn_request_id *id, const struct vm_rep
 {
     char uuid[PPN_UUID_TEXT], sum[CHECKSUM_TEXT];
     ppn_request_id_text(id, uuid);
-    json_t *root = json_pack("{s:i, s:s}", "version", VM_REPLICA_FACTS_VERSION, "id", uuid);
+    int version = facts->filled_bytes > 0 ? VM_REPLICA_FACTS_VERSION : 1;
+    json_t *root = json_pack("{s:i, s:s}", "version", version, "id", uuid);
     bool whole = root && vm_json_store(&fields, facts, root) && checksum(root, sum) &&
                  json_object_set_new(root, "checksum", json_string(sum)) == 0;
     char *text = whole ? json_dumps(root, JSON_INDENT(2)) : NULL;
@@ -80,7 +83,7 @@ enum ppn_error vm_replica_facts_parse(struct ppn_slice text, const struct ppn_re
     memset(facts, 0, sizeof(*facts));
     if (version > VM_REPLICA_FACTS_VERSION)
         error = PPN_ERROR_VERSION;
-    else if (version == VM_REPLICA_FACTS_VERSION && read_root(root, id, facts))
+    else if (version >= 1 && read_root(root, id, facts))
         error = PPN_OK;
     json_decref(root);
     if (error)

@@ -5,7 +5,8 @@
 
 #include "vm/replica/vm_replica.h"
 
-enum { VM_REPLICA_FACTS_VERSION = 1, VM_REPLICA_FACTS_MAX = 4096 };
+/* Version 1, which 0.3.0 reads, is written whenever it can say everything. */
+enum { VM_REPLICA_FACTS_VERSION = 2, VM_REPLICA_FACTS_MAX = 4096 };
 
 /* What remains to be done with the files next.* before the rest of state.json is true. */
 enum vm_journal {
@@ -21,6 +22,8 @@ struct vm_replica_facts {
     char name[PPN_NAME_MAX + 1];
     struct ppn_hash image_hash, pack_hash;
     uint64_t disk_bytes;
+    uint64_t
+        filled_bytes; /* up to where the slices of a first increment have come; 0: it is whole */
     enum vm_journal journal;
     uint8_t stamp[8];         /* a hash of the sizes and times of its files and its base image */
     int64_t scrubbed_unix_ms; /* 0: no full scrub since somebody else changed a file */

@@ -35,7 +35,7 @@ struct vm_replica {
     bool serving; /* the running script serves the first request, and is not maintenance */
     bool removed; /* it is hidden, and freed soon */
 
-    enum vm_replica_state known; /* never DAMAGED: see vm_replica_state */
+    enum vm_replica_state known; /* never DAMAGED or PARTIAL: see vm_replica_state */
     struct vm_replica_facts facts;
     bool unsaved;
     int64_t saved_unix_ms; /* the time of the data in state.json */
@@ -77,8 +77,11 @@ struct vm_replicas {
 
 static inline enum vm_replica_state vm_replica_state(const struct vm_replica *replica)
 {
-    return replica->known == VM_REPLICA_GOOD && replica->facts.damage[0] ? VM_REPLICA_DAMAGED
-                                                                         : replica->known;
+    if (replica->known != VM_REPLICA_GOOD)
+        return replica->known;
+    if (replica->facts.damage[0])
+        return VM_REPLICA_DAMAGED;
+    return replica->facts.filled_bytes > 0 ? VM_REPLICA_PARTIAL : VM_REPLICA_GOOD;
 }
 
 /* ---- for steps (vm_replica_steps.c) ---- */

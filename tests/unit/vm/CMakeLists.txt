@@ -31,7 +31,7 @@ target_sources(unit_vm_fields PRIVATE terms_test.c)
 
 add_executable(vm_track vm_increment.c track_rig.c move_rig.c)
 target_link_libraries(vm_track PRIVATE ppn_vm_shell)
-add_dependencies(vm_track ppn-confine ppn-sums)
+add_dependencies(vm_track ppn-confine ppn-sums ppn-stream)
 set_target_properties(vm_track PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FILE_DIR:ppn-confine>)
 ppn_check(vm_track COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-move $<TARGET_FILE:vm_track>)
 target_sources(unit_vm PRIVATE increment_test.c)

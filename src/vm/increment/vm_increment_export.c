@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: ISC
+/* Exports a round's point over NBD, and sends it as a stream to the consumer's sockets. */
+
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/name.h"
+#include "os/os_stream.h"
+#include "vm/increment/vm_increment_session.h"
+#include "vm/job/vm_control.h"
+#include "vm/json/vm_json.h"
+
+#define SERVER_SOCKET "export.sock"
+#define SERVER_FD     "export"
+
+/* The scratch file has the depth 1 and the disk 2. The filter of another round may lie between
+ * them, but it answers for the disk. */
+enum { BASE_DEPTH = 3 };
+
+static int open_folder(const struct vm_script *script)
+{
+    return open(script->directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+}
+
+/* ---- the export ---- */
+
+static void describe(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    const struct vm_increment_request *request = &session->request;
+    struct vm_stream_source *source = &session->stream_source;
+    bool flat = request->flat || request->kind == VM_INCREMENT_FLAT;
+    *source = (struct vm_stream_source){.block_bytes = request->block_bytes,
+                                        .base_depth = flat ? 0 : BASE_DEPTH,
+                                        .base_bytes = flat ? 0 : session->base_bytes,
+                                        .slice = request->slice,
+                                        .halves = request->halves};
+    /* A QEMU that has been restarted meanwhile must not have an export of the same name. */
+    ppn_request_id_text(&session->increment.point, source->name);
+    if (!session->source[0])
+        return;
+    (void)ppn_text_copy(source->bitmap, sizeof(source->bitmap), VM_INCREMENT_CHANGES_BITMAP);
+    source->filled_bytes = request->filled_bytes > 0 ? request->filled_bytes : UINT64_MAX;
+}
+
+static json_t *export_options(const struct vm_session *session)
+{
+    const struct vm_stream_source *source = &session->stream_source;
+    return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o*}", "type", "nbd", "id", session->names.target,
+                     "node-name", session->names.target, "name", source->name, "allocation-depth",
+                     true, "bitmaps", source->bitmap[0] ? json_pack("[s]", source->bitmap) : NULL);
+}
+
+static void try_export(struct vm_script *script)
+{
+    char path[OS_PATH_MAX];
+    if (!os_path_join(path, sizeof(path), script->directory, SERVER_SOCKET) && os_file_exists(path))
+        vm_script_try(script, "block-export-add", export_options(script->owner));
+    else
+        script->refusal.code = PPN_ERROR_NOT_FOUND;
+}
+
+/* QEMU's one server is started for the first export, and then serves those of all rounds. */
+static void stop_server(struct vm_script *script)
+{
+    if (script->refusal.code == PPN_OK)
+        vm_script_return(script);
+    else
+        vm_block_try_stop_server(script);
+}
+
+static void pass_server(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    struct ppn_failure failure = {0};
+    char path[VM_SOCKET_PATH];
+    int folder = open_folder(script);
+    vm_socket_path(folder, SERVER_SOCKET, path);
+    (void)unlink(path);
+    if (os_listen_unix(path, 0600, (gid_t)-1, &session->server_fd, &failure))
+        vm_script_fail(script, failure.code, "%s", failure.text);
+    else
+        vm_control_pass_fd(script, SERVER_FD, session->server_fd);
+    if (folder >= 0)
+        close(folder);
+}
+
+static void close_server_fd(struct vm_session *session)
+{
+    if (session->server_fd > 0)
+        close(session->server_fd);
+    session->server_fd = 0;
+}
+
+static void start_server(struct vm_script *script)
+{
+    close_server_fd(script->owner);
+    vm_script_command(
+        script, "nbd-server-start",
+        json_pack("{s:{s:s, s:{s:s}}}", "addr", "type", "fd", "data", "str", SERVER_FD));
+}
+
+static void add_export(struct vm_script *script)
+{
+    vm_script_command(script, "block-export-add", export_options(script->owner));
+}
+
+static void open_export(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {try_export,   stop_server, pass_server,
+                                            start_server, add_export,  NULL};
+    vm_script_call(script, steps);
+}
+
+static void stop_serving(struct vm_script *script)
+{
+    vm_session_stop_sending(script->owner);
+}
+
+static void serve(struct vm_script *script)
+{
+    struct vm_session *session = script->owner;
+    session->exported = true;
+    session->idle_since = os_now(script->loop);
+    vm_script_suspend(script, stop_serving);
+    session->on_exported(script->plan.context);
+}
+
+void vm_session_export(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {describe, open_export, serve, NULL};
+    vm_script_call(script, steps);
+}
+
+static void delete_export(struct vm_script *script)
+{
+    vm_script_try(
+        script, "block-export-del",
+        json_pack("{s:s, s:s}", "id", vm_session_of(script)->names.target, "mode", "hard"));
+}
+
+static void query_exports(struct vm_script *script)
+{
+    vm_script_command(script, "query-block-exports", NULL);
+}
+
+/* An export lives until its last request has ended. */
+static void await_no_export(struct vm_script *script)
+{
+    if (!vm_json_item(script->result, "id", vm_session_of(script)->names.target))
+        return;
+    vm_script_go_to(script, query_exports);
+    vm_script_sleep(script, ppn_ms(VM_SCRIPT_POLL_MS));
+}
+
+void vm_session_unexport(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {delete_export, query_exports, await_no_export, NULL};
+    vm_script_call(script, steps);
+}
+
+/* ---- sending ---- */
+
+void vm_session_stop_sending(struct vm_session *session)
+{
+    session->exported = false;
+    vm_stream_cancel(&session->sender);
+    close_server_fd(session);
+}
+
+static void on_sent(void *context, const struct vm_stream_result *result,
+                    const struct ppn_failure *failure)
+{
+    struct vm_session *session = context;
+    session->idle_since = os_now(session->script.loop);
+    if (failure && failure->code == PPN_ERROR_CLOSED) {
+        session->on_cut(session->script.plan.context);
+        return;
+    }
+    session->exported = false;
+    session->sent = *result;
+    if (failure)
+        vm_session_fail(session, failure);
+    else
+        vm_script_resume(&session->script, NULL);
+}
+
+static int connect_to_server(int folder)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    vm_socket_path(folder, SERVER_SOCKET, address.sun_path);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0 || connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0)
+        return fd;
+    close(fd);
+    return -1;
+}
+
+enum ppn_error vm_session_send(struct vm_session *session, int fd, struct ppn_failure *failure)
+{
+    int folder = open_folder(&session->script);
+    const int fds[] = {connect_to_server(folder), connect_to_server(folder), folder};
+    vm_stream_cancel(&session->sender);
+    session->sender = (struct vm_stream_job){.done = on_sent, .context = session};
+    enum ppn_error error =
+        fds[0] < 0 || fds[1] < 0
+            ? ppn_fail(failure, PPN_ERROR_IO, "QEMU's NBD server does not answer")
+            : vm_stream_send(&session->sender, session->script.loop, &session->stream_source, fds,
+                             fd, failure);
+    for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
+        if (fds[i] >= 0)
+            close(fds[i]);
+    return error;
+}

@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: ISC
+/* Sends an NBD export as a stream. It looks at one window of the disk at a time, and notes for each
+ * block whether the reader needs it, and whether it has data. The server is untrusted. */
+
+#include <libnbd.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "os/os_clock.h"
+#include "vm/stream/vm_stream_job.h"
+
+#define CONTEXT_DEPTH  "qemu:allocation-depth"
+#define CONTEXT_BITMAP "qemu:dirty-bitmap:"
+
+enum {
+    WINDOW = 256 * 1024 * 1024, /* QEMU answers no guest while it looks through its tables */
+    WORTH_ASKING = 256 * 1024,  /* reading less than this is cheaper than asking if it is zeros */
+    DIRTY = 1
+};
+enum { WANTED = 1, HAS_DATA = 2 };
+
+struct sender {
+    const struct vm_stream_source *source;
+    struct vm_stream *stream;
+    struct ppn_failure *failure;
+    /* The server answers for all contexts of a connection, and only the bitmap's is cheap. */
+    struct nbd_handle *nbd, *bitmap;
+    uint64_t disk_bytes, block, filled;
+
+    uint64_t start, end; /* of the window */
+    uint8_t blocks[WINDOW / VM_STREAM_ALIGNMENT];
+    uint64_t asked_end, known[2]; /* of the present query, and how far each context has answered */
+
+    bool counts; /* the walk only adds up the data */
+    uint64_t data_bytes;
+    uint64_t limit_bytes; /* the slice ends when data_bytes reaches this, or at the deadline */
+    struct ppn_instant deadline;
+    uint8_t buffer[VM_STREAM_DATA_MAX];
+};
+
+static uint64_t lesser(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static enum ppn_error nbd_failed(const struct sender *sender)
+{
+    const char *why = nbd_get_error();
+    return ppn_fail(sender->failure, PPN_ERROR_IO, "cannot read the VM's disk: %s",
+                    why ? why : "QEMU does not describe it");
+}
+
+static uint8_t *block_at(struct sender *sender, uint64_t offset)
+{
+    return &sender->blocks[(offset - sender->start) / sender->block];
+}
+
+static uint8_t flags_of(const struct sender *sender, const char *context, uint32_t state)
+{
+    uint32_t base_depth = sender->source->base_depth;
+    if (strcmp(context, LIBNBD_CONTEXT_BASE_ALLOCATION) == 0)
+        return state & LIBNBD_STATE_ZERO ? 0 : HAS_DATA;
+    if (strcmp(context, CONTEXT_DEPTH) != 0)
+        return state & DIRTY ? WANTED : 0;
+    bool above_base = state > 0 && (base_depth == 0 || state < base_depth);
+    return above_base && sender->start >= sender->filled ? WANTED : 0;
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): libnbd sets the signature */
+static int on_status(void *user, const char *context, uint64_t offset, uint32_t *entries,
+                     size_t count, int *error) /* NOLINT(readability-non-const-parameter) */
+{
+    struct sender *sender = user;
+    (void)error;
+    for (size_t i = 0; i + 1 < count && offset < sender->asked_end; i += 2) {
+        uint64_t end = lesser(offset + entries[i], sender->asked_end);
+        uint8_t flags = flags_of(sender, context, entries[i + 1]);
+        for (uint64_t at = offset - (offset % sender->block); flags && at < end;
+             at += sender->block)
+            *block_at(sender, at) |= flags;
+        offset = end;
+    }
+    sender->known[strcmp(context, CONTEXT_DEPTH) == 0] = offset;
+    return 0;
+}
+
+/* Adds what the server says about a part of the window to the flags of its blocks. */
+static enum ppn_error ask(struct sender *sender, struct nbd_handle *nbd, uint64_t from, uint64_t to)
+{
+    sender->asked_end = to;
+    while (from < to) {
+        sender->known[0] = 0;
+        sender->known[1] = nbd == sender->bitmap ? to : 0;
+        if (nbd_block_status(nbd, to - from, from,
+                             (nbd_extent_callback){.callback = on_status, .user_data = sender},
+                             0) != 0 ||
+            lesser(sender->known[0], sender->known[1]) <= from)
+            return nbd_failed(sender);
+        from = lesser(sender->known[0], sender->known[1]);
+    }
+    return PPN_OK;
+}
+
+/* QEMU looks into the scratch file first, and then into the disk. If the guest discards a block in
+ * between, the answer is "zeros". By the second answer the old data is in the scratch file. */
+static enum ppn_error ask_for_data(struct sender *sender, uint64_t from, uint64_t to)
+{
+    enum ppn_error error = ask(sender, sender->nbd, from, to);
+    return error || sender->counts ? error : ask(sender, sender->nbd, from, to);
+}
+
+/* Returns where the run of blocks ends that have the same flags under `mask` as the first. */
+static uint64_t run_end(struct sender *sender, uint64_t from, uint8_t mask)
+{
+    uint8_t flags = *block_at(sender, from) & mask;
+    while (from < sender->end && (*block_at(sender, from) & mask) == flags)
+        from += sender->block;
+    return lesser(from, sender->end);
+}
+
+static enum ppn_error survey(struct sender *sender)
+{
+    memset(sender->blocks, 0, sizeof(sender->blocks));
+    if (sender->start >= sender->filled)
+        return ask_for_data(sender, sender->start, sender->end);
+    enum ppn_error error = ask(sender, sender->bitmap, sender->start, sender->end);
+    for (uint64_t from = sender->start, to; !error && from < sender->end; from = to) {
+        to = run_end(sender, from, WANTED);
+        if (*block_at(sender, from) == 0)
+            continue;
+        if (to - from >= WORTH_ASKING)
+            error = ask_for_data(sender, from, to);
+        else
+            memset(block_at(sender, from), WANTED | HAS_DATA,
+                   (to - from + sender->block - 1) / sender->block);
+    }
+    return error;
+}
+
+/* ---- sending ---- */
+
+static enum ppn_error send_zeros(struct sender *sender, uint64_t from, uint64_t to)
+{
+    /* Where the reader has nothing yet, zeros are only needed to hide the base image. */
+    uint64_t base_end = sender->source->base_bytes + sender->block - 1;
+    if (from >= sender->filled)
+        to = lesser(to, base_end - (base_end % sender->block));
+    struct vm_extent extent = {.kind = VM_EXTENT_ZERO, .offset = from, .bytes = to - from};
+    return from < to ? vm_stream_write(sender->stream, &extent, sender->failure) : PPN_OK;
+}
+
+static bool is_zero(const struct sender *sender, size_t at, size_t size)
+{
+    const uint8_t *bytes = sender->buffer + at;
+    return bytes[0] == 0 && memcmp(bytes, bytes + 1, lesser(sender->block, size - at) - 1) == 0;
+}
+
+static int on_chunk(void *user, const void *bytes, size_t size, uint64_t offset, unsigned status,
+                    int *error) /* NOLINT(readability-non-const-parameter) */
+{
+    (void)user, (void)bytes, (void)size, (void)offset, (void)status, (void)error;
+    return 0;
+}
+
+static enum ppn_error send_data(struct sender *sender, uint64_t from, size_t size)
+{
+    /* Without "don't fragment", QEMU would skip what it takes for zeros; see ask_for_data. */
+    if (nbd_pread_structured(sender->nbd, sender->buffer, size, from,
+                             (nbd_chunk_callback){.callback = on_chunk}, LIBNBD_CMD_FLAG_DF) != 0)
+        return nbd_failed(sender);
+    enum ppn_error error = PPN_OK;
+    for (size_t at = 0, end = 0; !error && at < size; at = end) {
+        bool zero = is_zero(sender, at, size);
+        do
+            end = lesser(end + sender->block, size);
+        while (end < size && is_zero(sender, end, size) == zero);
+        struct vm_extent extent = {VM_EXTENT_DATA, from + at, end - at, sender->buffer + at};
+        error = zero ? send_zeros(sender, from + at, from + end)
+                     : vm_stream_write(sender->stream, &extent, sender->failure);
+    }
+    return error;
+}
+
+static bool slice_is_over(const struct sender *sender, uint64_t offset)
+{
+    return !sender->counts && offset > sender->filled &&
+           (sender->data_bytes >= sender->limit_bytes ||
+            (sender->source->slice.ns > 0 && ppn_due(sender->deadline, os_clock_monotonic())));
+}
+
+/* Counts or sends from *offset up to `limit`, which lie on one side of `filled`. A slice ends only
+ * in front of data, so that the last one is never empty. */
+static enum ppn_error walk(struct sender *sender, uint64_t *offset, uint64_t limit)
+{
+    enum ppn_error error = PPN_OK;
+    sender->end = 0;
+    for (uint64_t from = *offset, to; !error && from < limit; *offset = from = to) {
+        if (from >= sender->end) {
+            sender->start = from;
+            sender->end = lesser(from + WINDOW, limit);
+            if (survey(sender))
+                return sender->failure->code;
+        }
+        uint8_t flags = *block_at(sender, from);
+        to = run_end(sender, from, WANTED | HAS_DATA);
+        if (flags == WANTED && !sender->counts)
+            error = send_zeros(sender, from, to);
+        if (flags != (WANTED | HAS_DATA))
+            continue;
+        if (slice_is_over(sender, from))
+            break;
+        if (!sender->counts) {
+            to = lesser(to, from + VM_STREAM_DATA_MAX);
+            error = send_data(sender, from, to - from);
+        }
+        sender->data_bytes += to - from;
+    }
+    return error;
+}
+
+static enum ppn_error count(struct sender *sender, uint64_t from, uint64_t to, uint64_t *bytes)
+{
+    sender->counts = true;
+    enum ppn_error error = walk(sender, &from, to);
+    *bytes = sender->data_bytes;
+    sender->counts = false;
+    sender->data_bytes = 0;
+    return error;
+}
+
+static enum ppn_error send_all(struct sender *sender, uint64_t from,
+                               struct vm_stream_result *result)
+{
+    uint64_t changes = 0, rest = 0;
+    if (count(sender, from, sender->filled, &changes) ||
+        count(sender, from > sender->filled ? from : sender->filled, sender->disk_bytes, &rest))
+        return sender->failure->code;
+    bool halves = sender->source->halves && rest > VM_STREAM_SLICE_MIN;
+    struct vm_stream_header header = {.disk_bytes = sender->disk_bytes,
+                                      .data_bytes = changes + (halves ? rest / 2 : rest),
+                                      .total_bytes = changes + rest};
+    sender->limit_bytes = UINT64_MAX;
+    if (vm_stream_begin(sender->stream, &header, sender->failure) ||
+        walk(sender, &from, sender->filled))
+        return sender->failure->code;
+    sender->limit_bytes = halves ? sender->data_bytes + (rest / 2) : UINT64_MAX;
+    sender->deadline = ppn_after(os_clock_monotonic(), sender->source->slice);
+    if (walk(sender, &from, sender->disk_bytes))
+        return sender->failure->code;
+    *result = (struct vm_stream_result){.filled_bytes = from < sender->disk_bytes ? from : 0,
+                                        .data_bytes = sender->data_bytes,
+                                        .total_bytes = header.total_bytes};
+    return vm_stream_write(sender->stream, &(struct vm_extent){VM_EXTENT_END, from, 0, NULL},
+                           sender->failure);
+}
+
+/* Returns NULL after a failure. `other` is a second context, or NULL. */
+static struct nbd_handle *connect_to(const char *name, int fd, const char *context,
+                                     const char *other)
+{
+    struct nbd_handle *nbd = nbd_create();
+    if (nbd && nbd_set_export_name(nbd, name) == 0 && nbd_set_pread_initialize(nbd, false) == 0 &&
+        nbd_add_meta_context(nbd, context) == 0 &&
+        (!other || nbd_add_meta_context(nbd, other) == 0) && nbd_connect_socket(nbd, fd) == 0)
+        return nbd;
+    return NULL;
+}
+
+enum ppn_error vm_stream_export(struct vm_stream *stream, const struct vm_stream_source *source,
+                                struct vm_stream_result *result, struct ppn_failure *failure)
+{
+    static struct sender sender;
+    char bitmap[sizeof(CONTEXT_BITMAP) + VM_STREAM_NAME];
+    uint64_t from = 0;
+    sender.source = source;
+    sender.stream = stream;
+    sender.failure = failure;
+    sender.block = source->block_bytes;
+    (void)snprintf(bitmap, sizeof(bitmap), CONTEXT_BITMAP "%s", source->bitmap);
+    sender.nbd =
+        connect_to(source->name, VM_STREAM_FD_NBD, LIBNBD_CONTEXT_BASE_ALLOCATION, CONTEXT_DEPTH);
+    if (sender.nbd)
+        sender.bitmap = connect_to(source->name, VM_STREAM_FD_NBD_BITMAP, bitmap, NULL);
+    int64_t size = sender.bitmap ? nbd_get_size(sender.nbd) : -1;
+    if (size <= 0 || (uint64_t)size > VM_STREAM_DISK_MAX)
+        return nbd_failed(&sender);
+    sender.disk_bytes = (uint64_t)size;
+    sender.filled = lesser(source->filled_bytes, sender.disk_bytes);
+    enum ppn_error error = vm_stream_accept(stream, &from, failure);
+    if (!error && (from > sender.disk_bytes || (from < sender.disk_bytes && from % sender.block)))
+        error = ppn_fail(failure, PPN_ERROR_INVALID, "the other machine asks for a wrong offset");
+    if (!error)
+        error = send_all(&sender, from, result);
+    /* QEMU logs each client that leaves without saying so. */
+    (void)nbd_shutdown(sender.nbd, 0);
+    (void)nbd_shutdown(sender.bitmap, 0);
+    return error;
+}

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: ISC
+/* See docs/interop/qcow2.txt of QEMU. The first cluster is the header and the second the L1 table.
+ * Data and L2 tables follow as they come, and the refcounts, which are all 1, come last. Nothing is
+ * ever overwritten with zeros, so os_sparse_write may skip those. */
+
+#include "vm/stream/vm_stream_file.h"
+
+#include <string.h>
+
+enum {
+    CLUSTER_BITS = 17,
+    CLUSTER = VM_STREAM_CLUSTER,
+    SUBCLUSTER = CLUSTER / 32,
+    L1_ENTRY = 8,
+    L2_ENTRY = 16,
+    L2_SPAN = CLUSTER / L2_ENTRY * CLUSTER,
+    REFCOUNT_ORDER = 4,
+    REFCOUNTS_IN_BLOCK = CLUSTER / 2,
+    FIRST_FREE_CLUSTER = 2,
+    HEADER_BYTES = 104,
+    FEATURE_EXTENDED_L2 = 1 << 4,
+    MAGIC = 0x514649fb
+};
+#define COPIED_FLAG (UINT64_C(1) << 63)
+
+_Static_assert(CLUSTER == 1 << CLUSTER_BITS && SUBCLUSTER + 0 == VM_STREAM_ALIGNMENT, "sizes");
+_Static_assert(VM_STREAM_DISK_MAX / L2_SPAN * L1_ENTRY <= CLUSTER, "the L1 table is one cluster");
+
+static void put(uint8_t *at, uint64_t value)
+{
+    struct ppn_writer writer = ppn_writer(at, sizeof(value));
+    ppn_write_u64(&writer, value);
+}
+
+/* Returns the place in the file that a table's entry names. An empty entry gets a new cluster. */
+static uint64_t place_of(struct vm_stream_file *file, uint8_t *entry)
+{
+    if (ppn_read_u64(entry) == 0)
+        put(entry, file->progress.clusters++ * CLUSTER | COPIED_FLAG);
+    return ppn_read_u64(entry) & ~COPIED_FLAG;
+}
+
+static int write_cluster(struct vm_stream_file *file, uint64_t place, const uint8_t *bytes)
+{
+    return os_sparse_write(&file->out, place, ppn_slice(bytes, CLUSTER));
+}
+
+static uint64_t place_of_l2(struct vm_stream_file *file)
+{
+    return place_of(file, file->l1 + ((file->loaded - 1) * L1_ENTRY));
+}
+
+static int write_l2(struct vm_stream_file *file)
+{
+    return file->loaded > 0 ? write_cluster(file, place_of_l2(file), file->l2) : 0;
+}
+
+static int load_l2(struct vm_stream_file *file, uint64_t offset)
+{
+    if (file->loaded == (offset / L2_SPAN) + 1)
+        return 0;
+    int error = write_l2(file);
+    file->loaded = (offset / L2_SPAN) + 1;
+    return error ? error : os_sparse_read(file->out.fd, place_of_l2(file), file->l2, CLUSTER);
+}
+
+int vm_stream_file_open(struct vm_stream_file *file, int fd,
+                        const struct vm_stream_progress *progress)
+{
+    file->out = (struct os_sparse){.fd = fd};
+    file->progress = *progress;
+    file->loaded = 0;
+    if (progress->clusters == 0)
+        file->progress.clusters = FIRST_FREE_CLUSTER;
+    return os_sparse_read(fd, CLUSTER, file->l1, CLUSTER);
+}
+
+/* Adds a part of an extent that lies within one cluster. `data` is NULL for zeros. */
+static int add_part(struct vm_stream_file *file, uint64_t offset, size_t size, const uint8_t *data)
+{
+    int error = load_l2(file, offset);
+    uint8_t *entry = file->l2 + (offset % L2_SPAN / CLUSTER * L2_ENTRY);
+    uint64_t count = (size + SUBCLUSTER - 1) / SUBCLUSTER;
+    uint64_t bits = ((UINT64_C(1) << count) - 1) << (offset % CLUSTER / SUBCLUSTER);
+    put(entry + 8, ppn_read_u64(entry + 8) | (data ? bits : bits << 32));
+    if (error || !data)
+        return error;
+    return os_sparse_write(&file->out, place_of(file, entry) + (offset % CLUSTER),
+                           ppn_slice(data, size));
+}
+
+int vm_stream_file_add(struct vm_stream_file *file, const struct vm_extent *extent)
+{
+    int error = 0;
+    for (uint64_t done = 0, size; !error && done < extent->bytes; done += size) {
+        size = CLUSTER - ((extent->offset + done) % CLUSTER);
+        if (size > extent->bytes - done)
+            size = extent->bytes - done;
+        error = add_part(file, extent->offset + done, size,
+                         extent->kind == VM_EXTENT_DATA ? extent->data + done : NULL);
+    }
+    file->progress.position = extent->offset + extent->bytes;
+    return error;
+}
+
+int vm_stream_file_suspend(struct vm_stream_file *file)
+{
+    int error = write_l2(file);
+    return error ? error : write_cluster(file, CLUSTER, file->l1);
+}
+
+/* Writes the refcount table at the cluster `first`, and its blocks behind it. */
+static int write_refcounts(struct vm_stream_file *file, uint64_t first)
+{
+    uint8_t *table = file->l1, *block = file->l2; /* both are written, and free for other use */
+    uint64_t blocks = (first / (REFCOUNTS_IN_BLOCK - 1)) + 1;
+    int error = 0;
+    file->progress.clusters = first + 1 + blocks;
+    memset(table, 0, CLUSTER);
+    memset(block, 0, CLUSTER);
+    for (uint64_t i = 0; !error && i < blocks; i++) {
+        for (uint64_t j = 0; j < REFCOUNTS_IN_BLOCK; j++)
+            block[(2 * j) + 1] = (i * REFCOUNTS_IN_BLOCK) + j < file->progress.clusters;
+        put(table + (i * L1_ENTRY), (first + 1 + i) * CLUSTER);
+        error = write_cluster(file, (first + 1 + i) * CLUSTER, block);
+    }
+    return error ? error : write_cluster(file, first * CLUSTER, table);
+}
+
+static int write_header(struct vm_stream_file *file, uint64_t refcounts_place)
+{
+    uint8_t bytes[HEADER_BYTES];
+    struct ppn_writer header = ppn_writer(bytes, sizeof(bytes));
+    uint64_t disk_bytes = file->progress.disk_bytes;
+    ppn_write_u32(&header, MAGIC);
+    ppn_write_u32(&header, 3); /* the version */
+    ppn_write_u64(&header, 0); /* the place and length of a backing file's name */
+    ppn_write_u32(&header, 0);
+    ppn_write_u32(&header, CLUSTER_BITS);
+    ppn_write_u64(&header, disk_bytes);
+    ppn_write_u32(&header, 0); /* no encryption */
+    ppn_write_u32(&header, (uint32_t)((disk_bytes + L2_SPAN - 1) / L2_SPAN));
+    ppn_write_u64(&header, CLUSTER); /* the place of the L1 table */
+    ppn_write_u64(&header, refcounts_place);
+    ppn_write_u32(&header, 1); /* the clusters of the refcount table */
+    ppn_write_u32(&header, 0); /* the number and place of snapshots */
+    ppn_write_u64(&header, 0);
+    ppn_write_u64(&header, FEATURE_EXTENDED_L2);
+    ppn_write_u64(&header, 0); /* no compatible features, and none that clear themselves */
+    ppn_write_u64(&header, 0);
+    ppn_write_u32(&header, REFCOUNT_ORDER);
+    ppn_write_u32(&header, HEADER_BYTES);
+    return os_sparse_write(&file->out, 0, ppn_written(&header));
+}
+
+int vm_stream_file_finish(struct vm_stream_file *file)
+{
+    uint64_t refcounts = file->progress.clusters;
+    int error = vm_stream_file_suspend(file);
+    if (!error)
+        error = write_refcounts(file, refcounts);
+    if (!error)
+        error = write_header(file, refcounts * CLUSTER);
+    return error ? error : os_sparse_finish(&file->out, file->progress.clusters * CLUSTER);
+}

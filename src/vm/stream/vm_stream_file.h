@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Writes the extents of a stream into a new qcow2 file, from front to back. The file has the format
+ * of a VM's own disk: clusters of 128 KiB with subclusters of 4 KiB. It names no backing file, and
+ * what no extent covers stays unallocated, so that `qemu-img commit` can apply it.
+ *
+ * qemu-img writes a file only from a source that it can read at any offset, which a stream is not.
+ * The functions block, and return 0 or an errno. */
+
+#include "os/os_sparse.h"
+#include "vm/stream/vm_stream.h"
+
+enum { VM_STREAM_CLUSTER = 128 * 1024 };
+
+/* How far an unfinished file has come. Zeros: it is empty. */
+struct vm_stream_progress {
+    uint64_t disk_bytes;
+    uint64_t position; /* the end of the last extent */
+    uint64_t clusters; /* in use, in the file */
+};
+
+struct vm_stream_file {
+    struct os_sparse out;
+    struct vm_stream_progress progress;
+    uint64_t loaded; /* the index of `l2` in `l1`, plus 1; 0: none */
+    uint8_t l1[VM_STREAM_CLUSTER], l2[VM_STREAM_CLUSTER];
+};
+
+/* `progress` has only `disk_bytes` for an empty file, or is what vm_stream_file_suspend left. */
+int vm_stream_file_open(struct vm_stream_file *file, int fd,
+                        const struct vm_stream_progress *progress) PPN_CHECK;
+/* Takes an extent of data or zeros from vm_stream_read. */
+int vm_stream_file_add(struct vm_stream_file *file, const struct vm_extent *extent) PPN_CHECK;
+/* Writes the tables, so that another process can go on from `progress`. */
+int vm_stream_file_suspend(struct vm_stream_file *file) PPN_CHECK;
+/* Makes it a valid qcow2 file, and syncs it. */
+int vm_stream_file_finish(struct vm_stream_file *file) PPN_CHECK;

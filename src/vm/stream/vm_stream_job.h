@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Runs the confined program ppn-stream, which sends a stream (vm_stream.h) from an NBD export, or
+ * receives one into a file (vm_stream_file.h). */
+
+#include "base/time.h"
+#include "vm/job/vm_helper.h"
+#include "vm/stream/vm_stream_file.h"
+
+enum {
+    VM_STREAM_NAME = 64,
+    /* A smaller rest is not halved. Applying it needs as much extra room. */
+    VM_STREAM_SLICE_MIN = 40 * 1024 * 1024
+};
+
+/* What to send. Below `filled_bytes` it is the blocks that the bitmap marks. From there on the
+ * reader has nothing but the base image, and gets all that lies on that. */
+struct vm_stream_source {
+    char name[VM_STREAM_NAME];   /* of the export */
+    char bitmap[VM_STREAM_NAME]; /* "" if filled_bytes is 0 */
+    uint32_t block_bytes;        /* the unit of extents, up to VM_STREAM_DATA_MAX */
+    uint64_t filled_bytes;       /* UINT64_MAX: the reader has the whole disk */
+    uint32_t base_depth; /* the export's allocation depth at which the base image begins; 0: flat */
+    uint64_t base_bytes; /* the size of that image; beyond it, no zeros need to be sent */
+    /* The stream ends as a slice when the part from `filled_bytes` on has taken this long (0:
+     * never), and with `halves` after half of that part's data. */
+    struct ppn_duration slice;
+    bool halves;
+};
+
+struct vm_stream_result {
+    uint64_t filled_bytes;              /* where the stream ended; 0: at the end of the disk */
+    uint64_t data_bytes;                /* what it carried, before compression */
+    uint64_t total_bytes;               /* of its header */
+    struct vm_stream_progress progress; /* of the receiver's file */
+};
+
+/* `result` is never NULL, and `failure` is NULL at success. CLOSED: the socket broke, and a new run
+ * can go on from `progress`. */
+typedef void vm_stream_done_fn(void *context, const struct vm_stream_result *result,
+                               const struct ppn_failure *failure);
+
+struct vm_stream_job {
+    struct vm_helper *helper; /* NULL: it does not run */
+    vm_stream_done_fn *done;
+    void *context;
+};
+
+/* The descriptors stay the caller's. `nbd` are two new connections to the export's server. */
+enum ppn_error vm_stream_send(struct vm_stream_job *job, struct os_loop *loop,
+                              const struct vm_stream_source *source, const int nbd[static 2],
+                              int fd, struct ppn_failure *failure) PPN_CHECK;
+/* With a `progress` of zeros the file is made anew. TOO_BIG: the disk is above `disk_bytes_max`. */
+enum ppn_error vm_stream_receive(struct vm_stream_job *job, struct os_loop *loop, const char *path,
+                                 const struct vm_stream_progress *progress, uint64_t disk_bytes_max,
+                                 int fd, struct ppn_failure *failure) PPN_CHECK;
+/* Kills the program, if it runs; `done` is not called. */
+void vm_stream_cancel(struct vm_stream_job *job);
+
+/* ---- between the daemon and ppn-stream (vm_helper.h) ---- */
+
+enum { VM_STREAM_FD_SOCKET = 3, VM_STREAM_FD_FILE, VM_STREAM_FD_NBD, VM_STREAM_FD_NBD_BITMAP };
+enum { VM_STREAM_PROTOCOL = 1 }; /* an upgrade replaces the program under a running daemon */
+
+struct vm_stream_order {
+    uint32_t protocol;
+    bool sends;
+    struct vm_stream_source source;
+    struct vm_stream_progress progress;
+    uint64_t disk_bytes_max;
+};
+
+struct vm_stream_answer {
+    uint64_t error; /* the message is on standard error */
+    struct vm_stream_result result;
+};
+
+/* The sending half of ppn-stream. */
+enum ppn_error vm_stream_export(struct vm_stream *stream, const struct vm_stream_source *source,
+                                struct vm_stream_result *result,
+                                struct ppn_failure *failure) PPN_CHECK;

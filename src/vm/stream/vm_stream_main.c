@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: ISC
+/* ppn-stream sends or receives one stream. See vm_stream_job.h. */
+
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/disk.h"
+#include "os/os_file.h"
+#include "unpack/confine.h"
+#include "vm/stream/vm_stream_job.h"
+
+static enum ppn_error file_error(int number, struct ppn_failure *failure)
+{
+    return number == 0 ? PPN_OK : ppn_fail(failure, os_errno(number), "%s", strerror(number));
+}
+
+/* Without this check each attempt would send data until the disk is full. */
+static enum ppn_error check_room(uint64_t bytes, struct ppn_failure *failure)
+{
+    struct statvfs disk;
+    if (fstatvfs(VM_STREAM_FD_FILE, &disk) != 0)
+        return PPN_OK;
+    uint64_t spare = ppn_disk_spare(disk.f_blocks * disk.f_frsize, disk.f_bavail * disk.f_frsize);
+    if (bytes <= spare)
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_NO_SPACE,
+                    "the disk is too full for the VM's changes; make %" PRIu64 " MiB of room there",
+                    ((bytes - spare) >> 20) + 1);
+}
+
+static enum ppn_error copy_extents(struct vm_stream *stream, struct vm_stream_file *file,
+                                   struct vm_stream_result *result, struct ppn_failure *failure)
+{
+    struct vm_extent extent;
+    enum ppn_error error;
+    while ((error = vm_stream_read(stream, &extent, failure)) == PPN_OK) {
+        if (extent.kind == VM_EXTENT_END) {
+            result->filled_bytes = extent.offset < file->progress.disk_bytes ? extent.offset : 0;
+            return file_error(vm_stream_file_finish(file), failure);
+        }
+        result->data_bytes += extent.kind == VM_EXTENT_DATA ? extent.bytes : 0;
+        if (file_error(vm_stream_file_add(file, &extent), failure))
+            return failure->code;
+    }
+    if (error == PPN_ERROR_CLOSED && file_error(vm_stream_file_suspend(file), failure))
+        return failure->code;
+    return error;
+}
+
+static enum ppn_error receive(struct vm_stream *stream, const struct vm_stream_order *order,
+                              struct vm_stream_result *result, struct ppn_failure *failure)
+{
+    static struct vm_stream_file file;
+    struct vm_stream_header header;
+    struct vm_stream_progress progress = result->progress = order->progress;
+    if (vm_stream_request(stream, progress.position, &header, failure))
+        return failure->code;
+    if (header.disk_bytes > order->disk_bytes_max ||
+        (progress.clusters > 0 && header.disk_bytes != progress.disk_bytes))
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the VM's disk has another size than was said");
+    progress.disk_bytes = header.disk_bytes;
+    result->total_bytes = header.total_bytes;
+    if (check_room(header.data_bytes, failure) ||
+        file_error(vm_stream_file_open(&file, VM_STREAM_FD_FILE, &progress), failure))
+        return failure->code;
+    enum ppn_error error = copy_extents(stream, &file, result, failure);
+    result->progress = file.progress;
+    return error;
+}
+
+int main(int argc, char **argv)
+{
+    struct vm_stream_order order;
+    struct vm_stream_answer answer = {0};
+    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    (void)argv;
+    if (argc != 1 || isatty(STDIN_FILENO) || fread(&order, sizeof(order), 1, stdin) != 1 ||
+        order.protocol != VM_STREAM_PROTOCOL) {
+        (void)fputs("only the ppn-node of the same version can run this; restart ppn-node\n",
+                    stderr);
+        return 2;
+    }
+    /* If a peer or a guest took this program over, it could ignore SIGTERM. */
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+    unpack_confine();
+    struct vm_stream *stream = vm_stream_new(VM_STREAM_FD_SOCKET);
+    answer.error = !stream       ? failure.code
+                   : order.sends ? vm_stream_export(stream, &order.source, &answer.result, &failure)
+                                 : receive(stream, &order, &answer.result, &failure);
+    if (answer.error)
+        (void)fprintf(stderr, "%s\n", failure.text);
+    /* _exit skips the sanitizer's leak check, which would open files and so break the sandbox. */
+    _exit(write(STDOUT_FILENO, &answer, sizeof(answer)) != sizeof(answer));
+}
