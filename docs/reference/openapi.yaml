@@ -875,21 +875,32 @@ paths:
     post:
       operationId: vm_import
       x-from: members
-      summary: Chooses a node, and begins a task there that waits for the files of an export; the new VM gets the task's id
+      summary: Chooses a node, and begins a task there that waits for the files of an export, or for a disk; the new VM gets the task's id
       description: |
         Send the files with task_file_put. The task fails when nothing came for 15 minutes. It also takes the fields of
         vm_change, for the new VM; the manifest's group, node, labels, LAN and emulation are not used. The task's result
         is as for vm_clone. An encrypted VM (a manifest of version 2) stays so. Another node takes it only from a machine of
         the owner with `operate`, and one of another pool only while that pool's paper is held there.
+        With `disk` and `name` in place of `manifest`, the only file is disk.raw, the bytes that the guest sees.
       requestBody:
         content:
           application/json:
             schema:
               type: object
-              required: [id, manifest]
+              required: [id]
               properties:
                 id: { $ref: '#/components/schemas/TaskId' }
                 manifest: { type: object, description: the content of manifest.json }
+                disk:
+                  type: object
+                  description: The defaults are those of a new VM
+                  required: [size_bytes]
+                  properties:
+                    size_bytes: { type: integer, description: a multiple of 512 }
+                    firmware: { type: string, enum: [bios, uefi] }
+                    windows: { type: boolean }
+                    tpm: { type: boolean }
+                    encrypted: { type: boolean }
                 name: { type: string, description: "without it, the manifest's" }
                 stopped: { type: boolean }
                 dry_run: { type: boolean, description: 'only check, and answer with "node"' }
@@ -1817,9 +1828,9 @@ paths:
   /v1/tasks/{task}/files/{file}:
     parameters:
       - { name: task, in: path, required: true, schema: { $ref: '#/components/schemas/TaskId' } }
-      - { name: file, in: path, required: true, schema: { type: string, enum: [disk.qcow2, uefi-vars.fd, tpm.state] } }
+      - { name: file, in: path, required: true, schema: { type: string, enum: [disk.qcow2, disk.raw, uefi-vars.fd, tpm.state] } }
       - { name: node, in: query, schema: { type: string }, description: "the task's node, unless it is this one" }
-      - { name: offset, in: query, schema: { type: integer }, description: "the first byte; at most what task_files gives" }
+      - { name: offset, in: query, schema: { type: integer }, description: "the first byte; at most what task_files gives. For disk.raw at least that, and a multiple of 512: what is skipped is zeros" }
     get:
       operationId: task_file_get
       x-from: local
@@ -2276,7 +2287,7 @@ components:
         arch: { type: string }
         version: { type: string }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
         clear_swap: { type: boolean, description: "it has swap that is not encrypted, so it runs no encrypted VM" }

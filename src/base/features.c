@@ -27,6 +27,7 @@ static const struct words {
     {"cpu-types", "give a VM a CPU type"},
     {"backup-places", "use this place for backups"},
     {"backup-streams", "send a backup without staging it"},
+    {"disk-import", "make a VM from a disk that is no export"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clone/clone_disk.h"
 #include "clone/clone_files.h"
 #include "clone/clone_key.h"
 #include "clone/clone_source.h"
@@ -43,11 +44,20 @@ struct clone {
     bool source_works;
     struct vm_arrival *arrival;
     struct node_spool *spool;
+    struct node_clone_disk *disk;
     struct node_job *job;
     void *fetch;
 };
 
 static const struct node_task_kind kinds[NODE_CLONE_KINDS];
+
+static void stop_receiving(struct clone *clone)
+{
+    node_clone_disk_close(clone->disk);
+    node_spool_close(clone->spool);
+    clone->disk = NULL;
+    clone->spool = NULL;
+}
 
 static void stop_fetching(struct clone *clone)
 {
@@ -65,7 +75,7 @@ static void close_clone(void *work)
         at = &(*at)->next;
     *at = clone->next;
     node_clone_source_close(clone->source);
-    node_spool_close(clone->spool);
+    stop_receiving(clone);
     node_job_drop(clone->job);
     stop_fetching(clone);
     if (clone->arrival != NULL)
@@ -81,11 +91,10 @@ static void end(struct clone *clone, json_t *result)
 
 static void delete_files(struct clone *clone)
 {
-    node_spool_close(clone->spool);
+    stop_receiving(clone);
     node_job_drop(clone->job);
     stop_fetching(clone);
     vm_arrival_discard(clone->arrival);
-    clone->spool = NULL;
     clone->job = NULL;
     clone->arrival = NULL;
     if (clone->kind == NODE_EXPORT)
@@ -122,7 +131,8 @@ static void step_done(void *context, const struct ppn_failure *failure)
         end(clone, NULL);
     else if (failure != NULL || clone->failure.code != PPN_OK)
         fail(clone, failure != NULL ? failure : &clone->failure);
-    else if (step == CHECK || (step == TIDY && clone->kind == NODE_CLONE))
+    else if (step == CHECK || (step == TIDY && clone->kind == NODE_CLONE) ||
+             (step == RECEIVE && clone->order.raw))
         node_task_go(clone->task, TAKE);
     else
         node_task_go(clone->task, step + 1);
@@ -231,8 +241,7 @@ static void release_source(struct clone *clone)
 static void on_received(void *context, const struct ppn_failure *failure)
 {
     struct clone *clone = context;
-    node_spool_close(clone->spool);
-    clone->spool = NULL;
+    stop_receiving(clone);
     step_done(clone, failure);
 }
 
@@ -242,23 +251,45 @@ static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes
     node_task_progress(clone->task, done_bytes, total_bytes);
 }
 
-static void receive(void *work)
+static void open_spool(struct clone *clone)
 {
-    struct clone *clone = work;
-    if (!need_folder(clone))
-        return;
     struct node_spool_config config = {.pool = clone->clones->flows->pool,
                                        .transfers = clone->clones->flows->transfers,
                                        .task = *node_task_id(clone->task),
                                        .asker = *node_task_asker(clone->task),
                                        .directory = vm_arrival_directory(clone->arrival),
                                        .receives = true,
+                                       .disk = clone->disk,
                                        .context = clone,
                                        .progress = on_progress,
                                        .done = on_received};
     memcpy(config.sizes, clone->order.manifest.sizes, sizeof(config.sizes));
     clone->spool = node_spool_open(&config);
     if (clone->spool == NULL)
+        fail(clone, &no_memory);
+}
+
+static void on_disk_open(void *context, const struct ppn_failure *failure)
+{
+    struct clone *clone = context;
+    if (failure != NULL ||
+        node_clone_disk_filled(clone->disk) == clone->order.manifest.sizes[VM_MANIFEST_DISK])
+        on_received(clone, failure);
+    else
+        open_spool(clone);
+}
+
+static void receive(void *work)
+{
+    struct clone *clone = work;
+    if (!need_folder(clone))
+        return;
+    if (!clone->order.raw) {
+        open_spool(clone);
+        return;
+    }
+    clone->disk = node_clone_disk_open(clone->clones->flows, clone->arrival, on_disk_open, clone);
+    if (clone->disk == NULL)
         fail(clone, &no_memory);
 }
 
@@ -328,7 +359,8 @@ static void take(void *context, const struct ppn_failure *unfetched)
     struct clone *clone = context;
     (void)unfetched; /* a missing ISO is no reason to fail the task */
     node_clone_note_cds(clone->task, clone->clones->flows, &clone->order);
-    node_clone_key_notes(clone->task, clone->clones->flows, &clone->order.manifest.config);
+    if (!clone->order.raw)
+        node_clone_key_notes(clone->task, clone->clones->flows, &clone->order.manifest.config);
     vm_arrival_take(clone->arrival, 0, on_taken, clone);
 }
 

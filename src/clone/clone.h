@@ -7,6 +7,7 @@
  *   clone    snapshot -> copy -> tidy -> take -> accept -> start
  *   export   snapshot -> copy -> tidy -> sum; the files then wait (clone_exports.h)
  *   import   receive -> check -> take -> accept -> start
+ *            of a disk that is no export: without `check` (clone_disk.h)
  *   restore  fetch -> take -> accept -> start
  *   any      a failure or a cancellation before `accept` -> undo
  *

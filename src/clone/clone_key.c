@@ -9,11 +9,18 @@
 #include "node/vms/vm_owner.h"
 #include "vm/host/vm_keys.h"
 
+/* The VM of an imported disk has none yet: its arrival makes one. */
+static bool brings_key(const struct ppn_vm_config *config)
+{
+    return config->demand.encrypted &&
+           !ppn_all_zero(config->lock.key_id, sizeof(config->lock.key_id));
+}
+
 bool node_clone_key_is_foreign(const struct node_flows *flows, const struct ppn_vm_config *config)
 {
     struct keys_pool_public pool;
     uint8_t id[PPN_POOL_KEY_ID_SIZE];
-    if (!config->demand.encrypted)
+    if (!brings_key(config))
         return false;
     if (!node_keys_public(flows->keys, &pool))
         return true;
@@ -37,7 +44,7 @@ enum ppn_error node_clone_key_need(const struct node_flows *flows, struct ppn_vm
 {
     struct keys_pool_public pool;
     struct vm_key key;
-    if (!config->demand.encrypted)
+    if (!brings_key(config))
         return PPN_OK;
     enum ppn_error error = vm_keys_need(flows->host, &config->lock, &key, failure);
     if (error == PPN_ERROR_UNAUTHORIZED && node_clone_key_is_foreign(flows, config))
@@ -68,7 +75,7 @@ enum ppn_error node_clone_key_check(const struct node_flows *flows, const struct
                                     const struct ppn_vm_config *config, struct ppn_failure *failure)
 {
     static struct keys_view view;
-    if (!config->demand.encrypted)
+    if (!brings_key(config))
         return PPN_OK;
     enum ppn_error error = check_asker(flows, asker, failure);
     if (error != PPN_OK || !node_clone_key_is_foreign(flows, config))

@@ -31,6 +31,8 @@ static const struct ppn_field order_rows[] = {
     {ORDER(backup, "backup", TEXT)},
     {ORDER(ports, "ports", TEXT)},
     {ORDER(stopped, "stopped", BOOL)},
+    {PPN_FIELD(struct node_clone_order, raw, "raw", BOOL),
+     .flags = PPN_FIELD_STORED | PPN_FIELD_OPTIONAL},
     {ORDER(isolation, "isolation", WORD), .max = PPN_ISOLATION_TDX, .words = ppn_isolation_words},
     {ORDER(manifest.no_cloud_init, "no_cloud_init", BOOL)},
     {ORDER(manifest.sizes[VM_MANIFEST_DISK], "disk_size", SIZE), .max = INT64_MAX},
@@ -154,6 +156,21 @@ static bool choose(const struct placement_row *rows, size_t count,
     return best > 0;
 }
 
+/* Free disk space is gossiped in whole GiB. So a node that seems to lack less than that is asked all
+ * the same when no other fits: it checks with the exact number. */
+static bool may_have_room(const struct placement_row *rows, size_t count, struct ppn_node_id *node)
+{
+    for (size_t i = 0; i < count; i++) {
+        const struct placement_verdict *verdict = &rows[i].verdict;
+        if (verdict->reason == PLACEMENT_DISK &&
+            verdict->disk_need_bytes - verdict->disk_free_bytes < UINT64_C(1) << 30) {
+            *node = rows[i].node->id;
+            return true;
+        }
+    }
+    return false;
+}
+
 enum ppn_error node_clone_place(const struct node_flows *flows, const struct ppn_request_id *id,
                                 const struct node_clone_order *order,
                                 const struct node_clone_wish *wish, struct ppn_node_id *node,
@@ -162,7 +179,8 @@ enum ppn_error node_clone_place(const struct node_flows *flows, const struct ppn
     struct placement_request request = {.demand = &order->manifest.config.demand,
                                         .arch = "",
                                         .asker_rights = node_rights(flows->pool),
-                                        .features_required = PPN_FEATURE_VM_CHANGES};
+                                        .features_required = order->raw ? PPN_FEATURE_DISK_IMPORT
+                                                                        : PPN_FEATURE_VM_CHANGES};
     /* Another pool's recovery phrase is typed on the machine that was asked, so that one is
      * preferred. */
     const struct ppn_node_id *favourite = node_clone_key_is_foreign(flows, &order->manifest.config)
@@ -181,7 +199,8 @@ enum ppn_error node_clone_place(const struct node_flows *flows, const struct ppn
     size_t fitting = rows != NULL ? placement_rank(nodes, count, &request, rows) : 0;
     if (rows == NULL) {
         error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    } else if (!choose(rows, fitting, wish, favourite, node)) {
+    } else if (!choose(rows, fitting, wish, favourite, node) &&
+               (wish != NULL || !may_have_room(rows, count, node))) {
         for (size_t i = count; wish != NULL && i-- > fitting;)
             (void)choose(&rows[i], 1, wish, NULL, node);
         placement_none_text(rows + fitting, count - fitting, &request, why, sizeof(why));

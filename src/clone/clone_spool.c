@@ -5,10 +5,12 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "clone/clone_disk.h"
 #include "clone/clone_job.h"
 #include "node/transfer/tunnel.h"
 #include "os/os_delete.h"
@@ -17,6 +19,7 @@
 enum {
     VERSION = 1,
     CHUNK_BYTES = 1024 * 1024,
+    WINDOW_BYTES = 32 * CHUNK_BYTES,
     /* After a power cut this much of a file's end may be garbage, so it is received again. */
     DOUBTFUL_BYTES = 4 * OS_SPARSE_FLUSH_BYTES,
     EXPECT_AGAIN_MS = 1000
@@ -29,6 +32,7 @@ struct chunk {
     struct os_sparse file;
     enum vm_manifest_file which;
     uint64_t offset;
+    uint64_t start; /* the offset of the file's first byte; 0 unless it is the window of a disk */
     size_t size, sent;
     bool writes, cut_back;
     uint8_t bytes[CHUNK_BYTES];
@@ -76,6 +80,12 @@ bool node_spool_receives(const struct node_spool *spool)
     return spool->config.receives;
 }
 
+const char *node_spool_file_name(const struct node_spool *spool, enum vm_manifest_file file)
+{
+    return spool->config.disk != NULL && file == VM_MANIFEST_DISK ? VM_MANIFEST_RAW_DISK
+                                                                  : vm_manifest_file_name(file);
+}
+
 uint64_t node_spool_size(const struct node_spool *spool, enum vm_manifest_file file)
 {
     return spool->have[file];
@@ -99,14 +109,15 @@ static bool move_chunk(struct node_job *job)
 {
     struct chunk *chunk = (struct chunk *)job;
     int fd = chunk->file.fd, number = 0;
+    uint64_t at = chunk->offset - chunk->start;
     if (!chunk->writes)
-        number = os_sparse_read(fd, chunk->offset, chunk->bytes, chunk->size);
+        number = os_sparse_read(fd, at, chunk->bytes, chunk->size);
     else if (!chunk->cut_back)
-        number = os_truncate_gently(fd, chunk->offset);
+        number = os_truncate_gently(fd, at);
     chunk->cut_back = true;
     if (chunk->writes && number == 0)
-        number = os_sparse_write(&chunk->file, chunk->offset, ppn_slice(chunk->bytes, chunk->size));
-    if (chunk->writes && number == 0 && ftruncate(fd, (off_t)(chunk->offset + chunk->size)) != 0)
+        number = os_sparse_write(&chunk->file, at, ppn_slice(chunk->bytes, chunk->size));
+    if (chunk->writes && number == 0 && ftruncate(fd, (off_t)(at + chunk->size)) != 0)
         number = errno;
     if (number != 0)
         (void)ppn_fail(&job->failure, os_errno(number), "the copy of %s: %s",
@@ -130,7 +141,7 @@ static void acknowledge(struct node_spool *spool)
 {
     uint8_t bytes[NODE_SPOOL_ANSWER_BYTES];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
-    ppn_write_u64(&writer, spool->chunk->offset);
+    ppn_write_u64(&writer, spool->have[spool->chunk->which]);
     (void)!send(spool->fd, bytes, sizeof(bytes), MSG_NOSIGNAL); /* the buffer is empty */
     hang_up(spool);
 }
@@ -141,29 +152,46 @@ static void on_written(struct node_spool *spool)
     struct chunk *chunk = spool->chunk;
     chunk->offset += chunk->size;
     chunk->size = 0;
-    spool->have[chunk->which] = chunk->offset;
+    spool->have[chunk->which] =
+        config->disk != NULL ? node_clone_disk_filled(config->disk) : chunk->offset;
     config->progress(config->context, spool->have[VM_MANIFEST_DISK],
                      config->sizes[VM_MANIFEST_DISK]);
     if (spool->phase == LAST_CHUNK)
         acknowledge(spool);
-    if (spool->phase == NO_CONNECTION &&
+    if ((spool->phase == NO_CONNECTION || config->disk != NULL) &&
         memcmp(spool->have, config->sizes, sizeof(spool->have)) == 0)
         config->done(config->context, NULL);
 }
 
-static void on_chunk(struct node_job *job)
+static void go_on(struct node_spool *spool, struct ppn_failure failure)
 {
-    struct chunk *chunk = (struct chunk *)job;
-    struct node_spool *spool = chunk->spool;
-    struct ppn_failure failure = job->failure;
     spool->working = false;
     os_timer_after(&spool->idle, ppn_seconds(NODE_SPOOL_IDLE_S));
     if (spool->phase != NO_CONNECTION)
         os_io_want(&spool->io, spool->phase == SENDING ? OS_WRITABLE : OS_READABLE);
     if (failure.code != PPN_OK)
         spool->config.done(spool->config.context, &failure);
-    else if (chunk->writes)
+    else if (spool->chunk->writes)
         on_written(spool);
+}
+
+static void on_window(void *context, const struct ppn_failure *failure)
+{
+    struct node_spool *spool = context;
+    spool->chunk->start = spool->chunk->offset + spool->chunk->size;
+    spool->chunk->cut_back = false;
+    go_on(spool, failure != NULL ? *failure : (struct ppn_failure){0});
+}
+
+static void on_chunk(struct node_job *job)
+{
+    struct chunk *chunk = (struct chunk *)job;
+    struct node_spool *spool = chunk->spool;
+    if (job->failure.code == PPN_OK && spool->config.disk != NULL &&
+        (spool->phase == LAST_CHUNK || chunk->offset + chunk->size - chunk->start >= WINDOW_BYTES))
+        node_clone_disk_write(spool->config.disk, chunk->file.fd, chunk->start, on_window, spool);
+    else
+        go_on(spool, job->failure);
 }
 
 /* ---- the connection ---- */
@@ -173,15 +201,23 @@ static bool would_block(ssize_t result)
     return result < 0 && (errno == EAGAIN || errno == EINTR);
 }
 
-static bool open_chunk(struct node_spool *spool, enum vm_manifest_file file, uint64_t offset)
+static bool open_file(const struct node_spool *spool, enum vm_manifest_file file, int *fd,
+                      struct ppn_failure *failure)
 {
     bool writes = spool->config.receives;
+    if (spool->config.disk == NULL)
+        return os_file_open_beneath(spool->directory, vm_manifest_file_name(file),
+                                    writes ? O_RDWR | O_CREAT : O_RDONLY, writes ? 0600 : 0, fd,
+                                    failure) == PPN_OK;
+    *fd = memfd_create("window", MFD_CLOEXEC);
+    return *fd >= 0;
+}
+
+static bool open_chunk(struct node_spool *spool, enum vm_manifest_file file, uint64_t offset)
+{
     struct chunk *chunk = calloc(1, sizeof(*chunk));
     struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
-    if (chunk == NULL ||
-        os_file_open_beneath(spool->directory, vm_manifest_file_name(file),
-                             writes ? O_RDWR | O_CREAT : O_RDONLY, writes ? 0600 : 0,
-                             &chunk->file.fd, &failure) != PPN_OK) {
+    if (chunk == NULL || !open_file(spool, file, &chunk->file.fd, &failure)) {
         free(chunk);
         spool->config.done(spool->config.context, &failure);
         return false;
@@ -190,10 +226,20 @@ static bool open_chunk(struct node_spool *spool, enum vm_manifest_file file, uin
     chunk->spool = spool;
     chunk->which = file;
     chunk->offset = offset;
-    chunk->writes = writes;
+    chunk->start = spool->config.disk != NULL ? offset : 0;
+    chunk->writes = spool->config.receives;
     node_job_drop(spool->chunk != NULL ? &spool->chunk->job : NULL);
     spool->chunk = chunk;
     return true;
+}
+
+static bool may_begin_at(const struct node_spool *spool, enum vm_manifest_file file,
+                         uint64_t offset)
+{
+    if (spool->config.disk == NULL)
+        return offset <= spool->have[file];
+    return offset >= spool->have[file] && offset <= spool->config.sizes[file] &&
+           offset % IMAGE_SECTOR == 0;
 }
 
 static void take_request(struct node_spool *spool)
@@ -202,7 +248,8 @@ static void take_request(struct node_spool *spool)
     enum vm_manifest_file file = request[2];
     uint64_t offset = ppn_read_u64(request + 3);
     if (request[0] != VERSION || request[1] != spool->config.receives ||
-        file >= VM_MANIFEST_FILES || spool->config.sizes[file] == 0 || offset > spool->have[file]) {
+        file >= VM_MANIFEST_FILES || spool->config.sizes[file] == 0 ||
+        !may_begin_at(spool, file, offset)) {
         hang_up(spool);
         return;
     }
@@ -358,6 +405,8 @@ struct node_spool *node_spool_open(const struct node_spool_config *config)
     (void)ppn_text_copy(spool->directory, sizeof(spool->directory), config->directory);
     for (enum vm_manifest_file file = 0; file < VM_MANIFEST_FILES; file++)
         spool->have[file] = config->receives ? trusted_size(spool, file) : config->sizes[file];
+    if (config->disk != NULL)
+        spool->have[VM_MANIFEST_DISK] = node_clone_disk_filled(config->disk);
     os_timer_init(&spool->idle, config->pool->loop, on_idle, spool);
     os_timer_init(&spool->expect, config->pool->loop, expect, spool);
     os_timer_after(&spool->idle, ppn_seconds(NODE_SPOOL_IDLE_S));

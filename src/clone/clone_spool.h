@@ -9,11 +9,13 @@
  *   read     the spool sends the number of bytes that follow (8 bytes), and those
  *   write    the client sends bytes and shuts its side down; the spool sends the file's new size
  *
- * Numbers are big-endian. The spool refuses by closing the connection. */
+ * Numbers are big-endian. The spool refuses by closing the connection. With a `disk`, a write begins
+ * at any sector that is not there yet, and the bytes that it skips are zeros. */
 
 #include "node/pool/pool.h"
 #include "vm/json/vm_manifest.h"
 
+struct node_clone_disk;
 struct node_spool;
 struct node_transfers;
 
@@ -27,6 +29,7 @@ struct node_spool_config {
     const char *directory; /* copied */
     uint64_t sizes[VM_MANIFEST_FILES];
     bool receives;
+    struct node_clone_disk *disk; /* NULL, or it takes the raw bytes in place of a file */
     void *context;
     void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes); /* imports only */
     /* Must close the spool. Without a failure all files have arrived, though not yet durably.
@@ -41,6 +44,7 @@ void node_spool_close(struct node_spool *spool);
 
 const struct ppn_node_id *node_spool_asker(const struct node_spool *spool);
 bool node_spool_receives(const struct node_spool *spool);
+const char *node_spool_file_name(const struct node_spool *spool, enum vm_manifest_file file);
 /* The bytes of the file that are here. */
 uint64_t node_spool_size(const struct node_spool *spool, enum vm_manifest_file file);
 /* Returns a non-blocking socket for a local client, which the caller owns, or -1 with errno. */

@@ -9,15 +9,19 @@
 #include "base/vm_fields.h"
 #include "clone/clone.h"
 #include "clone/clone_key.h"
+#include "image/image_format.h"
 #include "node/api/action.h"
 #include "node/api/remote.h"
+#include "node/keys/keys.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
 #include "node/vms/spawn/name_claims.h"
+#include "node/vms/spawn/spawn_encrypted.h"
 #include "node/vms/spawn/spawn_origin.h"
 #include "vm/core/vm.h"
 #include "vm/host/vm_host.h"
 #include "vm/host/vm_snapshot.h"
+#include "vm/json/vm_json.h"
 
 static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
 
@@ -26,6 +30,7 @@ struct arguments {
     struct ppn_vm_change change;
     struct ppn_node_id node; /* of an import, once it is placed */
     bool dry_run;
+    bool has_encrypted;       /* the field "disk" says whether to encrypt it */
     struct ppn_vm_spec named; /* for claiming the name */
 };
 
@@ -60,19 +65,80 @@ static void read_clone(struct api_fields *fields, void *context)
     read_new_vm(fields, context);
 }
 
-static void read_import(struct api_fields *fields, void *context)
+/* The field "disk" has the size, and those fields of the VM that cannot be changed later. */
+static void read_disk(struct api_fields *fields, struct arguments *arguments)
 {
-    struct arguments *arguments = context;
+    static const char *const keys[] = {"firmware", "windows", "tpm", "encrypted"};
+    struct vm_manifest *manifest = &arguments->order.manifest;
+    struct ppn_vm_config *config = &manifest->config;
+    struct ppn_failure failure;
+    json_t *disk = api_field_take(fields, "disk");
+    uint64_t size = (uint64_t)json_integer_value(json_object_get(disk, "size_bytes"));
+    size_t known = 1;
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        json_t *value = json_object_get(disk, keys[i]);
+        known += value != NULL;
+        if (value != NULL && vm_json_read_value(ppn_field_by_key(&ppn_vm_config_fields, keys[i]),
+                                                value, config, &failure) != PPN_OK)
+            api_fields_fail(fields, "field \"disk\": %s", failure.text);
+    }
+    if (size == 0 || size > IMAGE_VIRTUAL_MAX || size % IMAGE_SECTOR != 0 ||
+        json_object_size(disk) != known || !api_fields_has(fields, "name"))
+        api_fields_fail(fields, "field \"disk\" has \"size_bytes\", a multiple of 512 up to 4 TiB, "
+                                "and no unknown field; the request also needs \"name\"");
+    bool windows = config->demand.windows;
+    config->demand.tpm |= windows && json_object_get(disk, "tpm") == NULL;
+    config->demand.memory_bytes = (windows ? UINT64_C(4) : UINT64_C(1)) << 30; /* as in ppn run */
+    config->demand.vcpus = windows ? 2 : 1;
+    config->demand.disk_bytes = manifest->sizes[VM_MANIFEST_DISK] = size;
+    config->demand.isolation_min = PPN_ISOLATION_KVM;
+    (void)ppn_text_copy(config->user, sizeof(config->user), "ppn");
+    /* The list of VMs that members exchange needs the name of an image. */
+    (void)ppn_text_copy(config->demand.image, sizeof(config->demand.image), "imported");
+    ppn_vm_config_resolved(config);
+    arguments->has_encrypted = json_object_get(disk, "encrypted") != NULL;
+    arguments->order.raw = true;
+    json_decref(disk);
+}
+
+static void read_manifest(struct api_fields *fields, struct arguments *arguments)
+{
     struct ppn_failure failure;
     json_t *manifest = api_field_take(fields, "manifest");
     if (vm_manifest_from_json(manifest, &arguments->order.manifest, &failure) != PPN_OK)
         api_fields_fail(fields, "field \"manifest\": %s", failure.text);
     json_decref(manifest);
+}
+
+static void read_import(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    if (api_fields_has(fields, "disk"))
+        read_disk(fields, arguments);
+    else
+        read_manifest(fields, arguments);
     api_field_bool(fields, "dry_run", &arguments->dry_run);
     read_new_vm(fields, arguments);
 }
 
 /* ---- the new VM ---- */
+
+/* An imported disk is encrypted where ppn run would encrypt. The node that is asked decides. */
+static enum ppn_error settle_encryption(const struct node_call *call, struct ppn_failure *failure)
+{
+    static struct api_run asked;
+    struct arguments *arguments = call->arguments;
+    struct node_member asker = {0};
+    enum node_pool_encrypts pool = NODE_ENCRYPTS_NEVER;
+    if (node_keys_public(call->flows->keys, NULL))
+        pool = node_keys_default(call->flows->keys) ? NODE_ENCRYPTS_BY_DEFAULT
+                                                    : NODE_ENCRYPTS_IF_ASKED;
+    (void)node_member_by_id(call->flows->pool, &call->asker, &asker);
+    asked.has_encrypted = arguments->has_encrypted;
+    asked.has_copy = (arguments->change.fields & ppn_vm_field_bit("copy")) != 0;
+    return node_run_encryption(&asked, pool, asker.rights, &arguments->order.manifest.config,
+                               failure);
+}
 
 static enum ppn_error settle_config(const struct node_call *call, enum node_clone_kind kind,
                                     struct ppn_failure *failure)
@@ -94,7 +160,7 @@ static enum ppn_error settle_config(const struct node_call *call, enum node_clon
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "a VM has at least %" PRIu64 " MiB of memory, and at most %d CPUs",
                         VM_MEMORY_MIN >> 20, VM_VCPUS_MAX);
-    return error;
+    return error == PPN_OK && arguments->order.raw ? settle_encryption(call, failure) : error;
 }
 
 static enum ppn_error name_taken(const char *name, struct ppn_failure *failure)
@@ -119,6 +185,9 @@ static void on_name(void *context, const struct ppn_failure *failure)
     node_ownership_first(call->flows->pool, &call->task, config->name, config->group,
                          &arguments->node, &first);
     ppn_hex(arguments->node.bytes, sizeof(arguments->node.bytes), node);
+    if (arguments->order.raw)
+        (void)json_object_set_new(json_object_get(call->body, "disk"), "encrypted",
+                                  json_boolean(config->demand.encrypted));
     json_t *signature = node_clone_assignment_json(&first.assignment);
     if (json_object_set_new(call->body, "assignment", signature) == 0 &&
         json_object_set_new(signature, "node", json_string(node)) == 0)

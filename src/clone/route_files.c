@@ -80,7 +80,7 @@ static void run_sizes(const struct node_call *call)
         return;
     json_t *sizes = json_object();
     for (enum vm_manifest_file file = 0; file < VM_MANIFEST_FILES; file++)
-        (void)json_object_set_new(sizes, vm_manifest_file_name(file),
+        (void)json_object_set_new(sizes, node_spool_file_name(spool, file),
                                   json_integer((json_int_t)node_spool_size(spool, file)));
     api_reply_json(call->request, json_pack("{s:o}", "files", sizes));
 }
@@ -256,15 +256,17 @@ static void on_connected(void *context, int fd, const struct ppn_failure *failur
 /* Reads the file name and the offset. On an error it answers the request and returns false. */
 static bool read_place(const struct node_call *call, uint8_t asked[static NODE_SPOOL_REQUEST_BYTES])
 {
-    enum vm_manifest_file file = vm_manifest_file_named(api_request_segment(call->request, 1));
+    const char *name = api_request_segment(call->request, 1);
+    enum vm_manifest_file file =
+        strcmp(name, VM_MANIFEST_RAW_DISK) == 0 ? VM_MANIFEST_DISK : vm_manifest_file_named(name);
     const char *text = api_request_parameter(call->request, "offset");
     char *end = NULL;
     long long offset = text != NULL ? strtoll(text, &end, DECIMAL) : 0;
     if (file == VM_MANIFEST_FILES || offset < 0 ||
         (text != NULL && (end == text || *end != '\0'))) {
         api_reply_error(call->request, PPN_ERROR_INVALID,
-                        "the file is disk.qcow2, " VM_UEFI_VARS " or " VM_TPM_STATE
-                        ", and the offset a number of bytes");
+                        "the file is disk.qcow2, " VM_MANIFEST_RAW_DISK ", " VM_UEFI_VARS
+                        " or " VM_TPM_STATE ", and the offset a number of bytes");
         return false;
     }
     node_spool_request(api_request_method(call->request) == API_PUT, file, (uint64_t)offset, asked);

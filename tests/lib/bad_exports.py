@@ -49,14 +49,12 @@ def patched(content, at, new):
 
 members = [("manifest.json", text), ("disk.qcow2", disk)]
 write("empty", "it is empty", b"")
-write("text", "no file of ppn export", b"hello\n" * 200)
-write("disk", "use ppn image add", disk)
-write("gzip", "compressed with gzip", gzip.compress(whole))
+write("text", "text", b"hello\n" * 200)
+write("gzip", "import the plain tar", gzip.compress(whole))
 for size in (600, disk_at - 512, disk_at - 100, disk_at + 70000, disk_at + len(disk) - 1):
     write(f"cut-{size}", "cut off", whole[:size])
 write("flipped", "wrong checksum", patched(whole, disk_at + len(disk) - 9, b"\x55\x56"))
 write("bad-header", "damaged", patched(whole, disk_at - 500, b"\x55"))
-write("no-manifest", "no manifest.json", tar(members[1]))
 write("no-json", "no JSON", tar(("manifest.json", text[:-20]), members[1]))
 write("long-manifest", "too long", tar(("manifest.json", text + b" " * 40000), members[1]))
 write("twice", "there twice", tar(*members, members[1]))

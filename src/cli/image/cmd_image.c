@@ -61,7 +61,7 @@ static int check_options(struct cli *cli, struct cli_image_request *request,
     return CLI_OK;
 }
 
-static int add(struct cli *cli, const char *argument, struct cli_image_request request)
+int cli_image_add(struct cli *cli, const char *argument, struct cli_image_request request)
 {
     char file[DISK_FILE_NAME_MAX + 1], name[PPN_NAME_MAX + 1], path[PATH_MAX];
     struct stat about;
@@ -201,5 +201,5 @@ int cmd_image(struct cli *cli, int argc, char **argv)
     if (uefi && bios)
         return cli_usage(cli, "give --uefi or --bios, not both");
     request.firmware = uefi ? "uefi" : bios ? "bios" : NULL;
-    return add(cli, argument, request);
+    return cli_image_add(cli, argument, request);
 }

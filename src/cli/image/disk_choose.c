@@ -39,10 +39,11 @@ void disk_ask_for_choice(struct disk_work *work, const struct disk_list *disks)
 {
     work->curable = true;
     if (work->choice != NULL)
-        disk_say(work, "--disk %s does not name one of its disks: %s", work->choice, disks->text);
+        disk_say(work, "%s %s does not name one of its disks: %s", disk_choice_option(work),
+                 work->choice, disks->text);
     else
-        disk_say(work, "it holds %zu disks: %s. An image is one disk; choose it with --disk NAME",
-                 disks->count, disks->text);
+        disk_say(work, "it holds %zu disks: %s. An image is one disk; choose it with %s NAME",
+                 disks->count, disks->text, disk_choice_option(work));
 }
 
 bool disk_ovf_add(struct disk_work *work, struct disk_ovf *ovf, const char *href)
@@ -212,8 +213,8 @@ static const struct disk_file *pick(struct disk_work *work, const struct disk_fi
             return &files->at[i];
     }
     work->curable = all.count > 0;
-    disk_say(work, "it holds no disk, only: %s; if one of these is a disk, name it with --disk",
-             all.count > 0 ? all.text : "folders or links");
+    disk_say(work, "it holds no disk, only: %s; if one of these is a disk, name it with %s",
+             all.count > 0 ? all.text : "folders or links", disk_choice_option(work));
     return NULL;
 }
 

@@ -3,13 +3,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/image/big_file.h"
-#include "cli/image/disk_extents.h"
-#include "cli/image/disk_helper.h"
+#include "image/image_format.h"
 
 enum {
     LINE_MAX_BYTES = 512,
@@ -17,15 +18,7 @@ enum {
     CHECK_FOUND_LEAKS = 3 /* an exit code of "qemu-img check"; leaks are harmless */
 };
 
-struct conversion {
-    struct disk_work *work;
-    enum disk_kind kind;
-    struct disk_parts parts;
-    char source[256]; /* for --image-opts */
-    struct disk_helper helper;
-};
-
-static bool start(struct conversion *c, const char *const *argv, uint64_t output_bytes)
+static bool start(struct disk_source *c, const char *const *argv, uint64_t output_bytes)
 {
     c->helper = (struct disk_helper){.argv = argv,
                                      .input = -1,
@@ -38,7 +31,7 @@ static bool start(struct conversion *c, const char *const *argv, uint64_t output
 }
 
 /* Reads a line, and cuts a long one. qemu-img ends its progress lines with a carriage return. */
-static bool next_line(struct conversion *c, char line[static LINE_MAX_BYTES + 1])
+static bool next_line(struct disk_source *c, char line[static LINE_MAX_BYTES + 1])
 {
     size_t size = 0;
     int byte;
@@ -59,7 +52,7 @@ static const char *complaint(const char *said)
     return said;
 }
 
-static bool explain(struct conversion *c)
+static bool explain(struct disk_source *c)
 {
     const char *said = c->helper.said;
     if (strstr(said, "No space left") != NULL || strstr(said, "quota exceeded") != NULL ||
@@ -82,11 +75,17 @@ static bool explain(struct conversion *c)
     return false;
 }
 
+/* A line of "qemu-img map"; NULL if it has no range. */
+static json_t *parse_range(const char *line)
+{
+    const char *object = strchr(line, '{');
+    return object != NULL ? json_loads(object, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
+}
+
 /* Whether a line of "qemu-img map" has data beyond the end of its file. */
 static bool lies_outside(const struct disk_parts *parts, char *line)
 {
-    const char *object = strchr(line, '{');
-    json_t *range = object != NULL ? json_loads(object, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
+    json_t *range = parse_range(line);
     uint64_t start = (uint64_t)cli_number(range, "start", 0);
     uint64_t end =
         (uint64_t)cli_number(range, "offset", 0) + (uint64_t)cli_number(range, "length", 0);
@@ -100,10 +99,11 @@ static bool lies_outside(const struct disk_parts *parts, char *line)
 
 /* qemu-img silently converts the missing end of a qcow2 or VMDK to zeros. "check" finds tables and
  * clusters that begin beyond the end, and "map" finds the cluster in which the file ends. */
-static bool is_whole(struct conversion *c)
+static bool is_whole(struct disk_source *c)
 {
-    const char *const check[] = {"qemu-img", "check", "-q", "--image-opts", c->source, NULL};
-    const char *const map[] = {"qemu-img", "map", "--output=json", "--image-opts", c->source, NULL};
+    const char *const check[] = {"qemu-img", "check", "-q", "--image-opts", c->options, NULL};
+    const char *const map[] = {"qemu-img",     "map",      "--output=json",
+                               "--image-opts", c->options, NULL};
     char line[LINE_MAX_BYTES + 1];
     bool cut = false;
     if (!start(c, map, 0))
@@ -125,7 +125,7 @@ static bool is_whole(struct conversion *c)
     return code == 0 || code == CHECK_FOUND_LEAKS || explain(c);
 }
 
-static bool convert(struct conversion *c, struct disk_file *qcow2)
+static bool convert(struct disk_source *c, struct disk_file *qcow2)
 {
     char target[64], line[LINE_MAX_BYTES + 1];
     struct stat about;
@@ -137,7 +137,7 @@ static bool convert(struct conversion *c, struct disk_file *qcow2)
     /* Without -W it writes in order, so the same disk gives the same bytes. */
     const char *const argv[] = {"qemu-img", "convert", "-p", "--image-opts",
                                 "-O",       "qcow2",   "-o", "compat=1.1,cluster_size=65536",
-                                c->source,  target,    NULL};
+                                c->options, target,    NULL};
     if (!start(c, argv, cli_file_room(fd) + 1))
         return false;
     bool full = false;
@@ -161,7 +161,7 @@ static bool convert(struct conversion *c, struct disk_file *qcow2)
     return true;
 }
 
-static bool open_parts(struct conversion *c)
+static bool open_parts(struct disk_source *c)
 {
     struct disk_parts *parts = &c->parts;
     if (c->kind == DISK_VMDK_DESCRIPTOR)
@@ -174,21 +174,100 @@ static bool open_parts(struct conversion *c)
     return true;
 }
 
+/* `prefix` is "", or the path of this node in the options of another, such as "file.". */
+static void name_node(const struct disk_source *c, const char *prefix, char *text, size_t capacity)
+{
+    int size = snprintf(
+        text, capacity,
+        "%sdriver=%s,%sfile.driver=file,%sfile.locking=off,%sfile.filename=" UNPACK_FD_PREFIX "%d",
+        prefix, disk_kind_word(c->kind), prefix, prefix, prefix, c->parts.top);
+    /* By default QEMU sizes some VHDs by their geometry, which cuts off the last sectors. */
+    if (c->kind == DISK_VHD)
+        (void)snprintf(text + size, capacity - (size_t)size, ",%sforce_size_calc=current_size",
+                       prefix);
+}
+
+static bool open_whole(struct disk_source *c, struct disk_work *work, enum disk_kind kind)
+{
+    *c = (struct disk_source){.work = work, .kind = kind};
+    if (!open_parts(c))
+        return false;
+    name_node(c, "", c->options, sizeof(c->options));
+    return kind < DISK_QCOW2 || kind > DISK_VMDK_DESCRIPTOR || is_whole(c);
+}
+
+void disk_source_close(struct disk_source *source)
+{
+    for (size_t i = 0; i < source->parts.fd_count; i++)
+        (void)close(source->parts.fds[i]);
+}
+
 bool disk_convert(struct disk_work *work, enum disk_kind kind, struct disk_file *qcow2)
 {
-    struct conversion c = {.work = work, .kind = kind};
-    bool good = open_parts(&c);
-    /* By default QEMU sizes some VHDs by their geometry, which cuts off the last sectors. */
-    (void)snprintf(
-        c.source, sizeof(c.source),
-        "driver=%s,%sfile.driver=file,file.locking=off,file.filename=" UNPACK_FD_PREFIX "%d",
-        disk_kind_word(kind), kind == DISK_VHD ? "force_size_calc=current_size," : "", c.parts.top);
-    if (kind == DISK_QCOW2_SNAPSHOTS || kind == DISK_VMDK || kind == DISK_VMDK_DESCRIPTOR)
-        good = good && is_whole(&c);
-    good = good && convert(&c, qcow2);
-    for (size_t i = 0; i < c.parts.fd_count; i++)
-        (void)close(c.parts.fds[i]);
+    struct disk_source c;
+    bool good = open_whole(&c, work, kind) && convert(&c, qcow2);
+    disk_source_close(&c);
     return good;
+}
+
+bool disk_source_open(struct disk_source *source, struct disk_work *work, enum disk_kind kind)
+{
+    const char *const info[] = {"qemu-img",     "info",          "--output=json",
+                                "--image-opts", source->options, NULL};
+    if (!open_whole(source, work, kind) || !start(source, info, 0))
+        return false;
+    json_t *about = json_loadf(source->helper.out, 0, NULL);
+    source->size = (uint64_t)cli_number(about, "virtual-size", 0);
+    json_decref(about);
+    if (disk_helper_end(&source->helper, false) != 0)
+        return explain(source);
+    if (source->size == 0 || source->size > IMAGE_VIRTUAL_MAX || source->size % DISK_SECTOR != 0)
+        return DISK_FAIL(work, "its disk is empty, or over the limit of 4 TiB");
+    source->window = memfd_create("window", MFD_CLOEXEC);
+    if (source->window < 0)
+        return DISK_FAIL(work, "no file can be made in memory: %s", strerror(errno));
+    source->parts.fds[source->parts.fd_count++] = source->window;
+    return true;
+}
+
+bool disk_source_read(struct disk_source *source, uint64_t offset, uint64_t size)
+{
+    char part[2 * sizeof(source->options)], target[64], line[LINE_MAX_BYTES + 1];
+    const char *const argv[] = {"qemu-img", "convert",      "-n", "--target-is-zero",
+                                "-Oraw",    "--image-opts", part, target,
+                                NULL};
+    int used = snprintf(part, sizeof(part), "driver=raw,offset=%" PRIu64 ",size=%" PRIu64 ",",
+                        offset, size);
+    name_node(source, "file.", part + used, sizeof(part) - (size_t)used);
+    (void)snprintf(target, sizeof(target), UNPACK_FD_PREFIX "%d", source->window);
+    if (ftruncate(source->window, 0) != 0 || ftruncate(source->window, (off_t)size) != 0)
+        return DISK_FAIL(source->work, "a file in memory cannot grow: %s", strerror(errno));
+    if (!start(source, argv, size))
+        return false;
+    while (next_line(source, line))
+        continue;
+    return disk_helper_end(&source->helper, false) == 0 || explain(source);
+}
+
+bool disk_source_skip(struct disk_source *source, uint64_t *offset)
+{
+    char from[64], line[LINE_MAX_BYTES + 1];
+    const char *const map[] = {"qemu-img",      "map", "--output=json", from, "--image-opts",
+                               source->options, NULL};
+    bool data = false;
+    if (*offset >= source->size)
+        return true;
+    (void)snprintf(from, sizeof(from), "--start-offset=%" PRIu64, *offset);
+    if (!start(source, map, 0))
+        return false;
+    while (!data && next_line(source, line)) {
+        json_t *range = parse_range(line);
+        uint64_t length = (uint64_t)cli_number(range, "length", 0);
+        data = !cli_flag(range, "zero") || length > source->size - *offset;
+        *offset += data ? 0 : length - (length % DISK_SECTOR);
+        json_decref(range);
+    }
+    return disk_helper_end(&source->helper, data) == 0 || data || explain(source);
 }
 
 bool disk_is_mostly_empty(struct disk_work *work)

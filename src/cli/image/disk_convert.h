@@ -1,9 +1,31 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-#include "cli/image/disk_work.h"
+#include "cli/image/disk_extents.h"
+#include "cli/image/disk_helper.h"
 
 enum { DISK_RAW_SMALL_BYTES = 1024 * 1024 * 1024 }; /* a smaller raw disk is never converted */
+
+enum { DISK_WINDOW_BYTES = 32 * 1024 * 1024 };
+
+/* work->file, as a confined qemu-img reads it. */
+struct disk_source {
+    struct disk_work *work;
+    enum disk_kind kind;
+    uint64_t size; /* of the guest's disk; only after disk_source_open */
+    int window;    /* a file in memory; likewise */
+    struct disk_parts parts;
+    char options[256]; /* for --image-opts */
+    struct disk_helper helper;
+};
+
+/* Checks that it is whole, and measures it. Close it after a failure too. */
+bool disk_source_open(struct disk_source *source, struct disk_work *work, enum disk_kind kind);
+void disk_source_close(struct disk_source *source);
+/* Makes source->window hold these sectors of the guest's disk, with holes for the zeros. */
+bool disk_source_read(struct disk_source *source, uint64_t offset, uint64_t size);
+/* Moves *offset past what the format knows to be zeros, at most to the disk's end. */
+bool disk_source_skip(struct disk_source *source, uint64_t *offset);
 
 /* Converts work->file to qcow2, in a temporary file that the caller closes. */
 bool disk_convert(struct disk_work *work, enum disk_kind kind, struct disk_file *qcow2);

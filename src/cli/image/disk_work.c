@@ -29,6 +29,16 @@ void disk_say(struct disk_work *work, const char *format, ...)
     (void)fprintf(stderr, "ppn %s: %s\n", work->progress.cli->command->name, text);
 }
 
+static bool imports(const struct disk_work *work)
+{
+    return strcmp(work->progress.cli->command->name, "import") == 0;
+}
+
+const char *disk_choice_option(const struct disk_work *work)
+{
+    return imports(work) ? "--entry" : "--disk";
+}
+
 static bool read_at(struct disk_work *work, int fd, void *bytes, size_t size, uint64_t offset)
 {
     for (size_t done = 0; done < size;) {
@@ -170,8 +180,8 @@ void disk_say_unwritable(struct disk_work *work, int error)
         disk_say(work,
                  "%s has no room to unpack and convert it, beside the space that PPN keeps free "
                  "for running VMs; make room there, or name a folder with more: TMPDIR=FOLDER ppn "
-                 "image add ...",
-                 work->folder);
+                 "%s ...",
+                 work->folder, imports(work) ? "import" : "image add");
     else
         disk_say(work, "cannot write a temporary file in %s: %s; set TMPDIR to another folder",
                  work->folder, strerror(error));

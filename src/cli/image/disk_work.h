@@ -53,6 +53,9 @@ void disk_say(struct disk_work *work, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 #define DISK_FAIL(...) (disk_say(__VA_ARGS__), false)
 
+/* The option that gives `choice`. In `ppn import`, --disk is a size. */
+const char *disk_choice_option(const struct disk_work *work);
+
 bool disk_look(struct disk_work *work, const struct disk_file *file, struct disk_look *look);
 
 /* Reads a whole file of at most DISK_TEXT_MAX bytes. The caller frees text->data. */

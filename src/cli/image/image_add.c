@@ -76,7 +76,8 @@ static bool examine(struct disk_work *work, enum disk_kind *kind)
     if (work->choice == NULL || disk_kind_is_packed(look.kind))
         return true;
     work->curable = true;
-    return DISK_FAIL(work, "it holds no disk \"%s\" to choose; leave out --disk", work->choice);
+    return DISK_FAIL(work, "it holds no disk \"%s\" to choose; leave out %s", work->choice,
+                     disk_choice_option(work));
 }
 
 static bool has_checksum(struct disk_work *work, const char *wanted)
@@ -135,6 +136,8 @@ static int prepare_and_upload(struct cli *cli, struct disk_work *work, enum disk
         return refuse(cli, work, PPN_ERROR_CORRUPT);
     if (!unpack_all(work, &kind))
         return refuse(cli, work, PPN_ERROR_INVALID);
+    if (request.take != NULL)
+        return request.take(request.context, work, kind);
     if (needs_conversion(work, kind)) {
         if (!disk_check_no_snapshots(work) || !disk_convert(work, kind, &qcow2))
             return refuse(cli, work, PPN_ERROR_INVALID);
@@ -187,7 +190,7 @@ static int add(struct cli *cli, int fd, uint64_t size, const struct cli_image_re
                              .file = {.fd = fd, .size = size}};
     enum disk_kind kind;
     int code = examine(&work, &kind) ? CLI_OK : refuse(cli, &work, PPN_ERROR_INVALID);
-    if (code == CLI_OK && stays_as_it_is(cli, &work, kind, request)) {
+    if (code == CLI_OK && request->take == NULL && stays_as_it_is(cli, &work, kind, request)) {
         if (kind == DISK_RAW && is_large_and_sparse(&work))
             disk_say(&work,
                      "its holes take no room, but each node that gets it must read them all. "

@@ -8,6 +8,7 @@
 #include <limits.h>
 
 #include "cli/common/cli.h"
+#include "cli/image/disk_work.h"
 
 enum { CLI_IMAGE_LAYERS_MAX = 4 }; /* a gzipped disk in an OVA in a zip has three */
 
@@ -19,6 +20,9 @@ struct cli_image_request {
     const char *disk;     /* NULL, or which disk of an archive */
     const char *firmware; /* NULL, "bios" or "uefi" */
     bool unchecked;       /* take it even if it seems unable to boot */
+    /* NULL, or it gets the unpacked disk, which then becomes no image. It returns the exit code. */
+    int (*take)(void *context, struct disk_work *work, enum disk_kind kind);
+    void *context;
 };
 
 /* `fd` is an open regular file of `size` bytes. Both print the result and return the exit code. */
@@ -26,6 +30,9 @@ int cli_image_add_file(struct cli *cli, int fd, uint64_t size,
                        const struct cli_image_request *request);
 int cli_image_add_url(struct cli *cli, const char *url, struct cli_image_request request,
                       bool *server_failed); /* NULL, or as in struct cli_download */
+
+/* The same for a file, a folder or a URL, whose name is the image's unless the request has one. */
+int cli_image_add(struct cli *cli, const char *argument, struct cli_image_request request);
 
 /* Replaces request->source, a folder, by the disk in it, which it writes into `path`. False: it
  * printed why not. */

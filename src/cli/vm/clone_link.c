@@ -119,11 +119,16 @@ void clone_link_release(struct clone_link *link, bool clean)
     link->guard = -1;
 }
 
+static const char *file_name(const struct clone_link *link, enum vm_manifest_file file)
+{
+    return link->raw ? VM_MANIFEST_RAW_DISK : vm_manifest_file_name(file);
+}
+
 void clone_link_target(const struct clone_link *link, enum vm_manifest_file file, uint64_t offset,
                        char target[static API_TARGET_MAX])
 {
     (void)snprintf(target, API_TARGET_MAX, "/v1/tasks/%s/files/%s?node=%s&offset=%" PRIu64,
-                   link->id, vm_manifest_file_name(file), link->node, offset);
+                   link->id, file_name(link, file), link->node, offset);
 }
 
 bool clone_link_retry(struct clone_link *link)
@@ -142,34 +147,79 @@ enum ppn_error clone_link_size(struct clone_link *link, enum vm_manifest_file fi
         json_t *answer = ask(cli_api(link->cli), API_GET, target, failure);
         enum ppn_error code = failure->failure.code;
         if (answer != NULL) {
-            *size = (uint64_t)cli_number(json_object_get(answer, "files"),
-                                         vm_manifest_file_name(file), 0);
+            *size =
+                (uint64_t)cli_number(json_object_get(answer, "files"), file_name(link, file), 0);
             json_decref(answer);
             return PPN_OK;
         }
         if (code == PPN_ERROR_NOT_FOUND || code == PPN_ERROR_UNAUTHORIZED ||
             code == PPN_ERROR_INVALID)
             return code;
+        if (link->raw && code == PPN_ERROR_BUSY) /* it makes the empty disk */
+            continue;
         cli_progress_show(progress, -1, "Waiting for %s to answer; it goes on where it stopped",
                           failure->no_daemon ? "ppn-node" : "the VM's node");
     } while (clone_link_retry(link));
     return failure->failure.code;
 }
 
-bool clone_read_options(struct cli *cli, struct cli_task *task, int argc, char **argv, json_t *body)
+enum {
+    STOPPED = CLI_LONG,
+    SNAPSHOT,
+    ENTRY,
+    UEFI,
+    BIOS,
+    WINDOWS,
+    NO_TPM,
+    ENCRYPT,
+    NO_ENCRYPT,
+    UNCHECKED
+};
+
+static int take_disk_option(struct cli *cli, int letter, json_t *disk)
 {
-    enum { STOPPED = CLI_LONG, SNAPSHOT };
-    static const struct option own[] = {{"snapshot", required_argument, NULL, SNAPSHOT},
-                                        {"stopped", no_argument, NULL, STOPPED},
-                                        CLI_TASK_OPTIONS};
+    int failed;
+    if (letter == ENTRY)
+        failed = json_object_set_new(disk, "entry", json_string_nocheck(optarg));
+    else if (letter == UEFI || letter == BIOS)
+        failed =
+            json_object_set_new(disk, "firmware", json_string(letter == UEFI ? "uefi" : "bios"));
+    else if (letter == ENCRYPT || letter == NO_ENCRYPT)
+        failed = json_object_set_new(disk, "encrypted", json_boolean(letter == ENCRYPT));
+    else if (letter == NO_TPM)
+        failed = json_object_set_new(disk, "tpm", json_false());
+    else
+        failed =
+            json_object_set_new(disk, letter == WINDOWS ? "windows" : "unchecked", json_true());
+    return failed ? cli_usage(cli, "out of memory") : CLI_OK;
+}
+
+bool clone_read_options(struct cli *cli, struct cli_task *task, int argc, char **argv, json_t *body,
+                        json_t *disk)
+{
+    static const struct option of_clone[] = {{"snapshot", required_argument, NULL, SNAPSHOT},
+                                             {"stopped", no_argument, NULL, STOPPED},
+                                             CLI_TASK_OPTIONS};
+    static const struct option of_import[] = {{"stopped", no_argument, NULL, STOPPED},
+                                              {"entry", required_argument, NULL, ENTRY},
+                                              {"uefi", no_argument, NULL, UEFI},
+                                              {"bios", no_argument, NULL, BIOS},
+                                              {"windows", no_argument, NULL, WINDOWS},
+                                              {"no-tpm", no_argument, NULL, NO_TPM},
+                                              {"encrypt", no_argument, NULL, ENCRYPT},
+                                              {"no-encrypt", no_argument, NULL, NO_ENCRYPT},
+                                              {"no-boot-check", no_argument, NULL, UNCHECKED},
+                                              CLI_TASK_OPTIONS};
     struct cli_field_options options;
-    bool clones = strcmp(cli->command->name, "clone") == 0;
-    cli_field_options(&options, CLI_FIELDS_CHANGE, clones ? own : own + 1);
+    bool clones = disk == NULL;
+    cli_field_options(&options, CLI_FIELDS_CHANGE, clones ? of_clone : of_import);
     for (int letter;
          (letter = cli_task_getopt(cli, task, argc, argv, "hm:", options.list)) != -1;) {
         int code = CLI_OK;
         if (letter == STOPPED)
             (void)json_object_set_new(body, "stopped", json_true());
+        else if (letter >= ENTRY && letter <= UNCHECKED)
+            code = take_disk_option(cli, letter, disk);
         else if (letter != SNAPSHOT)
             code = cli_field_take(cli, letter, body);
         else if (json_object_set_new(body, "snapshot", json_string(optarg)) != 0)

@@ -14,6 +14,7 @@ struct clone_link {
     struct cli *cli;
     char id[PPN_UUID_TEXT];
     char node[2 * PPN_ID_SIZE + 1];
+    bool raw;         /* the disk is sent as raw bytes */
     int64_t moved_ms; /* when a byte was last transferred */
     pid_t guard;
     int guard_fd;
@@ -38,9 +39,10 @@ enum ppn_error clone_link_size(struct clone_link *link, enum vm_manifest_file fi
 /* Pauses before a broken transfer is tried again. False: there was no progress for too long. */
 bool clone_link_retry(struct clone_link *link);
 
-/* Reads the options of a new VM into `body`. False: cli->exit says why. */
-bool clone_read_options(struct cli *cli, struct cli_task *task, int argc, char **argv,
-                        json_t *body);
+/* Reads the options of a new VM into `body`. `disk` is NULL for a clone; else it gets the options
+ * that only the import of a disk has. False: cli->exit says why. */
+bool clone_read_options(struct cli *cli, struct cli_task *task, int argc, char **argv, json_t *body,
+                        json_t *disk);
 /* Waits a moment until this node lists the VM that the task made. */
 void clone_wait_listed(struct cli *cli, const json_t *task);
 

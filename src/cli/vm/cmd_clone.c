@@ -5,7 +5,7 @@ static int run(struct cli *cli, int argc, char **argv)
 {
     struct cli_task task = {0};
     json_t *body = json_object(), *finished = NULL;
-    if (!clone_read_options(cli, &task, argc, argv, body)) {
+    if (!clone_read_options(cli, &task, argc, argv, body, NULL)) {
         json_decref(body);
         return cli->exit;
     }

@@ -2,14 +2,18 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cli/image/disk_snapshots.h"
+#include "cli/image/image_add.h"
 #include "cli/image/image_stream.h"
-#include "cli/vm/clone_link.h"
+#include "cli/vm/import_disk.h"
 #include "cli/vm/import_file.h"
 
 struct import {
     struct cli *cli;
     struct cli_task task;
     struct import_file file;
+    struct disk_source *disk; /* NULL: it is an export */
+    json_t *body, *wishes;    /* the request, and the options for a disk */
     struct clone_link link;
     enum vm_manifest_file sending;
     uint64_t offset;
@@ -97,8 +101,11 @@ static int begin(struct import *import, json_t *body)
     clone_link_open(&import->link, import->cli, body);
     int code = cli_task_run(import->cli, &beginning, "/v1/imports", json_incref(body), &begun);
     clone_link_bind(&import->link, begun);
-    if (code == CLI_OK && !send_files(import, &failure))
-        code = cli_failed(import->cli, &failure);
+    import->link.raw = import->disk != NULL;
+    if (code == CLI_OK &&
+        !(import->link.raw ? import_disk_send(import->disk, &import->link, &failure)
+                           : send_files(import, &failure)))
+        code = failure.failure.code != PPN_OK ? cli_failed(import->cli, &failure) : CLI_FAILED;
     clone_link_release(&import->link, code != CLI_OK && begun != NULL);
     if (code == CLI_OK)
         code = cli_task_follow(import->cli, &import->task, begun, &finished);
@@ -108,9 +115,9 @@ static int begin(struct import *import, json_t *body)
     return code;
 }
 
-static int refuse_file(const struct import *import)
+static int refuse(const struct disk_work *work)
 {
-    cli_image_error_line(import->cli, PPN_ERROR_INVALID, import->file.work.said);
+    cli_image_error_line(work->progress.cli, PPN_ERROR_INVALID, work->said);
     return CLI_FAILED;
 }
 
@@ -131,14 +138,77 @@ static int ask_first(struct cli *cli, const json_t *body)
 
 static int import_file(struct import *import, json_t *body)
 {
+    if (json_object_size(import->wishes) > 0)
+        return cli_usage(import->cli,
+                         "this is a file of ppn export, which takes no option for disks");
     if (!import_file_open(&import->file))
-        return refuse_file(import);
+        return refuse(&import->file.work);
     (void)json_object_set_new(body, "manifest", vm_manifest_to_json(&import->file.manifest));
     int code = ask_first(import->cli, body);
     if (code != CLI_OK)
         return code;
     tell_left_out(&import->file.manifest.config, body);
-    return import_file_verify_checksums(&import->file) ? begin(import, body) : refuse_file(import);
+    return import_file_verify_checksums(&import->file) ? begin(import, body)
+                                                       : refuse(&import->file.work);
+}
+
+static bool is_bare_disk(struct disk_work *work, enum disk_kind kind)
+{
+    const struct disk_files *archive = work->archive;
+    if (kind == DISK_ISO)
+        return DISK_FAIL(work, "it is an ISO; install from it with ppn run --iso");
+    if (archive != NULL && disk_files_find(archive, work->file.name, VM_MANIFEST_NAME) != NULL &&
+        disk_files_find(archive, work->file.name, vm_manifest_file_name(VM_MANIFEST_DISK)) != NULL)
+        return DISK_FAIL(work,
+                         "it is a file of ppn export that was compressed or lies on a server; "
+                         "import the plain tar from a local folder");
+    if (kind == DISK_QCOW2_SNAPSHOTS)
+        disk_say(work, "the VM gets its present state, without its snapshots");
+    return kind == DISK_RAW || kind == DISK_QCOW2 || disk_check_no_snapshots(work);
+}
+
+static void name_after_file(json_t *body, const char *path)
+{
+    char name[PPN_NAME_MAX + 1];
+    if (json_object_get(body, "name") != NULL || !disk_default_name(path, name))
+        return;
+    for (char *dot = name; (dot = strchr(dot, '.')) != NULL;)
+        *dot = '-';
+    (void)json_object_set_new(body, "name", json_string(name));
+}
+
+static int take_disk(void *context, struct disk_work *work, enum disk_kind kind)
+{
+    static struct disk_source source;
+    struct import *import = context;
+    if (!is_bare_disk(work, kind))
+        return refuse(work);
+    import->disk = &source;
+    (void)json_object_del(import->wishes, "entry");
+    (void)json_object_del(import->wishes, "unchecked");
+    (void)json_object_set(import->body, "disk", import->wishes);
+    name_after_file(import->body, work->source);
+    bool good =
+        disk_source_open(&source, work, kind) && import_disk_describe(&source, import->wishes);
+    cli_progress_clear(&work->progress);
+    int code = good ? begin(import, import->body) : refuse(work);
+    work->curable = good; /* a download is kept for another try */
+    disk_source_close(&source);
+    return code;
+}
+
+static int import_disk(struct import *import, const char *argument)
+{
+    json_t *entry = json_incref(json_object_get(import->wishes, "entry"));
+    struct cli_image_request request = {
+        .name = json_string_value(json_object_get(import->body, "name")),
+        .disk = json_string_value(entry),
+        .unchecked = cli_flag(import->wishes, "unchecked"),
+        .take = take_disk,
+        .context = import};
+    int code = cli_image_add(import->cli, argument, request);
+    json_decref(entry);
+    return code;
 }
 
 static int run(struct cli *cli, int argc, char **argv)
@@ -146,11 +216,17 @@ static int run(struct cli *cli, int argc, char **argv)
     static struct import import;
     json_t *body = json_object();
     import = (struct import){.cli = cli, .file.work = {.progress.cli = cli, .file.fd = -1}};
-    bool read = clone_read_options(cli, &import.task, argc, argv, body);
+    import.body = body;
+    import.wishes = json_object();
+    bool read = clone_read_options(cli, &import.task, argc, argv, body, import.wishes);
+    int code = cli->exit;
     import.file.work.source = read ? argv[optind] : NULL;
-    int code = read ? import_file(&import, body) : cli->exit;
+    if (read)
+        code = import_file_is_export(&import.file) ? import_file(&import, body)
+                                                   : import_disk(&import, argv[optind]);
     if (import.file.work.file.fd >= 0)
         (void)close(import.file.work.file.fd);
+    json_decref(import.wishes);
     json_decref(body);
     return cli_finish(code);
 }
@@ -158,12 +234,17 @@ static int run(struct cli *cli, int argc, char **argv)
 const struct cli_command cli_import = {
     .name = "import",
     .synopsis = "FILE [--name NAME] [--node NODE] [--stopped] [OPTION...]",
-    .summary = "Makes a VM from a file of ppn export",
-    .options = "  --name NAME      its name; without it, the name that it had\n"
+    .summary = "Makes a VM from a file of ppn export, or from a disk of any common format",
+    .options = "  --name NAME      its name; without it, the name that it had, or the file's\n"
                "  --node NODE, --label KEY=VALUE\n"
                "                   where it may run\n" CLONE_OPTIONS_HELP
-               "  --detach         do not wait once the file is sent\n",
+               "  --detach         do not wait once the file is sent\n"
+               "  --uefi, --bios, --windows, --no-tpm, --encrypt, --no-encrypt\n"
+               "                   for a disk: as for ppn run\n"
+               "  --entry NAME     which disk of an archive or a folder\n"
+               "  --no-boot-check  take a disk even if it seems unable to boot\n",
     .run = run,
     .group = CLI_GROUP_VMS,
-    .examples = "ppn import web.ppnvm --name web\n",
+    .examples = "ppn import web.ppnvm --name web\n"
+                "ppn import shop.vmdk --memory 4G\n",
     .complete = ":files"};

@@ -36,7 +36,7 @@ static bool check_kind(struct disk_work *work)
         return DISK_FAIL(work, "it is compressed with %s; unpack it first",
                          disk_kind_word(look.kind));
     if (look.kind >= DISK_QCOW2 && look.kind <= DISK_VDI)
-        return DISK_FAIL(work, "it is a disk, not a file of ppn export; use ppn image add");
+        return DISK_FAIL(work, "it is a disk, not a file of ppn export");
     if (work->file.size == 0)
         return DISK_FAIL(work, "it is empty; copy it again");
     return DISK_FAIL(work, "it is no file of ppn export, or its beginning is damaged");
@@ -64,7 +64,7 @@ static void take_member(const char *path, struct member found, struct member *me
         (void)snprintf(odd, UNPACK_NAME_MAX + 1, "%s", path[0] != '\0' ? path : "?");
 }
 
-static bool list_members(struct disk_work *work, struct member *members, char *odd)
+static bool list_members(struct disk_work *work, struct member *members, char *odd, bool quiet)
 {
     struct disk_helper helper = {.argv = (const char *const[]){"ppn-unpack", "members", NULL},
                                  .input = work->file.fd,
@@ -82,7 +82,25 @@ static bool list_members(struct disk_work *work, struct member *members, char *o
         path[head.size] = '\0';
         take_member(path, (struct member){true, head.offset, end.offset}, members, odd);
     }
-    return disk_helper_end(&helper, false) == 0 || DISK_FAIL(work, "%s", helper.said);
+    return disk_helper_end(&helper, false) == 0 || quiet || DISK_FAIL(work, "%s", helper.said);
+}
+
+/* Other archives of disks have a manifest.json too, and a cut-off export may have nothing else. */
+bool import_file_is_export(struct import_file *file)
+{
+    struct disk_work *work = &file->work;
+    struct member members[MEMBERS] = {0};
+    char odd[UNPACK_NAME_MAX + 1] = "";
+    struct stat about;
+    work->file.fd = open(work->source, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (work->file.fd < 0)
+        return false;
+    work->file.size = fstat(work->file.fd, &about) == 0 ? (uint64_t)about.st_size : 0;
+    bool listed =
+        work->file.size > 0 && S_ISREG(about.st_mode) && list_members(work, members, odd, true);
+    (void)close(work->file.fd);
+    work->file.fd = -1;
+    return listed && members[MANIFEST].found && (members[VM_MANIFEST_DISK].found || odd[0] == '\0');
 }
 
 static bool read_manifest(struct import_file *file, const struct member *member)
@@ -92,7 +110,7 @@ static bool read_manifest(struct import_file *file, const struct member *member)
     struct ppn_failure failure;
     if (!member->found)
         return DISK_FAIL(&file->work, "it has no " VM_MANIFEST_NAME ", so ppn export did not write "
-                                      "it. For a disk or an OVA use ppn image add");
+                                      "it");
     if (!read_at(file, member->start, text, size))
         return DISK_FAIL(&file->work, "it cannot be read");
     return vm_manifest_parse(ppn_slice(text, size), &file->manifest, &failure) == PPN_OK ||
@@ -133,7 +151,7 @@ bool import_file_open(struct import_file *file)
     struct disk_work *work = &file->work;
     struct member members[MEMBERS] = {0};
     char odd[UNPACK_NAME_MAX + 1] = "";
-    if (!open_regular(work) || !check_kind(work) || !list_members(work, members, odd) ||
+    if (!open_regular(work) || !check_kind(work) || !list_members(work, members, odd, false) ||
         !read_manifest(file, &members[MANIFEST]))
         return false;
     if (odd[0] != '\0')

@@ -13,6 +13,8 @@ struct import_file {
     uint64_t starts[VM_MANIFEST_FILES]; /* the offset of each file in work.file.fd */
 };
 
+/* Whether work.source seems to be an export. It prints nothing unless PPN itself is broken. */
+bool import_file_is_export(struct import_file *file);
 /* Opens the export and makes the quick checks: the entries, the manifest, the sizes, and the header
  * and tables of the disk. The caller closes work.file.fd. */
 bool import_file_open(struct import_file *file);

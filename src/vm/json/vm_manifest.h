@@ -13,6 +13,8 @@
 #include "image/image_reader.h"
 
 #define VM_MANIFEST_NAME "manifest.json"
+/* The name of VM_MANIFEST_DISK in an import of a disk that is no export. */
+#define VM_MANIFEST_RAW_DISK "disk.raw"
 
 /* A backup's manifest has the same versions. */
 enum {

@@ -152,7 +152,8 @@ Test(features, keep_the_bits_and_names_that_other_nodes_read)
         "uefi",       "transfer",     "vm-changes",      "move",
         "copies",     "leases",       "backups",         "alerts",
         "screen",     "tpm",          "figures",         "web",
-        "encryption", "cpu-types",    "backup-places",   "backup-streams"};
+        "encryption", "cpu-types",    "backup-places",   "backup-streams",
+        "disk-import"};
     cr_assert_eq(sizeof(names) / sizeof(*names), PPN_FEATURE_COUNT);
     for (unsigned bit = 0; bit < PPN_FEATURE_COUNT; bit++)
         cr_assert_str_eq(ppn_feature_name(1U << bit), names[bit]);

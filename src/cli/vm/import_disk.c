@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: ISC
+#include "cli/vm/import_disk.h"
+
+#include <unistd.h>
+
+#include "image/image_boot.h"
+
+static bool read_disk(void *context, uint64_t offset, uint8_t *bytes, size_t size)
+{
+    struct disk_source *source = context;
+    uint64_t before = offset % DISK_SECTOR;
+    uint64_t sectors = (before + size + DISK_SECTOR - 1) / DISK_SECTOR;
+    return disk_source_read(source, offset - before, sectors * DISK_SECTOR) &&
+           pread(source->window, bytes, size, (off_t)before) == (ssize_t)size;
+}
+
+bool import_disk_describe(struct disk_source *source, json_t *wishes)
+{
+    struct disk_work *work = source->work;
+    struct ppn_failure failure;
+    struct image_boot boot =
+        image_boot_classify(&(struct image_reader){read_disk, source, source->size});
+    if (boot.kind == IMAGE_BOOT_UNREAD)
+        return false;
+    if (!work->unchecked && image_boot_check(&boot, &failure) != PPN_OK)
+        return DISK_FAIL(work, "%s", failure.text);
+    json_t *found = json_pack("{s:I, s:s, s:b}", "size_bytes", (json_int_t)source->size, "firmware",
+                              work->uefi || boot.kind == IMAGE_BOOT_UEFI ? "uefi" : "bios",
+                              "windows", work->windows);
+    (void)json_object_update_missing(wishes, found);
+    json_decref(found);
+    return true;
+}
+
+struct range {
+    uint64_t start, end;
+};
+
+/* Leaves out the zeros at both ends of a window. Of an empty one the last sector remains, which
+ * shows the node that the import goes on. */
+static struct range data_in(int window, uint64_t size)
+{
+    struct range data = {size - DISK_SECTOR, size};
+    off_t first = lseek(window, 0, SEEK_DATA);
+    if (first >= 0)
+        data.start = (uint64_t)first;
+    for (off_t at = first; at >= 0; at = lseek(window, (off_t)data.end, SEEK_DATA)) {
+        off_t hole = lseek(window, at, SEEK_HOLE);
+        data.end = hole > at ? (uint64_t)hole : size;
+    }
+    return data;
+}
+
+static bool put(struct disk_source *source, struct clone_link *link, uint64_t window_start,
+                struct range data, struct api_client_failure *failure)
+{
+    char target[API_TARGET_MAX];
+    struct api_client_call call = {.method = API_PUT,
+                                   .target = target,
+                                   .upload = true,
+                                   .upload_fd = source->window,
+                                   .upload_bytes = data.end - data.start};
+    clone_link_target(link, VM_MANIFEST_DISK, window_start + data.start, target);
+    (void)lseek(source->window, (off_t)data.start, SEEK_SET);
+    api_client_timeout(cli_api(link->cli), 0);
+    return api_client_do(cli_api(link->cli), &call, NULL, failure) == PPN_OK;
+}
+
+bool import_disk_send(struct disk_source *source, struct clone_link *link,
+                      struct api_client_failure *failure)
+{
+    struct cli_progress *progress = &source->work->progress;
+    uint64_t sent = 0, at = 0, there = 0; /* from `sent` to `at` the disk has only zeros */
+    enum ppn_error error;
+    while ((error = clone_link_size(link, VM_MANIFEST_DISK, progress, &there, failure)) == PPN_OK) {
+        if (there != sent)
+            at = sent = there;
+        if (at > source->size - DISK_SECTOR) /* the last sector ends the transfer */
+            at = source->size - DISK_SECTOR;
+        if (!link->cli->json)
+            cli_progress_bytes(progress, at, source->size, "Sending the disk");
+        uint64_t start = at, left = source->size - start;
+        uint64_t size = left < DISK_WINDOW_BYTES ? left : DISK_WINDOW_BYTES;
+        bool read = disk_source_read(source, start, size);
+        struct range data = data_in(source->window, size);
+        uint64_t next = start + size;
+        if (!read || (data.end - data.start == DISK_SECTOR && !disk_source_skip(source, &next))) {
+            failure->failure.code = PPN_OK;
+            return false;
+        }
+        if (put(source, link, start, data, failure)) {
+            sent = start + data.end;
+            at = next;
+            link->moved_ms = cli_now_ms();
+        } else if (!clone_link_retry(link)) {
+            break;
+        }
+    }
+    cli_progress_clear(progress);
+    return error == PPN_ERROR_NOT_FOUND;
+}
