@@ -40,6 +40,7 @@ struct ppn_protection_status {
     enum ppn_replica_state replica_state;
     char replica_node[PPN_NAME_MAX + 1];
     int64_t replica_unix_ms; /* the replica has all writes before this time */
+    uint32_t replica_left_s; /* about how long a first replica still takes; 0: unknown */
     char replica_note[PPN_PROTECTION_NOTE_MAX + 1];
     bool automatic; /* it has voters, so it fails over without a person */
     char voter_note[PPN_PROTECTION_NOTE_MAX + 1];

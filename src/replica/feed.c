@@ -200,9 +200,9 @@ static void note_delivery(struct node_feed *feed, const struct vm_stream_result 
     int64_t lasted_ms = node_replica_now_ms() - feed->core.taken_ms;
     uint64_t sent = result->data_bytes, total = result->total_bytes;
     feed->offered_bytes = sent;
-    feed->first_left_bytes = result->filled_bytes > 0 && total > sent ? total - sent : 0;
-    feed->first_left_ms =
-        (int64_t)((double)feed->first_left_bytes * (double)lasted_ms / (double)(sent + 1));
+    double left_s = (double)(total - sent) / (double)(sent + 1) * (double)lasted_ms / 1000;
+    feed->left_s =
+        result->filled_bytes > 0 && total > sent && left_s < INT32_MAX ? (uint32_t)left_s + 1 : 0;
 }
 
 static void on_stream(void *context, enum vm_stream_event event,
@@ -481,6 +481,7 @@ void node_feed_describe(const struct node_feed *feed, struct ppn_protection_stat
 {
     status->replica_state = feed->shown.replica_state;
     status->replica_unix_ms = feed->shown.replica_unix_ms;
+    status->replica_left_s = feed->shown.replica_left_s;
     memcpy(status->replica_node, feed->shown.replica_node, sizeof(status->replica_node));
     memcpy(status->replica_note, feed->shown.replica_note, sizeof(status->replica_note));
 }
@@ -506,10 +507,13 @@ static void show(struct node_feed *feed, bool wanted, int64_t now_ms)
     if (next.replica_state != PPN_REPLICA_NONE &&
         node_member_by_id(feed->flows->pool, whole ? &core->good : &core->holder, &member))
         (void)ppn_text_copy(next.replica_node, sizeof(next.replica_node), member.name);
+    if (next.replica_state == PPN_REPLICA_FIRST && core->filled_bytes > 0)
+        next.replica_left_s = feed->left_s;
     if (wanted)
         note(feed, next.replica_note);
     bool noted = strcmp(next.replica_note, feed->shown.replica_note) != 0;
     bool only_time = next.replica_state == feed->shown.replica_state && !noted &&
+                     next.replica_left_s == feed->shown.replica_left_s &&
                      strcmp(next.replica_node, feed->shown.replica_node) == 0;
     if (only_time && next.replica_unix_ms == feed->shown.replica_unix_ms)
         return;

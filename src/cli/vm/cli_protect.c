@@ -110,16 +110,25 @@ void cli_protect_cell(struct cli_table *table, const json_t *vm)
                  cli_text(vm, "copy_node"));
 }
 
+void cli_protect_time_left(const json_t *vm, char text[static CLI_TEXT_MAX])
+{
+    char left[CLI_TEXT_MAX];
+    int64_t left_s = cli_number(vm, "copy_left_s", 0);
+    cli_age_text(left_s * 1000, left);
+    (void)snprintf(text, CLI_TEXT_MAX, left_s > 0 ? ", about %.12s left" : "%.0s", left);
+}
+
 static void describe(const json_t *vm, char text[static LINE_MAX_BYTES])
 {
     const char *node = cli_text(vm, "copy_node");
-    char age[CLI_TEXT_MAX];
+    char age[CLI_TEXT_MAX], left[CLI_TEXT_MAX];
+    cli_protect_time_left(vm, left);
     if (!wants_replica(vm))
         (void)snprintf(text, LINE_MAX_BYTES, "off; ppn protect %s makes one", cli_text(vm, "name"));
     else if (age_of(vm, age))
         (void)snprintf(text, LINE_MAX_BYTES, "on %s, %s old", node, age);
     else if (is_in(vm, "first"))
-        (void)snprintf(text, LINE_MAX_BYTES, "the first one is on its way to %s", node);
+        (void)snprintf(text, LINE_MAX_BYTES, "the first one is on its way to %s%s", node, left);
     else
         (void)snprintf(text, LINE_MAX_BYTES, "%s", is_in(vm, "none") ? "none" : "damaged");
 }

@@ -23,3 +23,5 @@ void cli_protect_cell(struct cli_table *table, const json_t *vm);
 void cli_protect_show(const struct cli *cli, const json_t *vm);
 /* After ppn run: says so if the VM has no replica, and why. */
 void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *vm);
+/* ", about 3h left" while a first copy is on its way, or "" if that is not known. */
+void cli_protect_time_left(const json_t *vm, char text[static CLI_TEXT_MAX]);

@@ -80,9 +80,11 @@ static int wait_for_replica(struct cli *cli, const json_t *changed, json_t **vm)
             cli_progress_clear(&progress);
             return arrived ? CLI_OK : give_up(cli, changed, *vm);
         }
+        char left[CLI_TEXT_MAX];
+        cli_protect_time_left(*vm, left);
         if (strcmp(state, "first") == 0 && !cli->json)
-            cli_progress_show(&progress, -1, "copying %s to %s; Ctrl-C ends only the waiting",
-                              cli_text(*vm, "name"), cli_text(*vm, "copy_node"));
+            cli_progress_show(&progress, -1, "copying %s to %s%s; Ctrl-C ends only the waiting",
+                              cli_text(*vm, "name"), cli_text(*vm, "copy_node"), left);
         cli_progress_tick(&progress);
     }
 }

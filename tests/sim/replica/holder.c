@@ -7,6 +7,7 @@ static void refresh(struct machine *machine)
 {
     machine->holder.point = point_of(machine->copy.point);
     machine->holder.whole = machine->copy.whole;
+    machine->holder.filled_bytes = machine->copy.filled;
 }
 
 void holder_start(struct world *world, struct machine *machine)
@@ -119,13 +120,17 @@ static enum ppn_error apply(struct world *world, struct machine *machine)
     for (unsigned i = 0; i < BLOCKS; i++)
         if (point->blocks >> i & 1)
             copy->disk.blocks[i] = point->disk.blocks[i];
-    check(world, memcmp(&copy->disk, &point->disk, sizeof(copy->disk)) == 0,
+    check(world,
+          memcmp(&copy->disk, &point->disk,
+                 (point->filled ? point->filled : BLOCKS) * sizeof(uint32_t)) == 0,
           "a copy is no past state of the disk");
     world->tally->fulls += point->base == 0;
     world->tally->resyncs += point->resync;
     world->tally->increments += point->base != 0 && !point->resync;
     copy->point = number;
-    copy->whole = true;
+    copy->whole = point->filled == 0;
+    copy->filled = point->filled;
+    world->tally->slices += point->filled > 0;
     copy->stored_ms = machine->holder.order_data_ms;
     return PPN_OK;
 }

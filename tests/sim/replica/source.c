@@ -69,6 +69,12 @@ static void take(struct world *world, struct machine *machine, int64_t clock_ms)
         replica_source_needs_checksums(source, clock_ms);
         return;
     }
+    unsigned filled = (unsigned)source->filled_bytes;
+    if (filled > 0 || (base == 0 && machine_of(&source->good) != machine_of(&source->holder))) {
+        unsigned end = filled + 1 + (unsigned)within(world, BLOCKS);
+        point.filled = end < BLOCKS ? end : 0;
+        point.blocks = (point.blocks | ~0u << filled) & ((1u << (end < BLOCKS ? end : BLOCKS)) - 1);
+    }
     struct replica_point from = source->held, to = source->held;
     if (point.blocks != 0 || !tracked) {
         check(world, world->point_count < POINTS_MAX, "increments are taken without end");

@@ -99,6 +99,8 @@ static void hear_state(struct world *world, struct machine *machine, const struc
     struct ppn_node_id from = id_of(message->from);
     int64_t data_ms = source->data_ms;
     replica_source_state(source, &from, &message->state, clock_of(world, machine));
+    check(world, source->data_ms == data_ms || message->state.filled_bytes == 0,
+          "a slice is taken for a copy");
     if (source->data_ms == data_ms || source->epoch != world->epoch)
         return;
     world->completed_ms[message->from] = world->now_ms;
@@ -180,6 +182,7 @@ static void harm(struct world *world, struct machine *machine)
         return;
     machine->harmed = true;
     copy->whole = false;
+    copy->filled = 0;
     copy->disk.blocks[within(world, BLOCKS)] = UINT32_MAX;
     copy->point = DAMAGED_POINT + world->damages++;
     machine->holder.tell_ms = clock_of(world, machine);

@@ -17,7 +17,7 @@
 #include "replica/core/replica_holder.h"
 
 struct tally {
-    uint64_t increments, resyncs, fulls, drops, handovers;
+    uint64_t increments, resyncs, fulls, slices, drops, handovers;
 };
 
 /* The invariant that did not hold; NULL: all did. */
@@ -38,6 +38,7 @@ struct point {
     int64_t true_until_ms; /* the disk was like this until then; INT64_MAX: it still is */
     uint32_t base;
     unsigned blocks; /* in its increment */
+    unsigned filled; /* it is a slice, which ends in front of this block; 0: it is none */
     bool resync;
 };
 
@@ -45,6 +46,7 @@ struct copy {
     bool exists, whole;
     struct disk disk;
     uint32_t point;
+    unsigned filled; /* as its last point has it */
     uint64_t epoch;
     int source;
     int64_t stored_ms; /* data_ms, as it survives a restart */

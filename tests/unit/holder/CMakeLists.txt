@@ -9,3 +9,4 @@ set_tests_properties(vm_holder PROPERTIES COST 100) # it takes long, so it start
 
 ppn_test(unit_holder SOURCES formats_test.c ../../fuzz/vm_replica.c LINK ppn_vm_shell ppn_vm_chain)
 target_compile_definitions(unit_holder PRIVATE SAMPLES="${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/vm_replica")
+ppn_test(unit_stream SOURCES stream_test.c LINK ppn_vm_stream)

@@ -185,7 +185,7 @@ static void keeps_what_it_cannot_read(void)
 
     struct vm_replica_increment full = send_increment(VM_REPLICA_APPLY_FULL);
     write_random(replica_file("next.qcow2"), 0, 1);
-    restart_with_state("{\"version\": 2}");
+    restart_with_state("{\"version\": 9}");
     CHECK(RUN("cp", "-a", replica_file(""), "newer"));
     CHECK(status().state == VM_REPLICA_NEWER && apply(full) == PPN_ERROR_VERSION);
     CHECK(vm_replica_open(holder.replicas, &holder.record.id, &holder.record.config, &opened,

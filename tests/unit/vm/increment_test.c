@@ -159,7 +159,7 @@ Test(bitmaps, only_a_sound_one_of_this_point_and_epoch_is_trusted)
     is_useless(add((struct vm_bitmap_key){2, "copy", &first, VM_INCREMENT_BLOCK_MIN}));
     is_useless(add((struct vm_bitmap_key){31, "copy", &first, VM_INCREMENT_BLOCK_MIN}));
     is_useless(add((struct vm_bitmap_key){3, "copy", &second, VM_INCREMENT_BLOCK_MIN}));
-    is_useless(add((struct vm_bitmap_key){3, "copy", &first, VM_INCREMENT_BLOCK_MAX}));
+    is_useless(add((struct vm_bitmap_key){3, "copy", &first, VM_INCREMENT_BLOCK_MIN / 2}));
     json_t *bitmap = add(asked);
     json_object_set_new(bitmap, "inconsistent", json_true());
     is_useless(bitmap);
@@ -174,6 +174,9 @@ Test(bitmaps, those_of_other_sinks_and_programs_stay)
     (void)add((struct vm_bitmap_key){3, "copy2", &first, VM_INCREMENT_BLOCK_MIN});
     (void)add((struct vm_bitmap_key){3, "cop", &first, VM_INCREMENT_BLOCK_MIN});
     json_object_set_new(add(asked), "name", json_string("made by hand"));
+    json_object_set_new(add(asked), "name", json_string(VM_BITMAP_RESYNC "1"));
+    json_object_set_new(add((struct vm_bitmap_key){2, "b", &first, VM_INCREMENT_BLOCK_MIN}), "busy",
+                        json_true());
     cr_expect_eq(vm_bitmap_find(node, &asked), own);
     is_stale(NULL);
     clear();

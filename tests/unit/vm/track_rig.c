@@ -7,8 +7,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
+#include "os/os_child.h"
 #include "os/os_file.h"
 #include "vm/host/vm_hold.h"
 #include "vm/increment/vm_checksums.h"
@@ -17,7 +19,7 @@
 #include "vm/json/vm_json.h"
 #include "vm/qemu/vm_qmp_call.h"
 
-enum { TEXT = 2048, NUMBERS_MAX = 8000, LONG_JOB_BYTES = 16 << 20 };
+enum { TEXT = 2048, NUMBERS_MAX = 8000 };
 #define NUMBER_BYTES (128 * KIB) /* from one number of the guest to the next */
 #define FREE_FROM    (NUMBERS_MAX * NUMBER_BYTES)
 
@@ -180,14 +182,116 @@ static void make_table(const struct consumer *consumer)
     CHECK(!vm_checksums_merge(&merging, &rig.failure));
 }
 
+static void request(struct consumer *consumer);
+
+static void hang_up(struct consumer *consumer)
+{
+    for (int i = 0; i < 2; i++)
+        if (consumer->sockets[i] > 0)
+            close(consumer->sockets[i]);
+    consumer->sockets[0] = consumer->sockets[1] = 0;
+}
+
+void sink_cancel(struct consumer *consumer)
+{
+    vm_increment_cancel(consumer->round);
+    vm_stream_cancel(&consumer->receiver);
+    hang_up(consumer);
+    consumer->round = NULL;
+    consumer->exported = consumer->delivered = consumer->stalls = false;
+}
+
+static void end_if_complete(struct consumer *consumer)
+{
+    if (!consumer->delivered || consumer->receiver.helper)
+        return;
+    consumer->round = NULL;
+    sink_cancel(consumer);
+}
+
+static void on_received(void *context, const struct vm_stream_result *result,
+                        const struct ppn_failure *failure)
+{
+    struct consumer *consumer = context;
+    rig.failure = failure ? *failure : rig.failure;
+    CHECK(!failure || (failure->code == PPN_ERROR_CLOSED && consumer->stalls));
+    consumer->received = *result;
+    end_if_complete(consumer);
+}
+
+void sink_read(struct consumer *consumer)
+{
+    hang_up(consumer);
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, consumer->sockets) == 0);
+    consumer->receiver = (struct vm_stream_job){.done = on_received, .context = consumer};
+    CHECK(!vm_increment_send(here->host, &rig.spec.id, consumer->name, consumer->sockets[0],
+                             &rig.failure));
+    CHECK(!vm_stream_receive(&consumer->receiver, rig.loop, sink_file(consumer, "in"),
+                             &consumer->received.progress, UINT64_MAX, consumer->sockets[1],
+                             &rig.failure));
+}
+
+/* The test stands between the two programs, so that it knows how much has passed. */
+void sink_cut(struct consumer *consumer)
+{
+    static uint8_t bytes[64 * KIB];
+    int near[2], far[2];
+    uint32_t cuts = consumer->cuts;
+    uint64_t position = consumer->received.progress.position;
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, near) == 0);
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, far) == 0);
+    consumer->receiver = (struct vm_stream_job){.done = on_received, .context = consumer};
+    CHECK(!vm_increment_send(here->host, &rig.spec.id, consumer->name, near[0], &rig.failure));
+    CHECK(!vm_stream_receive(&consumer->receiver, rig.loop, sink_file(consumer, "in"),
+                             &consumer->received.progress, UINT64_MAX, far[0], &rig.failure));
+    ssize_t size = 0;
+    UNTIL((size = recv(far[1], bytes, 8, MSG_DONTWAIT)) == 8);
+    CHECK(write(near[1], bytes, 8) == 8);
+    for (uint64_t passed = 0; passed < 2 * MIB + 1234; passed += (uint64_t)size)
+        CHECK((size = read(near[1], bytes, sizeof(bytes))) > 0 &&
+              write(far[1], bytes, (size_t)size) == size);
+    for (int i = 0; i < 2; i++)
+        CHECK(close(near[i]) == 0 && close(far[i]) == 0);
+    UNTIL(consumer->cuts > cuts && !consumer->receiver.helper);
+    CHECK(consumer->received.progress.position > position);
+}
+
+static void on_event(void *context, enum vm_stream_event event,
+                     const struct vm_stream_result *result, const struct ppn_failure *failure)
+{
+    struct consumer *consumer = context;
+    CHECK(consumer->exported && (event == VM_INCREMENT_DELIVERED) == !!result &&
+          (event == VM_INCREMENT_LOST) == !!failure);
+    consumer->cuts += event == VM_INCREMENT_CUT;
+    consumer->delivered = event == VM_INCREMENT_DELIVERED;
+    end_if_complete(consumer);
+    if (!failure)
+        return;
+    consumer->round = NULL;
+    sink_cancel(consumer);
+    consumer->failure = *failure;
+    struct ppn_vm_info info;
+    if (failure->code != PPN_ERROR_BUSY)
+        return;
+    if (vm_host_find(here->host, &rig.spec.id, &info) && info.status.state != PPN_VM_TRASHED)
+        request(consumer);
+    else
+        consumer->failure.code = PPN_ERROR_NOT_FOUND;
+}
+
 static void on_increment(void *context, const struct vm_increment *increment,
                          const struct ppn_failure *failure)
 {
     struct consumer *consumer = context;
     CHECK(consumer->round && !increment != !failure);
-    consumer->round = NULL;
     consumer->increment = increment ? *increment : (struct vm_increment){0};
     consumer->failure = failure ? *failure : (struct ppn_failure){0};
+    consumer->exported = increment && increment->outcome == VM_INCREMENT_TAKEN && !consumer->file;
+    consumer->received = (struct vm_stream_result){0};
+    if (!consumer->exported)
+        consumer->round = NULL;
+    else if (!consumer->stalls)
+        sink_read(consumer);
 }
 
 void sink_ask(struct consumer *consumer, enum vm_increment_kind kind)
@@ -196,44 +300,36 @@ void sink_ask(struct consumer *consumer, enum vm_increment_kind kind)
         make_table(consumer);
     else if (kind != VM_INCREMENT_CHANGES)
         (void)unlink(sink_file(consumer, "qcow2"));
+    consumer->kind = kind;
+    request(consumer);
+}
+
+static void request(struct consumer *consumer)
+{
     struct vm_increment_request request = {.vm = rig.spec.id,
                                            .consumer = consumer->name,
                                            .block_bytes = consumer->block_bytes,
-                                           .kind = kind,
+                                           .kind = consumer->kind,
                                            .point = consumer->point,
                                            .checksums_path = sink_file(consumer, "sums"),
                                            .freeze = consumer->freeze,
                                            .patience = consumer->patience,
                                            .done = on_increment,
-                                           .context = consumer};
+                                           .context = consumer,
+                                           .on_event = consumer->file ? NULL : on_event,
+                                           .filled_bytes = consumer->filled_bytes,
+                                           .flat = consumer->flat,
+                                           .halves = consumer->halves};
     CHECK(!vm_increment_take(here->host, &request, &consumer->round, &rig.failure) &&
           consumer->round);
 }
 
-static void set_speed(int bytes_per_s)
-{
-    json_decref(try_qmp("block-job-set-speed",
-                        json_pack("{s:s, s:i}", "device", "increment", "speed", bytes_per_s)));
-}
-
-/* The job may be quicker than this process; then it is tried again. */
 void sink_ask_for_ever(struct consumer *consumer, const char *change)
 {
-    for (json_int_t left = 0; left < LONG_JOB_BYTES;) {
-        if (!consumer->round) {
-            guest_io("%s", change);
-            sink_ask(consumer, VM_INCREMENT_CHANGES);
-        }
-        set_speed(1);
-        json_t *jobs = qmp("query-block-jobs", NULL), *job = json_array_get(jobs, 0);
-        bool slow = json_integer_value(json_object_get(job, "speed")) == 1;
-        left = slow ? json_integer_value(json_object_get(job, "len")) -
-                          json_integer_value(json_object_get(job, "offset"))
-                    : 0;
-        json_decref(jobs);
-        if (slow && left < LONG_JOB_BYTES)
-            set_speed(0);
-    }
+    guest_io("%s", change);
+    consumer->stalls = true;
+    sink_ask(consumer, VM_INCREMENT_CHANGES);
+    UNTIL(consumer->exported);
 }
 
 enum vm_increment_outcome sink_wait(struct consumer *consumer)
@@ -289,6 +385,25 @@ static void apply_ranges(struct consumer *consumer)
     close(reading.raw);
 }
 
+static uint64_t zero_bytes_of(const char *path)
+{
+    const char *const argv[] = {"qemu-img", "map", "--output=json", path, NULL};
+    struct os_child_result map;
+    CHECK(!os_child_run_sync(&(struct os_child_config){.argv = argv}, &map, &rig.failure));
+    json_t *extents = json_loads((const char *)map.out.data, 0, NULL);
+    uint64_t bytes = 0;
+    CHECK(json_is_array(extents));
+    for (size_t i = 0; i < json_array_size(extents); i++) {
+        const json_t *extent = json_array_get(extents, i);
+        if (json_is_true(json_object_get(extent, "present")) &&
+            !json_is_true(json_object_get(extent, "data")))
+            bytes += (uint64_t)json_integer_value(json_object_get(extent, "length"));
+    }
+    json_decref(extents);
+    os_child_result_free(&map);
+    return bytes;
+}
+
 void sink_apply(struct consumer *consumer)
 {
     char options[TEXT];
@@ -299,11 +414,21 @@ void sink_apply(struct consumer *consumer)
                   : RUN("qemu-img", "create", "-qfqcow2", "-Fraw", "-b", rig.base, disk));
         CHECK(RUN("cp", consumer->flat ? "/dev/null" : rig.base, sink_file(consumer, "raw")));
     }
-    apply_ranges(consumer);
+    const char *increment = consumer->file ? consumer->increment.path : sink_file(consumer, "in");
+    if (consumer->file) {
+        apply_ranges(consumer);
+    } else {
+        CHECK(RUN("qemu-img", "check", "-q", increment));
+        consumer->data_bytes = consumer->received.data_bytes;
+        consumer->zero_bytes = zero_bytes_of(increment);
+        consumer->filled_bytes = consumer->received.filled_bytes;
+    }
     (void)snprintf(options, sizeof(options),
                    "driver=qcow2,file.filename=%s,backing.driver=qcow2,backing.file.filename=%s",
-                   consumer->increment.path, sink_file(consumer, "qcow2"));
+                   increment, sink_file(consumer, "qcow2"));
     CHECK(RUN("qemu-img", "commit", "-qd", "-tunsafe", "--image-opts", options));
+    CHECK(consumer->file || RUN("qemu-img", "convert", "-qOraw", sink_file(consumer, "qcow2"),
+                                sink_file(consumer, "raw")));
     consumer->point = consumer->increment.point;
     vm_increment_discard(here->host, &rig.spec.id, consumer->name);
 }
@@ -333,11 +458,18 @@ bool sink_follows(struct consumer *consumer)
     bool lost = sink_catch_up(consumer);
     CHECK(RUN("qemu-img", "compare", "-qU", node_file(here, "vms", "disk.qcow2"),
               sink_file(consumer, "qcow2")));
-    CHECK(RUN("qemu-img", "compare", "-q", "-fraw", sink_file(consumer, "raw"),
-              sink_file(consumer, "qcow2")));
+    CHECK(!consumer->file || RUN("qemu-img", "compare", "-q", "-fraw", sink_file(consumer, "raw"),
+                                 sink_file(consumer, "qcow2")));
     if (runs)
         guest_pauses(false);
     return !lost;
+}
+
+bool sink_has(const struct consumer *consumer, int byte, const char *range)
+{
+    char command[TEXT / 4];
+    (void)snprintf(command, sizeof(command), "read -q -P %d %s", byte, range);
+    return RUN("qemu-io", "-r", "-c", command, sink_file(consumer, "qcow2"));
 }
 
 uint32_t sink_count(const struct consumer *consumer)

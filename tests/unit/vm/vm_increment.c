@@ -25,6 +25,7 @@
 static struct consumer copy = {.name = "copy"};
 static struct consumer backup = {
     .name = "backup.1", .block_bytes = MIB, .flat = true, .freeze = true};
+static struct consumer old = {.name = "old", .file = true};
 static struct vm_growth *growth;
 
 static struct vm_instance *instance(void)
@@ -60,8 +61,7 @@ static void start_guest(void)
 
 static void restart_daemon(void)
 {
-    vm_increment_cancel(copy.round);
-    copy.round = NULL;
+    sink_cancel(&copy);
     vm_growth_close(growth);
     node_stop(here);
     node_start(here);
@@ -174,11 +174,84 @@ static void costs_what_changed(void)
                  copy.increment.disk_bytes / 32 * i / MIB * MIB + 64 * KIB);
     CHECK(sink_take(&copy, VM_INCREMENT_CHANGES) == VM_INCREMENT_TAKEN &&
           !copy.increment.pack_path[0]);
-    printf("32 scattered blocks of a disk of %" PRIu64 " MiB: a file of %.3f times their size\n",
-           copy.increment.disk_bytes / MIB,
-           (double)copy.increment.file_bytes / (double)copy.data_bytes);
-    CHECK(copy.data_bytes == 2 * MIB && copy.increment.file_bytes <= 2 * MIB * 12 / 10);
+    CHECK(copy.data_bytes == 32 * (4 * KIB));
     guest_pauses(false);
+    puts("a write of 4 KiB costs 4 KiB");
+}
+
+/* Data that zstd cannot shrink. */
+static void guest_writes_noise(const char *range)
+{
+    char noise[VM_PATH_MAX + 1];
+    (void)snprintf(noise, sizeof(noise), "of=%s", node_file(here, "vms", "noise"));
+    CHECK(RUN("dd", "if=/dev/urandom", noise, "bs=1M", "count=2", "status=none"));
+    CHECK(chmod(noise + 3, 0644) == 0);
+    guest_io("write -q -s noise %s", range);
+    CHECK(unlink(noise + 3) == 0);
+}
+
+static void keeps_its_point_while_it_is_read(void)
+{
+    guest_writes_noise("1002M 8M");
+    guest_io("write -q -P 1 1012M 4M");
+    sink_ask_for_ever(&copy, "write -q -P 1 1016M 4k");
+    guest_io("write -q -P 2 1012M 1M");
+    backup.stalls = true;
+    sink_ask(&backup, VM_INCREMENT_CHANGES);
+    UNTIL(backup.exported);
+    sink_cut(&copy);
+    guest_io("discard -q 1012M 5M");
+    guest_counts(here);
+    sink_cut(&copy);
+    sink_read(&copy);
+    CHECK(sink_wait(&copy) == VM_INCREMENT_TAKEN && copy.received.data_bytes < 11 * MIB);
+    sink_apply(&copy);
+    CHECK(sink_has(&copy, 1, "1012M 4100k"));
+    guest_io("write -q -P 3 1012M 5M");
+    CHECK(sink_follows(&copy) && backup.exported);
+    sink_read(&backup);
+    CHECK(sink_wait(&backup) == VM_INCREMENT_TAKEN);
+    sink_apply(&backup);
+    CHECK(sink_has(&backup, 2, "1012M 1M") && sink_has(&backup, 1, "1013M 3M"));
+    CHECK(sink_follows(&backup) && !has_increments());
+    puts("two streams keep their points while the guest writes, and go on after a cut");
+}
+
+static void arrives_in_slices(bool flat)
+{
+    struct consumer late = {
+        .name = "late", .flat = flat, .block_bytes = flat ? MIB : 0, .halves = true};
+    guest_io("write -q -P 6 1025M 200M");
+    CHECK(sink_take(&late, flat ? VM_INCREMENT_FLAT : VM_INCREMENT_OVERLAY) == VM_INCREMENT_TAKEN);
+    uint64_t sent = late.data_bytes;
+    CHECK(late.filled_bytes > 1025 * MIB && sent < 120 * MIB);
+    for (uint32_t slices = 1; late.filled_bytes > 0; slices++, sent += late.data_bytes) {
+        guest_writes(5);
+        guest_io("discard -q %" PRIu64 " 2M", late.filled_bytes - MIB);
+        guest_io("flush");
+        if (slices == 2) {
+            stop_guest(SIGKILL);
+            start_guest();
+        }
+        CHECK(sink_catch_up(&late) == (slices == 2) && slices < 4);
+    }
+    CHECK(sent < 250 * MIB && sink_follows(&late));
+    guest_io("discard -q 1025M 200M");
+    vm_increment_forget(here->host, &rig.spec.id, late.name);
+    (void)sink_follows(&copy);
+    puts("a first increment arrives in slices, also across a power cut");
+}
+
+static void gives_older_nodes_a_file(void)
+{
+    CHECK(sink_take(&old, VM_INCREMENT_OVERLAY) == VM_INCREMENT_TAKEN);
+    guest_writes(20);
+    CHECK(sink_follows(&old));
+    /* Its bitmap of 64 KiB serves a stream, as after an upgrade. */
+    old.file = false;
+    guest_writes(20);
+    CHECK(sink_follows(&old));
+    puts("a node of 0.3.0 gets files, and streams after its upgrade");
 }
 
 static void loses_increments(void)
@@ -439,8 +512,7 @@ enum fault { CANCEL, RESTART, KILL, SNAPSHOT, START_OR_STOP, FAULTS };
 static bool strike(enum fault fault, bool off)
 {
     if (fault == CANCEL) {
-        vm_increment_cancel(copy.round);
-        copy.round = NULL;
+        sink_cancel(&copy);
     } else if (fault == RESTART) {
         restart_daemon();
     } else if (fault == SNAPSHOT) {
@@ -511,16 +583,20 @@ static void never_fills_the_disk(void)
     int filler = open(here->state, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     guest_io("write -q -P 8 1025M 100M");
     fill_disk(filler, 50 * MIB);
+    CHECK(sink_follows(&copy)); /* a stream needs no room for its data */
+    guest_io("write -q -P 7 1025M 100M");
+    fill_disk(filler, MIB);
     sink_ask(&copy, VM_INCREMENT_CHANGES);
     UNTIL(!copy.round);
     CHECK(copy.failure.code == PPN_ERROR_NO_SPACE && strstr(copy.failure.text, "MiB more"));
     CHECK(!has_increments() && ftruncate(filler, 0) == 0);
     sink_ask_for_ever(&copy, "write -q -P 8 1025M 100M");
-    fill_disk(filler, -(int64_t)MIB);
+    fill_disk(filler, 8 * MIB);
+    guest_io("write -q -P 9 1025M 12M"); /* the scratch file takes the room */
     UNTIL(!copy.round);
     rig.failure = copy.failure;
     CHECK(copy.failure.code == PPN_ERROR_NO_SPACE && !has_increments());
-    CHECK(bitmap_count() == 1);
+    CHECK(bitmap_count() == 2);
     guest_counts(here);
     close(filler);
     CHECK(sink_follows(&copy));
@@ -542,14 +618,19 @@ int main(int argc, char **argv)
         begins_with_all();
         takes_one_instant();
         costs_what_changed();
+        keeps_its_point_while_it_is_read();
         loses_increments();
         takes_only_differences();
         follows_a_stopped_vm();
         lets_a_snapshot_go_first();
+        (void)grow(GIB);
+        arrives_in_slices(false);
+        gives_older_nodes_a_file();
     } else if (strcmp(argv[2], "commands") == 0) {
         lets_a_snapshot_go_first();
         grows();
         costs_what_changed();
+        arrives_in_slices(true);
         goes_on_beside_an_export();
         reverts_with_broken_bitmaps();
         ends_the_job_of_a_dead_daemon();

@@ -111,6 +111,7 @@ export interface Vm {
   copy_state?: "none" | "first" | "current" | "behind" | "damaged";
   copy_node?: string;
   copy_unix_ms?: number;
+  copy_left_s?: number;
   copy_note?: string;
   has_keepers?: boolean;
   keeper_note?: string;

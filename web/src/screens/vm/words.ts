@@ -51,7 +51,7 @@ export function copyAge(vm: Vm, now: number): Shown {
   const where = vm.copy_node ?? "another machine";
   if (hasCopy(vm)) return { tone: vm.copy_state === "current" && !vm.copy_down ? "good" : "warn", word: `On ${where}, ${duration(now - (vm.copy_unix_ms ?? now))} old` };
   if ((vm.copy ?? "off") === "off") return { tone: "quiet", word: "Switched off" };
-  if (vm.copy_state === "first") return { tone: "busy", word: `On its way to ${where}` };
+  if (vm.copy_state === "first") return { tone: "busy", word: `On its way to ${where}${vm.copy_left_s ? `, about ${duration(vm.copy_left_s * 1000)} left` : ""}` };
   if (vm.copy_state === "damaged") return { tone: "bad", word: `Damaged on ${where}` };
   return { tone: "warn", word: "None yet" };
 }
