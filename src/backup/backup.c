@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: ISC
 #include "backup/backup.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "backup/backup_link.h"
 #include "backup/backup_validate.h"
 #include "backup/flow.h"
 #include "base/features.h"
 #include "base/log.h"
-#include "node/transfer/transfer.h"
+#include "node/transfer/tunnel.h"
 #include "node/vms/directory.h"
 #include "os/os_clock.h"
 #include "os/os_file.h"
@@ -24,7 +26,7 @@ _Static_assert((int)RESTIC_FORMAT_ENCRYPTED == (int)VM_MANIFEST_ENCRYPTED_VERSIO
 enum {
     POLL_MS = 250,
     KNOWN_S = 20, /* to wait until a new repository or VM is known here, or a new daemon settles */
-    ROUNDS_MAX = 4,
+    ROUNDS_MAX = 4, /* in a row that bring a backup no further */
     FILE_PATH = NODE_PATH_MAX + 64
 };
 
@@ -38,10 +40,11 @@ struct node_backup {
     struct node_backups *backups;
     struct node_task *task;
     struct restic_repository repo;
-    struct restic_snapshot parent, made; /* the parent is complete, or there is none */
+    struct restic_snapshot parent, made; /* the parent is complete or partial, or has no id */
     bool sweep;
     enum vm_increment_kind kind;
     uint32_t rounds;
+    uint64_t furthest_bytes; /* of the partial parents so far */
     struct node_backup_link link;
     struct node_vm listed; /* the VM's list entry when the round began */
     json_t *taken;         /* the source's answer */
@@ -49,6 +52,12 @@ struct node_backup {
     char paths[NODE_BACKUP_CHECKSUMS + 1][FILE_PATH];
     struct node_restic *job;
     struct node_pull *pull;
+    struct node_tunnel *tunnel;
+    int stream;              /* its socket, or 0 */
+    struct ppn_failure lost; /* why the source has given the stream up */
+    /* For the time left: the first and the last progress that was reported. */
+    struct ppn_instant began;
+    uint64_t began_bytes, done_bytes, total_bytes;
 };
 
 static void folder_of(const struct node_backups *backups, char path[static FILE_PATH])
@@ -70,7 +79,13 @@ static void stop_work(struct node_backup *backup)
     node_restic_cancel(backup->job);
     node_pull_forget(backup->pull);
     node_backup_link_close(&backup->link);
+    node_tunnel_close(backup->tunnel);
+    if (backup->stream > 0)
+        close(backup->stream);
     json_decref(backup->taken);
+    backup->stream = 0;
+    backup->lost.code = PPN_OK;
+    backup->tunnel = NULL;
     backup->job = NULL;
     backup->pull = NULL;
     backup->taken = NULL;
@@ -132,45 +147,95 @@ static void wait_or_fail(struct node_backup *backup, const struct ppn_failure *f
         node_task_repeat(backup->task, ppn_ms(POLL_MS));
 }
 
+static bool has_parent(const struct node_backup *backup)
+{
+    return backup->parent.id[0] != '\0';
+}
+
+/* The snapshots that follow must outrank a partial parent, even if it cannot be forgotten. */
+static void drop_parent(struct node_backup *backup)
+{
+    if (backup->parent.filled_bytes > 0)
+        backup->made.sequence++;
+    backup->furthest_bytes = 0;
+    backup->parent = (struct restic_snapshot){0};
+    backup->kind = VM_INCREMENT_FLAT;
+}
+
 /* Begins another round, which may succeed after a restart of the source, a move or a bad parent. */
 static void try_again(struct node_backup *backup, const struct ppn_failure *cause, bool whole)
 {
     struct ppn_failure failure = *cause;
-    if (++backup->rounds == ROUNDS_MAX || (whole && !backup->parent.complete)) {
+    if (++backup->rounds == ROUNDS_MAX || (whole && !has_parent(backup))) {
         fail(backup, &failure);
         return;
     }
     stop_work(backup);
     if (whole) {
         node_task_note(backup->task, "The last backup is damaged, so the whole disk is read.");
-        backup->parent.complete = false;
-        backup->kind = VM_INCREMENT_FLAT;
+        drop_parent(backup);
     }
-    node_task_go(backup->task, TAKE);
+    node_task_go(backup->task, whole ? TAKE : LOOK);
 }
 
 /* ---- restic ---- */
 
 static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
 {
-    const struct node_backup *backup = context;
+    struct node_backup *backup = context;
     node_task_progress(backup->task, done_bytes, total_bytes);
+    if (node_task_row(backup->task) != STORE || total_bytes == 0)
+        return;
+    if (backup->total_bytes == 0) {
+        backup->began = os_now(backup->backups->flows->pool->loop);
+        backup->began_bytes = done_bytes;
+    }
+    backup->done_bytes = done_bytes;
+    backup->total_bytes = total_bytes;
 }
 
+/* The pace of a moment says little about a backup of days, so the step's text has the average's. */
+static void go_to_store(struct node_backup *backup)
+{
+    struct ppn_instant now = os_now(backup->backups->flows->pool->loop);
+    struct node_task_step step = {.row = STORE};
+    char text[80];
+    if (backup->parent.filled_bytes > 0 && backup->began_bytes < backup->done_bytes &&
+        backup->done_bytes < backup->total_bytes) {
+        double minutes = (double)ppn_to_ms(ppn_between(backup->began, now)) / 60000 *
+                         (double)(backup->total_bytes - backup->done_bytes) /
+                         (double)(backup->done_bytes - backup->began_bytes);
+        (void)snprintf(text, sizeof(text), "Storing the disk, about %.0f %s left",
+                       minutes < 120 ? minutes + 0.5 : minutes / 60, minutes < 120 ? "min" : "h");
+        step.text = text;
+    }
+    node_task_step(backup->task, &step);
+}
+
+/* A partial snapshot counts only if it was begun after the last complete one. */
 static void choose_parent(struct node_backup *backup, const struct node_restic_result *result)
 {
+    struct restic_snapshot complete = {0}, partial = {0};
     for (size_t i = 0; i < result->count; i++) {
         const struct restic_snapshot *snapshot = &result->snapshots[i];
         if (!ppn_request_id_equal(&snapshot->vm, &backup->made.vm) ||
             snapshot->format > RESTIC_FORMAT)
             continue;
-        if (!snapshot->complete)
-            backup->sweep = true;
-        else if (snapshot->sequence >= backup->parent.sequence)
-            backup->parent = *snapshot;
+        backup->sweep |= !snapshot->complete;
+        if (snapshot->complete && snapshot->sequence >= complete.sequence)
+            complete = *snapshot;
+        else if (snapshot->filled_bytes > 0 && (snapshot->sequence == partial.sequence
+                                                    ? snapshot->filled_bytes >= partial.filled_bytes
+                                                    : snapshot->sequence > partial.sequence))
+            partial = *snapshot;
     }
-    backup->made.sequence = backup->parent.sequence + 1;
-    backup->kind = backup->parent.complete ? VM_INCREMENT_CHANGES : VM_INCREMENT_FLAT;
+    backup->parent = partial.sequence > complete.sequence ? partial : complete;
+    if (backup->parent.filled_bytes > backup->furthest_bytes) {
+        backup->furthest_bytes = backup->parent.filled_bytes;
+        backup->rounds = backup->rounds > 0;
+    }
+    backup->made.sequence = backup->parent.sequence + (backup->parent.filled_bytes == 0);
+    backup->kind = has_parent(backup) ? VM_INCREMENT_CHANGES : VM_INCREMENT_FLAT;
 }
 
 static void succeed(struct node_backup *backup, const json_t *answer)
@@ -200,10 +265,17 @@ static void on_restic(void *context, const struct node_restic_result *result,
     backup->job = NULL;
     if (failure != NULL && failure->code == PPN_ERROR_STALE) {
         try_again(backup, failure, true);
+    } else if (failure != NULL && failure->code == PPN_ERROR_CLOSED && backup->stream > 0) {
+        try_again(backup, backup->lost.code != PPN_OK ? &backup->lost : failure, false);
     } else if (failure != NULL) {
         fail(backup, failure);
-    } else if (node_task_row(backup->task) == STORE) {
+    } else if (node_task_row(backup->task) == STORE && json_object_size(result->answer) > 0) {
         succeed(backup, result->answer);
+    } else if (node_task_row(backup->task) == STORE) {
+        /* A slice has ended. It counts as a failed round until `look` has found its snapshot. */
+        try_again(backup,
+                  &(struct ppn_failure){PPN_ERROR_IO, "the place does not list what was stored"},
+                  false);
     } else {
         if (node_task_row(backup->task) == LOOK)
             choose_parent(backup, result);
@@ -213,8 +285,9 @@ static void on_restic(void *context, const struct node_restic_result *result,
 
 static void run_restic(struct node_backup *backup, json_t *order)
 {
-    struct node_restic_request request = {&backup->repo, backup, on_restic, on_progress, 0};
-    if (backup->parent.complete &&
+    struct node_restic_request request = {&backup->repo, backup, on_restic, on_progress,
+                                          backup->stream};
+    if (has_parent(backup) &&
         json_object_set_new(order, "parent", restic_snapshot_json(&backup->parent)) != 0) {
         json_decref(order);
         order = NULL;
@@ -236,9 +309,10 @@ static const char *path_of(const struct node_backup *backup, enum node_backup_fi
     return named == NULL || is_local(backup) ? json_string_value(named) : backup->paths[file];
 }
 
+/* It waits for restic's other jobs here, since a stream cannot wait for long. */
 static void look(void *work)
 {
-    run_restic(work, json_pack("{s:s}", "verb", "list"));
+    run_restic(work, json_pack("{s:s, s:b}", "verb", "list", "in_turn", true));
 }
 
 static void read_checksums(void *work)
@@ -252,11 +326,13 @@ static void store(void *work)
 {
     struct node_backup *backup = work;
     memset(backup->made.id, '0', RESTIC_ID_TEXT - 1);
-    run_restic(backup, json_pack("{s:s, s:o, s:O, s:b, s:s*, s:s*}", "verb", "store", "next",
-                                 restic_snapshot_json(&backup->made), "manifest",
-                                 json_object_get(backup->taken, "manifest"), "sweep", backup->sweep,
-                                 "increment", path_of(backup, NODE_BACKUP_INCREMENT), "pack",
-                                 path_of(backup, NODE_BACKUP_PACK)));
+    run_restic(backup,
+               json_pack("{s:s, s:o, s:O, s:b, s:b, s:s*, s:s*}", "verb", "store", "next",
+                         restic_snapshot_json(&backup->made), "manifest",
+                         json_object_get(backup->taken, "manifest"), "sweep",
+                         backup->sweep && backup->parent.filled_bytes == 0, "stream",
+                         backup->stream > 0, "increment", path_of(backup, NODE_BACKUP_INCREMENT),
+                         "pack", path_of(backup, NODE_BACKUP_PACK)));
 }
 
 /* ---- the source ---- */
@@ -281,12 +357,39 @@ static void on_pulling(void *context, const struct node_pull_progress *progress)
     on_progress(context, progress->done_bytes, progress->total_bytes);
 }
 
+static void on_stream(void *context, int fd, const struct ppn_failure *failure)
+{
+    struct node_backup *backup = context;
+    backup->stream = failure == NULL ? fcntl(fd, F_DUPFD_CLOEXEC, 1) : 0;
+    if (backup->stream > 0)
+        go_to_store(backup);
+    else
+        try_again(backup, failure != NULL ? failure : &no_memory, false);
+}
+
+static void dial(struct node_backup *backup)
+{
+    struct node_tunnel_config config = {
+        .key = node_backup_file_key(&backup->link.question.round, NODE_BACKUP_INCREMENT),
+        .peer = backup->link.source,
+        .patience = ppn_seconds(NODE_BACKUP_PATIENCE_S),
+        .context = backup,
+        .ready = on_stream};
+    struct ppn_failure failure;
+    if (node_tunnel_dial(backup->backups->flows->transfers, &config, &backup->tunnel, &failure))
+        fail(backup, &failure);
+}
+
 static void fetch(void *work)
 {
     struct node_backup *backup = work;
     struct ppn_failure failure;
     while (backup->pulled <= NODE_BACKUP_PACK && path_of(backup, backup->pulled) == NULL)
         backup->pulled++;
+    if (backup->pulled > NODE_BACKUP_PACK && json_object_get(backup->taken, "stream") != NULL) {
+        dial(backup);
+        return;
+    }
     if (backup->pulled > NODE_BACKUP_PACK) {
         node_backup_link_close(&backup->link);
         node_task_go(backup->task, STORE);
@@ -323,16 +426,24 @@ static bool read_taken(struct node_backup *backup, const json_t *answer)
     if (node_backup_validate_config(backup->backups->flows->pool, &backup->listed, &config) &&
         json_object_set_new(manifest, "config", vm_config_to_json(&config)) != 0)
         return false;
-    return backup->kind == VM_INCREMENT_CHANGES || path_of(backup, NODE_BACKUP_INCREMENT) != NULL;
+    return (backup->kind == VM_INCREMENT_CHANGES && backup->parent.complete) ||
+           json_object_get(answer, backup->link.question.stream ? "stream" : "increment") != NULL;
 }
 
 static void on_news(void *context, const json_t *answer, const struct ppn_failure *failure)
 {
     struct node_backup *backup = context;
     const char *state = json_string_value(json_object_get(answer, "state"));
+    const json_t *stream = json_object_get(answer, "stream");
     /* While the step is being stored, ignore the answer: the next poll repeats it. */
     if (node_task_storing(backup->task)) {
         node_rpc_repeat(&backup->link.call, ppn_ms(POLL_MS));
+    } else if (failure != NULL && backup->stream > 0) {
+        /* ppn-backup may have all of the stream already. If not, it fails, and this is why. */
+        backup->lost = *failure;
+        node_backup_link_close(&backup->link);
+        node_tunnel_close(backup->tunnel);
+        backup->tunnel = NULL;
     } else if (failure != NULL) {
         if (failure->code == PPN_ERROR_STALE || failure->code == PPN_ERROR_NOT_FOUND)
             try_again(backup, failure, false);
@@ -343,7 +454,10 @@ static void on_news(void *context, const json_t *answer, const struct ppn_failur
         backup->kind = VM_INCREMENT_DIFFERENCES;
         node_task_go(backup->task, CHECKSUMS);
     } else if (strcmp(state, "ready") == 0 && read_taken(backup, answer)) {
-        node_task_go(backup->task, is_local(backup) ? STORE : FETCH);
+        if (is_local(backup) && stream != NULL)
+            on_stream(backup, (int)json_integer_value(stream), NULL);
+        else
+            node_task_go(backup->task, is_local(backup) ? STORE : FETCH);
     } else {
         fail(backup, &(struct ppn_failure){PPN_ERROR_INVALID,
                                            "the VM's machine gave an answer that makes no sense"});
@@ -361,13 +475,12 @@ static bool is_off(const struct node_pool *pool, const struct ppn_node_id *node)
 /* "ppn encrypt" has changed every block, so there is nothing to compare. */
 static void drop_plain_parent(struct node_backup *backup, const struct node_vm *vm)
 {
-    if (!vm->info.config.demand.encrypted || !backup->parent.complete ||
+    if (!vm->info.config.demand.encrypted || !has_parent(backup) ||
         backup->parent.format != RESTIC_FORMAT_PLAIN)
         return;
     node_task_note(backup->task, "The VM is encrypted now, so its whole disk is stored. The "
                                  "password of the place alone still opens its earlier backups.");
-    backup->parent.complete = false;
-    backup->kind = VM_INCREMENT_FLAT;
+    drop_parent(backup);
 }
 
 static void take(void *work)
@@ -389,8 +502,8 @@ static void take(void *work)
         wait_or_fail(backup, &failure);
         return;
     }
-    if (node_profile_by_id(flows->pool, &vm.node, &profile) &&
-        (profile.features & PPN_FEATURE_BACKUPS) == 0) {
+    bool known = node_profile_by_id(flows->pool, &vm.node, &profile);
+    if (known && (profile.features & PPN_FEATURE_BACKUPS) == 0) {
         (void)ppn_fail(&failure, PPN_ERROR_UNSUPPORTED,
                        "%s runs an older version of PPN: upgrade it",
                        node_member_name(flows->pool, &vm.node, scratch));
@@ -398,7 +511,13 @@ static void take(void *work)
         return;
     }
     drop_plain_parent(backup, &vm);
-    struct node_backup_question question = {.kind = backup->kind, .point = backup->parent.point};
+    bool stream = known && (profile.features & PPN_FEATURE_BACKUP_STREAMS) != 0;
+    if (!stream && backup->parent.filled_bytes > 0)
+        drop_parent(backup);
+    struct node_backup_question question = {.kind = backup->kind,
+                                            .point = backup->parent.point,
+                                            .stream = stream,
+                                            .filled_bytes = backup->parent.filled_bytes};
     const char *checksums_path =
         backup->kind == VM_INCREMENT_DIFFERENCES ? backup->paths[NODE_BACKUP_CHECKSUMS] : NULL;
     /* The time is read before the source acts, so the data is never older than its date. */

@@ -5,29 +5,31 @@
  * changed blocks (an increment) from the *source*, the VM's node. The two may be one machine.
  *
  *   wait    for the runner's other backups: it makes one at a time
- *   look    find the VM's last complete backup in the repository, and its increment point
- *   take    the source writes what changed since that point
- *   sums    only if the source does not know it: compare with that backup's checksums
- *   fetch   the runner pulls that file
- *   store   restic stores the changed pieces, and takes all others from the last backup;
- *           then the snapshot is tagged complete
+ *   look    find the parent in the repository: the VM's last complete or partial snapshot
+ *   take    the source exports what changed since the parent's point, and what the parent lacks
+ *   sums    only if the source does not know that point: compare with the parent's checksums
+ *   fetch   the runner pulls the pack and dials a tunnel; from a node of 0.3.0 it pulls a file
+ *   store   restic stores the changed pieces in batches, and takes all others from the parent;
+ *           then the snapshot is tagged complete, or after a slice the task goes on at `look`
  *
  * Invariants:
  * 1. Only the repository says what it has. Runner and source keep nothing that a backup depends on.
  * 2. Each complete snapshot is a whole VM at one moment, and needs no other snapshot.
- * 3. A snapshot is tagged complete only after restic has stored all of it.
- * 4. The source is asked for the changes since the point of a complete snapshot, and no other.
+ * 3. A snapshot is tagged complete only after restic has stored a stream that ended with the disk.
+ * 4. The source is asked for the changes since the point of a complete or partial snapshot, and no
+ *    other. A partial one (restic_snapshot.h) is only ever a parent.
  * 5. The task does not hold the VM: it may be stopped, changed or moved meanwhile.
  *
  *   what fails                      then
  *   the repository is offline       the task fails at `look`, before the source writes anything
- *   the runner's daemon or power    the task begins again at `wait`; restic's stale lock and the
- *                                   incomplete snapshot are removed
+ *   the runner's daemon or power    the task begins again at `wait`; restic's stale lock is
+ *                                   removed, and a first backup loses one batch
  *   the source, or the link to it   a new increment is taken within NODE_BACKUP_PATIENCE_S
+ *   the stream is given up          the same; the task fails after four rounds without progress
  *   the runner is silent            the source drops its increment after the same time
  *   the source has lost its bitmap  it compares its disk with the checksums of the last backup
  *   the last backup lacks data      restic fails on that piece; the task stores the whole disk once
- *   any disk involved is full       the task fails, and what it wrote is removed */
+ *   any disk involved is full       the task fails; from a full repository its data is removed */
 
 #include "backup/backup_source.h"
 #include "backup/remote_job_host.h"

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: ISC
 #include "backup/backup_source.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "backup/restic/restic_pieces.h"
 #include "base/features.h"
 #include "base/log.h"
-#include "node/transfer/transfer.h"
+#include "node/transfer/tunnel.h"
 #include "os/os_file.h"
 #include "vm/host/vm_host.h"
 #include "vm/json/vm_json.h"
@@ -40,6 +43,8 @@ struct round {
     char checksums_path[OS_PATH_MAX]; /* the pulled checksum file, or "" */
     struct node_pull *pull;
     struct vm_increment_round *taking;
+    struct node_tunnel *tunnel;
+    int pair[2];    /* for a local runner, in place of the tunnel; else -1 */
     json_t *answer; /* set once the increment is taken */
     struct ppn_failure failure;
     struct ppn_instant heard;
@@ -51,8 +56,10 @@ json_t *node_backup_question_json(const struct node_backup_question *question)
     char round[PPN_UUID_TEXT], point[PPN_UUID_TEXT];
     ppn_request_id_text(&question->round, round);
     ppn_request_id_text(&question->point, point);
-    return json_pack("{s:s, s:s, s:s, s:s, s:s}", "verb", verbs[question->verb], "round", round,
-                     "place", question->repo, "kind", kinds[question->kind], "point", point);
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:I}", "verb", verbs[question->verb], "round",
+                     round, "place", question->repo, "kind", kinds[question->kind], "point", point,
+                     "stream", question->stream, "filled_bytes",
+                     (json_int_t)question->filled_bytes);
 }
 
 static int index_of(const char *const *words, const char *word)
@@ -76,7 +83,11 @@ bool node_backup_question_read(const json_t *object, struct node_backup_question
     int verb = index_of(verbs, texts[0]), kind = index_of(kinds, texts[1]);
     question->verb = (enum node_backup_verb)verb;
     question->kind = (enum vm_increment_kind)kind;
-    return verb >= 0 && kind >= 0 && kind != VM_INCREMENT_OVERLAY &&
+    json_int_t filled = json_integer_value(json_object_get(object, "filled_bytes"));
+    question->stream = json_is_true(json_object_get(object, "stream"));
+    question->filled_bytes = (uint64_t)filled;
+    return (filled == 0 || (filled > 0 && question->stream)) && verb >= 0 && kind >= 0 &&
+           kind != VM_INCREMENT_OVERLAY &&
            ppn_request_id_parse(texts[2], &question->round) == PPN_OK &&
            ppn_request_id_parse(texts[3], &question->point) == PPN_OK &&
            ppn_unhex(texts[4], key, sizeof(key)) == PPN_OK &&
@@ -102,6 +113,19 @@ static void remove_checksums(struct round *round)
     round->checksums_path[0] = '\0';
 }
 
+/* The runner's ppn-backup then sees the end of the stream. */
+static void close_stream(struct round *round)
+{
+    node_tunnel_close(round->tunnel);
+    round->tunnel = NULL;
+    if (round->pair[0] < 0)
+        return;
+    (void)shutdown(round->pair[0], SHUT_RDWR);
+    close(round->pair[0]);
+    close(round->pair[1]);
+    round->pair[0] = -1;
+}
+
 static void end_round(void *context)
 {
     struct round *round = context;
@@ -115,6 +139,7 @@ static void end_round(void *context)
     node_pull_forget(round->pull);
     vm_increment_cancel(round->taking);
     vm_increment_discard(flows->host, &round->vm, round->consumer);
+    close_stream(round);
     remove_checksums(round);
     json_decref(round->answer);
     free(round);
@@ -129,6 +154,52 @@ static void add_file(struct round *round, const char *name, enum node_backup_fil
                                                  &round->runner, path, &round->failure) != PPN_OK))
         return;
     if (json_object_set_new(round->answer, name, is_local(round) ? json_string(path) : json_true()))
+        (void)ppn_fail(&round->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+/* A backup does not connect again after a cut: it goes on from its last snapshot, in a new round. */
+static void on_event(void *context, enum vm_stream_event event,
+                     const struct vm_stream_result *result, const struct ppn_failure *failure)
+{
+    static const struct ppn_failure cut = {PPN_ERROR_STALE, "the VM's disk stopped arriving"};
+    struct round *round = context;
+    (void)result;
+    if (event == VM_INCREMENT_DELIVERED)
+        return;
+    round->failure = event == VM_INCREMENT_LOST ? *failure : cut;
+    if (round->failure.code == PPN_ERROR_BUSY)
+        round->failure.code = PPN_ERROR_STALE;
+    close_stream(round);
+}
+
+static void send_stream(void *context, int fd, const struct ppn_failure *failure)
+{
+    struct round *round = context;
+    struct ppn_failure cause;
+    if (failure != NULL || vm_increment_send(round->sources->flows->host, &round->vm,
+                                             round->consumer, fd, &cause) != PPN_OK)
+        on_event(round, VM_INCREMENT_LOST, NULL, failure != NULL ? failure : &cause);
+}
+
+static void add_stream(struct round *round)
+{
+    struct node_tunnel_config config = {
+        .key = node_backup_file_key(&round->question.round, NODE_BACKUP_INCREMENT),
+        .peer = round->runner,
+        .patience = ppn_seconds(VM_INCREMENT_IDLE_S),
+        .context = round,
+        .ready = send_stream};
+    struct ppn_failure failure;
+    if (!is_local(round)) {
+        if (node_tunnel_expect(round->sources->flows->transfers, &config, &round->tunnel, &failure))
+            round->failure = failure;
+    } else if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, round->pair) == 0) {
+        send_stream(round, round->pair[0], NULL);
+    } else {
+        (void)ppn_fail(&round->failure, PPN_ERROR_IO, "cannot make a socket: %s", strerror(errno));
+    }
+    if (json_object_set_new(round->answer, "stream",
+                            is_local(round) ? json_integer(round->pair[1]) : json_true()))
         (void)ppn_fail(&round->failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
@@ -154,6 +225,8 @@ static void on_taken(void *context, const struct vm_increment *increment,
         if (increment->outcome == VM_INCREMENT_TAKEN) {
             add_file(round, "increment", NODE_BACKUP_INCREMENT, increment->path);
             add_file(round, "pack", NODE_BACKUP_PACK, increment->pack_path);
+            if (round->question.stream)
+                add_stream(round);
         }
     }
     if (round->answer == NULL && round->failure.code == PPN_OK)
@@ -171,7 +244,11 @@ static void take(struct round *round, const char *checksums_path)
                                            .freeze = true,
                                            .patience = ppn_seconds(OCCUPIED_S),
                                            .done = on_taken,
-                                           .context = round};
+                                           .context = round,
+                                           .on_event = round->question.stream ? on_event : NULL,
+                                           .filled_bytes = round->question.filled_bytes,
+                                           .flat = true,
+                                           .slice = ppn_seconds(NODE_BACKUP_SLICE_S)};
     if (vm_increment_take(round->sources->flows->host, &request, &round->taking, &round->failure))
         round->taking = NULL;
 }
@@ -256,6 +333,7 @@ static struct round *begin(struct node_backup_sources *sources, const struct rou
         return NULL;
     }
     *round = *wanted;
+    round->pair[0] = round->pair[1] = -1;
     LIST_INSERT_HEAD(&sources->rounds, round, link);
     os_timer_init(&round->silence, sources->flows->pool->loop, end_round, round);
     if (round->question.kind == VM_INCREMENT_DIFFERENCES && checksums_path == NULL)

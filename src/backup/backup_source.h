@@ -4,7 +4,10 @@
 /* The source's side of a backup, on the VM's node. The runner polls it, with POST
  * /v1/vms/VM/increment or by a direct call, and each answer says how far the round has come.
  *
- *   begin --> [pull the runner's checksums] --> take the increment --> ready to pull --> end
+ *   begin --> [pull the runner's checksums] --> take the increment --> ready to send --> end
+ *
+ * The increment goes as a stream through a tunnel, or a socket pair if the runner is this machine.
+ * A runner of 0.3.0 asks for a file instead, and pulls it.
  *
  * Nothing is stored. A round that is lost answers STALE, and the runner begins another. */
 
@@ -18,6 +21,7 @@ struct node_backup_sources;
 
 enum {
     NODE_BACKUP_PATIENCE_S = 120, /* how long a silent runner or source is waited for */
+    NODE_BACKUP_SLICE_S = 180, /* of a first backup; then other rounds of the VM get their turn */
     NODE_BACKUP_ROUNDS_MAX = 64
 };
 
@@ -30,6 +34,8 @@ struct node_backup_question {
     char repo[RESTIC_REPOSITORY_KEY_TEXT];
     enum vm_increment_kind kind;
     struct ppn_request_id point;
+    bool stream;
+    uint64_t filled_bytes; /* for a stream: that of the runner's partial snapshot */
 };
 
 /* NULL: out of memory. */
@@ -40,8 +46,9 @@ struct ppn_hash node_backup_file_key(const struct ppn_request_id *round,
 
 /* Answers a runner, which the caller has authorized. `checksums_path` is a local runner's checksum file, or
  * NULL. "state" is "working", "unknown-point" or "ready". A ready answer has "point", "manifest",
- * and for each existing file "increment" or "pack": true, or the path for a local runner. Returns
- * NULL on failure; BUSY means that another runner is at work. */
+ * and for each existing file "increment" or "pack": true, or the path for a local runner. In place
+ * of "increment" it may have "stream": true, or for a local runner a socket, to be duplicated at
+ * once. The tunnel has the key of the increment. Returns NULL on failure; BUSY means that another runner is at work. */
 json_t *node_backup_source_answer(struct node_backup_sources *sources,
                                   const struct ppn_node_id *runner, const struct ppn_request_id *vm,
                                   const struct node_backup_question *question,

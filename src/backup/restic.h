@@ -62,7 +62,8 @@ struct node_restic *node_restic_fetch(struct node_restics *restics,
 struct node_restic *node_restic_describe(struct node_restics *restics,
                                          const struct node_restic_request *request,
                                          const char *snapshot);
-/* Runs any request of backup/restic/restic_order.h, and takes over `order`. */
+/* Runs any request of backup/restic/restic_order.h, and takes over `order`. With the field
+ * "in_turn" even a light job queues. */
 struct node_restic *node_restic_order(struct node_restics *restics,
                                       const struct node_restic_request *request, json_t *order);
 /* `done` does not come. NULL is allowed. */

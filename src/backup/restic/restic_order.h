@@ -16,7 +16,8 @@
  *   run        arguments
  *   sums       parent; output: a checksum file
  *   store      parent, next, manifest, sweep, batch_pieces;  snapshot, stored_bytes
- *              increment and pack: files, if they exist
+ *              increment and pack: files, if they exist;     (neither after a slice that is not
+ *              stream: true if the increment is the stream   the last)
  *   fetch      snapshot; disk, uefi-vars.fd, tpm.state:      manifest; true for each firmware file
  *              files to make                                 that it has
  *   dump       snapshot; it is written to the stream
@@ -36,7 +37,7 @@
 enum {
     RESTIC_PROGRESS_FD = 3,     /* a file with two uint64_t: bytes done and total bytes */
     RESTIC_STREAM_FD = 4,       /* a blocking socket, for the verbs that have a stream */
-    RESTIC_BATCH_PIECES = 1024, /* staged for one run of restic, unless the order says otherwise */
+    RESTIC_BATCH_PIECES = 1024, /* the most that are staged for one run of restic */
     RESTIC_CACHE_MAX_MIB = 1024,
     RESTIC_UNUSED_DAYS = 40 /* then the cache of a VM or a repository is deleted */
 };

@@ -65,6 +65,9 @@ bool restic_snapshot_read(const json_t *entry, struct restic_snapshot *snapshot)
     snapshot->format = (uint32_t)format;
     snapshot->unix_ms = (int64_t)unix_ms;
     snapshot->complete = has_tag(tags, "complete");
+    uint64_t filled;
+    if (!snapshot->complete && read_number(text_of(tags, "filled="), &filled))
+        snapshot->filled_bytes = filled;
     return true;
 }
 
@@ -76,12 +79,15 @@ void restic_snapshot_tags(const struct restic_snapshot *snapshot,
     ppn_hex(snapshot->checksums.bytes, sizeof(snapshot->checksums.bytes), checksums);
     ppn_request_id_text(&snapshot->vm, vm);
     ppn_request_id_text(&snapshot->point, point);
-    int length =
-        snprintf(tags, RESTIC_TAGS_TEXT,
-                 "name=%s,ppn=%" PRIu32 ",vm=%s,pool=%s,point=%s,sums=%s,taken=%" PRId64
-                 ",bytes=%" PRIu64 ",seq=%" PRIu64 "%s",
-                 snapshot->name, snapshot->format, vm, pool, point, checksums, snapshot->unix_ms,
-                 snapshot->data_bytes, snapshot->sequence, snapshot->complete ? ",complete" : "");
+    char filled[sizeof(",filled=18446744073709551615")] = "";
+    if (snapshot->filled_bytes > 0)
+        (void)snprintf(filled, sizeof(filled), ",filled=%" PRIu64, snapshot->filled_bytes);
+    int length = snprintf(tags, RESTIC_TAGS_TEXT,
+                          "name=%s,ppn=%" PRIu32 ",vm=%s,pool=%s,point=%s,sums=%s,taken=%" PRId64
+                          ",bytes=%" PRIu64 ",seq=%" PRIu64 "%s",
+                          snapshot->name, snapshot->format, vm, pool, point, checksums,
+                          snapshot->unix_ms, snapshot->data_bytes, snapshot->sequence,
+                          snapshot->complete ? ",complete" : filled);
     PPN_ASSERT(length > 0 && length < RESTIC_TAGS_TEXT);
 }
 

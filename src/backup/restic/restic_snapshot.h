@@ -22,6 +22,9 @@ struct restic_snapshot {
     struct ppn_hash checksums;   /* the digest of its pieces (restic_pieces.h) */
     uint64_t data_bytes;         /* in these pieces */
     uint64_t sequence; /* counts the VM's backups, and orders them even if a clock was wrong */
+    /* Above 0 in a *partial* snapshot, from which a first backup can go on. It is incomplete, and has
+     * the disk at `point` below this offset, and nothing above. */
+    uint64_t filled_bytes;
     uint32_t format;
     bool complete; /* false: running or interrupted, so never offer or count it */
 };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* Stores an increment. Changed pieces are staged in batches; each batch is a snapshot on top of the
- * one before, and only the last is tagged complete. */
+/* Stores an increment, which is a stream, or a file from a node of 0.3.0. Changed pieces are staged
+ * in batches; each batch is a snapshot on top of the one before, and only the last is tagged complete. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,14 +19,20 @@
 
 #include "backup/restic/restic_child.h"
 #include "backup/restic/restic_pieces.h"
+#include "os/os_clock.h"
 #include "os/os_file.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/increment/vm_increment_file.h"
 #include "vm/json/vm_manifest.h"
 #include "vm/qemu/vm_firmware_file.h"
+#include "vm/stream/vm_stream.h"
 
 enum {
-    BATCH_MIN = 8,
+    BATCH_MIN = 8,    /* with less room a backup fails */
+    BATCH_SMALL = 56, /* or this part of the VM's data, if that is more: */
+    BATCH_SHARE = 22,
+    BATCH_S =
+        120, /* for a server; the stream waits meanwhile, and breaks after VM_STREAM_SILENCE_S */
     REPOSITORY_RESERVE_MIB = 32, /* for restic's index and locks, so that it can always prune */
     PACK_MAX = 32 * 1024 * 1024,
     ABANDONED_MS = 7 * 86400 * 1000,
@@ -39,11 +45,16 @@ struct store {
     struct restic_job *job;
     struct restic_snapshot next;
     char parent[RESTIC_ID_TEXT]; /* "": none */
+    uint64_t parent_bytes;       /* the data of the first parent */
+    /* The first parent has the disk below this offset: 0 if there is none, UINT64_MAX if it is complete. */
+    uint64_t filled_bytes;
+    uint64_t paced_pieces; /* so many fit into BATCH_S */
     uint64_t disk_bytes, stored_bytes, total_bytes, read_bytes;
     uint64_t done_bytes; /* of read_bytes, those before the present batch */
     bool repo_full;
     uint32_t staged[RESTIC_BATCH_PIECES], staged_count, room;
     uint64_t block, covered; /* the piece that is being read from the increment */
+    const uint8_t *extent;   /* the data of the stream's present extent */
     uint8_t bytes[RESTIC_PIECE_BYTES];
     struct restic_pieces pieces;
 };
@@ -107,6 +118,11 @@ static enum ppn_error list_pieces(struct store *store, const struct restic_snaps
 static enum ppn_error load_parent(struct store *store, const struct restic_snapshot *parent)
 {
     (void)ppn_text_copy(store->parent, sizeof(store->parent), parent->id);
+    store->parent_bytes = parent->data_bytes;
+    store->filled_bytes = parent->complete ? UINT64_MAX : parent->filled_bytes;
+    /* The progress and the result are those of all slices together. */
+    if (!parent->complete)
+        store->stored_bytes = store->read_bytes = store->done_bytes = parent->data_bytes;
     if (restic_tree_read(&store->pieces) == 0 && has_pieces_of(store, parent))
         return PPN_OK;
     enum ppn_error error = list_pieces(store, parent);
@@ -167,35 +183,51 @@ enum ppn_error restic_job_checksums(struct restic_job *job)
 
 /* ---- progress ---- */
 
-/* A batch may take restic 15 minutes, and restic reports only at its end. So a thread counts the
- * staged pieces that restic has closed. If the thread cannot start, progress moves by batches. */
+/* A batch may take restic minutes, and restic reports only at its end. So a thread counts the staged
+ * pieces that restic has closed. It also empties them, since restic needs room for its own packs.
+ * If the thread cannot start, progress moves by batches. */
 struct reading {
     const struct store *store;
     int events, stop;
+    int watches[RESTIC_BATCH_PIECES]; /* of store->staged */
     pthread_t thread;
     bool runs;
 };
 
-/* Staging counts as the first sixteenth of the work on a batch. */
+/* Staging counts as half of the work on a batch, or as a sixteenth if an upload follows. */
 static void show_progress(const struct store *store, uint32_t closed)
 {
-    uint64_t batch = store->read_bytes - store->done_bytes, staging = batch / 16;
+    uint64_t batch = store->read_bytes - store->done_bytes;
+    uint64_t staging = batch / (store->job->folder >= 0 ? 2 : 16);
     closed = closed < store->staged_count ? closed : store->staged_count;
     restic_progress(store->done_bytes + staging +
                         (closed > 0 ? (batch - staging) / store->staged_count * closed : 0),
                     store->total_bytes);
 }
 
+/* The piece becomes unreadable first, so that restic could never take it for an empty one. */
+static void empty_piece(const struct store *store, uint32_t number)
+{
+    char path[RESTIC_PIECE_PATH];
+    restic_piece_path(number, &store->pieces.checksums[number], path);
+    if (chmod(path, 0200) == 0)
+        (void)!truncate(path, 0);
+}
+
 static void *count_closed(void *context)
 {
     const struct reading *reading = context;
+    const struct store *store = reading->store;
     struct pollfd both[] = {{reading->events, POLLIN, 0}, {reading->stop, POLLIN, 0}};
     struct inotify_event event; /* an event of a watched file carries no name */
     uint32_t closed = 0;
     while (poll(both, 2, -1) > 0 && both[1].revents == 0 &&
            read(reading->events, &event, sizeof(event)) > 0)
-        if ((event.mask & IN_CLOSE_NOWRITE) != 0)
-            show_progress(reading->store, ++closed);
+        for (uint32_t i = 0; (event.mask & IN_CLOSE_NOWRITE) != 0 && i < store->staged_count; i++)
+            if (reading->watches[i] == event.wd) {
+                empty_piece(store, store->staged[i]);
+                show_progress(store, ++closed);
+            }
     return NULL;
 }
 
@@ -208,7 +240,8 @@ static void begin_reading(const struct store *store, struct reading *reading)
         return;
     for (uint32_t i = 0; i < store->staged_count; i++) {
         restic_piece_path(store->staged[i], &store->pieces.checksums[store->staged[i]], path);
-        (void)inotify_add_watch(reading->events, path, IN_CLOSE_NOWRITE | IN_ONESHOT);
+        reading->watches[i] =
+            inotify_add_watch(reading->events, path, IN_CLOSE_NOWRITE | IN_ONESHOT);
     }
     reading->runs = pthread_create(&reading->thread, NULL, count_closed, reading) == 0;
 }
@@ -225,10 +258,27 @@ static void end_reading(struct reading *reading)
 
 /* ---- batches ---- */
 
+static uint64_t lesser(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* Each run of restic costs half a second and a look at every piece, so batches are as large as they may be. */
+static uint64_t batch_pieces(const struct store *store)
+{
+    json_int_t wished = json_integer_value(json_object_get(store->job->order, "batch_pieces"));
+    uint64_t data_bytes =
+        store->total_bytes > store->parent_bytes ? store->total_bytes : store->parent_bytes;
+    uint64_t pieces = (data_bytes >> RESTIC_PIECE_BITS) / BATCH_SHARE;
+    if (store->job->folder < 0)
+        pieces = lesser(pieces, store->paced_pieces);
+    pieces = pieces > BATCH_SMALL ? pieces : BATCH_SMALL;
+    return lesser(wished > 0 ? (uint64_t)wished : pieces, RESTIC_BATCH_PIECES);
+}
+
 static enum ppn_error measure_room(struct store *store)
 {
     struct restic_job *job = store->job;
-    json_int_t wished = json_integer_value(json_object_get(job->order, "batch_pieces"));
     uint64_t room = restic_spare_bytes(job->work) >> RESTIC_PIECE_BITS >> 1;
     struct statvfs repo;
     if (room < BATCH_MIN)
@@ -240,11 +290,9 @@ static enum ppn_error measure_room(struct store *store)
             return ppn_fail(&job->failure, PPN_ERROR_NO_SPACE,
                             "%s is full: make room there, or keep fewer backups",
                             job->repo.location.text);
-        room = room < free_mib - REPOSITORY_RESERVE_MIB ? room : free_mib - REPOSITORY_RESERVE_MIB;
+        room = lesser(room, free_mib - REPOSITORY_RESERVE_MIB);
     }
-    uint64_t most =
-        wished > 0 && wished < RESTIC_BATCH_PIECES ? (uint64_t)wished : RESTIC_BATCH_PIECES;
-    store->room = (uint32_t)(room < most ? room : most);
+    store->room = (uint32_t)lesser(room, batch_pieces(store));
     return PPN_OK;
 }
 
@@ -259,8 +307,10 @@ static bool read_snapshot_id(const char *lines, char id[static RESTIC_ID_TEXT])
     return id[0] != '\0';
 }
 
-/* Stores the tree as a snapshot, which becomes the parent of the next batch. */
-static enum ppn_error run_backup(struct store *store)
+/* Stores the tree as a snapshot, which becomes the parent of the next batch. The increment has been
+ * read up to `offset`; 0 stands for all of it. Once that is past the changes below the offset of a
+ * partial parent, the snapshot is a partial one itself. */
+static enum ppn_error run_backup(struct store *store, uint64_t offset)
 {
     char tags[RESTIC_TAGS_TEXT], when[sizeof("2000-01-01 00:00:00")] = "";
     char parent[sizeof("--parent=") + RESTIC_ID_TEXT] = "--force";
@@ -270,6 +320,7 @@ static enum ppn_error run_backup(struct store *store)
     uint32_t count;
     store->next.checksums = restic_pieces_digest(&store->pieces, &count);
     store->next.data_bytes = (uint64_t)count << RESTIC_PIECE_BITS;
+    store->next.filled_bytes = offset >= store->filled_bytes ? offset : 0;
     restic_snapshot_tags(&store->next, tags);
     if (gmtime_r(&seconds, &parts) != NULL)
         (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &parts);
@@ -279,9 +330,12 @@ static enum ppn_error run_backup(struct store *store)
                                      "--ignore-inode", parent,   "--tag",   tags,
                                      "--time",         when,     ".",       NULL};
     struct reading reading;
+    struct ppn_instant began = os_clock_monotonic();
     begin_reading(store, &reading);
     enum ppn_error error = run_in_tree(store, arguments, &result);
     end_reading(&reading);
+    store->paced_pieces = (uint64_t)store->staged_count * BATCH_S * 1000 /
+                          (uint64_t)(ppn_to_ms(ppn_between(began, os_clock_monotonic())) + 1);
     store->repo_full = error == PPN_ERROR_NO_SPACE;
     /* A backup reads only its parent. STALE makes the task store the whole disk without one. */
     if (error == PPN_ERROR_CORRUPT && store->parent[0] != '\0')
@@ -314,8 +368,9 @@ static enum ppn_error stage(struct store *store, uint32_t number, const uint8_t 
         sum = vm_checksum_of(ppn_slice(bytes, restic_piece_size(number)));
     if (memcmp(&sum, old, sizeof(sum)) == 0)
         return PPN_OK;
-    if (store->staged_count == store->room &&
-        (run_backup(store) != PPN_OK || measure_room(store) != PPN_OK))
+    if (number < RESTIC_FIRMWARE_PIECE && store->staged_count >= store->room &&
+        (run_backup(store, (uint64_t)number << RESTIC_PIECE_BITS) != PPN_OK ||
+         measure_room(store) != PPN_OK))
         return store->job->failure.code;
     restic_piece_path(number, old, path);
     if (!vm_checksum_is_zero(old) && unlink(path) != 0)
@@ -366,9 +421,13 @@ static enum ppn_error take_part(struct store *store, const struct vm_range *part
         return PPN_OK;
     store->read_bytes += part->bytes;
     show_progress(store, 0);
+    uint8_t *into = store->bytes + part->offset % RESTIC_PIECE_BYTES;
+    if (store->extent != NULL) {
+        memcpy(into, store->extent + part->file_offset, part->bytes);
+        return PPN_OK;
+    }
     ssize_t got =
-        pread(store->job->files[RESTIC_INCREMENT], store->bytes + part->offset % RESTIC_PIECE_BYTES,
-              part->bytes, (off_t)part->file_offset);
+        pread(store->job->files[RESTIC_INCREMENT], into, part->bytes, (off_t)part->file_offset);
     if (got < 0)
         return local_result(store, errno);
     return (uint64_t)got == part->bytes ? PPN_OK : bad_increment(store);
@@ -388,19 +447,61 @@ static enum ppn_error take_range(void *context, const struct vm_range *range)
     return error;
 }
 
-static enum ppn_error take_increment(struct store *store)
+/* Sets *end to the offset at which a slice ends, and leaves it alone at the end of the disk. */
+static enum ppn_error read_stream(struct store *store, struct vm_stream *stream, uint64_t *end)
+{
+    struct ppn_failure *failure = &store->job->failure;
+    struct vm_stream_header header;
+    struct vm_extent extent;
+    if (vm_stream_request(stream, 0, &header, failure) != PPN_OK)
+        return failure->code;
+    if (header.disk_bytes != store->disk_bytes)
+        return bad_increment(store);
+    store->total_bytes = store->read_bytes + header.total_bytes;
+    if (measure_room(store) != PPN_OK)
+        return failure->code;
+    while (vm_stream_read(stream, &extent, failure) == PPN_OK && extent.kind != VM_EXTENT_END) {
+        struct vm_range range = {extent.offset, extent.bytes, extent.kind == VM_EXTENT_ZERO, 0};
+        store->extent = extent.data;
+        if (take_range(store, &range) != PPN_OK)
+            break;
+    }
+    if (failure->code != PPN_OK)
+        return failure->code;
+    if (extent.offset < store->disk_bytes) {
+        if (extent.offset <= store->filled_bytes || extent.offset % RESTIC_PIECE_BYTES != 0)
+            return bad_increment(store);
+        *end = extent.offset;
+    }
+    return finish_block(store);
+}
+
+static enum ppn_error take_stream(struct store *store, uint64_t *end)
+{
+    struct vm_stream *stream = vm_stream_new(RESTIC_STREAM_FD);
+    enum ppn_error error =
+        stream != NULL ? read_stream(store, stream, end) : local_result(store, ENOMEM);
+    vm_stream_free(stream);
+    return error;
+}
+
+static enum ppn_error take_file(struct store *store)
 {
     struct restic_job *job = store->job;
     struct ppn_failure cause;
     struct stat about;
     uint64_t disk_bytes;
     int fd = job->files[RESTIC_INCREMENT];
+    if (store->filled_bytes != 0 && store->filled_bytes != UINT64_MAX)
+        return bad_increment(store); /* only a stream fills up a partial parent */
     if (fd < 0)
         return PPN_OK;
     if (fstat(fd, &about) != 0 || !S_ISREG(about.st_mode))
         return bad_increment(store);
     store->total_bytes = (uint64_t)about.st_size;
     restic_progress(0, store->total_bytes);
+    if (measure_room(store) != PPN_OK)
+        return job->failure.code;
     enum ppn_error error = vm_increment_ranges(fd, &disk_bytes, take_range, store, &cause);
     if (job->failure.code != PPN_OK)
         return job->failure.code;
@@ -469,14 +570,17 @@ static enum ppn_error write_manifest(struct store *store)
     return local_result(store, error);
 }
 
-/* Forgets this VM's incomplete snapshots, and old ones of any VM. Errors are left to the next run. */
-static void sweep(struct store *store, const struct restic_snapshot *all, size_t count)
+/* Forgets this VM's incomplete snapshots, and old ones of any VM, except the one whose id begins
+ * with `keep`, which may be NULL. Errors are left to the next run. */
+static void sweep(struct store *store, const struct restic_snapshot *all, size_t count,
+                  const char *keep)
 {
     const char *arguments[FORGET_MAX + 3] = {"forget", "--quiet"};
     struct restic_job quiet = *store->job;
     size_t used = 2;
     for (size_t i = 0; i < count && used < FORGET_MAX + 2; i++)
         if (!all[i].complete && all[i].format <= RESTIC_FORMAT &&
+            (keep == NULL || strncmp(all[i].id, keep, strlen(keep)) != 0) &&
             (ppn_request_id_equal(&all[i].vm, &store->next.vm) ||
              all[i].unix_ms < store->next.unix_ms - ABANDONED_MS))
             arguments[used++] = all[i].id;
@@ -487,7 +591,7 @@ static void sweep(struct store *store, const struct restic_snapshot *all, size_t
     (void)left;
 }
 
-static void list_and_sweep(struct store *store, bool prune)
+static void list_and_sweep(struct store *store, const char *keep, bool prune)
 {
     const char *const arguments[] = {"prune", "--quiet", "--max-repack-size=0", NULL};
     struct restic_job quiet = *store->job;
@@ -495,7 +599,7 @@ static void list_and_sweep(struct store *store, bool prune)
     size_t count;
     if (fchdir(quiet.work) != 0 || restic_child_list(&quiet, &all, &count) != PPN_OK)
         return;
-    sweep(store, all, count);
+    sweep(store, all, count, keep);
     free(all);
     enum ppn_error left =
         prune ? restic_child_run(&quiet, &(struct restic_call){arguments, RESTIC_LONG, false, 0},
@@ -520,7 +624,7 @@ static enum ppn_error complete(struct store *store)
             ppn_request_id_equal(&all[i].vm, &store->next.vm) &&
             ppn_hash_equal(&all[i].checksums, &store->next.checksums))
             (void)json_object_set_new(job->answer, "snapshot", restic_snapshot_json(&all[i]));
-    sweep(store, all, count);
+    sweep(store, all, count, NULL);
     free(all);
     (void)json_object_set_new(job->answer, "stored_bytes",
                               json_integer((json_int_t)store->stored_bytes));
@@ -541,9 +645,18 @@ static enum ppn_error store_all(struct store *store)
     /* A revert can make a disk smaller. */
     for (uint32_t number = (uint32_t)end; error == PPN_OK && number < store->pieces.end; number++)
         error = stage(store, number, NULL);
-    if (error != PPN_OK || take_increment(store) != PPN_OK || take_pack(store) != PPN_OK ||
-        write_manifest(store) != PPN_OK || run_backup(store) != PPN_OK)
+    bool streams = json_is_true(json_object_get(store->job->order, "stream"));
+    uint64_t slice_end = 0;
+    /* The pack goes first, because a partial snapshot must have all of its point but the disk. */
+    if (error != PPN_OK || take_pack(store) != PPN_OK ||
+        (streams ? take_stream(store, &slice_end) : take_file(store)) != PPN_OK ||
+        (slice_end == 0 && write_manifest(store) != PPN_OK) ||
+        run_backup(store, slice_end) != PPN_OK)
         return store->job->failure.code;
+    if (slice_end > 0) {
+        list_and_sweep(store, store->parent, false);
+        return PPN_OK;
+    }
     return complete(store);
 }
 
@@ -556,14 +669,14 @@ enum ppn_error restic_job_store(struct restic_job *job)
     store->disk_bytes = (uint64_t)json_integer_value(
         json_object_get(json_object_get(job->order, "manifest"), "disk_bytes"));
     if (json_is_true(json_object_get(job->order, "sweep")))
-        list_and_sweep(store, false);
+        list_and_sweep(store, NULL, false);
     enum ppn_error error = store_all(store);
     struct ppn_failure failure = job->failure;
     if (error != PPN_OK && enter_tree(job, &store->next.vm) == PPN_OK)
         (void)restic_tree_sync(&store->pieces);
     /* A backup that does not fit is pruned away, to leave room for the backups of other VMs. */
     if (error != PPN_OK && store->repo_full)
-        list_and_sweep(store, true);
+        list_and_sweep(store, NULL, true);
     restic_job_tidy(job);
     job->failure = failure;
     free(store);

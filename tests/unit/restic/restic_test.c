@@ -193,9 +193,10 @@ Test(snapshot, tags_keep_everything_and_each_is_needed)
         json_decref(without);
     }
     json_array_append_new(tags, json_string("completely-broken"));
-    cr_assert(restic_snapshot_read(entry, &read) && !read.complete);
+    json_array_append_new(tags, json_string("filled=1048576"));
+    cr_assert(restic_snapshot_read(entry, &read) && !read.complete && read.filled_bytes == 1 << 20);
     json_array_append_new(tags, json_string("complete"));
-    cr_assert(restic_snapshot_read(entry, &read) && read.complete);
+    cr_assert(restic_snapshot_read(entry, &read) && read.complete && read.filled_bytes == 0);
     json_decref(entry);
 }
 
