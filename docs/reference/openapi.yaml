@@ -859,11 +859,12 @@ paths:
     post:
       operationId: vm_export
       x-from: members
-      summary: Begins a task that copies the VM into files on its node
+      summary: Begins a task that prepares the files of an export on the VM's node
       description: |
         The task's result has "manifest". Fetch the files that it lists with task_file_get, and then remove them. The
         node removes them by itself when nothing was fetched for 15 minutes. A tar of manifest.json and those files is
-        what `ppn export` writes. The disk and the TPM state of an encrypted VM are ciphertext.
+        what `ppn export` writes. The disk and the TPM state of an encrypted VM are ciphertext. The disk is read from the
+        snapshot "snapshot_id" while it is fetched. If that is removed or the VM is encrypted meanwhile, its end never comes.
       requestBody:
         content:
           application/json:

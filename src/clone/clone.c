@@ -40,6 +40,7 @@ struct clone {
     struct ppn_failure failure;
     bool asked_to_start;
     char folder[OS_PATH_MAX];
+    struct ppn_request_id snapshot; /* of an export, once it is measured */
     struct node_clone_source *source;
     bool source_works;
     struct vm_arrival *arrival;
@@ -98,7 +99,7 @@ static void delete_files(struct clone *clone)
     clone->job = NULL;
     clone->arrival = NULL;
     if (clone->kind == NODE_EXPORT)
-        node_export_remove(&clone->clones->exports, node_task_id(clone->task));
+        node_export_remove(&clone->clones->exports, node_task_id(clone->task), NULL);
 }
 
 static void explain(struct clone *clone, const struct ppn_failure *cause)
@@ -121,6 +122,8 @@ static void fail(void *work, const struct ppn_failure *cause)
     node_task_step(clone->task, &(struct node_task_step){.row = UNDO, .state = state});
 }
 
+static void hash_files(struct clone *clone);
+
 static void step_done(void *context, const struct ppn_failure *failure)
 {
     struct clone *clone = context;
@@ -131,8 +134,11 @@ static void step_done(void *context, const struct ppn_failure *failure)
         end(clone, NULL);
     else if (failure != NULL || clone->failure.code != PPN_OK)
         fail(clone, failure != NULL ? failure : &clone->failure);
-    else if (step == CHECK || (step == TIDY && clone->kind == NODE_CLONE) ||
-             (step == RECEIVE && clone->order.raw))
+    else if (step == SUM)
+        hash_files(clone);
+    else if (clone->kind == NODE_EXPORT)
+        node_task_go(clone->task, SUM);
+    else if (step == CHECK || step == TIDY || (step == RECEIVE && clone->order.raw))
         node_task_go(clone->task, TAKE);
     else
         node_task_go(clone->task, step + 1);
@@ -221,6 +227,14 @@ static void copy_disk(void *work)
     struct clone *clone = work;
     if (begin_source_step(clone))
         node_clone_source_copy(clone->source, clone->folder);
+}
+
+static void measure_disk(void *work)
+{
+    struct clone *clone = work;
+    if (begin_source_step(clone))
+        node_clone_source_measure(clone->source, clone->folder, &clone->order.manifest,
+                                  &clone->snapshot);
 }
 
 static void remove_snapshot(void *work)
@@ -316,29 +330,37 @@ static void on_summed(void *context, const struct vm_manifest *found,
         step_done(clone, failure);
         return;
     }
-    memcpy(manifest->sizes, found->sizes, sizeof(found->sizes));
-    memcpy(manifest->hashes, found->hashes, sizeof(found->hashes));
-    if (!node_export_offer(&clone->clones->exports, node_task_id(clone->task),
-                           node_task_asker(clone->task), manifest)) {
-        fail(clone, &no_memory);
+    for (enum vm_manifest_file file = VM_MANIFEST_FIRMWARE; file < VM_MANIFEST_FILES; file++) {
+        manifest->sizes[file] = found->sizes[file];
+        manifest->hashes[file] = found->hashes[file];
+    }
+    struct ppn_failure cause = no_memory;
+    char snapshot[PPN_UUID_TEXT];
+    ppn_request_id_text(&clone->snapshot, snapshot);
+    json_t *result = json_pack("{s:s+, s:o, s:s}", "message", manifest->config.name, " is ready.",
+                               "manifest", vm_manifest_to_json(manifest), "snapshot_id", snapshot);
+    if (node_export_offer(&clone->clones->exports, clone->task, result, &cause) == PPN_OK) {
+        end(clone, result);
         return;
     }
-    end(clone, json_pack("{s:s+, s:o}", "message", manifest->config.name, " is copied.", "manifest",
-                         vm_manifest_to_json(manifest)));
+    json_decref(result);
+    fail(clone, &cause);
 }
 
-static void sum(void *work)
+static void hash_files(struct clone *clone)
 {
-    struct clone *clone = work;
     struct node_clone_files_request request = {clone->clones->flows->pool, clone->folder, on_summed,
                                                clone};
-    release_source(clone);
-    if (!need_folder(clone))
-        return;
     clone->job =
         node_clone_files_hash(&request, clone->kind == NODE_IMPORT ? &clone->order.manifest : NULL);
     if (clone->job == NULL)
         fail(clone, &no_memory);
+}
+
+static void check_files(void *work)
+{
+    if (need_folder(work))
+        hash_files(work);
 }
 
 /* ---- the new VM ---- */
@@ -441,9 +463,9 @@ static const struct node_step_row steps[STEPS] = {
     [SNAPSHOT] = {"snapshot", "Taking a snapshot", .run = take_snapshot},
     [COPY] = {"copy", "Copying the disk", .run = copy_disk},
     [TIDY] = {"tidy", "Finishing the copy", .run = remove_snapshot},
-    [SUM] = {"sum", "Computing the checksums", .run = sum},
+    [SUM] = {"sum", "Computing the checksums", .run = measure_disk},
     [RECEIVE] = {"receive", "Receiving the disk", .run = receive},
-    [CHECK] = {"check", "Checking the files", .run = sum},
+    [CHECK] = {"check", "Checking the files", .run = check_files},
     [FETCH] = {"fetch", "Restoring the disk", .run = fetch},
     [TAKE] = {"take", "Checking the disk", .run = fetch_cds_and_take},
     [ACCEPT] = {"accept", "Making the VM", .run = accept_vm, .no_return = true},
@@ -464,11 +486,13 @@ static bool open_clone(void *work, struct node_task *task, void *context)
         clone->arrival = vm_arrival_find(clones->flows->host, node_task_id(task));
     if (!node_clone_order_read(node_task_state(task), &clone->order))
         node_task_rewind(task, UNDO);
+    if (clone->kind == NODE_EXPORT && node_task_row(task) == COPY) /* 0.3.0 began it */
+        node_task_rewind(task, SUM);
     enum step step = node_task_row(task);
     if (step == UNDO)
         node_task_read_failure(task, "the copy failed", &clone->failure);
     node_clone_add_notes(task, clone->kind, &clone->order);
-    bool reads_vm = clone->kind < NODE_IMPORT && (step <= TIDY || step == UNDO);
+    bool reads_vm = clone->kind < NODE_IMPORT && (step <= SUM || step == UNDO);
     if (!reads_vm || node_clone_source_open(clones->flows, task, clone->order.snapshot, step_done,
                                             clone, &clone->source, &failure) == PPN_OK)
         return true;
@@ -501,7 +525,9 @@ static const struct node_task_kind kinds[NODE_CLONE_KINDS] = {[NODE_CLONE] = KIN
 void node_clone_describe(enum node_clone_kind kind, const struct node_clone_order *order,
                          struct node_task_request *request)
 {
-    enum step first = order->snapshot[0] != '\0' ? COPY : SNAPSHOT;
+    enum step first = SNAPSHOT;
+    if (order->snapshot[0] != '\0')
+        first = kind == NODE_EXPORT ? SUM : COPY;
     if (kind >= NODE_IMPORT)
         first = kind == NODE_IMPORT ? RECEIVE : FETCH;
     request->kind = &kinds[kind];
@@ -565,12 +591,11 @@ struct node_clones *node_clones_open(const struct node_flows *flows, struct node
         return NULL;
     clones->flows = flows;
     clones->names = names;
-    clones->exports.flows = clones->flows;
     names->held = holds_name;
     names->held_context = clones;
     for (enum node_clone_kind kind = 0; kind < NODE_CLONE_KINDS; kind++)
         node_tasks_register(flows->tasks, &kinds[kind], clones);
-    node_exports_restore(&clones->exports);
+    node_exports_open(&clones->exports, flows);
     discard_left_arrivals(flows);
     return clones;
 }

@@ -5,7 +5,7 @@
  * others on the new VM's. A new VM has its task's id, and is built as an arrival (vm/arrival/vm_arrival.h).
  *
  *   clone    snapshot -> copy -> tidy -> take -> accept -> start
- *   export   snapshot -> copy -> tidy -> sum; the files then wait (clone_exports.h)
+ *   export   snapshot -> sum; it then waits to be fetched from its snapshot (clone_exports.h)
  *   import   receive -> check -> take -> accept -> start
  *            of a disk that is no export: without `check` (clone_disk.h)
  *   restore  fetch -> take -> accept -> start
@@ -13,7 +13,7 @@
  *
  * Invariants: the source is only read, and may run all the time. Each step can be repeated, and
  * what it made is durable before the next one is. A new VM is in no list before `accept`, and whole
- * from then on. A task that ends leaves no snapshot, and no file but those of a finished export.
+ * from then on. A task that ends leaves no snapshot and no file but those of a finished export.
  *
  *   what fails                       then
  *   the daemon or the power          the step is repeated; `receive` goes on near where it was

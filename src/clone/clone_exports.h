@@ -1,21 +1,38 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The files of exports, in STATE/exports/TASK. While the task runs, it owns them. Afterwards they
- * wait there until the asker removes them or has fetched nothing for NODE_SPOOL_IDLE_S. */
+/* The exports of this node. Their disk is read from a snapshot while it is sent
+ * (vm/host/vm_flatten.h); STATE/exports/TASK has only its map and the firmware state. While the task
+ * runs, it owns all that. Afterwards the export waits, without holding the VM, until the asker
+ * removes it or has fetched nothing for NODE_SPOOL_IDLE_S.
+ *
+ *   waits --> tidies: the map is deleted, and a temporary snapshot is removed as soon as no task
+ *             holds the VM --> the folder is deleted
+ *
+ *   what happens to the VM           then
+ *   another task, a stop, a start    the export goes on
+ *   it is removed, or moves away     the export goes on, until this daemon ends
+ *   it is encrypted                  the export fails at its end, and is dropped; likewise if it
+ *                                    reads a named snapshot, and that is removed */
 
 #include "clone/clone_spool.h"
 #include "node/pool/flows.h"
 #include "os/os_file.h"
 
-/* The caller embeds this struct, and sets `flows`. */
+#define NODE_EXPORT_MAP "map"
+
+struct api_request;
+struct node_task;
+
+/* The caller embeds this struct. */
 struct node_exports {
     const struct node_flows *flows;
     struct node_export *first;
+    struct os_timer restore;
 };
 
-/* After a start: offers the finished exports again, and deletes files that belong to no task. */
-void node_exports_restore(struct node_exports *exports);
+/* From the loop it then offers the finished exports again, and deletes files that belong to no task. */
+void node_exports_open(struct node_exports *exports, const struct node_flows *flows);
 void node_exports_close(struct node_exports *exports);
 
 void node_export_path(const struct node_exports *exports, const struct ppn_request_id *task,
@@ -23,11 +40,13 @@ void node_export_path(const struct node_exports *exports, const struct ppn_reque
 enum ppn_error node_export_make(const struct node_exports *exports,
                                 const struct ppn_request_id *task,
                                 struct ppn_failure *failure) PPN_CHECK;
-/* False: out of memory. */
-bool node_export_offer(struct node_exports *exports, const struct ppn_request_id *task,
-                       const struct ppn_node_id *asker, const struct vm_manifest *manifest);
-/* Deletes the files, whether they are offered or not. */
-void node_export_remove(struct node_exports *exports, const struct ppn_request_id *task);
+/* `result` is the task's, with "manifest" and "snapshot_id". */
+enum ppn_error node_export_offer(struct node_exports *exports, const struct node_task *task,
+                                 const json_t *result, struct ppn_failure *failure) PPN_CHECK;
+/* Deletes the files, whether they are offered or not. `request` may be NULL. It is answered once the
+ * export no longer holds the VM, so that the next command is not refused. */
+void node_export_remove(struct node_exports *exports, const struct ppn_request_id *task,
+                        struct api_request *request);
 
 /* Returns NULL if that task has no export waiting. */
 struct node_spool *node_export_spool(const struct node_exports *exports,

@@ -122,7 +122,8 @@ static enum ppn_error copy_firmware(struct files *files, enum vm_firmware_state 
 static bool finish(struct node_job *job)
 {
     struct files *files = (struct files *)job;
-    (void)flush(job);
+    if (!files->source.no_disk)
+        (void)flush(job);
     for (enum vm_firmware_state which = 0;
          job->failure.code == PPN_OK && which < VM_FIRMWARE_STATES; which++)
         if (vm_firmware_state_wanted(which, &files->source.demand))
@@ -184,7 +185,7 @@ static bool begin_sum(struct files *files)
     if (files->checks && files->expected.sizes[files->file] == 0)
         return false;
     if (open_file(files, &failure) != PPN_OK) {
-        if (files->checks || files->file == VM_MANIFEST_DISK || failure.code != PPN_ERROR_NOT_FOUND)
+        if (files->checks || failure.code != PPN_ERROR_NOT_FOUND)
             files->job.failure = failure;
         return false;
     }
@@ -222,6 +223,8 @@ struct node_job *node_clone_files_hash(const struct node_clone_files_request *re
     if (files != NULL && expected != NULL) {
         files->checks = true;
         files->expected = *expected;
+    } else if (files != NULL) {
+        files->file = VM_MANIFEST_FIRMWARE;
     }
     return start(request, files);
 }

@@ -25,11 +25,12 @@ struct node_clone_files_source {
     char directory[OS_PATH_MAX];
     struct ppn_request_id snapshot;
     struct ppn_demand demand;
+    bool no_disk; /* the folder gets only the firmware state */
 };
 struct node_job *node_clone_files_finish(const struct node_clone_files_request *request,
                                          const struct node_clone_files_source *source);
-/* Measures and hashes the files. With `expected` they must be those of that manifest, and the disk
- * must be a whole qcow2 that needs no other file. */
+/* Measures and hashes the files of the firmware state. With `expected` also the disk: all must then
+ * be those of that manifest, and the disk must be a whole qcow2 that needs no other file. */
 struct node_job *node_clone_files_hash(const struct node_clone_files_request *request,
                                        const struct vm_manifest *expected);
 /* Flushes what was written of the disk so far, so that dirty pages do not pile up. */

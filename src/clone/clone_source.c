@@ -12,6 +12,7 @@
 #include "clone/clone_files.h"
 #include "os/os_delete.h"
 #include "vm/disk/vm_layer.h"
+#include "vm/host/vm_flatten.h"
 #include "vm/host/vm_snapshot.h"
 #include "vm/job/vm_img.h"
 
@@ -29,6 +30,8 @@ struct node_clone_source {
     struct vm_hold *hold;
     struct vm_snapshot_op *op;
     struct vm_img *img;
+    struct vm_flatten *flat;
+    struct vm_manifest *manifest;
     struct node_job *job;
     struct os_timer watch, tidy;
     uint32_t tidy_tries;
@@ -40,11 +43,13 @@ struct node_clone_source {
 static void stop_copying(struct node_clone_source *source)
 {
     vm_img_cancel(source->img);
+    vm_flatten_close(source->flat);
     node_job_drop(source->job);
     os_timer_stop(&source->watch);
     if (source->output >= 0)
         os_close_gently(source->output);
     source->img = NULL;
+    source->flat = NULL;
     source->job = NULL;
     source->output = -1;
 }
@@ -134,20 +139,25 @@ static void on_finished(void *context, const struct vm_manifest *found,
     end(source, failure);
 }
 
-static void on_converted(void *context, int exit_code, struct ppn_slice out,
-                         const struct ppn_failure *failure)
+static void finish(struct node_clone_source *source, const struct ppn_failure *failure)
 {
-    struct node_clone_source *source = context;
     struct node_clone_files_request request = {source->flows->pool, source->directory, on_finished,
                                                source};
-    (void)exit_code;
-    (void)out;
-    source->img = NULL;
     stop_copying(source);
     if (failure == NULL)
         source->job = node_clone_files_finish(&request, &source->firmware);
     if (source->job == NULL)
         end(source, failure != NULL ? failure : &no_memory);
+}
+
+static void on_converted(void *context, int exit_code, struct ppn_slice out,
+                         const struct ppn_failure *failure)
+{
+    struct node_clone_source *source = context;
+    (void)exit_code;
+    (void)out;
+    source->img = NULL;
+    finish(source, failure);
 }
 
 static void on_flushed(void *context, const struct vm_manifest *found,
@@ -185,6 +195,13 @@ static void watch(void *context)
     struct node_clone_files_request request = {source->flows->pool, source->directory, on_flushed,
                                                source};
     struct stat about;
+    uint64_t done_bytes, total_bytes;
+    os_timer_after(&source->watch, ppn_ms(WATCH_MS));
+    if (source->flat != NULL) {
+        vm_flatten_progress(source->flat, &done_bytes, &total_bytes);
+        node_task_progress(source->task, done_bytes, total_bytes);
+        return;
+    }
     if (!has_room(source, 0)) {
         end(source, &no_room);
         return;
@@ -193,7 +210,6 @@ static void watch(void *context)
         node_task_progress(source->task, (uint64_t)about.st_size, 0);
     if (source->job == NULL)
         source->job = node_clone_files_flush(&request);
-    os_timer_after(&source->watch, ppn_ms(WATCH_MS));
 }
 
 static enum ppn_error find_snapshot(struct node_clone_source *source,
@@ -207,10 +223,12 @@ static enum ppn_error find_snapshot(struct node_clone_source *source,
     const struct vm_snapshot *found = source->snapshot[0] != '\0'
                                           ? vm_snapshots_by_name(&list, source->snapshot)
                                           : vm_snapshots_by_id(&list, node_task_id(source->task));
-    if (found == NULL || found->state != VM_SNAPSHOT_READY)
+    const struct vm_record *record = vm_hold_record(source->hold);
+    if (record == NULL || found == NULL || found->state != VM_SNAPSHOT_READY)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the snapshot is gone; try again");
     vm_snapshot_tag(found, tag);
     source->firmware.snapshot = found->id;
+    source->firmware.demand = record->config.demand;
     (void)ppn_text_copy(source->firmware.directory, OS_PATH_MAX, vm_hold_directory(source->hold));
     return PPN_OK;
 }
@@ -225,7 +243,6 @@ static enum ppn_error convert(struct node_clone_source *source, const char *tag,
     if (record == NULL || os_path_join(disk, sizeof(disk), vm_hold_directory(source->hold), file) ||
         os_path_join(output, sizeof(output), source->directory, file))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
-    source->firmware.demand = record->config.demand;
     if (!vm_standalone(record) && !vm_hold_image(source->hold, &image))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM's base image is missing");
     if (!os_file_exists(output) && !has_room(source, expected_bytes(source, record)))
@@ -264,11 +281,41 @@ void node_clone_source_copy(struct node_clone_source *source, const char *direct
         os_timer_after(&source->watch, ppn_ms(WATCH_MS));
 }
 
+static void on_measured(void *context, const struct vm_flatten_result *result,
+                        const struct ppn_failure *failure)
+{
+    struct node_clone_source *source = context;
+    source->manifest->sizes[VM_MANIFEST_DISK] = result->size_bytes;
+    source->manifest->hashes[VM_MANIFEST_DISK] = result->hash;
+    finish(source, failure);
+}
+
+void node_clone_source_measure(struct node_clone_source *source, const char *directory,
+                               struct vm_manifest *manifest, struct ppn_request_id *snapshot)
+{
+    struct ppn_failure failure = no_memory;
+    char tag[VM_SNAPSHOT_TAG], map[OS_PATH_MAX];
+    (void)ppn_text_copy(source->directory, sizeof(source->directory), directory);
+    source->manifest = manifest;
+    source->firmware.no_disk = true;
+    vm_hold_allow_start(source->hold, true);
+    if (find_snapshot(source, tag, &failure) != PPN_OK ||
+        os_path_join(map, sizeof(map), directory, NODE_EXPORT_MAP) != PPN_OK ||
+        vm_flatten_open(source->flows->host, node_task_vm(source->task), &source->firmware.snapshot,
+                        map, true, &source->flat, &failure) != PPN_OK ||
+        vm_flatten_measure(source->flat, on_measured, source, &failure) != PPN_OK) {
+        end(source, &failure);
+        return;
+    }
+    *snapshot = source->firmware.snapshot;
+    os_timer_after(&source->watch, ppn_ms(WATCH_MS));
+}
+
 void node_clone_source_cancel(struct node_clone_source *source)
 {
     if (source->op != NULL)
         vm_snapshot_cancel(source->op);
-    else if (source->img != NULL)
+    else if (source->img != NULL || source->flat != NULL)
         end(source, &(struct ppn_failure){PPN_ERROR_CANCELLED, "it was cancelled"});
 }
 

@@ -2,9 +2,10 @@
 #pragma once
 
 /* Reads a running or stopped VM for a clone or an export, in three steps: take a snapshot, copy it
- * into a standalone image, and remove the snapshot if it was temporary. The VM may stop and start
- * meanwhile. After a crash each step may be repeated. */
+ * into a standalone image or only measure that, and remove the snapshot if it was temporary. The VM
+ * may stop and start meanwhile. After a crash each step may be repeated. */
 
+#include "clone/clone_exports.h"
 #include "node/pool/flows.h"
 #include "node/tasks/tasks.h"
 
@@ -24,6 +25,10 @@ void node_clone_source_close(struct node_clone_source *source);
 void node_clone_source_snapshot(struct node_clone_source *source);
 /* Writes the disk and the firmware state files into this folder, durably. */
 void node_clone_source_copy(struct node_clone_source *source, const char *directory);
+/* For an export: writes the disk's map in place of the disk. It sets *snapshot, and at success the
+ * disk's size and checksum in *manifest, which must stay valid. */
+void node_clone_source_measure(struct node_clone_source *source, const char *directory,
+                               struct vm_manifest *manifest, struct ppn_request_id *snapshot);
 /* Removes the temporary snapshot. It never fails: a snapshot that stays is named in a note. */
 void node_clone_source_tidy(struct node_clone_source *source);
 /* Makes `done` come soon, with or without a failure. */

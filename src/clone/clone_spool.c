@@ -15,6 +15,7 @@
 #include "node/transfer/tunnel.h"
 #include "os/os_delete.h"
 #include "os/os_sparse.h"
+#include "vm/host/vm_flatten.h"
 
 enum {
     VERSION = 1,
@@ -38,7 +39,7 @@ struct chunk {
     uint8_t bytes[CHUNK_BYTES];
 };
 
-enum phase { NO_CONNECTION, REQUEST, RECEIVING, LAST_CHUNK, SENDING };
+enum phase { NO_CONNECTION, REQUEST, RECEIVING, LAST_CHUNK, SENDING, FLATTENING };
 
 struct node_spool {
     struct node_spool_config config;
@@ -95,6 +96,7 @@ static void hang_up(struct node_spool *spool)
 {
     if (spool->phase == NO_CONNECTION)
         return;
+    vm_flatten_stop(spool->config.flat);
     os_io_stop(&spool->io);
     if (spool->tunnel == NULL)
         (void)close(spool->fd);
@@ -137,13 +139,12 @@ static void work(struct node_spool *spool)
     node_job_start(&spool->chunk->job, spool->config.pool);
 }
 
-static void acknowledge(struct node_spool *spool)
+static bool announce(struct node_spool *spool, uint64_t size)
 {
     uint8_t bytes[NODE_SPOOL_ANSWER_BYTES];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
-    ppn_write_u64(&writer, spool->have[spool->chunk->which]);
-    (void)!send(spool->fd, bytes, sizeof(bytes), MSG_NOSIGNAL); /* the buffer is empty */
-    hang_up(spool);
+    ppn_write_u64(&writer, size);
+    return send(spool->fd, bytes, sizeof(bytes), MSG_NOSIGNAL) == (ssize_t)sizeof(bytes);
 }
 
 static void on_written(struct node_spool *spool)
@@ -156,8 +157,10 @@ static void on_written(struct node_spool *spool)
         config->disk != NULL ? node_clone_disk_filled(config->disk) : chunk->offset;
     config->progress(config->context, spool->have[VM_MANIFEST_DISK],
                      config->sizes[VM_MANIFEST_DISK]);
-    if (spool->phase == LAST_CHUNK)
-        acknowledge(spool);
+    if (spool->phase == LAST_CHUNK) {
+        (void)announce(spool, spool->have[chunk->which]); /* the buffer is empty */
+        hang_up(spool);
+    }
     if ((spool->phase == NO_CONNECTION || config->disk != NULL) &&
         memcmp(spool->have, config->sizes, sizeof(spool->have)) == 0)
         config->done(config->context, NULL);
@@ -242,6 +245,27 @@ static bool may_begin_at(const struct node_spool *spool, enum vm_manifest_file f
            offset % IMAGE_SECTOR == 0;
 }
 
+static void on_flattened(void *context, const struct vm_flatten_result *result,
+                         const struct ppn_failure *failure)
+{
+    struct node_spool *spool = context;
+    (void)result;
+    hang_up(spool);
+    os_timer_after(&spool->idle, ppn_seconds(NODE_SPOOL_IDLE_S));
+    if (failure != NULL && failure->code != PPN_ERROR_CLOSED)
+        spool->config.done(spool->config.context, failure);
+}
+
+static void flatten(struct node_spool *spool, uint64_t offset)
+{
+    struct ppn_failure failure;
+    spool->phase = FLATTENING;
+    os_io_want(&spool->io, 0);
+    if (!announce(spool, spool->have[VM_MANIFEST_DISK] - offset) ||
+        vm_flatten_send(spool->config.flat, spool->fd, offset, on_flattened, spool, &failure))
+        hang_up(spool);
+}
+
 static void take_request(struct node_spool *spool)
 {
     const uint8_t *request = spool->request;
@@ -253,15 +277,16 @@ static void take_request(struct node_spool *spool)
         hang_up(spool);
         return;
     }
+    if (file == VM_MANIFEST_DISK && spool->config.flat != NULL) {
+        flatten(spool, offset);
+        return;
+    }
     if (!open_chunk(spool, file, offset))
         return;
     spool->phase = spool->config.receives ? RECEIVING : SENDING;
     if (spool->config.receives)
         return;
-    uint8_t bytes[NODE_SPOOL_ANSWER_BYTES];
-    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
-    ppn_write_u64(&writer, spool->have[file] - offset);
-    if (send(spool->fd, bytes, sizeof(bytes), MSG_NOSIGNAL) == (ssize_t)sizeof(bytes))
+    if (announce(spool, spool->have[file] - offset))
         os_io_want(&spool->io, OS_WRITABLE);
     else
         hang_up(spool);
@@ -380,6 +405,10 @@ static void on_idle(void *context)
 {
     struct node_spool *spool = context;
     struct ppn_failure failure;
+    if (spool->phase == FLATTENING) { /* ppn-flatten ends by itself if nothing moves */
+        os_timer_after(&spool->idle, ppn_seconds(NODE_SPOOL_IDLE_S));
+        return;
+    }
     (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT, "no data came for %d minutes",
                    NODE_SPOOL_IDLE_S / 60);
     spool->config.done(spool->config.context, &failure);

@@ -18,6 +18,7 @@
 struct node_clone_disk;
 struct node_spool;
 struct node_transfers;
+struct vm_flatten;
 
 enum { NODE_SPOOL_IDLE_S = 15 * 60, NODE_SPOOL_REQUEST_BYTES = 11, NODE_SPOOL_ANSWER_BYTES = 8 };
 
@@ -30,6 +31,7 @@ struct node_spool_config {
     uint64_t sizes[VM_MANIFEST_FILES];
     bool receives;
     struct node_clone_disk *disk; /* NULL, or it takes the raw bytes in place of a file */
+    struct vm_flatten *flat;      /* NULL, or it gives the disk in place of a file */
     void *context;
     void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes); /* imports only */
     /* Must close the spool. Without a failure all files have arrived, though not yet durably.

@@ -97,8 +97,7 @@ static void run_remove(const struct node_call *call)
         api_reply_error(call->request, PPN_ERROR_CONFLICT, "this is an import; cancel its task");
         return;
     }
-    node_export_remove(node_clones_exports(call->flows->clones), &address.task);
-    api_reply_done(call->request, "the files are removed");
+    node_export_remove(node_clones_exports(call->flows->clones), &address.task, call->request);
 }
 
 const struct node_action node_action_files_remove = {.no_vm = true, .run = run_remove};

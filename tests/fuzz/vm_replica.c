@@ -28,6 +28,7 @@ static void disk(struct ppn_slice input)
     uint8_t piece[PIECE];
     if (vm_chain_open(&file, 1, NULL, &chain, NULL))
         return;
+    (void)vm_chain_use_snapshot(chain, "one");
     for (uint64_t offset = 0; offset < (uint64_t)PIECES * PIECE; offset += PIECE) {
         struct vm_chain_cover cover = vm_chain_cover(chain, offset, PIECE);
         bool zeros = vm_chain_read(chain, 0, offset, piece, PIECE) && ppn_all_zero(piece, PIECE);

@@ -33,7 +33,8 @@ enum vm_snapshot_verb {
     VM_SNAPSHOT_TAKE,
     VM_SNAPSHOT_REMOVE, /* succeeds if there is none of that name */
     VM_SNAPSHOT_REVERT,
-    /* A hidden snapshot for reading the disk while the guest runs. Any other verb removes it. */
+    /* A hidden snapshot for reading the disk while the guest runs. Any other verb removes it,
+     * unless it is in use. */
     VM_SNAPSHOT_TAKE_TEMPORARY,
     VM_SNAPSHOT_TIDY /* only finishes what was left, and removes temporary snapshots */
 };

@@ -163,7 +163,8 @@ void vm_snapshots_reconcile(struct vm_snapshots *list, const json_t *found,
         recover(list, json_array_get(found, i));
     for (uint32_t i = 0; i < list->count; i++) {
         struct vm_snapshot *snapshot = &list->all[i];
-        if (!snapshot->name[0] && !(keep && ppn_request_id_equal(&snapshot->id, keep)))
+        if (!snapshot->name[0] && !snapshot->in_use &&
+            !(keep && ppn_request_id_equal(&snapshot->id, keep)))
             snapshot->state = VM_SNAPSHOT_REMOVING;
         else if (snapshot->state == VM_SNAPSHOT_TAKING)
             snapshot->state = VM_SNAPSHOT_READY;

@@ -39,6 +39,7 @@ struct vm_snapshot {
     char name[PPN_NAME_MAX + 1]; /* "": temporary */
     enum vm_snapshot_state state;
     enum vm_snapshot_guest guest;
+    bool in_use; /* an export reads it; this is not stored */
     int64_t created_unix_ms;
     /* The VM at that time. A revert changes none of these. */
     char vm_name[PPN_NAME_MAX + 1];
@@ -80,8 +81,8 @@ void vm_snapshots_free_name(const struct vm_snapshots *list, const char *prefix,
 
 /* Makes the list agree with the disk. `found` is the array "snapshots" of QEMU's image information,
  * of any shape, or NULL. Afterwards every entry is in the disk, and is READY or REMOVING. A snapshot
- * of ours that the list lacks is added as recovered-N. Temporary ones become REMOVING, except `keep`.
- * Snapshots that a person made with qemu-img are left alone. Pure. */
+ * of ours that the list lacks is added as recovered-N. Temporary ones become REMOVING, except `keep`
+ * and those in use. Snapshots that a person made with qemu-img are left alone. Pure. */
 struct json_t;
 void vm_snapshots_reconcile(struct vm_snapshots *list, const struct json_t *found,
                             const struct ppn_request_id *keep);

@@ -12,6 +12,7 @@
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/guest/vm_freeze.h"
+#include "vm/host/vm_flatten.h"
 #include "vm/host/vm_instance.h"
 #include "vm/job/vm_block.h"
 #include "vm/job/vm_control.h"
@@ -304,6 +305,10 @@ static void report(struct vm_script *script)
     struct ppn_failure *failure = &script->caught;
     if (failure->code == PPN_ERROR_IO && script->exit_code < 0)
         failure->code = PPN_ERROR_CLOSED; /* qemu-img was killed */
+    for (uint32_t i = 0; i < op->plan.list.count; i++) {
+        struct vm_snapshot *each = &op->plan.list.all[i];
+        each->in_use = !each->name[0] && vm_flatten_reads(script->directory, &each->id);
+    }
     if (!failure->code && op->plan.action == VM_SNAPSHOT_DO_LOOK)
         vm_snapshot_plan_saw(&op->plan, queried_image(op));
     else

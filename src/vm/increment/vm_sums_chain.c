@@ -127,6 +127,54 @@ enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
     return PPN_OK;
 }
 
+/* An entry of the table of snapshots. Its extra data, its id and its name follow it. */
+enum {
+    SNAPSHOT_L1_COUNT_AT = 8,
+    SNAPSHOT_TEXT_SIZES_AT = 12,
+    SNAPSHOT_EXTRA_SIZE_AT = 36,
+    SNAPSHOT_EXTRA_AT = 40,
+    SNAPSHOT_DISK_SIZE_AT = 48,
+    SNAPSHOT_BYTES = 56,
+    SNAPSHOT_NAME_MAX = 256,
+    SNAPSHOTS_MAX = 65536
+};
+
+static bool use_snapshot(struct layer *layer, const uint8_t entry[static SNAPSHOT_BYTES])
+{
+    uint64_t l1_offset = ppn_read_u64(entry), l1_count = ppn_read_u32(entry + SNAPSHOT_L1_COUNT_AT);
+    uint64_t disk_bytes = ppn_read_u64(entry + SNAPSHOT_DISK_SIZE_AT);
+    if (ppn_read_u32(entry + SNAPSHOT_EXTRA_SIZE_AT) < SNAPSHOT_BYTES - SNAPSHOT_EXTRA_AT ||
+        low_bits(l1_offset, layer->cluster_bits) != 0 ||
+        l1_offset > layer->file.reader.size_bytes || l1_count > L1_COUNT_MAX ||
+        disk_bytes > least(IMAGE_VIRTUAL_MAX, l1_count << (layer->cluster_bits + layer->l2_bits)))
+        return false;
+    layer->l1_offset = l1_offset;
+    layer->disk_bytes = disk_bytes;
+    return true;
+}
+
+bool vm_chain_use_snapshot(struct vm_chain *chain, const char *name)
+{
+    struct layer *layer = &chain->layers[0];
+    uint8_t table[sizeof(uint32_t) + sizeof(uint64_t)], entry[SNAPSHOT_BYTES];
+    uint8_t found[SNAPSHOT_NAME_MAX];
+    size_t size = strlen(name);
+    if (size > sizeof(found) || !read_file(layer, QCOW2_SNAPSHOT_COUNT_AT, table, sizeof(table)))
+        return false;
+    uint64_t at = ppn_read_u64(table + sizeof(uint32_t));
+    for (uint64_t left = least(ppn_read_u32(table), SNAPSHOTS_MAX);
+         left > 0 && read_file(layer, at, entry, sizeof(entry)); left--) {
+        uint32_t sizes = ppn_read_u32(entry + SNAPSHOT_TEXT_SIZES_AT);
+        at += SNAPSHOT_EXTRA_AT + (uint64_t)ppn_read_u32(entry + SNAPSHOT_EXTRA_SIZE_AT) +
+              (sizes >> 16);
+        if (low_bits(sizes, 16) == size && read_file(layer, at, found, size) &&
+            memcmp(found, name, size) == 0)
+            return use_snapshot(layer, entry);
+        at = (at + low_bits(sizes, 16) + 7) / 8 * 8;
+    }
+    return false;
+}
+
 uint64_t vm_chain_disk_bytes(const struct vm_chain *chain)
 {
     return chain->layers[0].disk_bytes;

@@ -2,8 +2,8 @@
 #pragma once
 
 /* Reads a chain of qcow2 and raw files as the guest sees it. The files are untrusted, and no header
- * may name its own backing file. The caller does the I/O. This is linked only into ppn-sums, never
- * into the daemon.
+ * may name its own backing file. The caller does the I/O. This is linked only into confined
+ * programs, never into the daemon.
  *
  * qemu-img cannot do this work: it gives the data of chosen blocks only by writing them to a file,
  * and it reads zeros where a file is cut off. */
@@ -30,6 +30,14 @@ struct vm_chain;
 enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
                              vm_chain_unzstd_fn *unzstd, struct vm_chain **chain,
                              struct ppn_failure *failure) PPN_CHECK;
+
+/* The same for the descriptors from `first_fd` on. `formats` has values of enum image_format. */
+enum ppn_error vm_chain_open_fds(int first_fd, const uint32_t *formats, uint32_t count,
+                                 struct vm_chain **chain, struct ppn_failure *failure) PPN_CHECK;
+
+/* Makes the top layer, a qcow2, show its internal snapshot of this name, with the size that the disk
+ * had then. False: there is none, or its entry is damaged. */
+bool vm_chain_use_snapshot(struct vm_chain *chain, const char *name);
 
 /* Returns the virtual size of the top layer, which is at most IMAGE_VIRTUAL_MAX. */
 uint64_t vm_chain_disk_bytes(const struct vm_chain *chain);

@@ -12,7 +12,6 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-#include <zstd.h>
 
 #include "os/os_clock.h"
 #include "os/os_sha256.h"
@@ -28,7 +27,6 @@ enum { IOPRIO_OF_PROCESS = 1, IOPRIO_LOWEST = (2 << 13) | 7 }; /* the idle class
 static struct vm_checksums_request request;
 static struct vm_checksums_answer answer;
 static struct vm_chain *chain;
-static int layer_fds[VM_IMG_LAYERS_MAX];
 static FILE *list;
 static uint8_t block_data[1 << VM_CHECKSUMS_BITS_MAX];
 
@@ -41,41 +39,11 @@ static _Noreturn void finish(enum ppn_error error, const char *words)
     _exit(write(STDOUT_FILENO, &answer, sizeof(answer)) != sizeof(answer));
 }
 
-/* zstd reports errors as very large sizes, so the two comparisons also catch those. */
-static bool unzstd(struct ppn_slice packed, uint8_t *bytes, size_t size)
-{
-    size_t frame = ZSTD_findFrameCompressedSize(packed.data, packed.size);
-    return frame <= packed.size && ZSTD_decompress(bytes, size, packed.data, frame) == size;
-}
-
-static bool read_layer(void *context, uint64_t offset, uint8_t *bytes, size_t size)
-{
-    return pread(*(const int *)context, bytes, size, (off_t)offset) == (ssize_t)size;
-}
-
-static uint64_t next_data(void *context, uint64_t offset)
-{
-    return os_sparse_next_data(*(const int *)context, offset);
-}
-
-static uint64_t size_of(int fd)
-{
-    struct stat about;
-    if (fstat(fd, &about) != 0)
-        finish(PPN_ERROR_IO, strerror(errno));
-    return (uint64_t)about.st_size;
-}
-
 static void open_disk(void)
 {
-    struct vm_chain_file files[VM_IMG_LAYERS_MAX];
     struct ppn_failure failure = {0};
-    for (uint32_t i = 0; i < request.layer_count; i++) {
-        layer_fds[i] = VM_CHECKSUMS_FD_FIRST_LAYER + (int)i;
-        files[i] = (struct vm_chain_file){
-            {read_layer, &layer_fds[i], size_of(layer_fds[i])}, request.formats[i], next_data};
-    }
-    if (vm_chain_open(files, request.layer_count, unzstd, &chain, &failure))
+    if (vm_chain_open_fds(VM_CHECKSUMS_FD_FIRST_LAYER, request.formats, request.layer_count, &chain,
+                          &failure))
         finish(failure.code, failure.text);
     answer.disk_bytes = vm_chain_disk_bytes(chain);
 }

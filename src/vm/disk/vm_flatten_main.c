@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: ISC
+/* ppn-flatten gives a snapshot and its base image as one qcow2 file that is stored nowhere. See
+ * vm/host/vm_flatten.h. qemu-img cannot do that, because it writes a qcow2 out of order.
+ *
+ * The clusters of the file: the header, the L1 table, the refcount table, the refcount blocks, the
+ * L2 tables, the data. The map alone decides all but the data, so each run gives the same bytes. */
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "image/image_qcow2_layout.h"
+#include "os/os_sha256.h"
+#include "unpack/confine.h"
+#include "vm/disk/vm_flatten_protocol.h"
+#include "vm/increment/vm_sums_chain.h"
+
+enum { CLUSTER_BITS = 16, CLUSTER = 1 << CLUSTER_BITS, L2_ENTRIES = CLUSTER / 8 };
+enum { VERSION = 3, REFCOUNT_ORDER = 4, REFCOUNTS = CLUSTER / 2 };
+enum { L1_CLUSTER = 1, REFCOUNT_TABLE_CLUSTER, FIRST_REFCOUNT_BLOCK };
+enum { TELL_CLUSTERS = 256, SEND_PATIENCE_MS = 120000, LOOKS = 5, LOOK_AGAIN_US = 100000 };
+#define COPIED (UINT64_C(1) << 63) /* in an entry: the cluster's refcount is 1 */
+_Static_assert(IMAGE_VIRTUAL_MAX / CLUSTER / L2_ENTRIES <= L2_ENTRIES, "L1 fits one cluster");
+
+static struct vm_flatten_request request;
+static struct vm_flatten_answer answer;
+static struct vm_flatten_map map;
+static uint8_t used[IMAGE_VIRTUAL_MAX / CLUSTER / 8];
+static struct vm_chain *chain;
+static struct os_sha256 sha;
+static uint8_t cluster[CLUSTER];
+static uint64_t position; /* of `cluster` in the file */
+
+static _Noreturn void finish(enum ppn_error error, const char *words)
+{
+    answer.error = error;
+    (void)fputs(words, stderr);
+    /* _exit skips the sanitizer's leak check, which would open files and so break the sandbox. */
+    _exit(write(STDOUT_FILENO, &answer, sizeof(answer)) != sizeof(answer));
+}
+
+static uint64_t parts(uint64_t size, uint64_t part)
+{
+    return (size + part - 1) / part;
+}
+
+/* Returns the present size of the disk. QEMU may just be writing a new table of snapshots. */
+static uint64_t open_snapshot(void)
+{
+    struct ppn_failure failure;
+    for (int looks = 0; looks < LOOKS; looks++, (void)usleep(LOOK_AGAIN_US)) {
+        free(chain);
+        if (vm_chain_open_fds(VM_FLATTEN_FD_DISK, request.formats, request.layer_count, &chain,
+                              &failure) != PPN_OK)
+            finish(PPN_ERROR_IO, failure.text);
+        uint64_t disk_bytes = vm_chain_disk_bytes(chain);
+        if (vm_chain_use_snapshot(chain, request.tag))
+            return disk_bytes;
+    }
+    finish(PPN_ERROR_IO, "the snapshot is gone");
+}
+
+static void read_disk(uint64_t index, size_t size)
+{
+    if (!vm_chain_read(chain, 0, index * CLUSTER, cluster, size))
+        finish(PPN_ERROR_IO, "the disk is damaged, or cannot be read");
+}
+
+/* ---- the map ---- */
+
+static bool is_used(uint64_t index)
+{
+    return (used[index / 8] >> (index % 8) & 1) != 0;
+}
+
+static size_t map_bytes(void)
+{
+    return (size_t)parts(parts(map.disk_bytes, CLUSTER), 8);
+}
+
+static void write_map(const void *bytes, size_t size, off_t offset)
+{
+    errno = ENOSPC;
+    if (pwrite(VM_FLATTEN_FD_MAP, bytes, size, offset) != (ssize_t)size)
+        finish(PPN_ERROR_IO, strerror(errno));
+}
+
+static void count_progress(void)
+{
+    map.done_bytes += CLUSTER;
+    if (map.done_bytes / CLUSTER % TELL_CLUSTERS == 0)
+        write_map(&map, sizeof(map), 0);
+}
+
+/* Most clusters with data show that in their first sector. */
+static bool has_data(uint64_t index)
+{
+    read_disk(index, IMAGE_SECTOR);
+    if (!ppn_all_zero(cluster, IMAGE_SECTOR))
+        return true;
+    read_disk(index, CLUSTER);
+    return !ppn_all_zero(cluster, CLUSTER);
+}
+
+static void make_map(void)
+{
+    for (uint32_t layer = 0; layer < request.layer_count; layer++) {
+        for (uint64_t at = vm_chain_next(chain, layer, 0, false); at < map.disk_bytes;
+             at = vm_chain_next(chain, layer, (at / CLUSTER + 1) * CLUSTER, false)) {
+            uint64_t index = at / CLUSTER;
+            if (is_used(index) || !has_data(index))
+                continue;
+            used[index / 8] |= (uint8_t)(1U << (index % 8));
+            count_progress();
+        }
+    }
+    write_map(used, map_bytes(), sizeof(map));
+}
+
+static void read_map(void)
+{
+    if (pread(VM_FLATTEN_FD_MAP, &map, sizeof(map), 0) != sizeof(map) ||
+        map.protocol != VM_FLATTEN_PROTOCOL || map.disk_bytes > IMAGE_VIRTUAL_MAX ||
+        pread(VM_FLATTEN_FD_MAP, used, map_bytes(), sizeof(map)) != (ssize_t)map_bytes())
+        finish(PPN_ERROR_IO, "the map of the disk is damaged");
+}
+
+/* ---- the file ---- */
+
+static void send_cluster(void)
+{
+    struct pollfd room = {.fd = VM_FLATTEN_FD_SOCKET, .events = POLLOUT};
+    for (uint64_t at = request.offset > position ? request.offset - position : 0; at < CLUSTER;) {
+        ssize_t sent = write(room.fd, cluster + at, CLUSTER - at);
+        if (sent > 0)
+            at += (uint64_t)sent;
+        else if (errno != EAGAIN || poll(&room, 1, SEND_PATIENCE_MS) != 1)
+            finish(PPN_ERROR_CLOSED, "");
+    }
+}
+
+/* QEMU drops a snapshot from its table before it frees the clusters. So if it is still there before
+ * the last cluster, all that was read is right. */
+static void emit(void)
+{
+    if (position + CLUSTER == answer.size_bytes)
+        (void)open_snapshot();
+    if (request.sends) {
+        send_cluster();
+    } else {
+        os_sha256_add(&sha, ppn_slice(cluster, CLUSTER));
+        count_progress();
+    }
+    position += CLUSTER;
+}
+
+static struct ppn_writer begin_cluster(void)
+{
+    memset(cluster, 0, CLUSTER);
+    return ppn_writer(cluster, CLUSTER);
+}
+
+static void emit_header(uint64_t l1_count)
+{
+    struct ppn_writer out = begin_cluster();
+    ppn_write_u32(&out, ppn_read_u32((const uint8_t *)QCOW2_MAGIC));
+    ppn_write_u32(&out, VERSION);
+    out.size = QCOW2_CLUSTER_BITS_AT;
+    ppn_write_u32(&out, CLUSTER_BITS);
+    ppn_write_u64(&out, map.disk_bytes);
+    out.size = QCOW2_L1_COUNT_AT;
+    ppn_write_u32(&out, (uint32_t)l1_count);
+    ppn_write_u64(&out, (uint64_t)L1_CLUSTER * CLUSTER);
+    ppn_write_u64(&out, (uint64_t)REFCOUNT_TABLE_CLUSTER * CLUSTER);
+    ppn_write_u32(&out, 1);
+    out.size = QCOW2_HEADER_SIZE_AT - sizeof(uint32_t);
+    ppn_write_u32(&out, REFCOUNT_ORDER);
+    ppn_write_u32(&out, QCOW2_V3_HEADER);
+    emit();
+}
+
+static void emit_refcounts(uint64_t blocks, uint64_t clusters)
+{
+    struct ppn_writer out = begin_cluster();
+    for (uint64_t i = 0; i < blocks; i++)
+        ppn_write_u64(&out, (FIRST_REFCOUNT_BLOCK + i) * CLUSTER);
+    emit();
+    for (uint64_t first = 0; first < blocks * REFCOUNTS; first += REFCOUNTS) {
+        memset(cluster, 0, CLUSTER);
+        for (uint64_t i = 0; i < REFCOUNTS && first + i < clusters; i++)
+            cluster[(2 * i) + 1] = 1;
+        emit();
+    }
+}
+
+static bool has_table(uint64_t l1_index)
+{
+    return !ppn_all_zero(used + (l1_index * (L2_ENTRIES / 8)), L2_ENTRIES / 8);
+}
+
+/* A table whose entries point to one cluster after the other, from *next on. */
+static void emit_table(bool (*has)(uint64_t index), uint64_t first, uint64_t *next)
+{
+    struct ppn_writer out = begin_cluster();
+    for (uint64_t i = first; i < first + L2_ENTRIES; i++)
+        ppn_write_u64(&out, has(i) ? (*next)++ * CLUSTER | COPIED : 0);
+    emit();
+}
+
+static void emit_file(void)
+{
+    uint64_t disk_clusters = parts(map.disk_bytes, CLUSTER);
+    uint64_t l1_count = parts(disk_clusters, L2_ENTRIES), others = FIRST_REFCOUNT_BLOCK;
+    for (uint64_t i = 0; i < l1_count; i++)
+        others += has_table(i);
+    for (uint64_t i = 0; i < disk_clusters; i++)
+        others += is_used(i);
+    uint64_t blocks = parts(others, REFCOUNTS - 1), next = FIRST_REFCOUNT_BLOCK + blocks;
+    answer.size_bytes = map.total_bytes = (others + blocks) * CLUSTER;
+    map.done_bytes = 0;
+    emit_header(l1_count);
+    emit_table(has_table, 0, &next);
+    emit_refcounts(blocks, others + blocks);
+    for (uint64_t i = 0; i < l1_count; i++)
+        if (has_table(i))
+            emit_table(is_used, i * L2_ENTRIES, &next);
+    for (uint64_t i = 0; i < disk_clusters; i++) {
+        if (is_used(i) && position + CLUSTER > request.offset)
+            read_disk(i, CLUSTER);
+        if (is_used(i))
+            emit();
+    }
+}
+
+int main(int argc, char **argv)
+{
+    (void)argv;
+    if (argc != 1 || isatty(STDIN_FILENO) || fread(&request, sizeof(request), 1, stdin) != 1 ||
+        request.protocol != VM_FLATTEN_PROTOCOL) {
+        (void)fputs("only the ppn-node of the same version can run this; restart ppn-node\n",
+                    stderr);
+        return 2;
+    }
+    /* If a crafted disk took this program over, it could ignore SIGTERM. */
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+    (void)signal(SIGPIPE, SIG_IGN);
+    os_sha256_begin(&sha);
+    unpack_confine();
+    map = (struct vm_flatten_map){.protocol = VM_FLATTEN_PROTOCOL, .disk_bytes = open_snapshot()};
+    if (request.sends) {
+        read_map();
+        emit_file();
+        finish(PPN_OK, "");
+    }
+    make_map();
+    emit_file();
+    write_map(&map, sizeof(map), 0);
+    if (fsync(VM_FLATTEN_FD_MAP) != 0)
+        finish(PPN_ERROR_IO, strerror(errno));
+    os_sha256_end(&sha, &answer.hash);
+    finish(PPN_OK, "");
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* How the daemon talks to ppn-flatten (vm/job/vm_helper.h). Numbers are in the machine's order. */
+
+#include "base/id.h"
+#include "vm/disk/vm_snapshots.h"
+
+enum { VM_FLATTEN_PROTOCOL = 1 };
+enum { VM_FLATTEN_FD_MAP = 3, VM_FLATTEN_FD_SOCKET, VM_FLATTEN_FD_DISK, VM_FLATTEN_FD_BASE };
+
+struct vm_flatten_request {
+    uint32_t protocol;
+    uint32_t sends; /* 0: it writes the map, and measures the file */
+    uint32_t layer_count, formats[2];
+    uint64_t offset; /* of the first byte to send */
+    char tag[VM_SNAPSHOT_TAG];
+};
+
+struct vm_flatten_answer {
+    uint32_t error; /* CLOSED: only the connection has failed */
+    uint64_t size_bytes;
+    struct ppn_hash hash;
+};
+
+/* The map begins with this. A bit for each cluster of the disk follows, which is set if it has data. */
+struct vm_flatten_map {
+    uint64_t protocol, disk_bytes;
+    uint64_t done_bytes, total_bytes; /* the progress of measuring */
+};

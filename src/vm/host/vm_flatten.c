@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: ISC
+#include "vm/host/vm_flatten.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "os/os_delete.h"
+#include "vm/disk/vm_flatten_protocol.h"
+#include "vm/disk/vm_layer.h"
+#include "vm/host/vm_instance.h"
+#include "vm/host/vm_snapshot.h"
+#include "vm/job/vm_helper.h"
+#include "vm/qemu/vm_output.h"
+
+struct vm_flatten {
+    struct os_loop *loop;
+    struct vm_flatten_request request;
+    int map, disk, base;
+    struct vm_helper *helper;
+    vm_flatten_fn *done;
+    void *context;
+};
+
+/* A reader locks the byte of disk.qcow2 that the snapshot's id chooses, far above those that QEMU
+ * locks. Unlike a note in a file, the lock cannot outlive the reader. */
+static struct flock lock_of(const struct ppn_request_id *snapshot, short type)
+{
+    uint64_t random = ppn_read_u64(snapshot->bytes + PPN_REQUEST_ID_SIZE - sizeof(random));
+    return (struct flock){
+        .l_type = type, .l_start = (off_t)(random >> 3 | UINT64_C(1) << 61), .l_len = 1};
+}
+
+static enum ppn_error open_disk(const char *directory, int *fd, struct ppn_failure *failure)
+{
+    return os_file_open_beneath(directory, vm_layer(0).file, O_RDONLY, 0, fd, failure);
+}
+
+bool vm_flatten_reads(const char *directory, const struct ppn_request_id *snapshot)
+{
+    struct ppn_failure failure;
+    struct flock lock = lock_of(snapshot, F_WRLCK);
+    int fd = -1;
+    if (open_disk(directory, &fd, &failure) != PPN_OK)
+        return false;
+    bool locked = fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+    (void)close(fd);
+    return locked;
+}
+
+static enum ppn_error open_path(const char *path, int flags, int *fd, struct ppn_failure *failure)
+{
+    *fd = open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
+    return *fd >= 0 ? PPN_OK : ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+}
+
+static enum ppn_error open_layers(struct vm_flatten *flat, const struct vm_instance *instance,
+                                  const struct vm_snapshot *snapshot, struct ppn_failure *failure)
+{
+    struct flock lock = lock_of(&snapshot->id, F_RDLCK);
+    struct vm_image image = {0};
+    bool alone = vm_standalone(&instance->vm.record);
+    if (!alone && !vm_host_image(instance->host, &instance->vm.record, &image))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM's base image is missing");
+    flat->request = (struct vm_flatten_request){.protocol = VM_FLATTEN_PROTOCOL,
+                                                .layer_count = alone ? 1 : 2,
+                                                .formats = {IMAGE_QCOW2, image.format}};
+    vm_snapshot_tag(snapshot, flat->request.tag);
+    if (open_disk(instance->directory, &flat->disk, failure) != PPN_OK)
+        return failure->code;
+    (void)fcntl(flat->disk, F_OFD_SETLK, &lock); /* without it the snapshot may only go early */
+    return alone ? PPN_OK : open_path(image.path, O_RDONLY, &flat->base, failure);
+}
+
+enum ppn_error vm_flatten_open(struct vm_host *host, const struct ppn_request_id *vm,
+                               const struct ppn_request_id *snapshot, const char *map, bool create,
+                               struct vm_flatten **out, struct ppn_failure *failure)
+{
+    static struct vm_snapshots list;
+    if (vm_host_snapshots(host, vm, &list, failure) != PPN_OK)
+        return failure->code;
+    const struct vm_snapshot *found = vm_snapshots_by_id(&list, snapshot);
+    if (!found || found->state != VM_SNAPSHOT_READY)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the snapshot is gone; try again");
+    struct vm_flatten *flat = malloc(sizeof(*flat));
+    if (!flat)
+        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    *flat = (struct vm_flatten){.loop = host->loop, .map = -1, .disk = -1, .base = -1};
+    /* A new file, because the program of the last daemon may still write to the old one. */
+    enum ppn_error error = create ? os_file_remove(map, failure) : PPN_OK;
+    if (!error)
+        error = open_path(map, create ? O_RDWR | O_CREAT | O_EXCL : O_RDONLY, &flat->map, failure);
+    if (!error)
+        error = open_layers(flat, vm_instance_find(host, vm), found, failure);
+    if (error)
+        vm_flatten_close(flat);
+    else
+        *out = flat;
+    return error;
+}
+
+void vm_flatten_stop(struct vm_flatten *flat)
+{
+    if (!flat)
+        return;
+    vm_helper_cancel(flat->helper);
+    flat->helper = NULL;
+}
+
+/* The lock is lifted by hand, because a program that is being killed still shares the file. */
+void vm_flatten_close(struct vm_flatten *flat)
+{
+    if (!flat)
+        return;
+    vm_flatten_stop(flat);
+    (void)fcntl(flat->disk, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK});
+    const int fds[] = {flat->map, flat->disk, flat->base};
+    for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
+        if (fds[i] >= 0)
+            os_close_gently(fds[i]);
+    free(flat);
+}
+
+static void on_end(void *context, const void *bytes, const struct ppn_failure *failure,
+                   const char *words)
+{
+    struct vm_flatten *flat = context;
+    struct vm_flatten_answer answer = {0};
+    struct ppn_failure cause = {0};
+    flat->helper = NULL;
+    if (failure) {
+        (void)ppn_fail(&cause, PPN_ERROR_CLOSED, "%s", failure->text);
+    } else {
+        memcpy(&answer, bytes, sizeof(answer));
+        if (answer.error != PPN_OK)
+            (void)vm_output_fail(&cause,
+                                 answer.error == PPN_ERROR_CLOSED ? PPN_ERROR_CLOSED : PPN_ERROR_IO,
+                                 "ppn-flatten", words);
+    }
+    flat->done(flat->context, &(struct vm_flatten_result){answer.size_bytes, answer.hash},
+               cause.code ? &cause : NULL);
+}
+
+enum ppn_error vm_flatten_send(struct vm_flatten *flat, int socket, uint64_t offset,
+                               vm_flatten_fn *done, void *context, struct ppn_failure *failure)
+{
+    const struct os_child_fd fds[] = {{flat->map, VM_FLATTEN_FD_MAP},
+                                      {socket, VM_FLATTEN_FD_SOCKET},
+                                      {flat->disk, VM_FLATTEN_FD_DISK},
+                                      {flat->base, VM_FLATTEN_FD_BASE}};
+    struct os_child_config child = {.input = ppn_slice(&flat->request, sizeof(flat->request))};
+    struct vm_helper_config config = {.loop = flat->loop,
+                                      .name = "ppn-flatten",
+                                      .answer_size = sizeof(struct vm_flatten_answer),
+                                      .done = on_end,
+                                      .context = flat};
+    for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
+        if (fds[i].fd >= 0)
+            child.fds[child.fd_count++] = fds[i];
+    flat->request.sends = socket >= 0;
+    flat->request.offset = offset;
+    flat->done = done;
+    flat->context = context;
+    return vm_helper_run(&config, &child, &flat->helper, failure);
+}
+
+enum ppn_error vm_flatten_measure(struct vm_flatten *flat, vm_flatten_fn *done, void *context,
+                                  struct ppn_failure *failure)
+{
+    return vm_flatten_send(flat, -1, 0, done, context, failure);
+}
+
+void vm_flatten_progress(const struct vm_flatten *flat, uint64_t *done_bytes, uint64_t *total_bytes)
+{
+    struct vm_flatten_map map = {0};
+    (void)!pread(flat->map, &map, sizeof(map), 0);
+    *done_bytes = map.done_bytes;
+    *total_bytes = map.total_bytes;
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A snapshot of a VM with its base image, as one qcow2 file that is stored nowhere. The confined
+ * ppn-flatten computes its bytes, from any offset on and the same each time. Only the "map" is a
+ * file: a bit for each 64 KiB of the disk.
+ *
+ * It needs no hold. While it is open, a temporary snapshot stays, and so does the content of a disk
+ * that is deleted. If the snapshot goes all the same, the file's last bytes are never sent. */
+
+#include "base/error.h"
+#include "base/id.h"
+
+struct vm_flatten;
+struct vm_host;
+
+struct vm_flatten_result {
+    uint64_t size_bytes;
+    struct ppn_hash hash; /* SHA-256; only after vm_flatten_measure */
+};
+/* Called once from the loop. It may close the file. CLOSED: another try may work. */
+typedef void vm_flatten_fn(void *context, const struct vm_flatten_result *result,
+                           const struct ppn_failure *failure);
+
+/* `map` is a path; with `create` it is made anew, and vm_flatten_measure must fill it. */
+enum ppn_error vm_flatten_open(struct vm_host *host, const struct ppn_request_id *vm,
+                               const struct ppn_request_id *snapshot, const char *map, bool create,
+                               struct vm_flatten **flat, struct ppn_failure *failure) PPN_CHECK;
+/* NULL is allowed. */
+void vm_flatten_close(struct vm_flatten *flat);
+
+/* One of these two runs at a time. After an error `done` is not called. */
+enum ppn_error vm_flatten_measure(struct vm_flatten *flat, vm_flatten_fn *done, void *context,
+                                  struct ppn_failure *failure) PPN_CHECK;
+/* `socket` is non-blocking, and stays the caller's. */
+enum ppn_error vm_flatten_send(struct vm_flatten *flat, int socket, uint64_t offset,
+                               vm_flatten_fn *done, void *context,
+                               struct ppn_failure *failure) PPN_CHECK;
+/* Ends what runs; `done` is not called. NULL is allowed. */
+void vm_flatten_stop(struct vm_flatten *flat);
+/* How far the measuring is. The total is 0 while it is unknown. */
+void vm_flatten_progress(const struct vm_flatten *flat, uint64_t *done_bytes,
+                         uint64_t *total_bytes);
+
+/* Whether a vm_flatten has this snapshot of the disk in `directory` open. */
+bool vm_flatten_reads(const char *directory, const struct ppn_request_id *snapshot);
