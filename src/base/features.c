@@ -28,6 +28,7 @@ static const struct words {
     {"backup-places", "use this place for backups"},
     {"backup-streams", "send a backup without staging it"},
     {"disk-import", "make a VM from a disk that is no export"},
+    {"move-to-copy", "use its copy of a VM that moves to it"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

@@ -30,10 +30,11 @@ enum ppn_feature {
     PPN_FEATURE_CPU_TYPES = 1 << 17,  /* it gives a VM the CPU of its config */
     PPN_FEATURE_BACKUP_REPOSITORIES = 1 << 18, /* it reads repositories of version 2 */
     PPN_FEATURE_BACKUP_STREAMS = 1 << 19,      /* it sends backups through tunnels */
-    PPN_FEATURE_DISK_IMPORT = 1 << 20          /* it makes a VM from the raw bytes of a disk */
+    PPN_FEATURE_DISK_IMPORT = 1 << 20,         /* it makes a VM from the raw bytes of a disk */
+    PPN_FEATURE_MOVE_TO_REPLICA = 1 << 21      /* it builds a VM that moves here on its replica */
 };
 
-enum { PPN_FEATURE_COUNT = 21, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };
+enum { PPN_FEATURE_COUNT = 22, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };
 
 /* Both describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The name is
  * the word in JSON ("root-login"). The text completes "it cannot ...". */

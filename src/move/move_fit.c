@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/vm_fields.h"
+#include "move/move_replica.h"
 #include "node/images/images.h"
 #include "node/keys/keys.h"
 #include "node/pool/loans.h"
@@ -118,12 +119,11 @@ static const struct placement_node *find_unheard(const struct node_pool *pool,
     return NULL;
 }
 
-enum ppn_error
-node_move_rank(const struct node_flows *flows, const struct vm_record *record,
-               const struct wire_move_vm *vm, const struct ppn_node_id *target,
-               const struct ppn_node_id *asker,
-               struct node_move_candidate candidates[static NODE_MOVE_CANDIDATES_MAX],
-               uint32_t *count, struct ppn_failure *failure)
+static enum ppn_error rank(const struct node_flows *flows, const struct vm_record *record,
+                           const struct wire_move_vm *vm, const struct ppn_node_id *target,
+                           const struct ppn_node_id *asker,
+                           struct node_move_candidate candidates[static NODE_MOVE_CANDIDATES_MAX],
+                           uint32_t *count, struct ppn_failure *failure)
 {
     struct ppn_demand demand;
     struct placement_request request;
@@ -144,7 +144,8 @@ node_move_rank(const struct node_flows *flows, const struct vm_record *record,
     size_t fitting = placement_rank(nodes, members, &request, rows);
     for (*count = 0; *count < fitting && *count < NODE_MOVE_CANDIDATES_MAX; ++*count)
         candidates[*count] = (struct node_move_candidate){
-            rows[*count].node->id, (rows[*count].node->rights & PPN_RIGHT_RENTED) != 0};
+            rows[*count].node->id, (rows[*count].node->rights & PPN_RIGHT_RENTED) != 0,
+            vm->on_replica};
     enum ppn_error error = fitting > 0 ? PPN_OK : explain(record, rows, members, &request, failure);
     const struct placement_node *unheard = find_unheard(flows->pool, asker, rows, fitting, members);
     if (unheard != NULL)
@@ -155,6 +156,39 @@ node_move_rank(const struct node_flows *flows, const struct vm_record *record,
     free(rows);
     free(nodes);
     return error;
+}
+
+enum ppn_error
+node_move_rank(const struct node_flows *flows, const struct vm_departure *departure,
+               const struct vm_record *record, const struct wire_move_vm *vm,
+               const struct ppn_node_id *target, const struct ppn_node_id *asker,
+               struct node_move_candidate candidates[static NODE_MOVE_CANDIDATES_MAX],
+               uint32_t *count, struct ppn_failure *failure)
+{
+    struct wire_move_vm changes = node_move_on_replica(vm);
+    struct node_move_candidate others[NODE_MOVE_CANDIDATES_MAX];
+    struct ppn_node_id holder;
+    uint32_t other_count = 0;
+    bool any = ppn_node_id_is_zero(target);
+    if (!node_replicas_holder(flows->replicas, &record->id, &holder) ||
+        (!any && !ppn_node_id_equal(target, &holder)) ||
+        !node_move_uses_replica(flows, departure, &record->id, &holder))
+        return rank(flows, record, vm, target, asker, candidates, count, failure);
+    enum ppn_error error =
+        rank(flows, record, &changes, &holder, asker, candidates, count, failure);
+    if (!any)
+        return error;
+    bool fits = error == PPN_OK;
+    error = rank(flows, record, vm, target, asker, others, &other_count, failure);
+    if (fits && candidates[0].rented)
+        fits = error == PPN_OK ? others[0].rented : error != PPN_ERROR_BUSY;
+    *count = fits ? 1 : 0;
+    for (uint32_t i = 0; i < other_count && *count < NODE_MOVE_CANDIDATES_MAX; i++) {
+        others[i].on_replica = ppn_node_id_equal(&others[i].id, &holder);
+        if (!fits || !others[i].on_replica)
+            candidates[(*count)++] = others[i];
+    }
+    return fits ? PPN_OK : error;
 }
 
 static bool has_room(const struct node_flows *flows, const struct wire_move_vm *vm,
@@ -197,6 +231,7 @@ enum ppn_error node_move_fit(const struct node_flows *flows, const struct wire_m
 {
     struct ppn_failure cause;
     struct ppn_vm_info here;
+    struct node_replica copy;
     char room[PPN_REASON_MAX + 1];
     const char *why = room;
     if (vm_file_parse(vm->record, record, &cause) != PPN_OK)
@@ -208,6 +243,9 @@ enum ppn_error node_move_fit(const struct node_flows *flows, const struct wire_m
         why = NODE_BATTERY_LOW_TEXT;
     else if (vm_host_find(flows->host, &record->id, &here) && here.status.state != PPN_VM_TRASHED)
         why = "it has another copy of this VM: see ppn ps there";
+    else if (vm->on_replica && !(node_replicas_find(flows->replicas, &record->id, &copy) &&
+                                 copy.state == PPN_REPLICA_CURRENT))
+        why = "its copy is damaged or gone; try again in a minute";
     else if (vm_arrival_check(flows->host, record, &cause) != PPN_OK)
         why = cause.text;
     else if (vm_arrival_find(flows->host, &record->id) != NULL ||

@@ -12,19 +12,30 @@ enum { NODE_MOVE_CANDIDATES_MAX = 8 };
 struct node_move_candidate {
     struct ppn_node_id id;
     bool rented;
+    bool on_replica; /* it can build the VM on its replica */
 };
 
 /* At the source: sets the sizes in *vm. */
 void node_move_measure(const struct node_flows *flows, const struct vm_departure *departure,
                        const struct ppn_demand *demand, struct wire_move_vm *vm);
 
-/* At the source: lists the best nodes first, or only `target` unless it is zero. NO_CANDIDATE says
- * why there is none. BUSY: no unrented node fits, but gossip may be out of date, because this node
- * has just started or has not heard yet that `asker` is back. */
+/* The same VM for a target that builds it on its replica. */
+static inline struct wire_move_vm node_move_on_replica(const struct wire_move_vm *vm)
+{
+    return (struct wire_move_vm){.record = vm->record,
+                                 .image_bytes = vm->image_bytes,
+                                 .named = vm->named,
+                                 .on_replica = true};
+}
+
+/* At the source: lists the best nodes first, or only `target` unless it is zero. The holder of the
+ * replica is the best, unless it is rented and an own machine fits. NO_CANDIDATE says why there is
+ * none. BUSY: no unrented node fits, but gossip may be out of date, because this node has just
+ * started or has not heard yet that `asker` is back. */
 enum ppn_error
-node_move_rank(const struct node_flows *flows, const struct vm_record *record,
-               const struct wire_move_vm *vm, const struct ppn_node_id *target,
-               const struct ppn_node_id *asker,
+node_move_rank(const struct node_flows *flows, const struct vm_departure *departure,
+               const struct vm_record *record, const struct wire_move_vm *vm,
+               const struct ppn_node_id *target, const struct ppn_node_id *asker,
                struct node_move_candidate candidates[static NODE_MOVE_CANDIDATES_MAX],
                uint32_t *count, struct ppn_failure *failure) PPN_CHECK;
 

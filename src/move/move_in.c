@@ -15,6 +15,7 @@
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"
 #include "placement/placement.h"
+#include "replica/replicas.h"
 #include "vm/host/vm_file.h"
 
 /* For a member without `operate`, whose share of this node counts only VMs that have arrived. */
@@ -22,6 +23,9 @@ enum { ARRIVALS_OF_MEMBER_MAX = 1 };
 
 /* A node that has just started sees no room until it has measured itself. */
 enum { REOPEN_FOR_S = 30, REOPEN_EVERY_MS = 250 };
+
+/* The source hears of the arrival after this time even if the overlay is not merged yet. */
+enum { MERGE_PATIENCE_S = 20 };
 
 /* The key of a stored row is this prefix and the VM's id. */
 static const char prefix[] = "move/";
@@ -33,7 +37,9 @@ struct move {
     struct wire_move_row row; /* vm.record points to `text` */
     struct move_target core;
     struct node_move_pull pull;
-    struct os_timer timer;
+    struct vm_departure *merging; /* of the VM that has arrived, while its merge is awaited */
+    struct os_timer timer, merge_timer;
+    struct ppn_instant owned_at; /* zero: before this daemon started */
     struct ppn_instant reopen_until;
     bool reopening; /* the daemon restarted after storing the row, before making the folder */
     bool pumping, writing, accepting, lost;
@@ -81,11 +87,22 @@ static void free_move(struct move *move)
     }
     *at = move->next;
     os_timer_stop(&move->timer);
+    os_timer_stop(&move->merge_timer);
+    vm_departure_close(move->merging);
     node_ownership_forget(move->ins->flows->ownership, move);
     node_move_pull_close(&move->pull);
     move->ins = NULL;
     if (!move->writing)
         free(move);
+}
+
+static void end_merging(void *context)
+{
+    struct move *move = context;
+    os_timer_stop(&move->merge_timer);
+    vm_departure_close(move->merging);
+    move->merging = NULL;
+    done(move, NULL);
 }
 
 static struct move *add_move(struct node_move_ins *ins, const struct wire_move_row *row,
@@ -104,11 +121,13 @@ static struct move *add_move(struct node_move_ins *ins, const struct wire_move_r
     move->pull.move = granted(move);
     move->pull.image_bytes = row->vm.image_bytes;
     move->pull.disk_bytes = row->vm.disk_bytes;
+    move->pull.on_replica = row->vm.on_replica;
     move->pull.progress = &move->core;
     move->pull.done = done;
     move->pull.context = move;
     move_target_init(&move->core, stored ? &row->record : NULL, now(move));
     os_timer_init(&move->timer, ins->flows->pool->loop, pump, move);
+    os_timer_init(&move->merge_timer, ins->flows->pool->loop, end_merging, move);
     os_timer_at(&move->timer, now(move));
     return move;
 }
@@ -127,7 +146,8 @@ static enum ppn_error open_arrival(struct move *move, struct ppn_failure *failur
                                    .record = move->row.vm.record,
                                    .kvm = !emulated,
                                    .isolation =
-                                       emulated ? PPN_ISOLATION_TCG : profile->isolation_max};
+                                       emulated ? PPN_ISOLATION_TCG : profile->isolation_max,
+                                   .on_replica = move->row.vm.on_replica};
     return vm_arrival_open(flows->host, &arriving, &move->pull.arrival, failure);
 }
 
@@ -180,6 +200,26 @@ static void write_row(struct move *move, bool erase)
     store_commit(move->ins->flows->pool->store, &batch, on_written, move);
 }
 
+static void on_merged(void *context, const struct ppn_failure *failure)
+{
+    (void)failure; /* the host logs it, and tries again */
+    end_merging(context);
+}
+
+/* Snapshots and moves are refused while the VM has an overlay, so the move lasts until the merge. */
+static bool begin_merging(struct move *move)
+{
+    const struct node_flows *flows = move->ins->flows;
+    if (move->owned_at.ns != 0)
+        node_replicas_swapped(flows->replicas, &granted(move)->vm, &granted(move)->from,
+                              ppn_to_ms(ppn_between(move->owned_at, now(move))) + 1);
+    if (vm_departure_open(flows->host, &granted(move)->vm, &move->merging, NULL) != PPN_OK)
+        return false;
+    vm_departure_merge(move->merging, on_merged, move);
+    os_timer_after(&move->merge_timer, ppn_seconds(MERGE_PATIENCE_S));
+    return true;
+}
+
 static void on_arrived(void *context, const struct ppn_failure *failure)
 {
     struct move *move = context;
@@ -188,6 +228,8 @@ static void on_arrived(void *context, const struct ppn_failure *failure)
         node_move_tunnels_close(&move->pull.tunnels);
         log_step(move, "arrived");
         node_own_vms_obey(move->ins->flows->own_vms); /* it may have been taken meanwhile */
+        if (move->row.vm.on_replica && begin_merging(move))
+            return;
     } else {
         ppn_log(PPN_LOG_WARN, "move-arrival", "text=\"%s\"", failure->text);
     }
@@ -291,11 +333,17 @@ static void act(struct move *move, enum move_target_do action)
 }
 
 /* Gives up a move whose release can no longer count. A promised copy may be the only one left, and
- * its guest may have run before a restart. So it is accepted, and goes into the trash. */
+ * its guest may have run before a restart. So it is accepted, and goes into the trash. That
+ * would use up a replica beneath it, which a takeover needs unless the VM has gone on elsewhere. */
 static void give_up(struct move *move)
 {
+    const struct node_pool *pool = move->ins->flows->pool;
+    const struct ppn_ownership_record *highest = node_owner_highest(pool, &granted(move)->vm);
+    bool went_on = highest != NULL && highest->epoch > granted(move)->epoch &&
+                   !node_member_was(pool, &pool->identity.id, &highest->node);
     move_target_superseded(&move->core);
-    if (move->pull.arrival != NULL && vm_arrival_is_whole(move->pull.arrival))
+    if (move->pull.arrival != NULL && vm_arrival_is_whole(move->pull.arrival) &&
+        (!move->row.vm.on_replica || went_on))
         move_target_owned(&move->core);
 }
 
@@ -363,6 +411,7 @@ static void on_accepted(void *context, const struct ppn_ownership_record *record
     move->accepting = false;
     if (failure != NULL)
         return; /* the source repeats the release */
+    move->owned_at = now(move);
     move_target_owned(&move->core);
     pump(move);
 }
@@ -483,6 +532,8 @@ void node_move_ins_order(struct node_move_ins *ins, const struct ppn_node_id *fr
     if (order->kind == MOVE_ORDER_LISTEN &&
         vm_machine_decode(message->machine, &move->pull.machine) != PPN_OK)
         return;
+    if (order->kind == MOVE_ORDER_PULL)
+        move->pull.point = message->point;
     if (message->proof.size == sizeof(move->pull.proof))
         memcpy(move->pull.proof, message->proof.data, message->proof.size);
     if (order->kind == MOVE_ORDER_RELEASE && move->core.record.dropping)

@@ -8,13 +8,16 @@
 #include "move/move_fit.h"
 #include "move/move_key.h"
 #include "move/move_link.h"
+#include "move/move_replica.h"
 #include "move/move_report.h"
 #include "move/move_state.h"
 #include "node/pool/owners.h"
 #include "node/transfer/tunnel.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
+#include "replica/replicas.h"
 #include "vm/host/vm_fence.h"
+#include "vm/replica/vm_replica_move.h"
 
 enum {
     PROGRESS_MS = 100,
@@ -24,7 +27,8 @@ enum {
     SEND_BYTES_PER_S = 1 << 20
 };
 
-_Static_assert(MOVE_OVERLAYS_MAX + 0 <= VM_OVERLAYS_MAX, "each round has its overlay");
+_Static_assert(MOVE_OVERLAYS_MAX + 1 < VM_LAYER_CHANGES,
+               "each round has its overlay, even above one more at the target");
 
 /* The task's rows are the core's stored steps, and then these. */
 enum { LEFT = MOVE_STEP_UNDO + 1, LEFT_WHILE_CANCELLING, STEPS };
@@ -36,6 +40,8 @@ struct move {
     struct move_source core;
     struct vm_departure *departure; /* NULL: the VM is not here any more */
     struct node_move_tunnels tunnels;
+    struct node_move_catching_up catching_up; /* of the present step */
+    struct vm_adoption *adoption;
     struct vm_machine machine;
     struct os_timer timer, lease_timer;
     uint32_t lease_waits;
@@ -86,6 +92,9 @@ static void save(struct move *move)
     if (state.record.live && !record->live)
         node_task_note(move->task, "The live move failed, so the VM is restarted.");
     node_move_tunnels_close(&move->tunnels);
+    move->catching_up = (struct node_move_catching_up){0};
+    if (move->departure != NULL)
+        vm_departure_forbid_rounds(move->departure);
     state.record = *record;
     if (move->departure != NULL) {
         struct vm_departure_status status = vm_departure_status(move->departure);
@@ -107,7 +116,8 @@ static enum ppn_error offer(struct move *move, enum node_move_key what, struct p
     uint32_t layer = move->core.record.layer;
     struct ppn_hash key = node_move_key(what, &granted(move)->task, layer);
     char path[VM_PATH_MAX + 1];
-    vm_departure_path(move->departure, what == NODE_MOVE_PACK ? VM_LAYER_PACK : layer, path);
+    uint32_t file = layer == 0 && move->stored.on_replica ? VM_LAYER_CHANGES : layer;
+    vm_departure_path(move->departure, what == NODE_MOVE_PACK ? VM_LAYER_PACK : file, path);
     return node_transfer_offer(move->flows->transfers, &key, &granted(move)->node, path, failure);
 }
 
@@ -121,11 +131,37 @@ static void withdraw(struct move *move)
     }
 }
 
-static void on_frozen(void *context, const struct ppn_failure *failure)
+static void offer_layer(void *context, const struct ppn_failure *failure)
 {
     struct ppn_failure own;
     done(context,
          failure == NULL && offer(context, NODE_MOVE_LAYER, &own) != PPN_OK ? &own : failure);
+}
+
+static void on_frozen(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure == NULL && move->stored.on_replica && move->core.record.layer == 0)
+        vm_departure_write_changes(move->departure, &move->stored.point, offer_layer, move);
+    else
+        offer_layer(move, failure);
+}
+
+/* Updates the replica before layer 0 is frozen, and again once a VM without overlays is locked. The
+ * point is stored with the next step. Returns whether that is still under way. */
+static bool catch_up(struct move *move)
+{
+    const struct move_source *core = &move->core;
+    struct ppn_failure failure;
+    if (!move->stored.on_replica || !core->saved || core->record.layer > 0 ||
+        (core->record.step != MOVE_STEP_OFFER &&
+         (core->record.step != MOVE_STEP_HALT || !core->prepared)))
+        return false;
+    enum ppn_error error = node_move_catch_up(move->flows, move->departure, granted(move),
+                                              &move->catching_up, &move->stored.point, &failure);
+    if (error != PPN_OK && error != PPN_ERROR_BUSY)
+        (void)move_source_cancel(&move->core, &failure);
+    return error == PPN_ERROR_BUSY;
 }
 
 static void freeze(void *context, const struct ppn_failure *failure)
@@ -331,6 +367,7 @@ static void close_move(void *work)
     os_timer_stop(&move->lease_timer);
     os_timer_stop(&move->timer);
     withdraw(move);
+    vm_adoption_close(move->adoption);
     vm_departure_close(move->departure);
     node_move_tunnels_close(&move->tunnels);
 }
@@ -365,6 +402,37 @@ static void finish(struct move *move)
     node_task_end(task, failure.code != PPN_OK ? &failure : NULL, result);
 }
 
+static void on_adopted(void *context, const struct ppn_failure *failure)
+{
+    struct move *move = context;
+    if (failure != NULL)
+        node_task_note(move->task,
+                       "The old disk does not become the copy, so that is sent anew: %s",
+                       failure->text);
+    node_replicas_adopted(move->flows->replicas, &granted(move)->vm);
+    finish(move);
+}
+
+/* The replica has become the VM, so the old disk becomes the replica before the task ends. */
+static void adopt_and_finish(struct move *move)
+{
+    const struct node_flows *flows = move->flows;
+    struct ppn_vm_info info;
+    if (move->stored.on_replica && move->core.record.failure.code == PPN_OK &&
+        vm_host_left(flows->host, &granted(move)->vm, &info) &&
+        ((node_rights(flows->pool) & PPN_RIGHT_RENTED) == 0 ||
+         info.config.protection.copy == PPN_REPLICA_ANY))
+        move->adoption = vm_replica_adopt(node_replicas_store(flows->replicas), &granted(move)->vm,
+                                          &flows->pool->identity.id, on_adopted, move);
+    if (move->adoption == NULL) {
+        finish(move);
+        return;
+    }
+    node_task_log_step(NODE_MOVE_KIND, "adopt", &granted(move)->task);
+    node_task_note(move->task, "%s has the VM. Its old disk is read once, and becomes its copy.",
+                   move->target);
+}
+
 /* ---- driving the core ---- */
 
 static void send_order(struct move *move, const struct move_order *order)
@@ -374,6 +442,7 @@ static void send_order(struct move *move, const struct move_order *order)
     struct wire_move message = {.kind = WIRE_MOVE_ORDER,
                                 .id = granted(move)->task,
                                 .order = *order,
+                                .point = move->stored.point,
                                 .grant = node_ownership_offer(&move->stored.grant)};
     uint8_t machine[VM_MACHINE_BYTES_MAX], proof[NODE_MOVE_PROOF_SIZE];
     struct ppn_vm_info info;
@@ -393,6 +462,8 @@ static void send_order(struct move *move, const struct move_order *order)
         message.vm.record = ppn_slice(text, strlen(text));
         message.vm.named = move->stored.named;
         node_move_measure(move->flows, move->departure, &info.config.demand, &message.vm);
+        if (move->stored.on_replica)
+            message.vm = node_move_on_replica(&message.vm);
     }
     node_move_send(move->flows, &granted(move)->node, &message);
     free(text);
@@ -466,11 +537,11 @@ static struct move_guest guest_of(struct move *move)
     if (move->departure == NULL)
         return (struct move_guest){0};
     struct vm_departure_status status = vm_departure_status(move->departure);
-
     return (struct move_guest){.runs = status.running,
                                .wanted = move->stored.wanted,
                                .diverged = status.mirror_lost ||
                                            (status.merging && move->core.record.layer > 0),
+                               .catching_up = catch_up(move),
                                .overlay_bytes = status.top_bytes};
 }
 
@@ -479,7 +550,7 @@ static void pump(void *context)
     struct move *move = context;
     const struct node_pool *pool = move->flows->pool;
     struct move_source_action action;
-    if (move->pumping)
+    if (move->pumping || move->adoption != NULL)
         return;
     move->pumping = true;
     look_at_pool(move);
@@ -490,7 +561,9 @@ static void pump(void *context)
         act(move, &action);
     move->pumping = false;
     if (move->core.finished) {
-        finish(move);
+        adopt_and_finish(move);
+    } else if (move->catching_up.begun && !move->catching_up.ended) {
+        os_timer_after(&move->timer, ppn_ms(NODE_REPLICAS_POLL_MS));
     } else if (move->sending) {
         watch_sending(move);
         os_timer_after(&move->timer, ppn_ms(PROGRESS_MS));

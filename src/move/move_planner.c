@@ -55,7 +55,7 @@ struct node_move_question {
     struct wire_move_vm offered;
     struct vm_departure *departure;
     struct vm_machine machine;
-    bool runs, chosen, chosen_rented;
+    bool runs, chosen, chosen_rented, on_replica;
     char not_live[MOVE_TEXT_MAX + 1]; /* why no target could take the VM live, or "" */
     struct node_move_candidate candidates[NODE_MOVE_CANDIDATES_MAX];
     uint32_t candidate_count, tried;
@@ -178,16 +178,18 @@ static bool answer_again(struct node_move_question *question)
 /* Works like node_task_begin, for a move whose plan and grant have been checked. */
 static enum ppn_error begin_task(const struct node_flows *flows, const struct ppn_vm_grant *grant,
                                  const struct move_params *params, const struct move_plan *plan,
-                                 const char *vm_name, node_task_fn *begun, void *context,
-                                 struct ppn_failure *failure)
+                                 bool on_replica, const char *vm_name, node_task_fn *begun,
+                                 void *context, struct ppn_failure *failure)
 {
     char scratch[PPN_FINGERPRINT_TEXT], text[PPN_REASON_MAX + 1];
     struct node_move_state state = {
         .grant = *grant,
         .record = {.live = plan->way == MOVE_WAY_LIVE, .may_restart = params->may_restart},
         .named = !ppn_node_id_is_zero(&params->target),
-        .wanted = plan->way != MOVE_WAY_STOPPED};
-    (void)snprintf(text, sizeof(text), "Reserving room on %s",
+        .wanted = plan->way != MOVE_WAY_STOPPED,
+        .on_replica = on_replica};
+    (void)snprintf(text, sizeof(text), "%s on %s",
+                   on_replica ? "Updating the copy" : "Reserving room",
                    node_member_name(flows->pool, &plan->target, scratch));
     struct node_task_request request = {
         .id = grant->record.task,
@@ -215,8 +217,9 @@ static void conclude(struct node_move_question *question)
                        "\"allow_restart\" in the API",
                        name, plan->why);
         finish(question, &failure);
-    } else if (begin_task(question->flows, &asked->grant, &asked->params, plan, name,
-                          answer_with_task, question, &failure) != PPN_OK) {
+    } else if (begin_task(question->flows, &asked->grant, &asked->params, plan,
+                          question->on_replica, name, answer_with_task, question,
+                          &failure) != PPN_OK) {
         finish(question, &failure);
     }
 }
@@ -243,10 +246,11 @@ static void choose(struct node_move_question *question, const struct move_plan *
     const struct node_move_candidate *candidate = &question->candidates[question->tried - 1];
     struct move_plan *plan = &question->answer.plan;
     bool never_live = question->not_live[0] != '\0';
-    *plan = (struct move_plan){.target = candidate->id,
-                               .way = MOVE_WAY_STOPPED,
-                               .disk_bytes = question->offered.disk_bytes,
-                               .image_bytes = told->image_bytes};
+    *plan =
+        (struct move_plan){.target = candidate->id,
+                           .way = MOVE_WAY_STOPPED,
+                           .disk_bytes = candidate->on_replica ? 0 : question->offered.disk_bytes,
+                           .image_bytes = told->image_bytes};
     if (question->runs)
         plan->way = !never_live && told->way == MOVE_WAY_LIVE ? MOVE_WAY_LIVE : MOVE_WAY_RESTART;
     if (plan->way == MOVE_WAY_LIVE)
@@ -257,6 +261,10 @@ static void choose(struct node_move_question *question, const struct move_plan *
     for (uint32_t i = 0; i < plan->note_count; i++)
         (void)ppn_text_copy(plan->notes[i], sizeof(plan->notes[i]), question->notes.list[i]);
     note_new_pin(question);
+    if (candidate->on_replica && plan->note_count < MOVE_NOTES_MAX)
+        (void)ppn_text_copy(plan->notes[plan->note_count++], sizeof(plan->notes[0]),
+                            "Its copy is there, so only the latest changes of its disk are sent");
+    question->on_replica = candidate->on_replica;
     question->chosen = true;
     question->chosen_rented = candidate->rented;
 }
@@ -292,7 +300,7 @@ static bool may_be_better(const struct node_move_question *question,
 static void probe_next(struct node_move_question *question)
 {
     uint8_t machine[VM_MACHINE_BYTES_MAX];
-    struct wire_move probe = {.kind = WIRE_MOVE_PROBE, .vm = question->offered};
+    struct wire_move probe = {.kind = WIRE_MOVE_PROBE};
     struct ppn_failure failure;
     if (question->runs && question->not_live[0] == '\0')
         probe.machine = ppn_slice(machine, vm_machine_encode(&question->machine, machine));
@@ -300,7 +308,10 @@ static void probe_next(struct node_move_question *question)
     question->call.context = question;
     while (question->tried < question->candidate_count &&
            may_be_better(question, &question->candidates[question->tried])) {
-        const struct ppn_node_id *target = &question->candidates[question->tried++].id;
+        const struct node_move_candidate *candidate = &question->candidates[question->tried++];
+        const struct ppn_node_id *target = &candidate->id;
+        probe.vm =
+            candidate->on_replica ? node_move_on_replica(&question->offered) : question->offered;
         question->notes.count = 0;
         if (node_reach_movable(question->flows->pool, &question->vm, target, &question->notes,
                                &failure) == PPN_OK &&
@@ -417,8 +428,8 @@ static void make_plan(struct node_move_question *question)
         asked->kind == WIRE_MOVE_START ? &asked->grant.record.node : &asked->params.target;
     struct ppn_failure failure;
     if (check_vm(question, &failure) != PPN_OK || read_vm(question, &failure) != PPN_OK ||
-        node_move_rank(question->flows, &question->record, &question->offered, target,
-                       &question->asker, question->candidates, &question->candidate_count,
+        node_move_rank(question->flows, question->departure, &question->record, &question->offered,
+                       target, &question->asker, question->candidates, &question->candidate_count,
                        &failure) != PPN_OK)
         finish(question, &failure);
     else if (question->runs && lacks_key(question))

@@ -7,6 +7,8 @@
 #include "node/images/vm_files.h"
 #include "node/tasks/tasks.h"
 #include "node/transfer/transfer.h"
+#include "replica/replicas.h"
+#include "vm/replica/vm_replica_move.h"
 
 enum { PACK_BYTES_MAX = 256 << 20, TABLES_SHARE = 8, TABLES_MIN_BYTES = 16 << 20 };
 
@@ -97,6 +99,36 @@ static void pull_file(struct node_move_pull *pull, enum node_move_key what)
         proceed(pull, &failure);
 }
 
+static struct vm_replica *replica_of(const struct node_move_pull *pull)
+{
+    return vm_replica_find(node_replicas_store(pull->flows->replicas), &pull->move->vm);
+}
+
+static void on_checked(void *context, const struct ppn_failure *failure)
+{
+    static const struct ppn_failure gone = {PPN_ERROR_NOT_FOUND,
+                                            "the copy is gone; ask for the move again"};
+    struct node_move_pull *pull = context;
+    struct vm_replica *replica = replica_of(pull);
+    struct ppn_failure own;
+    if (replica == NULL)
+        failure = &gone;
+    else if (failure == NULL &&
+             vm_replica_lend(replica, &pull->point, pull->arrival, &own) != PPN_OK)
+        failure = &own;
+    proceed(pull, failure);
+}
+
+static void borrow_replica(struct node_move_pull *pull)
+{
+    if (!pull->on_replica || vm_arrival_layers(pull->arrival) > 0)
+        proceed(pull, NULL);
+    else if (replica_of(pull) == NULL)
+        on_checked(pull, NULL);
+    else
+        vm_replica_check(replica_of(pull), on_checked, pull);
+}
+
 static void pull_layer(struct node_move_pull *pull)
 {
     if (vm_arrival_layers(pull->arrival) > pull->layer)
@@ -177,10 +209,11 @@ static void begin(struct node_move_pull *pull, uint32_t layer, node_move_stage *
 
 void node_move_pull_layer(struct node_move_pull *pull, uint32_t layer, bool last)
 {
-    static node_move_stage *const one[] = {hang_up,    fetch_image, name_image,
+    static node_move_stage *const one[] = {hang_up,    fetch_image, name_image, borrow_replica,
                                            pull_layer, take_layer,  NULL};
-    static node_move_stage *const all[] = {hang_up,    fetch_image, name_image, pull_layer,
-                                           take_layer, pull_pack,   unpack,     NULL};
+    static node_move_stage *const all[] = {hang_up,        fetch_image, name_image,
+                                           borrow_replica, pull_layer,  take_layer,
+                                           pull_pack,      unpack,      NULL};
     begin(pull, layer, last ? all : one);
 }
 
@@ -206,6 +239,8 @@ void node_move_pull_close(struct node_move_pull *pull)
 {
     (void)node_move_wait_cancel(&pull->key);
     node_pull_forget(pull->file);
+    if (pull->on_replica)
+        vm_replicas_detach(node_replicas_store(pull->flows->replicas), pull);
     if (pull->fetching)
         node_files_cancel(pull->flows->images, pull);
     if (pull->arrival != NULL)

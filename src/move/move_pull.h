@@ -17,6 +17,8 @@ struct node_move_pull {
     const struct ppn_ownership_record *move;
     struct vm_arrival *arrival;
     uint64_t image_bytes, disk_bytes;    /* as the source's OFFER states them */
+    bool on_replica;                     /* likewise */
+    struct ppn_request_id point;         /* of that replica, as the last PULL states it */
     struct vm_machine machine;           /* for node_move_pull_listen */
     uint8_t proof[NODE_MOVE_PROOF_SIZE]; /* the source's proof of the key, likewise */
     struct move_target *progress;

@@ -12,20 +12,23 @@ json_t *node_move_state_json(const struct node_move_state *state)
     const struct move_source_record *record = &state->record;
     uint8_t bytes[WIRE_VM_GRANT_MAX];
     char grant[2 * WIRE_VM_GRANT_MAX + 1], text[PPN_FAILURE_TEXT_MAX];
+    char point[2 * PPN_REQUEST_ID_SIZE + 1];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     enum ppn_error error = wire_vm_grant_encode(&state->grant, &writer);
     PPN_ASSERT(error == PPN_OK);
     ppn_hex(bytes, ppn_written(&writer).size, grant);
+    ppn_hex(state->point.bytes, PPN_REQUEST_ID_SIZE, point);
     /* A truncated message may end inside a UTF-8 character, which JSON does not allow. */
     memcpy(text, record->failure.text, sizeof(text));
     for (char *at = text; *at != '\0'; at++)
         if ((unsigned char)*at > '~')
             *at = '?';
-    return json_pack(
-        "{ss si si si sb sb sb sb si ss sI}", "grant", grant, "step", (int)record->step, "layer",
-        (int)record->layer, "failed_switches", (int)record->failed_switches, "live", record->live,
-        "may_restart", record->may_restart, "named", state->named, "wanted", state->wanted, "code",
-        (int)record->failure.code, "reason", text, "revision", (json_int_t)state->revision);
+    return json_pack("{ss si si si sb sb sb sb si ss sI ss*}", "grant", grant, "step",
+                     (int)record->step, "layer", (int)record->layer, "failed_switches",
+                     (int)record->failed_switches, "live", record->live, "may_restart",
+                     record->may_restart, "named", state->named, "wanted", state->wanted, "code",
+                     (int)record->failure.code, "reason", text, "revision",
+                     (json_int_t)state->revision, "point", state->on_replica ? point : NULL);
 }
 
 bool node_move_state_read(const json_t *json, struct node_move_state *state)
@@ -44,6 +47,10 @@ bool node_move_state_read(const json_t *json, struct node_move_state *state)
         code < 0 || code >= PPN_ERROR_COUNT || size > sizeof(bytes) || revision < 0 ||
         revision > UINT32_MAX || ppn_unhex(grant, bytes, size) != PPN_OK)
         return false;
+    const char *point = json_string_value(json_object_get(json, "point"));
+    if (point != NULL && ppn_unhex(point, state->point.bytes, PPN_REQUEST_ID_SIZE) != PPN_OK)
+        return false;
+    state->on_replica = point != NULL;
     state->revision = (uint32_t)revision;
     state->named = named != 0;
     state->wanted = wanted != 0;

@@ -15,6 +15,8 @@ struct node_move_state {
     /* The VM's state when the step began. Its ports and wish to run may change during a task. */
     bool wanted;
     uint32_t revision;
+    bool on_replica;             /* the target builds the VM on its replica, */
+    struct ppn_request_id point; /* which is at this point from the end of OFFER or HALT on */
 };
 
 /* NULL: out of memory. */

@@ -7,9 +7,11 @@
 #include "node/images/images.h"
 #include "node/keys/keys.h"
 #include "node/pool/owners.h"
+#include "node/tasks/tasks.h"
 #include "node/vms/directory.h"
 #include "replica/replica_fit.h"
 #include "vm/host/vm_host.h"
+#include "vm/migrate/vm_departure.h"
 #include "vm/replica/vm_replica.h"
 #include "wire/vm.h"
 
@@ -39,6 +41,12 @@ static struct node_held *add(struct node_holdings *holdings, const struct ppn_re
     holdings->first = held;
     node_holdings_touch(holdings);
     return held;
+}
+
+void node_holdings_add(struct node_holdings *holdings, const struct ppn_request_id *vm)
+{
+    if (vm_replica_find(holdings->store, vm) != NULL && node_holdings_find(holdings, vm) == NULL)
+        (void)add(holdings, vm); /* or else at the next ASK */
 }
 
 /* ---- orders ---- */
@@ -106,6 +114,9 @@ static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm
         return ppn_fail(failure, PPN_ERROR_REFUSED,
                         "%s has an encrypted copy of it, and takes no plain one; see ppn copies",
                         pool->name);
+    if (node_tasks_holder(holdings->flows->tasks, &message->vm) != NULL &&
+        vm_host_left(holdings->flows->host, &message->vm, &(struct ppn_vm_info){0}))
+        return ppn_fail(failure, PPN_ERROR_BUSY, "%s still has the old disk", pool->name);
     if (node_replica_admit(holdings->flows, &offer, failure) != PPN_OK)
         return failure->code;
     if (vm_replica_open(holdings->store, &message->vm, config, &replica, &cause) != PPN_OK)

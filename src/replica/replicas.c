@@ -6,12 +6,18 @@
 
 #include "node/membership/time.h"
 #include "node/peers/peers.h"
+#include "node/pool/owners.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "os/os_clock.h"
 #include "replica/feeds.h"
 #include "replica/holdings.h"
 #include "vm/replica/vm_replica.h"
+
+enum {
+    FAILURES_MAX = 3, /* of rounds in a row; a move does not wait for more */
+    REST_MS = 1000
+};
 
 struct node_replicas {
     const struct node_flows *flows;
@@ -225,6 +231,89 @@ bool node_replicas_await(struct node_replicas *replicas, const struct ppn_reques
     return true;
 }
 
+/* ---- for a move to the holder ---- */
+
+bool node_replicas_updates(const struct node_replicas *replicas, const struct ppn_request_id *vm,
+                           const struct ppn_node_id *member)
+{
+    const struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    return feed != NULL && ppn_node_id_equal(&feed->core.good, member) &&
+           ppn_node_id_equal(&feed->core.holder, member) && feed->core.failures < FAILURES_MAX;
+}
+
+int64_t node_replicas_begin_round(struct node_replicas *replicas, const struct ppn_request_id *vm)
+{
+    (void)node_replicas_hurry(replicas, vm);
+    return node_replica_now_ms();
+}
+
+enum ppn_error node_replicas_reached(struct node_replicas *replicas,
+                                     const struct ppn_request_id *vm,
+                                     const struct ppn_node_id *member, int64_t since_ms,
+                                     struct ppn_request_id *point, struct ppn_failure *failure)
+{
+    struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    int64_t now_ms = node_replica_now_ms();
+    if (!node_replicas_updates(replicas, vm, member) ||
+        (feed->core.fault == REPLICA_SILENT &&
+         now_ms - since_ms > (int64_t)REPLICA_SILENCE_S * 1000))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "its copy there was not updated (%.150s); ask for the move again",
+                        feed != NULL && feed->shown.replica_note[0] != '\0'
+                            ? feed->shown.replica_note
+                            : "see ppn ps");
+    struct replica_source *core = &feed->core;
+    if (core->phase != REPLICA_RESTING) {
+        if (core->taken_ms >= since_ms) /* on a slow line the next round would follow at once */
+            core->rest_until_ms = now_ms + REST_MS;
+        return PPN_ERROR_BUSY;
+    }
+    core->hurry |= core->data_ms < since_ms;
+    if (core->data_ms < since_ms || !core->confirmed || core->has_increment) {
+        node_feed_wake(feed);
+        return PPN_ERROR_BUSY;
+    }
+    *point = node_replica_point_id(&core->point);
+    return PPN_OK;
+}
+
+void node_replicas_swapped(struct node_replicas *replicas, const struct ppn_request_id *vm,
+                           const struct ppn_node_id *member, int64_t age_ms)
+{
+    int64_t now_ms = node_replica_now_ms();
+    node_replicas_touch(replicas);
+    node_feeds_look(&replicas->feeds);
+    struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    if (feed == NULL || !ppn_node_id_is_zero(&feed->core.holder))
+        return;
+    replica_source_switch(&feed->core, member, now_ms);
+    feed->core.data_ms = now_ms - age_ms;
+    feed->first_choice_ms = 0;
+    feed->swapped = true;
+}
+
+/* The old disk protects the VM as soon as it is whole, long before the first resync has ended. */
+static void notice_swap(struct node_replicas *replicas, const struct ppn_node_id *from,
+                        const struct wire_replica *message)
+{
+    struct node_feed *feed = node_feeds_find(&replicas->feeds, &message->vm);
+    const struct ppn_ownership_record *record = node_owner_of(replicas->flows->pool, &message->vm);
+    if (feed == NULL || !feed->swapped || record == NULL ||
+        !ppn_node_id_equal(from, &record->from) || !message->state.whole)
+        return;
+    feed->swapped = false;
+    if (ppn_node_id_equal(from, &feed->core.holder) && ppn_node_id_is_zero(&feed->core.good)) {
+        feed->core.good = *from;
+        feed->core.dirty = true;
+    }
+}
+
+void node_replicas_adopted(struct node_replicas *replicas, const struct ppn_request_id *vm)
+{
+    node_holdings_add(&replicas->holdings, vm);
+    node_tell_self(replicas->flows->pool);
+}
+
 /* ---- for src/daemon ---- */
 
 static void describe(void *context, struct ppn_vm_info *info)
@@ -276,9 +365,11 @@ enum ppn_error node_replicas_frame(struct node_replicas *replicas, struct node_l
     enum ppn_error error = wire_replica_decode(frame->replica, &message);
     if (error != PPN_OK)
         return error == PPN_ERROR_VERSION ? PPN_ERROR_UNSUPPORTED : error;
-    if (message.is_order)
+    if (message.is_order) {
         node_holdings_order(&replicas->holdings, node_link_peer(link), &message);
-    else
+    } else {
         node_feeds_state(&replicas->feeds, node_link_peer(link), &message);
+        notice_swap(replicas, node_link_peer(link), &message);
+    }
     return PPN_OK;
 }

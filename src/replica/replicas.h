@@ -91,6 +91,27 @@ enum {
 bool node_replicas_await(struct node_replicas *replicas, const struct ppn_request_id *vm,
                          char warning[static NODE_REPLICAS_WARNING_MAX + 1]);
 
+/* ---- for a move to the holder ---- */
+
+/* Whether this member has the whole replica, and takes its increments. */
+bool node_replicas_updates(const struct node_replicas *replicas, const struct ppn_request_id *vm,
+                           const struct ppn_node_id *member);
+/* Begins a round now, and returns the time for node_replicas_reached. */
+int64_t node_replicas_begin_round(struct node_replicas *replicas, const struct ppn_request_id *vm);
+/* OK: the member's replica is at *point, has all writes before that time, and no round is under
+ * way. BUSY: not yet; ask again within NODE_REPLICAS_POLL_MS. Other errors say why it will not. */
+enum ppn_error node_replicas_reached(struct node_replicas *replicas,
+                                     const struct ppn_request_id *vm,
+                                     const struct ppn_node_id *member, int64_t since_ms,
+                                     struct ppn_request_id *point,
+                                     struct ppn_failure *failure) PPN_CHECK;
+/* At the target: the VM has come from this member, which makes a replica of its old disk. The guest
+ * has written nothing here before `age_ms` ago. */
+void node_replicas_swapped(struct node_replicas *replicas, const struct ppn_request_id *vm,
+                           const struct ppn_node_id *member, int64_t age_ms);
+/* At the source: call it when vm_replica_adopt has made that replica. */
+void node_replicas_adopted(struct node_replicas *replicas, const struct ppn_request_id *vm);
+
 /* ---- for src/daemon ---- */
 
 enum ppn_error node_replicas_open(const struct node_flows *flows, struct node_replicas **replicas,

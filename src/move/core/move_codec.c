@@ -48,11 +48,13 @@ static void params_fields(struct wire_codec *c, struct move_params *params)
 
 static void vm_fields(struct wire_codec *c, struct wire_move_vm *vm)
 {
-    wire_array(c, 4);
+    wire_array(c, vm->on_replica ? 5 : 4);
     wire_bin(c, &vm->record, 1, WIRE_MOVE_RECORD_MAX);
     wire_u64(c, &vm->disk_bytes);
     wire_u64(c, &vm->image_bytes);
     wire_bool(c, &vm->named);
+    if (wire_reads(c) ? wire_more(c) : vm->on_replica)
+        wire_bool(c, &vm->on_replica);
     wire_end(c);
 }
 
@@ -84,13 +86,17 @@ static void order_fields(struct wire_codec *c, struct wire_move *message)
     struct move_order *order = &message->order;
     static const uint32_t fields[] = {5, 3, 4, 4, 3};
     bool proves = order->kind == MOVE_ORDER_LISTEN && message->proof.size > 0;
-    wire_array(c, fields[order->kind] + proves);
+    bool has_point =
+        order->kind == MOVE_ORDER_PULL && !ppn_all_zero(message->point.bytes, PPN_REQUEST_ID_SIZE);
+    wire_array(c, fields[order->kind] + proves + has_point);
     known(c, &order->kind, MOVE_ORDER_ABORT);
     wire_range(c, &order->layer, 0, MOVE_OVERLAYS_MAX);
     wire_bool(c, &order->last);
     if (order->kind == MOVE_ORDER_OFFER) {
         wire_vm_grant(c, &message->grant);
         vm_fields(c, &message->vm);
+    } else if (order->kind == MOVE_ORDER_PULL && (wire_reads(c) ? wire_more(c) : has_point)) {
+        wire_bytes(c, message->point.bytes, PPN_REQUEST_ID_SIZE);
     } else if (order->kind == MOVE_ORDER_LISTEN) {
         wire_bin(c, &message->machine, 1, WIRE_MOVE_MACHINE_MAX);
         proof_field(c, &message->proof);

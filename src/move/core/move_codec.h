@@ -34,7 +34,8 @@ struct wire_move_vm {
     struct ppn_slice record; /* in a PROBE without the login secret */
     uint64_t disk_bytes;     /* the space that its files take */
     uint64_t image_bytes;
-    bool named; /* the user named this target */
+    bool named;      /* the user named this target */
+    bool on_replica; /* the target has its replica, so layer 0 is only what that lacks */
 };
 
 /* One message. Only the fields that its kind names above are encoded. */
@@ -49,6 +50,7 @@ struct wire_move {
     struct move_plan plan;
     struct ppn_slice task; /* JSON; empty: none */
     struct move_order order;
+    struct ppn_request_id point; /* in PULL, for a VM `on_replica`: the point of that replica */
     struct move_status status;
     struct ppn_slice proof; /* in LISTEN and STATUS, shows that the sender has the VM's key */
 };

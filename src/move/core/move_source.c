@@ -208,7 +208,10 @@ static void advance(struct move_source *source, const struct move_guest *guest,
         end(source, PPN_ERROR_CONFLICT,
             "the VM crashed or was killed during the switch; ask for the move again");
     if (source->ending.code == PPN_OK && source->saved) {
-        if (record->step == MOVE_STEP_OFFER && source->heard) {
+        if (guest->catching_up) {
+            source->progress_at = now;
+            check_patience(source, guest, now);
+        } else if (record->step == MOVE_STEP_OFFER && source->heard) {
             choose_way(source, guest, now);
         } else if (record->step == MOVE_STEP_COPY && has_layer(source)) {
             record->layer++;

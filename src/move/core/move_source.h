@@ -31,6 +31,7 @@ struct move_guest {
     bool runs;              /* the guest has a process, or is about to get one */
     bool wanted;            /* the guest should run */
     bool diverged;          /* a frozen layer has changed, or mirrored writes were lost */
+    bool catching_up;       /* its replica is being updated, so OFFER and HALT must not end yet */
     uint64_t overlay_bytes; /* the size of the layer that the guest writes to */
 };
 

@@ -91,10 +91,12 @@ static void boot_instead(struct vm_script *script)
 /* Deletes the layers and the pack that the caller has left in the folder, but not the disk. */
 static bool tidy(void *context, const char *name)
 {
+    const struct vm_arrival *arrival = context;
     char path[OS_PATH_MAX];
     bool left = strstr(name, ".qcow2") || strstr(name, VM_PACK_FILE);
     if (left && strcmp(name, vm_layer(0).file) != 0 &&
-        !os_path_join(path, sizeof(path), context, name))
+        strcmp(name, vm_layer(vm_arrival_top(arrival)).file) != 0 &&
+        !os_path_join(path, sizeof(path), arrival->script.directory, name))
         (void)!os_delete(path, NULL);
     return true;
 }
@@ -122,7 +124,7 @@ static void move_in(struct vm_script *script)
     char path[VM_PATH_MAX + 1];
     struct vm_work work = {.run = vm_sync_directories};
     vm_host_directory(script->scope->host, &script->scope->id, path);
-    (void)!os_directory_each(script->directory, tidy, script->directory, NULL);
+    (void)!os_directory_each(script->directory, tidy, script->owner, NULL);
     if (rename(script->directory, path) != 0) {
         vm_script_fail(script, os_errno(errno), "cannot move %s: %s", script->directory,
                        strerror(errno));

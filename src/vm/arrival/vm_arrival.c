@@ -56,7 +56,8 @@ const char *vm_arrival_directory(const struct vm_arrival *arrival)
 void vm_arrival_path(const struct vm_arrival *arrival, uint32_t layer,
                      char path[static VM_PATH_MAX + 1])
 {
-    vm_move_path(arrival->script.directory, layer, path);
+    uint32_t file = layer == VM_LAYER_PACK ? layer : vm_arrival_top(arrival) + layer;
+    vm_move_path(arrival->script.directory, file, path);
 }
 
 uint32_t vm_arrival_layers(const struct vm_arrival *arrival)
@@ -298,6 +299,7 @@ enum ppn_error vm_arrival_open(struct vm_host *host, const struct vm_arriving *a
     if (error)
         return error;
     make_local(&record, slot, arriving->kvm, arriving->isolation);
+    record.transit.overlays = arriving->on_replica ? 1 : 0;
     return open_folder(host, &record, NULL, arrival, failure);
 }
 
@@ -384,7 +386,7 @@ static void check_header(struct vm_script *script)
     const struct vm_arrival *arrival = script->owner;
     const struct ppn_vm_config *config = &arrival->expected.record.config;
     struct vm_work work = {.run = check_layer,
-                           .number = arrival->layer,
+                           .number = vm_arrival_top(arrival) + arrival->layer,
                            .bytes = ppn_vm_file_bytes(config, config->demand.disk_bytes)};
     if (arrival->layer < arrival->layers)
         vm_script_return(script);
@@ -398,7 +400,7 @@ static void run_on_disk(struct vm_script *script, const char *const *arguments, 
                         int exit_tolerated)
 {
     char path[VM_PATH_MAX + 1];
-    vm_move_path(script->directory, 0, path);
+    vm_arrival_path(script->owner, 0, path);
     struct vm_img_config config = {
         .arguments = arguments,
         .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = writable}},
@@ -421,10 +423,15 @@ static void name_base(struct vm_script *script)
         vm_script_fail(script, PPN_ERROR_NOT_FOUND, "the VM's base image is not on this node");
         return;
     }
+    bool is_overlay = vm_arrival_top(script->owner) > 0;
+    if (is_overlay) {
+        image.format = IMAGE_QCOW2;
+        (void)ppn_text_copy(image.path, sizeof(image.path), vm_layer(0).file);
+    }
     const char *const based[] = {"rebase", "-u",       "-F",        image_format_name(image.format),
                                  "-b",     image.path, VM_IMG_DISK, NULL};
     static const char *const alone[] = {"rebase", "-u", "-b", "", VM_IMG_DISK, NULL};
-    run_on_disk(script, vm_standalone(record) ? alone : based, true, 0);
+    run_on_disk(script, vm_standalone(record) && !is_overlay ? alone : based, true, 0);
 }
 
 static enum ppn_error make_variables(struct vm_work *work)
@@ -447,18 +454,20 @@ static void use_layer(struct vm_script *script)
     static vm_script_step *const first[] = {check_tables, name_base, add_variables,
                                             vm_arrival_write_record, NULL};
     const struct vm_arrival *arrival = script->owner;
+    uint32_t top = vm_arrival_top(arrival);
     if (arrival->layer == 0)
         vm_script_call(script, first);
     else
-        vm_commit_layer(script, &arrival->expected.record, arrival->layer, 0);
+        vm_commit_layer(script, &arrival->expected.record, top + arrival->layer, top);
 }
 
 static enum ppn_error write_count(struct vm_work *work)
 {
     char path[OS_PATH_MAX], text[16];
     uint64_t disk_bytes = 0;
-    int size = snprintf(text, sizeof(text), "%" PRIu32 "\n", work->number);
-    enum ppn_error error = vm_layer_sync(work->directory, 0, &disk_bytes, &work->failure);
+    int size = snprintf(text, sizeof(text), "%" PRIu64 "\n", work->bytes);
+    enum ppn_error error =
+        vm_layer_sync(work->directory, work->number, &disk_bytes, &work->failure);
     if (!error)
         error = os_path_join(path, sizeof(path), work->directory, VM_LAYERS_FILE);
     return error ? error
@@ -468,7 +477,9 @@ static enum ppn_error write_count(struct vm_work *work)
 static void count_layer(struct vm_script *script)
 {
     const struct vm_arrival *arrival = script->owner;
-    vm_script_work(script, &(struct vm_work){.run = write_count, .number = arrival->layer + 1});
+    vm_script_work(script, &(struct vm_work){.run = write_count,
+                                             .number = vm_arrival_top(arrival),
+                                             .bytes = arrival->layer + 1});
 }
 
 static void delete_layer(struct vm_script *script)
@@ -537,6 +548,7 @@ static void take_record(struct vm_script *script)
     } else {
         make_local(&record, own->slot, own->kvm, own->status.isolation);
         record.ownership = own->ownership;
+        record.transit = own->transit;
         *own = record;
     }
 }

@@ -42,6 +42,9 @@ struct vm_arriving {
     struct ppn_slice record;
     bool kvm;
     enum ppn_isolation isolation;
+    /* Its disk.qcow2 will be the disk of its replica (vm_replica_lend), which must not change. So
+     * all layers go into one overlay on it, and the host merges that once the VM is accepted. */
+    bool on_replica;
 };
 enum ppn_error vm_arrival_open(struct vm_host *host, const struct vm_arriving *arriving,
                                struct vm_arrival **arrival, struct ppn_failure *failure) PPN_CHECK;

@@ -25,6 +25,12 @@ struct vm_arrival {
     void (*close_listener)(struct vm_listener *listener);
 };
 
+/* The file into which the layers go: disk.qcow2, or the overlay on a replica. */
+static inline uint32_t vm_arrival_top(const struct vm_arrival *arrival)
+{
+    return arrival->expected.record.transit.overlays;
+}
+
 void vm_arrival_write_record(struct vm_script *script);
 /* EXISTS: this host has files of the VM that the arrival must not replace. */
 enum ppn_error vm_arrival_check_existing(const struct vm_host *host,

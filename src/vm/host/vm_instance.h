@@ -47,6 +47,7 @@ struct vm_instance {
     bool merging;     /* a merge must end before the launch, or before the guest goes on */
     bool fenced;      /* no guest is launched until vm_fence_lift */
     bool departing;   /* its departure is open */
+    bool catching_up; /* that departure waits for a round, which may therefore run */
     bool tracking;    /* an increment is being taken (vm/increment/vm_increment.h) */
     bool tidied;      /* its QEMU has no job and no broken bitmap of an earlier round */
     bool arrived;     /* it has come from another node a moment ago */

@@ -100,8 +100,9 @@ static bool others_go_first(const struct vm_instance *instance,
     bool while_stopping = consumer && !consumer->gone && consumer->request.while_stopping;
     const struct vm *vm = &instance->vm;
     const struct vm_transit *transit = &vm->record.transit;
-    if (is_held(instance) || instance->departing || transit->overlays > 0 || transit->merging ||
-        transit->sealed || (instance->host->growth_look && vm_disk_due(vm)))
+    if (is_held(instance) || transit->overlays > 0 || transit->merging ||
+        ((instance->departing || transit->sealed) && !instance->catching_up) ||
+        (instance->host->growth_look && vm_disk_due(vm)))
         return true;
     /* While `encrypting` is set, the record says "encrypted" but the disk may still be plain. */
     if (instance->find_tries > 0 || vm->record.status.state == PPN_VM_PREPARED ||

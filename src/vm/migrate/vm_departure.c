@@ -2,12 +2,15 @@
 #include "vm/migrate/vm_departure.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/vm_fields.h"
+#include "image/image_qcow2_layout.h"
 #include "os/os_delete.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
@@ -52,7 +55,7 @@ void vm_departure_close(struct vm_departure *departure)
         return;
     struct vm_instance *instance = instance_of(departure);
     if (instance)
-        instance->departing = false;
+        instance->departing = instance->catching_up = false;
     vm_send_cut(departure);
     vm_script_close(&departure->script);
     free(departure->packed);
@@ -195,6 +198,45 @@ void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done
     static vm_script_step *const steps[] = {await_merge, vm_step_add_overlay, sync_frozen,
                                             forget_mirror, NULL};
     departure->scope.layer = layer;
+    begin(departure, steps, done, context);
+}
+
+/* ---- the changes since a round ---- */
+
+bool vm_departure_has_snapshots(const struct vm_departure *departure)
+{
+    uint8_t count[4];
+    int fd = -1;
+    if (os_file_open_beneath(departure->script.directory, vm_layer(0).file, O_RDONLY, 0, &fd, NULL))
+        return true;
+    ssize_t size = pread(fd, count, sizeof(count), QCOW2_SNAPSHOT_COUNT_AT);
+    close(fd);
+    return size != (ssize_t)sizeof(count) || ppn_read_u32(count) != 0;
+}
+
+enum ppn_error vm_departure_allow_rounds(struct vm_departure *departure,
+                                         struct ppn_failure *failure)
+{
+    struct vm_instance *instance = instance_of(departure);
+    char path[VM_PATH_MAX + 1];
+    if (instance)
+        instance->catching_up = true;
+    vm_departure_path(departure, VM_LAYER_CHANGES, path);
+    return os_file_remove(path, failure);
+}
+
+void vm_departure_forbid_rounds(struct vm_departure *departure)
+{
+    struct vm_instance *instance = instance_of(departure);
+    if (instance)
+        instance->catching_up = false;
+}
+
+void vm_departure_write_changes(struct vm_departure *departure, const struct ppn_request_id *point,
+                                vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {vm_changes_write, NULL};
+    departure->point = *point;
     begin(departure, steps, done, context);
 }
 
@@ -346,11 +388,17 @@ void vm_departure_leave(struct vm_departure *departure, vm_done_fn *done, void *
     begin(departure, steps, done, context);
 }
 
+void vm_host_outgoing(const struct vm_host *host, const struct ppn_request_id *id,
+                      char path[static VM_PATH_MAX + 1])
+{
+    vm_move_directory(host->moves->outgoing, id, path);
+}
+
 enum ppn_error vm_host_forget(struct vm_host *host, const struct ppn_request_id *id,
                               struct ppn_failure *failure)
 {
     char path[VM_PATH_MAX + 1];
-    vm_move_directory(host->moves->outgoing, id, path);
+    vm_host_outgoing(host, id, path);
     return vm_move_delete(path, failure);
 }
 
@@ -359,7 +407,7 @@ bool vm_host_left(const struct vm_host *host, const struct ppn_request_id *id,
 {
     char path[VM_PATH_MAX + 1];
     struct vm_record record;
-    vm_move_directory(host->moves->outgoing, id, path);
+    vm_host_outgoing(host, id, path);
     if (vm_file_read(path, VM_FILE_NAME, &record, NULL))
         return false;
     *info = (struct ppn_vm_info){

@@ -46,6 +46,7 @@ enum {
     VM_SWITCH_MS = 3000, /* the guest is paused this long at most, then `send` fails */
     VM_SILENCE_MS = 5000 /* without progress, `send` fails */
 };
+enum { VM_LAYER_CHANGES = VM_OVERLAYS_MAX }; /* the file of `write_changes`; no move gets so high */
 
 struct vm_departure;
 
@@ -88,9 +89,21 @@ void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done
 /* Writes the pack, one file with all but the disk: record, seed, firmware state, snapshot list and
  * console log. Call it after `lock`, or just before `send`. */
 void vm_departure_pack(struct vm_departure *departure, vm_done_fn *done, void *context);
-/* The files that the target pulls: the layers, and VM_LAYER_PACK. */
+/* The files that the target pulls: the layers, VM_LAYER_CHANGES and VM_LAYER_PACK. */
 void vm_departure_path(const struct vm_departure *departure, uint32_t layer,
                        char path[static VM_PATH_MAX + 1]);
+
+/* Whether disk.qcow2 has snapshots, or cannot be read. */
+bool vm_departure_has_snapshots(const struct vm_departure *departure);
+/* An open departure and a lock keep rounds (vm_increment.h) from running, except between these two
+ * calls. The first deletes VM_LAYER_CHANGES. */
+enum ppn_error vm_departure_allow_rounds(struct vm_departure *departure,
+                                         struct ppn_failure *failure) PPN_CHECK;
+void vm_departure_forbid_rounds(struct vm_departure *departure);
+/* Writes VM_LAYER_CHANGES, unless it exists: an overlay that makes the disk at the point of a round
+ * equal to layer 0. Call it after freeze(0), or for a VM that was locked before that round. */
+void vm_departure_write_changes(struct vm_departure *departure, const struct ppn_request_id *point,
+                                vm_done_fn *done, void *context);
 
 /* Locks the VM for a move that is not live. A running guest shuts down, but stays wanted. The top
  * layer is then frozen too, without a new overlay. */
@@ -117,6 +130,9 @@ void vm_departure_leave(struct vm_departure *departure, vm_done_fn *done, void *
  * deletion goes on in the background, also after a restart. OK also if there are none. */
 enum ppn_error vm_host_forget(struct vm_host *host, const struct ppn_request_id *id,
                               struct ppn_failure *failure) PPN_CHECK;
+/* The folder in which `leave` keeps them. */
+void vm_host_outgoing(const struct vm_host *host, const struct ppn_request_id *id,
+                      char path[static VM_PATH_MAX + 1]);
 /* The VM as it was when it left. False: `leave` has kept no files of it. */
 bool vm_host_left(const struct vm_host *host, const struct ppn_request_id *id,
                   struct ppn_vm_info *info);

@@ -48,14 +48,13 @@ static void on_timer(void *context)
         os_timer_after(&flusher->timer, ppn_ms(FLUSH_MS));
 }
 
-struct vm_flusher *vm_flusher_open(struct os_loop *loop, struct os_worker *worker,
-                                   const char *directory)
+struct vm_flusher *vm_flusher_open(struct os_loop *loop, struct os_worker *worker, const char *path)
 {
     struct vm_flusher *flusher = calloc(1, sizeof(*flusher));
     if (flusher == NULL)
         return NULL;
     flusher->worker = worker;
-    (void)snprintf(flusher->path, sizeof(flusher->path), "%s/disk.qcow2", directory);
+    (void)snprintf(flusher->path, sizeof(flusher->path), "%s", path);
     os_timer_init(&flusher->timer, loop, on_timer, flusher);
     os_timer_after(&flusher->timer, ppn_ms(FLUSH_MS));
     return flusher;

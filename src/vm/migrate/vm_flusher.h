@@ -8,8 +8,8 @@ struct os_loop;
 struct os_worker;
 struct vm_flusher;
 
-/* Of directory/disk.qcow2. NULL: out of memory. */
+/* NULL: out of memory. */
 struct vm_flusher *vm_flusher_open(struct os_loop *loop, struct os_worker *worker,
-                                   const char *directory);
+                                   const char *path);
 /* Before the worker closes. NULL is allowed. */
 void vm_flusher_close(struct vm_flusher *flusher);

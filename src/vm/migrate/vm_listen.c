@@ -214,10 +214,10 @@ static void start_server(struct vm_script *script)
 
 static void export_disk(struct vm_script *script)
 {
+    struct vm_layer top = vm_layer(vm_arrival_top(script->owner));
     vm_script_command(script, "block-export-add",
                       json_pack("{s:s, s:s, s:s, s:s, s:b}", "type", "nbd", "id", "move",
-                                "node-name", vm_layer(0).node, "name", VM_EXPORT, "writable",
-                                true));
+                                "node-name", top.node, "name", VM_EXPORT, "writable", true));
 }
 
 static void join_server(struct vm_script *script)
@@ -225,6 +225,8 @@ static void join_server(struct vm_script *script)
     struct vm_arrival *arrival = script->owner;
     struct vm_listener *listener = arrival->listener;
     struct sockaddr_un address = {.sun_family = AF_UNIX};
+    char top[VM_PATH_MAX + 1];
+    vm_move_path(script->directory, vm_arrival_top(arrival), top);
     vm_socket_path(arrival->directory_fd, SERVER_SOCKET, address.sun_path);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0 || connect(fd, (const struct sockaddr *)&address, sizeof(address)) != 0) {
@@ -235,8 +237,7 @@ static void join_server(struct vm_script *script)
     (void)unlink(address.sun_path);
     listener->relay = vm_relay_open(script->loop, listener->disk_fd, fd);
     listener->disk_fd = -1;
-    listener->flusher =
-        vm_flusher_open(script->loop, script->scope->host->mover, script->directory);
+    listener->flusher = vm_flusher_open(script->loop, script->scope->host->mover, top);
     if (!listener->relay || !listener->flusher)
         vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
 }

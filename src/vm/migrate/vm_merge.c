@@ -286,7 +286,8 @@ static void let_it_start(struct vm_script *script)
 
 static void commit(struct vm_script *script)
 {
-    static vm_script_step *const live[] = {end_commit, commit_live, close_overlays, NULL};
+    static vm_script_step *const live[] = {vm_changes_close, end_commit, commit_live,
+                                           close_overlays, NULL};
     static vm_script_step *const off[] = {commit_top,      sync_below, drop_top,
                                           vm_step_written, next_layer, NULL};
     vm_instance_of(script)->merging = true;

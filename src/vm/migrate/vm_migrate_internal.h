@@ -54,7 +54,7 @@ void vm_merge_want(struct vm_instance *instance);
 const struct ppn_failure *vm_merge_failure(const struct vm_instance *instance);
 void vm_merges_close(struct vm_host *host);
 
-/* ---- the source (vm_departure.c, vm_send.c, vm_pass.c) ---- */
+/* ---- the source (vm_departure.c, vm_send.c, vm_pass.c, vm_changes.c) ---- */
 
 struct vm_sending {
     struct vm_relay *relay;
@@ -85,6 +85,7 @@ struct vm_departure {
     struct vm_machine *machine;
     struct vm_record *packed; /* as the target knows it; NULL: not packed by this daemon */
     struct vm_sending sending;
+    struct ppn_request_id point; /* for vm_changes_write */
 };
 
 /* Fails the script, because the move does not converge. The code TOO_BIG tells the core of the move
@@ -105,6 +106,10 @@ void vm_pass_once(struct vm_script *script);
 void vm_pass_last(struct vm_script *script);
 /* The options of the NBD node that leads to the target, for blockdev-add and blockdev-reopen. */
 json_t *vm_peer_options(bool read_only);
+
+/* The steps of vm_departure_write_changes, and those that end what is left of them in QEMU. */
+void vm_changes_write(struct vm_script *script);
+void vm_changes_close(struct vm_script *script);
 
 /* Closes the connections to the target. */
 void vm_send_cut(struct vm_departure *departure);

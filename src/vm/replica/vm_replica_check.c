@@ -195,7 +195,7 @@ static void scrub(struct vm_script *script)
         replica->suspect || (!facts->damage[0] && scrubbed_before(replica, VM_REPLICA_SCRUB_S));
     if (!due || replica->known != VM_REPLICA_GOOD || facts->checksums_given_up ||
         facts->journal != VM_JOURNAL_NONE || vm_replica_is_promoted(replica) ||
-        replica->replicas->scrubbing)
+        vm_replica_is_lent(replica) || replica->replicas->scrubbing)
         return;
     replica->replicas->scrubbing = replica;
     vm_script_call(script, steps);

@@ -88,7 +88,8 @@ static inline enum vm_replica_state vm_replica_state(const struct vm_replica *re
 
 void vm_replica_log_step(const struct vm_replica *replica, const char *step);
 bool vm_replica_is_promoted(const struct vm_replica *replica);
-/* Fails the script if the replica is NEWER or promoted. */
+bool vm_replica_is_lent(const struct vm_replica *replica);
+/* Fails the script if the replica is NEWER, promoted or lent. */
 bool vm_replica_may_change(struct vm_script *script);
 
 /* Fills the inputs of a job, which the caller has zeroed. */

@@ -56,8 +56,10 @@ static void open_arrival(struct vm_script *script)
         vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
         return;
     }
-    struct vm_arriving arriving = {script->scope->id, ppn_slice(text, strlen(text)), promotion->kvm,
-                                   promotion->isolation};
+    struct vm_arriving arriving = {.id = script->scope->id,
+                                   .record = ppn_slice(text, strlen(text)),
+                                   .kvm = promotion->kvm,
+                                   .isolation = promotion->isolation};
     if (vm_arrival_open(script->scope->host, &arriving, &arrival, &failure))
         vm_script_fail(script, failure.code, "%s", failure.text);
     free(text);

@@ -30,13 +30,18 @@ bool vm_replica_is_promoted(const struct vm_replica *replica)
             (replica->shared || vm_arrival_find(replica->scope.host, &replica->scope.id)));
 }
 
+bool vm_replica_is_lent(const struct vm_replica *replica)
+{
+    return replica->shared && vm_arrival_find(replica->scope.host, &replica->scope.id);
+}
+
 bool vm_replica_may_change(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
     if (replica->known == VM_REPLICA_NEWER)
         vm_script_fail(script, PPN_ERROR_VERSION,
                        "a newer version of PPN wrote this copy; upgrade this machine");
-    else if (vm_replica_is_promoted(replica))
+    else if (vm_replica_is_promoted(replica) || vm_replica_is_lent(replica))
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the VM is being started from this copy");
     return !script->failure.code;
 }

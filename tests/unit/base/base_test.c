@@ -148,12 +148,12 @@ Test(base_slice, writer_overflow_is_sticky_and_writes_nothing_more)
 Test(features, keep_the_bits_and_names_that_other_nodes_read)
 {
     static const char *const names[] = {
-        "root-login", "default-disk", "graceful-remove", "guest-problems",
-        "uefi",       "transfer",     "vm-changes",      "move",
-        "copies",     "leases",       "backups",         "alerts",
-        "screen",     "tpm",          "figures",         "web",
-        "encryption", "cpu-types",    "backup-places",   "backup-streams",
-        "disk-import"};
+        "root-login",  "default-disk", "graceful-remove", "guest-problems",
+        "uefi",        "transfer",     "vm-changes",      "move",
+        "copies",      "leases",       "backups",         "alerts",
+        "screen",      "tpm",          "figures",         "web",
+        "encryption",  "cpu-types",    "backup-places",   "backup-streams",
+        "disk-import", "move-to-copy"};
     cr_assert_eq(sizeof(names) / sizeof(*names), PPN_FEATURE_COUNT);
     for (unsigned bit = 0; bit < PPN_FEATURE_COUNT; bit++)
         cr_assert_str_eq(ppn_feature_name(1U << bit), names[bit]);

@@ -40,7 +40,8 @@ static void add_moves(struct samples *samples, bool maximal)
     message = (struct wire_move){
         .params = {.vm = {{1}}, .target = {{2}}, .may_restart = true},
         .grant.record = {.vm = {{1}}, .epoch = 2, .node = {{2}}, .from = {{3}}, .issuer = {{3}}},
-        .vm = {ppn_slice(filler, maximal ? WIRE_MOVE_RECORD_MAX : 20), UINT64_MAX, 1, true},
+        .vm = {ppn_slice(filler, maximal ? WIRE_MOVE_RECORD_MAX : 20), UINT64_MAX, 1, true, true},
+        .point = {{4}},
         .machine = ppn_slice(filler, maximal ? WIRE_MOVE_MACHINE_MAX : 8),
         .plan = {.way = MOVE_WAY_RESTART, .note_count = maximal ? MOVE_NOTES_MAX : 1},
         .task = ppn_slice(filler, maximal ? WIRE_MOVE_TASK_MAX : 0),

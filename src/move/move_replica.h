@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The source's side of a move to the holder of the VM's replica (docs/internals/move.md). */
+
+#include "node/pool/flows.h"
+#include "vm/migrate/vm_departure.h"
+
+/* Whether the target can build the VM on its replica, so that only the changes are sent. */
+bool node_move_uses_replica(const struct node_flows *flows, const struct vm_departure *departure,
+                            const struct ppn_request_id *vm, const struct ppn_node_id *target);
+
+/* Brings the replica up to date. Zero it, and then call node_move_catch_up every few moments. */
+struct node_move_catching_up {
+    bool begun, ended;
+    int64_t since_ms;
+};
+/* BUSY: call it again. OK: the replica is at *point, which is from after the first call, and stays
+ * there while the departure is open. */
+enum ppn_error node_move_catch_up(const struct node_flows *flows, struct vm_departure *departure,
+                                  const struct ppn_ownership_record *move,
+                                  struct node_move_catching_up *state, struct ppn_request_id *point,
+                                  struct ppn_failure *failure) PPN_CHECK;

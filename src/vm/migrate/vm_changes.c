@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: ISC
+/* Writes what the frozen disk.qcow2 has changed since the point of the VM's replica into a file,
+ * which a move to the replica's holder sends in place of that disk.
+ *
+ * The file is written under the name of the next overlay, and gets the name of VM_LAYER_CHANGES
+ * once it is durable. A merge deletes either like any unrecorded overlay. */
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "vm/host/vm_folder.h"
+#include "vm/json/vm_json.h"
+#include "vm/migrate/vm_migrate_internal.h"
+#include "vm/migrate/vm_steps.h"
+
+#define CHANGES "changes" /* the job, and the node of the file */
+
+enum { WORKERS = 4 }; /* each takes up to 1 MiB of the VM's memory limit */
+
+static uint32_t unfinished_layer(const struct vm_script *script)
+{
+    return vm_transit_of(script).overlays + 1;
+}
+
+static bool has_layer(const struct vm_script *script, uint32_t layer)
+{
+    char path[VM_PATH_MAX + 1];
+    vm_move_path(script->directory, layer, path);
+    return os_file_exists(path);
+}
+
+static void abort_job(struct vm_script *script)
+{
+    vm_block_try_abort(script, CHANGES);
+}
+
+static void await_no_job(struct vm_script *script)
+{
+    vm_script_job_gone(script, CHANGES);
+}
+
+static void close_file(struct vm_script *script)
+{
+    vm_block_try_delete(script, CHANGES);
+}
+
+void vm_changes_close(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {abort_job, await_no_job, close_file, NULL};
+    if (vm_has_process(script) && vm_transit_of(script).overlays == 1 && has_layer(script, 2))
+        vm_script_call(script, steps);
+}
+
+static void check_need(struct vm_script *script)
+{
+    if (has_layer(script, VM_LAYER_CHANGES))
+        vm_script_return(script);
+    else if (vm_transit_of(script).overlays > 0 && !vm_has_process(script))
+        vm_script_fail(script,
+                       vm_record_of(script)->want_running ? PPN_ERROR_BUSY : PPN_ERROR_CONFLICT,
+                       "the VM stopped meanwhile; ask for the move again");
+}
+
+static enum ppn_error create_file(struct vm_work *work)
+{
+    return vm_layer_create(work->directory, work->number, work->user, &work->failure);
+}
+
+static void make_file(struct vm_script *script)
+{
+    uid_t user = vm_host_uid(script->scope->host, vm_record_of(script)->slot);
+    vm_script_work(
+        script,
+        &(struct vm_work){.run = create_file, .number = unfinished_layer(script), .user = user});
+}
+
+static json_t *file_options(const struct vm_script *script, bool read_only)
+{
+    return json_pack("{s:s, s:s, s:n, s:b, s:{s:s, s:s}}", "driver", "qcow2", "node-name", CHANGES,
+                     "backing", "read-only", read_only, "file", "driver", "file", "filename",
+                     vm_layer(unfinished_layer(script)).file);
+}
+
+static void open_file(struct vm_script *script)
+{
+    vm_block_add(script, file_options(script, false));
+}
+
+/* A point is random, so it is in the name of one bitmap only (vm/increment/vm_increment.h). */
+static const char *find_bitmap(const struct vm_script *script)
+{
+    const json_t *disk = vm_json_item(script->result, "node-name", vm_layer(0).node);
+    const json_t *bitmaps = json_object_get(disk, "dirty-bitmaps");
+    char point[PPN_UUID_TEXT];
+    ppn_request_id_text(&((const struct vm_departure *)script->owner)->point, point);
+    for (size_t i = 0; i < json_array_size(bitmaps); i++) {
+        const json_t *bitmap = json_array_get(bitmaps, i);
+        const char *name = json_string_value(json_object_get(bitmap, "name"));
+        if (name && strstr(name, point) && json_is_true(json_object_get(bitmap, "recording")) &&
+            !json_is_true(json_object_get(bitmap, "inconsistent")))
+            return name;
+    }
+    return NULL;
+}
+
+static void start_job(struct vm_script *script)
+{
+    struct vm_block_backup backup = {.job = CHANGES,
+                                     .device = vm_layer(0).node,
+                                     .target = CHANGES,
+                                     .sync = "bitmap",
+                                     .bitmap = find_bitmap(script),
+                                     .bitmap_mode = "never",
+                                     .workers = WORKERS};
+    if (backup.bitmap)
+        vm_block_backup(script, &backup);
+    else
+        vm_script_fail(script, PPN_ERROR_CONFLICT,
+                       "the VM crashed as its move began; ask for the move again");
+}
+
+static void await_job(struct vm_script *script)
+{
+    vm_script_job(script, CHANGES, VM_QMP_JOB_CONCLUDED, NULL);
+}
+
+/* Reopening as read-only writes the qcow2 tables. So would closing, but it reports no error. */
+static void flush_file(struct vm_script *script)
+{
+    vm_block_reopen(script, file_options(script, true));
+}
+
+/* A disk without an overlay is that of a locked VM, which has not run since the point. */
+static void fill_file(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {open_file,  vm_block_query_nodes, start_job, await_job,
+                                            flush_file, close_file,           NULL};
+    if (vm_transit_of(script).overlays > 0)
+        vm_script_call(script, steps);
+}
+
+static enum ppn_error rename_file(struct vm_work *work)
+{
+    char from[VM_PATH_MAX + 1], to[VM_PATH_MAX + 1];
+    uint64_t disk_bytes = 0;
+    vm_move_path(work->directory, work->number, from);
+    vm_move_path(work->directory, VM_LAYER_CHANGES, to);
+    enum ppn_error error =
+        vm_layer_sync(work->directory, work->number, &disk_bytes, &work->failure);
+    if (!error && rename(from, to) != 0)
+        error = ppn_fail(&work->failure, os_errno(errno), "%s: %s", from, strerror(errno));
+    return error ? error : os_directory_sync(work->directory, &work->failure);
+}
+
+static void finish_file(struct vm_script *script)
+{
+    vm_script_work(script,
+                   &(struct vm_work){.run = rename_file, .number = unfinished_layer(script)});
+}
+
+void vm_changes_write(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {
+        vm_step_settle, check_need, vm_changes_close, make_file, fill_file, finish_file, NULL};
+    vm_script_call(script, steps);
+}

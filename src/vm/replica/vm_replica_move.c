@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: ISC
+#include "vm/replica/vm_replica_move.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "os/os_random.h"
+#include "vm/disk/vm_pack.h"
+#include "vm/host/vm_file.h"
+#include "vm/host/vm_folder.h"
+#include "vm/job/vm_img_bitmaps.h"
+#include "vm/migrate/vm_departure.h"
+#include "vm/replica/vm_replica_internal.h"
+
+static enum ppn_error link_anew(const char *from, const char *to, struct ppn_failure *failure)
+{
+    enum ppn_error error = os_file_remove(to, failure);
+    if (!error && link(from, to) != 0)
+        error = ppn_fail(failure, os_errno(errno), "%s: %s", to, strerror(errno));
+    return error;
+}
+
+enum ppn_error vm_replica_lend(struct vm_replica *replica, const struct ppn_request_id *point,
+                               const struct vm_arrival *arrival, struct ppn_failure *failure)
+{
+    const struct ppn_vm_config *config = &vm_arrival_record(arrival)->config;
+    struct vm_replica_status status = vm_replica_status(replica);
+    char disk[VM_PATH_MAX + 1], lent[VM_PATH_MAX + 1];
+    if (status.state != VM_REPLICA_GOOD || status.busy || status.promoted || !status.record ||
+        !ppn_request_id_equal(&status.origin.point, point) ||
+        !ppn_hash_equal(&status.image_hash, &config->demand.image_hash) ||
+        memcmp(status.record->config.lock.key_id, config->lock.key_id, PPN_KEY_ID_SIZE) != 0)
+        return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                        "the copy has changed meanwhile; ask for the move again");
+    vm_replica_file(replica->script.directory, VM_REPLICA_DISK, disk);
+    vm_move_path(vm_arrival_directory(arrival), 0, lent);
+    return link_anew(disk, lent, failure);
+}
+
+/* ---- an old disk becomes a replica ---- */
+
+struct vm_adoption {
+    struct vm_script script; /* in the VM's old folder */
+    struct vm_scope scope;
+    struct vm_replicas *replicas;
+    struct vm_record record;
+    struct vm_replica_origin origin;
+    uint32_t committed; /* how many overlays are in disk.qcow2 */
+};
+
+static void drop_bitmaps(struct vm_script *script)
+{
+    char path[VM_PATH_MAX + 1];
+    vm_move_path(script->directory, 0, path);
+    vm_img_drop_bitmaps(script, path, VM_IMG_DROP_ALL, ppn_seconds(VM_SCRIPT_PATIENCE_S));
+}
+
+/* From the bottom up, so that the guest's view through the overlays stays the same throughout. */
+static void commit_overlays(struct vm_script *script)
+{
+    struct vm_adoption *adoption = script->owner;
+    if (adoption->committed == adoption->record.transit.overlays)
+        return;
+    vm_script_again(script);
+    vm_commit_layer(script, &adoption->record, ++adoption->committed, 0);
+}
+
+static enum ppn_error give_files(struct vm_work *work)
+{
+    char from[VM_PATH_MAX + 1], to[VM_PATH_MAX + 1];
+    vm_move_path(work->directory, VM_LAYER_PACK, from);
+    vm_replica_file(work->other, VM_REPLICA_IN_PACK, to);
+    enum ppn_error error =
+        vm_pack_write_needed(work->directory, VM_PACK_FILE, work->text, &work->failure);
+    if (!error)
+        error = link_anew(from, to, &work->failure);
+    vm_move_path(work->directory, 0, from);
+    vm_replica_file(work->other, VM_REPLICA_IN_DISK, to);
+    if (!error && lchown(from, geteuid(), getegid()) != 0) /* another VM may get its QEMU's user */
+        error = ppn_fail(&work->failure, os_errno(errno), "%s: %s", from, strerror(errno));
+    return error ? error : link_anew(from, to, &work->failure);
+}
+
+static void give(struct vm_script *script)
+{
+    struct vm_adoption *adoption = script->owner;
+    struct vm_record record = adoption->record;
+    record.transit = (struct vm_transit){0};
+    struct vm_work work = {.run = give_files, .text = vm_file_text(&record)};
+    vm_move_directory(adoption->replicas->root, &record.id, work.other);
+    if (work.text)
+        vm_script_work(script, &work);
+    else
+        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
+static void apply(struct vm_script *script)
+{
+    const struct vm_adoption *adoption = script->owner;
+    struct vm_replica *replica = vm_replica_find(adoption->replicas, &script->scope->id);
+    struct vm_replica_increment increment = {.kind = VM_REPLICA_APPLY_FULL,
+                                             .origin = adoption->origin,
+                                             .has_disk = true,
+                                             .has_pack = true};
+    if (!replica) {
+        vm_script_fail(script, PPN_ERROR_CANCELLED, "the copy was removed");
+        return;
+    }
+    vm_script_suspend(script, NULL);
+    vm_replica_apply(replica, &increment, vm_script_resume, script);
+}
+
+static void remove_if_empty(struct vm_script *script)
+{
+    const struct vm_adoption *adoption = script->owner;
+    struct vm_replica *replica = vm_replica_find(adoption->replicas, &script->scope->id);
+    if (replica && replica->known == VM_REPLICA_EMPTY)
+        (void)!vm_replica_remove(replica, NULL); /* or else at the next start */
+}
+
+/* The record was last written before the release, so the disk has all writes before that time. */
+static bool read_origin(struct vm_adoption *adoption, const char *directory)
+{
+    char path[VM_PATH_MAX + 1];
+    struct stat about;
+    vm_replica_file(directory, VM_FILE_NAME, path);
+    if (vm_file_read(directory, VM_FILE_NAME, &adoption->record, NULL) || stat(path, &about) != 0)
+        return false;
+    adoption->origin.epoch = ppn_vm_epoch(&adoption->record.ownership);
+    adoption->origin.data_unix_ms = (int64_t)about.st_mtim.tv_sec * 1000;
+    os_random_bytes(&adoption->origin.point, sizeof(adoption->origin.point));
+    return true;
+}
+
+struct vm_adoption *vm_replica_adopt(struct vm_replicas *replicas, const struct ppn_request_id *id,
+                                     const struct ppn_node_id *self, vm_done_fn *done,
+                                     void *context)
+{
+    static vm_script_step *const steps[] = {drop_bitmaps, commit_overlays, give, apply, NULL};
+    static vm_script_step *const undo[] = {remove_if_empty, NULL};
+    struct vm_host *host = replicas->config.host;
+    struct vm_replica *replica = vm_replica_find(replicas, id);
+    struct vm_adoption *adoption = calloc(1, sizeof(*adoption));
+    char directory[VM_PATH_MAX + 1];
+    vm_host_outgoing(host, id, directory);
+    /* A replica of that epoch or a later one may share the disk, which then must not be written. */
+    if (!adoption || !read_origin(adoption, directory) ||
+        (replica && (replica->known > VM_REPLICA_GOOD ||
+                     replica->facts.origin.epoch >= adoption->origin.epoch)) ||
+        vm_replica_open(replicas, id, &adoption->record.config, &replica, NULL)) {
+        free(adoption);
+        return NULL;
+    }
+    adoption->replicas = replicas;
+    adoption->origin.source = *self;
+    vm_scope_init(&adoption->scope, &adoption->script, host, id, directory, adoption);
+    vm_script_begin(
+        &adoption->script,
+        &(struct vm_plan){.steps = steps, .undo = undo, .done = done, .context = context});
+    return adoption;
+}
+
+void vm_adoption_close(struct vm_adoption *adoption)
+{
+    if (!adoption)
+        return;
+    vm_replicas_detach(adoption->replicas, &adoption->script);
+    vm_script_close(&adoption->script);
+    free(adoption);
+}
