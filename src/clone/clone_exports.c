@@ -154,9 +154,11 @@ static void tidy(void *context)
     if (vm_host_snapshots(flows->host, &export->vm, &list, &failure) != PPN_OK ||
         vm_snapshots_by_id(&list, &export->task) == NULL) {
         on_tidied(export, NULL, NULL);
-    } else if (node_tasks_holder(flows->tasks, &export->vm) != NULL ||
-               vm_hold_take(flows->host, &export->vm, "the snapshot of an export is being removed",
-                            NULL, NULL, &export->hold, &failure) != PPN_OK) {
+        return;
+    }
+    if (node_tasks_holder(flows->tasks, &export->vm) != NULL ||
+        vm_hold_take(flows->host, &export->vm, "the snapshot of an export is being removed", NULL,
+                     NULL, &export->hold, &failure) != PPN_OK) {
         release_vm(export);
         os_timer_after(&export->tidy, ppn_seconds(TIDY_AGAIN_S));
     } else if (vm_hold_guest(export->hold) == VM_HOLD_GONE) {

@@ -89,8 +89,8 @@ void node_clone_explain(const struct node_task *task, const char *node,
         (void)ppn_fail(failure, cause->code, "the %s of %s was cancelled", kind, subject);
     else if (cause->code == PPN_ERROR_NO_SPACE)
         (void)ppn_fail(failure, cause->code,
-                       "the %s of %s failed: the disk of %s is too full for a copy. Make room "
-                       "there, and try again",
+                       "the %s of %s failed: the disk of %s is too full for a copy. Move a VM "
+                       "away from there, or use another machine",
                        kind, subject, node);
     else
         (void)ppn_fail(failure, cause->code, "the %s of %s failed: %s", kind, subject, cause->text);
@@ -204,7 +204,8 @@ enum ppn_error node_clone_place(const struct node_flows *flows, const struct ppn
         for (size_t i = count; wish != NULL && i-- > fitting;)
             (void)choose(&rows[i], 1, wish, NULL, node);
         placement_none_text(rows + fitting, count - fitting, &request, why, sizeof(why));
-        error = ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s", why);
+        error = ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s%s", why,
+                         count > fitting ? placement_way_out(&rows[fitting].verdict) : "");
     }
     free(rows);
     free(nodes);
@@ -232,6 +233,11 @@ static bool has_room(const struct node_flows *flows, const struct ppn_request_id
         node_placement_as_if_idle(&load);
     if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
         placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        const char *way_out = placement_way_out(&verdict);
+        bool clones = order->manifest.sizes[VM_MANIFEST_DISK] == 0 && order->repo[0] == '\0';
+        if (clones && way_out[0] != '\0') /* a clone cannot choose its machine */
+            way_out = ". For a clone on another machine, use ppn export and ppn import";
+        (void)ppn_text_copy(why + strlen(why), PPN_REASON_MAX + 1 - strlen(why), way_out);
         return false;
     }
     order->isolation = verdict.emulated ? PPN_ISOLATION_TCG : profile.isolation_max;

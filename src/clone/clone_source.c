@@ -2,6 +2,7 @@
 #include "clone/clone_source.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -245,8 +246,12 @@ static enum ppn_error convert(struct node_clone_source *source, const char *tag,
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
     if (!vm_standalone(record) && !vm_hold_image(source->hold, &image))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM's base image is missing");
-    if (!os_file_exists(output) && !has_room(source, expected_bytes(source, record)))
-        return ppn_fail(failure, no_room.code, "%s", no_room.text);
+    uint64_t bytes = expected_bytes(source, record);
+    if (!os_file_exists(output) && !has_room(source, bytes))
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "the disk of %s is too full for about %" PRIu64 " MiB more. For a clone on "
+                        "another machine, use ppn export and ppn import",
+                        source->flows->pool->name, bytes >> 20);
     (void)snprintf(which, sizeof(which), "snapshot.name=%s", tag);
     /* A new file, because the qemu-img of the last daemon may still write to the old one. */
     enum ppn_error error = os_file_remove(output, failure);

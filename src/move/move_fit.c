@@ -94,11 +94,12 @@ static enum ppn_error explain(const struct vm_record *record, const struct place
                         "the pool has no other node for %s: see ppn nodes", name);
     if (count > 1) {
         placement_none_text(rows, count, request, why, sizeof(why));
-        return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s cannot move: %s", name, why);
+        return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s cannot move: %s%s", name, why,
+                        placement_way_out(&rows->verdict));
     }
     placement_verdict_text(rows->node, request, &rows->verdict, why, sizeof(why));
-    return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s cannot take %s: %s", rows->node->name,
-                    name, why);
+    return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s cannot take %s: %s%s", rows->node->name,
+                    name, why, placement_way_out(&rows->verdict));
 }
 
 /* Finds a node that gossip may wrongly take for dead, and that would beat all targets that fit. */
@@ -214,6 +215,8 @@ static bool has_room(const struct node_flows *flows, const struct wire_move_vm *
         node_placement_as_if_idle(&load);
     if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
         placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        (void)ppn_text_copy(why + strlen(why), PPN_REASON_MAX + 1 - strlen(why),
+                            placement_way_out(&verdict));
         return false;
     }
     struct node_share_ask ask = {.member = ppn_vm_requester(&record->ownership),

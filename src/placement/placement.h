@@ -201,3 +201,6 @@ size_t placement_rank(const struct placement_node *nodes, size_t count,
  * out. */
 void placement_none_text(const struct placement_row *rows, size_t count,
                          const struct placement_request *request, char *text, size_t capacity);
+
+/* What to append to those texts if the node lacks disk space; else "". */
+const char *placement_way_out(const struct placement_verdict *verdict);

@@ -285,3 +285,11 @@ void placement_none_text(const struct placement_row *rows, size_t count,
     else if (reasons == 0)
         snprintf(text, capacity, "no node is known; see `ppn nodes`");
 }
+
+const char *placement_way_out(const struct placement_verdict *verdict)
+{
+    if (verdict->reason == PLACEMENT_DISK_TOTAL)
+        return ". Use a machine with a larger disk";
+    return verdict->reason == PLACEMENT_DISK ? ". Move a VM away from there, or use another machine"
+                                             : "";
+}

@@ -16,10 +16,14 @@ static int ask(struct cli *cli, const char *vm)
     if (plan == NULL)
         return code;
     bool runs = json_is_true(json_object_get(plan, "runs"));
+    char needed[CLI_TEXT_MAX];
+    cli_size_text((uint64_t)cli_number(plan, "needed_bytes", 0), needed);
     json_decref(plan);
-    return cli_confirm(
-        cli, false, "%s %s while its disk and its snapshots are copied%s. Encrypt it?", vm,
-        runs ? "is shut down" : "cannot be started", runs ? ", and starts again afterwards" : "");
+    return cli_confirm(cli, false,
+                       "%s %s while its disk and its snapshots are copied%s. That needs about %s "
+                       "of room on its machine for a while. Encrypt it?",
+                       vm, runs ? "is shut down" : "cannot be started",
+                       runs ? ", and starts again afterwards" : "", needed);
 }
 
 static int run_encrypt(struct cli *cli, int argc, char **argv)

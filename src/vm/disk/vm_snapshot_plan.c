@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "vm/disk/vm_snapshot_plan.h"
 
+#include <inttypes.h>
 #include <jansson.h>
 #include <string.h>
 
@@ -32,9 +33,10 @@ enum ppn_error vm_snapshot_check(struct vm_snapshots *list, enum vm_snapshot_ver
                         list->count, vm);
     if (!facts->room)
         return ppn_fail(failure, PPN_ERROR_NO_SPACE,
-                        "the disk of the node of %s is nearly full, and this needs a new snapshot; "
-                        "make room there first",
-                        vm);
+                        "the disk of the node of %s is nearly full, and this needs a new snapshot, "
+                        "for which %" PRIu64
+                        " MiB must be free; first move it or another VM away from there",
+                        vm, facts->room_bytes >> 20);
     if (facts->paused)
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "%s is paused, and has data that it could not write; see ppn show %s", vm,

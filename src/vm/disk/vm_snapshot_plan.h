@@ -66,6 +66,7 @@ struct vm_snapshot_facts {
     bool runs;
     bool paused;
     bool room;               /* the node's disk is not nearly full */
+    uint64_t room_bytes;     /* the free space that `room` asks for */
     uint64_t file_bytes;     /* the virtual size that disk.qcow2 should have */
     struct vm_snapshot here; /* the time and the VM, for a new snapshot */
 };

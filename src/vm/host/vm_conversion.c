@@ -114,11 +114,11 @@ enum ppn_error vm_conversion_check(struct vm_host *host, const struct ppn_reques
                                         .needed_bytes = needed_bytes(instance->directory, &image),
                                         .free_bytes = spare_bytes(instance->directory)};
     if (plan->needed_bytes > plan->free_bytes)
-        return ppn_fail(failure, PPN_ERROR_NO_SPACE,
-                        "its node needs about %" PRIu64
-                        " MiB for a second copy of the disk, and has "
-                        "%" PRIu64 " MiB to spare; make room there, or move the VM first",
-                        plan->needed_bytes / MIB, plan->free_bytes / MIB);
+        return ppn_fail(
+            failure, PPN_ERROR_NO_SPACE,
+            "its node needs about %" PRIu64 " MiB for a second copy of the disk, and has "
+            "%" PRIu64 " MiB to spare; first move it to a machine with more room: ppn move %s",
+            plan->needed_bytes / MIB, plan->free_bytes / MIB, instance->vm.record.config.name);
     return PPN_OK;
 }
 

@@ -41,18 +41,20 @@ struct vm_snapshot_op {
 static struct vm_snapshot_facts facts_of(const struct vm_instance *instance)
 {
     const struct ppn_vm_config *config = &instance->vm.record.config;
-    struct os_space space;
-    struct vm_snapshot_facts facts = {
-        .runs = instance->vm.process != VM_PROCESS_NONE,
-        .paused = instance->vm.pause != VM_PAUSE_NONE,
-        /* Twice the room at which paused guests resume, as each write will need a new cluster. */
-        .room = os_file_space(instance->directory, &space, NULL) == PPN_OK &&
-                space.free_bytes >= 2 * vm_room_bytes(space.total_bytes),
-        .file_bytes = ppn_vm_file_bytes(config, config->demand.disk_bytes),
-        .here = {.created_unix_ms = os_clock_wall().unix_ms,
-                 .memory_bytes = config->demand.memory_bytes,
-                 .disk_bytes = config->demand.disk_bytes,
-                 .vcpus = config->demand.vcpus}};
+    struct os_space space = {0};
+    bool measured = os_file_space(instance->directory, &space, NULL) == PPN_OK;
+    /* Twice the room at which paused guests resume, as each write will need a new cluster. */
+    uint64_t room_bytes = 2 * vm_room_bytes(space.total_bytes);
+    struct vm_snapshot_facts facts = {.runs = instance->vm.process != VM_PROCESS_NONE,
+                                      .paused = instance->vm.pause != VM_PAUSE_NONE,
+                                      .room = measured && space.free_bytes >= room_bytes,
+                                      .room_bytes = room_bytes,
+                                      .file_bytes =
+                                          ppn_vm_file_bytes(config, config->demand.disk_bytes),
+                                      .here = {.created_unix_ms = os_clock_wall().unix_ms,
+                                               .memory_bytes = config->demand.memory_bytes,
+                                               .disk_bytes = config->demand.disk_bytes,
+                                               .vcpus = config->demand.vcpus}};
     memcpy(facts.here.vm_name, config->name, sizeof(facts.here.vm_name));
     return facts;
 }
