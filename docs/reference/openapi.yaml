@@ -693,6 +693,7 @@ paths:
                         problem: { type: string }
                         data_unix_ms: { type: integer, description: "it has all that the guest wrote before this; 0: no data yet" }
                         age_ms: { type: integer, description: "by the holder's own clock; it may be too high" }
+                        snapshots: { type: integer, description: how many of the VM's snapshots it has }
                         used_bytes: { type: integer }
                         disk_bytes: { type: integer }
                         memory_bytes: { type: integer }
@@ -2288,7 +2289,7 @@ components:
         arch: { type: string }
         version: { type: string }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
         clear_swap: { type: boolean, description: "it has swap that is not encrypted, so it runs no encrypted VM" }
@@ -2401,6 +2402,7 @@ components:
       properties:
         name: { type: string }
         id: { type: string, format: uuid, description: "its tag in the qcow2 file is ppn-ID" }
+        copied: { type: boolean, description: "only in the list: the VM's copy has it, as its holder last reported" }
         created_unix_ms: { type: integer }
         guest: { type: string, enum: [frozen, running, stopped], description: "frozen: its agent had flushed the file systems; running: they are as after a power cut; stopped: the VM was off" }
         vm:

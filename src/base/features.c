@@ -29,6 +29,7 @@ static const struct words {
     {"backup-streams", "send a backup without staging it"},
     {"disk-import", "make a VM from a disk that is no export"},
     {"move-to-copy", "use its copy of a VM that moves to it"},
+    {"copy-snapshots", "keep snapshots in a copy"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

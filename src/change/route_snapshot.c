@@ -6,6 +6,7 @@
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
+#include "replica/replicas.h"
 
 struct arguments {
     char name[PPN_NAME_MAX + 1];
@@ -27,9 +28,15 @@ static void run_list(const struct node_call *call)
     }
     json_t *shown = json_array();
     bool whole = true;
-    for (uint32_t i = 0; i < list.count; i++)
-        if (list.all[i].name[0] && list.all[i].state != VM_SNAPSHOT_TAKING)
-            whole &= json_array_append_new(shown, node_snapshot_json(&list.all[i])) == 0;
+    for (uint32_t i = 0; i < list.count; i++) {
+        if (!list.all[i].name[0] || list.all[i].state == VM_SNAPSHOT_TAKING)
+            continue;
+        json_t *one = node_snapshot_json(&list.all[i]);
+        bool copied =
+            node_replicas_has_snapshot(call->flows->replicas, &call->vm.info.id, &list.all[i].id);
+        whole &= json_object_set_new(one, "copied", json_boolean(copied)) == 0;
+        whole &= json_array_append_new(shown, one) == 0;
+    }
     api_reply_json(call->request, whole ? json_pack("{s:O, s:i}", "snapshots", shown, "limit",
                                                     VM_SNAPSHOTS_TAKEN_MAX)
                                         : NULL);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/pool/flows.h"
+#include "replica/replicas.h"
 #include "vm/host/vm_host.h"
 
 enum { START_S = 30 }; /* a revert waits this long for its guest to run again */
@@ -13,6 +14,7 @@ enum step { BEGUN, FAILED, STEPS };
 
 struct work {
     struct node_task *task;
+    const struct node_flows *flows;
     struct vm_host *host;
     struct vm_hold *hold;
     struct vm_snapshot_op *op;
@@ -80,6 +82,9 @@ static void succeed(void *context)
     char guest[32] = "";
     json_t *message = NULL;
     describe_guest(work, guest, sizeof(guest));
+    /* A replica hears of snapshots after a round. */
+    if (work->verb != VM_SNAPSHOT_REVERT && work->flows->replicas != NULL)
+        (void)node_replicas_hurry(work->flows->replicas, node_task_vm(work->task));
     if (work->verb == VM_SNAPSHOT_TAKE)
         message =
             json_sprintf("%s has the snapshot %s%s.", vm, work->name, guests[work->made.guest]);
@@ -198,7 +203,8 @@ static bool open_work(void *context, struct node_task *task, void *flows)
     struct work *work = context;
     const char *kind = node_task_kind_name(task);
     work->task = task;
-    work->host = ((const struct node_flows *)flows)->host;
+    work->flows = flows;
+    work->host = work->flows->host;
     work->verb = strcmp(kind, "snapshot") == 0      ? VM_SNAPSHOT_TAKE
                  : strcmp(kind, "snapshot-rm") == 0 ? VM_SNAPSHOT_REMOVE
                                                     : VM_SNAPSHOT_REVERT;

@@ -12,7 +12,7 @@ bool node_move_uses_replica(const struct node_flows *flows, const struct vm_depa
     return node_replicas_updates(flows->replicas, vm, target) &&
            node_profile_by_id(flows->pool, target, &profile) &&
            (profile.features & PPN_FEATURE_MOVE_TO_REPLICA) != 0 &&
-           !vm_departure_has_snapshots(departure);
+           node_replicas_has_snapshots(flows->replicas, vm, vm_departure_snapshot_count(departure));
 }
 
 enum ppn_error node_move_catch_up(const struct node_flows *flows, struct vm_departure *departure,
@@ -34,8 +34,9 @@ enum ppn_error node_move_catch_up(const struct node_flows *flows, struct vm_depa
         return error;
     vm_departure_forbid_rounds(departure);
     state->ended = true;
-    if (error == PPN_OK && vm_departure_has_snapshots(departure))
+    if (error == PPN_OK && !node_replicas_has_snapshots(flows->replicas, &move->vm,
+                                                        vm_departure_snapshot_count(departure)))
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "it has got a snapshot meanwhile; ask for the move again");
+                        "its snapshots have changed meanwhile; ask for the move again");
     return error;
 }

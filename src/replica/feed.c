@@ -27,9 +27,7 @@ enum {
     /* After the VM changed hands, members get this long to report an old replica. */
     TELL_PATIENCE_MS = 3000,
     CHECKSUMS_PATIENCE_S = 60,
-    SLICE_S = 60,          /* as much of a first copy is lost when a machine is switched off */
-    CHECKSUMS_SHARE = 512, /* a table is smaller than the disk divided by this */
-    CHECKSUMS_MIN_BYTES = 1 << 20,
+    SLICE_S = 60, /* as much of a first copy is lost when a machine is switched off */
     KEY_SIZE = sizeof(NODE_FEED_KEY) - 1 + PPN_REQUEST_ID_SIZE
 };
 
@@ -326,7 +324,7 @@ static void fetch(struct node_feed *feed, const struct ppn_vm_info *info)
         .from = feed->core.holder,
         .path = path,
         .patience = ppn_seconds(CHECKSUMS_PATIENCE_S),
-        .max_bytes = info->config.demand.disk_bytes / CHECKSUMS_SHARE + CHECKSUMS_MIN_BYTES,
+        .max_bytes = node_replica_table_max(info->config.demand.disk_bytes),
         .context = feed,
         .done = on_fetched};
     node_replica_log_step(feed->name, "fetch", false);
@@ -471,6 +469,9 @@ static void note(const struct node_feed *feed, char text[static PPN_PROTECTION_N
         (void)ppn_text_copy(whole, sizeof(whole), core->failure.text);
     else if (feed->cannot_run[0] != '\0' && core->confirmed)
         (void)snprintf(whole, sizeof(whole), "%s could not start it: %s", holder, feed->cannot_run);
+    else if (node_feed_snapshots_problem(feed)[0] != '\0')
+        (void)snprintf(whole, sizeof(whole), "it lacks a snapshot: %s",
+                       node_feed_snapshots_problem(feed));
     (void)ppn_text_copy(text, PPN_PROTECTION_NOTE_MAX + 1, whole);
     for (; *text != '\0'; text++)
         if (*text < ' ' || *text > '~')
@@ -540,6 +541,7 @@ static void pump(void *context)
         while ((action = replica_source_next(&feed->core, now_ms)).work != REPLICA_SOURCE_NOTHING)
             act(feed, &action, &info);
     }
+    node_feed_snapshots_pump(feed);
     show(feed, info.config.protection.copy != PPN_REPLICA_OFF, now_ms);
 }
 
@@ -578,6 +580,7 @@ void node_feed_free(struct node_feed *feed, bool forget)
 {
     uint8_t key[KEY_SIZE];
     struct store_batch batch;
+    node_feed_snapshots_stop(feed);
     vm_increment_cancel(feed->round);
     node_pull_forget(feed->pull);
     withdraw(feed);

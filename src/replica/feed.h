@@ -5,7 +5,7 @@
  * increments, offers them to the holder, and stores who has a replica. */
 
 #include "base/vm.h"
-#include "replica/replica_link.h"
+#include "replica/feed_snapshots.h"
 
 struct vm_record;
 
@@ -35,6 +35,7 @@ struct node_feed {
     char why_none[PPN_PROTECTION_NOTE_MAX + 1], cannot_run[PPN_PROTECTION_NOTE_MAX + 1];
     int64_t stamped_ms, data_unix_ms; /* core.data_ms, and the same by the wall clock */
     struct ppn_protection_status shown;
+    struct node_feed_snapshots snapshots;
 
     struct vm_increment_round *round;
     struct node_pull *pull;

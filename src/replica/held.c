@@ -352,6 +352,7 @@ enum ppn_error node_held_drop(struct node_held *held, const char *why, struct pp
 {
     struct vm_replica *replica = replica_of(held);
     withdraw_checksums(held);
+    node_held_snapshots_stop(held);
     enum ppn_error error = PPN_OK;
     if (replica != NULL)
         error = is_encrypted(held) ? vm_replica_remove_plain(replica, failure)
@@ -422,6 +423,7 @@ void node_held_order(struct node_held *held, const struct ppn_node_id *from,
 
 void node_held_void(struct node_held *held)
 {
+    node_held_snapshots_stop(held);
     withdraw_checksums(held);
     begin(held, replica_holder_void(&held->core));
     os_defer(held->flows->pool->loop, &held->settled);
@@ -463,6 +465,7 @@ struct node_held *node_held_new(const struct node_flows *flows, struct vm_replic
 
 void node_held_free(struct node_held *held)
 {
+    node_held_snapshots_stop(held);
     node_pull_forget(held->pull);
     (void)stop_receiving(held);
     if (held->fetching)

@@ -6,7 +6,7 @@
 
 #include "base/vm.h"
 #include "replica/core/replica_holder.h"
-#include "replica/replica_link.h"
+#include "replica/held_snapshots.h"
 #include "vm/stream/vm_stream_job.h"
 
 struct vm_replicas;
@@ -41,6 +41,8 @@ struct node_held {
     struct os_timer redial;
     struct vm_stream_result received;
     int64_t progress_ms; /* when it last made any */
+
+    struct node_held_snapshots snapshots;
 
     struct os_closure settled;
     void (*seized)(void *context);

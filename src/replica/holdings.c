@@ -219,6 +219,18 @@ void node_holdings_order(struct node_holdings *holdings, const struct ppn_node_i
     node_replica_send(flows, from, &refusal);
 }
 
+/* Snapshots may fill any room, so a source without `operate`, whose share is limited, has none. */
+void node_holdings_snapshots(struct node_holdings *holdings, const struct ppn_node_id *from,
+                             const struct wire_replica *message)
+{
+    struct node_held *held = node_holdings_find(holdings, &message->vm);
+    struct node_member owner;
+    if (held != NULL && ppn_node_id_equal(from, &held->source) &&
+        node_holdings_owner(held, &owner) && ppn_node_id_equal(from, &owner.id) &&
+        node_member_operates(holdings->flows->pool, from))
+        node_held_snapshots_order(held, message);
+}
+
 /* ---- periodic review ---- */
 
 bool node_holdings_owner(const struct node_held *held, struct node_member *owner)

@@ -22,6 +22,9 @@ struct node_held *node_holdings_find(const struct node_holdings *holdings,
                                      const struct ppn_request_id *vm);
 void node_holdings_order(struct node_holdings *holdings, const struct ppn_node_id *from,
                          const struct wire_replica *message);
+/* The same for a source's message about snapshots. */
+void node_holdings_snapshots(struct node_holdings *holdings, const struct ppn_node_id *from,
+                             const struct wire_replica *message);
 /* Takes in a replica that was put into the store without an order. */
 void node_holdings_add(struct node_holdings *holdings, const struct ppn_request_id *vm);
 /* Schedules a review of all replicas. */

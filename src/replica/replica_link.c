@@ -11,6 +11,7 @@
 #include "os/os_clock.h"
 
 enum { TABLES_SHARE = 8, TABLES_MIN_BYTES = 16 << 20 };
+enum { CHECKSUMS_SHARE = 512, CHECKSUMS_MIN_BYTES = 1 << 20 };
 
 _Static_assert(WIRE_REPLICA_MAX + 0 <= WIRE_OPAQUE_MAX, "a message fits a frame");
 _Static_assert(REPLICA_POINT_SIZE + 0 == PPN_REQUEST_ID_SIZE, "a point is an id");
@@ -64,6 +65,11 @@ struct ppn_request_id node_replica_point_id(const struct replica_point *point)
 uint64_t node_replica_increment_max(uint64_t disk_bytes)
 {
     return disk_bytes + disk_bytes / TABLES_SHARE + TABLES_MIN_BYTES;
+}
+
+uint64_t node_replica_table_max(uint64_t disk_bytes)
+{
+    return disk_bytes / CHECKSUMS_SHARE + CHECKSUMS_MIN_BYTES;
 }
 
 void node_replica_log_step(const char *vm, const char *step, bool usual)

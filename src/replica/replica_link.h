@@ -27,5 +27,8 @@ struct ppn_request_id node_replica_point_id(const struct replica_point *point);
 /* Returns the largest size of an increment for a disk of this size, with its qcow2 tables. */
 uint64_t node_replica_increment_max(uint64_t disk_bytes);
 
+/* The same for its table of checksums. */
+uint64_t node_replica_table_max(uint64_t disk_bytes);
+
 /* Fault tests stop the daemon at these log lines. A `usual` round logs them only at level debug. */
 void node_replica_log_step(const char *vm, const char *step, bool usual);

@@ -46,6 +46,7 @@ static bool describe_held(const struct node_held *held, struct node_replica *rep
                                                   : PPN_REPLICA_DAMAGED,
                                      .disk_bytes = held->disk_bytes,
                                      .used_bytes = status.used_bytes,
+                                     .snapshots = vm_replica_snapshots(files).listed.count,
                                      .problem = status.problem,
                                      .seized = held->core.seized};
     if (!has_data)
@@ -154,6 +155,14 @@ bool node_replicas_holder(const struct node_replicas *replicas, const struct ppn
     return true;
 }
 
+bool node_replicas_has_snapshot(const struct node_replicas *replicas,
+                                const struct ppn_request_id *vm,
+                                const struct ppn_request_id *snapshot)
+{
+    const struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    return feed != NULL && vm_snapshot_ids_find(&feed->snapshots.held, snapshot) >= 0;
+}
+
 const struct ppn_node_id *node_replicas_earlier(const struct node_replicas *replicas,
                                                 const struct ppn_request_id *vm, uint32_t index)
 {
@@ -239,6 +248,13 @@ bool node_replicas_updates(const struct node_replicas *replicas, const struct pp
     const struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
     return feed != NULL && ppn_node_id_equal(&feed->core.good, member) &&
            ppn_node_id_equal(&feed->core.holder, member) && feed->core.failures < FAILURES_MAX;
+}
+
+bool node_replicas_has_snapshots(const struct node_replicas *replicas,
+                                 const struct ppn_request_id *vm, uint32_t count)
+{
+    const struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    return feed != NULL && node_feed_snapshots_are_held(feed, count);
 }
 
 int64_t node_replicas_begin_round(struct node_replicas *replicas, const struct ppn_request_id *vm)
@@ -365,7 +381,12 @@ enum ppn_error node_replicas_frame(struct node_replicas *replicas, struct node_l
     enum ppn_error error = wire_replica_decode(frame->replica, &message);
     if (error != PPN_OK)
         return error == PPN_ERROR_VERSION ? PPN_ERROR_UNSUPPORTED : error;
-    if (message.is_order) {
+    if (message.has_snapshots && message.is_order) {
+        node_holdings_snapshots(&replicas->holdings, node_link_peer(link), &message);
+    } else if (message.has_snapshots) {
+        node_feed_snapshots_state(node_feeds_find(&replicas->feeds, &message.vm),
+                                  node_link_peer(link), &message.snapshots);
+    } else if (message.is_order) {
         node_holdings_order(&replicas->holdings, node_link_peer(link), &message);
     } else {
         node_feeds_state(&replicas->feeds, node_link_peer(link), &message);

@@ -34,6 +34,7 @@ struct node_replica {
      * the age, which may be too high, but never too low. In the state FIRST both are 0. */
     int64_t data_unix_ms, age_ms;
     uint64_t disk_bytes, used_bytes;
+    uint32_t snapshots;
     bool seized;
 };
 
@@ -67,6 +68,10 @@ enum ppn_error node_replicas_discard(struct node_replicas *replicas,
 /* Finds the member that has the newest whole replica. Returns false if none has one. */
 bool node_replicas_holder(const struct node_replicas *replicas, const struct ppn_request_id *vm,
                           struct ppn_node_id *holder);
+/* Whether that member has last reported this snapshot as whole. */
+bool node_replicas_has_snapshot(const struct node_replicas *replicas,
+                                const struct ppn_request_id *vm,
+                                const struct ppn_request_id *snapshot);
 /* Iterates, from index 0 until NULL, over the members that had or were getting the replica when
  * this daemon started. */
 const struct ppn_node_id *node_replicas_earlier(const struct node_replicas *replicas,
@@ -96,6 +101,9 @@ bool node_replicas_await(struct node_replicas *replicas, const struct ppn_reques
 /* Whether this member has the whole replica, and takes its increments. */
 bool node_replicas_updates(const struct node_replicas *replicas, const struct ppn_request_id *vm,
                            const struct ppn_node_id *member);
+/* Whether the replica has exactly the VM's snapshots. `count` is how many are in the VM's disk. */
+bool node_replicas_has_snapshots(const struct node_replicas *replicas,
+                                 const struct ppn_request_id *vm, uint32_t count);
 /* Begins a round now, and returns the time for node_replicas_reached. */
 int64_t node_replicas_begin_round(struct node_replicas *replicas, const struct ppn_request_id *vm);
 /* OK: the member's replica is at *point, has all writes before that time, and no round is under

@@ -161,8 +161,8 @@ static json_t *replica_json(const struct node_pool *pool, const struct node_repl
     ppn_request_id_text(&replica->vm, id);
     ppn_hex(replica->source.bytes, sizeof(replica->source.bytes), source);
     return json_pack(
-        "{s:s, s:s, s:s, s:s, s:I, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:b}", "id", id, "name",
-        replica->name, "source",
+        "{s:s, s:s, s:s, s:s, s:I, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:I}", "id", id,
+        "name", replica->name, "source",
         ppn_node_id_is_zero(&replica->source) ? ""
                                               : node_member_name(pool, &replica->source, scratch),
         "source_id", source, "epoch", (json_int_t)replica->epoch, "state",
@@ -170,7 +170,7 @@ static json_t *replica_json(const struct node_pool *pool, const struct node_repl
         (json_int_t)replica->data_unix_ms, "age_ms", (json_int_t)replica->age_ms, "used_bytes",
         (json_int_t)replica->used_bytes, "disk_bytes", (json_int_t)replica->disk_bytes,
         "memory_bytes", (json_int_t)demand->memory_bytes, "vcpus", (json_int_t)demand->vcpus,
-        "encrypted", demand->encrypted);
+        "encrypted", demand->encrypted, "snapshots", (json_int_t)replica->snapshots);
 }
 
 static void list(const struct node_call *call)

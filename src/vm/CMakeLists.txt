@@ -27,7 +27,7 @@ pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(NBD REQUIRED IMPORTED_TARGET libnbd)
 ppn_library(vm_chain SOURCES increment/vm_sums_chain.c increment/vm_sums_files.c
     LINK ppn_os ppn_base PkgConfig::ZLIB PkgConfig::ZSTD)
-add_executable(ppn-sums increment/vm_sums_main.c increment/vm_checksums.c ../unpack/confine.c)
+add_executable(ppn-sums increment/vm_sums_main.c increment/vm_checksums.c stream/vm_stream_file.c ../unpack/confine.c)
 target_link_libraries(ppn-sums PRIVATE ppn_vm_chain ppn_os ppn_os_sha256 PkgConfig::SECCOMP PkgConfig::SODIUM PkgConfig::ZSTD)
 add_executable(ppn-flatten disk/vm_flatten_main.c ../unpack/confine.c)
 target_link_libraries(ppn-flatten PRIVATE ppn_vm_chain ppn_os_sha256 PkgConfig::SECCOMP PkgConfig::SODIUM)

@@ -30,3 +30,18 @@ is_same_disk() { # FILE FILE
 # Of a VM that is off.
 copy_equals() { is_same_disk "$(vm_folder "$1" "$2")/disk.qcow2" "$(held_disk "$3" "$2")"; } # FROM NAME HOLDER
 write_disk() { qemu-io -f qcow2 -c "write -P $3 $4 $5" "$(vm_folder "$1" "$2")/disk.qcow2" >/dev/null; } # FROM NAME BYTE AT SIZE
+tags_of() { qemu-img info -U --output=json "$1" | jq -r '.snapshots[]?.name' | sort; } # FILE
+snapshot_to_raw() { qemu-img convert -U -l "snapshot.name=$2" "$1" "$3"; } # FILE TAG OUTPUT
+# The VM's node says that the copy has all snapshots, and the copy's disk has these and no others.
+has_snapshots() { # FROM NAME HOLDER
+    on "$1" ppn snapshots "$2" --json | jq -e 'all(.snapshots[]; .copied)' &&
+        [ "$(tags_of "$(vm_folder "$1" "$2")/disk.qcow2")" = "$(tags_of "$(held_disk "$3" "$2")")" ]
+}
+snapshots_equal() { # FROM NAME HOLDER
+    local tag own held
+    own=$(vm_folder "$1" "$2")/disk.qcow2 held=$(held_disk "$3" "$2")
+    for tag in $(tags_of "$own"); do
+        snapshot_to_raw "$own" "$tag" "$work/own.raw" && snapshot_to_raw "$held" "$tag" "$work/held.raw" &&
+            qemu-img compare -q -f raw -F raw "$work/own.raw" "$work/held.raw" || return
+    done
+}

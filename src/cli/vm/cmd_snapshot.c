@@ -83,7 +83,7 @@ const struct cli_command cli_revert = {
 
 static void print_list(const struct cli *cli, const json_t *snapshots)
 {
-    static const char *const heads[] = {"NAME", ">AGE", "GUEST", ">DISK"};
+    static const char *const heads[] = {"NAME", ">AGE", "GUEST", ">DISK", "COPIED"};
     struct cli_table table;
     cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
     for (size_t i = 0; i < json_array_size(snapshots); i++) {
@@ -97,6 +97,8 @@ static void print_list(const struct cli *cli, const json_t *snapshots)
         cli_cell(&table, CLI_PLAIN, "%s", age);
         cli_cell(&table, CLI_PLAIN, "%s", cli_text(snapshot, "guest"));
         cli_cell(&table, CLI_PLAIN, "%s", size);
+        cli_cell(&table, CLI_PLAIN, "%s",
+                 json_is_true(json_object_get(snapshot, "copied")) ? "yes" : "no");
     }
     cli_table_print(cli, &table, stdout);
 }

@@ -90,7 +90,7 @@ static void print_plan(FILE *out, const json_t *plan, size_t chosen)
                       json_string_value(json_array_get(silent, i)), node);
     if (chosen > 0)
         (void)fprintf(out,
-                      "Copies have no snapshots: those stay with the old disks on %s.\n"
+                      "Snapshots that had not reached a copy stay with the old disks on %s.\n"
                       "Make sure that %s is off. Do not switch it on again without a network: it "
                       "would not hear of this, and would start the same VMs.\n",
                       node, node);

@@ -72,12 +72,35 @@ static void state_fields(struct wire_codec *c, struct replica_state *state)
     wire_end(c);
 }
 
+static void snapshots_fields(struct wire_codec *c, struct wire_replica_snapshots *snapshots)
+{
+    wire_array(c, 10);
+    wire_packed(c, &snapshots->ids, PPN_REQUEST_ID_SIZE, WIRE_REPLICA_SNAPSHOTS_MAX);
+    wire_bytes(c, snapshots->request.bytes, PPN_REQUEST_ID_SIZE);
+    wire_u64(c, &snapshots->block);
+    wire_bytes(c, snapshots->key_id, PPN_KEY_ID_SIZE);
+    wire_bytes(c, snapshots->slice.bytes, PPN_REQUEST_ID_SIZE);
+    wire_u32(c, &snapshots->firmware);
+    wire_bin(c, &snapshots->entry, 0, WIRE_REPLICA_ENTRY_MAX);
+    wire_bytes(c, snapshots->snapshot.bytes, PPN_REQUEST_ID_SIZE);
+    wire_bool(c, &snapshots->settled);
+    wire_text(c, snapshots->problem, PPN_REASON_MAX);
+    wire_end(c);
+    if (snapshots->block > INT64_MAX)
+        wire_fail(c, PPN_ERROR_INVALID);
+}
+
 static enum ppn_error message_fields(struct wire_codec *c, struct wire_replica *message)
 {
-    wire_message(c, REPLICA_MAJOR, 4);
+    wire_message(c, REPLICA_MAJOR, message->has_snapshots ? 5 : 4);
     wire_bytes(c, message->vm.bytes, PPN_REQUEST_ID_SIZE);
     wire_bool(c, &message->is_order);
-    if (message->is_order)
+    bool has_snapshots = !wire_present(c, !message->has_snapshots);
+    if (wire_reads(c))
+        message->has_snapshots = has_snapshots;
+    if (has_snapshots)
+        snapshots_fields(c, &message->snapshots);
+    else if (message->is_order)
         order_fields(c, message);
     else
         state_fields(c, &message->state);

@@ -4,13 +4,34 @@
 /* The replica messages, and the row that a source stores (docs/internals/replicas.md). */
 
 #include "base/slice.h"
+#include "base/vm.h"
 #include "replica/core/replica_source.h"
 
 enum { WIRE_REPLICA_VM_MAX = 8 * 1024, WIRE_REPLICA_MAX = 10 * 1024, WIRE_REPLICA_ROW_MAX = 1024 };
 
+enum { WIRE_REPLICA_SNAPSHOTS_MAX = 256, WIRE_REPLICA_ENTRY_MAX = 2048 };
+
+/* One side's state of the snapshots (replica/feed_snapshots.h). The slices are borrowed. */
+struct wire_replica_snapshots {
+    struct ppn_slice ids;          /* of the snapshots that the sender has, the oldest first */
+    struct ppn_request_id request; /* that the holder makes, or that the source serves; or zeros */
+    uint64_t block; /* where the slice is to begin; from the source, where it ends, or 0 */
+    /* Only from the source. The last three count if `slice` is not zeros. */
+    uint8_t key_id[PPN_KEY_ID_SIZE];
+    struct ppn_request_id slice;
+    uint32_t firmware;      /* a bit for each kind of firmware state that is offered with it */
+    struct ppn_slice entry; /* a list of snapshots with this one alone (vm_snapshots.h) */
+    /* Only from the holder. */
+    struct ppn_request_id snapshot;
+    bool settled; /* it has nothing to do */
+    char problem[PPN_REASON_MAX + 1];
+};
+
 struct wire_replica {
     struct ppn_request_id vm;
     bool is_order;
+    bool has_snapshots; /* then it has `snapshots` alone, and no order or state */
+    struct wire_replica_snapshots snapshots;
     struct replica_order order;
     struct replica_state state;
     /* Only in ASK. */

@@ -27,6 +27,7 @@ enum {
     VM_CHECKSUMS_BITS_MIN = 16, /* a block has 2^bits bytes */
     VM_CHECKSUMS_BITS_MAX = 22,
     VM_CHECKSUMS_HEADER = 16,
+    VM_CHECKSUMS_TAG = 64,
     VM_CHECKSUMS_ENTRY = 8 + VM_CHECKSUM_BYTES
 };
 
@@ -96,12 +97,17 @@ struct vm_checksums_config {
     struct os_loop *loop;
     struct vm_img_layer layers[VM_IMG_LAYERS_MAX]; /* the top first; all are only read */
     uint32_t layer_count;
-    uint32_t block_bits; /* a table must have the same */
-    const char *table;   /* NULL: compare with a disk of zeros */
-    const char *list;    /* this file is replaced, and not synced. NULL: only count the blocks */
+    const char *snapshot; /* the tag of a snapshot in the top layer, to read that; or NULL */
+    uint32_t block_bits;  /* a table must have the same */
+    const char *table;    /* NULL: compare with a disk of zeros */
+    const char *list;     /* this file is replaced, and not synced. NULL: only count the blocks */
     /* If above 0, the content of each listed block is written to this file at its offset in the
      * disk. Blocks of zeros are skipped. The caller still owns the descriptor. */
     int data_fd;
+    /* Unless NULL, this file is replaced by a qcow2 file with the listed blocks, and the run stops
+     * when that has `increment_bytes` of data. */
+    const char *increment;
+    uint64_t increment_bytes;
     /* Compare only the blocks that the top layer holds. If it holds part of a block, the layers
      * below must match the table there, or the block counts as unreadable. */
     bool top_only;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/name.h"
 #include "os/os_file.h"
 #include "vm/increment/vm_sums_protocol.h"
 #include "vm/job/vm_helper.h"
@@ -55,6 +56,11 @@ static enum ppn_error add_files(struct os_child_config *child,
     if (!error && config->list)
         error = add_file(child, config->list, O_WRONLY | O_CREAT | O_EXCL, VM_CHECKSUMS_FD_LIST,
                          failure);
+    if (!error && config->increment)
+        error = os_file_remove(config->increment, failure);
+    if (!error && config->increment)
+        error = add_file(child, config->increment, O_RDWR | O_CREAT | O_EXCL,
+                         VM_CHECKSUMS_FD_INCREMENT, failure);
     return error;
 }
 
@@ -106,6 +112,9 @@ static void fill_request(const struct vm_checksums_config *config,
     request->background = config->background;
     request->first_block = config->first_block;
     request->slice = config->slice;
+    request->increment_bytes = config->increment ? config->increment_bytes : 0;
+    if (config->snapshot)
+        (void)ppn_text_copy(request->snapshot, sizeof(request->snapshot), config->snapshot);
     request->base_hash = config->base_hash;
 }
 

@@ -19,6 +19,7 @@
 #include "unpack/confine.h"
 #include "vm/increment/vm_sums_chain.h"
 #include "vm/increment/vm_sums_protocol.h"
+#include "vm/stream/vm_stream_file.h"
 
 _Static_assert((int)VM_CHAIN_LAYERS_MAX == (int)VM_IMG_LAYERS_MAX, "the same layers");
 enum { PAGE_CHECKSUMS = 256, NICEST = 19 };
@@ -28,6 +29,8 @@ static struct vm_checksums_request request;
 static struct vm_checksums_answer answer;
 static struct vm_chain *chain;
 static FILE *list;
+static struct vm_stream_file increment;
+static uint64_t increment_bytes;
 static uint8_t block_data[1 << VM_CHECKSUMS_BITS_MAX];
 
 static _Noreturn void finish(enum ppn_error error, const char *words)
@@ -45,6 +48,8 @@ static void open_disk(void)
     if (vm_chain_open_fds(VM_CHECKSUMS_FD_FIRST_LAYER, request.formats, request.layer_count, &chain,
                           &failure))
         finish(failure.code, failure.text);
+    if (request.snapshot[0] && !vm_chain_use_snapshot(chain, request.snapshot))
+        finish(PPN_ERROR_INVALID, "the disk has no such snapshot");
     answer.disk_bytes = vm_chain_disk_bytes(chain);
 }
 
@@ -158,6 +163,22 @@ static void write_data(uint64_t block)
         finish(PPN_ERROR_IO, strerror(errno));
 }
 
+static void check_written(int number)
+{
+    if (number != 0)
+        finish(PPN_ERROR_IO, strerror(number));
+}
+
+static void add_to_increment(uint64_t block, bool zeros)
+{
+    struct vm_extent extent = {zeros ? VM_EXTENT_ZERO : VM_EXTENT_DATA, block << request.block_bits,
+                               UINT64_C(1) << request.block_bits, block_data};
+    if (extent.bytes > answer.disk_bytes - extent.offset)
+        extent.bytes = answer.disk_bytes - extent.offset;
+    increment_bytes += zeros ? 0 : extent.bytes;
+    check_written(vm_stream_file_add(&increment, &extent));
+}
+
 static void compare(uint64_t block)
 {
     struct vm_checksum old = table_sum(block);
@@ -169,6 +190,8 @@ static void compare(uint64_t block)
         answer.first_block = block;
     if (!vm_checksum_matches(&entry.sum, &entry.sum))
         answer.unreadable++;
+    else if (request.increment_bytes > 0)
+        add_to_increment(block, vm_checksum_is_zero(&entry.sum));
     else if (request.has_data && !vm_checksum_is_zero(&entry.sum))
         write_data(block);
     vm_checksums_entry_encode(&entry, bytes);
@@ -185,7 +208,9 @@ static void compare_all(void)
         if (block >= blocks)
             return;
         compare(block);
-        if (request.slice.ns > 0 && block + 1 < blocks && ppn_due(end, os_clock_monotonic())) {
+        bool full = request.increment_bytes > 0 && increment_bytes >= request.increment_bytes;
+        if (block + 1 < blocks &&
+            (full || (request.slice.ns > 0 && ppn_due(end, os_clock_monotonic())))) {
             answer.next_block = block + 1;
             return;
         }
@@ -223,7 +248,14 @@ int main(int argc, char **argv)
     open_disk();
     if (request.has_table)
         check_table();
+    struct vm_stream_progress empty = {.disk_bytes = answer.disk_bytes};
+    if (request.increment_bytes > 0)
+        check_written(answer.disk_bytes > VM_STREAM_DISK_MAX
+                          ? EFBIG
+                          : vm_stream_file_open(&increment, VM_CHECKSUMS_FD_INCREMENT, &empty));
     compare_all();
+    if (request.increment_bytes > 0)
+        check_written(vm_stream_file_finish(&increment));
     if (list && fflush(list) != 0)
         finish(PPN_ERROR_IO, strerror(errno));
     finish(PPN_OK, "");

@@ -10,17 +10,19 @@ enum {
     VM_CHECKSUMS_FD_TABLE = 3,
     VM_CHECKSUMS_FD_LIST,
     VM_CHECKSUMS_FD_DATA,
+    VM_CHECKSUMS_FD_INCREMENT,
     VM_CHECKSUMS_FD_FIRST_LAYER
 };
 
 /* The protocol has a version because an upgrade replaces the program under a running daemon. */
-enum { VM_CHECKSUMS_PROTOCOL = 1 };
+enum { VM_CHECKSUMS_PROTOCOL = 2 };
 
 struct vm_checksums_request {
     uint32_t protocol, block_bits, layer_count;
     enum image_format formats[VM_IMG_LAYERS_MAX];
     bool has_table, has_list, has_data, top_only, background;
-    uint64_t first_block;
+    uint64_t first_block, increment_bytes;
+    char snapshot[VM_CHECKSUMS_TAG];
     struct ppn_duration slice;
     struct ppn_hash base_hash;
 };

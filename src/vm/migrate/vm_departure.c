@@ -203,15 +203,15 @@ void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done
 
 /* ---- the changes since a round ---- */
 
-bool vm_departure_has_snapshots(const struct vm_departure *departure)
+uint32_t vm_departure_snapshot_count(const struct vm_departure *departure)
 {
     uint8_t count[4];
     int fd = -1;
     if (os_file_open_beneath(departure->script.directory, vm_layer(0).file, O_RDONLY, 0, &fd, NULL))
-        return true;
+        return UINT32_MAX;
     ssize_t size = pread(fd, count, sizeof(count), QCOW2_SNAPSHOT_COUNT_AT);
     close(fd);
-    return size != (ssize_t)sizeof(count) || ppn_read_u32(count) != 0;
+    return size == (ssize_t)sizeof(count) ? ppn_read_u32(count) : UINT32_MAX;
 }
 
 enum ppn_error vm_departure_allow_rounds(struct vm_departure *departure,

@@ -93,8 +93,8 @@ void vm_departure_pack(struct vm_departure *departure, vm_done_fn *done, void *c
 void vm_departure_path(const struct vm_departure *departure, uint32_t layer,
                        char path[static VM_PATH_MAX + 1]);
 
-/* Whether disk.qcow2 has snapshots, or cannot be read. */
-bool vm_departure_has_snapshots(const struct vm_departure *departure);
+/* How many snapshots disk.qcow2 has, listed or not. UINT32_MAX: it cannot be read. */
+uint32_t vm_departure_snapshot_count(const struct vm_departure *departure);
 /* An open departure and a lock keep rounds (vm_increment.h) from running, except between these two
  * calls. The first deletes VM_LAYER_CHANGES. */
 enum ppn_error vm_departure_allow_rounds(struct vm_departure *departure,

@@ -187,6 +187,16 @@ void vm_replica_offer_checksums(struct vm_replica *replica, vm_done_fn *done, vo
                      .steps = vm_replica_offering, .done = done, .context = context});
 }
 
+void vm_replica_update_snapshots(struct vm_replica *replica,
+                                 const struct vm_replica_snapshot_update *update, vm_done_fn *done,
+                                 void *context)
+{
+    ask(replica, &(struct vm_replica_request){.steps = vm_replica_updating_snapshots,
+                                              .update = *update,
+                                              .done = done,
+                                              .context = context});
+}
+
 void vm_replica_check(struct vm_replica *replica, vm_done_fn *done, void *context)
 {
     ask(replica,
@@ -436,6 +446,7 @@ static void restore(struct vm_replica *replica)
     replica->saved_unix_ms = replica->facts.origin.data_unix_ms;
     (void)work_now(replica, vm_replica_work_look, &job, NULL);
     replica->used_bytes = job.used_bytes;
+    replica->snapshots = job.snapshots;
     replica->shared = job.shared;
     replica->is_vm = job.is_vm;
     if (replica->known <= VM_REPLICA_GOOD)

@@ -158,6 +158,7 @@ struct vm_replica_increment {
     uint64_t from_filled_bytes, filled_bytes;
     bool has_disk; /* a qcow2 file of the disk's size; a backing file that it names is ignored */
     bool has_pack; /* FULL needs both */
+    bool has_snapshots; /* the file may have some, since it is this machine's old disk of the VM */
     /* Lets the caller refuse the record in a pack. If NULL, any valid record of this VM passes. */
     enum ppn_error (*admit)(void *context, const struct vm_record *record,
                             struct ppn_failure *failure);

@@ -310,6 +310,8 @@ static void open_journal(struct vm_script *script)
     if (is_full(script)) {
         facts->scrubbed_unix_ms = os_clock_wall().unix_ms;
         facts->scrub_block = 0;
+        facts->has_snapshots = increment_of(script)->has_snapshots;
+        facts->arriving = (struct vm_arriving_snapshot){0};
         replica->suspect = false;
     }
     replica->known = VM_REPLICA_GOOD;

@@ -260,6 +260,7 @@ static void give_up_checksums(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
     replica->facts.checksums_given_up = true;
+    replica->facts.arriving = (struct vm_arriving_snapshot){0};
     replica->facts.disk_bytes = replica->hashed.disk_bytes;
     replica->unsaved = true;
 }

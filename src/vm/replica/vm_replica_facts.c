@@ -11,9 +11,11 @@
 #define FACT(member, key, type) PPN_FIELD(struct vm_replica_facts, member, key, type)
 
 enum { STORED = PPN_FIELD_STORED, CHECKSUM_BYTES = 16, CHECKSUM_TEXT = (2 * CHECKSUM_BYTES) + 1 };
+enum { RARE = STORED | PPN_FIELD_OPTIONAL | PPN_FIELD_RARE };
 
-static const char *const journals[] = {"none", "pack", "commit", "shrink", "replace"};
-_Static_assert(sizeof(journals) / sizeof(journals[0]) == VM_JOURNAL_REPLACE + 1, "a word for each");
+static const char *const journals[] = {"none", "pack", "commit", "shrink", "replace", "snapshots"};
+_Static_assert(sizeof(journals) / sizeof(journals[0]) == VM_JOURNAL_SNAPSHOTS + 1,
+               "a word for each");
 
 static const struct ppn_field rows[] = {
     {FACT(name, "name", TEXT), .flags = STORED},
@@ -24,15 +26,19 @@ static const struct ppn_field rows[] = {
     {FACT(image_hash, "image_hash", BYTES), .flags = STORED},
     {FACT(pack_hash, "pack_hash", BYTES), .flags = STORED},
     {FACT(disk_bytes, "disk_bytes", NUMBER), .flags = STORED, .max = IMAGE_VIRTUAL_MAX},
-    {FACT(filled_bytes, "filled_bytes", NUMBER),
-     .flags = STORED | PPN_FIELD_OPTIONAL | PPN_FIELD_RARE, .max = IMAGE_VIRTUAL_MAX},
-    {FACT(journal, "journal", WORD), .flags = STORED, .max = VM_JOURNAL_REPLACE, .words = journals},
+    {FACT(filled_bytes, "filled_bytes", NUMBER), .flags = RARE, .max = IMAGE_VIRTUAL_MAX},
+    {FACT(journal, "journal", WORD), .flags = STORED, .max = VM_JOURNAL_SNAPSHOTS,
+     .words = journals},
     {FACT(stamp, "stamp", BYTES), .flags = STORED},
     {FACT(scrubbed_unix_ms, "scrubbed_unix_ms", NUMBER), .flags = STORED, .max = INT64_MAX},
     {FACT(scrub_block, "scrub_block", NUMBER), .flags = STORED, .max = INT64_MAX},
     {FACT(damage, "damage", TEXT), .flags = STORED | PPN_FIELD_EMPTY},
     {FACT(checksums_given_up, "sums_given_up", BOOL), .flags = STORED},
     {FACT(promoting, "promoting", BOOL), .flags = STORED},
+    {FACT(has_snapshots, "snapshots", BOOL), .flags = RARE},
+    {FACT(arriving.id, "arriving", BYTES), .flags = RARE},
+    {FACT(arriving.temporary, "arriving_in", BYTES), .flags = RARE},
+    {FACT(arriving.next_block, "arriving_block", NUMBER), .flags = RARE, .max = INT64_MAX},
 };
 static const struct ppn_fields fields = {rows, sizeof(rows) / sizeof(rows[0])};
 
@@ -53,7 +59,8 @@ char *vm_replica_facts_text(const struct ppn_request_id *id, const struct vm_rep
 {
     char uuid[PPN_UUID_TEXT], sum[CHECKSUM_TEXT];
     ppn_request_id_text(id, uuid);
-    int version = facts->filled_bytes > 0 ? VM_REPLICA_FACTS_VERSION : 1;
+    bool has_snapshots = facts->has_snapshots || facts->journal == VM_JOURNAL_SNAPSHOTS;
+    int version = facts->filled_bytes > 0 || has_snapshots ? VM_REPLICA_FACTS_VERSION : 1;
     json_t *root = json_pack("{s:i, s:s}", "version", version, "id", uuid);
     bool whole = root && vm_json_store(&fields, facts, root) && checksum(root, sum) &&
                  json_object_set_new(root, "checksum", json_string(sum)) == 0;

@@ -3,7 +3,7 @@
 
 /* Reads and writes state.json, the stored state of a replica (docs/internals/replicas.md). Pure. */
 
-#include "vm/replica/vm_replica.h"
+#include "vm/replica/vm_replica_snapshots.h"
 
 /* Version 1, which 0.3.0 reads, is written whenever it can say everything. */
 enum { VM_REPLICA_FACTS_VERSION = 2, VM_REPLICA_FACTS_MAX = 4096 };
@@ -11,10 +11,11 @@ enum { VM_REPLICA_FACTS_VERSION = 2, VM_REPLICA_FACTS_MAX = 4096 };
 /* What remains to be done with the files next.* before the rest of state.json is true. */
 enum vm_journal {
     VM_JOURNAL_NONE,
-    VM_JOURNAL_PACK,    /* rename next.pack, if it is there; the kinds below do that too */
-    VM_JOURNAL_COMMIT,  /* commit next.qcow2 and merge next.sums */
-    VM_JOURNAL_SHRINK,  /* the same, but the disk becomes smaller */
-    VM_JOURNAL_REPLACE, /* rename next.qcow2, and make the table from next.sums */
+    VM_JOURNAL_PACK,     /* rename next.pack, if it is there; the kinds below do that too */
+    VM_JOURNAL_COMMIT,   /* commit next.qcow2 and merge next.sums */
+    VM_JOURNAL_SHRINK,   /* the same, but the disk becomes smaller */
+    VM_JOURNAL_REPLACE,  /* rename next.qcow2, and make the table from next.sums */
+    VM_JOURNAL_SNAPSHOTS /* none of that: restore the active state (vm_replica_snapshots.h) */
 };
 
 struct vm_replica_facts {
@@ -31,6 +32,8 @@ struct vm_replica_facts {
     char damage[PPN_REASON_MAX + 1]; /* printable ASCII; "": none */
     bool checksums_given_up; /* the table describes the damaged disk, so a match proves nothing */
     bool promoting;          /* the VM's arrival on this machine was made from this replica */
+    bool has_snapshots;      /* the disk may have some */
+    struct vm_arriving_snapshot arriving;
 };
 
 /* Returns the text of state.json, which the caller frees, or NULL if memory is short. */

@@ -87,6 +87,8 @@ enum ppn_error vm_replica_work_look(struct vm_work *work)
     job->journal_bytes = (uint64_t)about(own(work, VM_REPLICA_NEXT_DISK).text).st_blocks * 512;
     job->shared = file.st_nlink > 1;
     job->is_vm = is_same_file(disk.text, path_in(job->vm_directory, VM_REPLICA_DISK).text);
+    job->snapshots = job->facts.has_snapshots ? vm_replica_listed_snapshots(work->directory)
+                                              : (struct vm_snapshot_ids){0};
     if (os_file_space(work->directory, &job->space, NULL))
         job->space = (struct os_space){0};
     return PPN_OK;
@@ -169,7 +171,9 @@ static enum ppn_error read_header(struct vm_work *work, const char *name)
     if (!error)
         error = vm_layer_check(ppn_slice(header, (size_t)size), &job_of(work)->disk_bytes,
                                &work->failure);
-    if (!error && (ppn_read_u32(header + SNAPSHOTS_AT) != 0 ||
+    bool has_snapshots = strcmp(name, VM_REPLICA_DISK) == 0 ? job_of(work)->facts.has_snapshots
+                                                            : job_of(work)->has_snapshots;
+    if (!error && ((ppn_read_u32(header + SNAPSHOTS_AT) != 0 && !has_snapshots) ||
                    (ppn_read_u64(header + INCOMPATIBLE_AT) & FEATURE_DIRTY) != 0 ||
                    ppn_read_u64(header + AUTOCLEAR_AT) != 0))
         error = ppn_fail(&work->failure, PPN_ERROR_INVALID,
@@ -199,15 +203,16 @@ static enum ppn_error move(struct vm_work *work, const char *from, const char *t
     return rename(own(work, from).text, own(work, to).text) == 0 ? PPN_OK : fail_file(work, from);
 }
 
-static enum ppn_error receive_disk(struct vm_work *work)
+static enum ppn_error receive_disk(struct vm_work *work, const char *name)
 {
-    enum ppn_error error = move(work, VM_REPLICA_IN_DISK, VM_REPLICA_NEXT_DISK);
+    enum ppn_error error = move(work, name, VM_REPLICA_NEXT_DISK);
     if (!error)
         error = read_header(work, VM_REPLICA_NEXT_DISK);
     uint64_t disk_bytes = job_of(work)->disk_bytes;
     uint64_t file_bytes = (uint64_t)about(own(work, VM_REPLICA_NEXT_DISK).text).st_size;
-    if (!error && (disk_bytes == 0 || disk_bytes > IMAGE_VIRTUAL_MAX ||
-                   file_bytes > disk_bytes + (disk_bytes / TABLES_SHARE) + TABLES_MIN_BYTES))
+    bool too_large = !job_of(work)->has_snapshots &&
+                     file_bytes > disk_bytes + (disk_bytes / TABLES_SHARE) + TABLES_MIN_BYTES;
+    if (!error && (disk_bytes == 0 || disk_bytes > IMAGE_VIRTUAL_MAX || too_large))
         error = ppn_fail(&work->failure, PPN_ERROR_INVALID,
                          "a file of %" PRIu64 " bytes cannot be for a disk of %" PRIu64, file_bytes,
                          disk_bytes);
@@ -223,7 +228,12 @@ enum ppn_error vm_replica_work_receive(struct vm_work *work)
         error = move(work, VM_REPLICA_IN_PACK, VM_REPLICA_NEXT_PACK);
     if (!error && job->has_pack)
         error = read_record(work, VM_REPLICA_NEXT_PACK);
-    return !error && job->has_disk ? receive_disk(work) : error;
+    return !error && job->has_disk ? receive_disk(work, VM_REPLICA_IN_DISK) : error;
+}
+
+enum ppn_error vm_replica_work_receive_slice(struct vm_work *work)
+{
+    return receive_disk(work, VM_REPLICA_SNAPSHOT_SLICE);
 }
 
 static enum ppn_error sync_file(struct vm_work *work, const char *name)
@@ -282,6 +292,8 @@ static enum ppn_error set_plain_aside(struct vm_work *work)
         if (rename(own(work, names[i]).text, path_in(folder.text, names[i]).text) != 0 &&
             errno != ENOENT)
             error = fail_file(work, names[i]);
+    if (!error)
+        error = vm_replica_forget_snapshots(work, folder.text);
     vm_shred_name(work->directory, aside.text);
     return !error && rename(folder.text, aside.text) != 0 ? fail_file(work, folder.text) : error;
 }
@@ -293,6 +305,8 @@ static enum ppn_error replace_disk(struct vm_work *work)
         return PPN_OK;
     enum ppn_error error = set_plain_aside(work);
     if (!error)
+        error = vm_replica_forget_snapshots(work, NULL);
+    if (!error)
         error = os_file_remove(own(work, VM_REPLICA_DISK).text, &work->failure);
     return error ? error : move(work, VM_REPLICA_NEXT_DISK, VM_REPLICA_DISK);
 }
@@ -300,6 +314,8 @@ static enum ppn_error replace_disk(struct vm_work *work)
 enum ppn_error vm_replica_work_finish(struct vm_work *work)
 {
     enum vm_journal journal = job_of(work)->facts.journal;
+    if (journal == VM_JOURNAL_SNAPSHOTS)
+        return sync_file(work, VM_REPLICA_DISK) ? work->failure.code : vm_replica_work_look(work);
     bool has_pack = os_file_exists(own(work, VM_REPLICA_NEXT_PACK).text);
     enum ppn_error error = journal == VM_JOURNAL_REPLACE ? replace_disk(work) : PPN_OK;
     if (!error && journal != VM_JOURNAL_PACK)
@@ -327,7 +343,9 @@ enum ppn_error vm_replica_work_tidy(struct vm_work *work)
 
 enum ppn_error vm_replica_work_new_table(struct vm_work *work)
 {
-    enum ppn_error error = merge_checksums(work, true);
+    enum ppn_error error = vm_replica_forget_snapshots(work, NULL);
+    if (!error)
+        error = merge_checksums(work, true);
     return error ? error : vm_replica_work_look(work);
 }
 
@@ -355,6 +373,8 @@ enum ppn_error vm_replica_work_share(struct vm_work *work)
             error = give(work, vm_firmware_state_kind(which)->name, pack.firmware[which]);
     if (!error)
         error = give(work, "seed.img", pack.seed);
+    if (!error)
+        error = vm_replica_share_snapshots(work, job_of(work)->arrival_directory);
     free(bytes);
     return error ? error : vm_replica_work_look(work);
 }

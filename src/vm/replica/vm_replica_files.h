@@ -23,13 +23,15 @@ struct vm_replica_job {
     struct vm_replica_facts facts;
     char base[VM_PATH_MAX + 1]; /* the base image; "" if there is none or it is missing */
     char vm_directory[VM_PATH_MAX + 1], arrival_directory[VM_PATH_MAX + 1];
-    bool has_disk, has_pack; /* what the increment brings */
+    bool has_disk, has_pack, has_snapshots; /* what the increment brings */
+    struct vm_replica_snapshot_update update;
 
     /* The results. */
     uint8_t stamp[8];
     uint64_t used_bytes, journal_bytes;
     bool shared; /* the disk file has a second hard link */
     bool is_vm;  /* that link is in STATE/vms */
+    struct vm_snapshot_ids snapshots;
     struct os_space space;
     uint64_t disk_bytes; /* of the increment */
     bool has_record;
@@ -60,6 +62,21 @@ enum ppn_error vm_replica_work_read_pack(struct vm_work *work);
 enum ppn_error vm_replica_work_read_header(struct vm_work *work);
 /* Rebuilds the table of checksums from next.sums, and then runs vm_replica_work_look. */
 enum ppn_error vm_replica_work_new_table(struct vm_work *work);
+
+/* Renames the slice of a snapshot to next.qcow2, and checks it as an increment. */
+enum ppn_error vm_replica_work_receive_slice(struct vm_work *work);
+/* Merges next.sums into the table of the arriving snapshot, whose size is `disk_bytes`. */
+enum ppn_error vm_replica_work_merge_slice(struct vm_work *work);
+/* Makes that table a copy of the replica's own. */
+enum ppn_error vm_replica_work_copy_table(struct vm_work *work);
+/* Lists those of the wanted snapshots that were listed, and with `has_slice` that one. Then it runs
+ * vm_replica_work_look. */
+enum ppn_error vm_replica_work_list_snapshots(struct vm_work *work);
+struct vm_snapshot_ids vm_replica_listed_snapshots(const char *directory);
+/* Deletes the list of snapshots and their other files, or moves them into the folder `aside`. */
+enum ppn_error vm_replica_forget_snapshots(struct vm_work *work, const char *aside);
+/* Gives the list and the firmware state of the snapshots to another folder. */
+enum ppn_error vm_replica_share_snapshots(struct vm_work *work, const char *to);
 
 /* Links the disk and unpacks the pack into the arrival, and then runs vm_replica_work_look. */
 enum ppn_error vm_replica_work_share(struct vm_work *work);

@@ -12,6 +12,7 @@ struct vm_replica_request {
     vm_script_step *const *steps;
     struct vm_replica_increment increment;
     struct vm_promotion promotion;
+    struct vm_replica_snapshot_update update;
     bool urgent;      /* it interrupts a scrub */
     vm_done_fn *done; /* NULL: the caller has gone */
     void *context;
@@ -46,6 +47,7 @@ struct vm_replica {
     uint64_t wanted_bytes;
 
     uint64_t used_bytes, journal_bytes, free_bytes; /* as vm_replica_work_look last saw them */
+    struct vm_snapshot_ids snapshots;               /* likewise */
     bool shared, is_vm;
     bool suspect;      /* a scrub is due at once, even if the replica is damaged */
     bool offered;      /* it is damaged, and the table says what the disk holds */
@@ -59,6 +61,7 @@ struct vm_replica {
     bool fresh_journal; /* this script wrote the journal, so no crash or failure has followed it */
     bool surveying;     /* the script computes the checksums that a damaged disk really has */
     bool base_differs;  /* the base image does not match its hash */
+    struct vm_arriving_snapshot arriving; /* what the facts say once its table is written */
     struct vm_checksums *checksums;
     struct vm_checksums_result hashed;
     struct vm_replica_job *received;
@@ -128,6 +131,10 @@ void vm_replica_step_save(struct vm_script *script);
 /* Replays the journal, if there is one. */
 void vm_replica_step_finish(struct vm_script *script);
 void vm_replica_step_tidy(struct vm_script *script);
+/* Commits next.qcow2 into the active state of the disk. */
+void vm_replica_step_commit(struct vm_script *script);
+/* The part of vm_replica_step_finish that undoes an interrupted update of the snapshots. */
+void vm_replica_step_recover_snapshots(struct vm_script *script);
 /* The `undo` of every script. */
 extern vm_script_step *const vm_replica_undo[];
 
@@ -136,6 +143,6 @@ extern vm_script_step *const vm_replica_undo[];
 extern vm_script_step *const vm_replica_applying[];
 extern vm_script_step *const vm_replica_offering[], *const vm_replica_checking[],
                                                         *const vm_replica_maintaining[];
-extern vm_script_step *const vm_replica_promoting[];
+extern vm_script_step *const vm_replica_promoting[], *const vm_replica_updating_snapshots[];
 /* Cancels a pending callback from the arrival. */
 void vm_replica_forget_arrival(struct vm_replica *replica);

@@ -31,6 +31,7 @@ enum ppn_error vm_replica_lend(struct vm_replica *replica, const struct ppn_requ
     struct vm_replica_status status = vm_replica_status(replica);
     char disk[VM_PATH_MAX + 1], lent[VM_PATH_MAX + 1];
     if (status.state != VM_REPLICA_GOOD || status.busy || status.promoted || !status.record ||
+        !ppn_all_zero(replica->facts.arriving.id.bytes, PPN_REQUEST_ID_SIZE) ||
         !ppn_request_id_equal(&status.origin.point, point) ||
         !ppn_hash_equal(&status.image_hash, &config->demand.image_hash) ||
         memcmp(status.record->config.lock.key_id, config->lock.key_id, PPN_KEY_ID_SIZE) != 0)
@@ -106,12 +107,31 @@ static void apply(struct vm_script *script)
                                              .origin = adoption->origin,
                                              .has_disk = true,
                                              .has_pack = true};
+    char list[VM_PATH_MAX + 1];
+    vm_replica_file(script->directory, VM_SNAPSHOTS_FILE, list);
+    increment.has_snapshots = os_file_exists(list);
     if (!replica) {
         vm_script_fail(script, PPN_ERROR_CANCELLED, "the copy was removed");
         return;
     }
     vm_script_suspend(script, NULL);
     vm_replica_apply(replica, &increment, vm_script_resume, script);
+}
+
+/* If this fails, the VM's new node sends the snapshots again. */
+static enum ppn_error share_snapshots(struct vm_work *work)
+{
+    (void)!vm_replica_share_snapshots(work, work->other);
+    work->failure = (struct ppn_failure){0};
+    return PPN_OK;
+}
+
+static void give_snapshots(struct vm_script *script)
+{
+    const struct vm_adoption *adoption = script->owner;
+    struct vm_work work = {.run = share_snapshots};
+    vm_move_directory(adoption->replicas->root, &script->scope->id, work.other);
+    vm_script_work(script, &work);
 }
 
 static void remove_if_empty(struct vm_script *script)
@@ -140,7 +160,8 @@ struct vm_adoption *vm_replica_adopt(struct vm_replicas *replicas, const struct 
                                      const struct ppn_node_id *self, vm_done_fn *done,
                                      void *context)
 {
-    static vm_script_step *const steps[] = {drop_bitmaps, commit_overlays, give, apply, NULL};
+    static vm_script_step *const steps[] = {drop_bitmaps, commit_overlays, give,
+                                            apply,        give_snapshots,  NULL};
     static vm_script_step *const undo[] = {remove_if_empty, NULL};
     struct vm_host *host = replicas->config.host;
     struct vm_replica *replica = vm_replica_find(replicas, id);

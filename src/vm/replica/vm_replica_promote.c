@@ -22,6 +22,17 @@ void vm_replica_forget_arrival(struct vm_replica *replica)
     replica->placing = false;
 }
 
+/* The VM would keep a half-built or unlisted snapshot. If this fails, its next snapshot tidies up. */
+static void drop_partial_snapshot(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    const struct ppn_request_id *arriving = &replica->facts.arriving.id;
+    replica->requests[0].update.wanted = replica->snapshots;
+    if (replica->facts.has_snapshots &&
+        (replica->snapshots.count == 0 || !ppn_all_zero(arriving->bytes, sizeof(arriving->bytes))))
+        vm_script_attempt(script, vm_replica_updating_snapshots);
+}
+
 static void check(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
@@ -102,6 +113,7 @@ static void await_place(struct vm_script *script)
 }
 
 vm_script_step *const vm_replica_promoting[] = {vm_replica_step_look,
+                                                drop_partial_snapshot,
                                                 check,
                                                 mark,
                                                 vm_replica_step_save,

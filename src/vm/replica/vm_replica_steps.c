@@ -61,6 +61,7 @@ void vm_replica_fill_job(const struct vm_replica *replica, struct vm_replica_job
     vm_move_directory(host->incoming, &job->id, job->arrival_directory);
     job->has_disk = replica->serving && replica->requests[0].increment.has_disk;
     job->has_pack = replica->serving && replica->requests[0].increment.has_pack;
+    job->has_snapshots = replica->serving && replica->requests[0].increment.has_snapshots;
 }
 
 void vm_replica_work(struct vm_script *script, enum ppn_error (*run)(struct vm_work *work))
@@ -95,6 +96,7 @@ static void keep_look(struct vm_script *script)
     replica->used_bytes = found->used_bytes;
     replica->journal_bytes = found->journal_bytes;
     replica->free_bytes = found->space.free_bytes;
+    replica->snapshots = found->snapshots;
     replica->shared = found->shared;
     replica->is_vm = found->is_vm;
 }
@@ -281,19 +283,27 @@ static void begin_journal(struct vm_script *script)
 }
 
 /* The commit also grows the disk. -d keeps the increment intact, so that it can be repeated. */
-static void commit(struct vm_script *script)
+void vm_replica_step_commit(struct vm_script *script)
 {
     static const char *const arguments[] = {"commit", "-q", "-d", VM_IMG_DISK, NULL};
     const struct vm_replica_facts *facts = &((struct vm_replica *)script->owner)->facts;
     struct vm_replica_chain chain;
-    if ((facts->journal != VM_JOURNAL_COMMIT && facts->journal != VM_JOURNAL_SHRINK) ||
-        !vm_replica_chain(script, VM_REPLICA_NEXT_DISK, VM_REPLICA_DISK, &facts->image_hash,
+    if (!vm_replica_chain(script, VM_REPLICA_NEXT_DISK, VM_REPLICA_DISK, &facts->image_hash,
                           &chain))
         return;
     struct vm_img_config config = {.arguments = arguments, .layer_count = chain.count};
     memcpy(config.layers, chain.layers, chain.count * sizeof(chain.layers[0]));
     config.layers[0].writable = config.layers[1].writable = true;
     vm_script_img(script, &config, 0);
+}
+
+static void change_disk(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    if (replica->facts.journal == VM_JOURNAL_COMMIT || replica->facts.journal == VM_JOURNAL_SHRINK)
+        vm_replica_step_commit(script);
+    else if (replica->facts.journal == VM_JOURNAL_SNAPSHOTS && !replica->fresh_journal)
+        vm_replica_step_recover_snapshots(script);
 }
 
 static void finish_files(struct vm_script *script)
@@ -319,9 +329,9 @@ static void close_journal(struct vm_script *script)
 
 void vm_replica_step_finish(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {
-        vm_replica_step_save, begin_journal,        shrink, commit, finish_files,
-        close_journal,        vm_replica_step_save, NULL};
+    static vm_script_step *const steps[] = {vm_replica_step_save, begin_journal, shrink,
+                                            change_disk,          finish_files,  close_journal,
+                                            vm_replica_step_save, NULL};
     const struct vm_replica *replica = script->owner;
     if (replica->facts.journal != VM_JOURNAL_NONE)
         vm_script_call(script, steps);

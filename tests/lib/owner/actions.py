@@ -381,6 +381,13 @@ def returns(game, node, name):
                  lambda world: world.left_behind, node)
 
 
+def snapshots_are_copied(game, node, name):
+    own = game.lab.get(node, f"snapshots {name}")["snapshots"]
+    copies = game.lab.get(game.lab.vm(node, name)["copy_node"] or node, "copies")["copies"]
+    held = [copy["snapshots"] for copy in copies if copy["id"] == game.view.vms[name]["id"]]
+    need(all(one["copied"] for one in own) and held == [len(own)], f"the copy of {name} has other snapshots")
+
+
 @action(alone=True)
 def takeover(draw):
     name, vm = draw.vm(lambda vm: vm.protected, "protect")
@@ -390,6 +397,7 @@ def takeover(draw):
         until(lambda: need(game.lab.vm(node, name)["copy_state"] == "current", f"{name} gets no copy"))
         if game.view.vms[name]["id"] in game.unconfirmed:
             game.lab.must(node, f"protect {name}")
+        until(lambda: snapshots_are_copied(game, node, name))
         game.lab.tool(f"off {node}")
         for survivor in sorted(set(NODES) - {node}):
             until(lambda: game.lab.get(survivor, f"takeover {node} {name} --dry-run"))
@@ -406,6 +414,7 @@ def restart_elsewhere(draw):
 
     def dies_and_returns(game):
         until(lambda: need(game.lab.vm(node, name)["has_keepers"], f"{name} gets no keepers"))
+        until(lambda: snapshots_are_copied(game, node, name))
         game.lab.tool(f"off {node}")
         until(lambda: need(game.lab.vm(survivor, name)["node"] != node, f"{name} stays on {node}"))
         until(lambda: game.lab.ask_guest(survivor, name))

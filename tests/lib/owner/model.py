@@ -118,12 +118,12 @@ def power_cut(node, busy=()):
 
 
 def taken_over(name, node):
-    """The VM comes back with all its settings, without snapshots, and with any disk that its copy may have."""
+    """The VM comes back with all its settings and snapshots, and with any disk that its copy may have."""
     def effect(world):
         vm = world.vms[name]
         world.left_behind = vm.disk
         disks = dict.fromkeys([vm.disk] + [disk for disk, _ in vm.older])
-        vm.nodes, vm.snapshots, vm.older = set(NODES) - {node}, {}, []
+        vm.nodes, vm.older = set(NODES) - {node}, []
         worlds = []
         for vm.disk in disks:
             worlds.append(deepcopy(world))

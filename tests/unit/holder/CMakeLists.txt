@@ -7,6 +7,6 @@ set_target_properties(vm_holder PROPERTIES RUNTIME_OUTPUT_DIRECTORY $<TARGET_FIL
 ppn_check(vm_holder COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/vm-holder $<TARGET_FILE:vm_holder>)
 set_tests_properties(vm_holder PROPERTIES COST 100) # it takes long, so it starts first
 
-ppn_test(unit_holder SOURCES formats_test.c ../../fuzz/vm_replica.c LINK ppn_vm_shell ppn_vm_chain)
+ppn_test(unit_holder SOURCES formats_test.c snapshots_test.c ../../fuzz/vm_replica.c LINK ppn_vm_shell ppn_vm_chain)
 target_compile_definitions(unit_holder PRIVATE SAMPLES="${PROJECT_SOURCE_DIR}/tests/fuzz/corpus/vm_replica")
 ppn_test(unit_stream SOURCES stream_test.c LINK ppn_vm_stream)

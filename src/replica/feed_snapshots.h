@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Brings a VM's snapshots to its whole replica, beside the rounds, which go on meanwhile.
+ * vm/replica/vm_replica_snapshots.h has what the holder does with them.
+ *
+ *   source                                       holder
+ *   after a round    -- the VM's snapshots --->  deletes the others, chooses one that is missing
+ *                    <- its own, a request ----  offers that snapshot's table of checksums
+ *   pulls the table, and writes the next blocks
+ *   that differ from it into a slice
+ *                    -- the slice's id -------->  pulls it, with the last one the firmware state,
+ *                    <- its own, a request ----  and applies it
+ *
+ * Each message has the sender's whole state. The source repeats its own until the holder has the
+ * same snapshots and nothing to do, and stores nothing. Requests and slices have random ids, from
+ * which the keys of their files are made, so a file is never taken for another.
+ *
+ *   what happens                           then
+ *   a message is lost, or a side restarts  at most the present slice is made again
+ *   the snapshot is removed meanwhile      its slice, which may have other data, is never offered
+ *   a disk is too full, or fails           the VM's note says so; it is tried again, ever more rarely
+ *   either side lacks the feature, or the  the replica has no snapshots
+ *     source lacks the right `operate` */
+
+#include "replica/snapshot_link.h"
+
+struct node_feed;
+
+struct node_feed_snapshots {
+    struct ppn_node_id holder;
+    int64_t round_ms, repeat_ms; /* the time of the round after which `wanted` was read */
+    struct vm_snapshot_ids wanted, held;
+    uint8_t key_id[PPN_KEY_ID_SIZE];
+    bool known, settled; /* `wanted` was read; the holder has nothing to do */
+    char holder_problem[PPN_REASON_MAX + 1];
+
+    struct ppn_request_id request, snapshot;
+    uint64_t block; /* where the slice begins; once it is made, where it ends */
+    struct node_pull *pull;
+    struct vm_checksums *checksums;
+    struct ppn_request_id slice; /* that is offered */
+    uint32_t firmware;
+    char *entry;
+    struct node_snapshot_trouble trouble;
+};
+
+/* Call it at least once a second, and after each round. */
+void node_feed_snapshots_pump(struct node_feed *feed);
+/* `feed` may be NULL. */
+void node_feed_snapshots_state(struct node_feed *feed, const struct ppn_node_id *from,
+                               const struct wire_replica_snapshots *state);
+/* Ends all work, and deletes its files. */
+void node_feed_snapshots_stop(struct node_feed *feed);
+/* See node_replicas_has_snapshots. */
+bool node_feed_snapshots_are_held(const struct node_feed *feed, uint32_t count);
+/* Returns why snapshots do not arrive, or "". */
+const char *node_feed_snapshots_problem(const struct node_feed *feed);

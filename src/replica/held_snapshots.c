@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: ISC
+#include "replica/held_snapshots.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "node/keys/keys.h"
+#include "node/transfer/transfer.h"
+#include "os/os_random.h"
+#include "replica/held.h"
+#include "vm/replica/vm_replica_files.h"
+#include "vm/replica/vm_replica_pack.h"
+
+enum { PULL_PATIENCE_S = 600 };
+
+static bool is_zero(const struct ppn_request_id *id)
+{
+    return ppn_all_zero(id->bytes, sizeof(id->bytes));
+}
+
+/* Returns NULL unless the replica is whole, and may change. */
+static struct vm_replica *replica_of(const struct node_held *held)
+{
+    struct vm_replica *replica = vm_replica_find(held->store, &held->vm);
+    return replica != NULL && !held->core.seized &&
+                   vm_replica_status(replica).state == VM_REPLICA_GOOD
+               ? replica
+               : NULL;
+}
+
+static void answer(const struct node_held *held)
+{
+    const struct node_held_snapshots *snapshots = &held->snapshots;
+    const struct vm_replica *replica = replica_of(held);
+    if (replica == NULL)
+        return;
+    struct vm_replica_snapshots has = vm_replica_snapshots(replica);
+    struct wire_replica message = {.vm = held->vm,
+                                   .has_snapshots = true,
+                                   .snapshots = {.ids = node_snapshot_ids_bytes(&has.listed),
+                                                 .request = snapshots->request,
+                                                 .snapshot = has.arriving.id,
+                                                 .block = has.arriving.next_block,
+                                                 .settled = snapshots->updated &&
+                                                            !snapshots->updating &&
+                                                            is_zero(&has.arriving.id)}};
+    memcpy(message.snapshots.problem, snapshots->trouble.text, sizeof(message.snapshots.problem));
+    node_replica_send(held->flows, &held->source, &message);
+}
+
+static void forget_slice(struct node_held_snapshots *snapshots)
+{
+    node_pull_forget(snapshots->pull);
+    snapshots->pull = NULL;
+    snapshots->slice = (struct ppn_request_id){{0}};
+}
+
+void node_held_snapshots_stop(struct node_held *held)
+{
+    struct node_held_snapshots *snapshots = &held->snapshots;
+    struct ppn_hash key = node_snapshot_key(&snapshots->request, NODE_SNAPSHOT_TABLE);
+    node_transfer_withdraw(held->flows->transfers, &key);
+    forget_slice(snapshots);
+    snapshots->request = (struct ppn_request_id){{0}};
+    snapshots->updated = false;
+}
+
+static void fail(struct node_held *held, const struct ppn_failure *failure)
+{
+    node_snapshot_trouble_note(&held->snapshots.trouble, held->flows, held->name, failure);
+    node_held_snapshots_stop(held);
+}
+
+/* Offers the table for the next slice, or deletes the files of the last one. */
+static void request_slice(struct node_held *held, const struct vm_replica *replica)
+{
+    struct node_held_snapshots *snapshots = &held->snapshots;
+    struct vm_replica_snapshots has = vm_replica_snapshots(replica);
+    char path[VM_PATH_MAX + 1];
+    struct ppn_failure failure;
+    vm_replica_file(vm_replica_directory(replica), VM_REPLICA_SNAPSHOT_TABLE, path);
+    if (is_zero(&has.arriving.id)) {
+        snapshots->trouble = (struct node_snapshot_trouble){0};
+        (void)!os_file_remove(path, NULL);
+        vm_replica_file(vm_replica_directory(replica), VM_REPLICA_SNAPSHOT_SLICE, path);
+        (void)!os_file_remove(path, NULL);
+        return;
+    }
+    os_random_bytes(&snapshots->request, sizeof(snapshots->request));
+    struct ppn_hash key = node_snapshot_key(&snapshots->request, NODE_SNAPSHOT_TABLE);
+    if (node_transfer_offer(held->flows->transfers, &key, &held->source, path, &failure) != PPN_OK)
+        fail(held, &failure);
+}
+
+static void on_updated(void *context, const struct ppn_failure *failure)
+{
+    struct node_held *held = context;
+    struct node_held_snapshots *snapshots = &held->snapshots;
+    const struct vm_replica *replica = replica_of(held);
+    snapshots->updating = false;
+    if (failure == NULL && snapshots->update.has_slice) {
+        snapshots->trouble = (struct node_snapshot_trouble){0};
+        if (snapshots->update.next_block == 0)
+            ppn_log(PPN_LOG_INFO, "copy-snapshot", "vm=%s snapshot=%s", held->name,
+                    snapshots->update.snapshot.name);
+    }
+    if (failure != NULL)
+        fail(held, failure);
+    else if (replica != NULL && snapshots->updated)
+        request_slice(held, replica);
+    answer(held);
+}
+
+static void update(struct node_held *held, struct vm_replica *replica, bool has_slice)
+{
+    struct node_held_snapshots *snapshots = &held->snapshots;
+    node_held_snapshots_stop(held);
+    snapshots->updated = true;
+    snapshots->updating =
+        snapshots->update.wanted.count > 0 || vm_replica_snapshots(replica).in_disk;
+    snapshots->update.has_slice = has_slice;
+    if (snapshots->updating)
+        vm_replica_update_snapshots(replica, &snapshots->update, on_updated, held);
+}
+
+/* Pulls the next file of the slice, or applies the slice after the last one. */
+static void pull_next(void *context, const struct ppn_failure *failure)
+{
+    struct node_held *held = context;
+    struct node_held_snapshots *snapshots = &held->snapshots;
+    struct vm_replica *replica = replica_of(held);
+    char name[VM_SNAPSHOT_TAG] = VM_REPLICA_SNAPSHOT_SLICE, path[VM_PATH_MAX + 1];
+    struct ppn_failure cause;
+    snapshots->pull = NULL;
+    if (failure != NULL) {
+        fail(held, failure);
+    } else if (replica == NULL) {
+        node_held_snapshots_stop(held);
+    } else if (snapshots->files == 0) {
+        update(held, replica, true);
+    } else {
+        uint32_t file = (uint32_t)__builtin_ctz(snapshots->files);
+        snapshots->files &= ~(1u << file);
+        if (file != NODE_SNAPSHOT_SLICE)
+            vm_snapshot_firmware_file(&snapshots->update.snapshot.id, file, name);
+        vm_replica_file(vm_replica_directory(replica), name, path);
+        struct node_pull_config config = {
+            .key = node_snapshot_key(&snapshots->slice, file),
+            .from = held->source,
+            .path = path,
+            .patience = ppn_seconds(PULL_PATIENCE_S),
+            .max_bytes = file == NODE_SNAPSHOT_SLICE ? NODE_SNAPSHOT_FILE_MAX : VM_REPLICA_PACK_MAX,
+            .context = held,
+            .done = pull_next};
+        if (node_pull_start(held->flows->transfers, &config, &snapshots->pull, &cause) != PPN_OK)
+            fail(held, &cause);
+    }
+}
+
+/* A source that has restarted makes the slice again, and it may then end at another block. */
+static void follow_offer(struct node_held *held, const struct wire_replica_snapshots *offer)
+{
+    static struct vm_snapshots entry;
+    struct node_held_snapshots *snapshots = &held->snapshots;
+    if (ppn_request_id_equal(&offer->slice, &snapshots->slice))
+        return;
+    forget_slice(snapshots);
+    if (is_zero(&offer->slice) || !ppn_request_id_equal(&offer->request, &snapshots->request) ||
+        vm_snapshots_parse(offer->entry, &entry, NULL) != PPN_OK ||
+        vm_snapshot_ids_of(&entry).count != 1 || entry.count != 1)
+        return;
+    snapshots->slice = offer->slice;
+    snapshots->update.snapshot = entry.all[0];
+    snapshots->update.next_block = offer->block;
+    snapshots->files = (offer->firmware % (1u << NODE_SNAPSHOT_SLICE)) | 1u << NODE_SNAPSHOT_SLICE;
+    pull_next(held, NULL);
+}
+
+void node_held_snapshots_order(struct node_held *held, const struct wire_replica *message)
+{
+    struct node_held_snapshots *snapshots = &held->snapshots;
+    struct vm_replica *replica = replica_of(held);
+    const struct vm_record *record = replica != NULL ? vm_replica_status(replica).record : NULL;
+    struct vm_snapshot_ids wanted;
+    struct ppn_failure away;
+    /* `ppn encrypt` keeps the ids of snapshots, so their content goes with the key. */
+    if (record == NULL || !node_snapshot_ids_read(message->snapshots.ids, &wanted) ||
+        memcmp(record->config.lock.key_id, message->snapshots.key_id, PPN_KEY_ID_SIZE) != 0 ||
+        (record->config.demand.encrypted &&
+         node_keys_allows(held->flows->keys, &held->source, &away) != PPN_OK))
+        return;
+    struct vm_replica_snapshots has = vm_replica_snapshots(replica);
+    bool lost = !snapshots->updating && is_zero(&has.arriving.id) &&
+                !vm_snapshot_ids_equal(&has.listed, &wanted);
+    bool changed = !vm_snapshot_ids_equal(&snapshots->update.wanted, &wanted);
+    if (lost || changed)
+        node_held_snapshots_stop(held);
+    if (changed) /* a removal may be the remedy */
+        snapshots->trouble = (struct node_snapshot_trouble){0};
+    snapshots->update.wanted = wanted;
+    if (!is_zero(&snapshots->request))
+        follow_offer(held, &message->snapshots);
+    else if (!snapshots->updated && !snapshots->updating &&
+             node_replica_now_ms() >= snapshots->trouble.retry_ms)
+        update(held, replica, false);
+    answer(held);
+}

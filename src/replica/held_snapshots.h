@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The holder's side of a replica's snapshots. feed_snapshots.h has the protocol. */
+
+#include "replica/snapshot_link.h"
+
+struct node_held;
+
+struct node_held_snapshots {
+    struct vm_replica_snapshot_update update;
+    bool updated;  /* the replica was updated with these wanted snapshots, or that is under way */
+    bool updating; /* the store is at work */
+    struct ppn_request_id request; /* whose table is offered; zeros: none */
+    struct ppn_request_id slice;   /* that is being pulled */
+    uint32_t files; /* a bit for each node_snapshot_file that is still to be pulled */
+    struct node_pull *pull;
+    struct node_snapshot_trouble trouble;
+};
+
+/* Acts on a message of the VM's owner, and answers it. */
+void node_held_snapshots_order(struct node_held *held, const struct wire_replica *message);
+/* Ends the transfers. Work of the store goes on. */
+void node_held_snapshots_stop(struct node_held *held);

@@ -1,0 +1,373 @@
+// SPDX-License-Identifier: ISC
+/* Adds snapshots to a replica's disk, and deletes them. See vm_replica_snapshots.h. */
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/disk.h"
+#include "os/os_random.h"
+#include "vm/json/vm_json.h"
+#include "vm/replica/vm_replica_internal.h"
+
+/* A slice leaves this much room for increments, because the present state matters more. */
+enum { ROOM_LEFT_BYTES = 64 * 1024 * 1024, ROOM_PER_BYTE = 2 };
+
+struct vm_replica_snapshots vm_replica_snapshots(const struct vm_replica *replica)
+{
+    return (struct vm_replica_snapshots){replica->snapshots, replica->facts.arriving,
+                                         replica->facts.has_snapshots};
+}
+
+const char *vm_replica_directory(const struct vm_replica *replica)
+{
+    return replica->script.directory;
+}
+
+static const struct vm_replica_snapshot_update *update_of(const struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    return &replica->requests[0].update;
+}
+
+static bool is_zero(const struct ppn_request_id *id)
+{
+    return ppn_all_zero(id->bytes, sizeof(id->bytes));
+}
+
+/* ---- qemu-img ---- */
+
+struct tag {
+    char text[VM_SNAPSHOT_TAG];
+};
+
+static struct tag tag_of(const struct ppn_request_id *id, bool temporary)
+{
+    struct tag tag;
+    vm_snapshot_tag(&(struct vm_snapshot){.id = *id, .name = {temporary ? '\0' : 'x'}}, tag.text);
+    return tag;
+}
+
+/* Since a point names one content, it does no harm if an earlier snapshot of this name is left. */
+static struct tag present_tag(const struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    return tag_of(&replica->facts.origin.point, true);
+}
+
+static void run_snapshot(struct vm_script *script, const char *option, const char *tag)
+{
+    vm_replica_img(script, VM_REPLICA_DISK, VM_IMG_ARGUMENTS("snapshot", option, tag, VM_IMG_DISK));
+}
+
+static void run_info(struct vm_script *script)
+{
+    vm_replica_img(script, VM_REPLICA_DISK, VM_IMG_ARGUMENTS("info", "--output=json", VM_IMG_DISK));
+}
+
+static void check_info(struct vm_script *script)
+{
+    if (!json_is_object(script->result))
+        vm_script_fail(script, PPN_ERROR_IO, "qemu-img does not describe the disk");
+}
+
+/* Finds the disk's snapshots, for `found_of`. */
+static void query(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {run_info, check_info, NULL};
+    vm_script_call(script, steps);
+}
+
+static const json_t *found_of(const struct vm_script *script)
+{
+    return json_object_get(script->result, "snapshots");
+}
+
+static void revert_to_present(struct vm_script *script)
+{
+    vm_replica_log_step(script->owner, "snapshot-revert");
+    run_snapshot(script, "-a", present_tag(script).text);
+}
+
+/* ---- after a crash or failure ---- */
+
+static void repair(struct vm_script *script)
+{
+    vm_replica_img(script, VM_REPLICA_DISK,
+                   VM_IMG_ARGUMENTS("check", "-q", "-r", "all", VM_IMG_DISK));
+}
+
+static void revert_if_kept(struct vm_script *script)
+{
+    if (vm_json_item(found_of(script), "name", present_tag(script).text))
+        revert_to_present(script);
+}
+
+void vm_replica_step_recover_snapshots(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {repair, query, revert_if_kept, NULL};
+    vm_script_call(script, steps);
+}
+
+/* ---- a slice ---- */
+
+static void keep_present(struct vm_script *script)
+{
+    run_snapshot(script, "-c", present_tag(script).text);
+}
+
+static void revert_to_temporary(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    run_snapshot(script, "-a", tag_of(&replica->arriving.temporary, true).text);
+}
+
+static void resize(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    char size[24];
+    (void)snprintf(size, sizeof(size), "%" PRIu64, replica->hashed.disk_bytes);
+    vm_replica_log_step(replica, "snapshot-commit");
+    vm_replica_img(script, VM_REPLICA_DISK,
+                   VM_IMG_ARGUMENTS("resize", "-q", "--shrink", VM_IMG_DISK, size));
+}
+
+static void take_temporary(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    os_random_bytes(&replica->arriving.temporary, sizeof(replica->arriving.temporary));
+    run_snapshot(script, "-c", tag_of(&replica->arriving.temporary, true).text);
+}
+
+static void take_if_whole(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->arriving.next_block = update_of(script)->next_block;
+    if (replica->arriving.next_block == 0)
+        run_snapshot(script, "-c", tag_of(&replica->arriving.id, false).text);
+}
+
+static void save_arriving(struct vm_script *script, struct vm_arriving_snapshot arriving)
+{
+    struct vm_replica *replica = script->owner;
+    replica->unsaved |= memcmp(&replica->facts.arriving, &arriving, sizeof(arriving)) != 0;
+    replica->facts.arriving = arriving;
+    vm_replica_step_save(script);
+}
+
+static void void_table(struct vm_script *script)
+{
+    save_arriving(script, (struct vm_arriving_snapshot){0});
+}
+
+static void trust_table(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    save_arriving(script, replica->arriving);
+}
+
+/* Runs file work with the update in its job, which the caller may still change. */
+static struct vm_replica_job *job_of(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    struct vm_replica_job *job = calloc(1, sizeof(*job));
+    if (!job) {
+        vm_script_fail(script, PPN_ERROR_NO_MEMORY, "out of memory");
+        return NULL;
+    }
+    vm_replica_fill_job(replica, job);
+    job->update = *update_of(script);
+    job->disk_bytes = replica->hashed.disk_bytes;
+    return job;
+}
+
+static void merge_table(struct vm_script *script)
+{
+    struct vm_replica_job *job = job_of(script);
+    vm_replica_log_step(script->owner, "snapshot-sums");
+    if (job)
+        vm_script_work(script, &(struct vm_work){.run = vm_replica_work_merge_slice, .data = job});
+}
+
+static void apply_slice(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {keep_present,
+                                            revert_to_temporary,
+                                            resize,
+                                            vm_replica_step_commit,
+                                            take_temporary,
+                                            take_if_whole,
+                                            revert_to_present,
+                                            void_table,
+                                            merge_table,
+                                            trust_table,
+                                            NULL};
+    if (update_of(script)->has_slice)
+        vm_script_call(script, steps);
+}
+
+/* ---- the list, and the next snapshot ---- */
+
+static void write_list(struct vm_script *script)
+{
+    const json_t *found = found_of(script);
+    const struct vm_snapshot_ids *wanted = &update_of(script)->wanted;
+    struct vm_replica_job *job = job_of(script);
+    if (!job)
+        return;
+    job->update.has_slice &= job->update.next_block == 0;
+    job->update.wanted.count = 0;
+    for (uint32_t i = 0; i < wanted->count; i++)
+        if (vm_json_item(found, "name", tag_of(&wanted->all[i], false).text))
+            job->update.wanted.all[job->update.wanted.count++] = wanted->all[i];
+    vm_replica_log_step(script->owner, "snapshot-list");
+    vm_script_work(script, &(struct vm_work){.run = vm_replica_work_list_snapshots, .data = job});
+}
+
+static void copy_table(struct vm_script *script)
+{
+    vm_replica_work(script, vm_replica_work_copy_table);
+}
+
+static void choose_next(struct vm_script *script)
+{
+    static vm_script_step *const from_present[] = {void_table, copy_table, take_temporary, NULL};
+    struct vm_replica *replica = script->owner;
+    replica->arriving = vm_arriving_snapshot_next(replica->arriving, &update_of(script)->wanted,
+                                                  &replica->snapshots);
+    if (!is_zero(&replica->arriving.id) && is_zero(&replica->arriving.temporary))
+        vm_script_call(script, from_present);
+}
+
+static bool is_needed(const struct vm_replica *replica, const char *tag)
+{
+    for (uint32_t i = 0; i < replica->snapshots.count; i++)
+        if (strcmp(tag, tag_of(&replica->snapshots.all[i], false).text) == 0)
+            return true;
+    return strcmp(tag, tag_of(&replica->arriving.temporary, true).text) == 0;
+}
+
+static void delete_needless(struct vm_script *script)
+{
+    const json_t *found = found_of(script);
+    for (size_t i = 0; i < json_array_size(found); i++) {
+        const char *tag = json_string_value(json_object_get(json_array_get(found, i), "name"));
+        if (tag && !is_needed(script->owner, tag)) {
+            vm_script_go_to(script, query);
+            run_snapshot(script, "-d", tag);
+            return;
+        }
+    }
+}
+
+static void prune(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {query, delete_needless, NULL};
+    vm_script_call(script, steps);
+}
+
+/* ---- the script ---- */
+
+static void check_fit(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    const struct vm_replica_snapshot_update *update = update_of(script);
+    const struct vm_arriving_snapshot *arriving = &replica->facts.arriving;
+    if (vm_replica_state(replica) != VM_REPLICA_GOOD)
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "the copy is not whole");
+    else if (update->has_slice && !ppn_request_id_equal(&update->snapshot.id, &arriving->id))
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "the copy changed meanwhile");
+    else
+        (void)vm_replica_may_change(script);
+}
+
+static void receive_slice(struct vm_script *script)
+{
+    vm_replica_work(script, vm_replica_work_receive_slice);
+}
+
+/* A slice has whole blocks, so it can be read without what lies below it. */
+static bool slice_alone(struct vm_script *script, struct vm_replica_chain *chain)
+{
+    return vm_replica_chain(script, VM_REPLICA_NEXT_DISK, NULL, &(struct ppn_hash){0}, chain);
+}
+
+static void check_slice(struct vm_script *script)
+{
+    struct vm_replica_chain chain;
+    if (slice_alone(script, &chain))
+        vm_replica_check_tables(script, &chain);
+}
+
+static void sum_slice(struct vm_script *script)
+{
+    struct vm_replica_chain chain;
+    if (slice_alone(script, &chain))
+        vm_replica_run_checksums(script, &chain, VM_REPLICA_SNAPSHOT_TABLE, VM_REPLICA_NEXT_LIST,
+                                 (struct vm_checksums_config){.top_only = true});
+}
+
+static void judge_slice(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    const struct os_space *space = &vm_replica_found(script)->space;
+    if (replica->hashed.unreadable > 0 || replica->hashed.disk_bytes > replica->facts.disk_bytes)
+        vm_script_fail(script, PPN_ERROR_INVALID, "a part of a snapshot does not fit the disk");
+    else if ((ROOM_PER_BYTE * replica->hashed.top_bytes) + ROOM_LEFT_BYTES >
+             ppn_disk_spare(space->total_bytes, space->free_bytes))
+        vm_script_fail(script, PPN_ERROR_NO_SPACE, "the disk is too full; make room there");
+}
+
+static void inspect_slice(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {receive_slice,        check_slice, sum_slice,
+                                            vm_replica_step_look, judge_slice, NULL};
+    if (update_of(script)->has_slice)
+        vm_script_call(script, steps);
+}
+
+static void open_journal(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    vm_replica_log_step(replica, "snapshot-journal");
+    replica->facts.journal = VM_JOURNAL_SNAPSHOTS;
+    replica->facts.has_snapshots = replica->unsaved = replica->fresh_journal = true;
+    replica->arriving = replica->facts.arriving;
+}
+
+static void change(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {
+        apply_slice, query, write_list, vm_replica_restamp, choose_next, trust_table, prune, NULL};
+    vm_script_attempt(script, steps);
+}
+
+static void note_outcome(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    replica->fresh_journal = !script->caught.code;
+    replica->facts.has_snapshots =
+        script->caught.code || replica->snapshots.count > 0 || !is_zero(&replica->arriving.id);
+}
+
+static void conclude(struct vm_script *script)
+{
+    if (script->caught.code)
+        vm_script_fail(script, script->caught.code, "%s", script->caught.text);
+}
+
+vm_script_step *const vm_replica_updating_snapshots[] = {vm_replica_step_look,
+                                                         check_fit,
+                                                         vm_replica_step_finish,
+                                                         vm_replica_step_save,
+                                                         vm_replica_step_tidy,
+                                                         inspect_slice,
+                                                         open_journal,
+                                                         vm_replica_step_save,
+                                                         change,
+                                                         note_outcome,
+                                                         vm_replica_step_finish,
+                                                         vm_replica_step_tidy,
+                                                         conclude,
+                                                         NULL};
