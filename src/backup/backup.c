@@ -14,6 +14,7 @@
 #include "backup/flow.h"
 #include "base/features.h"
 #include "base/log.h"
+#include "keys/keys_view.h"
 #include "node/transfer/tunnel.h"
 #include "node/vms/directory.h"
 #include "os/os_clock.h"
@@ -430,6 +431,14 @@ static bool read_taken(struct node_backup *backup, const json_t *answer)
            json_object_get(answer, backup->link.question.stream ? "stream" : "increment") != NULL;
 }
 
+/* After a reboot this machine gets no encrypted VM until it has shown that it is at home. */
+static bool is_too_early(const struct node_backup *backup, const struct ppn_failure *failure)
+{
+    return node_task_row(backup->task) == TAKE &&
+           strstr(failure->text, KEYS_NOT_HOME_YET) != NULL &&
+           !node_task_waited(backup->task, ppn_seconds(NODE_BACKUP_PATIENCE_S));
+}
+
 static void on_news(void *context, const json_t *answer, const struct ppn_failure *failure)
 {
     struct node_backup *backup = context;
@@ -444,6 +453,9 @@ static void on_news(void *context, const json_t *answer, const struct ppn_failur
         node_backup_link_close(&backup->link);
         node_tunnel_close(backup->tunnel);
         backup->tunnel = NULL;
+    } else if (failure != NULL && is_too_early(backup, failure)) {
+        node_backup_link_close(&backup->link);
+        node_task_repeat(backup->task, ppn_seconds(1));
     } else if (failure != NULL) {
         if (failure->code == PPN_ERROR_STALE || failure->code == PPN_ERROR_NOT_FOUND)
             try_again(backup, failure, false);
