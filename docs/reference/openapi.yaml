@@ -2363,7 +2363,7 @@ components:
         copy_node: { type: string }
         copy_unix_ms: { type: integer, description: "the copy has all that the guest wrote before this, by the clock of the machine that answers; 0: no copy" }
         clock_lead_ms: { type: integer, description: "only if the clock of the VM's machine is ahead: by so much copy_unix_ms was made earlier" }
-        copy_left_s: { type: integer, description: "only during a first copy, from its second minute at the latest: about how long it still takes" }
+        copy_left_s: { type: integer, description: "about how long a first copy still takes; 0 without one, and in its first minute" }
         copy_note: { type: string, description: why the copy is missing or behind }
         has_keepers: { type: boolean, description: restart_elsewhere is in force }
         keeper_note: { type: string, description: "why restart_elsewhere is not in force, or a warning about it" }

@@ -133,7 +133,7 @@ static const struct ppn_field status_rows[] = {
     {STATUS(protection.replica_unix_ms, "copy_unix_ms", NUMBER), .flags = SHOWN, .tag = 7,
      .max = INT64_MAX},
     {STATUS(protection.replica_note, "copy_note", TEXT), .flags = SHOWN | EMPTY, .tag = 8},
-    {STATUS(protection.replica_left_s, "copy_left_s", NUMBER), .flags = SHOWN | RARE, .tag = 30,
+    {STATUS(protection.replica_left_s, "copy_left_s", NUMBER), .flags = SHOWN, .tag = 30,
      .max = UINT32_MAX},
     {STATUS(protection.automatic, "has_keepers", BOOL), .flags = SHOWN, .tag = 9},
     {STATUS(protection.backup_unix_ms, "backup_unix_ms", NUMBER), .flags = SHOWN, .tag = 10,

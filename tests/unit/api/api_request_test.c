@@ -107,7 +107,8 @@ static const struct api_handler *handler(const struct api_route *route)
         {API_GET, "vms/*/console", {.serve = take_vm, FAKE_PARSE(api_parse_vm, api_vm_ref)}},
         {API_POST, "joins/*/admit", {.serve = take_admit, FAKE_PARSE(api_parse_admit, api_admit)}},
         {API_POST, "joins/*/deny", {.serve = take_who, FAKE_PARSE(api_parse_who, api_who)}},
-        {API_POST, "nodes/*/rights",
+        {API_POST,
+         "nodes/*/rights",
          {.serve = take_rights, FAKE_PARSE(api_parse_rights, api_rights)}},
         {API_GET, "nodes/*/path", {.serve = take_who, FAKE_PARSE(api_parse_who, api_who)}},
         {API_PATCH, "labels", {.serve = take_labels, FAKE_PARSE(api_parse_labels, api_labels)}},
@@ -173,8 +174,7 @@ Test(route, every_route_is_found_by_its_own_pattern)
         for (const char *c = routes[i].pattern; *c != '\0'; c++)
             strcat(target, *c == '*' ? "some-name" : (char[]){*c, '\0'});
         struct api_question question = {.method = routes[i].method, .target = target};
-        cr_assert_eq(api_route_find(&question, stars, &query, &failure), &routes[i], "%s",
-                     target);
+        cr_assert_eq(api_route_find(&question, stars, &query, &failure), &routes[i], "%s", target);
     }
 }
 
@@ -578,7 +578,8 @@ Test(golden, vms)
         "\"asked_by\":\"\",\"request_id\":\"01900000-0000-7000-8000-000000000009\",\"state\":"
         "\"running\",\"ready\":true,\"isolation\":\"kvm+sandbox\",\"created_unix_ms\":"
         "1700000000000,\"no_cloud_init\":false,\"copy_state\":\"none\",\"copy_unix_ms\":0,"
-        "\"has_keepers\":false,\"backup_unix_ms\":0,\"proof_unix_ms\":0,\"proof_boot_s\":0,"
+        "\"copy_left_s\":0,\"has_keepers\":false,\"backup_unix_ms\":0,\"proof_unix_ms\":0,\"proof_"
+        "boot_s\":0,"
         "\"locked\":false}]}\n");
     api_request_release(request);
 }

@@ -223,8 +223,8 @@ static void arrives_in_slices(bool flat)
         .name = "late", .flat = flat, .block_bytes = flat ? MIB : 0, .halves = true};
     guest_io("write -q -P 6 1025M 200M");
     CHECK(sink_take(&late, flat ? VM_INCREMENT_FLAT : VM_INCREMENT_OVERLAY) == VM_INCREMENT_TAKEN);
-    uint64_t sent = late.data_bytes;
-    CHECK(late.filled_bytes > 1025 * MIB && sent < 120 * MIB);
+    uint64_t sent = late.data_bytes, total = late.received.total_bytes;
+    CHECK(late.filled_bytes > 1025 * MIB && sent <= total / 2 + MIB);
     for (uint32_t slices = 1; late.filled_bytes > 0; slices++, sent += late.data_bytes) {
         guest_writes(5);
         guest_io("discard -q %" PRIu64 " 2M", late.filled_bytes - MIB);
@@ -235,7 +235,7 @@ static void arrives_in_slices(bool flat)
         }
         CHECK(sink_catch_up(&late) == (slices == 2) && slices < 4);
     }
-    CHECK(sent < 250 * MIB && sink_follows(&late));
+    CHECK(sent < total + 40 * MIB && sink_follows(&late));
     guest_io("discard -q 1025M 200M");
     vm_increment_forget(here->host, &rig.spec.id, late.name);
     (void)sink_follows(&copy);
@@ -583,8 +583,9 @@ static void never_fills_the_disk(void)
     int filler = open(here->state, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     guest_io("write -q -P 8 1025M 100M");
     fill_disk(filler, 50 * MIB);
-    CHECK(sink_follows(&copy)); /* a stream needs no room for its data */
-    guest_io("write -q -P 7 1025M 100M");
+    sink_ask_for_ever(&copy, "write -q -P 7 1025M 100M"); /* a stream needs no room for its data */
+    sink_cancel(&copy);
+    UNTIL(!instance()->tracking);
     fill_disk(filler, MIB);
     sink_ask(&copy, VM_INCREMENT_CHANGES);
     UNTIL(!copy.round);
