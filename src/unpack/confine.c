@@ -13,7 +13,7 @@
 /* The allowed system calls. They are listed by name, because each architecture has only some. */
 static const char harmless[] =
     "read readv pread64 preadv preadv2 write writev pwrite64 pwritev pwritev2 lseek _llseek close "
-    "recvfrom sendto shutdown sync_file_range "
+    "recvfrom shutdown sync_file_range "
     "dup fstat fstat64 fstatfs fstatfs64 ftruncate ftruncate64 fsync fdatasync "
     "brk mmap mmap2 munmap mremap mprotect madvise "
     "futex futex_time64 set_robust_list rseq membarrier sched_yield sched_getaffinity "
@@ -53,8 +53,10 @@ static bool allow_some_uses(scmp_filter_ctx filter)
             return false;
     }
     /* The C library implements fstat() with newfstatat or statx, and abort() with tgkill. fallocate
-     * may punch holes, which frees the space of a removed snapshot. */
-    return allow_if(filter, SCMP_SYS(newfstatat), SCMP_A3(SCMP_CMP_EQ, AT_EMPTY_PATH, 0)) &&
+     * may punch holes, which frees the space of a removed snapshot. send() is sendto without an
+     * address; with one, TCP Fast Open could connect a closed tunnel anywhere. */
+    return allow_if(filter, SCMP_SYS(sendto), SCMP_A4(SCMP_CMP_EQ, 0, 0)) &&
+           allow_if(filter, SCMP_SYS(newfstatat), SCMP_A3(SCMP_CMP_EQ, AT_EMPTY_PATH, 0)) &&
            allow_if(filter, SCMP_SYS(statx),
                     SCMP_A2(SCMP_CMP_MASKED_EQ, AT_EMPTY_PATH, AT_EMPTY_PATH)) &&
            allow_if(filter, SCMP_SYS(fallocate),
