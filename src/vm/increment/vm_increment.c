@@ -435,15 +435,21 @@ static bool is_unchanged(const struct vm_increment_round *consumer,
     return strcmp(mark, consumer->pack_mark) == 0;
 }
 
+/* A reader can make its round last for ever. So each consumer may always have one round that reads a
+ * whole disk: else the holder of two replicas could stop all first backups. */
 static bool has_capacity(const struct vm_increment_round *consumer,
                          const struct vm_instance *instance)
 {
     uint32_t whole = 0, own = 0;
+    bool has_whole = false;
     for (const struct job *job = consumer->increments->jobs; job; job = job->next) {
         whole += reads_all(&job->session.request);
+        has_whole |=
+            reads_all(&job->session.request) && strcmp(job->session.consumer, consumer->name) == 0;
         own += job->session.off;
     }
-    if (consumer->request.done && reads_all(&consumer->request) && whole >= WHOLE_DISKS_MAX)
+    if (consumer->request.done && reads_all(&consumer->request) && has_whole &&
+        whole >= WHOLE_DISKS_MAX)
         return false;
     return instance->vm.process != VM_PROCESS_NONE || own < OWN_QEMUS_MAX;
 }

@@ -254,6 +254,21 @@ static void gives_older_nodes_a_file(void)
     puts("a node of 0.3.0 gets files, and streams after its upgrade");
 }
 
+static void backs_up_beside_readers_that_hang(void)
+{
+    copy.stalls = old.stalls = backup.stalls = true;
+    sink_ask(&copy, VM_INCREMENT_OVERLAY);
+    sink_ask(&old, VM_INCREMENT_OVERLAY);
+    UNTIL(copy.exported && old.exported);
+    sink_ask(&backup, VM_INCREMENT_FLAT);
+    UNTIL(backup.exported);
+    sink_cancel(&copy);
+    sink_cancel(&old);
+    sink_cancel(&backup);
+    UNTIL(!instance()->tracking);
+    puts("a first backup begins while two readers of the whole disk hang");
+}
+
 static void loses_increments(void)
 {
     for (int i = 0; i < 3; i++) {
@@ -627,6 +642,7 @@ int main(int argc, char **argv)
         (void)grow(GIB);
         arrives_in_slices(false);
         gives_older_nodes_a_file();
+        backs_up_beside_readers_that_hang();
     } else if (strcmp(argv[2], "commands") == 0) {
         lets_a_snapshot_go_first();
         grows();
