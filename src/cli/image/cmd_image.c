@@ -74,7 +74,7 @@ int cli_image_add(struct cli *cli, const char *argument, struct cli_image_reques
         return CLI_FAILED;
     const char *where = url ? argument : request.source;
     if (request.name == NULL && !disk_default_name(request.source, name))
-        return cli_usage(cli, "no name can be made from the file's; add needs --name NAME");
+        return cli_usage(cli, "no name can be made from the file's; give one with --name NAME");
     request.name = request.name != NULL ? request.name : name;
     request.source = request.source[0] != '\0' ? request.source : request.name;
     return url ? cli_image_add_url(cli, where, request, NULL) : add_file(cli, where, request);
