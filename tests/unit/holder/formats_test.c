@@ -125,11 +125,11 @@ Test(replica_formats, a_list_must_rise_and_stay_inside_the_disk)
 
 Test(replica_formats, the_properties_of_the_fuzzer_hold_for_spoiled_samples)
 {
-    static const char *const names[] = {"disk", "compressed", "pack", "state"};
+    static const char *const names[] = {"disk", "compressed", "pack", "state", "snapshot"};
     struct ppn_random random;
     ppn_random_init(&random, 2);
-    for (uint32_t round = 0; round < 600; round++) {
-        struct sample file = sample(names[round % 4]);
+    for (uint32_t round = 0; round < 750; round++) {
+        struct sample file = sample(names[round % 5]);
         /* The header and the tables of these disks begin at sectors. */
         for (uint32_t i = 0; i < 3; i++) {
             size_t at =
