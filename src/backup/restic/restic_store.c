@@ -21,7 +21,9 @@
 #include "backup/restic/restic_pieces.h"
 #include "os/os_clock.h"
 #include "os/os_file.h"
+#include "vm/core/vm_start.h"
 #include "vm/disk/vm_pack.h"
+#include "vm/increment/vm_increment.h"
 #include "vm/increment/vm_increment_file.h"
 #include "vm/json/vm_manifest.h"
 #include "vm/qemu/vm_firmware_file.h"
@@ -31,11 +33,12 @@ enum {
     BATCH_MIN = 8,    /* with less room a backup fails */
     BATCH_SMALL = 56, /* or this part of the VM's data, if that is more: */
     BATCH_SHARE = 22,
-    BATCH_S =
-        120, /* for a server; the stream waits meanwhile, and breaks after VM_STREAM_SILENCE_S */
+    BATCH_S = 120,               /* for a server, since the stream waits meanwhile */
     REPOSITORY_RESERVE_MIB = 32, /* for restic's index and locks, so that it can always prune */
     PACK_MAX = 32 * 1024 * 1024,
-    ABANDONED_MS = 7 * 86400 * 1000,
+    DAY_MS = 86400 * 1000,
+    ABANDONED_DAYS = 7,
+    PARTIAL_DAYS = 30, /* a first backup may have taken days, and must outlast a holiday */
     FORGET_MAX = 1024
 };
 
@@ -276,10 +279,26 @@ static uint64_t batch_pieces(const struct store *store)
     return lesser(wished > 0 ? (uint64_t)wished : pieces, RESTIC_BATCH_PIECES);
 }
 
+/* A batch leaves the room that a round of this machine needs, and half of the rest for its scratch
+ * file. On a large disk that reserve may be taken already, and a small batch still fits. */
+static uint64_t room_pieces(int folder)
+{
+    struct statvfs disk;
+    if (fstatvfs(folder, &disk) != 0)
+        return 0;
+    uint64_t reserve =
+        VM_INCREMENT_RESERVE * vm_room_bytes((uint64_t)disk.f_blocks * disk.f_frsize);
+    uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    uint64_t pieces = (free_bytes - lesser(free_bytes, reserve)) >> RESTIC_PIECE_BITS >> 1;
+    return pieces >= BATCH_MIN
+               ? pieces
+               : lesser(restic_spare_bytes(folder) >> RESTIC_PIECE_BITS >> 1, BATCH_SMALL);
+}
+
 static enum ppn_error measure_room(struct store *store)
 {
     struct restic_job *job = store->job;
-    uint64_t room = restic_spare_bytes(job->work) >> RESTIC_PIECE_BITS >> 1;
+    uint64_t room = room_pieces(job->work);
     struct statvfs repo;
     if (room < BATCH_MIN)
         return local_result(store, ENOSPC);
@@ -582,7 +601,8 @@ static void sweep(struct store *store, const struct restic_snapshot *all, size_t
         if (!all[i].complete && all[i].format <= RESTIC_FORMAT &&
             (keep == NULL || strncmp(all[i].id, keep, strlen(keep)) != 0) &&
             (ppn_request_id_equal(&all[i].vm, &store->next.vm) ||
-             all[i].unix_ms < store->next.unix_ms - ABANDONED_MS))
+             (store->next.unix_ms - all[i].unix_ms) / DAY_MS >=
+                 (all[i].filled_bytes > 0 ? PARTIAL_DAYS : ABANDONED_DAYS)))
             arguments[used++] = all[i].id;
     enum ppn_error left =
         used > 2 ? restic_child_run(&quiet, &(struct restic_call){arguments, RESTIC_LONG, false, 0},
