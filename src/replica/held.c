@@ -14,6 +14,7 @@
 #include "os/os_clock.h"
 #include "os/os_file.h"
 #include "vm/replica/vm_replica.h"
+#include "vm/replica/vm_replica_move.h"
 #include "vm/replica/vm_replica_pack.h"
 
 /* After so long without progress the holder gives up, and the source begins another round. */
@@ -470,6 +471,7 @@ void node_held_free(struct node_held *held)
     (void)stop_receiving(held);
     if (held->fetching)
         node_files_cancel(held->flows->images, held);
+    vm_adoption_close(held->seeding);
     vm_replicas_detach(held->store, held);
     withdraw_checksums(held);
     os_defer_cancel(held->flows->pool->loop, &held->settled);

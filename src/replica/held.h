@@ -43,6 +43,8 @@ struct node_held {
     int64_t progress_ms; /* when it last made any */
 
     struct node_held_snapshots snapshots;
+    struct vm_adoption *seeding; /* from the VM's old disk in the trash */
+    bool seeded;                 /* that has been tried */
 
     struct os_closure settled;
     void (*seized)(void *context);

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/log.h"
 #include "base/vm_fields.h"
 #include "node/images/images.h"
 #include "node/keys/keys.h"
@@ -13,6 +14,7 @@
 #include "vm/host/vm_host.h"
 #include "vm/migrate/vm_departure.h"
 #include "vm/replica/vm_replica.h"
+#include "vm/replica/vm_replica_move.h"
 #include "wire/vm.h"
 
 enum { LOOK_S = 5 };
@@ -97,6 +99,43 @@ static bool is_encrypted(const struct node_held *held)
     return record != NULL && record->config.demand.encrypted;
 }
 
+/* Until its move has ended, the VM's old disk may become the replica (vm_replica_adopt). */
+static bool is_leaving(const struct node_flows *flows, const struct ppn_request_id *vm)
+{
+    struct ppn_vm_info info;
+    return node_tasks_holder(flows->tasks, vm) != NULL &&
+           (vm_host_find(flows->host, vm, &info) || vm_host_left(flows->host, vm, &info));
+}
+
+static void on_seeded(void *context, const struct ppn_failure *failure)
+{
+    struct node_held *held = context;
+    if (failure != NULL)
+        ppn_log(PPN_LOG_WARN, "copy-seed", "vm=%s text=\"%s\"", held->name, failure->text);
+    vm_adoption_close(held->seeding);
+    held->seeding = NULL;
+}
+
+/* A machine that returns after a takeover has most of the disk in its trash. It reads one such disk
+ * at a time, and the source waits for that. */
+static enum ppn_error seed(const struct node_holdings *holdings, struct node_held *held,
+                           const struct ppn_vm_config *config, struct ppn_failure *failure)
+{
+    const struct node_held *busy = holdings->first;
+    while (busy != NULL && busy->seeding == NULL)
+        busy = busy->next;
+    if (!held->seeded && (busy == NULL || vm_host_record(held->flows->host, &held->vm) == NULL)) {
+        held->seeded = true;
+        held->seeding = vm_replica_seed(vm_replica_find(held->store, &held->vm), config,
+                                        held->epoch, on_seeded, held);
+        if (held->seeding != NULL)
+            node_replica_log_step(held->name, "seed", false);
+    }
+    if (held->seeded && held->seeding == NULL)
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_BUSY, "%s reads its old disk", held->flows->pool->name);
+}
+
 static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm *shown,
                             const struct wire_replica *message, struct ppn_failure *failure)
 {
@@ -114,8 +153,7 @@ static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm
         return ppn_fail(failure, PPN_ERROR_REFUSED,
                         "%s has an encrypted copy of it, and takes no plain one; see ppn copies",
                         pool->name);
-    if (node_tasks_holder(holdings->flows->tasks, &message->vm) != NULL &&
-        vm_host_left(holdings->flows->host, &message->vm, &(struct ppn_vm_info){0}))
+    if (is_leaving(holdings->flows, &message->vm))
         return ppn_fail(failure, PPN_ERROR_BUSY, "%s still has the old disk", pool->name);
     if (node_replica_admit(holdings->flows, &offer, failure) != PPN_OK)
         return failure->code;
@@ -142,7 +180,7 @@ static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm
     memcpy(held->key_id, config->lock.key_id, sizeof(held->key_id));
     held->image_bytes = message->image_bytes;
     memcpy(held->name, config->name, sizeof(held->name));
-    return PPN_OK;
+    return seed(holdings, held, config, failure);
 }
 
 static bool read_listed(const struct wire_replica *message, struct ppn_vm_info *info)

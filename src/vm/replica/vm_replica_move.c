@@ -2,6 +2,8 @@
 #include "vm/replica/vm_replica_move.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,12 +47,15 @@ enum ppn_error vm_replica_lend(struct vm_replica *replica, const struct ppn_requ
 /* ---- an old disk becomes a replica ---- */
 
 struct vm_adoption {
-    struct vm_script script; /* in the VM's old folder */
+    struct vm_script script;     /* in the VM's old folder; for a seed, in the replica's */
+    char other[VM_PATH_MAX + 1]; /* the other of the two */
     struct vm_scope scope;
     struct vm_replicas *replicas;
     struct vm_record record;
     struct vm_replica_origin origin;
-    uint32_t committed; /* how many overlays are in disk.qcow2 */
+    uint32_t committed;    /* how many overlays are in disk.qcow2 */
+    uint64_t filled_bytes; /* of the increment; 0: it makes a whole replica */
+    int seed_fd;           /* 0: none */
 };
 
 static void drop_bitmaps(struct vm_script *script)
@@ -70,15 +75,21 @@ static void commit_overlays(struct vm_script *script)
     vm_commit_layer(script, &adoption->record, ++adoption->committed, 0);
 }
 
+static enum ppn_error give_pack(struct vm_work *work, const char *old, const char *replica)
+{
+    char from[VM_PATH_MAX + 1], to[VM_PATH_MAX + 1];
+    vm_move_path(old, VM_LAYER_PACK, from);
+    vm_replica_file(replica, VM_REPLICA_IN_PACK, to);
+    enum ppn_error error = vm_pack_write_needed(old, VM_PACK_FILE, work->text, &work->failure);
+    if (!error)
+        error = link_anew(from, to, &work->failure);
+    return error ? error : os_file_remove(from, &work->failure);
+}
+
 static enum ppn_error give_files(struct vm_work *work)
 {
     char from[VM_PATH_MAX + 1], to[VM_PATH_MAX + 1];
-    vm_move_path(work->directory, VM_LAYER_PACK, from);
-    vm_replica_file(work->other, VM_REPLICA_IN_PACK, to);
-    enum ppn_error error =
-        vm_pack_write_needed(work->directory, VM_PACK_FILE, work->text, &work->failure);
-    if (!error)
-        error = link_anew(from, to, &work->failure);
+    enum ppn_error error = give_pack(work, work->directory, work->other);
     vm_move_path(work->directory, 0, from);
     vm_replica_file(work->other, VM_REPLICA_IN_DISK, to);
     if (!error && lchown(from, geteuid(), getegid()) != 0) /* another VM may get its QEMU's user */
@@ -86,13 +97,19 @@ static enum ppn_error give_files(struct vm_work *work)
     return error ? error : link_anew(from, to, &work->failure);
 }
 
+static enum ppn_error give_seed_pack(struct vm_work *work)
+{
+    return give_pack(work, work->other, work->directory);
+}
+
 static void give(struct vm_script *script)
 {
     struct vm_adoption *adoption = script->owner;
     struct vm_record record = adoption->record;
     record.transit = (struct vm_transit){0};
-    struct vm_work work = {.run = give_files, .text = vm_file_text(&record)};
-    vm_move_directory(adoption->replicas->root, &record.id, work.other);
+    struct vm_work work = {.run = adoption->seed_fd > 0 ? give_seed_pack : give_files,
+                           .text = vm_file_text(&record)};
+    memcpy(work.other, adoption->other, sizeof(work.other));
     if (work.text)
         vm_script_work(script, &work);
     else
@@ -105,6 +122,7 @@ static void apply(struct vm_script *script)
     struct vm_replica *replica = vm_replica_find(adoption->replicas, &script->scope->id);
     struct vm_replica_increment increment = {.kind = VM_REPLICA_APPLY_FULL,
                                              .origin = adoption->origin,
+                                             .filled_bytes = adoption->filled_bytes,
                                              .has_disk = true,
                                              .has_pack = true};
     char list[VM_PATH_MAX + 1];
@@ -178,7 +196,110 @@ struct vm_adoption *vm_replica_adopt(struct vm_replicas *replicas, const struct 
     }
     adoption->replicas = replicas;
     adoption->origin.source = *self;
+    memcpy(adoption->other, replica->script.directory, sizeof(adoption->other));
     vm_scope_init(&adoption->scope, &adoption->script, host, id, directory, adoption);
+    vm_script_begin(
+        &adoption->script,
+        &(struct vm_plan){.steps = steps, .undo = undo, .done = done, .context = context});
+    return adoption;
+}
+
+/* ---- a disk in the trash seeds a replica ----
+ *
+ * A person may restore or delete that disk meanwhile, so it is read without a lock. Whatever is read
+ * is as good as anything else, since the checksums are taken of the result. */
+
+static void await_trash(struct vm_script *script)
+{
+    const struct vm_record *old = vm_host_record(script->scope->host, &script->scope->id);
+    if (old && old->status.state != PPN_VM_TRASHED)
+        vm_script_wait(script, "the VM's old disk is not in the trash");
+}
+
+static enum ppn_error read_size(struct vm_work *work)
+{
+    uint64_t disk_bytes = 0;
+    enum ppn_error error = vm_layer_sync(work->other, 0, &disk_bytes, &work->failure);
+    if (!error && asprintf(&work->text, "%" PRIu64, disk_bytes) < 0) {
+        work->text = NULL;
+        error = ppn_fail(&work->failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
+    return error;
+}
+
+static void measure(struct vm_script *script)
+{
+    struct vm_work work = {.run = read_size};
+    memcpy(work.other, ((const struct vm_adoption *)script->owner)->other, sizeof(work.other));
+    vm_script_work(script, &work);
+}
+
+static void run_on_seed(struct vm_script *script, const char *const *arguments)
+{
+    const struct vm_adoption *adoption = script->owner;
+    struct vm_img_config config = {.arguments = arguments, .output_fd = adoption->seed_fd};
+    struct vm_replica_chain chain;
+    if (!vm_replica_chain(script, VM_REPLICA_DISK, NULL, &adoption->record.config.demand.image_hash,
+                          &chain))
+        return;
+    vm_move_path(adoption->other, 0, chain.paths[0]);
+    config.layer_count = chain.count;
+    memcpy(config.layers, chain.layers, sizeof(chain.layers));
+    vm_script_img(script, &config, 0);
+}
+
+static void delete_seed(struct vm_script *script)
+{
+    char path[VM_PATH_MAX + 1];
+    vm_replica_file(script->directory, VM_REPLICA_IN_DISK, path);
+    (void)!os_file_remove(path, NULL);
+}
+
+static void create_seed(struct vm_script *script)
+{
+    struct vm_adoption *adoption = script->owner;
+    struct ppn_failure failure = {0};
+    delete_seed(script);
+    if (os_file_open_beneath(script->directory, VM_REPLICA_IN_DISK, O_RDWR | O_CREAT | O_EXCL, 0600,
+                             &adoption->seed_fd, &failure))
+        vm_script_fail(script, failure.code, "%s", failure.text);
+    else
+        run_on_seed(script, VM_IMG_ARGUMENTS("create", "-q", "-fqcow2",
+                                             "-oextended_l2=on,cluster_size=128k", VM_IMG_OUTPUT,
+                                             script->text));
+}
+
+/* With -B, qemu-img leaves out what the disk has from its base image. It does not use the name. */
+static void copy_disk(struct vm_script *script)
+{
+    bool alone = vm_standalone(&((const struct vm_adoption *)script->owner)->record);
+    run_on_seed(script, VM_IMG_ARGUMENTS("convert", "-Un", alone ? "--target-is-zero" : "-Bbase",
+                                         "-Oqcow2", VM_IMG_DISK, VM_IMG_OUTPUT));
+}
+
+struct vm_adoption *vm_replica_seed(struct vm_replica *replica, const struct ppn_vm_config *config,
+                                    uint64_t epoch, vm_done_fn *done, void *context)
+{
+    static vm_script_step *const steps[] = {await_trash, measure, create_seed, copy_disk,
+                                            give,        apply,   NULL};
+    static vm_script_step *const undo[] = {delete_seed, NULL};
+    struct vm_host *host = replica->scope.host;
+    const struct vm_record *old = vm_host_record(host, &replica->scope.id);
+    if (replica->known != VM_REPLICA_EMPTY || !old || ppn_vm_epoch(&old->ownership) >= epoch ||
+        !ppn_hash_equal(&old->config.demand.image_hash, &config->demand.image_hash) ||
+        memcmp(old->config.lock.key_id, config->lock.key_id, PPN_KEY_ID_SIZE) != 0)
+        return NULL;
+    struct vm_adoption *adoption = calloc(1, sizeof(*adoption));
+    if (!adoption)
+        return NULL;
+    adoption->replicas = replica->replicas;
+    adoption->record = *old;
+    adoption->origin.epoch = ppn_vm_epoch(&old->ownership);
+    os_random_bytes(&adoption->origin.point, sizeof(adoption->origin.point));
+    adoption->filled_bytes = IMAGE_VIRTUAL_MAX; /* the resync covers all of the disk */
+    vm_host_directory(host, &old->id, adoption->other);
+    vm_scope_init(&adoption->scope, &adoption->script, host, &old->id, replica->script.directory,
+                  adoption);
     vm_script_begin(
         &adoption->script,
         &(struct vm_plan){.steps = steps, .undo = undo, .done = done, .context = context});
@@ -191,5 +312,7 @@ void vm_adoption_close(struct vm_adoption *adoption)
         return;
     vm_replicas_detach(adoption->replicas, &adoption->script);
     vm_script_close(&adoption->script);
+    if (adoption->seed_fd > 0)
+        close(adoption->seed_fd);
     free(adoption);
 }
