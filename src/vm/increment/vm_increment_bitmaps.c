@@ -10,6 +10,9 @@
 
 #define OURS "ppn/"
 
+/* QEMU has up to five bitmaps during a round, and all must fit into the VM's memory limit. */
+enum { BITS_MAX = 16 * 1024 * 1024 * 8 };
+
 bool vm_bitmap_consumer_valid(const char *consumer)
 {
     static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -26,6 +29,13 @@ void vm_bitmap_name(const struct vm_bitmap_key *key, const char *contents,
     int length = snprintf(name, VM_BITMAP_NAME, OURS "%" PRIu64 "/%s/%s/%s", key->epoch,
                           key->consumer, point, contents);
     PPN_ASSERT(length > 0 && length < VM_BITMAP_NAME);
+}
+
+uint32_t vm_bitmap_granularity(uint64_t disk_bytes, uint32_t block_bytes)
+{
+    while (disk_bytes / block_bytes > BITS_MAX)
+        block_bytes *= 2;
+    return block_bytes;
 }
 
 /* Returns the rest of `text` after the prefix `start`, or NULL if it lacks that prefix. */

@@ -24,6 +24,9 @@ bool vm_bitmap_consumer_valid(const char *consumer);
 void vm_bitmap_name(const struct vm_bitmap_key *key, const char *contents,
                     char name[static VM_BITMAP_NAME]);
 
+/* Returns the block size of a new bitmap: `block_bytes`, or more for a large disk. */
+uint32_t vm_bitmap_granularity(uint64_t disk_bytes, uint32_t block_bytes);
+
 /* Returns the bitmap for the key's point, or NULL if it is missing or cannot be trusted. */
 const json_t *vm_bitmap_find(const json_t *node, const struct vm_bitmap_key *key);
 /* Returns the name of a bitmap to remove, or NULL. That is one that is inconsistent, of another

@@ -25,8 +25,10 @@ static uint64_t blocks_of(const struct vm_session *session)
 
 static void record(struct vm_script *script)
 {
-    vm_block_add_bitmap(script, VM_INCREMENT_NODE, vm_session_of(script)->names.resync,
-                        vm_session_of(script)->request.block_bytes);
+    const struct vm_session *session = script->owner;
+    vm_block_add_bitmap(
+        script, VM_INCREMENT_NODE, session->names.resync,
+        vm_bitmap_granularity(session->increment.disk_bytes, session->request.block_bytes));
 }
 
 /* ppn-sums reads the file, so it sees only the qcow2 tables that QEMU has flushed. */

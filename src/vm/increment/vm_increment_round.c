@@ -365,6 +365,8 @@ static void start_job(struct vm_script *script)
     const char *all = streams(session)                             ? "none"
                       : session->request.kind == VM_INCREMENT_FLAT ? "full"
                                                                    : "top";
+    uint32_t granularity =
+        vm_bitmap_granularity(session->increment.disk_bytes, session->request.block_bytes);
     vm_block_backup(script,
                     &(struct vm_block_backup){.job = session->names.target,
                                               .device = VM_INCREMENT_NODE,
@@ -375,7 +377,7 @@ static void start_job(struct vm_script *script)
                                               .workers = JOB_WORKERS,
                                               .fleecing = streams(session),
                                               .next_bitmap = name,
-                                              .granularity = session->request.block_bytes,
+                                              .granularity = granularity,
                                               .copied_bitmap = streams(session) ? source : NULL,
                                               .copy = VM_INCREMENT_CHANGES_BITMAP});
 }

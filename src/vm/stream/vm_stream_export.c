@@ -11,10 +11,12 @@
 
 #define CONTEXT_DEPTH  "qemu:allocation-depth"
 #define CONTEXT_BITMAP "qemu:dirty-bitmap:"
+#define QUERY_MAX      (UINT64_C(4095) << 20) /* a length in NBD has 32 bits */
 
 enum {
     WINDOW = 256 * 1024 * 1024, /* QEMU answers no guest while it looks through its tables */
     WORTH_ASKING = 256 * 1024,  /* reading less than this is cheaper than asking if it is zeros */
+    STRIDE = 1024,
     DIRTY = 1
 };
 enum { WANTED = 1, HAS_DATA = 2 };
@@ -109,13 +111,39 @@ static enum ppn_error ask_for_data(struct sender *sender, uint64_t from, uint64_
     return error || sender->counts ? error : ask(sender, sender->nbd, from, to);
 }
 
-/* Returns where the run of blocks ends that have the same flags under `mask` as the first. */
+/* NOLINTNEXTLINE(readability-non-const-parameter): libnbd sets the signature */
+static int on_first(void *user, const char *context, uint64_t offset, uint32_t *entries,
+                    size_t count, int *error) /* NOLINT(readability-non-const-parameter) */
+{
+    (void)context, (void)offset, (void)error;
+    *(uint64_t *)user = count >= 2 && !(entries[1] & DIRTY) ? entries[0] : 0;
+    return 0;
+}
+
+/* Moves *from to the next changed block, or to `limit`, with fewer queries than windows take. */
+static enum ppn_error skip_unchanged(struct sender *sender, uint64_t *from, uint64_t limit)
+{
+    for (bool more = true; more && *from < limit;) {
+        uint64_t asked = lesser(limit - *from, QUERY_MAX), clean = 0;
+        if (nbd_block_status(sender->bitmap, asked, *from,
+                             (nbd_extent_callback){.callback = on_first, .user_data = &clean},
+                             LIBNBD_CMD_FLAG_REQ_ONE) != 0)
+            return nbd_failed(sender);
+        more = clean >= asked;
+        *from += more ? asked : clean - (clean % sender->block);
+    }
+    return PPN_OK;
+}
+
+/* Returns where the run of blocks ends that have the same flags under `mask` as the first. Each
+ * round passes over all blocks of the disk, so equal ones are skipped many at a time. */
 static uint64_t run_end(struct sender *sender, uint64_t from, uint8_t mask)
 {
-    uint8_t flags = *block_at(sender, from) & mask;
-    while (from < sender->end && (*block_at(sender, from) & mask) == flags)
-        from += sender->block;
-    return lesser(from, sender->end);
+    const uint8_t *at = block_at(sender, from), *last = block_at(sender, sender->end - 1);
+    uint8_t flags = *at & mask;
+    while (at <= last && (*at & mask) == flags)
+        at += last - at >= STRIDE && memcmp(at, at + 1, STRIDE) == 0 ? STRIDE : 1;
+    return lesser(sender->start + ((uint64_t)(at - sender->blocks) * sender->block), sender->end);
 }
 
 static enum ppn_error survey(struct sender *sender)
@@ -196,10 +224,13 @@ static enum ppn_error walk(struct sender *sender, uint64_t *offset, uint64_t lim
     sender->end = 0;
     for (uint64_t from = *offset, to; !error && from < limit; *offset = from = to) {
         if (from >= sender->end) {
-            sender->start = from;
-            sender->end = lesser(from + WINDOW, limit);
-            if (survey(sender))
+            to = from;
+            if (from < sender->filled && skip_unchanged(sender, &to, limit))
                 return sender->failure->code;
+            sender->start = to;
+            sender->end = lesser(to + WINDOW, limit);
+            error = to < limit ? survey(sender) : PPN_OK;
+            continue;
         }
         uint8_t flags = *block_at(sender, from);
         to = run_end(sender, from, WANTED | HAS_DATA);

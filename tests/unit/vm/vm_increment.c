@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 
-/* vm_track DIRECTORY [commands|moves|faults|resync|full]: increments with real QEMU (track_rig.h). The words
+/* vm_track DIRECTORY [commands|moves|faults|resync|large|full]: increments with real QEMU (track_rig.h). The words
  * choose long tests; the last needs a DIRECTORY on a small disk of its own. */
 
 #include <fcntl.h>
@@ -21,6 +21,7 @@
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_snapshot.h"
 #include "vm/job/vm_img_bitmaps.h"
+#include "vm/json/vm_json.h"
 
 static struct consumer copy = {.name = "copy"};
 static struct consumer backup = {
@@ -217,6 +218,29 @@ static void keeps_its_point_while_it_is_read(void)
     puts("two streams keep their points while the guest writes, and go on after a cut");
 }
 
+/* The later round's filter then lies between the first one's scratch file and the disk. */
+static void begins_beside_a_later_round(void)
+{
+    struct consumer first = {.name = "first", .stalls = true};
+    sink_ask(&first, VM_INCREMENT_OVERLAY);
+    UNTIL(first.exported);
+    guest_io("write -q -P 4 1012M 4k");
+    backup.stalls = true;
+    sink_ask(&backup, VM_INCREMENT_CHANGES);
+    UNTIL(backup.exported);
+    sink_read(&first);
+    CHECK(sink_wait(&first) == VM_INCREMENT_TAKEN);
+    sink_apply(&first);
+    CHECK(sink_has(&first, 3, "1012M 5M"));
+    sink_read(&backup);
+    CHECK(sink_wait(&backup) == VM_INCREMENT_TAKEN);
+    sink_apply(&backup);
+    CHECK(sink_follows(&first));
+    vm_increment_forget(here->host, &rig.spec.id, first.name);
+    (void)sink_follows(&copy);
+    puts("a first increment is whole although another round began meanwhile");
+}
+
 static void arrives_in_slices(bool flat)
 {
     struct consumer late = {
@@ -362,6 +386,33 @@ static void grows(void)
     bytes = grow(6 * GIB);
     CHECK(!sink_follows(&copy) && copy.increment.disk_bytes == bytes);
     puts("a disk grows, running or not, also with broken bitmaps");
+}
+
+static uint64_t bitmap_memory_bytes(uint64_t disk_bytes)
+{
+    json_t *nodes = qmp("query-named-block-nodes", NULL), *bitmap;
+    uint64_t bytes = 0;
+    size_t i;
+    json_array_foreach(json_object_get(vm_json_item(nodes, "node-name", "disk"), "dirty-bitmaps"),
+                       i, bitmap) bytes +=
+        disk_bytes / 8 / (uint64_t)json_integer_value(json_object_get(bitmap, "granularity"));
+    json_decref(nodes);
+    return bytes;
+}
+
+/* The kernel ends a QEMU that takes 256 MiB more than is reserved for it. */
+static void tracks_a_large_disk(void)
+{
+    uint64_t bytes = grow(2048 * GIB);
+    char last[32];
+    (void)snprintf(last, sizeof(last), "%" PRIu64 " 4k", bytes - MIB);
+    guest_io("write -q -P 5 1025M 4k");
+    CHECK(sink_take(&copy, VM_INCREMENT_CHANGES) == VM_INCREMENT_TAKEN);
+    guest_io("write -q -P 4 %s", last);
+    CHECK(sink_take(&copy, VM_INCREMENT_CHANGES) == VM_INCREMENT_TAKEN);
+    CHECK(sink_has(&copy, 5, "1025M 4k") && sink_has(&copy, 4, last));
+    CHECK(bitmap_memory_bytes(bytes) <= 32 * MIB);
+    puts("the bitmaps of a disk of 2 TiB fit into the VM's memory limit");
 }
 
 static void goes_on_beside_an_export(void)
@@ -635,6 +686,7 @@ int main(int argc, char **argv)
         takes_one_instant();
         costs_what_changed();
         keeps_its_point_while_it_is_read();
+        begins_beside_a_later_round();
         loses_increments();
         takes_only_differences();
         follows_a_stopped_vm();
@@ -643,6 +695,8 @@ int main(int argc, char **argv)
         arrives_in_slices(false);
         gives_older_nodes_a_file();
         backs_up_beside_readers_that_hang();
+    } else if (strcmp(argv[2], "large") == 0) {
+        tracks_a_large_disk();
     } else if (strcmp(argv[2], "commands") == 0) {
         lets_a_snapshot_go_first();
         grows();
