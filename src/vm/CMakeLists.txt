@@ -6,7 +6,7 @@ file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c secret/*.c guest/*.c job/*.c 
     stream/vm_stream_job.c)
 list(REMOVE_ITEM shell ${pure_net} ${CMAKE_CURRENT_SOURCE_DIR}/guest/freeze_main.c
     ${CMAKE_CURRENT_SOURCE_DIR}/host/fence_main.c)
-list(FILTER shell EXCLUDE REGEX "/vm_(sums_(main|chain|files)|flatten_main)\\.c$")
+list(FILTER shell EXCLUDE REGEX "/vm_(chain|chain_files|sums_main|flatten_main)\\.c$")
 ppn_library(vm_shell SOURCES ${shell}
     LINK ppn_vm ppn_vm_json ppn_vm_key ppn_image ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
 ppn_starts_helpers(job/vm_img.c job/vm_helper.c guest/vm_freeze.c host/vm_fence.c)
@@ -25,7 +25,7 @@ pkg_check_modules(SECCOMP REQUIRED IMPORTED_TARGET libseccomp)
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(NBD REQUIRED IMPORTED_TARGET libnbd)
-ppn_library(vm_chain SOURCES increment/vm_sums_chain.c increment/vm_sums_files.c
+ppn_library(vm_chain SOURCES disk/vm_chain.c disk/vm_chain_files.c
     LINK ppn_os ppn_base PkgConfig::ZLIB PkgConfig::ZSTD)
 add_executable(ppn-sums increment/vm_sums_main.c increment/vm_checksums.c stream/vm_stream_file.c ../unpack/confine.c)
 target_link_libraries(ppn-sums PRIVATE ppn_vm_chain ppn_os ppn_os_sha256 PkgConfig::SECCOMP PkgConfig::SODIUM PkgConfig::ZSTD)

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "fuzz.h"
+#include "vm/disk/vm_chain.h"
 #include "vm/increment/vm_checksums.h"
-#include "vm/increment/vm_sums_chain.h"
 #include "vm/replica/vm_replica_facts.h"
 #include "vm/replica/vm_replica_pack.h"
 
@@ -26,7 +26,7 @@ static void disk(struct ppn_slice input)
     struct vm_chain_file file = {{read_input, &input, input.size}, IMAGE_QCOW2, NULL};
     struct vm_chain *chain = NULL;
     uint8_t piece[PIECE];
-    if (vm_chain_open(&file, 1, NULL, &chain, NULL))
+    if (vm_chain_open(&file, 1, &chain, NULL))
         return;
     (void)vm_chain_use_snapshot(chain, "one");
     for (uint64_t offset = 0; offset < (uint64_t)PIECES * PIECE; offset += PIECE) {

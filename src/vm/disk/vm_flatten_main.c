@@ -18,8 +18,8 @@
 #include "image/image_qcow2_layout.h"
 #include "os/os_sha256.h"
 #include "unpack/confine.h"
+#include "vm/disk/vm_chain.h"
 #include "vm/disk/vm_flatten_protocol.h"
-#include "vm/increment/vm_sums_chain.h"
 
 enum { CLUSTER_BITS = 16, CLUSTER = 1 << CLUSTER_BITS, L2_ENTRIES = CLUSTER / 8 };
 enum { VERSION = 3, REFCOUNT_ORDER = 4, REFCOUNTS = CLUSTER / 2 };

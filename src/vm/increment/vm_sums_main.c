@@ -17,7 +17,7 @@
 #include "os/os_sha256.h"
 #include "os/os_sparse.h"
 #include "unpack/confine.h"
-#include "vm/increment/vm_sums_chain.h"
+#include "vm/disk/vm_chain.h"
 #include "vm/increment/vm_sums_protocol.h"
 #include "vm/stream/vm_stream_file.h"
 

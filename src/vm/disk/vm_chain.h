@@ -21,15 +21,11 @@ struct vm_chain_file {
     uint64_t (*next_data)(void *context, uint64_t offset);
 };
 
-/* Unpacks the zstd frame at the start of `packed` to exactly `size` bytes. */
-typedef bool vm_chain_unzstd_fn(struct ppn_slice packed, uint8_t *bytes, size_t size);
-
 struct vm_chain;
 
-/* `files` has the top layer first, and `unzstd` may be NULL. Release *chain with free(). */
+/* `files` has the top layer first. Release *chain with free(). */
 enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
-                             vm_chain_unzstd_fn *unzstd, struct vm_chain **chain,
-                             struct ppn_failure *failure) PPN_CHECK;
+                             struct vm_chain **chain, struct ppn_failure *failure) PPN_CHECK;
 
 /* The same for the descriptors from `first_fd` on. `formats` has values of enum image_format. */
 enum ppn_error vm_chain_open_fds(int first_fd, const uint32_t *formats, uint32_t count,

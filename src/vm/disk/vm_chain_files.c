@@ -5,17 +5,9 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <zstd.h>
 
 #include "os/os_sparse.h"
-#include "vm/increment/vm_sums_chain.h"
-
-/* zstd reports errors as very large sizes, so the two comparisons also catch those. */
-static bool unzstd(struct ppn_slice packed, uint8_t *bytes, size_t size)
-{
-    size_t frame = ZSTD_findFrameCompressedSize(packed.data, packed.size);
-    return frame <= packed.size && ZSTD_decompress(bytes, size, packed.data, frame) == size;
-}
+#include "vm/disk/vm_chain.h"
 
 static bool read_layer(void *context, uint64_t offset, uint8_t *bytes, size_t size)
 {
@@ -40,5 +32,5 @@ enum ppn_error vm_chain_open_fds(int first_fd, const uint32_t *formats, uint32_t
         files[i] = (struct vm_chain_file){
             {read_layer, &fds[i], (uint64_t)about.st_size}, formats[i], next_data};
     }
-    return vm_chain_open(files, count, unzstd, chain, failure);
+    return vm_chain_open(files, count, chain, failure);
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: ISC
-#include "vm/increment/vm_sums_chain.h"
+#include "vm/disk/vm_chain.h"
 
 #include <stdlib.h>
 #include <string.h>
 #define ZLIB_CONST
 #include <zlib.h>
+#include <zstd.h>
 
 #include "base/assert.h"
 #include "image/image_qcow2_layout.h"
@@ -30,7 +31,6 @@ struct layer {
 struct vm_chain {
     uint32_t count;
     struct layer layers[VM_CHAIN_LAYERS_MAX];
-    vm_chain_unzstd_fn *unzstd;
     const struct layer *unpacked_layer; /* NULL: `unpacked` has nothing */
     uint64_t unpacked_entry;
     uint8_t *unpacked, *packed; /* room for one and for two of the largest clusters */
@@ -92,8 +92,7 @@ static bool open_qcow2(struct layer *layer)
 }
 
 enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
-                             vm_chain_unzstd_fn *unzstd, struct vm_chain **out,
-                             struct ppn_failure *failure)
+                             struct vm_chain **out, struct ppn_failure *failure)
 {
     PPN_ASSERT(count >= 1 && count <= VM_CHAIN_LAYERS_MAX);
     uint32_t bits = QCOW2_CLUSTER_BITS_MIN;
@@ -101,7 +100,6 @@ enum ppn_error vm_chain_open(const struct vm_chain_file *files, uint32_t count,
     if (!chain)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     chain->count = count;
-    chain->unzstd = unzstd;
     for (uint32_t i = 0; i < count; i++) {
         struct layer *layer = &chain->layers[i];
         layer->file = files[i];
@@ -290,6 +288,13 @@ static bool inflate_cluster(struct ppn_slice packed, uint8_t *bytes, size_t size
     return (status == Z_STREAM_END || status == Z_BUF_ERROR) && stream.avail_out == 0;
 }
 
+/* zstd reports errors as very large sizes, so the two comparisons also catch those. */
+static bool unzstd(struct ppn_slice packed, uint8_t *bytes, size_t size)
+{
+    size_t frame = ZSTD_findFrameCompressedSize(packed.data, packed.size);
+    return frame <= packed.size && ZSTD_decompress(bytes, size, packed.data, frame) == size;
+}
+
 static bool unpack(struct vm_chain *chain, const struct layer *layer, uint64_t entry)
 {
     if (chain->unpacked_layer == layer && chain->unpacked_entry == entry)
@@ -298,9 +303,9 @@ static bool unpack(struct vm_chain *chain, const struct layer *layer, uint64_t e
     uint64_t offset = low_bits(entry, offset_bits), file_bytes = layer->file.reader.size_bytes;
     uint64_t sectors = low_bits(entry >> offset_bits, count_bits) + 1;
     uint64_t size = least((sectors * IMAGE_SECTOR) - (offset % IMAGE_SECTOR), file_bytes - offset);
-    vm_chain_unzstd_fn *method = layer->zstd ? chain->unzstd : inflate_cluster;
+    bool (*method)(struct ppn_slice, uint8_t *, size_t) = layer->zstd ? unzstd : inflate_cluster;
     chain->unpacked_layer = NULL;
-    if (!method || !read_file(layer, offset, chain->packed, size) ||
+    if (!read_file(layer, offset, chain->packed, size) ||
         !method(ppn_slice(chain->packed, size), chain->unpacked, (size_t)1 << layer->cluster_bits))
         return false;
     chain->unpacked_layer = layer;
