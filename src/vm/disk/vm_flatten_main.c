@@ -8,11 +8,8 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "image/image_qcow2_layout.h"
@@ -20,6 +17,7 @@
 #include "unpack/confine.h"
 #include "vm/disk/vm_chain.h"
 #include "vm/disk/vm_flatten_protocol.h"
+#include "vm/job/vm_helper_child.h"
 
 enum { CLUSTER_BITS = 16, CLUSTER = 1 << CLUSTER_BITS, L2_ENTRIES = CLUSTER / 8 };
 enum { VERSION = 3, REFCOUNT_ORDER = 4, REFCOUNTS = CLUSTER / 2 };
@@ -40,9 +38,7 @@ static uint64_t position; /* of `cluster` in the file */
 static _Noreturn void finish(enum ppn_error error, const char *words)
 {
     answer.error = error;
-    (void)fputs(words, stderr);
-    /* _exit skips the sanitizer's leak check, which would open files and so break the sandbox. */
-    _exit(write(STDOUT_FILENO, &answer, sizeof(answer)) != sizeof(answer));
+    vm_helper_finish(&answer, sizeof(answer), words);
 }
 
 static uint64_t parts(uint64_t size, uint64_t part)
@@ -241,15 +237,7 @@ static void emit_file(void)
 int main(int argc, char **argv)
 {
     (void)argv;
-    if (argc != 1 || isatty(STDIN_FILENO) || fread(&request, sizeof(request), 1, stdin) != 1 ||
-        request.protocol != VM_FLATTEN_PROTOCOL) {
-        (void)fputs("only the ppn-node of the same version can run this; restart ppn-node\n",
-                    stderr);
-        return 2;
-    }
-    /* If a crafted disk took this program over, it could ignore SIGTERM. */
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+    vm_helper_begin(argc, &request, sizeof(request), VM_FLATTEN_PROTOCOL);
     (void)signal(SIGPIPE, SIG_IGN);
     os_sha256_begin(&sha);
     unpack_confine();

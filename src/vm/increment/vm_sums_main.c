@@ -2,14 +2,11 @@
 /* ppn-sums compares a disk with a table of checksums, and lists what differs. See vm_checksums.h. */
 
 #include <errno.h>
-#include <signal.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -19,6 +16,7 @@
 #include "unpack/confine.h"
 #include "vm/disk/vm_chain.h"
 #include "vm/increment/vm_sums_protocol.h"
+#include "vm/job/vm_helper_child.h"
 #include "vm/stream/vm_stream_file.h"
 
 _Static_assert((int)VM_CHAIN_LAYERS_MAX == (int)VM_IMG_LAYERS_MAX, "the same layers");
@@ -36,10 +34,7 @@ static uint8_t block_data[1 << VM_CHECKSUMS_BITS_MAX];
 static _Noreturn void finish(enum ppn_error error, const char *words)
 {
     answer.error = error;
-    if (error)
-        (void)fprintf(stderr, "%s\n", words);
-    /* _exit skips the sanitizer's leak check, which would open files and so break the sandbox. */
-    _exit(write(STDOUT_FILENO, &answer, sizeof(answer)) != sizeof(answer));
+    vm_helper_finish(&answer, sizeof(answer), words);
 }
 
 static void open_disk(void)
@@ -219,9 +214,6 @@ static void compare_all(void)
 
 static void confine(void)
 {
-    /* If a crafted disk took this program over, it could ignore SIGTERM. */
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
     if (request.background) {
         (void)setpriority(PRIO_PROCESS, 0, NICEST);
         (void)syscall(SYS_ioprio_set, IOPRIO_OF_PROCESS, 0, IOPRIO_LOWEST);
@@ -236,12 +228,7 @@ static void confine(void)
 int main(int argc, char **argv)
 {
     (void)argv;
-    if (argc != 1 || isatty(STDIN_FILENO) || fread(&request, sizeof(request), 1, stdin) != 1 ||
-        request.protocol != VM_CHECKSUMS_PROTOCOL) {
-        (void)fputs("only the ppn-node of the same version can run this; restart ppn-node\n",
-                    stderr);
-        return 2;
-    }
+    vm_helper_begin(argc, &request, sizeof(request), VM_CHECKSUMS_PROTOCOL);
     confine();
     if (!ppn_hash_is_zero(&request.base_hash))
         answer.base_differs = base_differs();

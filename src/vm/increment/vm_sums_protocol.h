@@ -14,7 +14,6 @@ enum {
     VM_CHECKSUMS_FD_FIRST_LAYER
 };
 
-/* The protocol has a version because an upgrade replaces the program under a running daemon. */
 enum { VM_CHECKSUMS_PROTOCOL = 2 };
 
 struct vm_checksums_request {

@@ -1,19 +1,14 @@
 // SPDX-License-Identifier: ISC
 /* ppn-stream sends or receives one stream. See vm_stream_job.h. */
 
-#include <errno.h>
 #include <inttypes.h>
-#include <signal.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 #include "base/disk.h"
 #include "os/os_file.h"
 #include "unpack/confine.h"
+#include "vm/job/vm_helper_child.h"
 #include "vm/stream/vm_stream_job.h"
 
 static enum ppn_error file_error(int number, struct ppn_failure *failure)
@@ -81,22 +76,11 @@ int main(int argc, char **argv)
     struct vm_stream_answer answer = {0};
     struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
     (void)argv;
-    if (argc != 1 || isatty(STDIN_FILENO) || fread(&order, sizeof(order), 1, stdin) != 1 ||
-        order.protocol != VM_STREAM_PROTOCOL) {
-        (void)fputs("only the ppn-node of the same version can run this; restart ppn-node\n",
-                    stderr);
-        return 2;
-    }
-    /* If a peer or a guest took this program over, it could ignore SIGTERM. */
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+    vm_helper_begin(argc, &order, sizeof(order), VM_STREAM_PROTOCOL);
     unpack_confine();
     struct vm_stream *stream = vm_stream_new(VM_STREAM_FD_SOCKET);
     answer.error = !stream       ? failure.code
                    : order.sends ? vm_stream_export(stream, &order.source, &answer.result, &failure)
                                  : receive(stream, &order, &answer.result, &failure);
-    if (answer.error)
-        (void)fprintf(stderr, "%s\n", failure.text);
-    /* _exit skips the sanitizer's leak check, which would open files and so break the sandbox. */
-    _exit(write(STDOUT_FILENO, &answer, sizeof(answer)) != sizeof(answer));
+    vm_helper_finish(&answer, sizeof(answer), answer.error ? failure.text : "");
 }
