@@ -1,4 +1,5 @@
-ppn_core(image_core SOURCES image_boot.c image_fetch.c image_format.c image_iso.c image_qcow2.c LINK ppn_base)
+ppn_core(image_core SOURCES image_boot.c image_fetch.c image_format.c image_iso.c image_qcow2.c
+    image_qcow2_write.c LINK ppn_base)
 ppn_library(image
     SOURCES image_check.c image_import.c image_names.c image_probe.c image_save.c image_store.c image_table.c
             image_writer.c

@@ -38,5 +38,6 @@ enum {
 
 /* An entry of an L1 or L2 table. */
 #define QCOW2_ENTRY_OFFSET     UINT64_C(0x00fffffffffffe00)
+#define QCOW2_ENTRY_COPIED     (UINT64_C(1) << 63) /* the cluster's refcount is 1 */
 #define QCOW2_ENTRY_COMPRESSED (UINT64_C(1) << 62)
 #define QCOW2_ENTRY_ZERO       UINT64_C(1)

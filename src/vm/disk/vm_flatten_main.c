@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "image/image_qcow2_layout.h"
+#include "image/image_qcow2_write.h"
 #include "os/os_sha256.h"
 #include "unpack/confine.h"
 #include "vm/disk/vm_chain.h"
@@ -20,10 +20,9 @@
 #include "vm/job/vm_helper_child.h"
 
 enum { CLUSTER_BITS = 16, CLUSTER = 1 << CLUSTER_BITS, L2_ENTRIES = CLUSTER / 8 };
-enum { VERSION = 3, REFCOUNT_ORDER = 4, REFCOUNTS = CLUSTER / 2 };
-enum { L1_CLUSTER = 1, REFCOUNT_TABLE_CLUSTER, FIRST_REFCOUNT_BLOCK };
+enum { REFCOUNTS = CLUSTER / 2 }; /* in one block */
+enum { REFCOUNT_TABLE_CLUSTER = 2, FIRST_REFCOUNT_BLOCK };
 enum { TELL_CLUSTERS = 256, SEND_PATIENCE_MS = 120000, LOOKS = 5, LOOK_AGAIN_US = 100000 };
-#define COPIED (UINT64_C(1) << 63) /* in an entry: the cluster's refcount is 1 */
 _Static_assert(IMAGE_VIRTUAL_MAX / CLUSTER / L2_ENTRIES <= L2_ENTRIES, "L1 fits one cluster");
 
 static struct vm_flatten_request request;
@@ -164,20 +163,12 @@ static struct ppn_writer begin_cluster(void)
 
 static void emit_header(uint64_t l1_count)
 {
-    struct ppn_writer out = begin_cluster();
-    ppn_write_u32(&out, ppn_read_u32((const uint8_t *)QCOW2_MAGIC));
-    ppn_write_u32(&out, VERSION);
-    out.size = QCOW2_CLUSTER_BITS_AT;
-    ppn_write_u32(&out, CLUSTER_BITS);
-    ppn_write_u64(&out, map.disk_bytes);
-    out.size = QCOW2_L1_COUNT_AT;
-    ppn_write_u32(&out, (uint32_t)l1_count);
-    ppn_write_u64(&out, (uint64_t)L1_CLUSTER * CLUSTER);
-    ppn_write_u64(&out, (uint64_t)REFCOUNT_TABLE_CLUSTER * CLUSTER);
-    ppn_write_u32(&out, 1);
-    out.size = QCOW2_HEADER_SIZE_AT - sizeof(uint32_t);
-    ppn_write_u32(&out, REFCOUNT_ORDER);
-    ppn_write_u32(&out, QCOW2_V3_HEADER);
+    struct image_qcow2_header header = {.cluster_bits = CLUSTER_BITS,
+                                        .l1_count = (uint32_t)l1_count,
+                                        .disk_bytes = map.disk_bytes,
+                                        .refcounts_offset =
+                                            (uint64_t)REFCOUNT_TABLE_CLUSTER * CLUSTER};
+    image_qcow2_write_header(&header, begin_cluster().data);
     emit();
 }
 
@@ -187,10 +178,8 @@ static void emit_refcounts(uint64_t blocks, uint64_t clusters)
     for (uint64_t i = 0; i < blocks; i++)
         ppn_write_u64(&out, (FIRST_REFCOUNT_BLOCK + i) * CLUSTER);
     emit();
-    for (uint64_t first = 0; first < blocks * REFCOUNTS; first += REFCOUNTS) {
-        memset(cluster, 0, CLUSTER);
-        for (uint64_t i = 0; i < REFCOUNTS && first + i < clusters; i++)
-            cluster[(2 * i) + 1] = 1;
+    for (uint64_t i = 0; i < blocks; i++) {
+        image_qcow2_write_refcounts(cluster, CLUSTER, i, clusters);
         emit();
     }
 }
@@ -205,7 +194,7 @@ static void emit_table(bool (*has)(uint64_t index), uint64_t first, uint64_t *ne
 {
     struct ppn_writer out = begin_cluster();
     for (uint64_t i = first; i < first + L2_ENTRIES; i++)
-        ppn_write_u64(&out, has(i) ? (*next)++ * CLUSTER | COPIED : 0);
+        ppn_write_u64(&out, has(i) ? (*next)++ * CLUSTER | QCOW2_ENTRY_COPIED : 0);
     emit();
 }
 

@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#include "image/image_qcow2_write.h"
+
 enum {
     CLUSTER_BITS = 17,
     CLUSTER = VM_STREAM_CLUSTER,
@@ -14,14 +16,9 @@ enum {
     L1_ENTRY = 8,
     L2_ENTRY = 16,
     L2_SPAN = CLUSTER / L2_ENTRY * CLUSTER,
-    REFCOUNT_ORDER = 4,
     REFCOUNTS_IN_BLOCK = CLUSTER / 2,
-    FIRST_FREE_CLUSTER = 2,
-    HEADER_BYTES = 104,
-    FEATURE_EXTENDED_L2 = 1 << 4,
-    MAGIC = 0x514649fb
+    FIRST_FREE_CLUSTER = 2
 };
-#define COPIED_FLAG (UINT64_C(1) << 63)
 
 _Static_assert(CLUSTER == 1 << CLUSTER_BITS && SUBCLUSTER + 0 == VM_STREAM_ALIGNMENT, "sizes");
 _Static_assert(VM_STREAM_DISK_MAX / L2_SPAN * L1_ENTRY <= CLUSTER, "the L1 table is one cluster");
@@ -36,8 +33,8 @@ static void put(uint8_t *at, uint64_t value)
 static uint64_t place_of(struct vm_stream_file *file, uint8_t *entry)
 {
     if (ppn_read_u64(entry) == 0)
-        put(entry, file->progress.clusters++ * CLUSTER | COPIED_FLAG);
-    return ppn_read_u64(entry) & ~COPIED_FLAG;
+        put(entry, file->progress.clusters++ * CLUSTER | QCOW2_ENTRY_COPIED);
+    return ppn_read_u64(entry) & ~QCOW2_ENTRY_COPIED;
 }
 
 static int write_cluster(struct vm_stream_file *file, uint64_t place, const uint8_t *bytes)
@@ -117,10 +114,8 @@ static int write_refcounts(struct vm_stream_file *file, uint64_t first)
     int error = 0;
     file->progress.clusters = first + 1 + blocks;
     memset(table, 0, CLUSTER);
-    memset(block, 0, CLUSTER);
     for (uint64_t i = 0; !error && i < blocks; i++) {
-        for (uint64_t j = 0; j < REFCOUNTS_IN_BLOCK; j++)
-            block[(2 * j) + 1] = (i * REFCOUNTS_IN_BLOCK) + j < file->progress.clusters;
+        image_qcow2_write_refcounts(block, CLUSTER, i, file->progress.clusters);
         put(table + (i * L1_ENTRY), (first + 1 + i) * CLUSTER);
         error = write_cluster(file, (first + 1 + i) * CLUSTER, block);
     }
@@ -129,28 +124,16 @@ static int write_refcounts(struct vm_stream_file *file, uint64_t first)
 
 static int write_header(struct vm_stream_file *file, uint64_t refcounts_place)
 {
-    uint8_t bytes[HEADER_BYTES];
-    struct ppn_writer header = ppn_writer(bytes, sizeof(bytes));
+    uint8_t bytes[QCOW2_V3_HEADER];
     uint64_t disk_bytes = file->progress.disk_bytes;
-    ppn_write_u32(&header, MAGIC);
-    ppn_write_u32(&header, 3); /* the version */
-    ppn_write_u64(&header, 0); /* the place and length of a backing file's name */
-    ppn_write_u32(&header, 0);
-    ppn_write_u32(&header, CLUSTER_BITS);
-    ppn_write_u64(&header, disk_bytes);
-    ppn_write_u32(&header, 0); /* no encryption */
-    ppn_write_u32(&header, (uint32_t)((disk_bytes + L2_SPAN - 1) / L2_SPAN));
-    ppn_write_u64(&header, CLUSTER); /* the place of the L1 table */
-    ppn_write_u64(&header, refcounts_place);
-    ppn_write_u32(&header, 1); /* the clusters of the refcount table */
-    ppn_write_u32(&header, 0); /* the number and place of snapshots */
-    ppn_write_u64(&header, 0);
-    ppn_write_u64(&header, FEATURE_EXTENDED_L2);
-    ppn_write_u64(&header, 0); /* no compatible features, and none that clear themselves */
-    ppn_write_u64(&header, 0);
-    ppn_write_u32(&header, REFCOUNT_ORDER);
-    ppn_write_u32(&header, HEADER_BYTES);
-    return os_sparse_write(&file->out, 0, ppn_written(&header));
+    struct image_qcow2_header header = {.cluster_bits = CLUSTER_BITS,
+                                        .l1_count =
+                                            (uint32_t)((disk_bytes + L2_SPAN - 1) / L2_SPAN),
+                                        .disk_bytes = disk_bytes,
+                                        .refcounts_offset = refcounts_place,
+                                        .features = QCOW2_EXTENDED_L2};
+    image_qcow2_write_header(&header, bytes);
+    return os_sparse_write(&file->out, 0, ppn_slice(bytes, sizeof(bytes)));
 }
 
 int vm_stream_file_finish(struct vm_stream_file *file)

@@ -5,7 +5,7 @@
  * of a VM's own disk: clusters of 128 KiB with subclusters of 4 KiB. It names no backing file, and
  * what no extent covers stays unallocated, so that `qemu-img commit` can apply it.
  *
- * qemu-img writes a file only from a source that it can read at any offset, which a stream is not.
+ * qemu-img cannot do this, because it needs a source that it can read at any offset.
  * The functions block, and return 0 or an errno. */
 
 #include "os/os_sparse.h"
