@@ -469,9 +469,9 @@ static void note(const struct node_feed *feed, char text[static PPN_PROTECTION_N
         (void)ppn_text_copy(whole, sizeof(whole), core->failure.text);
     else if (feed->cannot_run[0] != '\0' && core->confirmed)
         (void)snprintf(whole, sizeof(whole), "%s could not start it: %s", holder, feed->cannot_run);
-    else if (node_feed_snapshots_problem(feed)[0] != '\0')
+    else if (node_feed_snapshots_problem(&feed->snapshots)[0] != '\0')
         (void)snprintf(whole, sizeof(whole), "it lacks a snapshot: %s",
-                       node_feed_snapshots_problem(feed));
+                       node_feed_snapshots_problem(&feed->snapshots));
     (void)ppn_text_copy(text, PPN_PROTECTION_NOTE_MAX + 1, whole);
     for (; *text != '\0'; text++)
         if (*text < ' ' || *text > '~')
@@ -541,7 +541,7 @@ static void pump(void *context)
         while ((action = replica_source_next(&feed->core, now_ms)).work != REPLICA_SOURCE_NOTHING)
             act(feed, &action, &info);
     }
-    node_feed_snapshots_pump(feed);
+    node_feed_snapshots_pump(&feed->snapshots, &feed->core, feed->active && !feed->removed);
     show(feed, info.config.protection.copy != PPN_REPLICA_OFF, now_ms);
 }
 
@@ -557,6 +557,7 @@ struct node_feed *node_feed_new(const struct node_flows *flows, const struct ppn
     feed->flows = flows;
     feed->vm = *vm;
     feed->name[0] = '-';
+    feed->snapshots = (struct node_feed_snapshots){.flows = flows, .vm = *vm, .name = feed->name};
     feed->removed = row->removed;
     feed->changed_ms = now_ms;
     if (row->epoch > 1 && ppn_node_id_is_zero(&row->holder))
@@ -580,7 +581,7 @@ void node_feed_free(struct node_feed *feed, bool forget)
 {
     uint8_t key[KEY_SIZE];
     struct store_batch batch;
-    node_feed_snapshots_stop(feed);
+    node_feed_snapshots_stop(&feed->snapshots);
     vm_increment_cancel(feed->round);
     node_pull_forget(feed->pull);
     withdraw(feed);

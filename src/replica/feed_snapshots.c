@@ -9,7 +9,6 @@
 #include "node/tasks/tasks.h"
 #include "node/transfer/transfer.h"
 #include "os/os_random.h"
-#include "replica/feed.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_snapshot.h"
@@ -33,25 +32,24 @@ static bool is_zero(const struct ppn_request_id *id)
     return ppn_all_zero(id->bytes, sizeof(id->bytes));
 }
 
-static void path_of(const struct node_feed *feed, const char *name,
+static void path_of(const struct node_feed_snapshots *snapshots, const char *name,
                     char path[static VM_PATH_MAX + 1])
 {
     char directory[VM_PATH_MAX + 1];
-    vm_host_directory(feed->flows->host, &feed->vm, directory);
+    vm_host_directory(snapshots->flows->host, &snapshots->vm, directory);
     vm_replica_file(directory, name, path);
 }
 
-static void remove_file(const struct node_feed *feed, const char *name)
+static void remove_file(const struct node_feed_snapshots *snapshots, const char *name)
 {
     char path[VM_PATH_MAX + 1];
-    path_of(feed, name, path);
+    path_of(snapshots, name, path);
     (void)!os_file_remove(path, NULL);
 }
 
 /* The table stays, since the next one differs little from it, and a pull sends only that. */
-static void end_request(struct node_feed *feed)
+static void end_request(struct node_feed_snapshots *snapshots)
 {
-    struct node_feed_snapshots *snapshots = &feed->snapshots;
     if (is_zero(&snapshots->request))
         return;
     request_count--;
@@ -59,9 +57,9 @@ static void end_request(struct node_feed *feed)
     vm_checksums_cancel(snapshots->checksums);
     for (uint32_t file = 0; file <= NODE_SNAPSHOT_SLICE; file++) {
         struct ppn_hash key = node_snapshot_key(&snapshots->slice, file);
-        node_transfer_withdraw(feed->flows->transfers, &key);
+        node_transfer_withdraw(snapshots->flows->transfers, &key);
     }
-    remove_file(feed, SLICE_FILE);
+    remove_file(snapshots, SLICE_FILE);
     free(snapshots->entry);
     snapshots->pull = NULL;
     snapshots->checksums = NULL;
@@ -69,25 +67,25 @@ static void end_request(struct node_feed *feed)
     snapshots->request = snapshots->slice = (struct ppn_request_id){{0}};
 }
 
-void node_feed_snapshots_stop(struct node_feed *feed)
+void node_feed_snapshots_stop(struct node_feed_snapshots *snapshots)
 {
-    end_request(feed);
-    if (feed->snapshots.known)
-        remove_file(feed, TABLE_FILE);
-    feed->snapshots = (struct node_feed_snapshots){0};
+    end_request(snapshots);
+    if (snapshots->known)
+        remove_file(snapshots, TABLE_FILE);
+    *snapshots = (struct node_feed_snapshots){
+        .flows = snapshots->flows, .vm = snapshots->vm, .name = snapshots->name};
 }
 
-static void fail(struct node_feed *feed, const struct ppn_failure *failure)
+static void fail(struct node_feed_snapshots *snapshots, const struct ppn_failure *failure)
 {
-    node_snapshot_trouble_note(&feed->snapshots.trouble, feed->flows, feed->name, failure);
-    end_request(feed);
+    node_snapshot_trouble_note(&snapshots->trouble, snapshots->flows, snapshots->name, failure);
+    end_request(snapshots);
 }
 
-static void send_state(struct node_feed *feed)
+static void send_state(struct node_feed_snapshots *snapshots)
 {
-    struct node_feed_snapshots *snapshots = &feed->snapshots;
     const char *entry = snapshots->entry != NULL ? snapshots->entry : "";
-    struct wire_replica message = {.vm = feed->vm,
+    struct wire_replica message = {.vm = snapshots->vm,
                                    .is_order = true,
                                    .has_snapshots = true,
                                    .snapshots = {.ids = node_snapshot_ids_bytes(&snapshots->wanted),
@@ -98,35 +96,34 @@ static void send_state(struct node_feed *feed)
                                                  .entry = ppn_slice(entry, strlen(entry))}};
     memcpy(message.snapshots.key_id, snapshots->key_id, PPN_KEY_ID_SIZE);
     snapshots->repeat_ms = node_replica_now_ms() + REPLICA_REPEAT_MS;
-    if (node_member_may_hear(feed->flows->pool, &snapshots->holder))
-        node_replica_send(feed->flows, &snapshots->holder, &message);
+    if (node_member_may_hear(snapshots->flows->pool, &snapshots->holder))
+        node_replica_send(snapshots->flows, &snapshots->holder, &message);
 }
 
 /* Returns NULL if the VM's files are not those of the key that the holder was told. */
-static const struct vm_record *record_of(const struct node_feed *feed)
+static const struct vm_record *record_of(const struct node_feed_snapshots *snapshots)
 {
-    const struct vm_record *record = vm_host_record(feed->flows->host, &feed->vm);
+    const struct vm_record *record = vm_host_record(snapshots->flows->host, &snapshots->vm);
     return record != NULL && !record->encrypting &&
-                   memcmp(record->config.lock.key_id, feed->snapshots.key_id, PPN_KEY_ID_SIZE) == 0
+                   memcmp(record->config.lock.key_id, snapshots->key_id, PPN_KEY_ID_SIZE) == 0
                ? record
                : NULL;
 }
 
 /* Returns the requested snapshot, if it is still ready. The list says "removing" before the disk
  * changes, so all that was read of it until now is sound, also beside a running QEMU. */
-static const struct vm_snapshot *snapshot_of(const struct node_feed *feed)
+static const struct vm_snapshot *snapshot_of(const struct node_feed_snapshots *snapshots)
 {
     const struct vm_snapshot *snapshot = NULL;
-    if (record_of(feed) != NULL &&
-        vm_host_snapshots(feed->flows->host, &feed->vm, &list, NULL) == PPN_OK)
-        snapshot = vm_snapshots_by_id(&list, &feed->snapshots.snapshot);
+    if (record_of(snapshots) != NULL &&
+        vm_host_snapshots(snapshots->flows->host, &snapshots->vm, &list, NULL) == PPN_OK)
+        snapshot = vm_snapshots_by_id(&list, &snapshots->snapshot);
     return snapshot != NULL && snapshot->state == VM_SNAPSHOT_READY ? snapshot : NULL;
 }
 
-static enum ppn_error offer(struct node_feed *feed, const struct vm_snapshot *snapshot,
-                            struct ppn_failure *failure)
+static enum ppn_error offer(struct node_feed_snapshots *snapshots,
+                            const struct vm_snapshot *snapshot, struct ppn_failure *failure)
 {
-    struct node_feed_snapshots *snapshots = &feed->snapshots;
     list = (struct vm_snapshots){.count = 1, .all = {*snapshot}};
     snapshots->entry = vm_snapshots_text(&list);
     if (snapshots->entry == NULL)
@@ -139,11 +136,12 @@ static enum ppn_error offer(struct node_feed *feed, const struct vm_snapshot *sn
         bool is_firmware = file != NODE_SNAPSHOT_SLICE;
         if (is_firmware)
             vm_snapshot_firmware_file(&snapshots->snapshot, file, name);
-        path_of(feed, name, path);
+        path_of(snapshots, name, path);
         if (is_firmware && (snapshots->block != 0 || !os_file_exists(path)))
             continue;
         snapshots->firmware |= (uint32_t)is_firmware << file;
-        if (node_transfer_offer(feed->flows->transfers, &key, &snapshots->holder, path, failure))
+        if (node_transfer_offer(snapshots->flows->transfers, &key, &snapshots->holder, path,
+                                failure))
             return failure->code;
     }
     return PPN_OK;
@@ -153,43 +151,43 @@ static void on_compared(void *context, const struct vm_checksums_result *result,
                         const struct ppn_failure *failure)
 {
     static const struct ppn_failure unreadable = {PPN_ERROR_CORRUPT, "a snapshot cannot be read"};
-    struct node_feed *feed = context;
-    const struct vm_snapshot *snapshot = snapshot_of(feed);
+    struct node_feed_snapshots *snapshots = context;
+    const struct vm_snapshot *snapshot = snapshot_of(snapshots);
     struct ppn_failure cause;
-    feed->snapshots.checksums = NULL;
+    snapshots->checksums = NULL;
     if (snapshot == NULL) {
-        end_request(feed);
+        end_request(snapshots);
         return;
     }
     if (failure != NULL || result->unreadable > 0) {
-        fail(feed, failure != NULL ? failure : &unreadable);
+        fail(snapshots, failure != NULL ? failure : &unreadable);
         return;
     }
-    feed->snapshots.block = result->next_block;
-    if (offer(feed, snapshot, &cause) != PPN_OK) {
-        fail(feed, &cause);
+    snapshots->block = result->next_block;
+    if (offer(snapshots, snapshot, &cause) != PPN_OK) {
+        fail(snapshots, &cause);
         return;
     }
-    feed->snapshots.trouble = (struct node_snapshot_trouble){0};
-    node_replica_log_step(feed->name, "snapshot-send", false);
-    send_state(feed);
+    snapshots->trouble = (struct node_snapshot_trouble){0};
+    node_replica_log_step(snapshots->name, "snapshot-send", false);
+    send_state(snapshots);
 }
 
-static enum ppn_error compare(struct node_feed *feed, const struct vm_snapshot *snapshot,
-                              struct ppn_failure *failure)
+static enum ppn_error compare(struct node_feed_snapshots *snapshots,
+                              const struct vm_snapshot *snapshot, struct ppn_failure *failure)
 {
-    const struct vm_host *host = feed->flows->host;
-    const struct vm_record *record = record_of(feed);
+    const struct vm_host *host = snapshots->flows->host;
+    const struct vm_record *record = record_of(snapshots);
     char tag[VM_SNAPSHOT_TAG], disk[VM_PATH_MAX + 1], table[VM_PATH_MAX + 1],
         slice[VM_PATH_MAX + 1];
     struct vm_image image = {0};
     if (!vm_standalone(record) && !vm_host_image(host, record, &image))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM's base image is missing");
     vm_snapshot_tag(snapshot, tag);
-    path_of(feed, VM_REPLICA_DISK, disk);
-    path_of(feed, TABLE_FILE, table);
-    path_of(feed, SLICE_FILE, slice);
-    struct vm_checksums_config config = {.loop = feed->flows->pool->loop,
+    path_of(snapshots, VM_REPLICA_DISK, disk);
+    path_of(snapshots, TABLE_FILE, table);
+    path_of(snapshots, SLICE_FILE, slice);
+    struct vm_checksums_config config = {.loop = snapshots->flows->pool->loop,
                                          .layers = {{.path = disk, .format = IMAGE_QCOW2},
                                                     {.path = image.path, .format = image.format}},
                                          .layer_count = vm_standalone(record) ? 1 : 2,
@@ -198,49 +196,49 @@ static enum ppn_error compare(struct node_feed *feed, const struct vm_snapshot *
                                          .table = table,
                                          .increment = slice,
                                          .increment_bytes = NODE_SNAPSHOT_SLICE_BYTES,
-                                         .first_block = feed->snapshots.block,
+                                         .first_block = snapshots->block,
                                          .slice = ppn_seconds(SLICE_S),
                                          .background = true,
                                          .done = on_compared,
-                                         .context = feed};
-    return vm_checksums_run(&config, &feed->snapshots.checksums, failure);
+                                         .context = snapshots};
+    return vm_checksums_run(&config, &snapshots->checksums, failure);
 }
 
 static void on_table(void *context, const struct ppn_failure *failure)
 {
-    struct node_feed *feed = context;
-    const struct vm_snapshot *snapshot = snapshot_of(feed);
+    struct node_feed_snapshots *snapshots = context;
+    const struct vm_snapshot *snapshot = snapshot_of(snapshots);
     struct ppn_failure cause;
-    feed->snapshots.pull = NULL;
+    snapshots->pull = NULL;
     if (snapshot == NULL)
-        end_request(feed);
-    else if (failure != NULL || compare(feed, snapshot, &cause) != PPN_OK)
-        fail(feed, failure != NULL ? failure : &cause);
+        end_request(snapshots);
+    else if (failure != NULL || compare(snapshots, snapshot, &cause) != PPN_OK)
+        fail(snapshots, failure != NULL ? failure : &cause);
 }
 
-static void begin_request(struct node_feed *feed, const struct wire_replica_snapshots *state)
+static void begin_request(struct node_feed_snapshots *snapshots,
+                          const struct wire_replica_snapshots *state)
 {
-    struct node_feed_snapshots *snapshots = &feed->snapshots;
     char path[VM_PATH_MAX + 1];
     struct ppn_failure failure;
     snapshots->snapshot = state->snapshot;
     if (request_count == REQUESTS_MAX || node_replica_now_ms() < snapshots->trouble.retry_ms ||
-        vm_snapshot_ids_find(&snapshots->wanted, &state->snapshot) < 0 || !snapshot_of(feed))
+        vm_snapshot_ids_find(&snapshots->wanted, &state->snapshot) < 0 || !snapshot_of(snapshots))
         return;
     request_count++;
     snapshots->request = state->request;
     snapshots->block = state->block;
-    path_of(feed, TABLE_FILE, path);
+    path_of(snapshots, TABLE_FILE, path);
     struct node_pull_config config = {
         .key = node_snapshot_key(&state->request, NODE_SNAPSHOT_TABLE),
         .from = snapshots->holder,
         .path = path,
         .patience = ppn_seconds(TABLE_PATIENCE_S),
-        .max_bytes = node_replica_table_max(record_of(feed)->config.demand.disk_bytes),
-        .context = feed,
+        .max_bytes = node_replica_table_max(record_of(snapshots)->config.demand.disk_bytes),
+        .context = snapshots,
         .done = on_table};
-    if (node_pull_start(feed->flows->transfers, &config, &snapshots->pull, &failure) != PPN_OK)
-        fail(feed, &failure);
+    if (node_pull_start(snapshots->flows->transfers, &config, &snapshots->pull, &failure) != PPN_OK)
+        fail(snapshots, &failure);
 }
 
 static bool is_settled(const struct node_feed_snapshots *snapshots)
@@ -248,78 +246,76 @@ static bool is_settled(const struct node_feed_snapshots *snapshots)
     return snapshots->settled && vm_snapshot_ids_equal(&snapshots->wanted, &snapshots->held);
 }
 
-void node_feed_snapshots_state(struct node_feed *feed, const struct ppn_node_id *from,
+void node_feed_snapshots_state(struct node_feed_snapshots *snapshots,
+                               const struct ppn_node_id *from,
                                const struct wire_replica_snapshots *state)
 {
-    struct node_feed_snapshots *snapshots = feed != NULL ? &feed->snapshots : NULL;
-    if (snapshots == NULL || !snapshots->known || !ppn_node_id_equal(from, &snapshots->holder) ||
+    if (!snapshots->known || !ppn_node_id_equal(from, &snapshots->holder) ||
         !node_snapshot_ids_read(state->ids, &snapshots->held))
         return;
     if (state->settled && !snapshots->settled)
-        remove_file(feed, TABLE_FILE);
+        remove_file(snapshots, TABLE_FILE);
     snapshots->settled = state->settled;
     memcpy(snapshots->holder_problem, state->problem, sizeof(snapshots->holder_problem));
     if (is_settled(snapshots))
         snapshots->trouble = (struct node_snapshot_trouble){0};
     if (ppn_request_id_equal(&state->request, &snapshots->request))
         return;
-    end_request(feed);
+    end_request(snapshots);
     if (!is_zero(&state->request))
-        begin_request(feed, state);
+        begin_request(snapshots, state);
 }
 
 /* The list is read only after a round that nothing has outdated. So the replica has all that was
  * written before a snapshot, and shares it with that. Returns whether to ask the holder again. */
-static bool read_wanted(struct node_feed *feed)
+static bool read_wanted(struct node_feed_snapshots *snapshots, const struct replica_source *core)
 {
-    const struct node_pool *pool = feed->flows->pool;
-    struct node_feed_snapshots *snapshots = &feed->snapshots;
-    const struct vm_record *record = vm_host_record(feed->flows->host, &feed->vm);
-    if (!feed->core.confirmed || feed->core.hurry || snapshots->round_ms == feed->core.data_ms)
+    const struct node_pool *pool = snapshots->flows->pool;
+    const struct vm_record *record = vm_host_record(snapshots->flows->host, &snapshots->vm);
+    if (!core->confirmed || core->hurry || snapshots->round_ms == core->data_ms)
         return false;
-    snapshots->round_ms = feed->core.data_ms;
+    snapshots->round_ms = core->data_ms;
     if (record == NULL || !node_member_operates(pool, &pool->identity.id) ||
         node_check_features(pool, &snapshots->holder, PPN_FEATURE_REPLICA_SNAPSHOTS, NULL) ||
-        vm_host_snapshots(feed->flows->host, &feed->vm, &list, NULL) != PPN_OK)
+        vm_host_snapshots(snapshots->flows->host, &snapshots->vm, &list, NULL) != PPN_OK)
         return false;
     snapshots->wanted = vm_snapshot_ids_of(&list);
     memcpy(snapshots->key_id, record->config.lock.key_id, PPN_KEY_ID_SIZE);
     snapshots->known = true;
     /* A holder that has restarted would look through its disk, and so refuse it to a move. */
-    return snapshots->wanted.count > 0 && node_tasks_holder(feed->flows->tasks, &feed->vm) == NULL;
+    return snapshots->wanted.count > 0 &&
+           node_tasks_holder(snapshots->flows->tasks, &snapshots->vm) == NULL;
 }
 
-void node_feed_snapshots_pump(struct node_feed *feed)
+void node_feed_snapshots_pump(struct node_feed_snapshots *snapshots,
+                              const struct replica_source *core, bool active)
 {
-    struct node_feed_snapshots *snapshots = &feed->snapshots;
-    bool wanted = feed->active && !feed->removed && !ppn_node_id_is_zero(&feed->core.good);
-    if (!wanted || !ppn_node_id_equal(&snapshots->holder, &feed->core.good) ||
-        (snapshots->known && record_of(feed) == NULL))
-        node_feed_snapshots_stop(feed);
+    bool wanted = active && !ppn_node_id_is_zero(&core->good);
+    if (!wanted || !ppn_node_id_equal(&snapshots->holder, &core->good) ||
+        (snapshots->known && record_of(snapshots) == NULL))
+        node_feed_snapshots_stop(snapshots);
     if (!wanted)
         return;
-    snapshots->holder = feed->core.good;
-    if (!node_member_may_hear(feed->flows->pool, &snapshots->holder))
-        end_request(feed);
-    if (read_wanted(feed) || (snapshots->known && !is_settled(snapshots) &&
-                              node_replica_now_ms() >= snapshots->repeat_ms))
-        send_state(feed);
+    snapshots->holder = core->good;
+    if (!node_member_may_hear(snapshots->flows->pool, &snapshots->holder))
+        end_request(snapshots);
+    if (read_wanted(snapshots, core) || (snapshots->known && !is_settled(snapshots) &&
+                                         node_replica_now_ms() >= snapshots->repeat_ms))
+        send_state(snapshots);
 }
 
-bool node_feed_snapshots_are_held(const struct node_feed *feed, uint32_t count)
+bool node_feed_snapshots_are_held(const struct node_feed_snapshots *snapshots, uint32_t count)
 {
-    const struct node_feed_snapshots *snapshots = &feed->snapshots;
     if (count == 0 || snapshots->held.count != count)
         return snapshots->held.count == count;
     if (!snapshots->settled ||
-        vm_host_snapshots(feed->flows->host, &feed->vm, &list, NULL) != PPN_OK)
+        vm_host_snapshots(snapshots->flows->host, &snapshots->vm, &list, NULL) != PPN_OK)
         return false;
     struct vm_snapshot_ids present = vm_snapshot_ids_of(&list);
     return vm_snapshot_ids_equal(&present, &snapshots->held);
 }
 
-const char *node_feed_snapshots_problem(const struct node_feed *feed)
+const char *node_feed_snapshots_problem(const struct node_feed_snapshots *snapshots)
 {
-    const struct node_feed_snapshots *snapshots = &feed->snapshots;
     return snapshots->trouble.text[0] != '\0' ? snapshots->trouble.text : snapshots->holder_problem;
 }

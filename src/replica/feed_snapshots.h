@@ -23,16 +23,22 @@
  *   either side lacks the feature, or the  the replica has no snapshots
  *     source lacks the right `operate` */
 
+#include "replica/core/replica_source.h"
 #include "replica/snapshot_link.h"
 
-struct node_feed;
-
 struct node_feed_snapshots {
+    /* The feed sets these three, and zeroes the rest. */
+    const struct node_flows *flows;
+    struct ppn_request_id vm;
+    const char *name;
+
     struct ppn_node_id holder;
-    int64_t round_ms, repeat_ms; /* the time of the round after which `wanted` was read */
+    int64_t round_ms;  /* the time of the round after which `wanted` was read */
+    int64_t repeat_ms; /* when to send the state again */
     struct vm_snapshot_ids wanted, held;
     uint8_t key_id[PPN_KEY_ID_SIZE];
-    bool known, settled; /* `wanted` was read; the holder has nothing to do */
+    bool known;   /* `wanted` was read */
+    bool settled; /* the holder has nothing to do */
     char holder_problem[PPN_REASON_MAX + 1];
 
     struct ppn_request_id request, snapshot;
@@ -40,19 +46,21 @@ struct node_feed_snapshots {
     struct node_pull *pull;
     struct vm_checksums *checksums;
     struct ppn_request_id slice; /* that is offered */
-    uint32_t firmware;
-    char *entry;
+    uint32_t firmware;           /* a bit for each kind of firmware state that goes with it */
+    char *entry;                 /* the snapshot's entry of the list, as text */
     struct node_snapshot_trouble trouble;
 };
 
-/* Call it at least once a second, and after each round. */
-void node_feed_snapshots_pump(struct node_feed *feed);
-/* `feed` may be NULL. */
-void node_feed_snapshots_state(struct node_feed *feed, const struct ppn_node_id *from,
+/* Call it at least once a second, and after each round. Unless `active`, it stops all work. */
+void node_feed_snapshots_pump(struct node_feed_snapshots *snapshots,
+                              const struct replica_source *core, bool active);
+/* Acts on a message of the holder. */
+void node_feed_snapshots_state(struct node_feed_snapshots *snapshots,
+                               const struct ppn_node_id *from,
                                const struct wire_replica_snapshots *state);
 /* Ends all work, and deletes its files. */
-void node_feed_snapshots_stop(struct node_feed *feed);
+void node_feed_snapshots_stop(struct node_feed_snapshots *snapshots);
 /* See node_replicas_has_snapshots. */
-bool node_feed_snapshots_are_held(const struct node_feed *feed, uint32_t count);
+bool node_feed_snapshots_are_held(const struct node_feed_snapshots *snapshots, uint32_t count);
 /* Returns why snapshots do not arrive, or "". */
-const char *node_feed_snapshots_problem(const struct node_feed *feed);
+const char *node_feed_snapshots_problem(const struct node_feed_snapshots *snapshots);

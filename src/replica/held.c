@@ -353,7 +353,7 @@ enum ppn_error node_held_drop(struct node_held *held, const char *why, struct pp
 {
     struct vm_replica *replica = replica_of(held);
     withdraw_checksums(held);
-    node_held_snapshots_stop(held);
+    node_held_snapshots_stop(&held->snapshots);
     enum ppn_error error = PPN_OK;
     if (replica != NULL)
         error = is_encrypted(held) ? vm_replica_remove_plain(replica, failure)
@@ -424,7 +424,7 @@ void node_held_order(struct node_held *held, const struct ppn_node_id *from,
 
 void node_held_void(struct node_held *held)
 {
-    node_held_snapshots_stop(held);
+    node_held_snapshots_stop(&held->snapshots);
     withdraw_checksums(held);
     begin(held, replica_holder_void(&held->core));
     os_defer(held->flows->pool->loop, &held->settled);
@@ -456,6 +456,12 @@ struct node_held *node_held_new(const struct node_flows *flows, struct vm_replic
     held->epoch = status.origin.epoch;
     held->disk_bytes = status.disk_bytes;
     (void)ppn_text_copy(held->name, sizeof(held->name), status.name);
+    held->snapshots = (struct node_held_snapshots){.flows = flows,
+                                                   .store = store,
+                                                   .vm = *vm,
+                                                   .name = held->name,
+                                                   .source = &held->source,
+                                                   .core = &held->core};
     os_timer_init(&held->redial, flows->pool->loop, dial, held);
     os_closure_init(&held->settled, on_settled, held);
     replica_holder_init(&held->core, node_replica_seed(), now_ms);
@@ -466,7 +472,7 @@ struct node_held *node_held_new(const struct node_flows *flows, struct vm_replic
 
 void node_held_free(struct node_held *held)
 {
-    node_held_snapshots_stop(held);
+    node_held_snapshots_stop(&held->snapshots);
     node_pull_forget(held->pull);
     (void)stop_receiving(held);
     if (held->fetching)

@@ -7,7 +7,6 @@
 #include "node/keys/keys.h"
 #include "node/transfer/transfer.h"
 #include "os/os_random.h"
-#include "replica/held.h"
 #include "vm/replica/vm_replica_files.h"
 #include "vm/replica/vm_replica_pack.h"
 
@@ -19,23 +18,22 @@ static bool is_zero(const struct ppn_request_id *id)
 }
 
 /* Returns NULL unless the replica is whole, and may change. */
-static struct vm_replica *replica_of(const struct node_held *held)
+static struct vm_replica *replica_of(const struct node_held_snapshots *snapshots)
 {
-    struct vm_replica *replica = vm_replica_find(held->store, &held->vm);
-    return replica != NULL && !held->core.seized &&
+    struct vm_replica *replica = vm_replica_find(snapshots->store, &snapshots->vm);
+    return replica != NULL && !snapshots->core->seized &&
                    vm_replica_status(replica).state == VM_REPLICA_GOOD
                ? replica
                : NULL;
 }
 
-static void answer(const struct node_held *held)
+static void answer(const struct node_held_snapshots *snapshots)
 {
-    const struct node_held_snapshots *snapshots = &held->snapshots;
-    const struct vm_replica *replica = replica_of(held);
+    const struct vm_replica *replica = replica_of(snapshots);
     if (replica == NULL)
         return;
     struct vm_replica_snapshots has = vm_replica_snapshots(replica);
-    struct wire_replica message = {.vm = held->vm,
+    struct wire_replica message = {.vm = snapshots->vm,
                                    .has_snapshots = true,
                                    .snapshots = {.ids = node_snapshot_ids_bytes(&has.listed),
                                                  .request = snapshots->request,
@@ -45,7 +43,7 @@ static void answer(const struct node_held *held)
                                                             !snapshots->updating &&
                                                             is_zero(&has.arriving.id)}};
     memcpy(message.snapshots.problem, snapshots->trouble.text, sizeof(message.snapshots.problem));
-    node_replica_send(held->flows, &held->source, &message);
+    node_replica_send(snapshots->flows, snapshots->source, &message);
 }
 
 static void forget_slice(struct node_held_snapshots *snapshots)
@@ -55,26 +53,24 @@ static void forget_slice(struct node_held_snapshots *snapshots)
     snapshots->slice = (struct ppn_request_id){{0}};
 }
 
-void node_held_snapshots_stop(struct node_held *held)
+void node_held_snapshots_stop(struct node_held_snapshots *snapshots)
 {
-    struct node_held_snapshots *snapshots = &held->snapshots;
     struct ppn_hash key = node_snapshot_key(&snapshots->request, NODE_SNAPSHOT_TABLE);
-    node_transfer_withdraw(held->flows->transfers, &key);
+    node_transfer_withdraw(snapshots->flows->transfers, &key);
     forget_slice(snapshots);
     snapshots->request = (struct ppn_request_id){{0}};
     snapshots->updated = false;
 }
 
-static void fail(struct node_held *held, const struct ppn_failure *failure)
+static void fail(struct node_held_snapshots *snapshots, const struct ppn_failure *failure)
 {
-    node_snapshot_trouble_note(&held->snapshots.trouble, held->flows, held->name, failure);
-    node_held_snapshots_stop(held);
+    node_snapshot_trouble_note(&snapshots->trouble, snapshots->flows, snapshots->name, failure);
+    node_held_snapshots_stop(snapshots);
 }
 
 /* Offers the table for the next slice, or deletes the files of the last one. */
-static void request_slice(struct node_held *held, const struct vm_replica *replica)
+static void request_slice(struct node_held_snapshots *snapshots, const struct vm_replica *replica)
 {
-    struct node_held_snapshots *snapshots = &held->snapshots;
     struct vm_replica_snapshots has = vm_replica_snapshots(replica);
     char path[VM_PATH_MAX + 1];
     struct ppn_failure failure;
@@ -88,56 +84,55 @@ static void request_slice(struct node_held *held, const struct vm_replica *repli
     }
     os_random_bytes(&snapshots->request, sizeof(snapshots->request));
     struct ppn_hash key = node_snapshot_key(&snapshots->request, NODE_SNAPSHOT_TABLE);
-    if (node_transfer_offer(held->flows->transfers, &key, &held->source, path, &failure) != PPN_OK)
-        fail(held, &failure);
+    if (node_transfer_offer(snapshots->flows->transfers, &key, snapshots->source, path, &failure) !=
+        PPN_OK)
+        fail(snapshots, &failure);
 }
 
 static void on_updated(void *context, const struct ppn_failure *failure)
 {
-    struct node_held *held = context;
-    struct node_held_snapshots *snapshots = &held->snapshots;
-    const struct vm_replica *replica = replica_of(held);
+    struct node_held_snapshots *snapshots = context;
+    const struct vm_replica *replica = replica_of(snapshots);
     snapshots->updating = false;
     if (failure == NULL && snapshots->update.has_slice) {
         snapshots->trouble = (struct node_snapshot_trouble){0};
         if (snapshots->update.next_block == 0)
-            ppn_log(PPN_LOG_INFO, "copy-snapshot", "vm=%s snapshot=%s", held->name,
+            ppn_log(PPN_LOG_INFO, "copy-snapshot", "vm=%s snapshot=%s", snapshots->name,
                     snapshots->update.snapshot.name);
     }
     if (failure != NULL)
-        fail(held, failure);
+        fail(snapshots, failure);
     else if (replica != NULL && snapshots->updated)
-        request_slice(held, replica);
-    answer(held);
+        request_slice(snapshots, replica);
+    answer(snapshots);
 }
 
-static void update(struct node_held *held, struct vm_replica *replica, bool has_slice)
+static void update(struct node_held_snapshots *snapshots, struct vm_replica *replica,
+                   bool has_slice)
 {
-    struct node_held_snapshots *snapshots = &held->snapshots;
-    node_held_snapshots_stop(held);
+    node_held_snapshots_stop(snapshots);
     snapshots->updated = true;
     snapshots->updating =
         snapshots->update.wanted.count > 0 || vm_replica_snapshots(replica).in_disk;
     snapshots->update.has_slice = has_slice;
     if (snapshots->updating)
-        vm_replica_update_snapshots(replica, &snapshots->update, on_updated, held);
+        vm_replica_update_snapshots(replica, &snapshots->update, on_updated, snapshots);
 }
 
 /* Pulls the next file of the slice, or applies the slice after the last one. */
 static void pull_next(void *context, const struct ppn_failure *failure)
 {
-    struct node_held *held = context;
-    struct node_held_snapshots *snapshots = &held->snapshots;
-    struct vm_replica *replica = replica_of(held);
+    struct node_held_snapshots *snapshots = context;
+    struct vm_replica *replica = replica_of(snapshots);
     char name[VM_SNAPSHOT_TAG] = VM_REPLICA_SNAPSHOT_SLICE, path[VM_PATH_MAX + 1];
     struct ppn_failure cause;
     snapshots->pull = NULL;
     if (failure != NULL) {
-        fail(held, failure);
+        fail(snapshots, failure);
     } else if (replica == NULL) {
-        node_held_snapshots_stop(held);
+        node_held_snapshots_stop(snapshots);
     } else if (snapshots->files == 0) {
-        update(held, replica, true);
+        update(snapshots, replica, true);
     } else {
         uint32_t file = (uint32_t)__builtin_ctz(snapshots->files);
         snapshots->files &= ~(1u << file);
@@ -146,22 +141,23 @@ static void pull_next(void *context, const struct ppn_failure *failure)
         vm_replica_file(vm_replica_directory(replica), name, path);
         struct node_pull_config config = {
             .key = node_snapshot_key(&snapshots->slice, file),
-            .from = held->source,
+            .from = *snapshots->source,
             .path = path,
             .patience = ppn_seconds(PULL_PATIENCE_S),
             .max_bytes = file == NODE_SNAPSHOT_SLICE ? NODE_SNAPSHOT_FILE_MAX : VM_REPLICA_PACK_MAX,
-            .context = held,
+            .context = snapshots,
             .done = pull_next};
-        if (node_pull_start(held->flows->transfers, &config, &snapshots->pull, &cause) != PPN_OK)
-            fail(held, &cause);
+        if (node_pull_start(snapshots->flows->transfers, &config, &snapshots->pull, &cause) !=
+            PPN_OK)
+            fail(snapshots, &cause);
     }
 }
 
 /* A source that has restarted makes the slice again, and it may then end at another block. */
-static void follow_offer(struct node_held *held, const struct wire_replica_snapshots *offer)
+static void follow_offer(struct node_held_snapshots *snapshots,
+                         const struct wire_replica_snapshots *offer)
 {
     static struct vm_snapshots entry;
-    struct node_held_snapshots *snapshots = &held->snapshots;
     if (ppn_request_id_equal(&offer->slice, &snapshots->slice))
         return;
     forget_slice(snapshots);
@@ -173,13 +169,13 @@ static void follow_offer(struct node_held *held, const struct wire_replica_snaps
     snapshots->update.snapshot = entry.all[0];
     snapshots->update.next_block = offer->block;
     snapshots->files = (offer->firmware % (1u << NODE_SNAPSHOT_SLICE)) | 1u << NODE_SNAPSHOT_SLICE;
-    pull_next(held, NULL);
+    pull_next(snapshots, NULL);
 }
 
-void node_held_snapshots_order(struct node_held *held, const struct wire_replica *message)
+void node_held_snapshots_order(struct node_held_snapshots *snapshots,
+                               const struct wire_replica *message)
 {
-    struct node_held_snapshots *snapshots = &held->snapshots;
-    struct vm_replica *replica = replica_of(held);
+    struct vm_replica *replica = replica_of(snapshots);
     const struct vm_record *record = replica != NULL ? vm_replica_status(replica).record : NULL;
     struct vm_snapshot_ids wanted;
     struct ppn_failure away;
@@ -187,21 +183,21 @@ void node_held_snapshots_order(struct node_held *held, const struct wire_replica
     if (record == NULL || !node_snapshot_ids_read(message->snapshots.ids, &wanted) ||
         memcmp(record->config.lock.key_id, message->snapshots.key_id, PPN_KEY_ID_SIZE) != 0 ||
         (record->config.demand.encrypted &&
-         node_keys_allows(held->flows->keys, &held->source, &away) != PPN_OK))
+         node_keys_allows(snapshots->flows->keys, snapshots->source, &away) != PPN_OK))
         return;
     struct vm_replica_snapshots has = vm_replica_snapshots(replica);
     bool lost = !snapshots->updating && is_zero(&has.arriving.id) &&
                 !vm_snapshot_ids_equal(&has.listed, &wanted);
     bool changed = !vm_snapshot_ids_equal(&snapshots->update.wanted, &wanted);
     if (lost || changed)
-        node_held_snapshots_stop(held);
+        node_held_snapshots_stop(snapshots);
     if (changed) /* a removal may be the remedy */
         snapshots->trouble = (struct node_snapshot_trouble){0};
     snapshots->update.wanted = wanted;
     if (!is_zero(&snapshots->request))
-        follow_offer(held, &message->snapshots);
+        follow_offer(snapshots, &message->snapshots);
     else if (!snapshots->updated && !snapshots->updating &&
              node_replica_now_ms() >= snapshots->trouble.retry_ms)
-        update(held, replica, false);
-    answer(held);
+        update(snapshots, replica, false);
+    answer(snapshots);
 }

@@ -3,11 +3,18 @@
 
 /* The holder's side of a replica's snapshots. feed_snapshots.h has the protocol. */
 
+#include "replica/core/replica_holder.h"
 #include "replica/snapshot_link.h"
 
-struct node_held;
-
 struct node_held_snapshots {
+    /* The replica's node_held sets this group, and zeroes the rest. */
+    const struct node_flows *flows;
+    struct vm_replicas *store;
+    struct ppn_request_id vm;
+    const char *name;
+    const struct ppn_node_id *source;
+    const struct replica_holder *core;
+
     struct vm_replica_snapshot_update update;
     bool updated;  /* the replica was updated with these wanted snapshots, or that is under way */
     bool updating; /* the store is at work */
@@ -19,6 +26,7 @@ struct node_held_snapshots {
 };
 
 /* Acts on a message of the VM's owner, and answers it. */
-void node_held_snapshots_order(struct node_held *held, const struct wire_replica *message);
+void node_held_snapshots_order(struct node_held_snapshots *snapshots,
+                               const struct wire_replica *message);
 /* Ends the transfers. Work of the store goes on. */
-void node_held_snapshots_stop(struct node_held *held);
+void node_held_snapshots_stop(struct node_held_snapshots *snapshots);

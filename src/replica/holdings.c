@@ -266,7 +266,7 @@ void node_holdings_snapshots(struct node_holdings *holdings, const struct ppn_no
     if (held != NULL && ppn_node_id_equal(from, &held->source) &&
         node_holdings_owner(held, &owner) && ppn_node_id_equal(from, &owner.id) &&
         node_member_operates(holdings->flows->pool, from))
-        node_held_snapshots_order(held, message);
+        node_held_snapshots_order(&held->snapshots, message);
 }
 
 /* ---- periodic review ---- */

@@ -254,7 +254,7 @@ bool node_replicas_has_snapshots(const struct node_replicas *replicas,
                                  const struct ppn_request_id *vm, uint32_t count)
 {
     const struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
-    return feed != NULL && node_feed_snapshots_are_held(feed, count);
+    return feed != NULL && node_feed_snapshots_are_held(&feed->snapshots, count);
 }
 
 int64_t node_replicas_begin_round(struct node_replicas *replicas, const struct ppn_request_id *vm)
@@ -384,8 +384,9 @@ enum ppn_error node_replicas_frame(struct node_replicas *replicas, struct node_l
     if (message.has_snapshots && message.is_order) {
         node_holdings_snapshots(&replicas->holdings, node_link_peer(link), &message);
     } else if (message.has_snapshots) {
-        node_feed_snapshots_state(node_feeds_find(&replicas->feeds, &message.vm),
-                                  node_link_peer(link), &message.snapshots);
+        struct node_feed *feed = node_feeds_find(&replicas->feeds, &message.vm);
+        if (feed != NULL)
+            node_feed_snapshots_state(&feed->snapshots, node_link_peer(link), &message.snapshots);
     } else if (message.is_order) {
         node_holdings_order(&replicas->holdings, node_link_peer(link), &message);
     } else {
