@@ -16,8 +16,7 @@
 enum { ANSWER_S = 10, WORKING_MS = 300, PULLING_MS = 2000 };
 
 struct node_remote_job {
-    struct node_remote_job_config config; /* its `repo` and `directory` are not kept valid */
-    struct restic_repository repo;
+    struct node_remote_job_config config; /* its pointers to data are not kept valid */
     struct ppn_request_id id;
     char directory[OS_PATH_MAX];
     json_t *body, *ready;
@@ -28,7 +27,6 @@ struct node_remote_job {
     struct node_pull *pull;
     bool dump;
     struct node_tunnel *tunnel;
-    struct node_restic *unpacking;
 };
 
 struct ppn_hash node_remote_job_file_key(const struct ppn_request_id *id,
@@ -54,46 +52,19 @@ static void give_up(const struct node_remote_job *remote, const char *what)
 
 /* ---- a dump ---- */
 
-static void stop_unpacking(struct node_remote_job *remote)
+void node_remote_job_hang_up(struct node_remote_job *remote)
 {
-    node_restic_cancel(remote->unpacking);
     node_tunnel_close(remote->tunnel);
-    remote->unpacking = NULL;
     remote->tunnel = NULL;
-}
-
-/* If the stream broke, the other machine knows why: its next answer fails the job or begins anew. */
-static void on_unpacked(void *context, const struct node_restic_result *result,
-                        const struct ppn_failure *failure)
-{
-    struct node_remote_job *remote = context;
-    remote->unpacking = NULL;
-    if (failure != NULL && failure->code == PPN_ERROR_CLOSED)
-        stop_unpacking(remote);
-    else
-        remote->config.done(remote->config.context, result != NULL ? result->answer : NULL,
-                            failure);
-}
-
-static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
-{
-    const struct node_remote_job *remote = context;
-    remote->config.progress(remote->config.context, done_bytes, total_bytes);
 }
 
 static void on_tunnel(void *context, int fd, const struct ppn_failure *failure)
 {
     struct node_remote_job *remote = context;
-    struct node_restic_request request = {&remote->repo, remote, on_unpacked, on_progress, fd};
-    if (failure != NULL) {
-        stop_unpacking(remote);
-        return;
-    }
-    json_t *order = json_copy(remote->config.order);
-    (void)json_object_set_new(order, "verb", json_string("unpack"));
-    remote->unpacking = node_restic_order(remote->config.restics, &request, order);
-    if (remote->unpacking == NULL)
-        fail(remote, &(struct ppn_failure){PPN_ERROR_NO_MEMORY, "out of memory"});
+    if (failure != NULL)
+        node_remote_job_hang_up(remote);
+    else
+        remote->config.unpack(remote->config.context, fd);
 }
 
 static void follow_dump(struct node_remote_job *remote, const char *state)
@@ -105,7 +76,8 @@ static void follow_dump(struct node_remote_job *remote, const char *state)
                                         .ready = on_tunnel};
     struct ppn_failure failure;
     if (strcmp(state, "begun") == 0) {
-        stop_unpacking(remote);
+        remote->config.unpack(remote->config.context, -1);
+        node_remote_job_hang_up(remote);
         if (node_tunnel_dial(remote->config.flows->transfers, &config, &remote->tunnel, &failure))
             fail(remote, &failure);
     } else if (strcmp(state, "ready") == 0 && remote->tunnel == NULL) {
@@ -119,7 +91,8 @@ static void pull_next(struct node_remote_job *remote);
 
 static void on_pulling(void *context, const struct node_pull_progress *progress)
 {
-    on_progress(context, progress->done_bytes, progress->total_bytes);
+    const struct node_remote_job *remote = context;
+    remote->config.progress(remote->config.context, progress->done_bytes, progress->total_bytes);
 }
 
 static void on_pulled(void *context, const struct ppn_failure *failure)
@@ -231,7 +204,6 @@ struct node_remote_job *node_remote_job_open(const struct node_remote_job_config
     if (remote == NULL)
         return NULL;
     remote->config = *config;
-    remote->repo = *config->repo;
     remote->dump = config->directory != NULL &&
                    node_profile_by_id(config->flows->pool, &config->repo->node, &profile) &&
                    (profile.features & PPN_FEATURE_BACKUP_STREAMS) != 0;
@@ -264,7 +236,7 @@ void node_remote_job_close(struct node_remote_job *remote)
     if (remote == NULL)
         return;
     stop_pulling(remote);
-    stop_unpacking(remote);
+    node_remote_job_hang_up(remote);
     (void)json_object_set_new(remote->body, "verb", json_string("end"));
     (void)node_rpc_send(&remote->call, WIRE_API_POST, ROUTE, "", remote->body);
     node_rpc_detach(&remote->call);

@@ -21,7 +21,9 @@
 
 #include <jansson.h>
 
-#include "backup/restic.h"
+#include "backup/restic/restic_repository.h"
+#include "node/pool/flows.h"
+#include "vm/json/vm_manifest.h"
 
 struct node_remote_job;
 
@@ -30,11 +32,13 @@ enum { NODE_REMOTE_JOB_BEGINS_MAX = 4 };
 struct node_remote_job_config {
     const struct node_flows *flows;
     const struct restic_repository *repo;
-    struct node_restics *restics;
-    json_t *order;         /* as for a local job; it must stay valid */
+    const json_t *order;   /* as for a local job */
     const char *directory; /* for the files of a fetch; else NULL */
     size_t answer_max;     /* bytes */
     void *context;
+    /* The owner unpacks a dump from this socket, and `done` then comes only for a failure. With -1
+     * it stops, because the dump begins anew. */
+    void (*unpack)(void *context, int fd);
     void (*progress)(void *context, uint64_t done_bytes, uint64_t total_bytes);
     /* Called once, from the loop, with ppn-backup's answer or a failure. It must close the job. */
     void (*done)(void *context, const json_t *answer, const struct ppn_failure *failure);
@@ -42,6 +46,9 @@ struct node_remote_job_config {
 
 /* Copies what it needs of `config`. Returns NULL if memory runs out. */
 struct node_remote_job *node_remote_job_open(const struct node_remote_job_config *config);
+/* Call it if the dump broke off. The other machine knows why: its next answer fails the job, or
+ * begins it anew. */
+void node_remote_job_hang_up(struct node_remote_job *remote);
 /* May be called at any time. NULL is allowed. */
 void node_remote_job_close(struct node_remote_job *remote);
 

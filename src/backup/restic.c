@@ -46,18 +46,26 @@ struct node_restic {
     struct os_child *child;
     int progress, stream;
     struct os_timer progress_timer;
-    struct node_remote_job *remote; /* a remote job has no child */
+    struct node_remote_job *remote; /* a remote job has a child only to unpack a dump */
 };
 
-static void free_job(struct node_restics *restics, struct node_restic *job)
+static void stop_child(struct node_restic *job)
 {
-    TAILQ_REMOVE(&restics->jobs, job, link);
-    os_timer_after(&restics->timer, ppn_ms(0));
+    os_child_kill(job->child);
     os_timer_stop(&job->progress_timer);
     if (job->progress >= 0)
         close(job->progress);
     if (job->stream >= 0)
         close(job->stream);
+    job->child = NULL;
+    job->progress = job->stream = -1;
+}
+
+static void free_job(struct node_restics *restics, struct node_restic *job)
+{
+    TAILQ_REMOVE(&restics->jobs, job, link);
+    os_timer_after(&restics->timer, ppn_ms(0));
+    stop_child(job);
     node_remote_job_close(job->remote);
     json_decref(job->order);
     free(job);
@@ -65,10 +73,8 @@ static void free_job(struct node_restics *restics, struct node_restic *job)
 
 void node_restic_cancel(struct node_restic *job)
 {
-    if (job == NULL)
-        return;
-    os_child_kill(job->child);
-    free_job(job->restics, job);
+    if (job != NULL)
+        free_job(job->restics, job);
 }
 
 static void finish(struct node_restic *job, const struct node_restic_result *result,
@@ -124,10 +130,8 @@ static void wait_for_turn(struct node_restic *job)
 {
     TAILQ_REMOVE(&job->restics->jobs, job, link);
     TAILQ_INSERT_TAIL(&job->restics->jobs, job, link);
-    close(job->progress);
+    stop_child(job);
     job->light = false;
-    job->child = NULL;
-    job->progress = -1;
     os_timer_after(&job->restics->timer, ppn_ms(0));
 }
 
@@ -145,10 +149,15 @@ static void take_answer(struct node_restic *job, const json_t *answer)
                   (described && read_manifest(json_object_get(answer, "manifest"), &manifest,
                                               &failure) != PPN_OK) ||
                   take_files(job->order, answer, &failure) != PPN_OK;
-    if (failed && failure.code == PPN_ERROR_CORRUPT && described && job->light)
+    if (failed && failure.code == PPN_ERROR_CORRUPT && described && job->light) {
         wait_for_turn(job);
-    else
+    } else if (failed && failure.code == PPN_ERROR_CLOSED && job->remote != NULL &&
+               job->stream >= 0) {
+        stop_child(job);
+        node_remote_job_hang_up(job->remote);
+    } else {
         finish(job, &result, failed ? &failure : NULL);
+    }
     free(snapshots);
 }
 
@@ -159,6 +168,7 @@ static void on_end(void *context, const struct os_child_result *result)
     json_t *answer = os_child_ok(result)
                          ? json_loadb((const char *)result->out.data, result->out.size, 0, NULL)
                          : NULL;
+    job->child = NULL;
     if (answer != NULL) {
         take_answer(job, answer);
         json_decref(answer);
@@ -211,12 +221,6 @@ static void report_progress(void *context)
         job->request.progress(job->request.context, bytes[0], bytes[1]);
 }
 
-/* An unpack runs no restic. If it queued, two machines that restore from each other would wait for ever. */
-static bool is_queued(const struct node_restic *job)
-{
-    return strcmp(json_string_value(json_object_get(job->order, "verb")), "unpack") != 0;
-}
-
 /* Starts the jobs whose turn has come. It makes at most one callback, which may change the list. */
 static void go_on(void *context)
 {
@@ -225,8 +229,7 @@ static void go_on(void *context)
     unsigned light = 0, heavy = 0;
     struct node_restic *job;
     TAILQ_FOREACH (job, &restics->jobs, link) {
-        if (job->remote != NULL ||
-            (is_queued(job) && (job->light ? light++ >= LIGHT_AT_ONCE : heavy++ > 0)))
+        if (job->remote != NULL || (job->light ? light++ >= LIGHT_AT_ONCE : heavy++ > 0))
             continue;
         if (job->child == NULL && spawn(job, &failure) != PPN_OK) {
             finish(job, NULL, &failure);
@@ -248,6 +251,24 @@ static void on_remote_progress(void *context, uint64_t done_bytes, uint64_t tota
     const struct node_restic_request *request = &((struct node_restic *)context)->request;
     if (request->progress != NULL)
         request->progress(request->context, done_bytes, total_bytes);
+}
+
+/* ppn-backup needs a blocking socket. */
+static bool take_stream(struct node_restic *job, int fd)
+{
+    job->stream = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    return job->stream >= 0 && fcntl(job->stream, F_SETFL, 0) == 0;
+}
+
+/* It does not wait for its turn, or two machines that restore from each other would wait for ever. */
+static void unpack(void *context, int fd)
+{
+    struct node_restic *job = context;
+    struct ppn_failure failure = no_memory;
+    stop_child(job);
+    if (fd >= 0 && (json_object_set_new(job->order, "verb", json_string("unpack")) != 0 ||
+                    !take_stream(job, fd) || spawn(job, &failure) != PPN_OK))
+        finish(job, NULL, &failure);
 }
 
 struct node_restic *node_restic_order(struct node_restics *restics,
@@ -280,9 +301,7 @@ struct node_restic *node_restic_order(struct node_restics *restics,
     os_timer_init(&job->progress_timer, restics->pool->loop, report_progress, job);
     TAILQ_INSERT_TAIL(&restics->jobs, job, link);
     os_timer_after(&restics->timer, ppn_ms(0));
-    if (request->stream > 0)
-        job->stream = fcntl(request->stream, F_DUPFD_CLOEXEC, 0);
-    if (request->stream <= 0 || (job->stream >= 0 && fcntl(job->stream, F_SETFL, 0) == 0))
+    if (request->stream <= 0 || take_stream(job, request->stream))
         return job;
     free_job(restics, job);
     return NULL;
@@ -299,11 +318,11 @@ static struct node_restic *run_remotely(struct node_restic *job,
     job->remote =
         node_remote_job_open(&(struct node_remote_job_config){.flows = job->restics->flows,
                                                               .repo = repo,
-                                                              .restics = job->restics,
                                                               .order = job->order,
                                                               .directory = directory,
                                                               .answer_max = ANSWER_MAX,
                                                               .context = job,
+                                                              .unpack = unpack,
                                                               .progress = on_remote_progress,
                                                               .done = on_remote_done});
     if (job->remote != NULL)
@@ -376,7 +395,6 @@ void node_restics_close(struct node_restics *restics)
         return;
     for (struct node_restic *job; (job = TAILQ_FIRST(&restics->jobs)) != NULL;) {
         struct node_restic_request request = job->request;
-        os_child_kill(job->child);
         free_job(restics, job);
         request.done(request.context, NULL,
                      &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
