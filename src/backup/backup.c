@@ -195,7 +195,7 @@ static void on_progress(void *context, uint64_t done_bytes, uint64_t total_bytes
     backup->total_bytes = total_bytes;
 }
 
-/* The pace of a moment says little about a backup of days, so the step's text has the average's. */
+/* The time left comes from the average speed, since the present one says little about days. */
 static void go_to_store(struct node_backup *backup)
 {
     struct ppn_instant now = os_now(backup->backups->flows->pool->loop);
@@ -233,7 +233,8 @@ static void choose_parent(struct node_backup *backup, const struct node_restic_r
     backup->parent = partial.sequence > complete.sequence ? partial : complete;
     if (backup->parent.filled_bytes > backup->furthest_bytes) {
         backup->furthest_bytes = backup->parent.filled_bytes;
-        backup->rounds = backup->rounds > 0;
+        /* Progress resets the count, but `take` must still see that this is not the first round. */
+        backup->rounds = backup->rounds > 0 ? 1 : 0;
     }
     backup->made.sequence = backup->parent.sequence + (backup->parent.filled_bytes == 0);
     backup->kind = has_parent(backup) ? VM_INCREMENT_CHANGES : VM_INCREMENT_FLAT;
@@ -310,7 +311,7 @@ static const char *path_of(const struct node_backup *backup, enum node_backup_fi
     return named == NULL || is_local(backup) ? json_string_value(named) : backup->paths[file];
 }
 
-/* It waits for restic's other jobs here, since a stream cannot wait for long. */
+/* The task waits for restic's other jobs in this step, because later its stream would time out. */
 static void look(void *work)
 {
     run_restic(work, json_pack("{s:s, s:b}", "verb", "list", "in_turn", true));

@@ -48,7 +48,8 @@ struct ppn_hash node_backup_file_key(const struct ppn_request_id *round,
  * NULL. "state" is "working", "unknown-point" or "ready". A ready answer has "point", "manifest",
  * and for each existing file "increment" or "pack": true, or the path for a local runner. In place
  * of "increment" it may have "stream": true, or for a local runner a socket, to be duplicated at
- * once. The tunnel has the key of the increment. Returns NULL on failure; BUSY means that another runner is at work. */
+ * once. The tunnel has the key of the increment.
+ * Returns NULL on failure; BUSY means that another runner is at work. */
 json_t *node_backup_source_answer(struct node_backup_sources *sources,
                                   const struct ppn_node_id *runner, const struct ppn_request_id *vm,
                                   const struct node_backup_question *question,

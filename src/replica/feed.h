@@ -45,7 +45,7 @@ struct node_feed {
     bool partial; /* the holder had only slices when this round began */
     uint64_t offered_bytes;
     int64_t offered_ms;
-    uint32_t left_s; /* how long a first copy still took after its last slice */
+    uint32_t left_s; /* the time left of a first copy, as estimated after its last slice */
 };
 
 #define NODE_FEED_KEY "replica/" /* followed by the VM's id, in the table `meta` */

@@ -27,6 +27,13 @@ struct node_replicas {
 
 /* ---- the replicas that this node holds ---- */
 
+static enum ppn_replica_state shown_state(enum vm_replica_state state)
+{
+    if (state == VM_REPLICA_EMPTY || state == VM_REPLICA_PARTIAL)
+        return PPN_REPLICA_FIRST;
+    return state == VM_REPLICA_GOOD ? PPN_REPLICA_CURRENT : PPN_REPLICA_DAMAGED;
+}
+
 static bool describe_held(const struct node_held *held, struct node_replica *replica)
 {
     const struct vm_replica *files = held != NULL ? vm_replica_find(held->store, &held->vm) : NULL;
@@ -39,11 +46,7 @@ static bool describe_held(const struct node_held *held, struct node_replica *rep
                                      .record = status.record,
                                      .source = has_data ? status.origin.source : held->source,
                                      .epoch = has_data ? status.origin.epoch : held->epoch,
-                                     .state = status.state == VM_REPLICA_GOOD ? PPN_REPLICA_CURRENT
-                                              : status.state == VM_REPLICA_EMPTY ||
-                                                      status.state == VM_REPLICA_PARTIAL
-                                                  ? PPN_REPLICA_FIRST
-                                                  : PPN_REPLICA_DAMAGED,
+                                     .state = shown_state(status.state),
                                      .disk_bytes = held->disk_bytes,
                                      .used_bytes = status.used_bytes,
                                      .snapshots = vm_replica_snapshots(files).listed.count,

@@ -22,7 +22,7 @@
 enum { CLUSTER_BITS = 16, CLUSTER = 1 << CLUSTER_BITS, L2_ENTRIES = CLUSTER / 8 };
 enum { REFCOUNTS = CLUSTER / 2 }; /* in one block */
 enum { REFCOUNT_TABLE_CLUSTER = 2, FIRST_REFCOUNT_BLOCK };
-enum { TELL_CLUSTERS = 256, SEND_PATIENCE_MS = 120000, LOOKS = 5, LOOK_AGAIN_US = 100000 };
+enum { PROGRESS_CLUSTERS = 256, SEND_PATIENCE_MS = 120000, TRIES = 5, RETRY_US = 100000 };
 _Static_assert(IMAGE_VIRTUAL_MAX / CLUSTER / L2_ENTRIES <= L2_ENTRIES, "L1 fits one cluster");
 
 static struct vm_flatten_request request;
@@ -49,7 +49,7 @@ static uint64_t parts(uint64_t size, uint64_t part)
 static uint64_t open_snapshot(void)
 {
     struct ppn_failure failure;
-    for (int looks = 0; looks < LOOKS; looks++, (void)usleep(LOOK_AGAIN_US)) {
+    for (int tries = 0; tries < TRIES; tries++, (void)usleep(RETRY_US)) {
         free(chain);
         if (vm_chain_open_fds(VM_FLATTEN_FD_DISK, request.formats, request.layer_count, &chain,
                               &failure) != PPN_OK)
@@ -89,7 +89,7 @@ static void write_map(const void *bytes, size_t size, off_t offset)
 static void count_progress(void)
 {
     map.done_bytes += CLUSTER;
-    if (map.done_bytes / CLUSTER % TELL_CLUSTERS == 0)
+    if (map.done_bytes / CLUSTER % PROGRESS_CLUSTERS == 0)
         write_map(&map, sizeof(map), 0);
 }
 
@@ -201,7 +201,8 @@ static void emit_table(bool (*has)(uint64_t index), uint64_t first, uint64_t *ne
 static void emit_file(void)
 {
     uint64_t disk_clusters = parts(map.disk_bytes, CLUSTER);
-    uint64_t l1_count = parts(disk_clusters, L2_ENTRIES), others = FIRST_REFCOUNT_BLOCK;
+    uint64_t l1_count = parts(disk_clusters, L2_ENTRIES);
+    uint64_t others = FIRST_REFCOUNT_BLOCK; /* all clusters but the refcount blocks */
     for (uint64_t i = 0; i < l1_count; i++)
         others += has_table(i);
     for (uint64_t i = 0; i < disk_clusters; i++)

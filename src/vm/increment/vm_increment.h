@@ -24,7 +24,7 @@
  * - Nothing is acknowledged. The consumer's next request names the point that it has, so an
  *   increment or its receipt may be lost at any moment.
  * - A consumer has at most one increment here. Its next request deletes it.
- * - The export ends before the job that keeps it still, so no stream mixes two points.
+ * - The export ends before the job that saves the old blocks, so no stream mixes two points.
  * - A round leaves VM_INCREMENT_RESERVE times the free space that resumes guests (vm_start.h).
  * - No round runs while a task keeps the VM from starting (vm_hold.h), or it moves or grows.
  *   Requests wait for up to their `patience`.

@@ -67,12 +67,12 @@ struct vm_block_backup {
     const char *job, *device, *target, *sync;
     const char *bitmap, *bitmap_mode; /* or NULL */
     int workers;
-    bool
-        fleecing; /* the job copies little but what the guest is about to overwrite, and never fails */
+    /* The job then copies little but what the guest is about to overwrite, and never fails. */
+    bool fleecing;
     /* If set, a persistent bitmap of this name begins on the device at the same moment. */
     const char *next_bitmap;
     uint32_t granularity;
-    /* If also set, the target gets the bitmap `copy` with what this one has at that moment. */
+    /* With `next_bitmap` only: at that moment `copied_bitmap` is copied to the target, as `copy`. */
     const char *copied_bitmap, *copy;
 };
 void vm_block_backup(struct vm_script *script, const struct vm_block_backup *backup);

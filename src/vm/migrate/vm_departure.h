@@ -46,7 +46,8 @@ enum {
     VM_SWITCH_MS = 3000, /* the guest is paused this long at most, then `send` fails */
     VM_SILENCE_MS = 5000 /* without progress, `send` fails */
 };
-enum { VM_LAYER_CHANGES = VM_OVERLAYS_MAX }; /* the file of `write_changes`; no move gets so high */
+/* The file of vm_departure_write_changes has the name of this overlay, which no move needs. */
+enum { VM_LAYER_CHANGES = VM_OVERLAYS_MAX };
 
 struct vm_departure;
 

@@ -10,7 +10,7 @@
 
 enum {
     VM_STREAM_NAME = 64,
-    /* A smaller rest is not halved. Applying it needs as much extra room. */
+    /* Less data than this goes in one slice. The holder needs as much extra room to apply it. */
     VM_STREAM_SLICE_MIN = 40 * 1024 * 1024
 };
 
@@ -32,7 +32,7 @@ struct vm_stream_source {
 struct vm_stream_result {
     uint64_t filled_bytes;              /* where the stream ended; 0: at the end of the disk */
     uint64_t data_bytes;                /* what it carried, before compression */
-    uint64_t total_bytes;               /* of its header */
+    uint64_t total_bytes;               /* as in struct vm_stream_header */
     struct vm_stream_progress progress; /* of the receiver's file */
 };
 
@@ -61,7 +61,7 @@ void vm_stream_cancel(struct vm_stream_job *job);
 /* ---- between the daemon and ppn-stream (vm_helper.h) ---- */
 
 enum { VM_STREAM_FD_SOCKET = 3, VM_STREAM_FD_FILE, VM_STREAM_FD_NBD, VM_STREAM_FD_NBD_BITMAP };
-enum { VM_STREAM_PROTOCOL = 1 }; /* an upgrade replaces the program under a running daemon */
+enum { VM_STREAM_PROTOCOL = 1 };
 
 struct vm_stream_order {
     uint32_t protocol;
