@@ -11,7 +11,6 @@
 #include "vm/disk/vm_flatten_protocol.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/host/vm_instance.h"
-#include "vm/host/vm_snapshot.h"
 #include "vm/job/vm_helper.h"
 #include "vm/qemu/vm_output.h"
 
@@ -79,7 +78,11 @@ enum ppn_error vm_flatten_open(struct vm_host *host, const struct ppn_request_id
                                struct vm_flatten **out, struct ppn_failure *failure)
 {
     static struct vm_snapshots list;
-    if (vm_host_snapshots(host, vm, &list, failure) != PPN_OK)
+    const struct vm_instance *instance = vm_instance_find(host, vm);
+    if (!instance)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
+                        "the VM is not on this node, or its record is damaged; see ppn ps");
+    if (vm_snapshots_read(instance->directory, &list, failure) != PPN_OK)
         return failure->code;
     const struct vm_snapshot *found = vm_snapshots_by_id(&list, snapshot);
     if (!found || found->state != VM_SNAPSHOT_READY)
@@ -93,7 +96,7 @@ enum ppn_error vm_flatten_open(struct vm_host *host, const struct ppn_request_id
     if (!error)
         error = open_path(map, create ? O_RDWR | O_CREAT | O_EXCL : O_RDONLY, &flat->map, failure);
     if (!error)
-        error = open_layers(flat, vm_instance_find(host, vm), found, failure);
+        error = open_layers(flat, instance, found, failure);
     if (error)
         vm_flatten_close(flat);
     else

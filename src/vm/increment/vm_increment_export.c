@@ -181,10 +181,8 @@ static void on_sent(void *context, const struct vm_stream_result *result,
     }
     session->exported = false;
     session->sent = *result;
-    if (failure)
-        vm_session_fail(session, failure);
-    else
-        vm_script_resume(&session->script, NULL);
+    session->closing |= failure != NULL;
+    vm_script_resume(&session->script, failure);
 }
 
 static int connect_to_server(int folder)
