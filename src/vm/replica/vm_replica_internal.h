@@ -124,6 +124,15 @@ void vm_replica_check_tables(struct vm_script *script, const struct vm_replica_c
 /* Opens all layers as a start does, which is stricter than `qemu-img check`. */
 void vm_replica_try_open(struct vm_script *script, const struct vm_replica_chain *chain);
 
+struct vm_replica_tag {
+    char text[VM_SNAPSHOT_TAG];
+};
+struct vm_replica_tag vm_replica_tag(const struct ppn_request_id *id, bool temporary);
+/* The tag under which the disk keeps its present state while a snapshot is being built. */
+struct vm_replica_tag vm_replica_present_tag(const struct vm_replica *replica);
+/* Runs `qemu-img snapshot` on the disk. */
+void vm_replica_img_snapshot(struct vm_script *script, const char *option, const char *tag);
+
 void vm_replica_set_damage(struct vm_replica *replica, const char *text);
 
 void vm_replica_step_look(struct vm_script *script);
@@ -133,8 +142,10 @@ void vm_replica_step_finish(struct vm_script *script);
 void vm_replica_step_tidy(struct vm_script *script);
 /* Commits next.qcow2 into the active state of the disk. */
 void vm_replica_step_commit(struct vm_script *script);
-/* The part of vm_replica_step_finish that undoes an interrupted update of the snapshots. */
-void vm_replica_step_recover_snapshots(struct vm_script *script);
+/* Leaves `qemu-img info` of the disk in the script's result. */
+void vm_replica_step_info(struct vm_script *script);
+/* Reverts the disk to the snapshot with vm_replica_present_tag. */
+void vm_replica_step_revert(struct vm_script *script);
 /* The `undo` of every script. */
 extern vm_script_step *const vm_replica_undo[];
 

@@ -36,91 +36,22 @@ static bool is_zero(const struct ppn_request_id *id)
     return ppn_all_zero(id->bytes, sizeof(id->bytes));
 }
 
-/* ---- qemu-img ---- */
-
-struct tag {
-    char text[VM_SNAPSHOT_TAG];
-};
-
-static struct tag tag_of(const struct ppn_request_id *id, bool temporary)
-{
-    struct tag tag;
-    vm_snapshot_tag(&(struct vm_snapshot){.id = *id, .name = {temporary ? '\0' : 'x'}}, tag.text);
-    return tag;
-}
-
-/* Since a point names one content, it does no harm if an earlier snapshot of this name is left. */
-static struct tag present_tag(const struct vm_script *script)
-{
-    const struct vm_replica *replica = script->owner;
-    return tag_of(&replica->facts.origin.point, true);
-}
-
-static void run_snapshot(struct vm_script *script, const char *option, const char *tag)
-{
-    vm_replica_img(script, VM_REPLICA_DISK, VM_IMG_ARGUMENTS("snapshot", option, tag, VM_IMG_DISK));
-}
-
-static void run_info(struct vm_script *script)
-{
-    vm_replica_img(script, VM_REPLICA_DISK, VM_IMG_ARGUMENTS("info", "--output=json", VM_IMG_DISK));
-}
-
-static void check_info(struct vm_script *script)
-{
-    if (!json_is_object(script->result))
-        vm_script_fail(script, PPN_ERROR_IO, "qemu-img does not describe the disk");
-}
-
-/* Finds the disk's snapshots, for `found_of`. */
-static void query(struct vm_script *script)
-{
-    static vm_script_step *const steps[] = {run_info, check_info, NULL};
-    vm_script_call(script, steps);
-}
-
 static const json_t *found_of(const struct vm_script *script)
 {
     return json_object_get(script->result, "snapshots");
-}
-
-static void revert_to_present(struct vm_script *script)
-{
-    vm_replica_log_step(script->owner, "snapshot-revert");
-    run_snapshot(script, "-a", present_tag(script).text);
-}
-
-/* ---- after a crash or failure ---- */
-
-static void repair(struct vm_script *script)
-{
-    vm_replica_img(script, VM_REPLICA_DISK,
-                   VM_IMG_ARGUMENTS("check", "-q", "-r", "all", VM_IMG_DISK));
-}
-
-static void revert_if_kept(struct vm_script *script)
-{
-    if (vm_json_item(found_of(script), "name", present_tag(script).text))
-        revert_to_present(script);
-}
-
-void vm_replica_step_recover_snapshots(struct vm_script *script)
-{
-    static vm_script_step *const steps[] = {repair, query, revert_if_kept, NULL};
-    vm_script_call(script, steps);
 }
 
 /* ---- a slice ---- */
 
 static void keep_present(struct vm_script *script)
 {
-    run_snapshot(script, "-c", present_tag(script).text);
+    vm_replica_img_snapshot(script, "-c", vm_replica_present_tag(script->owner).text);
 }
 
 static void revert_to_temporary(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
-    run_snapshot(script, "-a", tag_of(&replica->arriving.temporary, true).text);
+    vm_replica_img_snapshot(script, "-a", vm_replica_tag(&replica->arriving.temporary, true).text);
 }
 
 static void resize(struct vm_script *script)
@@ -137,7 +68,7 @@ static void take_temporary(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
     os_random_bytes(&replica->arriving.temporary, sizeof(replica->arriving.temporary));
-    run_snapshot(script, "-c", tag_of(&replica->arriving.temporary, true).text);
+    vm_replica_img_snapshot(script, "-c", vm_replica_tag(&replica->arriving.temporary, true).text);
 }
 
 static void take_if_whole(struct vm_script *script)
@@ -145,7 +76,7 @@ static void take_if_whole(struct vm_script *script)
     struct vm_replica *replica = script->owner;
     replica->arriving.next_block = update_of(script)->next_block;
     if (replica->arriving.next_block == 0)
-        run_snapshot(script, "-c", tag_of(&replica->arriving.id, false).text);
+        vm_replica_img_snapshot(script, "-c", vm_replica_tag(&replica->arriving.id, false).text);
 }
 
 static void save_arriving(struct vm_script *script, struct vm_arriving_snapshot arriving)
@@ -198,7 +129,7 @@ static void apply_slice(struct vm_script *script)
                                             vm_replica_step_commit,
                                             take_temporary,
                                             take_if_whole,
-                                            revert_to_present,
+                                            vm_replica_step_revert,
                                             void_table,
                                             merge_table,
                                             trust_table,
@@ -219,7 +150,7 @@ static void write_list(struct vm_script *script)
     job->update.has_slice &= job->update.next_block == 0;
     job->update.wanted.count = 0;
     for (uint32_t i = 0; i < wanted->count; i++)
-        if (vm_json_item(found, "name", tag_of(&wanted->all[i], false).text))
+        if (vm_json_item(found, "name", vm_replica_tag(&wanted->all[i], false).text))
             job->update.wanted.all[job->update.wanted.count++] = wanted->all[i];
     vm_replica_log_step(script->owner, "snapshot-list");
     vm_script_work(script, &(struct vm_work){.run = vm_replica_work_list_snapshots, .data = job});
@@ -243,9 +174,9 @@ static void choose_next(struct vm_script *script)
 static bool is_needed(const struct vm_replica *replica, const char *tag)
 {
     for (uint32_t i = 0; i < replica->snapshots.count; i++)
-        if (strcmp(tag, tag_of(&replica->snapshots.all[i], false).text) == 0)
+        if (strcmp(tag, vm_replica_tag(&replica->snapshots.all[i], false).text) == 0)
             return true;
-    return strcmp(tag, tag_of(&replica->arriving.temporary, true).text) == 0;
+    return strcmp(tag, vm_replica_tag(&replica->arriving.temporary, true).text) == 0;
 }
 
 static void delete_needless(struct vm_script *script)
@@ -254,8 +185,8 @@ static void delete_needless(struct vm_script *script)
     for (size_t i = 0; i < json_array_size(found); i++) {
         const char *tag = json_string_value(json_object_get(json_array_get(found, i), "name"));
         if (tag && !is_needed(script->owner, tag)) {
-            vm_script_go_to(script, query);
-            run_snapshot(script, "-d", tag);
+            vm_script_go_to(script, vm_replica_step_info);
+            vm_replica_img_snapshot(script, "-d", tag);
             return;
         }
     }
@@ -263,7 +194,7 @@ static void delete_needless(struct vm_script *script)
 
 static void prune(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {query, delete_needless, NULL};
+    static vm_script_step *const steps[] = {vm_replica_step_info, delete_needless, NULL};
     vm_script_call(script, steps);
 }
 
@@ -339,7 +270,8 @@ static void open_journal(struct vm_script *script)
 static void change(struct vm_script *script)
 {
     static vm_script_step *const steps[] = {
-        apply_slice, query, write_list, vm_replica_restamp, choose_next, trust_table, prune, NULL};
+        apply_slice, vm_replica_step_info, write_list, vm_replica_step_look,
+        choose_next, trust_table,          prune,      NULL};
     vm_script_attempt(script, steps);
 }
 

@@ -87,8 +87,7 @@ enum ppn_error vm_replica_work_list_snapshots(struct vm_work *work)
         if (snapshot && !vm_snapshots_by_name(&list, snapshot->name))
             list.all[list.count++] = *snapshot;
     }
-    enum ppn_error error = vm_snapshots_write(work->directory, &list, &work->failure);
-    return error ? error : vm_replica_work_look(work);
+    return vm_snapshots_write(work->directory, &list, &work->failure);
 }
 
 enum ppn_error vm_replica_work_copy_table(struct vm_work *work)
@@ -123,9 +122,10 @@ enum ppn_error vm_replica_work_copy_table(struct vm_work *work)
 enum ppn_error vm_replica_work_merge_slice(struct vm_work *work)
 {
     const struct vm_replica_job *job = work->data;
-    char table[VM_PATH_MAX + 1], list[VM_PATH_MAX + 1];
-    vm_replica_file(work->directory, VM_REPLICA_SNAPSHOT_TABLE, table);
-    vm_replica_file(work->directory, VM_REPLICA_NEXT_LIST, list);
+    char table[OS_PATH_MAX], list[OS_PATH_MAX];
+    if (os_path_join(table, sizeof(table), work->directory, VM_REPLICA_SNAPSHOT_TABLE) ||
+        os_path_join(list, sizeof(list), work->directory, VM_REPLICA_NEXT_LIST))
+        return PPN_ERROR_TOO_BIG;
     struct vm_checksums_merging merging = {.table = table,
                                            .list = list,
                                            .block_bits = VM_REPLICA_BLOCK_BITS,

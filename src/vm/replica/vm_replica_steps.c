@@ -10,6 +10,7 @@
 #include "base/name.h"
 #include "os/os_random.h"
 #include "vm/arrival/vm_arrival_internal.h"
+#include "vm/json/vm_json.h"
 #include "vm/replica/vm_replica_internal.h"
 #include "vm/replica/vm_replica_shred.h"
 
@@ -263,6 +264,62 @@ void vm_replica_try_open(struct vm_script *script, const struct vm_replica_chain
     read_with(script, chain, arguments, 0);
 }
 
+/* ---- snapshots ---- */
+
+struct vm_replica_tag vm_replica_tag(const struct ppn_request_id *id, bool temporary)
+{
+    struct vm_replica_tag tag;
+    vm_snapshot_tag(&(struct vm_snapshot){.id = *id, .name = {temporary ? '\0' : 'x'}}, tag.text);
+    return tag;
+}
+
+/* Since a point names one content, it does no harm if an earlier snapshot of this name is left. */
+struct vm_replica_tag vm_replica_present_tag(const struct vm_replica *replica)
+{
+    return vm_replica_tag(&replica->facts.origin.point, true);
+}
+
+void vm_replica_img_snapshot(struct vm_script *script, const char *option, const char *tag)
+{
+    vm_replica_img(script, VM_REPLICA_DISK, VM_IMG_ARGUMENTS("snapshot", option, tag, VM_IMG_DISK));
+}
+
+static void run_info(struct vm_script *script)
+{
+    vm_replica_img(script, VM_REPLICA_DISK, VM_IMG_ARGUMENTS("info", "--output=json", VM_IMG_DISK));
+}
+
+static void check_info(struct vm_script *script)
+{
+    if (!json_is_object(script->result))
+        vm_script_fail(script, PPN_ERROR_IO, "qemu-img does not describe the disk");
+}
+
+void vm_replica_step_info(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {run_info, check_info, NULL};
+    vm_script_call(script, steps);
+}
+
+void vm_replica_step_revert(struct vm_script *script)
+{
+    vm_replica_log_step(script->owner, "snapshot-revert");
+    vm_replica_img_snapshot(script, "-a", vm_replica_present_tag(script->owner).text);
+}
+
+static void repair(struct vm_script *script)
+{
+    vm_replica_img(script, VM_REPLICA_DISK,
+                   VM_IMG_ARGUMENTS("check", "-q", "-r", "all", VM_IMG_DISK));
+}
+
+static void revert_if_kept(struct vm_script *script)
+{
+    if (vm_json_item(json_object_get(script->result, "snapshots"), "name",
+                     vm_replica_present_tag(script->owner).text))
+        vm_replica_step_revert(script);
+}
+
 /* ---- the journal ---- */
 
 static void shrink(struct vm_script *script)
@@ -299,11 +356,12 @@ void vm_replica_step_commit(struct vm_script *script)
 
 static void change_disk(struct vm_script *script)
 {
+    static vm_script_step *const recover[] = {repair, vm_replica_step_info, revert_if_kept, NULL};
     const struct vm_replica *replica = script->owner;
     if (replica->facts.journal == VM_JOURNAL_COMMIT || replica->facts.journal == VM_JOURNAL_SHRINK)
         vm_replica_step_commit(script);
     else if (replica->facts.journal == VM_JOURNAL_SNAPSHOTS && !replica->fresh_journal)
-        vm_replica_step_recover_snapshots(script);
+        vm_script_call(script, recover);
 }
 
 static void finish_files(struct vm_script *script)
