@@ -34,7 +34,7 @@ struct scan {
     uint8_t head[IMAGE_BOOT_HEAD];
     uint8_t piece[IMAGE_READ_MAX];
 
-    bool has_table, has_esp, is_4kn;
+    bool has_table, has_esp, is_4kn, windows;
     bool partly_seen;  /* there may be partitions that `starts` lacks */
     uint64_t active;   /* first sector of the partition with the boot flag; 0: none */
     uint64_t extended; /* first sector of the extended partition; 0: none */
@@ -100,6 +100,8 @@ static void read_gpt_entries(struct scan *scan, uint64_t first, uint64_t count, 
 {
     static const uint8_t esp[16] = {0x28, 0x73, 0x2a, 0xc1, 0x1f, 0xf8, 0xd2, 0x11,
                                     0xba, 0x4b, 0x00, 0xa0, 0xc9, 0x3e, 0xc9, 0x3b};
+    static const uint8_t microsoft_reserved[16] = {0x16, 0xe3, 0xc9, 0xe3, 0x5c, 0x0b, 0xb8, 0x4d,
+                                                   0x81, 0x7d, 0xf9, 0x2d, 0xf0, 0x02, 0x15, 0xae};
     if (size < GPT_ENTRY_MIN || size > IMAGE_READ_MAX || count == 0)
         return;
     if (count > IMAGE_READ_MAX / size) {
@@ -111,6 +113,7 @@ static void read_gpt_entries(struct scan *scan, uint64_t first, uint64_t count, 
         if (ppn_all_zero(entry, sizeof(esp)))
             continue;
         scan->has_esp |= memcmp(entry, esp, sizeof(esp)) == 0;
+        scan->windows |= memcmp(entry, microsoft_reserved, sizeof(esp)) == 0;
         add_partition(scan, little(entry + 32, 8), little(entry + 40, 8) + 1);
     }
 }
@@ -228,6 +231,7 @@ static bool bios_boots(struct scan *scan)
         return false;
     if (starts_active_partition(scan)) {
         const uint8_t *next = scan->active != 0 ? sectors(scan, scan->active, SECTOR) : NULL;
+        scan->windows |= next != NULL && memcmp(next + 3, "NTFS    ", 8) == 0;
         return next != NULL && !has_no_boot_code(next);
     }
     /* Code that loads nothing may be a whole program, but not beside an EFI system partition. */
@@ -324,6 +328,7 @@ struct image_boot image_boot_classify(const struct image_reader *disk)
     if (disk->read(disk->context, 0, scan->head, scan->head_size)) {
         enum image_boot_kind kind = classify(scan);
         boot.kind = scan->unread ? IMAGE_BOOT_UNREAD : kind;
+        boot.windows = scan->windows;
         boot.table_bytes = scan->end > UINT64_MAX / SECTOR ? UINT64_MAX : scan->end * SECTOR;
     }
     free(scan);

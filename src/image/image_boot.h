@@ -29,6 +29,7 @@ struct image_boot {
     enum image_boot_kind kind;
     uint64_t disk_bytes;
     uint64_t table_bytes; /* the size that the partition table needs; 0: no table */
+    bool windows;         /* it starts from NTFS, or has a Microsoft Reserved Partition */
 };
 
 /* disk->size_bytes is a multiple of 512, and not 0. */

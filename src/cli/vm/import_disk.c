@@ -24,9 +24,12 @@ bool import_disk_describe(struct disk_source *source, json_t *wishes)
         return false;
     if (!work->unchecked && image_boot_check(&boot, &failure) != PPN_OK)
         return DISK_FAIL(work, "%s", failure.text);
-    json_t *found = json_pack("{s:I, s:s, s:b}", "size_bytes", (json_int_t)source->size, "firmware",
-                              work->uefi || boot.kind == IMAGE_BOOT_UEFI ? "uefi" : "bios",
-                              "windows", work->windows);
+    bool windows = work->windows || boot.windows;
+    if (windows && json_object_get(wishes, "windows") == NULL)
+        disk_say(work, "it holds Windows, so the VM gets the devices of --windows");
+    json_t *found =
+        json_pack("{s:I, s:s, s:b}", "size_bytes", (json_int_t)source->size, "firmware",
+                  work->uefi || boot.kind == IMAGE_BOOT_UEFI ? "uefi" : "bios", "windows", windows);
     (void)json_object_update_missing(wishes, found);
     json_decref(found);
     return true;

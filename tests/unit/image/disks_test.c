@@ -139,6 +139,15 @@ Test(disks, each_kind_is_known_and_only_the_hopeless_are_refused)
     }
 }
 
+Test(disks, windows_is_known_by_its_partitions)
+{
+    cr_expect(classify(make("gpt ',1M,U\\n,,E3C9E316-0B5C-4DB8-817D-F92DF00215AE\\n'")).windows);
+    cr_expect(
+        classify(make("dos '2048,,7,*\\n'; windows; printf 'NTFS    ' | put 1048579")).windows);
+    cr_expect_not(classify(make("gpt ',1M,U\\n,,L\\n'; windows")).windows);
+    cr_expect_not(classify(make("dos '2048,,c,*\\n'; fat; windows")).windows);
+}
+
 Test(disks, a_raw_disk_is_incomplete_when_its_table_needs_more)
 {
     static const struct {
