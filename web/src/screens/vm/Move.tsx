@@ -51,7 +51,7 @@ export function Move({ vm, onClose }: VmDialog) {
   };
   return (
     <FormDialog title={`Move ${vm.name}`} action={plan?.way === "restart" ? "Move and restart" : "Move"} disabled={!plan} onClose={onClose} onSubmit={move}>
-      <Select label="To" value={node} options={machineOptions(others, "The best machine that has room")} onChange={setNode} />
+      <Select label="To" value={node} options={machineOptions(others, "The machine with its copy, or else the best one")} onChange={setNode} />
       {!plan && (error ? <ErrorNote error={error} /> : <Loading text="Planning" />)}
       {plan && (
         <Note tone={plan.way === "restart" || plan.to_rented ? "warn" : "quiet"}>

@@ -2,6 +2,7 @@ import { useState } from "preact/hooks";
 import { path } from "../../api/client";
 import type { Vm } from "../../api/types";
 import { dateTime } from "../../lib/format";
+import { hasCopy } from "../../lib/states";
 import { useGet } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
@@ -17,13 +18,14 @@ export interface Snapshot {
   name: string;
   created_unix_ms: number;
   guest: "frozen" | "running" | "stopped";
+  copied?: boolean;
 }
 
 const TAKEN = { frozen: "its files saved", running: "while it ran", stopped: "while it was off" };
 
 export function useSnapshots(vm: Vm) {
   const ended = usePool().tasks.find((task) => task.finished && task.vm_id === vm.id);
-  return useGet<{ snapshots: Snapshot[] }>(path`/v1/vms/${vm.id}/snapshots`, [vm.task, vm.node, ended?.id]);
+  return useGet<{ snapshots: Snapshot[] }>(path`/v1/vms/${vm.id}/snapshots`, [vm.task, vm.node, ended?.id, vm.copy_unix_ms]);
 }
 
 function Take({ vm, taken, onClose }: VmDialog & { taken: Snapshot[] }) {
@@ -77,7 +79,7 @@ export function Snapshots({ vm }: { vm: Vm }) {
         <ul class="rows">
           {[...data.snapshots].reverse().map((snapshot) => (
             <li key={snapshot.id}>
-              <div><strong>{snapshot.name}</strong><span class="hint">{dateTime(snapshot.created_unix_ms)}, {TAKEN[snapshot.guest]}</span></div>
+              <div><strong>{snapshot.name}</strong><span class="hint">{dateTime(snapshot.created_unix_ms)}, {TAKEN[snapshot.guest]}{hasCopy(vm) && (snapshot.copied ? "; also in the copy" : "; not in the copy yet")}</span></div>
               {operate && (
                 <div class="row">
                   <Opens small disabled={disabled} label={`Revert to ${snapshot.name}`} dialog={(close) => <Revert vm={vm} snapshot={snapshot} onClose={close} />}>Revert</Opens>
