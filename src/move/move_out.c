@@ -420,8 +420,7 @@ static void adopt_and_finish(struct move *move)
     struct ppn_vm_info info;
     if (move->stored.on_replica && move->core.record.failure.code == PPN_OK &&
         vm_host_left(flows->host, &granted(move)->vm, &info) &&
-        ((node_rights(flows->pool) & PPN_RIGHT_RENTED) == 0 ||
-         info.config.protection.copy == PPN_REPLICA_ANY))
+        node_move_keeps_disk(flows, &info.config))
         move->adoption = vm_replica_adopt(node_replicas_store(flows->replicas), &granted(move)->vm,
                                           &flows->pool->identity.id, on_adopted, move);
     if (move->adoption == NULL) {

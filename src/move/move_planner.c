@@ -10,11 +10,13 @@
 #include "move/move_fit.h"
 #include "move/move_key.h"
 #include "move/move_out.h"
+#include "move/move_replica.h"
 #include "move/move_state.h"
 #include "node/images/vm_files.h"
 #include "node/reach/movable.h"
 #include "node/vms/ownership.h"
 #include "placement/placement.h"
+#include "replica/replicas.h"
 #include "vm/host/vm_file.h"
 #include "vm/host/vm_keys.h"
 #include "vm/migrate/vm_listen.h"
@@ -241,6 +243,29 @@ static void note_new_pin(struct node_move_question *question)
                    target, config->demand.node, config->name);
 }
 
+/* Says what the replica spares, and that a move onto it makes no room here. */
+static void note_replica(struct node_move_question *question, bool on_replica)
+{
+    struct move_plan *plan = &question->answer.plan;
+    const struct ppn_vm_config *config = &question->record.config;
+    struct ppn_node_id holder;
+    if (plan->note_count + 2 > MOVE_NOTES_MAX ||
+        !node_replicas_holder(question->flows->replicas, &question->record.id, &holder) ||
+        !ppn_node_id_equal(&holder, &plan->target))
+        return;
+    (void)ppn_text_copy(
+        plan->notes[plan->note_count++], sizeof(plan->notes[0]),
+        on_replica ? "Its copy is there, so only the latest changes of its disk are sent"
+                   : "Its copy is there, but the whole disk is sent. Only the changes are sent "
+                     "once the copy is up to date and has all snapshots, if both machines are "
+                     "upgraded");
+    if (on_replica && node_move_keeps_disk(question->flows, config))
+        (void)snprintf(plan->notes[plan->note_count++], sizeof(plan->notes[0]),
+                       "Its old disk becomes the copy, so it frees no room on %s. To put the copy "
+                       "on a third machine afterwards: ppn protect %s --on NODE",
+                       question->flows->pool->name, config->name);
+}
+
 static void choose(struct node_move_question *question, const struct move_plan *told)
 {
     const struct node_move_candidate *candidate = &question->candidates[question->tried - 1];
@@ -261,9 +286,7 @@ static void choose(struct node_move_question *question, const struct move_plan *
     for (uint32_t i = 0; i < plan->note_count; i++)
         (void)ppn_text_copy(plan->notes[i], sizeof(plan->notes[i]), question->notes.list[i]);
     note_new_pin(question);
-    if (candidate->on_replica && plan->note_count < MOVE_NOTES_MAX)
-        (void)ppn_text_copy(plan->notes[plan->note_count++], sizeof(plan->notes[0]),
-                            "Its copy is there, so only the latest changes of its disk are sent");
+    note_replica(question, candidate->on_replica);
     question->on_replica = candidate->on_replica;
     question->chosen = true;
     question->chosen_rented = candidate->rented;

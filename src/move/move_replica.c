@@ -15,6 +15,12 @@ bool node_move_uses_replica(const struct node_flows *flows, const struct vm_depa
            node_replicas_has_snapshots(flows->replicas, vm, vm_departure_snapshot_count(departure));
 }
 
+bool node_move_keeps_disk(const struct node_flows *flows, const struct ppn_vm_config *config)
+{
+    return flows->pool->options.copies && ((node_rights(flows->pool) & PPN_RIGHT_RENTED) == 0 ||
+                                           config->protection.copy == PPN_REPLICA_ANY);
+}
+
 enum ppn_error node_move_catch_up(const struct node_flows *flows, struct vm_departure *departure,
                                   const struct ppn_ownership_record *move,
                                   struct node_move_catching_up *state, struct ppn_request_id *point,

@@ -10,6 +10,9 @@
 bool node_move_uses_replica(const struct node_flows *flows, const struct vm_departure *departure,
                             const struct ppn_request_id *vm, const struct ppn_node_id *target);
 
+/* Whether this machine may keep the VM's old disk as the replica after such a move. */
+bool node_move_keeps_disk(const struct node_flows *flows, const struct ppn_vm_config *config);
+
 /* Brings the replica up to date. Zero it, and then call node_move_catch_up every few moments. */
 struct node_move_catching_up {
     bool begun, ended;
