@@ -30,10 +30,12 @@
 #include "vm/stream/vm_stream.h"
 
 enum {
-    BATCH_MIN = 8,    /* with less room a backup fails */
-    BATCH_SMALL = 56, /* or this part of the VM's data, if that is more: */
+    BATCH_MIN = 8, /* with less room a backup fails */
+    /* A batch has so many pieces, or 1/BATCH_SHARE of the VM's data if that is more. */
+    BATCH_SMALL = 56,
     BATCH_SHARE = 22,
-    BATCH_S = 120,               /* for a server, since the stream waits meanwhile */
+    /* How long an upload should take. The stream waits meanwhile, up to VM_STREAM_SILENCE_S. */
+    BATCH_S = 120,
     REPOSITORY_RESERVE_MIB = 32, /* for restic's index and locks, so that it can always prune */
     PACK_MAX = 32 * 1024 * 1024,
     DAY_MS = 86400 * 1000,
