@@ -210,13 +210,16 @@ static void show_progress(const struct store *store, uint32_t closed)
                     store->total_bytes);
 }
 
-/* The piece becomes unreadable first, so that restic could never take it for an empty one. */
+/* The reader that closed the piece may not have been restic. So an unreadable file takes its place:
+ * restic then still has the whole piece open, or fails, and never stores a short one. */
 static void empty_piece(const struct store *store, uint32_t number)
 {
+    static const char empty[] = "../../empty";
     char path[RESTIC_PIECE_PATH];
     restic_piece_path(number, &store->pieces.checksums[number], path);
-    if (chmod(path, 0200) == 0)
-        (void)!truncate(path, 0);
+    int fd = open(empty, O_WRONLY | O_CREAT | O_CLOEXEC, 0200);
+    if (fd >= 0 && close(fd) == 0)
+        (void)!rename(empty, path);
 }
 
 static void *count_closed(void *context)
