@@ -10,7 +10,7 @@ disk_packages() { # SUITE
     local t64=t64
     [ "$1" != bookworm ] || t64=
     echo linux-image-amd64 systemd-sysv udev dbus apparmor systemd-resolved openssh-server e2fsprogs iputils-ping \
-        libsodium23 liblmdb0 libjansson4 libyaml-0-2 libqrencode4 libexpat1 libwslay1 \
+        libsodium23 liblmdb0 libjansson4 libyaml-0-2 libqrencode4 libexpat1 libwslay1 libnbd0 \
         {libev4,libmicrohttpd12,libarchive13}"$t64"
     awk '$1 == "run" {print $2}' "$root/tools/packages"
 }

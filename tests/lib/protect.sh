@@ -28,7 +28,13 @@ is_same_disk() { # FILE FILE
     qemu-img compare -q -U "$layer$1\"}" "$layer$2\"}"
 }
 # Of a VM that is off.
-copy_equals() { is_same_disk "$(vm_folder "$1" "$2")/disk.qcow2" "$(held_disk "$3" "$2")"; } # FROM NAME HOLDER
+copy_equals() { # FROM NAME HOLDER
+    local own held
+    own=$(vm_folder "$1" "$2")/disk.qcow2 held=$(held_disk "$3" "$2")
+    is_same_disk "$own" "$held" && return
+    # While a snapshot is added, which version 2 shows, the file has that snapshot's content for a moment.
+    jq -e '.version == 2' "${held%/*}/state.json" >/dev/null && within 30 is_same_disk "$own" "$held"
+}
 write_disk() { qemu-io -f qcow2 -c "write -P $3 $4 $5" "$(vm_folder "$1" "$2")/disk.qcow2" >/dev/null; } # FROM NAME BYTE AT SIZE
 tags_of() { qemu-img info -U --output=json "$1" | jq -r '.snapshots[]?.name' | sort; } # FILE
 snapshot_to_raw() { qemu-img convert -U -l "snapshot.name=$2" "$1" "$3"; } # FILE TAG OUTPUT
