@@ -213,12 +213,14 @@ static void add_replicas(struct samples *samples, bool maximal)
     struct ppn_writer writer = ppn_writer(scratch, sizeof(scratch));
     message.has_snapshots = true;
     message.snapshots = (struct wire_replica_snapshots){
-        .ids = ppn_slice(filler, (size_t)PPN_REQUEST_ID_SIZE * (maximal ? WIRE_REPLICA_SNAPSHOTS_MAX : 2)),
+        .ids = ppn_slice(filler,
+                         (size_t)PPN_REQUEST_ID_SIZE * (maximal ? WIRE_REPLICA_SNAPSHOTS_MAX : 2)),
         .block = 1024,
         .entry = ppn_slice(filler, maximal ? WIRE_REPLICA_ENTRY_MAX : 20),
         .problem = "full"};
     enum ppn_error error = wire_replica_encode(&message, &writer);
-    samples_add(samples, "replica", "snapshots", maximal, decode_replica, error, ppn_written(&writer));
+    samples_add(samples, "replica", "snapshots", maximal, decode_replica, error,
+                ppn_written(&writer));
     writer = ppn_writer(scratch, sizeof(scratch));
     error = wire_replica_row_encode(&row, &writer);
     samples_add(samples, "replica", "row", maximal, decode_replica_row, error,
