@@ -20,7 +20,9 @@ enum {
 };
 
 struct job {
-    int fd;
+    struct unpack_input from;
+    int64_t position; /* in `from` */
+    bool in_place;    /* a plain tar, whose files need no copy */
     const char *packing;
     unpack_sink *sink;
     struct ppn_failure failure; /* only the first is kept, since it is nearest to the cause */
@@ -55,6 +57,49 @@ static void broken(struct job *job, const char *why)
         (void)ppn_fail(&job->failure, PPN_ERROR_CORRUPT,
                        "it is damaged or cut off (%s: %.100s); download or copy it again",
                        job->packing, why);
+}
+
+/* Reads into job->input. The file's offset is set only to show `ppn` the progress: another
+ * ppn-unpack may share it. */
+static la_ssize_t read_input(struct archive *archive, void *context, const void **bytes)
+{
+    struct job *job = context;
+    int64_t at = job->from.start + job->position, left = job->from.size - job->position;
+    ssize_t size =
+        pread(job->from.fd, job->input, left < READ_BYTES ? (size_t)left : READ_BYTES, at);
+    (void)archive;
+    if (size < 0)
+        broken(job, strerror(errno));
+    else
+        job->position += size;
+    (void)lseek(job->from.fd, at, SEEK_SET);
+    *bytes = job->input;
+    return size;
+}
+
+/* Stops at both ends of the input. */
+static la_int64_t seek_input(struct archive *archive, void *context, la_int64_t offset, int whence)
+{
+    struct job *job = context;
+    int64_t base = whence == SEEK_SET ? 0 : whence == SEEK_CUR ? job->position : job->from.size;
+    (void)archive;
+    job->position = offset < -base                   ? 0
+                    : offset > job->from.size - base ? job->from.size
+                                                     : base + offset;
+    return job->position;
+}
+
+static la_int64_t skip_input(struct archive *archive, void *context, la_int64_t bytes)
+{
+    int64_t before = ((struct job *)context)->position;
+    return seek_input(archive, context, bytes, SEEK_CUR) - before;
+}
+
+static int open_input(struct job *job, struct archive *archive)
+{
+    job->position = 0;
+    (void)archive_read_set_seek_callback(archive, seek_input);
+    return archive_read_open2(archive, job, NULL, read_input, skip_input, NULL);
 }
 
 /* Sends the data without its pages of zeros, aligned to the pages of the file that `ppn` writes. */
@@ -124,6 +169,11 @@ static void send_entry(struct job *job, struct archive *archive, struct archive_
     la_int64_t offset, end = archive_entry_size(entry);
     int status;
     job->sink(UNPACK_FILE, 0, ppn_slice(path, strlen(path)));
+    if (job->in_place && archive_entry_sparse_count(entry) == 0) {
+        job->sink(UNPACK_IN_PLACE, (uint64_t)archive_filter_bytes(archive, 0), ppn_slice("", 0));
+        job->sink(UNPACK_END, (uint64_t)end, ppn_slice("", 0));
+        return;
+    }
     while ((status = archive_read_data_block(archive, &bytes, &size, &offset)) == ARCHIVE_OK) {
         if (size > 0)
             send_data(job, bytes, size, (uint64_t)offset);
@@ -151,6 +201,7 @@ static void walk(struct job *job, struct archive *archive, bool send)
         bool file =
             archive_entry_filetype(entry) == AE_IFREG && archive_entry_hardlink(entry) == NULL;
         files += file;
+        job->in_place = job->in_place && files <= UNPACK_IN_PLACE_MAX;
         ovf = ovf || strcasestr(path_of(entry), ".ovf") != NULL;
         check_entry(job, entry);
         if (++entries > ENTRIES_MAX || files > UNPACK_FILES_MAX)
@@ -173,8 +224,7 @@ static void read_archive(struct job *job, bool send)
     bool zip = strcmp(job->packing, "zip") == 0;
     (void)(zip ? archive_read_support_format_zip_seekable(archive)
                : archive_read_support_format_tar(archive));
-    (void)lseek(job->fd, 0, SEEK_SET);
-    if (archive_read_open_fd(archive, job->fd, READ_BYTES) == ARCHIVE_OK)
+    if (open_input(job, archive) == ARCHIVE_OK)
         walk(job, archive, send);
     else /* a zip has its directory at the end */
         broken(job, zip ? "truncated" : archive_error_string(archive));
@@ -189,9 +239,8 @@ static ssize_t inflate_block(struct job *job)
     gzip->avail_out = sizeof(job->block);
     while (gzip->avail_out > 0 && !failed(job)) {
         if (gzip->avail_in == 0) {
-            ssize_t size = read(job->fd, job->input, sizeof(job->input));
-            if (size < 0)
-                broken(job, strerror(errno));
+            const void *bytes;
+            ssize_t size = read_input(NULL, job, &bytes);
             gzip->next_in = job->input;
             gzip->avail_in = size > 0 ? (unsigned)size : 0;
         }
@@ -278,7 +327,7 @@ static void read_filtered(struct job *job)
                                                : archive_read_support_filter_bzip2(job->filter));
     (void)archive_read_support_format_raw(job->filter);
     (void)archive_read_support_format_empty(job->filter);
-    int status = archive_read_open_fd(job->filter, job->fd, READ_BYTES);
+    int status = open_input(job, job->filter);
     if (status == ARCHIVE_OK)
         status = archive_read_next_header(job->filter, &entry);
     if (status == ARCHIVE_EOF)
@@ -293,16 +342,16 @@ static void read_filtered(struct job *job)
     (void)archive_read_free(job->filter);
 }
 
-enum ppn_error unpack_extract(int fd, const char *packing, unpack_sink *sink,
+enum ppn_error unpack_extract(struct unpack_input input, const char *packing, unpack_sink *sink,
                               struct ppn_failure *failure)
 {
     struct job *job = calloc(1, sizeof(*job));
     if (job == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    job->fd = fd;
+    job->from = input;
     job->packing = packing;
     job->sink = sink;
-    (void)lseek(fd, 0, SEEK_SET);
+    job->in_place = strcmp(packing, "tar") == 0;
     if (strcmp(packing, "tar") == 0 || strcmp(packing, "zip") == 0) {
         read_archive(job, false); /* a quick pass that finds most refusals */
         if (!failed(job))

@@ -21,20 +21,22 @@ static void write_record(enum unpack_type type, uint64_t offset, struct ppn_slic
         _exit(1);
 }
 
-static enum ppn_error read_ovf(struct ppn_failure *failure)
+static enum ppn_error read_ovf(struct unpack_input input, struct ppn_failure *failure)
 {
-    static uint8_t xml[UNPACK_OVF_MAX + 1];
-    size_t size = fread(xml, 1, sizeof(xml), stdin);
-    if (size > UNPACK_OVF_MAX)
+    static uint8_t xml[UNPACK_OVF_MAX];
+    if (input.size > UNPACK_OVF_MAX)
         return ppn_fail(failure, PPN_ERROR_TOO_BIG,
                         "its OVF descriptor is over the limit of %d MiB", UNPACK_OVF_MAX >> 20);
-    return unpack_ovf(ppn_slice(xml, size), write_record, failure);
+    if (pread(input.fd, xml, (size_t)input.size, input.start) != input.size)
+        return ppn_fail(failure, PPN_ERROR_IO, "its OVF descriptor cannot be read");
+    return unpack_ovf(ppn_slice(xml, (size_t)input.size), write_record, failure);
 }
 
 int main(int argc, char **argv)
 {
     struct ppn_failure failure;
-    if (argc != 2) {
+    bool lists = argc == 2 && strcmp(argv[1], "members") == 0;
+    if (!lists && argc != 4) {
         (void)fputs("ppn-unpack is a part of \"ppn image add\"; use that command\n", stderr);
         return 2;
     }
@@ -42,10 +44,16 @@ int main(int argc, char **argv)
     (void)setlocale(LC_CTYPE, "C.UTF-8");
     tzset();
     unpack_confine();
-    enum ppn_error error = strcmp(argv[1], "ovf") == 0 ? read_ovf(&failure)
-                           : strcmp(argv[1], "members") == 0
-                               ? unpack_members(STDIN_FILENO, write_record, &failure)
-                               : unpack_extract(STDIN_FILENO, argv[1], write_record, &failure);
+    enum ppn_error error;
+    if (lists) {
+        error = unpack_members(STDIN_FILENO, write_record, &failure);
+    } else {
+        struct unpack_input input = {STDIN_FILENO, strtoll(argv[2], NULL, 10),
+                                     strtoll(argv[3], NULL, 10)};
+        error = strcmp(argv[1], "ovf") == 0
+                    ? read_ovf(input, &failure)
+                    : unpack_extract(input, argv[1], write_record, &failure);
+    }
     if (error != PPN_OK)
         (void)fprintf(stderr, "%s\n", failure.text);
     _exit(error != PPN_OK); /* a sanitizer's check at exit would open files */

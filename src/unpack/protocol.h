@@ -3,9 +3,10 @@
 
 /* How `ppn` talks to the confined programs that read a stranger's disk.
  *
- * `ppn-unpack gzip|xz|zstd|bzip2|tar|zip|ovf` reads the regular file on its standard input, and
- * writes records to its standard output. It can write no file: `ppn` does that, and distrusts the
- * records. After a refusal it prints one sentence on standard error and exits with 1.
+ * `ppn-unpack gzip|xz|zstd|bzip2|tar|zip|ovf START SIZE` reads those bytes of the regular file on
+ * its standard input, and writes records to its standard output. It can write no file: `ppn` does
+ * that, and distrusts the records. After a refusal it prints one sentence on standard error and
+ * exits with 1.
  *
  * `ppn-unpack members` only lists a plain tar: for each file an UNPACK_FILE whose offset is where
  * its bytes begin, and an UNPACK_END.
@@ -30,7 +31,8 @@
 enum {
     UNPACK_DATA_MAX = 256 * 1024,
     UNPACK_NAME_MAX = 1023,
-    UNPACK_FILES_MAX = 2100, /* a VMDK of 4 TiB has 2,049 parts */
+    UNPACK_FILES_MAX = 2100,    /* a VMDK of 4 TiB has 2,049 parts */
+    UNPACK_IN_PLACE_MAX = 1024, /* the places of more would not fit one argument of qemu-img */
     UNPACK_MEMBERS_MAX = 64,
     UNPACK_OVF_MAX = 16 * 1024 * 1024,
     UNPACK_OVF_FILES_MAX = 256
@@ -42,7 +44,8 @@ enum unpack_type {
     UNPACK_END,      /* it is complete, and has `offset` bytes */
     UNPACK_OVF_DISK, /* the payload names the file of a disk */
     UNPACK_OVF_UEFI, /* the machine boots with UEFI */
-    UNPACK_OVF_WINDOWS
+    UNPACK_OVF_WINDOWS,
+    UNPACK_IN_PLACE /* instead of UNPACK_DATA: the file lies at `offset` of the input */
 };
 
 /* The header of a record, in the machine's byte order. `size` bytes of payload follow. */

@@ -10,9 +10,15 @@
 /* The payload is borrowed, and has at most UNPACK_DATA_MAX bytes. */
 typedef void unpack_sink(enum unpack_type type, uint64_t offset, struct ppn_slice payload);
 
-/* Unpacks the regular file `fd`; `packing` is gzip, xz, zstd, bzip2, tar or zip. A compressed tar
- * is unpacked in one go. A failure's text is a sentence about "it", the file. */
-enum ppn_error unpack_extract(int fd, const char *packing, unpack_sink *sink,
+/* A part of a regular file. */
+struct unpack_input {
+    int fd;
+    int64_t start, size;
+};
+
+/* `packing` is gzip, xz, zstd, bzip2, tar or zip. A compressed tar is unpacked in one go. A
+ * failure's text is a sentence about "it", the file. */
+enum ppn_error unpack_extract(struct unpack_input input, const char *packing, unpack_sink *sink,
                               struct ppn_failure *failure) PPN_CHECK;
 
 /* Lists the files of the plain tar `fd`. It refuses links and devices, and skips folders. */

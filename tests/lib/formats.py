@@ -142,6 +142,9 @@ for name, data in single.items():
     Path("good", name).write_bytes(data)
     Path("cut", "half-" + name).write_bytes(data[:len(data) // 1024 * 512])
     Path("cut", "most-" + name).write_bytes(data[:len(data.rstrip(b"\0")) - 3])
+Path("good/raw.zip").write_bytes(zipped(("README", b"Hello"), ("disk.img", raw)))
+run("cp", "--sparse=always", "disk.raw", "holes.raw")
+run("tar", "--sparse", "-cf", "good/holes.tar", "holes.raw")
 Path("good/signed.img.gz").write_bytes(gzip.compress(raw) + b"# a signature, as OpenWrt appends it")
 # Only what goes into the image is hashed, so the wrong sum of notes.txt does not count.
 Path("good/notes.ova").write_bytes(tar(*shop[:2], ("notes.txt", b"Hello"),

@@ -58,15 +58,15 @@ int cli_file_write(int fd, uint64_t offset, struct ppn_slice bytes, uint64_t *al
     return error;
 }
 
-int cli_file_digest(int fd, uint64_t size, size_t digits, struct cli_progress *progress,
-                    char hex[static CLI_DIGEST_HEX_MAX + 1])
+int cli_file_digest(int fd, uint64_t start, uint64_t size, size_t digits,
+                    struct cli_progress *progress, char hex[static CLI_DIGEST_HEX_MAX + 1])
 {
     uint8_t bytes[READ_BYTES], digest[EVP_MAX_MD_SIZE];
     const EVP_MD *type = digits == 40 ? EVP_sha1() : digits == 64 ? EVP_sha256() : EVP_sha512();
     EVP_MD_CTX *state = EVP_MD_CTX_new();
     int error = state != NULL && EVP_DigestInit_ex(state, type, NULL) == 1 ? 0 : ENOTSUP;
     for (uint64_t at = 0; error == 0 && at < size;) {
-        ssize_t got = pread(fd, bytes, at_most(size - at, READ_BYTES), (off_t)at);
+        ssize_t got = pread(fd, bytes, at_most(size - at, READ_BYTES), (off_t)(start + at));
         if (got <= 0)
             error = got < 0 ? errno : ENODATA;
         else if (EVP_DigestUpdate(state, bytes, (size_t)got) != 1)

@@ -17,5 +17,5 @@ uint64_t cli_file_room(int fd);
 int cli_file_write(int fd, uint64_t offset, struct ppn_slice bytes, uint64_t *allowed);
 
 /* The SHA-1, SHA-256 or SHA-512 that has `digits` hexadecimal digits. */
-int cli_file_digest(int fd, uint64_t size, size_t digits, struct cli_progress *progress,
-                    char hex[static CLI_DIGEST_HEX_MAX + 1]);
+int cli_file_digest(int fd, uint64_t start, uint64_t size, size_t digits,
+                    struct cli_progress *progress, char hex[static CLI_DIGEST_HEX_MAX + 1]);

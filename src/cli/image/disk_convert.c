@@ -170,21 +170,54 @@ static bool open_parts(struct disk_source *c)
     if (parts->top < 0)
         return DISK_FAIL(c->work, "cannot read it: %s", strerror(errno));
     parts->fds[parts->fd_count++] = parts->top;
+    parts->at[parts->count].file_start = c->work->file.start;
     parts->at[parts->count++].file_bytes = c->work->file.size;
     return true;
 }
 
-/* `prefix` is "", or the path of this node in the options of another, such as "file.". */
-static void name_node(const struct disk_source *c, const char *prefix, char *text, size_t capacity)
+/* Narrows the node `prefix` `name` to a file that lies in a tar, which pads it to whole sectors. */
+static void name_place(FILE *text, const char *prefix, const char *name, uint64_t start,
+                       uint64_t size)
 {
-    int size = snprintf(
-        text, capacity,
-        "%sdriver=%s,%sfile.driver=file,%sfile.locking=off,%sfile.filename=" UNPACK_FD_PREFIX "%d",
-        prefix, disk_kind_word(c->kind), prefix, prefix, prefix, c->parts.top);
+    (void)fprintf(text, ",%s%s.driver=raw,%s%s.offset=%" PRIu64 ",%s%s.size=%" PRIu64, prefix, name,
+                  prefix, name, start, prefix, name,
+                  (size + DISK_SECTOR - 1) / DISK_SECTOR * DISK_SECTOR);
+}
+
+/* The options of the disk, which the caller frees. With a `size` they give only that part of it. */
+static char *name_disk(const struct disk_source *c, uint64_t offset, uint64_t size)
+{
+    const struct disk_parts *parts = &c->parts;
+    const char *prefix = size > 0 ? "file." : "", *file = "file";
+    char *options = NULL, extent[32];
+    size_t length = 0;
+    FILE *text = open_memstream(&options, &length);
+    if (text == NULL) {
+        disk_say(c->work, "out of memory");
+        return NULL;
+    }
+    if (size > 0)
+        (void)fprintf(text, "driver=raw,offset=%" PRIu64 ",size=%" PRIu64 ",", offset, size);
+    (void)fprintf(text, "%sdriver=%s", prefix, disk_kind_word(c->kind));
+    for (size_t i = 0; i < parts->count; i++) {
+        bool top = c->kind != DISK_VMDK_DESCRIPTOR;
+        if (parts->at[i].file_start == 0)
+            continue;
+        (void)snprintf(extent, sizeof(extent), "extents.%zu", i);
+        name_place(text, prefix, top ? "file" : extent, parts->at[i].file_start,
+                   parts->at[i].file_bytes);
+        file = top ? "file.file" : file;
+    }
+    (void)fprintf(text, ",%s%s.driver=file,%s%s.locking=off,%s%s.filename=" UNPACK_FD_PREFIX "%d",
+                  prefix, file, prefix, file, prefix, file, parts->top);
     /* By default QEMU sizes some VHDs by their geometry, which cuts off the last sectors. */
     if (c->kind == DISK_VHD)
-        (void)snprintf(text + size, capacity - (size_t)size, ",%sforce_size_calc=current_size",
-                       prefix);
+        (void)fprintf(text, ",%sforce_size_calc=current_size", prefix);
+    if (fclose(text) == 0)
+        return options;
+    free(options);
+    disk_say(c->work, "out of memory");
+    return NULL;
 }
 
 static bool open_whole(struct disk_source *c, struct disk_work *work, enum disk_kind kind)
@@ -192,14 +225,16 @@ static bool open_whole(struct disk_source *c, struct disk_work *work, enum disk_
     *c = (struct disk_source){.work = work, .kind = kind};
     if (!open_parts(c))
         return false;
-    name_node(c, "", c->options, sizeof(c->options));
-    return kind < DISK_QCOW2 || kind > DISK_VMDK_DESCRIPTOR || is_whole(c);
+    c->options = name_disk(c, 0, 0);
+    return c->options != NULL && (kind < DISK_QCOW2 || kind > DISK_VMDK_DESCRIPTOR || is_whole(c));
 }
 
 void disk_source_close(struct disk_source *source)
 {
     for (size_t i = 0; i < source->parts.fd_count; i++)
         (void)close(source->parts.fds[i]);
+    disk_stream_close(source->stream);
+    free(source->options);
 }
 
 bool disk_convert(struct disk_work *work, enum disk_kind kind, struct disk_file *qcow2)
@@ -212,9 +247,11 @@ bool disk_convert(struct disk_work *work, enum disk_kind kind, struct disk_file 
 
 bool disk_source_open(struct disk_source *source, struct disk_work *work, enum disk_kind kind)
 {
+    if (!open_whole(source, work, kind))
+        return false;
     const char *const info[] = {"qemu-img",     "info",          "--output=json",
                                 "--image-opts", source->options, NULL};
-    if (!open_whole(source, work, kind) || !start(source, info, 0))
+    if (!start(source, info, 0))
         return false;
     json_t *about = json_loadf(source->helper.out, 0, NULL);
     source->size = (uint64_t)cli_number(about, "virtual-size", 0);
@@ -227,22 +264,25 @@ bool disk_source_open(struct disk_source *source, struct disk_work *work, enum d
     if (source->window < 0)
         return DISK_FAIL(work, "no file can be made in memory: %s", strerror(errno));
     source->parts.fds[source->parts.fd_count++] = source->window;
-    return true;
+    source->stream = work->file.sampled ? disk_stream_open(work) : NULL;
+    return source->stream != NULL || !work->file.sampled;
 }
 
 bool disk_source_read(struct disk_source *source, uint64_t offset, uint64_t size)
 {
-    char part[2 * sizeof(source->options)], target[64], line[LINE_MAX_BYTES + 1];
+    char target[64], line[LINE_MAX_BYTES + 1];
+    if (ftruncate(source->window, 0) != 0 || ftruncate(source->window, (off_t)size) != 0)
+        return DISK_FAIL(source->work, "a file in memory cannot grow: %s", strerror(errno));
+    if (source->stream != NULL)
+        return disk_stream_read(source->stream, offset, size, source->window);
+    char *part = name_disk(source, offset, size);
     const char *const argv[] = {"qemu-img", "convert",      "-n", "--target-is-zero",
                                 "-Oraw",    "--image-opts", part, target,
                                 NULL};
-    int used = snprintf(part, sizeof(part), "driver=raw,offset=%" PRIu64 ",size=%" PRIu64 ",",
-                        offset, size);
-    name_node(source, "file.", part + used, sizeof(part) - (size_t)used);
     (void)snprintf(target, sizeof(target), UNPACK_FD_PREFIX "%d", source->window);
-    if (ftruncate(source->window, 0) != 0 || ftruncate(source->window, (off_t)size) != 0)
-        return DISK_FAIL(source->work, "a file in memory cannot grow: %s", strerror(errno));
-    if (!start(source, argv, size))
+    bool started = part != NULL && start(source, argv, size);
+    free(part);
+    if (!started)
         return false;
     while (next_line(source, line))
         continue;
@@ -257,6 +297,8 @@ bool disk_source_skip(struct disk_source *source, uint64_t *offset)
     bool data = false;
     if (*offset >= source->size)
         return true;
+    if (source->stream != NULL)
+        return disk_stream_skip(source->stream, offset);
     (void)snprintf(from, sizeof(from), "--start-offset=%" PRIu64, *offset);
     if (!start(source, map, 0))
         return false;
@@ -278,11 +320,15 @@ bool disk_is_mostly_empty(struct disk_work *work)
     if (file->size <= DISK_RAW_SMALL_BYTES)
         return false;
     while (data <= file->size / 2) {
-        off_t next = lseek(file->fd, (off_t)at, SEEK_DATA);
+        off_t next = lseek(file->fd, (off_t)(file->start + at), SEEK_DATA);
         if (next < 0 && errno == ENXIO)
             return true;
-        at = next < 0 ? at : (uint64_t)next / CLUSTER * CLUSTER;
-        ssize_t size = pread(file->fd, cluster, CLUSTER, (off_t)at);
+        at = next < 0 ? at : ((uint64_t)next - file->start) / CLUSTER * CLUSTER;
+        if (at >= file->size)
+            return true;
+        ssize_t size =
+            pread(file->fd, cluster, file->size - at < CLUSTER ? file->size - at : CLUSTER,
+                  (off_t)(file->start + at));
         if (size <= 0)
             return size == 0;
         data += ppn_all_zero(cluster, (size_t)size) ? 0 : CLUSTER;

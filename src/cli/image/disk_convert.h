@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/image/disk_extents.h"
-#include "cli/image/disk_helper.h"
+#include "cli/image/disk_stream.h"
 
 enum { DISK_RAW_SMALL_BYTES = 1024 * 1024 * 1024 }; /* a smaller raw disk is never converted */
 
@@ -15,7 +15,8 @@ struct disk_source {
     uint64_t size; /* of the guest's disk; only after disk_source_open */
     int window;    /* a file in memory; likewise */
     struct disk_parts parts;
-    char options[256]; /* for --image-opts */
+    char *options;              /* for --image-opts */
+    struct disk_stream *stream; /* NULL, or it reads the disk in place of qemu-img */
     struct disk_helper helper;
 };
 
@@ -24,7 +25,7 @@ bool disk_source_open(struct disk_source *source, struct disk_work *work, enum d
 void disk_source_close(struct disk_source *source);
 /* Makes source->window hold these sectors of the guest's disk, with holes for the zeros. */
 bool disk_source_read(struct disk_source *source, uint64_t offset, uint64_t size);
-/* Moves *offset past what the format knows to be zeros, at most to the disk's end. */
+/* Moves *offset past what is known to be zeros, at most to the disk's end. */
 bool disk_source_skip(struct disk_source *source, uint64_t *offset);
 
 /* Converts work->file to qcow2, in a temporary file that the caller closes. */

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static int open_beside(const struct disk_work *work, const char *name)
+static int open_beside(const struct disk_work *work, const char *name, struct disk_file *found)
 {
     if (work->path != NULL) {
         char path[PATH_MAX + DISK_FILE_NAME_MAX + 1];
@@ -21,7 +21,10 @@ static int open_beside(const struct disk_work *work, const char *name)
     const struct disk_file *file =
         work->archive != NULL ? disk_files_find(work->archive, work->file.name, name) : NULL;
     errno = ENOENT;
-    return file != NULL ? fcntl(file->fd, F_DUPFD_CLOEXEC, 0) : -1;
+    if (file == NULL)
+        return -1;
+    *found = *file;
+    return fcntl(file->fd, F_DUPFD_CLOEXEC, 0);
 }
 
 /* An untrusted descriptor in /tmp or ~/Downloads must not read a private disk that lies beside it.
@@ -64,7 +67,8 @@ static bool add_extent(struct disk_work *work, const struct disk_extent *extent,
                        struct disk_parts *parts)
 {
     struct stat about;
-    struct disk_file file = {.fd = open_beside(work, extent->name)};
+    struct disk_file file = {0};
+    file.fd = open_beside(work, extent->name, &file);
     if (file.fd < 0)
         return DISK_FAIL(work,
                          "cannot read its extent %s: %s; this VMDK only describes a disk, and its "
@@ -75,8 +79,10 @@ static bool add_extent(struct disk_work *work, const struct disk_extent *extent,
         return DISK_FAIL(work, "its extent %s is no regular file, which is refused", extent->name);
     if (!belongs(work, extent->name, &about))
         return false;
-    file.size = (uint64_t)about.st_size;
+    if (work->path != NULL)
+        file.size = (uint64_t)about.st_size;
     uint64_t start = parts->count > 0 ? parts->at[parts->count - 1].end : 0;
+    parts->at[parts->count].file_start = file.start;
     parts->at[parts->count].file_bytes = file.size;
     parts->at[parts->count++].end = start + extent->sectors * DISK_SECTOR;
     char offset[32] = "";

@@ -8,8 +8,8 @@
 struct disk_parts {
     size_t count;
     struct {
-        uint64_t file_bytes;
-        uint64_t end; /* where this file's part of the disk ends, in bytes */
+        uint64_t file_start, file_bytes; /* as in struct disk_file */
+        uint64_t end;                    /* where this file's part of the disk ends, in bytes */
     } at[DISK_EXTENTS_MAX];
     int top; /* the file that qemu-img is told to open */
     size_t fd_count;

@@ -2,34 +2,31 @@
 #include "cli/image/disk_unpack.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "cli/image/big_file.h"
 #include "cli/image/disk_choose.h"
-#include "cli/image/disk_helper.h"
+#include "cli/image/disk_stream.h"
 #include "image/image_format.h"
 
+enum { STORE_ALL = UNPACK_FILES_MAX, STORE_NONE, PAGE = 4096 };
+
+/* One pass through an archive. */
 struct unpacking {
     struct disk_work *work;
     struct disk_files *files;
+    size_t store;           /* the index of the file to store, or STORE_*; others are sampled */
     struct disk_file *open; /* the file that is being written, or NULL */
     bool looked;            /* its first bytes have been checked */
+    uint64_t end;           /* of its data so far */
     uint64_t allowed;       /* for cli_file_write */
+    uint64_t data_bytes[UNPACK_FILES_MAX]; /* the room that each file takes when it is stored */
     struct disk_ovf ovf;
-    struct unpack_record record;
-    char payload[UNPACK_DATA_MAX + 1];
+    struct disk_records from, from_ovf;
 };
-
-/* False at the end of the output, and for a record that breaks the protocol. */
-static bool next_record(struct unpacking *u, FILE *from)
-{
-    if (fread(&u->record, sizeof(u->record), 1, from) != 1 || u->record.size > UNPACK_DATA_MAX ||
-        fread(u->payload, 1, u->record.size, from) != u->record.size)
-        return false;
-    u->payload[u->record.size] = '\0';
-    return true;
-}
 
 static bool end_helper(struct disk_work *work, struct disk_helper *helper, bool good)
 {
@@ -39,37 +36,51 @@ static bool end_helper(struct disk_work *work, struct disk_helper *helper, bool 
 
 static bool read_ovf(struct unpacking *u, const struct disk_file *file)
 {
-    struct disk_helper helper = {.argv = (const char *const[]){"ppn-unpack", "ovf", NULL},
-                                 .input = file->fd};
+    struct disk_records *from = &u->from_ovf;
     if (u->ovf.file != NULL)
         return DISK_FAIL(u->work, "it holds several machines (%s, %s); unpack it, and add a disk",
                          u->ovf.file->name, file->name);
-    if (!disk_helper_start(u->work, &helper))
+    if (!disk_records_start(u->work, from, "ovf", file))
         return false;
     bool good = true;
     u->ovf.file = file;
-    while (good && next_record(u, helper.out)) {
-        if (u->record.type == UNPACK_OVF_UEFI)
+    while (good && disk_records_next(from)) {
+        if (from->record.type == UNPACK_OVF_UEFI)
             u->work->uefi = true;
-        else if (u->record.type == UNPACK_OVF_WINDOWS)
+        else if (from->record.type == UNPACK_OVF_WINDOWS)
             u->work->windows = true;
         else
-            good = disk_ovf_add(u->work, &u->ovf, u->payload);
+            good = disk_ovf_add(u->work, &u->ovf, from->payload);
     }
-    return end_helper(u->work, &helper, good) && disk_ovf_is_unambiguous(u->work, &u->ovf);
+    return end_helper(u->work, &from->helper, good) && disk_ovf_is_unambiguous(u->work, &u->ovf);
 }
 
-static bool begin_file(struct unpacking *u)
+static void begin_file(struct unpacking *u)
 {
-    int fd = disk_temporary(u->work);
-    if (fd < 0)
-        return false;
+    const char *path = u->from.payload;
     u->open = &u->files->at[u->files->count++];
-    u->open->fd = fd;
+    *u->open = (struct disk_file){.fd = -1};
     u->looked = false;
+    u->end = 0;
     (void)snprintf(u->open->name, sizeof(u->open->name), "%.*s", UNPACK_NAME_MAX,
-                   u->payload + (strncmp(u->payload, "./", 2) == 0 ? 2 : 0));
-    return true;
+                   path + (strncmp(path, "./", 2) == 0 ? 2 : 0));
+}
+
+/* The record after its name shows where a file is kept. */
+static bool open_file(struct unpacking *u)
+{
+    struct disk_file *file = u->open;
+    if (u->from.record.type == UNPACK_IN_PLACE) {
+        file->start = u->files->packed.start + u->from.record.offset;
+        file->fd = fcntl(u->files->packed.fd, F_DUPFD_CLOEXEC, 0);
+    } else if (u->store == STORE_ALL || u->store == u->files->count - 1) {
+        file->fd = disk_temporary(u->work);
+        return file->fd >= 0;
+    } else {
+        file->sampled = true;
+        file->fd = memfd_create("sample", MFD_CLOEXEC);
+    }
+    return file->fd >= 0 || DISK_FAIL(u->work, "cannot open its files: %s", strerror(errno));
 }
 
 static bool cannot_write(struct disk_work *work, int error)
@@ -90,85 +101,169 @@ static bool look_early(struct unpacking *u)
            DISK_FAIL(u->work, "%s", failure.text);
 }
 
+/* Keeps the head of the file and its latest sector, which may turn out to be the last. */
+static bool write_sample(struct unpacking *u, uint64_t offset, struct ppn_slice data)
+{
+    if (offset < u->end)
+        return DISK_FAIL(u->work, "it is damaged: its data are out of order");
+    u->end = offset + data.size;
+    u->data_bytes[u->files->count - 1] += data.size;
+    size_t skip = offset < DISK_HEAD_MAX || data.size < DISK_SECTOR ? 0 : data.size - DISK_SECTOR;
+    size_t size = data.size - skip;
+    if (pwrite(u->open->fd, data.data + skip, size, (off_t)(offset + skip)) != (ssize_t)size)
+        return DISK_FAIL(u->work, "a file in memory cannot grow: %s", strerror(errno));
+    if (u->end > DISK_HEAD_MAX + PAGE)
+        (void)fallocate(u->open->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, DISK_HEAD_MAX,
+                        (off_t)(u->end - DISK_HEAD_MAX - PAGE));
+    return true;
+}
+
 static bool write_data(struct unpacking *u)
 {
-    uint64_t offset = u->record.offset;
-    int error =
-        cli_file_write(u->open->fd, offset, ppn_slice(u->payload, u->record.size), &u->allowed);
+    uint64_t offset = u->from.record.offset;
+    struct ppn_slice data = ppn_slice(u->from.payload, u->from.record.size);
+    int error = u->open->sampled ? 0 : cli_file_write(u->open->fd, offset, data, &u->allowed);
     if (error != 0)
         return cannot_write(u->work, error);
-    return u->looked || u->open->name[0] != '\0' || u->record.size == 0 || offset < DISK_HEAD_MAX ||
+    if (u->open->sampled && !write_sample(u, offset, data))
+        return false;
+    return u->looked || u->open->name[0] != '\0' || data.size == 0 || offset < DISK_HEAD_MAX ||
            look_early(u);
 }
 
 static bool end_file(struct unpacking *u)
 {
+    const struct disk_file *packed = &u->files->packed;
     struct disk_file *file = u->open;
     u->open = NULL;
-    file->size = u->record.offset;
-    if (ftruncate(file->fd, (off_t)file->size) != 0)
+    file->size = u->from.record.offset;
+    if (file->start > 0 && file->start + file->size > packed->start + packed->size)
+        return DISK_FAIL(u->work, DISK_CUT_OFF);
+    if (file->start == 0 && ftruncate(file->fd, (off_t)file->size) != 0)
         return cannot_write(u->work, errno);
-    return !disk_is_listed(file, ".ovf") || read_ovf(u, file);
+    return file->sampled || !disk_is_listed(file, ".ovf") || read_ovf(u, file);
 }
 
 static bool take_record(struct unpacking *u)
 {
-    if (u->record.offset > IMAGE_VIRTUAL_MAX)
+    const struct unpack_record *record = &u->from.record;
+    bool first = u->open != NULL && u->open->fd < 0;
+    if (record->offset > IMAGE_VIRTUAL_MAX)
         return DISK_FAIL(u->work, "it unpacks to more than the limit of 4 TiB");
-    if (u->record.type == UNPACK_FILE && u->open == NULL && u->files->count < UNPACK_FILES_MAX)
-        return begin_file(u);
-    if (u->record.type == UNPACK_DATA && u->open != NULL)
+    if (record->type == UNPACK_FILE && u->open == NULL && u->files->count < UNPACK_FILES_MAX) {
+        begin_file(u);
+        return true;
+    }
+    if (first && !open_file(u))
+        return false;
+    if (record->type == UNPACK_IN_PLACE && first && record->offset > 0)
+        return true;
+    if (record->type == UNPACK_DATA && u->open != NULL && u->open->start == 0)
         return write_data(u);
-    if (u->record.type == UNPACK_END && u->open != NULL)
+    if (record->type == UNPACK_END && u->open != NULL)
         return end_file(u);
     return DISK_FAIL(u->work, "ppn-unpack does not fit this ppn; install PPN again");
 }
 
-static bool extract(struct unpacking *u, enum disk_kind packing)
+/* Replaces the files of an earlier pass. */
+static bool extract(struct unpacking *u, size_t store)
 {
     struct disk_work *work = u->work;
-    struct disk_helper helper = {
-        .argv = (const char *const[]){"ppn-unpack", disk_kind_word(packing), NULL},
-        .input = work->file.fd,
-        .input_bytes = work->file.size};
-    if (!disk_helper_start(work, &helper))
+    const struct disk_file *packed = &u->files->packed;
+    while (u->files->count > 0)
+        (void)close(u->files->at[--u->files->count].fd);
+    u->store = store;
+    u->ovf.file = NULL;
+    u->ovf.count = 0;
+    if (!disk_records_start(work, &u->from, disk_kind_word(u->files->packing), packed))
         return false;
     bool good = true;
-    while (good && next_record(u, helper.out)) {
+    while (good && disk_records_next(&u->from)) {
         /* The helper shares this descriptor's file offset, which thus shows its progress. */
-        cli_progress_bytes(&work->progress, (uint64_t)lseek(work->file.fd, 0, SEEK_CUR),
-                           work->file.size, "Unpacking");
+        cli_progress_bytes(&work->progress,
+                           (uint64_t)lseek(packed->fd, 0, SEEK_CUR) - packed->start, packed->size,
+                           store == STORE_NONE ? "Measuring" : "Unpacking");
         good = take_record(u);
     }
-    return end_helper(work, &helper, good) && (u->open == NULL || DISK_FAIL(work, DISK_CUT_OFF));
+    return end_helper(work, &u->from.helper, good) &&
+           (u->open == NULL || DISK_FAIL(work, DISK_CUT_OFF));
+}
+
+/* An OVF or a VMDK descriptor names other files, so samples are not enough to choose by. */
+static bool store_if_linked(struct unpacking *u)
+{
+    struct disk_look look;
+    bool linked = false, sampled = false;
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < u->files->count; i++) {
+        const struct disk_file *file = &u->files->at[i];
+        if (!disk_look(u->work, file, &look))
+            return false;
+        linked = linked || look.kind == DISK_VMDK_DESCRIPTOR || disk_is_listed(file, ".ovf");
+        sampled = sampled || file->sampled;
+        bytes += u->data_bytes[i];
+    }
+    return !linked || !sampled || (disk_announce_room(u->work, bytes) && extract(u, STORE_ALL));
+}
+
+/* qemu-img reads the other formats in any order. What will be refused needs no room either. */
+static bool store_unless_raw(struct unpacking *u)
+{
+    size_t chosen = u->files->chosen;
+    struct disk_look look;
+    if (!disk_look(u->work, &u->files->at[chosen], &look))
+        return false;
+    if (look.kind == DISK_RAW || look.kind == DISK_ISO ||
+        disk_kind_check(&look.sample, &(struct ppn_failure){0}) != PPN_OK)
+        return true;
+    return disk_announce_room(u->work, u->data_bytes[chosen]) && extract(u, chosen) &&
+           (chosen < u->files->count || DISK_FAIL(u->work, DISK_CUT_OFF));
+}
+
+static bool find_disk(struct unpacking *u)
+{
+    struct disk_files *files = u->files;
+    if (!(u->work->streams ? extract(u, STORE_NONE) && store_if_linked(u) : extract(u, STORE_ALL)))
+        return false;
+    const struct disk_file *disk = files->count == 1 && files->at[0].name[0] == '\0'
+                                       ? &files->at[0]
+                                       : disk_choose(u->work, files, &u->ovf);
+    if (disk == NULL)
+        return false;
+    files->chosen = (size_t)(disk - files->at);
+    return !disk->sampled || store_unless_raw(u);
 }
 
 bool disk_unpack(struct disk_work *work, enum disk_kind packing)
 {
     struct unpacking *u = calloc(1, sizeof(*u));
-    struct disk_files *files = calloc(1, sizeof(*files));
-    const struct disk_file *disk = NULL;
-    if (u == NULL || files == NULL) {
-        disk_say(work, "out of memory");
-    } else {
-        u->work = work;
-        u->files = files;
-        if (extract(u, packing))
-            disk = files->count == 1 && files->at[0].name[0] == '\0'
-                       ? &files->at[0]
-                       : disk_choose(work, files, &u->ovf);
+    struct disk_files *files = u != NULL ? calloc(1, sizeof(*files)) : NULL;
+    if (files == NULL) {
+        free(u);
+        return DISK_FAIL(work, "out of memory");
     }
+    u->work = work;
+    u->files = files;
+    files->packing = packing;
+    files->packed = work->file;
+    files->packed.fd = fcntl(work->file.fd, F_DUPFD_CLOEXEC, 0);
+    bool found = files->packed.fd >= 0 ? find_disk(u)
+                                       : DISK_FAIL(work, "cannot read it: %s", strerror(errno));
     free(u);
-    if (disk == NULL) {
+    if (!found) {
         disk_files_free(files);
         return false;
     }
-    if (disk->name[0] != '\0')
-        memcpy(work->file.name, disk->name, sizeof(disk->name));
-    work->file.fd = disk->fd;
-    work->file.size = disk->size;
+    work->file = files->at[files->chosen];
+    if (work->file.name[0] == '\0')
+        memcpy(work->file.name, files->packed.name, sizeof(work->file.name));
     work->path = NULL;
     disk_files_free(work->archive);
     work->archive = files;
+    /* Only a stream reads the archive again, and a temporary one would keep its room. */
+    if (!work->file.sampled) {
+        (void)close(files->packed.fd);
+        files->packed.fd = -1;
+    }
     return true;
 }

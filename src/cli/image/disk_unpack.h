@@ -3,5 +3,7 @@
 
 #include "cli/image/disk_work.h"
 
-/* Unpacks one layer of work->file into temporary files, and sets work->file to the disk in them. */
+/* Unpacks one layer of work->file, and sets work->file to the disk in it. The files of a plain tar
+ * stay where they are, and others become temporary files. With work->streams a first pass only
+ * samples and measures them: a raw disk then needs no room, and the room for others is known. */
 bool disk_unpack(struct disk_work *work, enum disk_kind packing);

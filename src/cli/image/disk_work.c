@@ -39,10 +39,12 @@ const char *disk_choice_option(const struct disk_work *work)
     return imports(work) ? "--entry" : "--disk";
 }
 
-static bool read_at(struct disk_work *work, int fd, void *bytes, size_t size, uint64_t offset)
+static bool read_at(struct disk_work *work, const struct disk_file *file, void *bytes, size_t size,
+                    uint64_t offset)
 {
     for (size_t done = 0; done < size;) {
-        ssize_t got = pread(fd, (char *)bytes + done, size - done, (off_t)(offset + done));
+        ssize_t got = pread(file->fd, (char *)bytes + done, size - done,
+                            (off_t)(file->start + offset + done));
         if (got <= 0)
             return DISK_FAIL(work, "cannot read it: %s",
                              got < 0 ? strerror(errno) : "it became shorter meanwhile");
@@ -59,8 +61,8 @@ static size_t at_most(uint64_t size, size_t most)
 bool disk_look(struct disk_work *work, const struct disk_file *file, struct disk_look *look)
 {
     size_t head = at_most(file->size, DISK_HEAD_MAX), tail = at_most(file->size, DISK_SECTOR);
-    if (!read_at(work, file->fd, look->head, head, 0) ||
-        !read_at(work, file->fd, look->tail, tail, file->size - tail))
+    if (!read_at(work, file, look->head, head, 0) ||
+        !read_at(work, file, look->tail, tail, file->size - tail))
         return false;
     look->sample =
         (struct disk_sample){ppn_slice(look->head, head), ppn_slice(look->tail, tail), file->size};
@@ -76,7 +78,7 @@ bool disk_read_text(struct disk_work *work, const struct disk_file *file, struct
     void *bytes = malloc((size_t)file->size + 1);
     if (bytes == NULL)
         return DISK_FAIL(work, "out of memory");
-    if (!read_at(work, file->fd, bytes, (size_t)file->size, 0)) {
+    if (!read_at(work, file, bytes, (size_t)file->size, 0)) {
         free(bytes);
         return false;
     }
@@ -126,7 +128,7 @@ bool disk_read_descriptor(struct disk_work *work, const struct disk_file *file,
 bool disk_digest(struct disk_work *work, const struct disk_file *file, size_t digits,
                  char hex[static DISK_DIGEST_HEX_MAX + 1])
 {
-    int error = cli_file_digest(file->fd, file->size, digits, &work->progress, hex);
+    int error = cli_file_digest(file->fd, file->start, file->size, digits, &work->progress, hex);
     return error == 0 || DISK_FAIL(work, "cannot compute its checksum: %s", strerror(error));
 }
 
@@ -170,6 +172,28 @@ int disk_temporary(struct disk_work *work)
     if (fd < 0)
         disk_say_unwritable(work, errno);
     return fd;
+}
+
+bool disk_announce_room(struct disk_work *work, uint64_t bytes)
+{
+    char needed[CLI_TEXT_MAX], left[CLI_TEXT_MAX];
+    int fd = disk_temporary(work);
+    if (fd < 0)
+        return false;
+    uint64_t room = cli_file_room(fd);
+    (void)close(fd);
+    cli_size_text(bytes, needed);
+    cli_size_text(room, left);
+    work->full = room < bytes;
+    work->curable |= work->full;
+    disk_say(work,
+             "it must be unpacked first, which needs %s in %s, where %s is spare. That copy is not "
+             "encrypted, and takes room beside the VM's disk until the import ends. %s: "
+             "TMPDIR=FOLDER ppn import ...",
+             needed, work->folder, left,
+             work->full ? "Make room there, or name a folder on another disk"
+                        : "To put it on another disk");
+    return !work->full;
 }
 
 void disk_say_unwritable(struct disk_work *work, int error)
@@ -231,5 +255,7 @@ void disk_files_free(struct disk_files *files)
 {
     for (size_t i = 0; files != NULL && i < files->count; i++)
         (void)close(files->at[i].fd);
+    if (files != NULL)
+        (void)close(files->packed.fd);
     free(files);
 }

@@ -18,11 +18,15 @@ struct disk_file {
     char name[UNPACK_NAME_MAX + 1]; /* its path in an archive; "" outside of one */
     int fd;
     uint64_t size;
+    uint64_t start; /* where it begins in `fd`: a file of a plain tar is read in place */
+    bool sampled;   /* `fd` has only what disk_look reads */
 };
 
 /* The files of an archive. It owns their descriptors. */
 struct disk_files {
-    size_t count;
+    struct disk_file packed; /* the archive itself */
+    enum disk_kind packing;
+    size_t chosen, count;
     struct disk_file at[UNPACK_FILES_MAX];
 };
 
@@ -33,6 +37,7 @@ struct disk_work {
     const char *choice;          /* --disk, until it has been found; or NULL */
     struct disk_file file;       /* the current file; its descriptor is borrowed */
     struct disk_files *archive;  /* the archive that holds `file`, or NULL */
+    bool streams;                /* a packed raw disk stays packed, for disk_stream.h */
     bool uefi, windows;          /* an OVF said so */
     bool unchecked;              /* --no-boot-check */
     char folder[PATH_MAX];       /* for temporary files; chosen at the first need */
@@ -71,6 +76,8 @@ bool disk_digest(struct disk_work *work, const struct disk_file *file, size_t di
 
 /* A new temporary file: in TMPDIR, or else in the usual folder that has the most room. */
 int disk_temporary(struct disk_work *work);
+/* Says that unpacking needs so many bytes of temporary files, and whether they are there. */
+bool disk_announce_room(struct disk_work *work, uint64_t bytes);
 /* Explains `error`, the errno from creating or writing a temporary file. */
 void disk_say_unwritable(struct disk_work *work, int error);
 

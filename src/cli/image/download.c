@@ -346,7 +346,7 @@ static int fetch_and_check(struct transfer *transfer)
         if (code != CLI_OK || transfer->checksum == NULL)
             return code;
         bool readable =
-            cli_file_digest(transfer->part->fd, transfer->part->size, strlen(transfer->checksum),
+            cli_file_digest(transfer->part->fd, 0, transfer->part->size, strlen(transfer->checksum),
                             &transfer->progress, found) == 0;
         bool resumed = transfer->resumed;
         cli_progress_clear(&transfer->progress);

@@ -43,7 +43,7 @@ static int upload(struct cli *cli, struct disk_work *work, const struct disk_fil
     add_parameter(query, sizeof(query), "boot", request->unchecked ? "unchecked" : NULL);
     if (!cli_target(target, sizeof(target), "images", request->name, query))
         return cli_usage(cli, "the name is too long");
-    (void)lseek(file->fd, 0, SEEK_SET);
+    (void)lseek(file->fd, (off_t)file->start, SEEK_SET);
     struct ppn_failure why = {0};
     int code = cli_image_stream(cli, API_PUT, target, file->fd, file->size, &why);
     work->curable = why.code != PPN_ERROR_INVALID || strstr(why.text, "--no-boot-check") != NULL;
@@ -187,6 +187,7 @@ static int add(struct cli *cli, int fd, uint64_t size, const struct cli_image_re
                              .path = request->path,
                              .choice = request->disk,
                              .unchecked = request->unchecked,
+                             .streams = request->take != NULL,
                              .file = {.fd = fd, .size = size}};
     enum disk_kind kind;
     int code = examine(&work, &kind) ? CLI_OK : refuse(cli, &work, PPN_ERROR_INVALID);

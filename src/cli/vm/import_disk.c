@@ -32,7 +32,8 @@ bool import_disk_describe(struct disk_source *source, json_t *wishes)
                   work->uefi || boot.kind == IMAGE_BOOT_UEFI ? "uefi" : "bios", "windows", windows);
     (void)json_object_update_missing(wishes, found);
     json_decref(found);
-    return true;
+    /* Finding the disk's beginning in an archive may take longer than a node waits. */
+    return disk_source_read(source, 0, DISK_SECTOR);
 }
 
 struct range {
@@ -69,35 +70,47 @@ static bool put(struct disk_source *source, struct clone_link *link, uint64_t wi
     return api_client_do(cli_api(link->cli), &call, NULL, failure) == PPN_OK;
 }
 
+struct window {
+    uint64_t start, next; /* on the disk; from the end of `data` to `next` it has only zeros */
+    struct range data;
+};
+
+static bool read_window(struct disk_source *source, uint64_t at, struct window *window)
+{
+    if (at > source->size - DISK_SECTOR) /* the last sector ends the transfer */
+        at = source->size - DISK_SECTOR;
+    uint64_t size = source->size - at < DISK_WINDOW_BYTES ? source->size - at : DISK_WINDOW_BYTES;
+    if (!disk_source_read(source, at, size))
+        return false;
+    *window = (struct window){at, at + size, data_in(source->window, size)};
+    return window->data.end - window->data.start > DISK_SECTOR ||
+           disk_source_skip(source, &window->next);
+}
+
+/* A window is kept until the node has all of it, because a packed disk is slow to go back in. */
 bool import_disk_send(struct disk_source *source, struct clone_link *link,
                       struct api_client_failure *failure)
 {
     struct cli_progress *progress = &source->work->progress;
-    uint64_t sent = 0, at = 0, there = 0; /* from `sent` to `at` the disk has only zeros */
+    struct window window = {0};
+    uint64_t had = 0, there = 0;
     enum ppn_error error;
     while ((error = clone_link_size(link, VM_MANIFEST_DISK, progress, &there, failure)) == PPN_OK) {
-        if (there != sent)
-            at = sent = there;
-        if (at > source->size - DISK_SECTOR) /* the last sector ends the transfer */
-            at = source->size - DISK_SECTOR;
-        if (!link->cli->json)
-            cli_progress_bytes(progress, at, source->size, "Sending the disk");
-        uint64_t start = at, left = source->size - start;
-        uint64_t size = left < DISK_WINDOW_BYTES ? left : DISK_WINDOW_BYTES;
-        bool read = disk_source_read(source, start, size);
-        struct range data = data_in(source->window, size);
-        uint64_t next = start + size;
-        if (!read || (data.end - data.start == DISK_SECTOR && !disk_source_skip(source, &next))) {
+        bool lost = there < had, due = lost || there >= window.start + window.data.end;
+        had = there;
+        if (due && there < source->size &&
+            !read_window(source, lost ? there : window.next, &window)) {
             failure->failure.code = PPN_OK;
             return false;
         }
-        if (put(source, link, start, data, failure)) {
-            sent = start + data.end;
-            at = next;
+        if (there > window.start + window.data.start)
+            window.data.start = there - window.start;
+        if (!link->cli->json)
+            cli_progress_bytes(progress, window.start, source->size, "Sending the disk");
+        if (there < source->size && put(source, link, window.start, window.data, failure))
             link->moved_ms = cli_now_ms();
-        } else if (!clone_link_retry(link)) {
+        else if (!clone_link_retry(link))
             break;
-        }
     }
     cli_progress_clear(progress);
     return error == PPN_ERROR_NOT_FOUND;
