@@ -211,6 +211,7 @@ static enum ppn_error make_arrival(struct test *test, const struct vm_manifest *
                         "clear; make a new one with ppn backup");
     order = (struct node_clone_order){.manifest = *manifest,
                                       .assignment.owner = flows->pool->identity.id};
+    (void)ppn_text_copy(order.repo, sizeof(order.repo), test->repo.location.text);
     unbind(&order.manifest.config);
     /* The VM's present isolation rule counts, not the one stored in the backup. */
     demand->allow_emulation = vm.info.config.demand.allow_emulation;
@@ -381,13 +382,16 @@ static bool gets_key(const struct node_flows *flows, const struct ppn_node_id *i
 static struct backup_machine judge(const struct node_flows *flows,
                                    const struct placement_node *node,
                                    const struct placement_request *request,
-                                   const struct node_vm *vm, struct ppn_failure *reasons)
+                                   const struct node_vm *vm, struct ppn_failure *reasons,
+                                   const char **way_out)
 {
     struct placement_verdict verdict;
     char why[PPN_REASON_MAX + 1] = "no member would release the key to it; see ppn encryption";
     bool fits = placement_fit(node, request, &verdict) == PLACEMENT_FITS;
     if (!fits)
         placement_verdict_text(node, request, &verdict, why, sizeof(why));
+    if (**way_out == '\0')
+        *way_out = placement_way_out(&verdict);
     if (!fits || !gets_key(flows, &node->id, vm)) {
         size_t size = strlen(reasons->text);
         (void)snprintf(reasons->text + size, sizeof(reasons->text) - size,
@@ -416,17 +420,19 @@ enum ppn_error node_restore_test_choose(const struct node_backups *backups,
     struct placement_node *nodes = node_placement_view(flows->pool, flows->peers, &count);
     struct backup_machine *machines = nodes != NULL ? calloc(count + 1, sizeof(*machines)) : NULL;
     struct ppn_failure reasons = {0};
+    const char *way_out = "";
     unbind(&config);
     (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "no machine that reads the place is free");
     for (size_t i = 0; machines != NULL && i < count; i++) {
         if (node_repository_check_reader(flows->pool, repo, &nodes[i].id, NULL) != PPN_OK)
             continue;
-        machines[i] = judge(flows, &nodes[i], &request, vm, &reasons);
+        machines[i] = judge(flows, &nodes[i], &request, vm, &reasons, &way_out);
         machines[i].has_repo =
             node_repository_check_runner(flows->pool, repo, &nodes[i].id, NULL) == PPN_OK;
     }
     if (reasons.text[0] != '\0')
-        (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s", reasons.text);
+        (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%.*s%s",
+                       (int)(PPN_FAILURE_TEXT_MAX - 1 - strlen(way_out)), reasons.text, way_out);
     size_t best = machines != NULL ? backup_choose_tester(machines, count, urge) : count;
     if (best < count)
         *tester = machines[best].id;

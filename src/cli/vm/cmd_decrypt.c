@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/vm_fields.h"
+#include "cli/image/big_file.h"
 #include "cli/image/image_stream.h"
 #include "cli/sign/cli_phrase.h"
 #include "cli/vm/decrypt_disk.h"
@@ -202,6 +203,29 @@ static void report(const struct decrypt *decrypt)
                      decrypt->disk_only ? "QEMU or ppn image add" : "ppn import");
 }
 
+/* Only warns, because snapshots, overlays and zeros make the source larger than the output. */
+static void announce_room(const struct decrypt *decrypt)
+{
+    const struct decrypt_source *source = &decrypt->source;
+    const struct ppn_vm_config *config = &source->file.manifest.config;
+    char needed[CLI_TEXT_MAX], left[CLI_TEXT_MAX];
+    uint64_t bytes = 0, room = cli_file_room(decrypt->out.fd);
+    for (uint32_t i = 0; i < source->layer_count; i++) {
+        struct stat about;
+        uint64_t size = source->layers[i].size;
+        uint64_t used =
+            fstat(source->layers[i].fd, &about) == 0 ? (uint64_t)about.st_blocks * 512 : size;
+        bytes += used < size ? used : size;
+    }
+    uint64_t most = ppn_vm_file_bytes(config, ppn_vm_disk_rounded(config));
+    bytes = bytes < most ? bytes : most;
+    cli_size_text(bytes, needed);
+    cli_size_text(room, left);
+    (void)fprintf(stderr, "It needs up to about %s, and its disk has %s to spare.%s\n", needed,
+                  left,
+                  bytes > room ? " So it may not fit; better name a file on another disk." : "");
+}
+
 static int decrypt_vm(struct decrypt *decrypt)
 {
     struct disk_work *work = &decrypt->source.file.work;
@@ -214,6 +238,7 @@ static int decrypt_vm(struct decrypt *decrypt)
                   "Warning: %s will hold the disk of %s in clear, and deleting the file does not "
                   "wipe it. Do not do this on a rented machine.\n",
                   decrypt->out.path, decrypt->source.file.manifest.config.name);
+    announce_room(decrypt);
     int code = open_key(decrypt);
     if (code == CLI_OK && !write_output(decrypt))
         code = refuse(decrypt, PPN_ERROR_IO);

@@ -96,7 +96,7 @@ static bool follow(struct decryption *decryption)
 static bool no_room(const struct decryption *decryption)
 {
     return DISK_FAIL(&decryption->source->file.work,
-                     "%.200s does not fit on its disk; choose another folder",
+                     "%.200s does not fit on its disk; name a file on another disk",
                      decryption->output->path);
 }
 

@@ -191,15 +191,17 @@ static void claim_room(struct vm_script *script)
         vm_script_wait(script, "deleted files still take the room on the VM's node");
     else
         vm_script_fail(script, PPN_ERROR_NO_SPACE,
-                       "the VM's node needs %" PRIu64
-                       " MiB more free disk space to send its changes",
-                       (lacking >> 20) + 1);
+                       "the VM's node needs %" PRIu64 " MiB more free disk space to send %s",
+                       (lacking >> 20) + 1,
+                       streams(session) ? "its changes; make room there, or move a VM away"
+                                        : "to a machine of 0.3.0; upgrade that one, or make room");
 }
 
 void vm_session_watch(struct vm_session *session)
 {
     static const struct ppn_failure full = {
-        PPN_ERROR_NO_SPACE, "the VM's node needs more free disk space to send its changes"};
+        PPN_ERROR_NO_SPACE, "the VM's node needs more free disk space to send its changes; make "
+                            "room there, or move a VM away"};
     static const struct ppn_failure unread = {PPN_ERROR_TIMEOUT, "nobody fetched the VM's changes"};
     struct ppn_instant limit = ppn_after(session->idle_since, ppn_seconds(VM_INCREMENT_IDLE_S));
     if (session->promised_bytes > 0 && lacking_bytes(session, 0) > 0)

@@ -649,6 +649,10 @@ static void never_fills_the_disk(void)
     int filler = open(here->state, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
     guest_io("write -q -P 8 1025M 100M");
     fill_disk(filler, 50 * MIB);
+    sink_ask(&old, VM_INCREMENT_OVERLAY);
+    UNTIL(!old.round);
+    CHECK(old.failure.code == PPN_ERROR_NO_SPACE && strstr(old.failure.text, "MiB more") &&
+          strstr(old.failure.text, "upgrade"));
     sink_ask_for_ever(&copy, "write -q -P 7 1025M 100M"); /* a stream needs no room for its data */
     sink_cancel(&copy);
     UNTIL(!instance()->tracking);
