@@ -215,6 +215,7 @@ static bool begin_merging(struct move *move)
                               ppn_to_ms(ppn_between(move->owned_at, now(move))) + 1);
     if (vm_departure_open(flows->host, &granted(move)->vm, &move->merging, NULL) != PPN_OK)
         return false;
+    vm_departure_track(move->merging, &granted(move)->task);
     vm_departure_merge(move->merging, on_merged, move);
     os_timer_after(&move->merge_timer, ppn_seconds(MERGE_PATIENCE_S));
     return true;

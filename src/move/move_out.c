@@ -421,15 +421,15 @@ static void adopt_and_finish(struct move *move)
     if (move->stored.on_replica && move->core.record.failure.code == PPN_OK &&
         vm_host_left(flows->host, &granted(move)->vm, &info) &&
         node_move_keeps_disk(flows, &info.config))
-        move->adoption = vm_replica_adopt(node_replicas_store(flows->replicas), &granted(move)->vm,
-                                          &flows->pool->identity.id, on_adopted, move);
+        move->adoption =
+            vm_replica_adopt(node_replicas_store(flows->replicas), &granted(move)->vm,
+                             &flows->pool->identity.id, &granted(move)->task, on_adopted, move);
     if (move->adoption == NULL) {
         finish(move);
         return;
     }
     node_task_log_step(NODE_MOVE_KIND, "adopt", &granted(move)->task);
-    node_task_note(move->task, "%s has the VM. Its old disk is read once, and becomes its copy.",
-                   move->target);
+    node_task_note(move->task, "%s has the VM. Its old disk becomes its copy.", move->target);
 }
 
 /* ---- driving the core ---- */

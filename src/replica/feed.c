@@ -19,7 +19,7 @@
 #include "vm/stream/vm_stream_job.h"
 #include "wire/vm.h"
 
-#define CONSUMER       "replica"
+#define CONSUMER       VM_INCREMENT_REPLICA
 #define CHECKSUMS_FILE "replica-sums"
 
 enum {

@@ -311,7 +311,7 @@ void node_replicas_swapped(struct node_replicas *replicas, const struct ppn_requ
     feed->swapped = true;
 }
 
-/* The old disk protects the VM as soon as it is whole, long before the first resync has ended. */
+/* The old disk protects the VM as soon as it is whole, even if the first round is a long resync. */
 static void notice_swap(struct node_replicas *replicas, const struct ppn_node_id *from,
                         const struct wire_replica *message)
 {

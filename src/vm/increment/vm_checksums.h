@@ -82,7 +82,7 @@ struct vm_checksums_result {
     uint64_t disk_bytes;  /* the size of the top layer */
     uint64_t next_block;  /* where the next run should continue; 0: the disk is done */
     uint64_t listed;      /* the number of blocks that differ */
-    uint64_t first_block; /* the first of them */
+    uint64_t first_block; /* the first of them; with `incomplete`, the first unreadable one */
     uint64_t unreadable;  /* how many of them cannot be read */
     uint64_t top_bytes; /* with top_only: the size of the top layer's data blocks, listed or not */
     bool base_differs;  /* the base image does not match base_hash */
@@ -111,6 +111,9 @@ struct vm_checksums_config {
     /* Compare only the blocks that the top layer holds. If it holds part of a block, the layers
      * below must match the table there, or the block counts as unreadable. */
     bool top_only;
+    /* The table is still being made, so zero may stand for a missing checksum. Without top_only, a
+     * block that differs from any other checksum then counts as unreadable. */
+    bool incomplete;
     uint64_t first_block;
     struct ppn_duration slice; /* stop after about this time; 0: run to the end */
     struct ppn_hash base_hash; /* unless zero, the expected SHA-256 of the last layer */

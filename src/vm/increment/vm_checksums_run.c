@@ -109,6 +109,7 @@ static void fill_request(const struct vm_checksums_config *config,
     request->has_list = config->list != NULL;
     request->has_data = config->data_fd > 0;
     request->top_only = config->top_only;
+    request->incomplete = config->incomplete;
     request->background = config->background;
     request->first_block = config->first_block;
     request->slice = config->slice;

@@ -34,7 +34,7 @@
  *   ppn-node dies                          the next one ends the job and deletes all increments;
  *                                          the bitmaps of a running guest are still good
  *   QEMU is killed, or the power fails     UNKNOWN_POINT
- *   revert, move, takeover                 UNKNOWN_POINT
+ *   revert, move, takeover                 UNKNOWN_POINT, but see vm_departure_track
  *   snapshot, resize, move, start, stop    the round begins again by itself; once TAKEN, it is LOST
  *   the disk fills up                      NO_SPACE; the file is deleted, the bitmaps stay */
 
@@ -49,6 +49,8 @@
 struct vm_host;
 struct vm_increment_round;
 struct vm_stream_result;
+
+#define VM_INCREMENT_REPLICA "replica" /* the consumer that is the VM's replica */
 
 enum {
     VM_INCREMENT_CONSUMER_MAX = 63,     /* letters, digits, '-', '_' and '.' */

@@ -139,7 +139,7 @@ static struct vm_checksum disk_sum(uint64_t block, const struct vm_checksum *old
         answer.top_bytes += size;
     if (cover.all && !cover.data)
         return (struct vm_checksum){0};
-    if (request.top_only && !cover.all) {
+    if (request.top_only && !cover.all && !(request.incomplete && vm_checksum_is_zero(old))) {
         /* Without this check the new checksum would hide damage in the rest of the block. */
         struct vm_checksum below = read_sum(block, 1);
         if (!vm_checksum_matches(&below, old))
@@ -181,14 +181,18 @@ static void compare(uint64_t block)
     uint8_t bytes[VM_CHECKSUMS_ENTRY];
     if (vm_checksum_matches(&entry.sum, &old))
         return;
+    if (request.incomplete && !request.top_only && !vm_checksum_is_zero(&old))
+        entry.sum = vm_checksum_unreadable();
     if (answer.listed++ == 0)
         answer.first_block = block;
-    if (!vm_checksum_matches(&entry.sum, &entry.sum))
-        answer.unreadable++;
-    else if (request.increment_bytes > 0)
+    if (!vm_checksum_matches(&entry.sum, &entry.sum)) {
+        if (answer.unreadable++ == 0 && request.incomplete)
+            answer.first_block = block;
+    } else if (request.increment_bytes > 0) {
         add_to_increment(block, vm_checksum_is_zero(&entry.sum));
-    else if (request.has_data && !vm_checksum_is_zero(&entry.sum))
+    } else if (request.has_data && !vm_checksum_is_zero(&entry.sum)) {
         write_data(block);
+    }
     vm_checksums_entry_encode(&entry, bytes);
     if (list && fwrite(bytes, sizeof(bytes), 1, list) != 1)
         finish(PPN_ERROR_IO, strerror(errno));

@@ -14,12 +14,12 @@ enum {
     VM_CHECKSUMS_FD_FIRST_LAYER
 };
 
-enum { VM_CHECKSUMS_PROTOCOL = 2 };
+enum { VM_CHECKSUMS_PROTOCOL = 3 };
 
 struct vm_checksums_request {
     uint32_t protocol, block_bits, layer_count;
     enum image_format formats[VM_IMG_LAYERS_MAX];
-    bool has_table, has_list, has_data, top_only, background;
+    bool has_table, has_list, has_data, top_only, incomplete, background;
     uint64_t first_block, increment_bytes;
     char snapshot[VM_CHECKSUMS_TAG];
     struct ppn_duration slice;

@@ -317,7 +317,8 @@ static void merge(struct vm_script *script)
     char path[VM_PATH_MAX + 1];
     struct vm_transit transit = vm_transit_of(script);
     if (transit.overlays > 0 || transit.merging) {
-        vm_merge_want(vm_instance_of(script));
+        const struct vm_departure *departure = script->owner;
+        vm_merge_want(vm_instance_of(script), departure->tracks ? &departure->point : NULL);
         return;
     }
     for (uint32_t layer = 1; layer <= VM_LAYER_PACK; layer++) { /* made, but not recorded */
@@ -331,6 +332,12 @@ void vm_departure_merge(struct vm_departure *departure, vm_done_fn *done, void *
     static vm_script_step *const steps[] = {vm_step_resume, merge, await_merge, vm_step_written,
                                             NULL};
     begin(departure, steps, done, context);
+}
+
+void vm_departure_track(struct vm_departure *departure, const struct ppn_request_id *point)
+{
+    departure->point = *point;
+    departure->tracks = true;
 }
 
 /* ---- leave ---- */

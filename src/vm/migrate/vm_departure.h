@@ -122,6 +122,10 @@ void vm_departure_resume(struct vm_departure *departure, vm_done_fn *done, void 
 /* Ends a move early: `resume`, and then all overlays go back into disk.qcow2. After a failure the
  * VM runs on its overlays, and the merge is tried again by itself. */
 void vm_departure_merge(struct vm_departure *departure, vm_done_fn *done, void *context);
+/* At the target, before the first merge of a VM that has arrived on its replica: the merge begins
+ * the replica's dirty bitmap for `point`. That gets all of the overlay, and so all that the guest has
+ * written since it left its old disk. If this fails, the next round is a resync. */
+void vm_departure_track(struct vm_departure *departure, const struct ppn_request_id *point);
 
 /* Ends QEMU and moves the folder to STATE/outgoing; call it once the release is durable, and then
  * only close the departure. After a restart, NOT_FOUND from `open` means that the VM has left. If

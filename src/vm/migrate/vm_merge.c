@@ -9,13 +9,18 @@
  * So while such a guest runs, new overlays freeze its writes and these are committed. Then it is
  * paused, its luks node is parked on a node that fails all I/O, and the small rest is committed. */
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/log.h"
+#include "base/vm_fields.h"
 #include "os/os_delete.h"
+#include "vm/increment/vm_increment_bitmaps.h"
 #include "vm/migrate/vm_migrate_internal.h"
 #include "vm/migrate/vm_steps.h"
+#include "vm/stream/vm_stream.h"
 
 #define JOB         "merge"
 #define ROOT        "merge-root" /* a filter on the top layer: a commit needs a parentless node */
@@ -35,6 +40,8 @@ struct vm_merge {
     struct os_timer again;
     struct ppn_instant begun;
     uint32_t slot, layer, freezes;
+    struct ppn_request_id point; /* with `tracks`: see vm_departure_track */
+    bool tracks;
 };
 
 static void release(struct vm_instance *instance)
@@ -284,11 +291,46 @@ static void let_it_start(struct vm_script *script)
         vm_script_wait(script, NULL);
 }
 
+static void add_bitmap(struct vm_script *script)
+{
+    const struct vm_merge *merge = script->owner;
+    const struct vm_record *record = vm_record_of(script);
+    struct vm_bitmap_key key = {.epoch = ppn_vm_epoch(&record->ownership),
+                                .consumer = VM_INCREMENT_REPLICA,
+                                .point = &merge->point};
+    uint32_t granularity = vm_bitmap_granularity(
+        ppn_vm_file_bytes(&record->config, record->config.demand.disk_bytes), VM_STREAM_ALIGNMENT);
+    char name[VM_BITMAP_NAME], path[VM_PATH_MAX + 1], option[16];
+    vm_bitmap_name(&key, "moved", name); /* these contents match no pack, so that is sent */
+    vm_move_path(script->directory, 0, path);
+    (void)snprintf(option, sizeof(option), "-g%" PRIu32, granularity);
+    struct vm_img_config config = {
+        .arguments = VM_IMG_ARGUMENTS("bitmap", "--add", option, "--", VM_IMG_DISK, name),
+        .layers = {{.path = path, .format = IMAGE_QCOW2, .writable = true}},
+        .layer_count = 1};
+    if (vm_has_process(script))
+        vm_script_command(script, "block-dirty-bitmap-add",
+                          json_pack("{s:s, s:s, s:I, s:b}", "node", vm_layer(0).node, "name", name,
+                                    "granularity", (json_int_t)granularity, "persistent", true));
+    else
+        vm_script_img(script, &config, 0);
+}
+
+/* This is tried only once, since a bitmap that began after a commit would lack its blocks. */
+static void track(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {add_bitmap, NULL};
+    struct vm_merge *merge = script->owner;
+    if (merge->tracks)
+        vm_script_attempt(script, steps);
+    merge->tracks = false;
+}
+
 static void commit(struct vm_script *script)
 {
-    static vm_script_step *const live[] = {vm_changes_close, end_commit, commit_live,
-                                           close_overlays, NULL};
-    static vm_script_step *const off[] = {commit_top,      sync_below, drop_top,
+    static vm_script_step *const live[] = {track,       vm_changes_close, end_commit,
+                                           commit_live, close_overlays,   NULL};
+    static vm_script_step *const off[] = {track,           commit_top, sync_below, drop_top,
                                           vm_step_written, next_layer, NULL};
     vm_instance_of(script)->merging = true;
     vm_script_call(script, vm_has_process(script) ? live : off);
@@ -358,12 +400,13 @@ static struct vm_merge *find(const struct vm_instance *instance)
     return merge && ppn_request_id_equal(&merge->scope.id, &instance->vm.record.id) ? merge : NULL;
 }
 
-void vm_merge_want(struct vm_instance *instance)
+void vm_merge_want(struct vm_instance *instance, const struct ppn_request_id *point)
 {
     struct vm_host *host = instance->host;
     struct vm_transit transit = instance->vm.record.transit;
     struct vm_merge *merge = find(instance),
                     **place = &host->moves->merges[instance->vm.record.slot];
+    bool tracks = point && !transit.merging;
     transit.merging = true;
     vm_transit_set(instance, transit);
     if (!merge && *place)
@@ -377,6 +420,9 @@ void vm_merge_want(struct vm_instance *instance)
         vm_scope_init(&merge->scope, &merge->script, host, &instance->vm.record.id,
                       instance->directory, merge);
         merge->scope.on_instance = true;
+        merge->tracks = tracks;
+        if (tracks)
+            merge->point = *point;
         os_timer_init(&merge->again, host->loop, begin, merge);
     }
     if (!merge->script.active)

@@ -48,8 +48,9 @@ const struct vm_offer *vm_compat_check_offer(const struct vm_compat_check *compa
 
 /* ---- merges (vm_merge.c) ---- */
 
-/* Marks the overlays for the merge, and begins it unless it runs. It unlocks the VM first. */
-void vm_merge_want(struct vm_instance *instance);
+/* Marks the overlays for the merge, and begins it unless it runs. It unlocks the VM first.
+ * `point` is NULL, or that of vm_departure_track. */
+void vm_merge_want(struct vm_instance *instance, const struct ppn_request_id *point);
 /* How the last try failed. NULL: it still runs, or there is no merge. */
 const struct ppn_failure *vm_merge_failure(const struct vm_instance *instance);
 void vm_merges_close(struct vm_host *host);
@@ -85,7 +86,8 @@ struct vm_departure {
     struct vm_machine *machine;
     struct vm_record *packed; /* as the target knows it; NULL: not packed by this daemon */
     struct vm_sending sending;
-    struct ppn_request_id point; /* for vm_changes_write */
+    struct ppn_request_id point; /* of vm_departure_write_changes or vm_departure_track */
+    bool tracks;
 };
 
 /* Fails the script, because the move does not converge. The code TOO_BIG tells the core of the move

@@ -88,7 +88,7 @@ static void reconcile(struct vm_host *host)
         vm_listen_reject_guest(vm_arrival_at(host, i));
     for (uint32_t i = 0; i < host->instance_count; i++)
         if (abandoned(host->instances[i]) && !vm_merge_failure(host->instances[i]))
-            vm_merge_want(host->instances[i]);
+            vm_merge_want(host->instances[i], NULL);
     (void)!os_directory_each(host->moves->outgoing, rescue, host, NULL);
     for (uint32_t i = 0; i < host->expected_count; i++)
         host->expected[i]->disk_used_bytes =
@@ -157,6 +157,6 @@ enum ppn_error vm_moves_open(struct vm_host *host, struct ppn_failure *failure)
     host->reconcile_moves = reconcile;
     for (uint32_t i = 0; i < host->instance_count; i++)
         if (host->instances[i]->vm.record.transit.merging && abandoned(host->instances[i]))
-            vm_merge_want(host->instances[i]);
+            vm_merge_want(host->instances[i], NULL);
     return PPN_OK;
 }

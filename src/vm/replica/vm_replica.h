@@ -159,6 +159,7 @@ struct vm_replica_increment {
     bool has_disk; /* a qcow2 file of the disk's size; a backing file that it names is ignored */
     bool has_pack; /* FULL needs both */
     bool has_snapshots; /* the file may have some, since it is this machine's old disk of the VM */
+    bool defers_checksums; /* with FULL: the data is not read now, but by a scrub that follows */
     /* Lets the caller refuse the record in a pack. If NULL, any valid record of this VM passes. */
     enum ppn_error (*admit)(void *context, const struct vm_record *record,
                             struct ppn_failure *failure);
@@ -176,7 +177,8 @@ enum ppn_error vm_replica_confirm(struct vm_replica *replica,
 
 /* Makes the table of checksums describe what the disk really holds, for a resync from the point in
  * the status afterwards. That is quick unless the replica is damaged; then the old checksums are
- * lost, so call it only while the source lives. NOT_FOUND: a FULL increment is needed. */
+ * lost, so call it only while the source lives. NOT_FOUND: a FULL increment is needed. BUSY: some
+ * deferred checksums were made, but not yet all. */
 void vm_replica_offer_checksums(struct vm_replica *replica, vm_done_fn *done, void *context);
 
 /* ---- starting a VM from its replica ---- */

@@ -229,12 +229,13 @@ static void sum(struct vm_script *script)
     struct vm_replica_chain chain;
     if (!chain_of(script, &chain))
         return;
-    if (is_full(script))
-        vm_replica_run_checksums(script, &chain, NULL, VM_REPLICA_NEXT_LIST,
-                                 (struct vm_checksums_config){0});
-    else
-        vm_replica_run_checksums(script, &chain, VM_REPLICA_TABLE, VM_REPLICA_NEXT_LIST,
-                                 (struct vm_checksums_config){.top_only = true});
+    const struct vm_replica *replica = script->owner;
+    struct vm_checksums_config full = {.first_block =
+                                           increment_of(script)->defers_checksums ? UINT64_MAX : 0};
+    struct vm_checksums_config changes = {.top_only = true,
+                                          .incomplete = replica->facts.checksums_missing};
+    vm_replica_run_checksums(script, &chain, is_full(script) ? NULL : VM_REPLICA_TABLE,
+                             VM_REPLICA_NEXT_LIST, is_full(script) ? full : changes);
 }
 
 static void judge_checksums(struct vm_script *script)
@@ -310,6 +311,7 @@ static void open_journal(struct vm_script *script)
     if (is_full(script)) {
         facts->scrubbed_unix_ms = os_clock_wall().unix_ms;
         facts->scrub_block = 0;
+        facts->checksums_missing = increment_of(script)->defers_checksums;
         facts->has_snapshots = increment_of(script)->has_snapshots;
         facts->arriving = (struct vm_arriving_snapshot){0};
         replica->suspect = false;

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/log.h"
 #include "os/os_clock.h"
@@ -72,13 +73,14 @@ static void check_files(struct vm_script *script)
 
 /* ---- comparing the data with its checksums ---- */
 
-static void compare(struct vm_script *script, struct vm_checksums_config config)
+static void compare(struct vm_script *script, const char *list, struct vm_checksums_config config)
 {
     struct vm_replica *replica = script->owner;
     struct vm_replica_chain chain;
     replica->blame = VM_BLAME_REPLICA;
+    config.incomplete = replica->facts.checksums_missing;
     if (vm_replica_chain(script, VM_REPLICA_DISK, NULL, &replica->facts.image_hash, &chain))
-        vm_replica_run_checksums(script, &chain, VM_REPLICA_TABLE, NULL, config);
+        vm_replica_run_checksums(script, &chain, VM_REPLICA_TABLE, list, config);
 }
 
 static void judge(struct vm_script *script)
@@ -88,7 +90,7 @@ static void judge(struct vm_script *script)
     if (hashed->disk_bytes != replica->facts.disk_bytes)
         vm_script_fail(script, PPN_ERROR_CORRUPT, "its disk has %" PRIu64 " bytes, not %" PRIu64,
                        hashed->disk_bytes, replica->facts.disk_bytes);
-    else if (hashed->listed > 0)
+    else if ((replica->facts.checksums_missing ? hashed->unreadable : hashed->listed) > 0)
         vm_script_fail(script, PPN_ERROR_CORRUPT,
                        "its disk or base image differs from its checksums at byte %" PRIu64,
                        hashed->first_block << VM_REPLICA_BLOCK_BITS);
@@ -136,7 +138,8 @@ static void compare_for_start(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
     bool all = scrubbed_before(replica, VM_REPLICA_OVERDUE_S);
-    compare(script, (struct vm_checksums_config){.slice = ppn_ms(all ? 0 : VM_REPLICA_CHECK_MS)});
+    compare(script, NULL,
+            (struct vm_checksums_config){.slice = ppn_ms(all ? 0 : VM_REPLICA_CHECK_MS)});
 }
 
 static void pass_check(struct vm_script *script)
@@ -160,6 +163,14 @@ vm_script_step *const vm_replica_checking[] = {vm_replica_step_look,
 
 /* ---- in the background ---- */
 
+/* Missing checksums go through next.sums, which state.json may still name as its journal. */
+static void free_list(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    if (replica->facts.checksums_missing)
+        vm_replica_step_save(script);
+}
+
 static void begin_pass(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
@@ -170,35 +181,82 @@ static void begin_pass(struct vm_script *script)
 static void compare_slice(struct vm_script *script)
 {
     const struct vm_replica *replica = script->owner;
-    compare(script, (struct vm_checksums_config){.first_block = replica->facts.scrub_block,
-                                                 .slice = ppn_ms(SCRUB_SLICE_MS),
-                                                 .background = true});
+    compare(script, replica->facts.checksums_missing ? VM_REPLICA_NEXT_LIST : NULL,
+            (struct vm_checksums_config){.first_block = replica->facts.scrub_block,
+                                         .slice = ppn_ms(SCRUB_SLICE_MS),
+                                         .background = true});
 }
 
-/* A suspect replica is scrubbed without a pause, since a start would have to wait for the rest. */
+static void extend_table(struct vm_script *script)
+{
+    vm_replica_work(script, vm_replica_work_extend_table);
+}
+
+static void look_at_end(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    if (replica->hashed.next_block > 0)
+        vm_script_return(script);
+    else
+        vm_replica_work(script, vm_replica_work_look);
+}
+
+/* The stamp will now cover the table too, and the new one must not hide a change of another file. */
+static void complete_table(struct vm_script *script)
+{
+    struct vm_replica *replica = script->owner;
+    if (memcmp(vm_replica_found(script)->stamp, replica->facts.stamp,
+               sizeof(replica->facts.stamp)) != 0) {
+        vm_script_fail(script, PPN_ERROR_BUSY, "the copy changed meanwhile");
+        return;
+    }
+    vm_replica_log_step(replica, "summed");
+    replica->facts.checksums_missing = false;
+    vm_replica_work(script, vm_replica_work_look);
+}
+
+static void keep_checksums(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {extend_table,   vm_replica_step_tidy, look_at_end,
+                                            complete_table, vm_replica_restamp,   NULL};
+    const struct vm_replica *replica = script->owner;
+    if (replica->facts.checksums_missing)
+        vm_script_call(script, steps);
+}
+
+/* There is no pause for a suspect replica, since a start would have to wait for the rest, nor for
+ * missing checksums, since a resync would. */
 static void end_slice(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
     replica->facts.scrub_block = replica->hashed.next_block;
     if (replica->hashed.next_block == 0)
         all_matched(replica);
-    else if (replica->facts.scrubbed_unix_ms == 0 && replica->request_count == 0)
+    else if ((replica->facts.scrubbed_unix_ms == 0 || replica->facts.checksums_missing) &&
+             replica->request_count == 0)
         vm_script_go_to(script, compare_slice);
+}
+
+static void scrub_slices(struct vm_script *script)
+{
+    static vm_script_step *const steps[] = {free_list,      begin_pass, compare_slice, judge,
+                                            keep_checksums, end_slice,  NULL};
+    vm_script_call(script, steps);
 }
 
 static void scrub(struct vm_script *script)
 {
-    static vm_script_step *const steps[] = {begin_pass, compare_slice, judge, end_slice, NULL};
     const struct vm_replica *replica = script->owner;
     const struct vm_replica_facts *facts = &replica->facts;
-    bool due =
-        replica->suspect || (!facts->damage[0] && scrubbed_before(replica, VM_REPLICA_SCRUB_S));
+    bool due = replica->suspect ||
+               (!facts->damage[0] &&
+                (facts->checksums_missing || scrubbed_before(replica, VM_REPLICA_SCRUB_S)));
     if (!due || replica->known != VM_REPLICA_GOOD || facts->checksums_given_up ||
         facts->journal != VM_JOURNAL_NONE || vm_replica_is_promoted(replica) ||
         vm_replica_is_lent(replica) || replica->replicas->scrubbing)
         return;
     replica->replicas->scrubbing = replica;
-    vm_script_call(script, steps);
+    scrub_slices(script);
 }
 
 /* Retries an unfinished journal, but not while the disk is full: the guests need that space. */
@@ -260,6 +318,7 @@ static void give_up_checksums(struct vm_script *script)
 {
     struct vm_replica *replica = script->owner;
     replica->facts.checksums_given_up = true;
+    replica->facts.checksums_missing = false;
     replica->facts.arriving = (struct vm_arriving_snapshot){0};
     replica->facts.disk_bytes = replica->hashed.disk_bytes;
     replica->unsaved = true;
@@ -297,5 +356,26 @@ static void survey(struct vm_script *script)
         vm_script_call(script, steps);
 }
 
-vm_script_step *const vm_replica_offering[] = {
-    vm_replica_step_look, need_table, vm_replica_step_finish, survey, vm_replica_step_tidy, NULL};
+/* Each request makes only one slice, because a takeover waits for the request to end. */
+static void make_missing(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    if (replica->facts.checksums_missing)
+        scrub_slices(script);
+}
+
+static void need_all(struct vm_script *script)
+{
+    const struct vm_replica *replica = script->owner;
+    if (replica->facts.checksums_missing)
+        vm_script_fail(script, PPN_ERROR_BUSY, "the copy's checksums are still being made");
+}
+
+vm_script_step *const vm_replica_offering[] = {vm_replica_step_look,
+                                               need_table,
+                                               vm_replica_step_finish,
+                                               survey,
+                                               make_missing,
+                                               vm_replica_step_tidy,
+                                               need_all,
+                                               NULL};

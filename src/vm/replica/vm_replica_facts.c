@@ -34,6 +34,7 @@ static const struct ppn_field rows[] = {
     {FACT(scrub_block, "scrub_block", NUMBER), .flags = STORED, .max = INT64_MAX},
     {FACT(damage, "damage", TEXT), .flags = STORED | PPN_FIELD_EMPTY},
     {FACT(checksums_given_up, "sums_given_up", BOOL), .flags = STORED},
+    {FACT(checksums_missing, "sums_missing", BOOL), .flags = RARE},
     {FACT(promoting, "promoting", BOOL), .flags = STORED},
     {FACT(has_snapshots, "snapshots", BOOL), .flags = RARE},
     {FACT(arriving.id, "arriving", BYTES), .flags = RARE},
@@ -59,8 +60,9 @@ char *vm_replica_facts_text(const struct ppn_request_id *id, const struct vm_rep
 {
     char uuid[PPN_UUID_TEXT], sum[CHECKSUM_TEXT];
     ppn_request_id_text(id, uuid);
-    bool has_snapshots = facts->has_snapshots || facts->journal == VM_JOURNAL_SNAPSHOTS;
-    int version = facts->filled_bytes > 0 || has_snapshots ? VM_REPLICA_FACTS_VERSION : 1;
+    bool has_new_key = facts->filled_bytes > 0 || facts->checksums_missing ||
+                       facts->has_snapshots || facts->journal == VM_JOURNAL_SNAPSHOTS;
+    int version = has_new_key ? VM_REPLICA_FACTS_VERSION : 1;
     json_t *root = json_pack("{s:i, s:s}", "version", version, "id", uuid);
     bool whole = root && vm_json_store(&fields, facts, root) && checksum(root, sum) &&
                  json_object_set_new(root, "checksum", json_string(sum)) == 0;

@@ -31,6 +31,7 @@ struct vm_replica_facts {
     uint64_t scrub_block;     /* where the scrub continues */
     char damage[PPN_REASON_MAX + 1]; /* printable ASCII; "": none */
     bool checksums_given_up; /* the table describes the damaged disk, so a match proves nothing */
+    bool checksums_missing;  /* the table is incomplete, and the next scrub fills it */
     bool promoting;          /* the VM's arrival on this machine was made from this replica */
     bool has_snapshots;      /* the disk may have some */
     struct vm_arriving_snapshot arriving;

@@ -80,7 +80,8 @@ enum ppn_error vm_replica_work_look(struct vm_work *work)
     struct path disk = own(work, VM_REPLICA_DISK);
     struct stat file = about(disk.text);
     uint64_t stamp = add_to_stamp(add_to_stamp(0, disk.text), job->base);
-    stamp = add_to_stamp(stamp, own(work, VM_REPLICA_TABLE).text);
+    if (!job->facts.checksums_missing) /* until then it is extended without a journal */
+        stamp = add_to_stamp(stamp, own(work, VM_REPLICA_TABLE).text);
     stamp = add_to_stamp(stamp, own(work, VM_REPLICA_OWN_PACK).text);
     memcpy(job->stamp, &stamp, sizeof(job->stamp));
     job->used_bytes = (uint64_t)file.st_blocks * 512;
@@ -303,6 +304,10 @@ static enum ppn_error replace_disk(struct vm_work *work)
 {
     if (!os_file_exists(own(work, VM_REPLICA_NEXT_DISK).text))
         return PPN_OK;
+    /* If the name of an adopted disk went later, the stamp would change as if by damage. */
+    struct path old = path_in(job_of(work)->outgoing_directory, VM_REPLICA_DISK);
+    if (is_same_file(old.text, own(work, VM_REPLICA_NEXT_DISK).text) && unlink(old.text) != 0)
+        return fail_file(work, old.text);
     enum ppn_error error = set_plain_aside(work);
     if (!error)
         error = vm_replica_forget_snapshots(work, NULL);
@@ -347,6 +352,11 @@ enum ppn_error vm_replica_work_new_table(struct vm_work *work)
     if (!error)
         error = merge_checksums(work, true);
     return error ? error : vm_replica_work_look(work);
+}
+
+enum ppn_error vm_replica_work_extend_table(struct vm_work *work)
+{
+    return merge_checksums(work, false);
 }
 
 /* ---- promoting ---- */

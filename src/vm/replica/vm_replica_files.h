@@ -23,6 +23,7 @@ struct vm_replica_job {
     struct vm_replica_facts facts;
     char base[VM_PATH_MAX + 1]; /* the base image; "" if there is none or it is missing */
     char vm_directory[VM_PATH_MAX + 1], arrival_directory[VM_PATH_MAX + 1];
+    char outgoing_directory[VM_PATH_MAX + 1];
     bool has_disk, has_pack, has_snapshots; /* what the increment brings */
     struct vm_replica_snapshot_update update;
 
@@ -62,6 +63,9 @@ enum ppn_error vm_replica_work_read_pack(struct vm_work *work);
 enum ppn_error vm_replica_work_read_header(struct vm_work *work);
 /* Rebuilds the table of checksums from next.sums, and then runs vm_replica_work_look. */
 enum ppn_error vm_replica_work_new_table(struct vm_work *work);
+
+/* Merges next.sums into the table of checksums. */
+enum ppn_error vm_replica_work_extend_table(struct vm_work *work);
 
 /* Renames the slice of a snapshot to next.qcow2, and checks it as an increment. */
 enum ppn_error vm_replica_work_receive_slice(struct vm_work *work);

@@ -123,6 +123,7 @@ static void apply(struct vm_script *script)
     struct vm_replica_increment increment = {.kind = VM_REPLICA_APPLY_FULL,
                                              .origin = adoption->origin,
                                              .filled_bytes = adoption->filled_bytes,
+                                             .defers_checksums = adoption->seed_fd == 0,
                                              .has_disk = true,
                                              .has_pack = true};
     char list[VM_PATH_MAX + 1];
@@ -170,12 +171,12 @@ static bool read_origin(struct vm_adoption *adoption, const char *directory)
         return false;
     adoption->origin.epoch = ppn_vm_epoch(&adoption->record.ownership);
     adoption->origin.data_unix_ms = (int64_t)about.st_mtim.tv_sec * 1000;
-    os_random_bytes(&adoption->origin.point, sizeof(adoption->origin.point));
     return true;
 }
 
 struct vm_adoption *vm_replica_adopt(struct vm_replicas *replicas, const struct ppn_request_id *id,
-                                     const struct ppn_node_id *self, vm_done_fn *done,
+                                     const struct ppn_node_id *self,
+                                     const struct ppn_request_id *point, vm_done_fn *done,
                                      void *context)
 {
     static vm_script_step *const steps[] = {drop_bitmaps, commit_overlays, give,
@@ -196,6 +197,7 @@ struct vm_adoption *vm_replica_adopt(struct vm_replicas *replicas, const struct 
     }
     adoption->replicas = replicas;
     adoption->origin.source = *self;
+    adoption->origin.point = *point;
     memcpy(adoption->other, replica->script.directory, sizeof(adoption->other));
     vm_scope_init(&adoption->scope, &adoption->script, host, id, directory, adoption);
     vm_script_begin(

@@ -13,14 +13,16 @@ enum ppn_error vm_replica_lend(struct vm_replica *replica, const struct ppn_requ
                                struct ppn_failure *failure) PPN_CHECK;
 
 /* Makes a replica of the disk that vm_departure_leave has kept, once the VM has arrived elsewhere.
- * It commits the overlays, and applies a second name of disk.qcow2 as a full increment, so it reads
- * the disk once and copies nothing. The replica gets a point that no source knows.
+ * It commits the overlays, and applies a second name of disk.qcow2 as a full increment, whose
+ * checksums are deferred. So it neither reads nor copies the data. `point` is the one that the VM's
+ * new node gives to vm_departure_track.
  *
  * It may be repeated after a crash, until vm_host_forget. No increment may be applied meanwhile.
  * NULL: there is nothing to do, or it cannot be done. Otherwise `done` comes once, from the loop. */
 struct vm_adoption;
 struct vm_adoption *vm_replica_adopt(struct vm_replicas *replicas, const struct ppn_request_id *id,
-                                     const struct ppn_node_id *self, vm_done_fn *done,
+                                     const struct ppn_node_id *self,
+                                     const struct ppn_request_id *point, vm_done_fn *done,
                                      void *context);
 /* Fills an EMPTY replica from the disk that this machine has of an earlier epoch of the VM, so that
  * a resync sends only the differences. It waits until that disk is in the trash, and only reads it.

@@ -205,8 +205,12 @@ static void check_fit(struct vm_script *script)
     const struct vm_replica *replica = script->owner;
     const struct vm_replica_snapshot_update *update = update_of(script);
     const struct vm_arriving_snapshot *arriving = &replica->facts.arriving;
+    struct vm_arriving_snapshot next =
+        vm_arriving_snapshot_next(*arriving, &update->wanted, &replica->snapshots);
     if (vm_replica_state(replica) != VM_REPLICA_GOOD)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the copy is not whole");
+    else if (replica->facts.checksums_missing && !is_zero(&next.id))
+        vm_script_fail(script, PPN_ERROR_BUSY, "the copy's checksums are still being made");
     else if (update->has_slice && !ppn_request_id_equal(&update->snapshot.id, &arriving->id))
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the copy changed meanwhile");
     else

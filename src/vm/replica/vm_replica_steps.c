@@ -11,6 +11,7 @@
 #include "os/os_random.h"
 #include "vm/arrival/vm_arrival_internal.h"
 #include "vm/json/vm_json.h"
+#include "vm/migrate/vm_departure.h"
 #include "vm/replica/vm_replica_internal.h"
 #include "vm/replica/vm_replica_shred.h"
 
@@ -60,6 +61,7 @@ void vm_replica_fill_job(const struct vm_replica *replica, struct vm_replica_job
         memcpy(job->base, image.path, sizeof(job->base));
     vm_host_directory(host, &job->id, job->vm_directory);
     vm_move_directory(host->incoming, &job->id, job->arrival_directory);
+    vm_host_outgoing(host, &job->id, job->outgoing_directory);
     job->has_disk = replica->serving && replica->requests[0].increment.has_disk;
     job->has_pack = replica->serving && replica->requests[0].increment.has_pack;
     job->has_snapshots = replica->serving && replica->requests[0].increment.has_snapshots;
@@ -131,6 +133,11 @@ static void compare_stamp(struct vm_script *script)
         return;
     memcpy(replica->facts.stamp, stamp, sizeof(replica->facts.stamp));
     suspect(replica);
+    /* Where checksums are missing only the source can find damage, and a new point has it resync. */
+    if (replica->facts.checksums_missing && !vm_replica_is_lent(replica)) {
+        os_random_bytes(&replica->facts.origin.point, sizeof(replica->facts.origin.point));
+        replica->unsaved = true;
+    }
 }
 
 void vm_replica_step_look(struct vm_script *script)

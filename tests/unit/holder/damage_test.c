@@ -196,6 +196,45 @@ static void keeps_what_it_cannot_read(void)
     CHECK(RUN("diff", "-r", replica_file(""), "newer"));
 }
 
+/* The scrub would make the checksums at once, so it is told that another replica has the turn. */
+static void adopt(void)
+{
+    static struct vm_replica other;
+    begin_anew();
+    struct vm_replica_increment full = send_increment(VM_REPLICA_APPLY_FULL);
+    full.defers_checksums = true;
+    CHECK(apply(full) == PPN_OK);
+    holder_restart();
+    holder.replicas->scrubbing = &other;
+    guest_writes((uint64_t)2 * MIB, 1, false);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_CHANGES)) == PPN_OK);
+    CHECK(replica()->facts.checksums_missing);
+}
+
+static void starts_before_it_has_its_checksums(void)
+{
+    adopt();
+    MUST(vm_replica_promote, replica(), &promotion);
+    CHECK(replica()->facts.checksums_missing && replica_equals("truth.raw"));
+    vm_arrival_discard(vm_arrival_find(holder.host, &holder.record.id));
+    holder.replicas->scrubbing = NULL;
+    UNTIL(!replica()->facts.checksums_missing && !status().busy);
+    MUST(vm_replica_check, replica());
+    rot(0);
+    is_not_started(PPN_ERROR_CORRUPT);
+}
+
+/* Only the source can tell, so the replica must not pass for the point that it had. */
+static void is_resynced_if_changed_before_it_has_its_checksums(void)
+{
+    adopt();
+    inflict(&damages[0]);
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_CHANGES)) == PPN_ERROR_CONFLICT);
+    holder.replicas->scrubbing = NULL;
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_RESYNC)) == PPN_OK);
+    replica_is_true();
+}
+
 void test_damage(void)
 {
     for (size_t i = 0; i < sizeof(damages) / sizeof(damages[0]); i++) {
@@ -212,4 +251,6 @@ void test_damage(void)
     gives_up_an_image_that_cannot_be_opened();
     takes_no_damaged_record_for_a_newer_one();
     keeps_what_it_cannot_read();
+    starts_before_it_has_its_checksums();
+    is_resynced_if_changed_before_it_has_its_checksums();
 }
