@@ -349,6 +349,7 @@ static void confirm(struct node_feed *feed)
     int64_t lasted_ms = node_replica_now_ms() - feed->offered_ms;
     if (replica_point_is_zero(&feed->offered))
         return;
+    feed->failed_in_move = false;
     feed->slow = replica_link_is_slow(feed->slow, feed->offered_bytes, lasted_ms);
     ppn_log(is_usual(feed) ? PPN_LOG_DEBUG : PPN_LOG_INFO, "copy-updated",
             "vm=%s on=%s kind=%s bytes=%" PRIu64 " ms=%" PRId64, feed->name,

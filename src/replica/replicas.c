@@ -245,12 +245,21 @@ bool node_replicas_await(struct node_replicas *replicas, const struct ppn_reques
 
 /* ---- for a move to the holder ---- */
 
+/* Rounds that this machine's own disk has stopped say nothing about those of a move, which may use
+ * its reserve. */
+static bool lacks_reserve(const struct node_feed *feed)
+{
+    return feed->core.failure.code == PPN_ERROR_NO_SPACE && feed->core.fault != REPLICA_REFUSING &&
+           !feed->failed_in_move;
+}
+
 bool node_replicas_updates(const struct node_replicas *replicas, const struct ppn_request_id *vm,
                            const struct ppn_node_id *member)
 {
     const struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
     return feed != NULL && ppn_node_id_equal(&feed->core.good, member) &&
-           ppn_node_id_equal(&feed->core.holder, member) && feed->core.failures < FAILURES_MAX;
+           ppn_node_id_equal(&feed->core.holder, member) &&
+           (feed->core.failures < FAILURES_MAX || lacks_reserve(feed));
 }
 
 bool node_replicas_has_snapshots(const struct node_replicas *replicas,
@@ -262,6 +271,9 @@ bool node_replicas_has_snapshots(const struct node_replicas *replicas,
 
 int64_t node_replicas_begin_round(struct node_replicas *replicas, const struct ppn_request_id *vm)
 {
+    struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    if (feed != NULL && lacks_reserve(feed))
+        feed->core.failures = 0;
     (void)node_replicas_hurry(replicas, vm);
     return node_replica_now_ms();
 }
@@ -273,6 +285,8 @@ enum ppn_error node_replicas_reached(struct node_replicas *replicas,
 {
     struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
     int64_t now_ms = node_replica_now_ms();
+    if (feed != NULL)
+        feed->failed_in_move = feed->core.failures >= FAILURES_MAX;
     if (!node_replicas_updates(replicas, vm, member) ||
         (feed->core.fault == REPLICA_SILENT &&
          now_ms - since_ms > (int64_t)REPLICA_SILENCE_S * 1000))

@@ -25,7 +25,8 @@
  *   increment or its receipt may be lost at any moment.
  * - A consumer has at most one increment here. Its next request deletes it.
  * - The export ends before the job that saves the old blocks, so no stream mixes two points.
- * - A round leaves VM_INCREMENT_RESERVE times the free space that resumes guests (vm_start.h).
+ * - A round leaves VM_INCREMENT_RESERVE times the free space that resumes guests (vm_start.h),
+ *   unless a move waits for it.
  * - No round runs while a task keeps the VM from starting (vm_hold.h), or it moves or grows.
  *   Requests wait for up to their `patience`.
  *

@@ -168,13 +168,22 @@ static void decide(struct vm_script *script)
 
 /* ---- free disk space ---- */
 
+/* A move is the way out of a full disk, and its overlays would take what the guest writes anyway. */
+static bool may_use_reserve(const struct vm_session *session)
+{
+    const struct vm_instance *instance = vm_instance_find(session->scope.host, &session->scope.id);
+    return instance && instance->catching_up &&
+           strcmp(session->consumer, VM_INCREMENT_REPLICA) == 0;
+}
+
 /* Returns how much free space is missing to write `bytes` and still leave the reserve. */
 static uint64_t lacking_bytes(const struct vm_session *session, uint64_t bytes)
 {
     struct os_space space;
     if (os_file_space(session->script.directory, &space, NULL))
         return 0;
-    bytes += VM_INCREMENT_RESERVE * vm_room_bytes(space.total_bytes);
+    if (!may_use_reserve(session))
+        bytes += VM_INCREMENT_RESERVE * vm_room_bytes(space.total_bytes);
     return bytes > space.free_bytes ? bytes - space.free_bytes : 0;
 }
 
