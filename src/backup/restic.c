@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "backup/restic.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -108,14 +107,11 @@ static enum ppn_error read_manifest(const json_t *object, struct vm_manifest *ma
     return PPN_OK;
 }
 
-/* Takes the fetched disk back from restic's user, and removes firmware files that the backup lacks. */
+/* Removes the firmware files that the backup lacks. */
 static enum ppn_error take_files(const json_t *order, const json_t *answer,
                                  struct ppn_failure *failure)
 {
-    const char *disk = json_string_value(json_object_get(order, "disk"));
     enum ppn_error error = PPN_OK;
-    if (disk != NULL && lchown(disk, geteuid(), getegid()) != 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", disk, strerror(errno));
     for (enum vm_firmware_state which = 0; error == PPN_OK && which < VM_FIRMWARE_STATES; which++) {
         const char *name = vm_firmware_state_kind(which)->name;
         const char *path = json_string_value(json_object_get(order, name));

@@ -68,7 +68,7 @@ static enum ppn_error open_work(struct restic_job *job, uid_t user)
     return PPN_OK;
 }
 
-static enum ppn_error open_files(struct restic_job *job, uid_t user)
+static enum ppn_error open_files(struct restic_job *job)
 {
     static const char *const keys[RESTIC_FIRMWARE] = {"increment", "pack", "output", "disk"};
     for (enum restic_file file = 0; file < RESTIC_FILES; file++) {
@@ -86,9 +86,7 @@ static enum ppn_error open_files(struct restic_job *job, uid_t user)
                                 (made ? O_RDWR | O_CREAT | O_EXCL : O_RDONLY | O_NONBLOCK) |
                                     O_NOFOLLOW | O_CLOEXEC,
                                 0600);
-        /* qemu-img opens the disk again. */
-        if (job->files[file] < 0 ||
-            (file == RESTIC_DISK && fchown(job->files[file], user, (gid_t)-1) != 0))
+        if (job->files[file] < 0)
             return restic_local_failure(job, "open the files of the backup");
     }
     return PPN_OK;
@@ -199,7 +197,7 @@ enum ppn_error restic_job_enter(struct restic_job *job, bool alone)
     if ((repo->location.kind == RESTIC_FOLDER &&
          strcmp(restic_job_text(job, "verb"), "unpack") != 0 &&
          restic_folder_open(job, create, &user) != PPN_OK) ||
-        open_work(job, user) != PPN_OK || open_files(job, user) != PPN_OK ||
+        open_work(job, user) != PPN_OK || open_files(job) != PPN_OK ||
         give_up_root(job, user, group) != PPN_OK || (alone && wait_and_tidy(job) != PPN_OK))
         return job->failure.code;
     if ((mkdir("tmp", 0700) != 0 && errno != EEXIST) ||

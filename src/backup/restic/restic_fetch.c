@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Makes a disk from a backup. Each piece is checked, and goes into the qcow2 file with a few others.
+/* Makes a disk from a backup. Each piece is checked, and goes straight into the qcow2 file.
  * From a folder the pieces come as a tar archive, which may cross the network. `restic dump` waits
  * for each piece in turn, which is slow with a server. So from there restic restores them into
  * files, and each is deleted as the disk grows. */
@@ -7,32 +7,28 @@
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "backup/restic/restic_child.h"
 #include "backup/restic/restic_pieces.h"
-#include "os/os_file.h"
+#include "vm/stream/vm_stream_file.h"
 
-enum { BATCH = 32, QEMU_S = 3600, FD_DISK = 3, FD_BATCH = 4 };
+enum { TABLES_MIB = 32 }; /* room for the tables of the qcow2 file */
 
-#define DISK       "/proc/self/fd/3"
-#define BATCH_FILE "/proc/self/fd/4"
-#define RESTORE    "restore the backup"
+#define RESTORE "restore the backup"
 
 struct fetch {
     struct restic_job *job;
     uint64_t disk_bytes;
-    uint32_t count, taken, batch_count;
-    int batch; /* a sparse raw disk in memory, with the pieces that are not written yet */
+    uint32_t count, taken;
+    struct vm_stream_file disk;
     uint8_t bytes[RESTIC_PIECE_BYTES + 1];
     struct restic_pieces pieces;
 };
@@ -87,44 +83,10 @@ enum ppn_error restic_job_describe(struct restic_job *job)
 
 /* ---- the disk ---- */
 
-static enum ppn_error run_qemu(struct fetch *fetch, const char *const *argv)
+static enum ppn_error local_result(struct restic_job *job, int error)
 {
-    struct restic_job *job = fetch->job;
-    struct os_child_config child = {
-        .argv = argv,
-        .directory = ".",
-        .fds = {{job->files[RESTIC_DISK], FD_DISK}, {fetch->batch, FD_BATCH}},
-        .fd_count = 2,
-        .ends_with_us = true,
-        .timeout = ppn_seconds(QEMU_S)};
-    struct os_child_result result;
-    enum ppn_error error = os_child_run_sync(&child, &result, &job->failure);
-    if (error != PPN_OK)
-        return job->failure.code = PPN_ERROR_IO;
-    if (!os_child_ok(&result)) {
-        struct ppn_slice words = result.err.size > 0 ? result.err : result.out;
-        const char *text = words.size > 0 ? (const char *)words.data : result.text;
-        errno = ENOSPC;
-        error = strstr(text, strerror(ENOSPC)) != NULL
-                    ? restic_local_failure(job, RESTORE)
-                    : ppn_fail(&job->failure, PPN_ERROR_IO, "%s failed: %.*s", argv[0],
-                               (int)strcspn(text, "\n"), text);
-    }
-    os_child_result_free(&result);
-    return error;
-}
-
-/* With --target-is-zero qemu-img skips the holes of the batch, and so leaves earlier ones alone. */
-static enum ppn_error write_batch(struct fetch *fetch)
-{
-    const char *const argv[] = {"qemu-img", "convert", "-n", "--target-is-zero", "-fraw", "-Oqcow2",
-                                BATCH_FILE, DISK,      NULL};
-    if (fetch->batch_count > 0 && run_qemu(fetch, argv) != PPN_OK)
-        return fetch->job->failure.code;
-    fetch->batch_count = 0;
-    if (ftruncate(fetch->batch, 0) != 0 || ftruncate(fetch->batch, (off_t)fetch->disk_bytes) != 0)
-        return restic_local_failure(fetch->job, RESTORE);
-    return PPN_OK;
+    errno = error;
+    return error == 0 ? PPN_OK : restic_local_failure(job, RESTORE);
 }
 
 static enum ppn_error take_firmware(struct restic_job *job, enum vm_firmware_state which,
@@ -157,25 +119,20 @@ static enum ppn_error take_piece(struct fetch *fetch, uint32_t number, size_t si
         return take_firmware(job, (enum vm_firmware_state)(number - RESTIC_FIRMWARE_PIECE),
                              ppn_slice(fetch->bytes, size));
     size = fetch->disk_bytes - offset < size ? fetch->disk_bytes - offset : size;
-    errno = ENOMEM;
-    if (pwrite(fetch->batch, fetch->bytes, size, (off_t)offset) != (ssize_t)size)
-        return restic_local_failure(job, RESTORE);
-    return ++fetch->batch_count == BATCH ? write_batch(fetch) : PPN_OK;
+    struct vm_extent extent = {VM_EXTENT_DATA, offset, size, fetch->bytes};
+    return local_result(job, vm_stream_file_add(&fetch->disk, &extent));
 }
 
 static enum ppn_error begin_disk(struct fetch *fetch)
 {
     struct restic_job *job = fetch->job;
     const json_t *manifest = json_object_get(job->answer, "manifest");
-    char size[sizeof("18446744073709551615")];
-    const char *const argv[] = {"qemu-img", "create", "-q", "-f", "qcow2", DISK, size, NULL};
     fetch->disk_bytes = (uint64_t)json_integer_value(json_object_get(manifest, "disk_bytes"));
     fetch->count = (uint32_t)json_integer_value(json_object_get(manifest, "pieces"));
-    (void)snprintf(size, sizeof(size), "%" PRIu64, fetch->disk_bytes);
-    errno = ENOSPC;
-    if (restic_spare_bytes(job->work) >> RESTIC_PIECE_BITS < (uint64_t)fetch->count + BATCH)
-        return restic_local_failure(job, RESTORE);
-    return run_qemu(fetch, argv) != PPN_OK ? job->failure.code : write_batch(fetch);
+    if (restic_spare_bytes(job->work) >> RESTIC_PIECE_BITS < (uint64_t)fetch->count + TABLES_MIB)
+        return local_result(job, ENOSPC);
+    struct vm_stream_progress empty = {.disk_bytes = fetch->disk_bytes};
+    return local_result(job, vm_stream_file_open(&fetch->disk, job->files[RESTIC_DISK], &empty));
 }
 
 static enum ppn_error finish_disk(struct fetch *fetch)
@@ -188,9 +145,7 @@ static enum ppn_error finish_disk(struct fetch *fetch)
     ppn_hex(digest.bytes, sizeof(digest.bytes), checksums);
     if (expected == NULL || strcmp(checksums, expected) != 0)
         return damaged(job, "pieces are missing");
-    if (write_batch(fetch) != PPN_OK)
-        return job->failure.code;
-    return fsync(job->files[RESTIC_DISK]) == 0 ? PPN_OK : restic_local_failure(job, RESTORE);
+    return local_result(job, vm_stream_file_finish(&fetch->disk));
 }
 
 static enum ppn_error make_disk(struct restic_job *job, enum ppn_error (*fill)(struct fetch *fetch))
@@ -199,12 +154,9 @@ static enum ppn_error make_disk(struct restic_job *job, enum ppn_error (*fill)(s
     if (fetch == NULL)
         return ppn_fail(&job->failure, PPN_ERROR_NO_MEMORY, "out of memory");
     fetch->job = job;
-    fetch->batch = memfd_create("batch", MFD_CLOEXEC);
-    enum ppn_error error = fetch->batch >= 0 ? fill(fetch) : restic_local_failure(job, RESTORE);
+    enum ppn_error error = fill(fetch);
     if (error == PPN_OK)
         error = finish_disk(fetch);
-    if (fetch->batch >= 0)
-        close(fetch->batch);
     free(fetch);
     return error;
 }

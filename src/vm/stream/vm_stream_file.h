@@ -30,7 +30,8 @@ struct vm_stream_file {
 /* `progress` has only `disk_bytes` for an empty file, or is what vm_stream_file_suspend left. */
 int vm_stream_file_open(struct vm_stream_file *file, int fd,
                         const struct vm_stream_progress *progress) PPN_CHECK;
-/* Takes an extent of data or zeros from vm_stream_read. */
+/* Takes an extent of data or zeros, aligned as in a stream. They may come in any order, but must not
+ * overlap. */
 int vm_stream_file_add(struct vm_stream_file *file, const struct vm_extent *extent) PPN_CHECK;
 /* Writes the tables, so that another process can go on from `progress`. */
 int vm_stream_file_suspend(struct vm_stream_file *file) PPN_CHECK;
