@@ -184,6 +184,7 @@ struct node_repository_change {
     struct restic_repository repo;
     enum stage stage;
     bool create, created;
+    bool drawn;                        /* the password is new, and random */
     char given[RESTIC_SECRET_MAX + 1]; /* the request's password, or "" */
     unsigned spelling;                 /* the next spelling of it to try */
     struct node_restic *job;
@@ -215,8 +216,9 @@ static bool run_prepare(struct node_repository_change *change, enum stage stage)
     struct node_restic_request request = {&change->repo, change, on_prepared, NULL, 0};
     change->stage = stage;
     change->job = node_restic_order(change->backups->restics, &request,
-                                    json_pack("{s:s, s:b, s:b}", "verb", "prepare", "create",
-                                              change->create, "probe", stage == PROBE));
+                                    json_pack("{s:s, s:b, s:b, s:b}", "verb", "prepare", "create",
+                                              change->create, "probe", stage == PROBE, "drawn",
+                                              change->drawn));
     return change->job != NULL;
 }
 
@@ -390,6 +392,7 @@ enum ppn_error node_repository_add(struct node_backups *backups,
     change->create = create && !ready;
     memcpy(change->given, repo->password, sizeof(change->given));
     bool given = change->given[0] != '\0';
+    change->drawn = !given && !stored;
     change->created = !given && stored && !ready;
     change->repo.system_disk = repo->system_disk || (stored && known.system_disk);
     if (given)

@@ -57,7 +57,6 @@ leave() {
         lab check || record_failure "a daemon has crashed, ended or hangs"
     fi
     lab down
-    [ -z "${restic_folder-}" ] || rm -r "$restic_folder"
     [ ! -e "$repeats" ] || { cat "$repeats" && rm "$repeats"; }
     if [ -e "$failures" ]; then cat "$failures"; rm "$failures"; status=1; fi
     if ip netns list 2>/dev/null | grep -q "^ppn-$LAB-"; then echo "FAILED: namespaces left"; status=1; fi

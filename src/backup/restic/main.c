@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "backup/restic/restic_child.h"
+#include "backup/restic/restic_key.h"
 #include "os/os_process.h"
 
 static enum ppn_error read_config(struct restic_job *job)
@@ -36,6 +37,8 @@ static enum ppn_error prepare(struct restic_job *job)
     if (json_is_true(json_object_get(job->order, "probe")))
         return PPN_OK;
     error = restic_child_run(job, &(struct restic_call){.arguments = arguments}, NULL);
+    if (error == PPN_OK && job->folder >= 0 && json_is_true(json_object_get(job->order, "drawn")))
+        restic_key_make_cheap(job);
     return error != PPN_OK ? error : read_config(job);
 }
 

@@ -11,6 +11,7 @@
  *
  *   verb       further fields                                answer
  *   prepare    create; probe: but stop before `restic init`  repository: its id, if there is one
+ *              drawn: PPN has drawn the password
  *   list                                                     snapshots, with id and tags
  *   describe   snapshot                                      manifest
  *   run        arguments

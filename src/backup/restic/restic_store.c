@@ -36,6 +36,8 @@ enum {
     BATCH_SHARE = 22,
     /* How long an upload should take. The stream waits meanwhile, up to VM_STREAM_SILENCE_S. */
     BATCH_S = 120,
+    SAVING_SHARE =
+        64, /* restic compresses a batch if that saved 1/SAVING_SHARE of it in the stream */
     REPOSITORY_RESERVE_MIB = 32, /* for restic's index and locks, so that it can always prune */
     PACK_MAX = 32 * 1024 * 1024,
     DAY_MS = 86400 * 1000,
@@ -55,7 +57,9 @@ struct store {
     uint64_t filled_bytes;
     uint64_t paced_pieces; /* so many fit into BATCH_S */
     uint64_t disk_bytes, stored_bytes, total_bytes, read_bytes;
-    uint64_t done_bytes; /* of read_bytes, those before the present batch */
+    uint64_t done_bytes;      /* of read_bytes, those before the present batch */
+    struct vm_stream *stream; /* NULL: the increment is a file */
+    uint64_t saved_bytes;     /* by the stream's compression, before the present batch */
     bool repo_full;
     uint32_t staged[RESTIC_BATCH_PIECES], staged_count, room;
     uint64_t block, covered; /* the piece that is being read from the increment */
@@ -271,7 +275,7 @@ static uint64_t lesser(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* Each run of restic costs half a second and a look at every piece, so batches are as large as they may be. */
+/* Each run of restic loads its index and looks at every piece, so batches are as large as they may be. */
 static uint64_t batch_pieces(const struct store *store)
 {
     json_int_t wished = json_integer_value(json_object_get(store->job->order, "batch_pieces"));
@@ -331,6 +335,18 @@ static bool read_snapshot_id(const char *lines, char id[static RESTIC_ID_TEXT])
     return id[0] != '\0';
 }
 
+/* restic would take long to find that encrypted or packed data does not shrink. */
+static const char *choose_compression(struct store *store)
+{
+    uint64_t before = store->saved_bytes;
+    if (store->stream == NULL)
+        return "--compression=auto";
+    store->saved_bytes = vm_stream_saved_bytes(store->stream);
+    return (store->saved_bytes - before) * SAVING_SHARE < store->read_bytes - store->done_bytes
+               ? "--compression=off"
+               : "--compression=auto";
+}
+
 /* Stores the tree as a snapshot, which becomes the parent of the next batch. The increment has been
  * read up to `offset`; 0 stands for all of it. Once that is past the changes below the offset of a
  * partial parent, the snapshot is a partial one itself. */
@@ -350,9 +366,10 @@ static enum ppn_error run_backup(struct store *store, uint64_t offset)
         (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &parts);
     if (store->parent[0] != '\0')
         (void)snprintf(parent, sizeof(parent), "--parent=%s", store->parent);
-    const char *const arguments[] = {"backup",         "--json", "--quiet", "--host=ppn",
-                                     "--ignore-inode", parent,   "--tag",   tags,
-                                     "--time",         when,     ".",       NULL};
+    const char *const arguments[] = {
+        "backup", "--json", "--quiet", "--host=ppn", "--ignore-inode",          parent,
+        "--tag",  tags,     "--time",  when,         choose_compression(store), ".",
+        NULL};
     struct reading reading;
     struct ppn_instant began = os_clock_monotonic();
     begin_reading(store, &reading);
@@ -438,6 +455,11 @@ static enum ppn_error take_part(struct store *store, const struct vm_range *part
     store->block = block;
     if (part->zero && part->bytes == RESTIC_PIECE_BYTES)
         return stage(store, (uint32_t)block, NULL);
+    if (store->extent != NULL && part->bytes == RESTIC_PIECE_BYTES) {
+        store->read_bytes += part->bytes;
+        show_progress(store, 0);
+        return stage(store, (uint32_t)block, store->extent + part->file_offset);
+    }
     if (store->covered == 0)
         memset(store->bytes, 0, sizeof(store->bytes));
     store->covered += part->bytes;
@@ -502,11 +524,9 @@ static enum ppn_error read_stream(struct store *store, struct vm_stream *stream,
 
 static enum ppn_error take_stream(struct store *store, uint64_t *end)
 {
-    struct vm_stream *stream = vm_stream_new(RESTIC_STREAM_FD);
-    enum ppn_error error =
-        stream != NULL ? read_stream(store, stream, end) : local_result(store, ENOMEM);
-    vm_stream_free(stream);
-    return error;
+    store->stream = vm_stream_new(RESTIC_STREAM_FD);
+    return store->stream != NULL ? read_stream(store, store->stream, end)
+                                 : local_result(store, ENOMEM);
 }
 
 static enum ppn_error take_file(struct store *store)
@@ -704,6 +724,7 @@ enum ppn_error restic_job_store(struct restic_job *job)
         list_and_sweep(store, NULL, true);
     restic_job_tidy(job);
     job->failure = failure;
+    vm_stream_free(store->stream);
     free(store);
     return error;
 }

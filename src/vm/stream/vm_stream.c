@@ -24,7 +24,7 @@ struct vm_stream {
     int fd;
     ZSTD_CCtx *compressor;
     ZSTD_DCtx *decompressor;
-    uint64_t disk_bytes, position;
+    uint64_t disk_bytes, position, saved_bytes;
     size_t size, used; /* of `content`; only the reader has used any */
     uint8_t content[CONTENT_MAX], packed[LENGTH + PACKED_MAX];
 };
@@ -116,7 +116,13 @@ static enum ppn_error read_frame(struct vm_stream *stream, struct ppn_failure *f
                                       stream->packed, length);
     stream->used = 0;
     stream->size = ZSTD_isError(size) ? 0 : size;
+    stream->saved_bytes += stream->size > length ? stream->size - length : 0;
     return stream->size > 0 ? PPN_OK : damaged(failure);
+}
+
+uint64_t vm_stream_saved_bytes(const struct vm_stream *stream)
+{
+    return stream->saved_bytes;
 }
 
 /* Returns the next bytes of the frame, or NULL if it has fewer. */

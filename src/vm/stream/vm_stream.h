@@ -55,6 +55,8 @@ enum ppn_error vm_stream_request(struct vm_stream *stream, uint64_t from,
 /* Reading the END also acknowledges it, after which the writer's side may close the increment. */
 enum ppn_error vm_stream_read(struct vm_stream *stream, struct vm_extent *extent,
                               struct ppn_failure *failure) PPN_CHECK;
+/* The bytes that compression has saved in the frames that were read so far. */
+uint64_t vm_stream_saved_bytes(const struct vm_stream *stream);
 
 /* ---- the writer; it calls these in their order ---- */
 
