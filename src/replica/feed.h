@@ -19,7 +19,7 @@ struct node_feed {
     bool active;  /* false while it is unclear who owns the VM; it then sends nothing */
     /* `good` and `holder` as stored at the start, or zero. They may have taken the VM since. */
     struct ppn_node_id earlier[2];
-    bool swapped; /* the VM has just moved here, and its old disk is to become the replica */
+    bool swapped;        /* the VM has just moved here, and its old disk is to become the replica */
     bool failed_in_move; /* the rounds failed even for a move, and none has succeeded since */
     struct os_closure pump;
     struct feed_write *write;

@@ -240,13 +240,13 @@ Test(disk, what_is_packed_comes_back_without_its_zeros_and_no_cut_goes_unnoticed
         for (size_t i = 0; i < marks; i++)
             disk[below(size)] = 1;
         int fd = pack(disk, size, packing, below(2) == 0);
+        struct unpack_input input = {fd, 0, lseek(fd, 0, SEEK_END)};
         sent_bytes = 0;
-        cr_assert_eq(unpack_extract(fd, packing, collect, &failure), PPN_OK, "%s", failure.text);
+        cr_assert_eq(unpack_extract(input, packing, collect, &failure), PPN_OK, "%s", failure.text);
         cr_assert(unpacked_size == size && memcmp(disk, unpacked, size) == 0, "round %d", round);
         cr_assert_leq(sent_bytes, marks * 4096);
-        off_t kept = 6 + (off_t)below((size_t)lseek(fd, 0, SEEK_END) - 6);
-        cr_assert_eq(ftruncate(fd, kept), 0);
-        cr_assert_neq(unpack_extract(fd, packing, collect, &failure), PPN_OK, "round %d", round);
+        input.size = 6 + (int64_t)below((size_t)input.size - 6);
+        cr_assert_neq(unpack_extract(input, packing, collect, &failure), PPN_OK, "round %d", round);
         cr_assert_not_null(strstr(failure.text, "cut off"), "%s: %s", packing, failure.text);
         (void)close(fd);
     }
