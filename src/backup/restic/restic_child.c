@@ -73,9 +73,9 @@ static void fill_environment(const struct restic_repository *repo, struct enviro
     set(environment, "HOME", RESTIC_WORK "/tmp");
     set(environment, "TMPDIR", RESTIC_WORK "/tmp");
     set(environment, "TZ", "UTC");
-    /* These limit memory: restic takes buffers for each CPU, and Go lets the heap double. */
-    set(environment, "GOMAXPROCS", "2");
-    set(environment, "GOGC", "50");
+    /* One thread takes the least CPU time and buffers, and leaves the other core to the guests. */
+    set(environment, "GOMAXPROCS", "1");
+    set(environment, "GOGC", "200");
     set(environment, "GOMEMLIMIT", "384MiB");
 }
 
