@@ -14,6 +14,7 @@ export ASAN_OPTIONS=abort_on_error=1:log_path=/run/ppn-lab/$LAB/sanitizer UBSAN_
 # The test fails at its end, even if this runs in a subshell or with its output discarded.
 failures=/run/ppn-test-$LAB.failures
 repeats=/run/ppn-test-$LAB.repeats
+rm -f "$failures" "$repeats" # a test that was killed may have had the same process id
 record_failure() { echo "FAILED: $*" >>"$failures"; }
 
 say() { printf -- '-- %s (%ds)\n' "$*" "$SECONDS"; }
