@@ -17,6 +17,9 @@ uint64_t ppn_disk_reserve(uint64_t total_bytes);
 /* The free bytes minus the reserve: new VMs and images may use this much. */
 uint64_t ppn_disk_spare(uint64_t total_bytes, uint64_t free_bytes);
 
+/* The MiB that must be freed before `bytes` fit beside the reserve, or 0. */
+uint64_t ppn_disk_lacking_mib(uint64_t total_bytes, uint64_t free_bytes, uint64_t bytes);
+
 #define PPN_DISK_DEFAULT_BYTES (UINT64_C(20) << 30)
 
 /* The disk of a VM whose request names no size: the default, or the whole GiB of `most_bytes`. */

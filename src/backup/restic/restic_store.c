@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -19,6 +20,7 @@
 
 #include "backup/restic/restic_child.h"
 #include "backup/restic/restic_pieces.h"
+#include "base/disk.h"
 #include "os/os_clock.h"
 #include "os/os_file.h"
 #include "vm/core/vm_start.h"
@@ -36,8 +38,8 @@ enum {
     BATCH_SHARE = 22,
     /* How long an upload should take. The stream waits meanwhile, up to VM_STREAM_SILENCE_S. */
     BATCH_S = 120,
-    SAVING_SHARE =
-        64, /* restic compresses a batch if that saved 1/SAVING_SHARE of it in the stream */
+    /* restic compresses a batch if that saved 1/SAVING_SHARE of it in the stream. */
+    SAVING_SHARE = 64,
     REPOSITORY_RESERVE_MIB = 32, /* for restic's index and locks, so that it can always prune */
     PACK_MAX = 32 * 1024 * 1024,
     DAY_MS = 86400 * 1000,
@@ -304,13 +306,27 @@ static uint64_t room_pieces(int folder)
                : lesser(restic_spare_bytes(folder) >> RESTIC_PIECE_BITS >> 1, BATCH_SMALL);
 }
 
+static enum ppn_error lacks_room(struct store *store)
+{
+    struct statvfs disk;
+    if (fstatvfs(store->job->work, &disk) != 0)
+        return local_result(store, errno);
+    return ppn_fail(&store->job->failure, PPN_ERROR_NO_SPACE,
+                    "the disk of %s is too full to " STAGE ": make %" PRIu64
+                    " MiB of room there, and try again",
+                    store->job->node,
+                    ppn_disk_lacking_mib((uint64_t)disk.f_blocks * disk.f_frsize,
+                                         (uint64_t)disk.f_bavail * disk.f_frsize,
+                                         (uint64_t)2 * BATCH_MIN * RESTIC_PIECE_BYTES));
+}
+
 static enum ppn_error measure_room(struct store *store)
 {
     struct restic_job *job = store->job;
     uint64_t room = room_pieces(job->work);
     struct statvfs repo;
     if (room < BATCH_MIN)
-        return local_result(store, ENOSPC);
+        return lacks_room(store);
     if (job->folder >= 0 && fstatvfs(job->folder, &repo) == 0) {
         uint64_t free_mib = (uint64_t)repo.f_bavail * repo.f_frsize >> RESTIC_PIECE_BITS;
         store->repo_full = free_mib < REPOSITORY_RESERVE_MIB + BATCH_MIN;

@@ -272,11 +272,13 @@ static void check_room(struct vm_script *script)
     const struct vm_replica *replica = script->owner;
     const struct os_space *space = &vm_replica_found(script)->space;
     uint64_t bytes = replica->hashed.top_bytes;
-    if (bytes > 0 && bytes + (bytes / SLACK_SHARE) + SLACK_MIN_BYTES >
-                         ppn_disk_spare(space->total_bytes, space->free_bytes))
+    uint64_t lacking_mib = ppn_disk_lacking_mib(space->total_bytes, space->free_bytes,
+                                                bytes + (bytes / SLACK_SHARE) + SLACK_MIN_BYTES);
+    if (bytes > 0 && lacking_mib > 0)
         vm_script_fail(script, PPN_ERROR_NO_SPACE,
                        "the disk of the machine with the copy is too full for the VM's changes; "
-                       "make room there");
+                       "make %" PRIu64 " MiB of room there",
+                       lacking_mib);
 }
 
 static enum vm_journal journal_of(const struct vm_script *script)

@@ -22,12 +22,13 @@ static enum ppn_error check_room(uint64_t bytes, struct ppn_failure *failure)
     struct statvfs disk;
     if (fstatvfs(VM_STREAM_FD_FILE, &disk) != 0)
         return PPN_OK;
-    uint64_t spare = ppn_disk_spare(disk.f_blocks * disk.f_frsize, disk.f_bavail * disk.f_frsize);
-    if (bytes <= spare)
+    uint64_t lacking_mib =
+        ppn_disk_lacking_mib(disk.f_blocks * disk.f_frsize, disk.f_bavail * disk.f_frsize, bytes);
+    if (lacking_mib == 0)
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_NO_SPACE,
                     "the disk is too full for the VM's changes; make %" PRIu64 " MiB of room there",
-                    ((bytes - spare) >> 20) + 1);
+                    lacking_mib);
 }
 
 static enum ppn_error copy_extents(struct vm_stream *stream, struct vm_stream_file *file,

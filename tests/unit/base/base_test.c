@@ -61,6 +61,14 @@ Test(base_disk, what_stays_free)
     }
 }
 
+Test(base_disk, what_lacks_includes_the_part_of_the_reserve_that_is_taken)
+{
+    const uint64_t mib = UINT64_C(1) << 20, total = 20480 * mib;
+    cr_expect_eq(ppn_disk_lacking_mib(total, 1034 * mib, 10 * mib), 0);
+    cr_expect_eq(ppn_disk_lacking_mib(total, 1034 * mib, 10 * mib + 1), 1);
+    cr_expect_eq(ppn_disk_lacking_mib(total, 1000 * mib, 1), 25);
+}
+
 Test(base_hash, siphash_reference_vectors)
 {
     /* Key 00..0f, messages of growing length; from the appendix of the SipHash paper. */
