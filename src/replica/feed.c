@@ -161,7 +161,8 @@ static void withdraw(struct node_feed *feed)
     }
     feed->offered = (struct replica_point){{0}};
     node_tunnel_close(feed->tunnel);
-    feed->tunnel = NULL;
+    node_tunnel_close(feed->expected);
+    feed->tunnel = feed->expected = NULL;
     vm_increment_discard(feed->flows->host, &feed->vm, CONSUMER);
 }
 
@@ -174,21 +175,26 @@ static enum ppn_error expect_holder(struct node_feed *feed, struct ppn_failure *
         .peer = feed->core.holder,
         .context = feed,
         .ready = on_tunnel};
-    node_tunnel_close(feed->tunnel);
-    feed->tunnel = NULL;
-    return node_tunnel_expect(feed->flows->transfers, &config, &feed->tunnel, failure);
+    node_tunnel_close(feed->expected);
+    return node_tunnel_expect(feed->flows->transfers, &config, &feed->expected, failure);
 }
 
-/* A holder that dials after the stream has gone, as after its restart, gets a new round. */
+/* The holder may dial again at any time: it notices a cut in 30 s, while this side retransmits for a
+ * quarter of an hour. If the stream has gone by then, as after its restart, it gets a new round. */
 static void on_tunnel(void *context, int fd, const struct ppn_failure *failure)
 {
     struct node_feed *feed = context;
     struct ppn_failure cause;
-    enum ppn_error error =
-        failure == NULL ? vm_increment_send(feed->flows->host, &feed->vm, CONSUMER, fd, &cause)
-        : failure->code == PPN_ERROR_TIMEOUT ? expect_holder(feed, &cause)
-                                             : ppn_fail(&cause, failure->code, "%s", failure->text);
-    if (error != PPN_OK)
+    enum ppn_error error = PPN_OK;
+    if (failure == NULL) {
+        node_tunnel_close(feed->tunnel);
+        feed->tunnel = feed->expected;
+        feed->expected = NULL;
+        error = vm_increment_send(feed->flows->host, &feed->vm, CONSUMER, fd, &cause);
+    } else if (failure->code != PPN_ERROR_TIMEOUT) {
+        error = ppn_fail(&cause, failure->code, "%s", failure->text);
+    }
+    if (error != PPN_OK || expect_holder(feed, &cause) != PPN_OK)
         fail(feed, &cause);
 }
 
@@ -207,13 +213,12 @@ static void on_stream(void *context, enum vm_stream_event event,
                       const struct vm_stream_result *result, const struct ppn_failure *failure)
 {
     struct node_feed *feed = context;
-    struct ppn_failure cause;
+    node_tunnel_close(feed->tunnel);
+    feed->tunnel = NULL;
     if (event == VM_INCREMENT_DELIVERED)
         note_delivery(feed, result);
     if (event == VM_INCREMENT_LOST)
         fail(feed, failure);
-    else if (expect_holder(feed, &cause) != PPN_OK)
-        fail(feed, &cause);
 }
 
 static enum ppn_error offer(struct node_feed *feed, const struct vm_increment *increment,

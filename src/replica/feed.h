@@ -42,6 +42,7 @@ struct node_feed {
     struct node_pull *pull;
     struct replica_point base, offered; /* points of this round; `offered` is zero without data */
     struct node_tunnel *tunnel;         /* on which the holder fetches a stream */
+    struct node_tunnel *expected;       /* the one that it may dial next */
     bool resync, has_pack, stream;
     bool partial; /* the holder had only slices when this round began */
     uint64_t offered_bytes;
