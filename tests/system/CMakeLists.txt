@@ -35,6 +35,9 @@ function(system_test script line features)
     set_tests_properties(${name} PROPERTIES
         TIMEOUT ${killed_s} SKIP_RETURN_CODE 77 LABELS "${labels}" ENVIRONMENT "${environment}"
         FAIL_REGULAR_EXPRESSION "${PPN_TEST_FAILS}|(^|\n)FAILED: ")
+    if(cores IN_LIST features)
+        set_tests_properties(${name} PROPERTIES PROCESSORS 5)
+    endif()
     if(flood IN_LIST features)
         set_tests_properties(${name} PROPERTIES RESOURCE_LOCK flood)
     elseif(script MATCHES "^machines/([a-z]+)") # Those of one kind share their root file systems.
