@@ -12,7 +12,7 @@
 #include "cli/image/disk_stream.h"
 #include "image/image_format.h"
 
-enum { STORE_ALL = UNPACK_FILES_MAX, STORE_NONE, PAGE = 4096 };
+enum { STORE_ALL = UNPACK_FILES_MAX, STORE_NONE = STORE_ALL + 1, PAGE = 4096 };
 
 /* One pass through an archive. */
 struct unpacking {
