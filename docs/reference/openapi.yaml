@@ -1945,6 +1945,90 @@ paths:
                         ipv6: { type: string }
                         live: { type: boolean, description: its entry in the log is in force }
                         may: { type: string, enum: [nothing, look, operate] }
+                        person: { type: string, description: "the id of its person; without one it reaches all VMs" }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/people:
+    get:
+      operationId: people
+      x-from: local
+      summary: People, and the VMs that their devices reach
+      responses:
+        "200":
+          description: By name
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, people]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  people: { type: array, items: { $ref: '#/components/schemas/Person' } }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: person_add
+      x-from: local
+      summary: Adds a person; the body needs `name`
+      requestBody:
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/PersonChange' }
+      responses:
+        "200": { $ref: '#/components/responses/Person' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/people/{person}:
+    parameters:
+      - { name: person, in: path, required: true, schema: { type: string }, description: "The id" }
+    post:
+      operationId: person_change
+      x-from: local
+      summary: Changes a person; what the body leaves out stays
+      requestBody:
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/PersonChange' }
+      responses:
+        "200": { $ref: '#/components/responses/Person' }
+        default: { $ref: '#/components/responses/Failure' }
+    delete:
+      operationId: person_remove
+      x-from: local
+      summary: Removes a person, whose devices then reach nothing
+      description: It does not revoke the devices, which needs an admin key. `ppn person rm` does both.
+      responses:
+        "200": { $ref: '#/components/responses/Person' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/me:
+    get:
+      operationId: me
+      x-from: local
+      summary: For the device of a person, through the page, her VMs
+      responses:
+        "200":
+          description: Without those in the trash
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, name, locked, vms]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  name: { type: string }
+                  locked: { type: boolean, description: she operates nothing until this device is unlocked }
+                  vms:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, name, state, task, ipv4, windows, from_iso, reachable, operate]
+                      properties:
+                        id: { type: string }
+                        name: { type: string }
+                        state: { type: string }
+                        task: { type: string, description: "the kind of the task that holds it, or empty" }
+                        ipv4: { type: string }
+                        windows: { type: boolean }
+                        from_iso: { type: boolean }
+                        reachable: { type: boolean, description: "false: `GET /v1/people` has a `problem` for it" }
+                        operate: { type: boolean }
         default: { $ref: '#/components/responses/Failure' }
   /v1/paths:
     get:
@@ -2022,6 +2106,16 @@ components:
     image: { name: image, in: path, required: true, schema: { type: string }, description: name }
     minutes: { name: minutes, in: query, schema: { type: integer, minimum: 1, maximum: 1440, default: 1440 } }
   responses:
+    Person:
+      description: The change is on the disk of this node
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [schema, person]
+            properties:
+              schema: { type: integer, enum: [1] }
+              person: { $ref: '#/components/schemas/Person' }
     Day:
       description: One value a minute, oldest first; the last is the present minute
       content:
@@ -2059,6 +2153,29 @@ components:
               schema: { type: integer, enum: [1] }
               error: { $ref: '#/components/schemas/Error' }
   schemas:
+    Person:
+      type: object
+      required: [id, name, vms, devices]
+      properties:
+        id: { type: string }
+        name: { type: string }
+        devices: { type: array, items: { type: string }, description: their names }
+        vms:
+          type: array
+          items:
+            type: object
+            required: [id, name, operate]
+            properties:
+              id: { type: string }
+              name: { type: string }
+              operate: { type: boolean }
+              problem: { type: string, description: why her devices do not reach it now }
+    PersonChange:
+      type: object
+      properties:
+        name: { type: string, description: "one line, at most 63 bytes" }
+        vms: { type: array, maxItems: 64, items: { type: string }, description: "names or ids; it replaces the list" }
+        operate: { type: array, maxItems: 64, items: { type: string }, description: "likewise; she reaches these too" }
     Error:
       type: object
       required: [code, message]
@@ -2289,7 +2406,7 @@ components:
         arch: { type: string }
         version: { type: string }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
         clear_swap: { type: boolean, description: "it has swap that is not encrypted, so it runs no encrypted VM" }

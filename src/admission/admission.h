@@ -278,7 +278,8 @@ struct admission_device_state {
     struct admission_device device;
     bool live;    /* its entry is valid */
     bool revoked; /* if neither this nor `live` is set, its entry is void */
-    enum admission_may may; /* NOTHING unless it is live */
+    enum admission_may may; /* NOTHING unless it is live, and for a person's device */
+    uint64_t person;        /* whose it is; 0: nobody's, so it reaches all VMs */
 };
 bool admission_device_at(const struct admission *log, uint32_t index,
                          struct admission_device_state *state);
@@ -289,6 +290,14 @@ void admission_device_addresses(const struct admission *log, const struct admiss
 
 /* The highest number that no device of this member has; 0: none is left. */
 uint32_t admission_device_free_number(const struct admission *log, const struct ppn_node_id *node);
+
+/* Makes a new entry that of a person's device. Its `node` then holds half of the member's id and
+ * the person's id. Releases before 0.4.0 find no such member, and give the device nothing.
+ * admission_device_at takes the two apart again. The member must have a free number. */
+void admission_device_for(const struct admission *log, struct admission_device *device,
+                          uint64_t person);
+/* The same for a single entry: restores its `node`, if that is a member, and returns the person. */
+uint64_t admission_device_person(const struct admission *log, struct admission_device *device);
 
 /* ---- VMs ---- */
 

@@ -109,6 +109,73 @@ uint32_t admission_device_demotions(const struct admission *log, const struct pp
     return count;
 }
 
+/* ---- devices of people ---- */
+
+/* The `node` of their entries: the first half of the member's id, zeros, and the person's id. */
+enum { MEMBER_SIZE = 16, PERSON_AT = 24 };
+
+static uint64_t person_in(const struct ppn_node_id *node)
+{
+    static const uint8_t zeros[PERSON_AT - MEMBER_SIZE];
+    uint64_t person = 0;
+    if (memcmp(node->bytes + MEMBER_SIZE, zeros, sizeof(zeros)) != 0)
+        return 0;
+    for (size_t i = PERSON_AT; i < sizeof(node->bytes); i++)
+        person = person << 8 | node->bytes[i];
+    return person;
+}
+
+uint64_t admission_device_person(const struct admission *log, struct admission_device *device)
+{
+    const struct admission_member *member;
+    uint64_t person = person_in(&device->node);
+    for (uint32_t i = 0; person != 0 && (member = admission_member_at(log, i)) != NULL; i++) {
+        if (memcmp(member->id.bytes, device->node.bytes, MEMBER_SIZE) == 0)
+            device->node = member->id;
+    }
+    return person;
+}
+
+/* The fold compares the whole `node`, so it misses that a person's device has the address of
+ * another device. A device of nobody keeps the address, because older releases trust it there. */
+static bool is_displaced(const struct admission *log, const struct admission_item *device)
+{
+    const struct admission_place *place = &log->facts[device->facts - 1].place;
+    for (uint32_t i = 0; i < log->device_count; i++) {
+        const struct admission_item *other = &log->items[log->devices[i]];
+        const struct admission_place *taken = &log->facts[other->facts - 1].place;
+        if (other->why == ADMISSION_VOID_NOT && taken->number == place->number &&
+            memcmp(taken->node.bytes, place->node.bytes, MEMBER_SIZE) == 0 &&
+            (person_in(&taken->node) == 0 || admission_order(other, device) < 0))
+            return true;
+    }
+    return false;
+}
+
+/* It takes the lowest number, since older releases take the highest and do not see this one. It
+ * avoids that of a removed device, which a member that is behind may still trust. */
+void admission_device_for(const struct admission *log, struct admission_device *device,
+                          uint64_t person)
+{
+    enum { UNUSED, USED_BEFORE, TAKEN } use[ADMISSION_DEVICE_LAST + 1] = {UNUSED};
+    struct admission_device_state state;
+    for (uint32_t i = 0; admission_device_at(log, i, &state); i++) {
+        if (ppn_node_id_equal(&state.device.node, &device->node) &&
+            use[state.device.number] != TAKEN)
+            use[state.device.number] = state.live ? TAKEN : USED_BEFORE;
+    }
+    device->number = ADMISSION_DEVICE_FIRST;
+    for (uint32_t number = ADMISSION_DEVICE_FIRST; number <= ADMISSION_DEVICE_LAST; number++) {
+        if (use[number] < use[device->number])
+            device->number = number;
+    }
+    memset(device->node.bytes + MEMBER_SIZE, 0, PERSON_AT - MEMBER_SIZE);
+    for (size_t i = sizeof(device->node.bytes); i-- > PERSON_AT; person >>= 8)
+        device->node.bytes[i] = (uint8_t)person;
+}
+
+/* ---- all devices ---- */
+
 bool admission_device_at(const struct admission *log, uint32_t index,
                          struct admission_device_state *state)
 {
@@ -122,6 +189,11 @@ bool admission_device_at(const struct admission *log, uint32_t index,
                                              .live = item->why == ADMISSION_VOID_NOT,
                                              .revoked = log->identities[item->subject].revoked,
                                              .may = may_of(log, item)};
+    state->person = admission_device_person(log, &state->device);
+    if (state->person != 0) {
+        state->live = state->live && !is_displaced(log, item);
+        state->may = ADMISSION_MAY_NOTHING;
+    }
     return true;
 }
 

@@ -110,9 +110,12 @@ static void describe_device(const struct admission *log, const struct admission_
                             char text[static 320])
 {
     char who[128];
-    struct admission_key node = admission_node_key(&act->node);
+    struct admission_device device = *act;
+    bool personal = admission_device_person(log, &device) != 0;
+    struct admission_key node = admission_node_key(&device.node);
     key_words(log, &node, who);
-    snprintf(text, 320, "adds the device %s at %s", act->name, who);
+    snprintf(text, 320, "adds the device %s%s at %s", act->name, personal ? " of a person" : "",
+             who);
 }
 
 static void describe_act(const struct admission *log, const struct admission_entry *entry,

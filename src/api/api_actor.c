@@ -61,16 +61,20 @@ static void name_user(uid_t uid, char who[static API_ACTOR_WHO_MAX + 1])
 
 struct api_actor api_actor_of_socket(int fd, const char *header, bool for_devices)
 {
-    static const char device[] = "device:", web[] = "web:";
+    static const char device[] = "device:", hers[] = "person:", web[] = "web:";
     struct api_actor actor = {.via = ""};
     struct ucred peer;
     socklen_t size = sizeof(peer);
     if (header == NULL)
         header = "";
     if (for_devices) {
-        bool named = strncmp(header, device, strlen(device)) == 0 &&
-                     api_actor_read("device", header + strlen(device), &actor);
-        return named ? actor : (struct api_actor){"device", "ppn-web"};
+        bool personal = strncmp(header, hers, strlen(hers)) == 0;
+        bool named = (personal || strncmp(header, device, strlen(device)) == 0) &&
+                     api_actor_read("device", strchr(header, ':') + 1, &actor);
+        if (!named)
+            actor = (struct api_actor){.via = "device", .who = "ppn-web"};
+        actor.personal = personal;
+        return actor;
     }
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
         return actor;

@@ -16,6 +16,7 @@ enum { API_ACTOR_VIA_MAX = 6, API_ACTOR_WHO_MAX = PPN_NAME_MAX };
 struct api_actor {
     char via[API_ACTOR_VIA_MAX + 1]; /* "cli", "web" or "device"; "": nobody is known */
     char who[API_ACTOR_WHO_MAX + 1];
+    bool personal; /* a person's device, which the header names as "person:NAME"; not stored */
 };
 
 /* `header` may be NULL. Behind sudo the user is the one who logged in, where the kernel knows it. */

@@ -30,6 +30,8 @@ struct api_backend {
     void *context;
     enum api_socket socket;
     const struct api_handler *(*handler)(const struct api_route *route);
+    /* Whether a person's device may make this request, whose route is open to people. NULL: no. */
+    bool (*allows_person)(void *context, const struct api_request *request);
 
     /* May be NULL. Called before the handler of a request. If it returns a note, `ended` gets that
      * once: at the end of the answer, at an upgrade, or when the asker leaves. */

@@ -166,6 +166,11 @@ static enum ppn_error check_socket(const struct api_request *request, struct ppn
     if (request->backend->socket == API_SOCKET_DEVICES && request->route->no_devices)
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                         "a device cannot do that; use ppn or ppn web on a machine of the pool");
+    if (request->question.asker.actor.personal &&
+        !(request->route->people && request->backend->allows_person != NULL &&
+          request->backend->allows_person(request->backend->context, request)))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "you may not do that; the owner decides what you may do with which VM");
     return PPN_OK;
 }
 

@@ -35,6 +35,7 @@ struct api_route {
 
     bool admins;            /* open to an admin from outside the pool */
     bool no_devices;        /* closed to the devices' ppn-web, in case that is compromised */
+    bool people;            /* open to a person's device; a star must be a VM that she operates */
     const char *page_query; /* `page` holds only for exactly this query; others are the owner's */
 
     const char *query; /* the parameters it knows, space-separated */

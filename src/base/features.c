@@ -30,6 +30,7 @@ static const struct words {
     {"disk-import", "make a VM from a disk that is no export"},
     {"move-to-copy", "use its copy of a VM that moves to it"},
     {"copy-snapshots", "keep snapshots in a copy"},
+    {"people", "serve the devices of people"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

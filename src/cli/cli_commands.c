@@ -62,6 +62,7 @@ extern const struct cli_command cli_restart;
 extern const struct cli_command cli_start;
 extern const struct cli_command cli_stop;
 extern const struct cli_command cli_tasks;
+extern const struct cli_command cli_person, cli_people;
 extern const struct cli_command cli_web;
 extern const struct cli_command cli_history;
 
@@ -201,6 +202,7 @@ const struct cli_command *const cli_commands[] = {
         "  unlock NAME      with encryption on: lets it operate; run this on a machine at home\n"
         "  rm NAME          removes the device permanently\n"
         "  --yes            with unlock: do not ask\n"
+        "  --for PERSON     with add: it reaches only the VMs of that person (default: all VMs)\n"
         "  --may RIGHT      with add: look or operate (default: nothing)\n"
         "  --via NODE       it connects to NODE (default: this machine, or another one of yours,\n"
         "                   that is reached from the internet)\n"
@@ -212,6 +214,8 @@ const struct cli_command *const cli_commands[] = {
         "ppn device add phone --may look\nppn device may phone operate\n"),
     COMMAND("devices", "", "Lists phones and laptops that reach VMs without PPN", "", cmd_devices,
             CLI_GROUP_REACH, "ppn devices\n"),
+    &cli_person,
+    &cli_people,
 
     COMMAND("setup", "[--check] [--encrypt | --no-encrypt] [--swap HOW] [KEY=VALUE]...",
             "Makes this machine a node, or changes its settings; asks on a terminal",

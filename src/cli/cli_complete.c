@@ -39,6 +39,8 @@ static const struct rule arguments[] = {
     {"|trash 1|", "restore empty"},
     {"|device 1|", "add may unlock rm"},
     {"|device rm|device may|device unlock|", "!devices"},
+    {"|person 1|", "add change rm"},
+    {"|person change|person rm|", "/v1/people"},
     {"|admin 1|", "add remove"},
     {"|key 1|", "new found show"},
     {"|authority 1|", "show move"},
@@ -49,7 +51,8 @@ static const struct rule arguments[] = {
 static const struct rule values[] = {
     {"|--may|", "look operate nothing"},
     {"|--node|--on|--via|--replaces|", "/v1/nodes"},
-    {"|--to-vm|", "/v1/vms"},
+    {"|--to-vm|--operate|", "/v1/vms"},
+    {"|--for|", "/v1/people"},
     {"|--invite|", "!invites"},
     {"|--isolation|", "kvm kvm+sandbox sev-snp tdx"},
     {"|--restart|", "always never"},
@@ -253,7 +256,10 @@ static void offer_for(struct line *line)
         line->option = line->typed;
         line->kept = (int)(equals + 1 - line->typed);
     }
-    if (line->option != NULL)
+    if (line->option != NULL && line->command == cli_find("person") &&
+        strcmp(line->option, "--vms") == 0)
+        offer_choices(line, "/v1/vms");
+    else if (line->option != NULL)
         (void)offer_at(line, values, line->option, "");
     else if (line->name == NULL && line->typed[0] == '-')
         offer_choices(line, "--json --socket --node --key --help --version");

@@ -32,6 +32,7 @@
 #include "node/transfer/transfer.h"
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
+#include "people/reach.h"
 #include "os/os_file.h"
 #include "os/os_notify.h"
 #include "os/os_random.h"
@@ -414,6 +415,7 @@ static void become_member(struct node *node)
     node_own_vms_obey(node->flows.own_vms);
     node_moved_touch(node->flows.moved);
     node_groups_match(node->flows.groups);
+    people_reach_update(node->flows.people);
     node_publish_changed(node->flows.publish);
     ppn_fingerprint(&node->pool.identity.id, fingerprint);
     ppn_log(PPN_LOG_INFO, "member", "network=%s name=%s fingerprint=%s", node->pool.network_name,

@@ -29,6 +29,7 @@
 #include "node/reach/names.h"
 #include "node/reach/publish.h"
 #include "node/reach/routing.h"
+#include "people/reach.h"
 #include "replica/replicas.h"
 #include "node/transfer/transfer.h"
 #include "move/moves.h"
@@ -86,6 +87,7 @@ static void state_changed(struct node *node, const struct node_change *change)
     node_spawn_member(node->flows.spawn, &change->node, fleet_state(change->state));
     node_replicas_touch(node->flows.replicas);
     node_names_touch(node->flows.names);
+    people_reach_changed(node->flows.people);
 }
 
 void node_notify_gossip(void *context, const struct node_change *change)
@@ -135,6 +137,7 @@ void node_notify_owners(void *context)
     node_moved_touch(node->flows.moved);
     node_publish_changed(node->flows.publish);
     node_names_touch(node->flows.names);
+    people_reach_changed(node->flows.people);
     node_directory_judge_again(node->flows.directory);
     node_moves_owners_changed(node->flows.moves);
     node_replicas_touch(node->flows.replicas);
@@ -183,6 +186,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     node_join_server_members(node->flows.join_server);
     node_joins_sweep(node->flows.joins);
     node_names_touch(node->flows.names);
+    people_reach_changed(node->flows.people);
     node_rekey_check(node->flows.rekey);
 }
 

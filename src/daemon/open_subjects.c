@@ -14,6 +14,7 @@
 #include "node/tasks/tasks.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/spawn_origin.h"
+#include "people/reach.h"
 #include "replica/replica_link.h"
 #include "replica/replicas.h"
 #include "vm/host/vm_conversion.h"
@@ -125,12 +126,19 @@ static enum ppn_error open_takeovers(struct node *node, struct ppn_failure *fail
     return flows->takeovers ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
+static enum ppn_error open_people(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    flows->people = people_reach_open(flows);
+    return flows->people ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
 typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* The subjects, in the order of opening. Each registers its kinds of tasks. */
 static open_fn *const openers[] = {
-    open_growth,  open_replicas, open_moves_and_clones, open_takeovers,
-    open_backups, open_alerts,   open_metrics,          NULL,
+    open_growth, open_replicas, open_moves_and_clones, open_takeovers, open_backups,
+    open_alerts, open_metrics,  open_people,           NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -149,6 +157,8 @@ enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure
 /* A service that was never opened is NULL. */
 void node_close_subjects(struct node *node)
 {
+    people_reach_close(node->flows.people);
+    node->flows.people = NULL;
     node_reports_close(node->flows.reports);
     node->flows.reports = NULL;
     node_alerts_close(node->flows.alerts);

@@ -16,6 +16,7 @@
 #include "node/reach/names.h"
 #include "node/reach/publish.h"
 #include "node/reach/routing.h"
+#include "people/reach.h"
 #include "replica/replicas.h"
 #include "node/vms/autostart.h"
 #include "node/vms/directory.h"
@@ -82,6 +83,7 @@ static void on_own_vm(void *context, const struct node_vm *vm, bool removed)
     const struct node *node = context;
     node_events_vm(node->flows.events, vm, removed);
     node_names_touch(node->flows.names);
+    people_reach_changed(node->flows.people);
     if (removed)
         node_replicas_removed(node->flows.replicas, &vm->info.id);
     node_replicas_touch(node->flows.replicas);
@@ -101,6 +103,7 @@ static void on_own_list(void *context)
     const struct node *node = context;
     node_directory_judge_again(node->flows.directory);
     node_groups_changed(node->flows.groups);
+    people_reach_changed(node->flows.people);
     node_moved_touch(node->flows.moved);
     node_publish_changed(node->flows.publish);
     node_tell_self(&node->pool);
@@ -150,6 +153,7 @@ static void on_others_vm(void *context, const struct node_vm *vm, bool removed)
     node_events_vm(node->flows.events, vm, removed);
     node_groups_changed(node->flows.groups);
     node_names_touch(node->flows.names);
+    people_reach_changed(node->flows.people);
 }
 
 static void on_published(void *context)
@@ -264,7 +268,7 @@ static enum ppn_error open_moved(struct node *node, struct ppn_failure *failure)
 
 static enum ppn_error open_names(struct node *node, struct ppn_failure *failure)
 {
-    node->flows.names = node_names_open(&node->pool, node->flows.directory);
+    node->flows.names = node_names_open(&node->pool, node->flows.directory, NULL);
     return node->flows.names != NULL ? PPN_OK
                                      : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }

@@ -119,9 +119,10 @@ static void begin(struct web_exchange *exchange, const char *method)
     exchange->verdict = web_gate_decide(gate, &request, os_clock_boottime());
     if (exchange->verdict.handler == WEB_HANDLER_NONE)
         return;
+    const struct web_visitor *visitor = &web_gate_account(gate, request.source)->visitor;
+    const char *kind = visitor->right == WEB_RIGHT_PERSON ? "person" : "device";
     (void)snprintf(exchange->actor, sizeof(exchange->actor), "%s:%s",
-                   gate->for_owner ? "web" : "device",
-                   web_gate_account(gate, request.source)->visitor.name);
+                   gate->for_owner ? "web" : kind, visitor->name);
     check_limits(exchange);
     if (exchange->verdict.handler == WEB_HANDLER_API || is_command(exchange))
         web_relay_open(exchange);

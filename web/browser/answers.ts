@@ -114,6 +114,9 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
     page: "http://pool.ppn",
     devices: vms.length > 0 ? [{ name: "annas-phone", id: "ab".repeat(32), node: "office", ipv4: "10.87.255.2", ipv6: "fd5e:71c2:9a40::ff02", live: true, may: "operate" }] : [],
   }),
+  "GET /v1/people": ({ vms }) => ({
+    people: vms.length > 0 ? [{ id: "5f".repeat(8), name: "Jürgen", vms: vms.slice(0, 2).map(({ id, name }, index) => ({ id, name, operate: index > 0 })), devices: [] }] : [],
+  }),
   "POST /v1/placement": ({ machines }) => ({
     nodes: machines.map((machine, index) => ({ id: machine.id, node: machine.name, fits: up(machine), rank: index + 1, reason: up(machine) ? `${machine.memory_free_bytes / GIB} GiB free` : "it is down" })),
   }),

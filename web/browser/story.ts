@@ -10,6 +10,7 @@ import type { Page } from "playwright-core";
 import type { Vm } from "../src/api/types";
 import { SIZES } from "./chromium";
 import { assertAccessible, button, confirm, ppn, run, until, type Visit, visit } from "./lab";
+import { person } from "./person";
 
 const [labTool = "", folder = ""] = process.argv.slice(2);
 /** A label has no spaces, quotes or equals signs. */
@@ -248,6 +249,7 @@ await visit("n1", async (here) => {
   await here.step("the other screens, and markup in a label", () => otherScreens(page));
   await here.step("a device gets its code", () => addDevice(page));
   await here.step("a device that may only look", () => lookOnly(here, page));
+  await here.step("a person sees only her VM", () => person(here, page));
   await here.step("snapshot, stop and revert", () => snapshot(page));
   await here.step("a machine dies and is taken over", () => takeover(page));
 });

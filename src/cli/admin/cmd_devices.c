@@ -2,6 +2,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "base/limits.h"
 #include "base/name.h"
 #include "cli/admin/cli_device.h"
+#include "cli/admin/cli_people.h"
 #include "cli/admin/device_unlock.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_qr.h"
@@ -29,6 +31,7 @@ enum {
     OPTION_FILE,
     OPTION_ENDPOINT,
     OPTION_MAY,
+    OPTION_FOR,
     OPTION_YES,
     CONFIG_MAX = 1024,
     PAGE_MAX = 32,
@@ -37,7 +40,7 @@ enum {
 
 struct asked {
     struct cli_keys keys;
-    const char *name, *via, *file, *endpoint;
+    const char *name, *via, *file, *endpoint, *person;
     enum admission_may may;
     bool yes;
 };
@@ -49,6 +52,7 @@ struct place {
     bool rented;
     char page[PAGE_MAX]; /* "": the device has no right */
     bool locked;         /* device_unlock.h */
+    uint64_t person;     /* whose device it is; 0: nobody's */
 };
 
 /* ---- the member ---- */
@@ -106,6 +110,30 @@ bool cli_device_endpoint_valid(const char *endpoint)
            cli_parse_count(host + size + strlen(end), 1, UINT16_MAX, &port);
 }
 
+/* The node must know people, and must see the VMs of all machines to tell which are hers. */
+static int find_person(struct cli *cli, const char *who, const json_t *node, struct place *place)
+{
+    int code = CLI_OK;
+    json_t *person = cli_person_find(cli, who, &code);
+    place->person = cli_person_id(person);
+    json_decref(person);
+    if (code != CLI_OK)
+        return code;
+    if (place->rented || (cli_take_rights(node) & PPN_RIGHT_OPERATE) == 0)
+        (void)fprintf(stderr,
+                      "ppn device: %s is rented or may not operate, so it cannot serve the device "
+                      "of a person; choose a machine of your own with --via\n",
+                      place->name);
+    else if (!cli_node_has(cli, cli_text(node, "id"), PPN_FEATURE_PEOPLE))
+        (void)fprintf(stderr,
+                      "ppn device: %s runs an older version of PPN, which knows no people; upgrade "
+                      "it, or choose another machine with --via\n",
+                      place->name);
+    else
+        return CLI_OK;
+    return CLI_REFUSED;
+}
+
 static int find_place(struct cli *cli, const struct asked *asked, struct place *place)
 {
     int code = CLI_OK;
@@ -134,6 +162,8 @@ static int find_place(struct cli *cli, const struct asked *asked, struct place *
     } else if (!cli_device_endpoint_valid(place->endpoint)) {
         code =
             cli_usage(cli, "the endpoint is no host name or address; write --endpoint HOST[:PORT]");
+    } else if (asked->person != NULL) {
+        code = find_person(cli, asked->person, node, place);
     }
     json_decref(answer);
     return code;
@@ -159,16 +189,17 @@ static void ipv4_text(uint32_t address, char text[static 16])
 }
 
 /* Writes the settings in the format of the WireGuard app and wg-quick. */
-static void write_config(const struct admission *log, const struct admission_device *device,
+static void write_config(const struct admission *log, struct admission_device device,
                          const struct place *place, const uint8_t secret[static 32],
                          char config[static CONFIG_MAX])
 {
-    const struct admission_member *member = admission_member_by_id(log, &device->node);
+    (void)admission_device_person(log, &device);
+    const struct admission_member *member = admission_member_by_id(log, &device.node);
     const struct admission_range range = admission_guest_range(log);
     uint8_t ipv4[16], ipv6[16], network6[16];
     char own4[INET6_ADDRSTRLEN], own6[INET6_ADDRSTRLEN], guests6[INET6_ADDRSTRLEN];
     char private[48], public[48], first[16], dns[16], address[INET6_ADDRSTRLEN + 8] = "";
-    admission_device_addresses(log, device, ipv4, ipv6);
+    admission_device_addresses(log, &device, ipv4, ipv6);
     admission_guest_network(member->address, network6);
     cli_device_address(ipv4, own4);
     cli_device_address(ipv6, own6);
@@ -331,6 +362,8 @@ static int prepare(struct cli *cli, const struct asked *asked, const struct admi
                       place->name, ADMISSION_DEVICES_MAX);
         return CLI_REFUSED;
     }
+    if (place->person != 0)
+        admission_device_for(log, device, place->person);
     if (place->rented)
         (void)fprintf(stderr,
                       "%s is a rented machine: its provider can read what the device sends to VMs, "
@@ -339,11 +372,19 @@ static int prepare(struct cli *cli, const struct asked *asked, const struct admi
     return CLI_OK;
 }
 
-/* The right is a second entry, which names the first. `code` is that of signing the first. */
+/* The right is a second entry, which names the first; a person's device needs none. `code` is that
+ * of signing the first. */
 static int add_right(struct cli *cli, const struct asked *asked, struct cli_admin *admin,
                      struct place *place, int code)
 {
     struct admission_device_state found;
+    char id[PPN_HEX_MAX];
+    if (place->person != 0)
+        page_text(cli, admin->log, place->page);
+    if (place->person != 0 && find_device(admin->log, asked->name, &found) == CLI_OK) {
+        ppn_hex(found.id.bytes, sizeof(found.id.bytes), id);
+        place->locked = !cli_device_unlock_or_warn(cli, id, asked->name);
+    }
     if (asked->may == ADMISSION_MAY_NOTHING)
         return code;
     if (code == CLI_OK)
@@ -389,10 +430,13 @@ static int add(struct cli *cli, const struct asked *asked)
          * signed. */
         if (code == CLI_OK || (code == CLI_TIMEOUT && admin.away_count > 0)) {
             code = add_right(cli, asked, &admin, &place, code);
-            write_config(admin.log, device, &place, secret, config);
+            write_config(admin.log, *device, &place, secret, config);
             int shown = hand_over(cli, asked, &place, config, file);
-            if (shown == CLI_OK && place.page[0] != '\0')
+            if (shown == CLI_OK && asked->may != ADMISSION_MAY_NOTHING && place.page[0] != '\0')
                 tell_right(cli, admin.log, device, asked->may, place.locked);
+            else if (shown == CLI_OK && place.person != 0 && !cli->json)
+                (void)printf("%s reaches only the VMs of %s: %s lists them there\n", asked->name,
+                             asked->person, place.page);
             code = shown != CLI_OK ? shown : code;
         } else if (file >= 0) {
             (void)unlink(asked->file);
@@ -462,7 +506,12 @@ static int set_right(struct cli *cli, const struct asked *asked)
     struct cli_admin admin;
     bool locked = false;
     int code = open_device(cli, asked, &admin, &found);
-    if (code == CLI_OK && !found.live) {
+    if (code == CLI_OK && found.person != 0) {
+        (void)fprintf(stderr,
+                      "ppn device: %s has the rights of its person; see ppn person change\n",
+                      asked->name);
+        code = CLI_REFUSED;
+    } else if (code == CLI_OK && !found.live) {
         (void)fprintf(stderr, "ppn device: %s is not in force; ppn devices says why\n",
                       asked->name);
         code = CLI_REFUSED;
@@ -515,6 +564,7 @@ int cmd_device(struct cli *cli, int argc, char **argv)
                                             {"file", required_argument, NULL, OPTION_FILE},
                                             {"endpoint", required_argument, NULL, OPTION_ENDPOINT},
                                             {"may", required_argument, NULL, OPTION_MAY},
+                                            {"for", required_argument, NULL, OPTION_FOR},
                                             {"yes", no_argument, NULL, OPTION_YES},
                                             CLI_SIGNING_OPTIONS};
     struct asked asked = {.name = NULL};
@@ -526,6 +576,7 @@ int cmd_device(struct cli *cli, int argc, char **argv)
         asked.via = letter == OPTION_VIA ? optarg : asked.via;
         asked.file = letter == OPTION_FILE ? optarg : asked.file;
         asked.endpoint = letter == OPTION_ENDPOINT ? optarg : asked.endpoint;
+        asked.person = letter == OPTION_FOR ? optarg : asked.person;
         right = letter == OPTION_MAY ? optarg : right;
         asked.yes |= letter == OPTION_YES;
     }
@@ -535,6 +586,8 @@ int cmd_device(struct cli *cli, int argc, char **argv)
     asked.name = argv[optind + 1];
     if (right != NULL && strcmp(argv[optind], "add") != 0)
         return cli_usage(cli, "--may belongs to add; later: ppn device may NAME RIGHT");
+    if (asked.person != NULL && (right != NULL || strcmp(argv[optind], "add") != 0))
+        return cli_usage(cli, "--for belongs to add, and the person's rights replace --may");
     if (sets)
         right = optind + 2 < argc ? argv[optind + 2] : "";
     if (right != NULL && !parse_right(right, &asked.may))
@@ -556,9 +609,23 @@ struct shown {
     struct admission_device_state state;
     char id[PPN_HEX_MAX], node[PPN_NAME_MAX + 1];
     char ipv4[INET6_ADDRSTRLEN], ipv6[INET6_ADDRSTRLEN], text[ADMISSION_TEXT_MAX];
+    char person[PPN_HEX_MAX], may[CLI_CELL_MAX];
 };
 
-static void show(const struct admission *log, struct shown *shown)
+static void show_person(const json_t *people, struct shown *shown)
+{
+    (void)snprintf(shown->person, sizeof(shown->person), "%016" PRIx64, shown->state.person);
+    const json_t *person = cli_person_in(people, shown->person);
+    if (person != NULL)
+        (void)snprintf(shown->may, sizeof(shown->may), "as %s", cli_text(person, "name"));
+    if (person == NULL && people != NULL)
+        (void)snprintf(shown->text, sizeof(shown->text), "its person is gone: remove the device");
+    else if (!shown->state.live)
+        (void)snprintf(shown->text, sizeof(shown->text), "not in force: remove it, and add it again");
+}
+
+/* `people` is NULL if the node does not list them. */
+static void show(const struct admission *log, const json_t *people, struct shown *shown)
 {
     const struct admission_device *device = &shown->state.device;
     const struct admission_member *member = admission_member_by_id(log, &device->node);
@@ -580,6 +647,9 @@ static void show(const struct admission *log, struct shown *shown)
             member != NULL
                 ? "in force"
                 : "its machine is no longer a member: remove the device, and add it again");
+    (void)ppn_text_copy(shown->may, sizeof(shown->may), admission_may_name(shown->state.may));
+    if (shown->state.person != 0)
+        show_person(people, shown);
 }
 
 static void print_devices(struct cli *cli, const struct admission *log)
@@ -587,25 +657,27 @@ static void print_devices(struct cli *cli, const struct admission *log)
     static const char *const heads[] = {"NAME", "VIA", "IPV4", "IPV6", "ID", "MAY", "STATE"};
     struct shown shown;
     struct cli_table table;
-    json_t *list = json_array();
+    json_t *list = json_array(), *people = cli_fetch_list(cli, "/v1/people");
     cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
     for (uint32_t i = 0; admission_device_at(log, i, &shown.state); i++) {
         if (shown.state.revoked)
             continue;
-        show(log, &shown);
+        show(log, people, &shown);
         (void)json_array_append_new(
-            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:s, s:s}", "name",
+            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:s, s:s, s:s*}", "name",
                             shown.state.device.name, "id", shown.id, "node", shown.node, "ipv4",
                             shown.ipv4, "ipv6", shown.ipv6, "live", shown.state.live, "state",
-                            shown.text, "may", admission_may_name(shown.state.may)));
+                            shown.text, "may", admission_may_name(shown.state.may), "person",
+                            shown.state.person != 0 ? shown.person : NULL));
         cli_cell(&table, CLI_BOLD, "%s", shown.state.device.name);
         cli_cell(&table, CLI_PLAIN, "%s", shown.node);
         cli_cell(&table, CLI_PLAIN, "%s", shown.ipv4);
         cli_cell(&table, CLI_PLAIN, "%s", shown.ipv6);
         cli_cell(&table, CLI_CYAN, "%.*s", CLI_DEVICE_ID_DIGITS, shown.id);
-        cli_cell(&table, CLI_PLAIN, "%s", admission_may_name(shown.state.may));
+        cli_cell(&table, CLI_PLAIN, "%s", shown.may);
         cli_cell(&table, shown.state.live ? CLI_GREEN : CLI_YELLOW, "%s", shown.text);
     }
+    json_decref(people);
     if (cli->json) {
         free(table.cells);
         cli_print_json(json_pack("{s:i, s:o}", "schema", 1, "devices", list));

@@ -54,7 +54,8 @@ void cli_devices_unlock_or_warn(struct cli *cli)
     const json_t *devices = json_object_get(answer, "devices");
     for (size_t i = 0; i < json_array_size(devices); i++) {
         const json_t *device = json_array_get(devices, i);
-        if (cli_flag(device, "live") && strcmp(cli_text(device, "may"), "operate") == 0)
+        if (cli_flag(device, "live") && (strcmp(cli_text(device, "may"), "operate") == 0 ||
+                                         cli_text(device, "person")[0] != '\0'))
             (void)cli_device_unlock_or_warn(cli, cli_text(device, "id"), cli_text(device, "name"));
     }
     json_decref(answer);

@@ -15,6 +15,7 @@
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
 #include "os/os_address.h"
+#include "people/people.h"
 
 static json_t *address_json(const uint8_t address[static 16])
 {
@@ -31,10 +32,10 @@ static json_t *device_json(const struct admission *log, const struct admission_d
     char id[PPN_HEX_MAX];
     ppn_hex(state->id.bytes, sizeof(state->id.bytes), id);
     admission_device_addresses(log, &state->device, ipv4, ipv6);
-    return json_pack("{ss ss ss so so sb ss}", "name", state->device.name, "id", id, "node",
+    return json_pack("{ss ss ss so so sb ss so*}", "name", state->device.name, "id", id, "node",
                      member != NULL ? member->name : "", "ipv4", address_json(ipv4), "ipv6",
-                     address_json(ipv6), "live", state->live, "may",
-                     admission_may_name(state->may));
+                     address_json(ipv6), "live", state->live, "may", admission_may_name(state->may),
+                     "person", state->person != 0 ? people_id_json(state->person) : NULL);
 }
 
 static json_t *page_json(const struct node_flows *flows)
@@ -71,7 +72,7 @@ static enum ppn_error find_unlockable(const struct node_call *call, struct node_
     const struct node_pool *pool = call->flows->pool;
     bool found = node_device_by_id(pool, api_request_segment(call->request, 0), device);
     bool has_key = node_keys_public(call->flows->keys, NULL);
-    if (found && has_key && device->may == ADMISSION_MAY_OPERATE)
+    if (found && has_key && node_device_has_lock(device))
         return PPN_OK;
     if (!api_request_asker(call->request).local)
         return ppn_fail(failure, PPN_ERROR_BUSY, "%s has not heard of this change yet", pool->name);

@@ -21,6 +21,7 @@
 #include "node/reach/names.h"
 #include "failover/takeover.h"
 #include "node/vms/directory.h"
+#include "people/people.h"
 
 static void add(struct node_alarms *alarms, const char *code, const char *fix, const char *format,
                 ...) __attribute__((format(printf, 4, 5)));
@@ -254,10 +255,14 @@ static void add_keys(const struct node_flows *flows, struct node_alarms *alarms)
 static void add_devices(const struct node_flows *flows, struct node_alarms *alarms)
 {
     struct node_device device;
+    struct person person;
     char fix[NODE_ALARM_TEXT];
     uint32_t cursor = 0, count = 0;
     while (count < NODE_ALARMS_DEVICES_MAX && node_device_next(flows->pool, &cursor, &device)) {
         if (!node_device_sees_page(flows->pool, &device) || !node_device_locked(flows, &device))
+            continue;
+        if (device.person != 0 && !(people_find(flows->shared, device.person, &person) &&
+                                    json_array_size(person.operate) > 0))
             continue;
         count++;
         (void)snprintf(fix, sizeof(fix),

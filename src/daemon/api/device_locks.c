@@ -32,11 +32,16 @@ static struct ppn_slice value_of(const struct node_pool *pool, const struct node
     return ppn_written(&writer);
 }
 
+bool node_device_has_lock(const struct node_device *device)
+{
+    return device->may == ADMISSION_MAY_OPERATE || device->person != 0;
+}
+
 bool node_device_locked(const struct node_flows *flows, const struct node_device *device)
 {
     uint8_t key[KEY_SIZE], stored[VALUE_SIZE], value[VALUE_SIZE];
     size_t size = 0;
-    if (device->may != ADMISSION_MAY_OPERATE || !node_keys_public(flows->keys, NULL))
+    if (!node_device_has_lock(device) || !node_keys_public(flows->keys, NULL))
         return false;
     return store_get_copy(flows->pool->store, STORE_META, key_of(device, key), stored,
                           sizeof(stored), &size) != PPN_OK ||
@@ -67,7 +72,7 @@ static bool drop_if_stale(void *context, struct ppn_slice stored, struct ppn_sli
     (void)value;
     (void)error;
     for (uint32_t cursor = 0; node_device_next(sweep->pool, &cursor, &device);) {
-        if (device.may == ADMISSION_MAY_OPERATE && ppn_slice_equal(stored, key_of(&device, key)))
+        if (node_device_has_lock(&device) && ppn_slice_equal(stored, key_of(&device, key)))
             return true;
     }
     store_batch_delete(&sweep->batch, STORE_META, stored);

@@ -19,6 +19,8 @@
 struct node_device;
 struct node_flows;
 
+/* A person's device always has a lock, because she may come to operate a VM without an admin key. */
+bool node_device_has_lock(const struct node_device *device);
 /* Whether a device is locked. Its tunnel must end on this node. */
 bool node_device_locked(const struct node_flows *flows, const struct node_device *device);
 /* `done` is called as by store_commit. */

@@ -281,6 +281,9 @@ static void describe_success(struct note *note, const json_t *answer)
     const char *node = text_of(json_object_get(answer, "node"), "name");
     if (strcmp(note->pattern, "log/entries") == 0)
         describe_signed(note);
+    else if (starts(note->pattern, "people"))
+        history_text(note->entry.subject, sizeof(note->entry.subject),
+                     text_of(json_object_get(answer, "person"), "name"));
     else if (vm[0] != '\0' && note->entry.subject[0] == '\0')
         history_text(note->entry.subject, sizeof(note->entry.subject), vm);
     else if (node[0] != '\0')

@@ -2,6 +2,7 @@
 #include "daemon/api/page.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,12 +13,15 @@
 #include "api/api_server.h"
 #include "base/endpoint.h"
 #include "base/log.h"
+#include "daemon/api/action_me.h"
 #include "daemon/api/device_locks.h"
 #include "node/mesh/mesh.h"
 #include "node/pool/flows.h"
+#include "node/pool/shared_settings.h"
 #include "os/os_address.h"
 #include "os/os_process.h"
 #include "os/os_supervisor.h"
+#include "people/people.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
 
@@ -37,10 +41,29 @@ struct node_page {
     struct api_server *server;
     char socket[NODE_PATH_MAX + 8];
     struct os_supervisor web;
+    struct node_shared_watch people;
     json_t *devices;     /* the table; empty: nothing runs */
     uint8_t address[16]; /* where it listens */
     char problem[PPN_FAILURE_TEXT_MAX];
 };
+
+/* The device's right in the table; NULL: it has none. ppn-web ends a device's connections when its
+ * row changes, so the `id` of a person's device also says which version of her grants it has. */
+static const char *right_of(const struct node_flows *flows, const struct node_device *device,
+                            char id[static PPN_HEX_MAX])
+{
+    enum { VERSION_AT = 2 * PPN_ID_SIZE - 16 };
+    bool locked = node_device_locked(flows, device);
+    struct person person;
+    ppn_hex(device->id.bytes, sizeof(device->id.bytes), id);
+    if (device->person == 0)
+        return admission_may_name(locked ? ADMISSION_MAY_LOOK : device->may);
+    if (!people_find(flows->shared, device->person, &person))
+        return NULL;
+    (void)snprintf(id + VERSION_AT, PPN_HEX_MAX - VERSION_AT, "%016" PRIx64,
+                   2 * person.revision + locked);
+    return "person";
+}
 
 static json_t *read_devices(const struct node_flows *flows, uint8_t address[static 16])
 {
@@ -52,15 +75,13 @@ static json_t *read_devices(const struct node_flows *flows, uint8_t address[stat
         return devices;
     for (uint32_t cursor = 0; node_device_next(pool, &cursor, &device);) {
         char id[PPN_HEX_MAX], ipv4[OS_ENDPOINT_TEXT];
-        if (!node_device_sees_page(pool, &device))
+        const char *right =
+            node_device_sees_page(pool, &device) ? right_of(flows, &device, id) : NULL;
+        if (right == NULL)
             continue;
-        if (node_device_locked(flows, &device))
-            device.may = ADMISSION_MAY_LOOK;
-        ppn_hex(device.id.bytes, sizeof(device.id.bytes), id);
         os_address_text(device.guests4, ipv4);
         (void)json_array_append_new(devices, json_pack("{ss ss ss s[s]}", "name", device.name, "id",
-                                                       id, "right", admission_may_name(device.may),
-                                                       "addresses", ipv4));
+                                                       id, "right", right, "addresses", ipv4));
         memcpy(address, device.guests4, sizeof(device.guests4));
         address[15] = 1;
     }
@@ -186,6 +207,13 @@ void node_page_mesh(struct node_page *page)
     node_page_devices(page);
 }
 
+static void on_settings(void *context)
+{
+    struct node_page *page = context;
+    node_page_devices(page);
+    node_tell_alarms(page->flows->pool); /* a locked device matters once its person operates */
+}
+
 struct node_page *node_page_open(const struct node_flows *flows)
 {
     struct node_page *page = calloc(1, sizeof(*page));
@@ -201,6 +229,9 @@ struct node_page *node_page_open(const struct node_flows *flows)
     page->flows = flows;
     page->backend = *flows->backend;
     page->backend.socket = API_SOCKET_DEVICES;
+    page->backend.allows_person = node_allows_person;
+    page->people = (struct node_shared_watch){.changed = on_settings, .context = page};
+    node_shared_watch(flows->shared, &page->people);
     (void)snprintf(page->socket, sizeof(page->socket), "%s.web", flows->pool->options.socket);
     os_supervisor_init(&page->web, flows->pool->loop, &web);
     return page;
@@ -208,7 +239,9 @@ struct node_page *node_page_open(const struct node_flows *flows)
 
 void node_page_close(struct node_page *page)
 {
-    if (page != NULL)
-        stop(page);
+    if (page == NULL)
+        return;
+    node_shared_unwatch(page->flows->shared, &page->people);
+    stop(page);
     free(page);
 }

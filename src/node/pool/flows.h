@@ -37,6 +37,7 @@ struct node_flows {
     struct vm_growth *growth;
     struct node_directory *directory;
     struct node_groups *groups;
+    struct people_reach *people;
     struct node_routing *routing;
     struct node_moved *moved;
     struct node_startup_wait *startup_wait;

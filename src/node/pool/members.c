@@ -204,6 +204,7 @@ bool node_device_next(const struct node_pool *pool, uint32_t *cursor, struct nod
         memcpy(device->id.bytes, state.id.bytes, sizeof(device->id.bytes));
         device->node = state.device.node;
         device->may = state.may;
+        device->person = state.person;
         memcpy(device->name, state.device.name, sizeof(device->name));
         memcpy(device->wg_key, state.device.wg_key, sizeof(device->wg_key));
         admission_device_addresses(pool->log, &state.device, device->guests4, device->guests6);
@@ -227,7 +228,8 @@ bool node_device_by_id(const struct node_pool *pool, const char *id, struct node
 
 bool node_device_sees_page(const struct node_pool *pool, const struct node_device *device)
 {
-    return device->may != ADMISSION_MAY_NOTHING && ppn_address_is_ipv4(device->guests4) &&
+    return (device->may != ADMISSION_MAY_NOTHING || device->person != 0) &&
+           ppn_address_is_ipv4(device->guests4) &&
            ppn_node_id_equal(&device->node, &pool->identity.id);
 }
 

@@ -161,9 +161,11 @@ struct node_device {
     uint8_t wg_key[PPN_ID_SIZE];      /* public */
     uint8_t guests4[16], guests6[16]; /* its addresses, among that member's guests; zero: none */
     char name[PPN_NAME_MAX + 1];
-    uint32_t may; /* enum admission_may */
+    uint32_t may;    /* enum admission_may */
+    uint64_t person; /* people/people.h; 0: it is nobody's, and reaches all VMs */
 };
-/* Whether this node serves it the page: it has a right, an IPv4 address, and its tunnel ends here. */
+/* Whether this node serves it the page: it has a right or is a person's, it has an IPv4 address,
+ * and its tunnel ends here. */
 bool node_device_sees_page(const struct node_pool *pool, const struct node_device *device);
 /* Where devices find the page: the first address of the range for VMs, as for their DNS. */
 void node_page_address(const struct node_pool *pool, uint8_t address[static 16]);

@@ -34,6 +34,7 @@ enum {
 struct node_names {
     const struct node_pool *pool;
     const struct node_directory *directory;
+    struct node_names_view view; /* `shows` is NULL for the main server */
     char folder[PATH_TEXT]; /* dnsmasq reads all files in it but those with a dot in front */
     char file[PATH_TEXT];   /* "": there are no names here */
     char spare[PATH_TEXT], pid_file[PATH_TEXT];
@@ -49,6 +50,7 @@ struct node_names {
 
 struct collection {
     const struct node_pool *pool;
+    const struct node_names_view *view;
     struct node_named_vm *vms;
     uint32_t count, capacity;
 };
@@ -58,6 +60,8 @@ static bool collect(void *context, const struct node_vm *vm)
     struct collection *all = context;
     struct node_member host;
     if (vm->info.status.state == PPN_VM_TRASHED || !node_member_by_id(all->pool, &vm->node, &host))
+        return true;
+    if (all->view->shows != NULL && !all->view->shows(all->view->context, &vm->info.id))
         return true;
     if (all->count == all->capacity) {
         uint32_t capacity = all->capacity > 0 ? 2 * all->capacity : 64;
@@ -107,7 +111,7 @@ static char *with_page(const struct node_pool *pool, char *text, size_t *size)
 static char *describe_pool(const struct node_names *names, size_t *size)
 {
     const struct node_pool *pool = names->pool;
-    struct collection all = {.pool = pool};
+    struct collection all = {.pool = pool, .view = &names->view};
     struct node_member member;
     struct node_named_machine *machines = NULL;
     uint32_t cursor = 0, count = 0;
@@ -123,7 +127,9 @@ static char *describe_pool(const struct node_names *names, size_t *size)
         }
         node_transit_vms(pool, names->directory, collect, &all);
     }
-    char *text = node_names_text(machines, machines != NULL ? count : 0, all.vms, all.count, size);
+    if (machines == NULL || names->view.shows != NULL)
+        count = 0;
+    char *text = node_names_text(machines, count, all.vms, all.count, size);
     free(machines);
     free(all.vms);
     return with_page(pool, text, size);
@@ -199,19 +205,22 @@ static void start(void *context)
     char mesh[NODE_INTERFACE_MAX + 16];
     if (end_old(names))
         return;
-    (void)snprintf(port, sizeof(port), "--port=%d", VM_NIC_DNS_PORT);
+    (void)snprintf(port, sizeof(port), "--port=%d", names->view.port);
     (void)snprintf(folder, sizeof(folder), "--hostsdir=%s", names->folder);
     (void)snprintf(pid_file, sizeof(pid_file), "--pid-file=%s", names->pid_file);
     (void)snprintf(mesh, sizeof(mesh), "--interface=%s", names->pool->options.interface);
     /* Listens only on taps and on the mesh interface, also if they appear later. dnsmasq detects
-     * the loop if /etc/resolv.conf names this server. */
+     * the loop if /etc/resolv.conf names this server. A view passes no reverse lookup on, because
+     * the main server may be the one that it asks. */
+    bool is_view = names->view.shows != NULL;
     const char *argv[] = {"dnsmasq",
                           "--keep-in-foreground",
                           "--conf-file=/dev/null",
                           "--user=dnsmasq",
                           "--bind-dynamic",
                           "--except-interface=lo",
-                          "--interface=" VM_TAP_PREFIX "*",
+                          is_view ? "--local=/in-addr.arpa/ip6.arpa/"
+                                  : "--interface=" VM_TAP_PREFIX "*",
                           "--dns-loop-detect",
                           "--servers-file=/dev/null",
                           "--clear-on-reload",
@@ -301,8 +310,11 @@ static bool set_paths(struct node_names *names)
     struct ppn_failure failure = {0};
     const char *socket = names->pool->options.socket, *slash = strrchr(socket, '/');
     int length = slash != NULL ? (int)(slash + 1 - socket) : 0;
-    (void)snprintf(names->folder, sizeof(names->folder), "%.*snames", length, socket);
-    (void)snprintf(names->pid_file, sizeof(names->pid_file), "%.*snames.pid", length, socket);
+    char name[16] = "names";
+    if (names->view.shows != NULL)
+        (void)snprintf(name, sizeof(name), "names-%d", names->view.port);
+    (void)snprintf(names->folder, sizeof(names->folder), "%.*s%s", length, socket, name);
+    (void)snprintf(names->pid_file, sizeof(names->pid_file), "%.*s%s.pid", length, socket, name);
     bool fits = os_path_join(names->file, sizeof(names->file), names->folder, "pool") == PPN_OK &&
                 os_path_join(names->spare, sizeof(names->spare), names->folder, ".pool") == PPN_OK;
     if (fits && os_directory_make(names->folder, 0755, &failure) == PPN_OK)
@@ -313,7 +325,8 @@ static bool set_paths(struct node_names *names)
 }
 
 struct node_names *node_names_open(const struct node_pool *pool,
-                                   const struct node_directory *directory)
+                                   const struct node_directory *directory,
+                                   const struct node_names_view *view)
 {
     struct node_names *names = calloc(1, sizeof(*names));
     if (names == NULL)
@@ -325,11 +338,14 @@ struct node_names *node_names_open(const struct node_pool *pool,
                                                 .ended = on_end};
     names->pool = pool;
     names->directory = directory;
+    names->view = view != NULL ? *view : (struct node_names_view){.port = VM_NIC_DNS_PORT};
     os_supervisor_init(&names->server, pool->loop, &server);
     os_timer_init(&names->write, pool->loop, write_file, names);
     os_timer_init(&names->probe, pool->loop, probe_loop, names);
     if (os_process_is_root() && pool->options.mesh != NODE_MESH_PLAIN && set_paths(names)) {
         node_names_touch(names); /* the members are known when the timer fires */
+        if (view != NULL)        /* the file may be that of an earlier view with this port */
+            write_file(names);
         start(names);
     }
     return names;
@@ -341,7 +357,8 @@ void node_names_close(struct node_names *names)
         return;
     os_timer_stop(&names->write);
     os_timer_stop(&names->probe);
-    if (names->server.child != NULL && vm_taps_any()) {
+    bool outlives = names->view.shows == NULL || names->pool->stopping;
+    if (names->server.child != NULL && outlives && vm_taps_any()) {
         os_child_abandon(names->server.child);
         names->server.child = NULL;
     }

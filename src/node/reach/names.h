@@ -7,7 +7,11 @@
  *
  * While VMs run it outlives ppn-node, as they do; the next ppn-node replaces it. */
 
+#include <stdbool.h>
+#include <stdint.h>
+
 #include "base/error.h"
+#include "base/id.h"
 
 struct node_directory;
 struct node_names;
@@ -18,9 +22,19 @@ enum {
     NODE_NAMES_VMS_MAX = 16384, /* VMs beyond that have no name */
 };
 
-/* NULL: out of memory. Nothing runs without root, or without an interface for the mesh. */
+/* A further server, on the mesh interface, that knows some VMs and no machine. dnsmasq gives all
+ * its clients the same answers, so each view needs its own. */
+struct node_names_view {
+    uint16_t port;
+    bool (*shows)(const void *context, const struct ppn_request_id *vm);
+    const void *context;
+};
+
+/* `view` is copied; without one this is the main server. NULL: out of memory. Nothing runs without
+ * root, or without an interface for the mesh. */
 struct node_names *node_names_open(const struct node_pool *pool,
-                                   const struct node_directory *directory);
+                                   const struct node_directory *directory,
+                                   const struct node_names_view *view);
 /* NULL is allowed here and below. */
 void node_names_close(struct node_names *names);
 

@@ -336,6 +336,7 @@ static void add_devices(const struct node_pool *pool, struct vm_pool *known)
             if (own != (here == 1))
                 continue;
             known->sees_page[known->device_count] = node_device_sees_page(pool, &device);
+            known->personal[known->device_count] = device.person != 0;
             struct vm_block *block = &known->devices[known->device_count++];
             memcpy(block->ipv4, device.guests4, sizeof(block->ipv4));
             memcpy(block->ipv6, device.guests6, sizeof(block->ipv6));

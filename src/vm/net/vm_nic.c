@@ -58,6 +58,8 @@ struct vm_nic {
     struct vm_block *machines; /* of the pool */
     struct vm_pair *pairs;
     uint32_t pair_count;
+    struct vm_pair grants[VM_GRANTS_MAX];
+    uint32_t grant_count;
     struct vm_block *regrouped;
     uint32_t regrouped_count;
     struct vm_crossings crossings;
@@ -132,6 +134,8 @@ static size_t write_rules(void *context, char *text, size_t capacity)
                              .pool = nic->member ? &nic->pool : NULL,
                              .pairs = nic->pairs,
                              .pair_count = nic->pair_count,
+                             .grants = nic->grants,
+                             .grant_count = nic->grant_count,
                              .regrouped = nic->regrouped,
                              .regrouped_count = nic->regrouped_count,
                              .crossings = &nic->crossings,
@@ -423,6 +427,16 @@ enum ppn_error vm_nic_pairs(struct vm_nic *nic, const struct vm_pair *pairs, uin
     nic->pair_count = count;
     update(nic);
     return PPN_OK;
+}
+
+void vm_nic_grants(struct vm_nic *nic, const struct vm_pair *grants, uint32_t count)
+{
+    PPN_ASSERT(count <= VM_GRANTS_MAX);
+    if (count == nic->grant_count && memcmp(grants, nic->grants, count * sizeof(*grants)) == 0)
+        return;
+    memcpy(nic->grants, grants, count * sizeof(*grants));
+    nic->grant_count = count;
+    update(nic);
 }
 
 enum ppn_error vm_nic_regrouped(struct vm_nic *nic, const struct vm_block *guests, uint32_t count)

@@ -15,7 +15,7 @@
  * the address of its node.
  *
  * A device whose tunnel ends here reaches the guests on the owner's machines, the page if it has a
- * right, and nothing else.
+ * right, and nothing else. A person's device reaches only her guests (vm_people_rules.h).
  * Nobody opens a connection to it.
  *
  * Forwarding is switched on only while there is a VM with a network, or such a device. For IPv4
@@ -45,6 +45,7 @@
 #include "os/os_loop.h"
 #include "vm/net/vm_group_rules.h"
 #include "vm/net/vm_link.h"
+#include "vm/net/vm_people_rules.h"
 #include "vm/net/vm_pool.h"
 #include "vm/net/vm_published.h"
 #include "vm/net/vm_uplink.h"
@@ -56,7 +57,7 @@ struct vm_nic;
 enum {
     /* Enough for the longest addresses. */
     VM_NIC_TEXT_MAX = PPN_MEMBERS_MAX * 52 + PPN_VMS_MAX * 48 + VM_PAIRS_MAX * 120 + 120 * 1024 +
-                      VM_PUBLISHED_TEXT + VM_GROUP_RULES_TEXT,
+                      VM_PUBLISHED_TEXT + VM_GROUP_RULES_TEXT + VM_PEOPLE_RULES_TEXT,
     /* The TCP and UDP port of PPN's DNS server. Rules redirect port 53 to it, because another DNS
      * server may use 53 on all addresses. Only root can bind ports below 1024. */
     VM_NIC_DNS_PORT = 253,
@@ -70,6 +71,8 @@ struct vm_rules {
     const struct vm_pool *pool;      /* NULL: this machine is no member */
     const struct vm_pair *pairs;
     uint32_t pair_count;
+    const struct vm_pair *grants;
+    uint32_t grant_count;
     const struct vm_block *regrouped;
     uint32_t regrouped_count;
     const struct vm_crossings *crossings; /* NULL: none */
@@ -108,6 +111,10 @@ enum ppn_error vm_nic_pool(struct vm_nic *nic, const struct vm_pool *pool) PPN_C
  * Copied. */
 enum ppn_error vm_nic_pairs(struct vm_nic *nic, const struct vm_pair *pairs,
                             uint32_t count) PPN_CHECK;
+
+/* Sets the guests that the devices of people reach, with the device as `other`; at most
+ * VM_GRANTS_MAX. Copied. */
+void vm_nic_grants(struct vm_nic *nic, const struct vm_pair *grants, uint32_t count);
 
 /* Sets the guests whose number does not fit their group (vm_address.h); at most VM_REGROUPED_MAX.
  * Copied. */

@@ -30,6 +30,15 @@ static void add(struct text *text, const char *format, ...)
         text->size += (size_t)length;
 }
 
+static void add_part(struct text *text, const struct vm_rules *rules,
+                     void (*write)(const struct vm_rules *, struct ppn_writer *))
+{
+    struct ppn_writer writer = ppn_writer(text->at + text->size, text->capacity - text->size);
+    write(rules, &writer);
+    text->size += writer.size;
+    text->overflow = text->overflow || writer.overflow;
+}
+
 /* nft refuses an empty list of elements. */
 static void add_element(struct text *text, bool *any, const char *element)
 {
@@ -235,8 +244,9 @@ static void add_arp(struct text *text, const struct vm_address *guests)
 }
 
 /* Rules against forged source addresses, and for packets from guests to this machine. */
-static void add_guards(struct text *text, const struct vm_pool *pool)
+static void add_guards(struct text *text, const struct vm_rules *rules)
 {
+    const struct vm_pool *pool = rules->pool;
     add(text, "  chain spoof {\n"
               "    type filter hook prerouting priority raw; policy accept;\n"
               "    iifname != " TAPS " accept\n"
@@ -254,6 +264,7 @@ static void add_guards(struct text *text, const struct vm_pool *pool)
         char guests4[OS_ENDPOINT_TEXT], guests6[OS_ENDPOINT_TEXT];
         os_address_text(pool->range4, guests4);
         os_address_text(pool->network6, guests6);
+        add_part(text, rules, vm_people_input);
         if (pool->carries_devices)
             add(text,
                 "    iifname \"%s\" ip saddr @devices4 ct status dnat meta l4proto { tcp, udp } th "
@@ -331,15 +342,6 @@ static void add_nat(struct text *text, const struct vm_pool *pool)
         "  chain hide {\n    type nat hook postrouting priority srcnat; policy accept;\n"
         "    meta nfproto ipv4 iifname " TAPS " oifname != { " TAPS "%s } masquerade\n  }\n",
         mesh_too(pool, mesh));
-}
-
-static void add_part(struct text *text, const struct vm_rules *rules,
-                     void (*write)(const struct vm_rules *, struct ppn_writer *))
-{
-    struct ppn_writer writer = ppn_writer(text->at + text->size, text->capacity - text->size);
-    write(rules, &writer);
-    text->size += writer.size;
-    text->overflow = text->overflow || writer.overflow;
 }
 
 /* Rules for devices. They must come after the rules that accept replies. */
@@ -461,7 +463,8 @@ size_t vm_nic_rules(const struct vm_rules *rules, char *buffer, size_t capacity)
                "\ntable inet " VM_NIC_TABLE " {\n");
     add_sets(&text, rules);
     add_page(&text, rules->pool);
-    add_guards(&text, rules->pool);
+    add_part(&text, rules, vm_people_chains);
+    add_guards(&text, rules);
     add_dns(&text, rules->pool);
     add_nat(&text, rules->pool);
     add_part(&text, rules, vm_published_maps);

@@ -19,6 +19,8 @@ struct vm_pair {
  * each other. */
 enum { VM_PAIRS_MAX = 4096 };
 enum { VM_DEVICES_MAX = 256 };
+/* A person's device needs one pair for each VM that it reaches. Those beyond get no packet. */
+enum { VM_GRANTS_MAX = 768 };
 
 /* Guests of the whole pool whose number does not fit their group. Of more, some in the default
  * group are not reached. */
@@ -52,4 +54,5 @@ struct vm_pool {
     struct vm_block devices[VM_DEVICES_MAX];
     bool carries_devices; /* the tunnel of a device ends here */
     bool sees_page[VM_DEVICES_MAX]; /* by index: it ends here, and has a right */
+    bool personal[VM_DEVICES_MAX];  /* by index: it is a person's, and reaches only her VMs */
 };

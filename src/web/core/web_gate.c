@@ -86,7 +86,7 @@ static bool same_visitor(const struct web_visitor *a, const struct web_visitor *
 static void add_device(struct web_gate *gate, const struct web_visitor *device)
 {
     struct web_account *unused = NULL;
-    PPN_ASSERT(device->right == WEB_RIGHT_LOOK || device->right == WEB_RIGHT_OPERATE);
+    PPN_ASSERT(device->right >= WEB_RIGHT_PERSON && device->right <= WEB_RIGHT_OPERATE);
     for (uint32_t i = 0; i < WEB_DEVICES_MAX; i++) {
         if (gate->accounts[i].serial == 0)
             unused = &gate->accounts[i];
@@ -203,6 +203,8 @@ static bool origin_fits(const struct web_request *request, enum web_handler hand
 static struct web_verdict refuse_right(const struct web_visitor *device, enum web_right needed)
 {
     struct web_verdict verdict = {.status = 403};
+    if (device->right == WEB_RIGHT_PERSON)
+        return refuse(403, PPN_ERROR_UNAUTHORIZED, "This device has only the VMs of its person.");
     if (needed == WEB_RIGHT_OWNER)
         return refuse(403, PPN_ERROR_UNAUTHORIZED,
                       "No device may do this. Run \"ppn web\" on a machine of the pool.");
@@ -244,7 +246,9 @@ struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_reque
                       gate->for_owner ? "This page is not signed in. " NEW_LINK
                                       : "This page is not signed in. Load it again.");
     }
-    if (account->visitor.right < route.right)
+    if (account->visitor.right < route.right &&
+        !(account->visitor.right == WEB_RIGHT_PERSON &&
+          web_route_for_people(request->method, request->target)))
         return refuse_right(&account->visitor, route.right);
     return (struct web_verdict){.handler = route.handler, .status = 200};
 }

@@ -34,12 +34,13 @@ static const struct {
     {"POST", "/web/commands/device-add", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/device-remove", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/device-right", OWNER, WEB_HANDLER_COMMAND},
+    {"POST", "/web/commands/person-remove", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/revoke", OWNER, WEB_HANDLER_COMMAND},
 };
 
 const char *web_right_name(enum web_right right)
 {
-    static const char *const names[] = {"none", "look", "operate", "owner"};
+    static const char *const names[] = {"none", "person", "look", "operate", "owner"};
     return names[right];
 }
 
@@ -92,23 +93,30 @@ static bool matches(const char *pattern, const char *target)
     return *target == '\0' || *target == '?';
 }
 
-/* `path` is what follows "/v1/". A route without a row is the owner's alone. */
-static enum web_right api_right(enum api_method method, const char *path)
+/* The row of a target below "/v1/", or NULL. */
+static const struct api_route *api_row(const char *method, const char *target)
 {
-    static const enum web_right rights[] = {
-        [API_PAGE_OWNER] = OWNER, [API_PAGE_OPERATE] = OPERATE, [API_PAGE_LOOK] = LOOK};
-    const char *query = strchr(path, '?');
     size_t count;
     const struct api_route *routes = api_routes(&count);
     for (const struct api_route *route = routes; route < routes + count; route++) {
-        if (route->method != method || !matches(route->pattern, path))
-            continue;
-        if (route->page_query != NULL &&
-            (query == NULL || strcmp(query + 1, route->page_query) != 0))
-            return OWNER;
-        return rights[route->page];
+        if (strcmp(api_method_name(route->method), method) == 0 &&
+            matches(route->pattern, target + 4))
+            return route;
     }
-    return OWNER;
+    return NULL;
+}
+
+/* A route without a row is the owner's alone. */
+static enum web_right api_right(const char *method, const char *target)
+{
+    static const enum web_right rights[] = {
+        [API_PAGE_OWNER] = OWNER, [API_PAGE_OPERATE] = OPERATE, [API_PAGE_LOOK] = LOOK};
+    const struct api_route *route = api_row(method, target);
+    const char *query = strchr(target, '?');
+    if (route == NULL ||
+        (route->page_query != NULL && (query == NULL || strcmp(query + 1, route->page_query) != 0)))
+        return OWNER;
+    return rights[route->page];
 }
 
 struct web_route web_route_find(const char *method, const char *target)
@@ -117,7 +125,7 @@ struct web_route web_route_find(const char *method, const char *target)
         enum api_method parsed;
         if (api_method_parse(method, &parsed) != PPN_OK)
             return (struct web_route){WEB_HANDLER_NONE, OWNER};
-        return (struct web_route){WEB_HANDLER_API, api_right(parsed, target + 4)};
+        return (struct web_route){WEB_HANDLER_API, api_right(method, target)};
     }
     for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
         if (strcmp(own[i].method, method) == 0 && matches(own[i].pattern, target))
@@ -128,6 +136,16 @@ struct web_route web_route_find(const char *method, const char *target)
     if (reads && plain && strncmp(target, "/web/", 5) != 0)
         return (struct web_route){WEB_HANDLER_FILE, WEB_RIGHT_NONE};
     return (struct web_route){WEB_HANDLER_NONE, OWNER};
+}
+
+bool web_route_for_people(const char *method, const char *target)
+{
+    enum web_handler handler = web_route_find(method, target).handler;
+    const struct api_route *row = handler == WEB_HANDLER_API ? api_row(method, target) : NULL;
+    if (row != NULL) /* the page opens consoles through a route of ppn-web */
+        return row->people && row->shape != API_SHAPE_CONSOLE;
+    return handler == WEB_HANDLER_SESSION || handler == WEB_HANDLER_TICKET ||
+           handler == WEB_HANDLER_CONSOLE;
 }
 
 bool web_target_parameter(const char *target, const char *key, char *value, size_t capacity)

@@ -11,8 +11,14 @@
 
 enum { WEB_TARGET_MAX = 1023 }; /* path and query */
 
-/* Each includes those before it. */
-enum web_right { WEB_RIGHT_NONE, WEB_RIGHT_LOOK, WEB_RIGHT_OPERATE, WEB_RIGHT_OWNER };
+/* Each includes those before it. No route names PERSON: see web_route_for_people. */
+enum web_right {
+    WEB_RIGHT_NONE,
+    WEB_RIGHT_PERSON,
+    WEB_RIGHT_LOOK,
+    WEB_RIGHT_OPERATE,
+    WEB_RIGHT_OWNER
+};
 
 enum web_handler {
     WEB_HANDLER_NONE,
@@ -31,7 +37,7 @@ struct web_route {
     enum web_right right;
 };
 
-/* "none", "look", "operate" or "owner". */
+/* "none", "person", "look", "operate" or "owner". */
 const char *web_right_name(enum web_right right);
 
 /* True for an absolute path without empty segments, without a segment that begins with a dot, and
@@ -40,6 +46,9 @@ bool web_target_valid(const char *target);
 
 /* For a valid target. WEB_HANDLER_NONE: there is no such route. */
 struct web_route web_route_find(const char *method, const char *target);
+
+/* Whether a person's device may try this route. ppn-node checks that the VM is hers. */
+bool web_route_for_people(const char *method, const char *target);
 
 /* Copies a parameter of the query as it is spelled. False: it is missing or too long. */
 bool web_target_parameter(const char *target, const char *key, char *value, size_t capacity);

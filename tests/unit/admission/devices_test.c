@@ -182,3 +182,43 @@ Test(devices, its_right_is_the_last_one_given_and_changes_no_member)
     cr_expect_eq(state(&f, &made.id).may, ADMISSION_MAY_NOTHING);
     fixture_free(&f);
 }
+
+static struct admission_entry entry_for(const struct fixture *f, uint8_t key, uint64_t person)
+{
+    struct admission_entry entry = {.kind = ADMISSION_DEVICE,
+                                    .as.device = {.name = "phone", .node = node_id(10)}};
+    memset(entry.as.device.wg_key, key, sizeof(entry.as.device.wg_key));
+    admission_device_for(f->log, &entry.as.device, person);
+    return entry;
+}
+
+Test(devices, that_of_a_person_names_no_member_and_shares_no_address)
+{
+    struct fixture f = fixture_new();
+    struct admission_keypair *by = &f.founder;
+    struct ppn_node_id node = node_id(10);
+    admit(&f, &f.founder, 10, "home");
+    struct admission_entry first = entry_for(&f, 77, 0x0102030405060708), twin = entry_for(&f, 78, 9);
+    cr_expect_null(admission_member_by_id(f.log, &first.as.device.node), "as 0.3.0 looks it up");
+    struct admission_made hers = make_by(&f, &by, 1, first);
+    accept(&f, &hers);
+    struct admission_made later = make_by(&f, &by, 1, twin);
+    accept(&f, &later);
+    struct admission_device_state one = state(&f, &hers.id);
+    cr_expect(one.live && one.person == 0x0102030405060708);
+    cr_expect(ppn_node_id_equal(&one.device.node, &node));
+    cr_expect_not(state(&f, &later.id).live, "it has the same number");
+
+    struct admission_made plain = add(&f, &f.founder, 79, ADMISSION_DEVICE_FIRST);
+    accept(&f, &plain);
+    cr_expect(state(&f, &plain.id).live && state(&f, &plain.id).person == 0);
+    cr_expect_not(state(&f, &hers.id).live, "0.3.0 lets that address reach all VMs");
+    struct admission_key key = subject(&plain);
+    revoke(&f, &f.founder, &key);
+    key = subject(&hers);
+    revoke(&f, &f.founder, &key);
+    key = subject(&later);
+    revoke(&f, &f.founder, &key);
+    cr_expect_eq(entry_for(&f, 80, 9).as.device.number, ADMISSION_DEVICE_FIRST + 1);
+    fixture_free(&f);
+}

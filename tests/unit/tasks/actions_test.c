@@ -184,3 +184,42 @@ Test(actions, released_routes_keep_their_rights)
     (void)fclose(file);
     cr_assert_gt(count, 100);
 }
+
+static bool allows_all(void *context, const struct api_request *request)
+{
+    (void)context;
+    (void)request;
+    return true;
+}
+
+/* A route that is opened to people must be added here, by somebody who has read its answer. */
+Test(actions, the_router_and_the_page_open_only_these_to_people)
+{
+    static const char expected[] = "vms/*/stop vms/*/kill vms/*/start vms/*/restart vms/*/logs "
+                                   "vms/*/console vms/*/screen me ";
+    char target[PATH_SIZE], open[4 * PATH_SIZE] = "";
+    size_t count;
+    const struct api_route *routes = api_routes(&count);
+    for (const struct api_route *route = routes; route < routes + count; route++) {
+        const struct api_route *called = NULL;
+        const struct api_backend backend = {.context = (void *)&called,
+                                            .socket = API_SOCKET_DEVICES,
+                                            .handler = noting_handler,
+                                            .allows_person = allows_all};
+        const struct api_question question = {.method = route->method,
+                                              .target = target,
+                                              .upgrade = true,
+                                              .asker = {.local = true, .actor.personal = true}};
+        struct api_request *request;
+        (void)snprintf(target, sizeof(target), "/v1/%s", route->pattern);
+        cr_assert_eq(api_request_open(&request, &backend, &(struct api_transport){0}, &question),
+                     PPN_OK);
+        api_request_feed_end(request);
+        api_request_release(request);
+        cr_expect_eq(web_route_for_people(api_method_name(route->method), target),
+                     called != NULL && route->shape != API_SHAPE_CONSOLE);
+        if (called != NULL)
+            (void)snprintf(open + strlen(open), sizeof(open) - strlen(open), "%s ", route->pattern);
+    }
+    cr_expect_str_eq(open, expected);
+}

@@ -5,7 +5,7 @@ export interface Failure {
   message: string;
 }
 
-export type Right = "owner" | "operate" | "look";
+export type Right = "owner" | "operate" | "look" | "person";
 
 export interface Session {
   right: Right;

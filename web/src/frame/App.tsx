@@ -3,6 +3,7 @@ import { useCell } from "../lib/cell";
 import { clock, dateTime } from "../lib/format";
 import { href, useRoute } from "../lib/route";
 import { urgentCount } from "../screens/home/todos";
+import { Mine } from "../screens/person/Mine";
 import { useLink, usePool, watchPool } from "../store/live";
 import { login, useSession } from "../store/session";
 import { Badge, ErrorNote, Icon, type IconName, Loading, Page } from "../ui";
@@ -18,7 +19,7 @@ const PLACES: [first: string, text: string, icon: IconName][] = [
   ["activity", "Activity", "clock"],
   ["settings", "Settings", "settings"],
 ];
-const RIGHTS = { owner: "owner", operate: "may operate", look: "may only look" };
+const RIGHTS = { owner: "owner", operate: "may operate", look: "may only look", person: "a person's device" };
 
 function Sidebar({ first }: { first: string }) {
   const pool = usePool();
@@ -126,5 +127,6 @@ function Frame() {
 export function App() {
   const current = useCell(login);
   if (current.state === "pending") return <main class="door"><Loading text="Connecting" /></main>;
-  return current.state === "in" ? <Frame /> : <Refused {...current} />;
+  if (current.state === "out") return <Refused {...current} />;
+  return current.session.right === "person" ? <Mine /> : <Frame />;
 }

@@ -20,7 +20,7 @@ export function useSession(): Session {
 /** operate: all about VMs, images, backups, takeover and alerts. own: also members, devices and keys. */
 export function useMay(): { operate: boolean; own: boolean } {
   const { right } = useSession();
-  return { operate: right !== "look", own: right === "owner" };
+  return { operate: right === "operate" || right === "owner", own: right === "owner" };
 }
 
 async function resume(): Promise<Session | null> {

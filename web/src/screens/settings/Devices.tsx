@@ -1,13 +1,14 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { command } from "../../api/client";
-import { useGet } from "../../store/hooks";
+import { useGet, useTick } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, Choices, Dialog, Empty, ErrorNote, FormDialog, Loading, Note, Select, TextField } from "../../ui";
 import { machineOptions, useForm } from "../shared/hooks";
-import { checkedName, freeName } from "../shared/names";
+import { checkedName, freeName, nameLike } from "../shared/names";
 import { Opens } from "../shared/Opens";
 import { OwnerOnly } from "../shared/OwnerOnly";
+import { People, type Person } from "./People";
 
 type May = "nothing" | "look" | "operate";
 
@@ -18,6 +19,7 @@ interface Device {
   ipv4: string;
   live: boolean;
   may: May;
+  person?: string;
 }
 
 interface Added {
@@ -35,6 +37,8 @@ const RIGHTS = [
 const MAY = { nothing: "Reaches VMs", look: "Reaches VMs, and may look at this page", operate: "Reaches VMs, and may operate them from this page" };
 /** wg-quick takes the name of the file for the interface. */
 const INTERFACE_NAME_MAX = 15;
+/** No event tells of a change of people. */
+const PEOPLE_POLL_MS = 5000;
 
 function Right({ value, onChange }: { value: May; onChange: (may: May) => void }) {
   return (
@@ -45,19 +49,21 @@ function Right({ value, onChange }: { value: May; onChange: (may: May) => void }
   );
 }
 
-function Add({ devices, onAdded, onClose }: { devices: Device[]; onAdded: (added: Added, may: May) => void; onClose: () => void }) {
+function Add({ devices, person, onAdded, onClose }: { devices: Device[]; person?: Person; onAdded: (added: Added, seesPage: boolean) => void; onClose: () => void }) {
   const { machines } = usePool();
-  const { form, set, bind } = useForm<{ name: string; may: May; via: string; endpoint: string }>({ name: freeName("phone", devices), may: "look", via: "", endpoint: "" });
+  const name = freeName(nameLike(`${person?.name ?? ""} phone`, "phone"), devices);
+  const { form, set, bind } = useForm<{ name: string; may: May; via: string; endpoint: string }>({ name, may: person ? "nothing" : "look", via: "", endpoint: "" });
   const reachable = machines.some((machine) => machine.public_endpoints?.length);
   const add = async () => {
-    const fields = { name: checkedName(form.name), via: form.via, endpoint: form.endpoint.trim(), right: form.may === "nothing" ? "" : form.may };
-    onAdded(await command<Added>("device-add", fields), form.may);
+    const fields = { name: checkedName(form.name), via: form.via, endpoint: form.endpoint.trim(), right: form.may === "nothing" ? "" : form.may, person: person?.id };
+    onAdded(await command<Added>("device-add", fields), person !== undefined || form.may !== "nothing");
   };
   const hint = reachable ? "Optional: a name that follows your public address." : "No machine has a public address. With a machine’s office address, it works in the office.";
   return (
-    <FormDialog title="Add a device" action="Add the device" onClose={onClose} onSubmit={add}>
+    <FormDialog title={person ? `Add a device for ${person.name}` : "Add a device"} action="Add the device" onClose={onClose} onSubmit={add}>
       <TextField label="Name" required {...bind("name")} />
-      <Right value={form.may} onChange={set("may")} />
+      {!person && <Right value={form.may} onChange={set("may")} />}
+      {!person && <p class="hint">It reaches all VMs. For somebody who needs only some, add a person first.</p>}
       <Select label="Connects through" value={form.via} options={machineOptions(machines, "Automatic")} onChange={set("via")} />
       <TextField label="Address of that machine" required={!reachable} hint={hint} {...bind("endpoint")} />
     </FormDialog>
@@ -102,7 +108,11 @@ function ChangeRight({ device, onClose }: { device: Device; onClose: () => void 
   );
 }
 
-function Row({ device }: { device: Device }) {
+function Row({ device, people }: { device: Device; people: Person[] | undefined }) {
+  const person = people?.find(({ id }) => id === device.person);
+  const orphaned = device.person !== undefined && people !== undefined && person === undefined;
+  const works = device.live && device.node !== "" && !orphaned;
+  const may = device.person === undefined ? MAY[device.may] : `Reaches the VMs of ${person?.name ?? "its person"}`;
   const remove = (close: () => void) => (
     <FormDialog title={`Remove ${device.name}`} action="Remove" danger onClose={close} onSubmit={() => command("device-remove", { name: device.id })}>
       <p>It loses its connection to the pool, and its key never works again. You can add the device anew, with a new code.</p>
@@ -112,12 +122,12 @@ function Row({ device }: { device: Device }) {
     <li>
       <div>
         <strong>{device.name}</strong>
-        <span class="hint">{device.live && device.node ? `${MAY[device.may]}. Through ${device.node}, as ${device.ipv4}` : "Remove it, and add it again."}</span>
+        <span class="hint">{works ? `${may}. Through ${device.node}, as ${device.ipv4}` : orphaned ? "Its person is gone. Remove it." : "Remove it, and add it again."}</span>
       </div>
-      {!(device.live && device.node) && <Badge tone="warn" word="Does not work" />}
+      {!works && <Badge tone="warn" word="Does not work" />}
       {useMay().own && (
         <div class="row">
-          <Opens small label={`Change the right of ${device.name}`} dialog={(close) => <ChangeRight device={device} onClose={close} />}>Change the right</Opens>
+          {device.person === undefined && <Opens small label={`Change the right of ${device.name}`} dialog={(close) => <ChangeRight device={device} onClose={close} />}>Change the right</Opens>}
           <Opens small kind="quiet" icon="trash" label={`Remove ${device.name}`} dialog={remove} />
         </div>
       )}
@@ -126,18 +136,25 @@ function Row({ device }: { device: Device }) {
 }
 
 export function Devices() {
-  const { data, error } = useGet<{ page: string; devices: Device[] }>("/v1/devices", [usePool().seen["log-entry"]]);
-  const [shown, setShown] = useState<{ added: Added; may: May }>();
+  const entries = usePool().seen["log-entry"];
+  const { data, error } = useGet<{ page: string; devices: Device[] }>("/v1/devices", [entries]);
+  const people = useGet<{ people: Person[] }>("/v1/people", [entries, useTick(PEOPLE_POLL_MS)]);
+  const [shown, setShown] = useState<{ added: Added; seesPage: boolean }>();
   const devices = data?.devices ?? [];
-  const add = <Opens small icon="plus" dialog={(close) => <Add devices={devices} onAdded={(added, may) => setShown({ added, may })} onClose={close} />}>Add a device</Opens>;
+  const add = (person?: Person) => (
+    <Opens small icon="plus" label={person && `Add a device for ${person.name}`} dialog={(close) => <Add devices={devices} person={person} onAdded={(added, seesPage) => setShown({ added, seesPage })} onClose={close} />}>Add a device</Opens>
+  );
   return (
-    <Card title="Phones and PCs" actions={useMay().own && add}>
-      <ErrorNote error={error} />
-      {!data && !error && <Loading />}
-      {data?.devices.length === 0 && <Empty icon="phone" title="No device yet">With the WireGuard app, a phone or a Windows PC reaches your VMs and this page from anywhere.</Empty>}
-      {devices.length > 0 && <ul class="rows">{devices.map((device) => <Row key={device.id} device={device} />)}</ul>}
-      <OwnerOnly what="add or remove a device, or to change its right" />
-      {shown && <Code added={shown.added} page={shown.may === "nothing" ? undefined : data?.page} onClose={() => setShown(undefined)} />}
-    </Card>
+    <div class="stack">
+      <Card title="Phones and PCs" actions={useMay().own && add()}>
+        <ErrorNote error={error} />
+        {!data && !error && <Loading />}
+        {data?.devices.length === 0 && <Empty icon="phone" title="No device yet">With the WireGuard app, a phone or a Windows PC reaches your VMs and this page from anywhere.</Empty>}
+        {devices.length > 0 && <ul class="rows">{devices.map((device) => <Row key={device.id} device={device} people={people.data?.people} />)}</ul>}
+        <OwnerOnly what="add or remove a device or a person, or to change their rights" />
+        {shown && <Code added={shown.added} page={shown.seesPage ? data?.page : undefined} onClose={() => setShown(undefined)} />}
+      </Card>
+      <People list={people} addDevice={add} />
+    </div>
   );
 }

@@ -1,6 +1,8 @@
 import { useState } from "preact/hooks";
 import { path, request } from "../../api/client";
 import type { Vm } from "../../api/types";
+import { newId } from "../../lib/id";
+import { useSession } from "../../store/session";
 import { Button, Checkbox, FormDialog, TaskProgress } from "../../ui";
 import { useTask } from "../shared/hooks";
 import { Opens } from "../shared/Opens";
@@ -23,8 +25,11 @@ function Stop({ vm, onClose }: VmDialog) {
 
 function Restart({ vm, onClose }: VmDialog) {
   const { task, run } = useTask();
+  const url = path`/v1/vms/${vm.id}/restart`;
+  // A person sees no tasks. The VM's state tells her how far it is.
+  const restart = useSession().right === "person" ? () => request("POST", url, { id: newId() }) : () => run(url);
   return (
-    <FormDialog title={`Restart ${vm.name}`} action="Restart" onClose={onClose} onSubmit={() => run(path`/v1/vms/${vm.id}/restart`)}>
+    <FormDialog title={`Restart ${vm.name}`} action="Restart" onClose={onClose} onSubmit={restart}>
       <p>It shuts down and starts again. Meanwhile nobody reaches it.</p>
       <TaskProgress task={task} />
     </FormDialog>

@@ -1,0 +1,276 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/admin/cli_people.h"
+#include "cli/common/cli_print.h"
+#include "cli/sign/cli_admin.h"
+#include "cli/sign/cli_effects.h"
+
+enum { OPTION_KEY = CLI_LONG, OPTION_VMS, OPTION_OPERATE, OPTION_NAME };
+
+/* ---- finding ---- */
+
+const json_t *cli_person_in(const json_t *people, const char *who)
+{
+    const json_t *found = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(people); i++) {
+        const json_t *person = json_array_get(people, i);
+        if (strcmp(cli_text(person, "id"), who) == 0)
+            return person;
+        if (strcmp(cli_text(person, "name"), who) == 0 && count++ == 0)
+            found = person;
+    }
+    return count == 1 ? found : NULL;
+}
+
+json_t *cli_person_find(struct cli *cli, const char *who, int *code)
+{
+    json_t *answer = cli_call(cli, API_GET, "/v1/people", NULL, NULL, code);
+    json_t *person = json_deep_copy(cli_person_in(json_object_get(answer, "people"), who));
+    if (answer != NULL && person == NULL) {
+        (void)fprintf(stderr,
+                      "ppn %s: nobody is called %s, or several are; see ppn people, and their ids "
+                      "with --json\n",
+                      cli->command->name, who);
+        *code = CLI_NOT_FOUND;
+    }
+    json_decref(answer);
+    return person;
+}
+
+uint64_t cli_person_id(const json_t *person)
+{
+    return strtoull(cli_text(person, "id"), NULL, 16);
+}
+
+/* ---- ppn people ---- */
+
+/* The names in a list of VMs or devices, with commas. With `flag`, only of the VMs that have it. */
+static void add_names(struct cli_table *table, const json_t *list, const char *flag)
+{
+    char text[CLI_CELL_MAX + 1] = "";
+    for (size_t i = 0, size = 0; i < json_array_size(list) && size < sizeof(text); i++) {
+        const json_t *item = json_array_get(list, i);
+        const char *name = json_is_string(item) ? json_string_value(item) : cli_text(item, "name");
+        if (flag == NULL || cli_flag(item, flag))
+            size += (size_t)snprintf(text + size, sizeof(text) - size, "%s%s", size > 0 ? "," : "",
+                                     name);
+        if (size >= sizeof(text))
+            memcpy(text + sizeof(text) - sizeof("..."), "...", sizeof("..."));
+    }
+    cli_cell(table, CLI_PLAIN, "%s", text);
+}
+
+static void print_problems(const json_t *person)
+{
+    const json_t *vms = json_object_get(person, "vms");
+    for (size_t i = 0; i < json_array_size(vms); i++) {
+        const json_t *vm = json_array_get(vms, i);
+        if (cli_text(vm, "problem")[0] != '\0')
+            (void)fprintf(stderr, "%s does not reach %s: %s\n", cli_text(person, "name"),
+                          cli_text(vm, "name"), cli_text(vm, "problem"));
+    }
+}
+
+static void print_people(const struct cli *cli, const json_t *people)
+{
+    static const char *const heads[] = {"NAME", "VMS", "OPERATES", "DEVICES"};
+    struct cli_table table;
+    cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    for (size_t i = 0; i < json_array_size(people); i++) {
+        const json_t *person = json_array_get(people, i);
+        cli_cell(&table, CLI_BOLD, "%s", cli_text(person, "name"));
+        add_names(&table, json_object_get(person, "vms"), NULL);
+        add_names(&table, json_object_get(person, "vms"), "operate");
+        add_names(&table, json_object_get(person, "devices"), NULL);
+    }
+    cli_table_print(cli, &table, stdout);
+    (void)fflush(stdout);
+    for (size_t i = 0; i < json_array_size(people); i++)
+        print_problems(json_array_get(people, i));
+}
+
+static int run_people(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {CLI_COMMON_OPTIONS};
+    json_t *answer = NULL;
+    while (cli_getopt(cli, argc, argv, "h", options) != -1)
+        ;
+    if (!cli_arguments(cli, argc, 0, 0))
+        return cli->exit;
+    int code = cli_simple(cli, API_GET, "/v1/people", NULL, &answer);
+    const json_t *people = json_object_get(answer, "people");
+    if (code == CLI_OK && !cli->json && json_array_size(people) == 0)
+        (void)fprintf(stderr, "Nobody yet. To add somebody: ppn person add anna --vms files\n");
+    if (code == CLI_OK && !cli->json)
+        print_people(cli, people);
+    json_decref(answer);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_people = {.name = "people",
+                                       .synopsis = "",
+                                       .summary = "Lists people, with their VMs and devices",
+                                       .options = "",
+                                       .run = run_people,
+                                       .group = CLI_GROUP_REACH,
+                                       .examples = "ppn people\n"};
+
+/* ---- ppn person ---- */
+
+/* Sends a request about one person, or without `who` about a new one. It releases `body`. */
+static int ask(struct cli *cli, enum api_method method, const char *who, json_t *body,
+               json_t **answer)
+{
+    char target[API_TARGET_MAX] = "/v1/people";
+    int code = CLI_OK;
+    json_t *person = who != NULL ? cli_person_find(cli, who, &code) : NULL;
+    if (person != NULL)
+        (void)cli_target(target, sizeof(target), "people", cli_text(person, "id"), "");
+    json_decref(person);
+    if (code == CLI_OK)
+        *answer = cli_call(cli, method, target, json_incref(body), NULL, &code);
+    json_decref(body);
+    return code;
+}
+
+static int save(struct cli *cli, const char *who, json_t *body)
+{
+    json_t *answer = NULL;
+    int code = ask(cli, API_POST, who, body, &answer);
+    if (code != CLI_OK)
+        return code;
+    if (cli->json) {
+        cli_print_json(answer);
+        return code;
+    }
+    json_t *people = json_pack("[O*]", json_object_get(answer, "person"));
+    print_people(cli, people);
+    if (who == NULL)
+        (void)fprintf(stderr, "To add a phone or PC: ppn device add NAME --for PERSON\n");
+    json_decref(people);
+    json_decref(answer);
+    return code;
+}
+
+static int revoke_devices(struct cli *cli, const struct cli_keys *keys, uint64_t person)
+{
+    struct admission_device_state state;
+    struct cli_admin admin;
+    int code = cli_admin_open(cli, keys, &admin);
+    for (uint32_t i = 0; code == CLI_OK && admission_device_at(admin.log, i, &state); i++) {
+        struct admission_entry entry = {.kind = ADMISSION_REVOKE};
+        memcpy(entry.as.revoke.subject.bytes, state.id.bytes, sizeof(state.id.bytes));
+        if (person != 0 && state.person == person && !state.revoked)
+            code = cli_admin_sign(cli, &admin, &entry);
+    }
+    cli_admin_close(&admin);
+    if (code == CLI_OK)
+        cli_name_unconfirmed(cli);
+    return code;
+}
+
+/* The person goes first: that needs no admin key, and ends her connections at once. */
+static int remove_person(struct cli *cli, const struct cli_keys *keys, const char *who)
+{
+    json_t *answer = NULL;
+    int code = ask(cli, API_DELETE, who, NULL, &answer);
+    const json_t *person = json_object_get(answer, "person");
+    if (code != CLI_OK)
+        return code;
+    if (json_array_size(json_object_get(person, "devices")) > 0)
+        code = revoke_devices(cli, keys, cli_person_id(person));
+    if (code != CLI_OK)
+        (void)fprintf(stderr,
+                      "ppn person: %s is removed, and reaches nothing. But ppn devices still "
+                      "lists the devices; remove each with the admin key: ppn device rm NAME\n",
+                      cli_text(person, "name"));
+    else if (cli->json)
+        cli_print_json(json_incref(answer));
+    else
+        (void)printf("%s is removed, with all devices\n", cli_text(person, "name"));
+    json_decref(answer);
+    return code;
+}
+
+/* Adds the VMs of an option to a list of the body. "" is the empty list. False: it is no UTF-8. */
+static bool add_vms(json_t *body, const char *key, const char *text)
+{
+    if (json_object_get(body, key) == NULL)
+        (void)json_object_set_new(body, key, json_array());
+    while (*text != '\0') {
+        size_t size = strcspn(text, ",");
+        if (json_array_append_new(json_object_get(body, key), json_stringn(text, size)) != 0)
+            return false;
+        text += size + (text[size] == ',');
+    }
+    return true;
+}
+
+/* False: cli->exit is the exit code. */
+static bool read_options(struct cli *cli, int argc, char **argv, struct cli_keys *keys,
+                         json_t *body)
+{
+    static const struct option options[] = {{"key", required_argument, NULL, OPTION_KEY},
+                                            {"vms", required_argument, NULL, OPTION_VMS},
+                                            {"operate", required_argument, NULL, OPTION_OPERATE},
+                                            {"name", required_argument, NULL, OPTION_NAME},
+                                            CLI_SIGNING_OPTIONS};
+    bool is_text = true;
+    int letter;
+    while ((letter = cli_getopt(cli, argc, argv, "h", options)) != -1) {
+        if (letter == OPTION_KEY && !cli_keys_add(cli, keys, optarg))
+            cli->exit = CLI_USAGE;
+        else if (letter == OPTION_VMS || letter == OPTION_OPERATE)
+            is_text &= add_vms(body, letter == OPTION_VMS ? "vms" : "operate", optarg);
+        else if (letter == OPTION_NAME)
+            is_text &= json_object_set_new(body, "name", json_string(optarg)) == 0;
+    }
+    if (!cli_arguments(cli, argc, 2, 2))
+        return false;
+    if (strcmp(argv[optind], "add") == 0 && json_object_get(body, "name") != NULL) {
+        cli->exit = cli_usage(cli, "--name belongs to change");
+        return false;
+    }
+    if (strcmp(argv[optind], "add") == 0)
+        is_text &= json_object_set_new(body, "name", json_string(argv[optind + 1])) == 0;
+    if (!is_text)
+        cli->exit = cli_usage(cli, "a name must be UTF-8");
+    return is_text;
+}
+
+static int run_person(struct cli *cli, int argc, char **argv)
+{
+    struct cli_keys keys = {.count = 0};
+    json_t *body = json_object();
+    int code;
+    if (!read_options(cli, argc, argv, &keys, body))
+        code = cli->exit;
+    else if (strcmp(argv[optind], "add") == 0)
+        code = save(cli, NULL, json_incref(body));
+    else if (strcmp(argv[optind], "change") == 0 && json_object_size(body) > 0)
+        code = save(cli, argv[optind + 1], json_incref(body));
+    else if (strcmp(argv[optind], "rm") == 0 && json_object_size(body) == 0)
+        code = remove_person(cli, &keys, argv[optind + 1]);
+    else
+        code = cli_usage(cli, "add; change, with --vms, --operate or --name; or rm, without them");
+    json_decref(body);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_person = {
+    .name = "person",
+    .synopsis = "add NAME [OPTION]... | change NAME OPTION... | rm NAME [--key FILE]...",
+    .summary = "Says which VMs somebody's phones and PCs reach, or removes that person",
+    .options =
+        "  --vms VM,...     the VMs that the devices reach; with change it replaces the list\n"
+        "  --operate VM,... those of which the page also offers start, stop and the consoles\n"
+        "  --name NAME      with change: a new name\n"
+        "  --key FILE       with rm: revoke the devices with this admin key\n"
+        "  --force          sign with the local log; only if your own other machines are lost\n",
+    .run = run_person,
+    .group = CLI_GROUP_REACH,
+    .examples = "ppn person add anna --vms files,wiki\nppn person change anna --operate wiki\n"
+                "ppn person rm anna\n"};

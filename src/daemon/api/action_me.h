@@ -1,0 +1,11 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What a person's device gets of the API: GET /v1/me, and the routes with `.people`. */
+
+#include <stdbool.h>
+
+struct api_request;
+
+/* The `allows_person` of struct api_backend; `context` is the struct node_flows. */
+bool node_allows_person(void *context, const struct api_request *request);

@@ -1,0 +1,1 @@
+ppn_subject(people LINK ppn_node_api)

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Tells the firewall which VMs the devices of people reach (vm/net/vm_people_rules.h), and runs a
+ * DNS server for each such device whose tunnel ends here. Each node knows all grants, so its rules
+ * are ready when a VM moves to it. */
+
+struct node_flows;
+struct people_reach;
+
+/* NULL: out of memory. */
+struct people_reach *people_reach_open(const struct node_flows *flows);
+/* NULL is allowed here and below. */
+void people_reach_close(struct people_reach *reach);
+
+/* A VM, a member or a device changed. Looked at in the next turn of the loop. */
+void people_reach_changed(struct people_reach *reach);
+/* The same, at once. Call it when this node becomes a member, so that its first rules end no
+ * connection. */
+void people_reach_update(struct people_reach *reach);

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The firewall rules for the devices of people. They only take away from what other devices may do,
+ * and exist only while the pool has such a device. Pure.
+ *
+ * Both the VM's machine and the one where the tunnel ends check each packet by its addresses alone.
+ * So open connections end with the grant, and it is enough that one of the two has heard of that. */
+
+#include "base/slice.h"
+#include "vm/net/vm_pool.h"
+
+struct vm_rules;
+
+enum {
+    VM_PEOPLE_DEVICES_MAX = 254 - VM_NUMBER_LAST, /* at one machine: each has a number */
+    VM_PEOPLE_DNS_PORT_FIRST = 256,
+    VM_PEOPLE_DNS_PORT_LAST = VM_PEOPLE_DNS_PORT_FIRST + VM_PEOPLE_DEVICES_MAX - 1,
+    VM_PEOPLE_RULES_TEXT =
+        VM_GRANTS_MAX * 120 + VM_DEVICES_MAX * 60 + VM_PEOPLE_DEVICES_MAX * 400 + 2048
+};
+
+/* The port of the DNS server that knows only the VMs of the device with this address. */
+uint16_t vm_people_dns_port(const uint8_t address[static 16]);
+
+/* Sets and chains, for the table. */
+void vm_people_chains(const struct vm_rules *rules, struct ppn_writer *text);
+
+/* Rules for the input chain, before those for other devices. */
+void vm_people_input(const struct vm_rules *rules, struct ppn_writer *text);

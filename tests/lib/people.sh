@@ -1,0 +1,38 @@
+# SPDX-License-Identifier: ISC
+# shellcheck shell=bash
+# For the tests of people, after lab.sh. A device is one more machine of the lab, and commands go to n1.
+# shellcheck source=tests/lib/copy.sh
+. "$(dirname "${BASH_SOURCE[0]}")/copy.sh"
+
+at() { ip netns exec "ppn-$LAB-$1" "${@:2}"; } # MACHINE COMMAND...
+setting_of() { sed -n "s/^$2 = //p" "$lab_folder/$1.conf" | tr -s ', ' '\n'; } # MACHINE KEY
+
+# Makes the machine a device, as wg-quick would. Sets $page to the address of the page and of DNS.
+becomes_device() { # MACHINE NAME OPTION...
+    local item
+    does device add "${@:2}" --file "$lab_folder/$1.conf"
+    lab plug "$1" >/dev/null && on "$1" wireguard-go "dev$$$1" >/dev/null 2>&1 || fail "no tunnel on $1"
+    grep -v '^Address\|^DNS' "$lab_folder/$1.conf" | on "$1" wg setconf "dev$$$1" /dev/stdin || fail "wg setconf"
+    at "$1" ip link set "dev$$$1" mtu 1420 up
+    for item in $(setting_of "$1" Address); do at "$1" ip address add "$item" dev "dev$$$1"; done
+    for item in $(setting_of "$1" AllowedIPs); do at "$1" ip route replace "$item" dev "dev$$$1"; done
+    page=$(setting_of "$1" DNS | head -n 1)
+}
+
+addresses_of() { field_of "$1" ipv4 && field_of "$1" ipv6; } # VM
+answering() { # MACHINE ADDRESS...: prints those that answer
+    local address
+    for address in "${@:2}"; do { at "$1" ping -c 2 -i 0.3 -W 1 "$address" >/dev/null 2>&1 && echo "$address"; } & done | sort
+}
+# Of the addresses in $all, exactly these answer.
+# shellcheck disable=SC2154 # the test sets all
+reaches() { [ "$(answering "$1" "${all[@]}")" = "$(printf '%s\n' "${@:2}" | sort)" ]; } # MACHINE ADDRESS...
+must_reach() { within 120 reaches "$@" || fail "$1 reaches \"$(answering "$1" "${all[@]}" | xargs)\", not \"${*:2}\""; }
+
+# Sets $token.
+signs_in() { token=$(asks "$1" web/session -m 2 --json '{}' | jq -er .token); } # MACHINE
+asks() { # MACHINE PATH OPTION...
+    at "$1" curl -s --noproxy '*' -m 60 -H 'Host: pool.ppn' -H 'Origin: http://pool.ppn' \
+        -H "Authorization: Bearer ${token-}" "http://$page/$2" "${@:3}"
+}
+is_shown() { signs_in "$1" && asks "$1" v1/me | jq -e "$2"; } # MACHINE JQ-CONDITION

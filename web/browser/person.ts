@@ -1,0 +1,56 @@
+// The owner adds a person and her device, which the browser then becomes. A step of story.ts.
+import assert from "node:assert/strict";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { SIZES } from "./chromium";
+import { assertAccessible, button, confirm, run, until, type Visit } from "./lab";
+
+const NAME = "Änna <b>bold</b>";
+
+/** Gives the tunnel of tests/lib/web.sh the settings in this file. */
+const connect = (file: string) => run("bash", "-ec", `
+  card=$(ip -o link | grep -om1 'desk[0-9]*')
+  grep -v '^Address\\|^DNS' "$0" | wg setconf "$card" /dev/stdin
+  ip address flush dev "$card"
+  for item in $(sed -n 's/^Address = //p' "$0" | tr -d ,); do ip address add "$item" dev "$card"; done
+  for item in $(sed -n 's/^AllowedIPs = //p' "$0" | tr -d ,); do ip route replace "$item" dev "$card"; done`, file);
+
+async function look(page: Page, name: string): Promise<void> {
+  const folder = process.env.PPN_SCREENSHOTS;
+  assert.equal(await page.locator("main b").count(), 0);
+  await assertAccessible(page);
+  if (folder === undefined) return;
+  mkdirSync(folder, { recursive: true });
+  await page.screenshot({ path: join(folder, `${name}.png`) });
+}
+
+export async function person(here: Visit, owner: Page): Promise<void> {
+  await button(owner, "Add a person").click();
+  await owner.getByRole("dialog").getByLabel("Name").fill(NAME);
+  await owner.getByRole("dialog").getByLabel("web").selectOption("operate");
+  await look(owner, "person-add");
+  await confirm(owner, "Add the person");
+  await button(owner, `Add a device for ${NAME}`).click();
+  await confirm(owner, "Add the device");
+  const [download] = await Promise.all([owner.waitForEvent("download"), owner.getByRole("link", { name: "Save the file" }).click()]);
+  await connect(await download.path());
+  await until("her tunnel works", () => run("curl", "-sfm", "5", "http://pool.ppn/").then(() => true, () => false));
+  await confirm(owner, "Done");
+  await owner.getByText(`Reaches the VMs of ${NAME}`).waitFor();
+  await look(owner, "people");
+
+  const phone = await here.open("http://pool.ppn/", { viewport: SIZES.phone });
+  await phone.getByText(NAME).waitFor();
+  assert.equal(await phone.getByRole("navigation").count(), 0);
+  await look(phone, "person-vms");
+  await phone.getByRole("link", { name: "Operate web" }).click();
+  await button(phone, "Serial console").click();
+  await phone.getByText("Connected", { exact: true }).waitFor();
+  await look(phone, "person-vm");
+
+  await button(owner, `Remove ${NAME}`).click();
+  await confirm(owner, "Remove");
+  await phone.close();
+  await owner.getByText(NAME).first().waitFor({ state: "detached" });
+}

@@ -1,0 +1,72 @@
+// The whole page of a person's device. It gets no events, so it asks again and again.
+import { useEffect } from "preact/hooks";
+import type { Vm } from "../../api/types";
+import { href, useRoute } from "../../lib/route";
+import { vmState } from "../../lib/states";
+import { useGet, useTick } from "../../store/hooks";
+import { Badge, Card, Empty, LinkButton, Loading, Note, Page } from "../../ui";
+import { Toasts } from "../../ui/Toasts";
+import { Console } from "../console/Console";
+import { Power } from "../vm/Power";
+import { isOutOfReach } from "../vm/words";
+import "./person.css";
+
+const POLL_MS = 2000;
+
+type Told = Pick<Vm, "id" | "name" | "state" | "task" | "ipv4" | "windows" | "from_iso"> & { reachable: boolean; operate: boolean };
+
+/** The shared parts take a whole VM, and show none of these fields. */
+const whole = (vm: Told): Vm => ({ ...vm, node: "", image: "", memory_bytes: 0 });
+
+function Address({ vm }: { vm: Told }) {
+  if (!vm.reachable) return <>Cannot be reached now. Tell the owner.</>;
+  return <><a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">{vm.name}.ppn</a>{vm.ipv4 && ` · ${vm.ipv4}`}</>;
+}
+
+function One({ vm }: { vm: Told }) {
+  const here = !isOutOfReach(whole(vm));
+  return (
+    <Page title={vm.name} back={["Your VMs", href()]} badge={<Badge {...vmState(whole(vm))} />} lead={<Address vm={vm} />} actions={here && <Power vm={whole(vm)} />}>
+      <Console vm={whole(vm)} first={undefined} reachable={here} />
+    </Page>
+  );
+}
+
+function All({ name, locked, vms }: { name: string; locked: boolean; vms: Told[] }) {
+  return (
+    <Page title="Your VMs" lead={name}>
+      <Card>
+        {vms.length === 0 && <Empty icon="vm" title="No VM yet">The owner chooses which VMs you reach.</Empty>}
+        {vms.length > 0 && (
+          <ul class="rows">
+            {vms.map((vm) => (
+              <li key={vm.id}>
+                <div><strong>{vm.name}</strong><span class="hint"><Address vm={vm} /></span></div>
+                <Badge {...vmState(whole(vm))} />
+                {vm.operate && <LinkButton small label={`Operate ${vm.name}`} href={href("vms", vm.id)}>Operate</LinkButton>}
+              </li>
+            ))}
+          </ul>
+        )}
+        {locked && <Note>You can operate your VMs when the owner has unlocked this device.</Note>}
+      </Card>
+    </Page>
+  );
+}
+
+export function Mine() {
+  const { data, error } = useGet<{ name: string; locked: boolean; vms: Told[] }>("/v1/me", [useTick(POLL_MS)]);
+  const [, id] = useRoute();
+  const vm = data?.vms.find((one) => one.id === id && one.operate);
+  useEffect(() => {
+    document.title = vm?.name ?? "Your VMs";
+  }, [vm?.name]);
+  return (
+    <main class="mine">
+      <div role="status" class="banner">{error && <Note tone="warn"><strong>No contact.</strong> The page keeps trying. Check that the tunnel is on.</Note>}</div>
+      {!data && !error && <Loading />}
+      <div class={error && "stale"}>{vm ? <One key={vm.id} vm={vm} /> : data && <All {...data} />}</div>
+      <Toasts />
+    </main>
+  );
+}
