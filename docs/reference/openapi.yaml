@@ -2009,11 +2009,12 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [schema, name, locked, vms]
+                required: [schema, name, locked, https, vms]
                 properties:
                   schema: { type: integer, enum: [1] }
                   name: { type: string }
                   locked: { type: boolean, description: she operates nothing until this device is unlocked }
+                  https: { type: boolean, description: this machine also serves the page by HTTPS }
                   vms:
                     type: array
                     items:
@@ -2029,6 +2030,79 @@ paths:
                         from_iso: { type: boolean }
                         reachable: { type: boolean, description: "false: `GET /v1/people` has a `problem` for it" }
                         operate: { type: boolean }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/https:
+    get:
+      operationId: https
+      x-from: local
+      summary: The pool's certificate authority, and whether devices may use plain HTTP
+      responses:
+        "200":
+          description: As this node knows it
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, "on", http, vm_command]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  "on": { type: boolean }
+                  http: { type: boolean }
+                  vm_command: { type: string, description: "run in a VM, it sets up that VM's certificate" }
+                  root:
+                    type: object
+                    description: Missing on a machine that is rented or may not operate
+                    required: [name, certificate, sha256, sha1]
+                    properties:
+                      name: { type: string }
+                      certificate: { type: string, description: PEM }
+                      sha256: { type: string }
+                      sha1: { type: string, description: the thumbprint that Windows shows }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: https_settings
+      x-from: local
+      summary: Switches plain HTTP off or on for devices
+      description: Off is refused while HTTPS is off, or a device that has the page connects through a machine without HTTPS.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [http]
+              properties:
+                http: { type: boolean }
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/https/on:
+    post:
+      operationId: https_on
+      x-from: local
+      summary: Makes the certificate authority, unless the pool has one
+      description: Fails with `busy` until this node has heard another own machine since its start.
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/https/new-root:
+    post:
+      operationId: https_new_root
+      x-from: local
+      summary: Makes a certificate authority that replaces the present one
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/paths:
     get:
@@ -2380,7 +2454,7 @@ components:
       type: object
       required: [code, text, fix]
       properties:
-        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, retention-shorter, proof-failed, clock-off, away, vm-locked, device-locked] }
+        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-certificates, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, retention-shorter, proof-failed, clock-off, away, vm-locked, device-locked] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
     Node:
@@ -2406,7 +2480,7 @@ components:
         arch: { type: string }
         version: { type: string }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
         clear_swap: { type: boolean, description: "it has swap that is not encrypted, so it runs no encrypted VM" }

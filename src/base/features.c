@@ -31,6 +31,7 @@ static const struct words {
     {"move-to-copy", "use its copy of a VM that moves to it"},
     {"copy-snapshots", "keep snapshots in a copy"},
     {"people", "serve the devices of people"},
+    {"https", "serve the page by HTTPS"},
 };
 
 _Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");

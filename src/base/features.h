@@ -33,10 +33,11 @@ enum ppn_feature {
     PPN_FEATURE_DISK_IMPORT = 1 << 20,         /* it makes a VM from the raw bytes of a disk */
     PPN_FEATURE_MOVE_TO_REPLICA = 1 << 21,     /* it builds a VM that moves here on its replica */
     PPN_FEATURE_REPLICA_SNAPSHOTS = 1 << 22,   /* it sends and holds the snapshots of replicas */
-    PPN_FEATURE_PEOPLE = 1 << 23               /* it lets a person's devices reach her VMs */
+    PPN_FEATURE_PEOPLE = 1 << 23,              /* it lets a person's devices reach her VMs */
+    PPN_FEATURE_HTTPS = 1 << 24                /* it serves the page by HTTPS */
 };
 
-enum { PPN_FEATURE_COUNT = 24, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };
+enum { PPN_FEATURE_COUNT = 25, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };
 
 /* Both describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The name is
  * the word in JSON ("root-login"). The text completes "it cannot ...". */

@@ -47,6 +47,7 @@
 
 /* Commands that are defined beside their options. */
 extern const struct cli_command cli_alerts;
+extern const struct cli_command cli_https;
 extern const struct cli_command cli_encryption, cli_unlock;
 extern const struct cli_command cli_kill;
 extern const struct cli_command cli_drain;
@@ -216,6 +217,7 @@ const struct cli_command *const cli_commands[] = {
             CLI_GROUP_REACH, "ppn devices\n"),
     &cli_person,
     &cli_people,
+    &cli_https,
 
     COMMAND("setup", "[--check] [--encrypt | --no-encrypt] [--swap HOW] [KEY=VALUE]...",
             "Makes this machine a node, or changes its settings; asks on a terminal",

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/endpoint.h"
 #include "base/log.h"
+#include "https/https.h"
 #include "monitor/alerts.h"
 #include "daemon/api/device_locks.h"
 #include "daemon/api/events.h"
@@ -153,6 +154,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     node_routing_changed(node->flows.routing);
     node_device_locks_follow(&node->flows);
     node_page_devices(node->flows.page);
+    node_https_members(node->flows.https);
     node_filter_members(node->flows.filter);
     node_own_vms_members(node->flows.own_vms);
     node_own_vms_obey(node->flows.own_vms);

@@ -8,6 +8,7 @@
 #include "daemon/api/history.h"
 #include "daemon/node.h"
 #include "failover/takeover.h"
+#include "https/https.h"
 #include "monitor/alerts.h"
 #include "monitor/reports.h"
 #include "move/moves.h"
@@ -133,12 +134,18 @@ static enum ppn_error open_people(struct node *node, struct ppn_failure *failure
     return flows->people ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
+static enum ppn_error open_https(struct node *node, struct ppn_failure *failure)
+{
+    node->flows.https = node_https_open(&node->flows);
+    return node->flows.https ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
 typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* The subjects, in the order of opening. Each registers its kinds of tasks. */
 static open_fn *const openers[] = {
     open_growth, open_replicas, open_moves_and_clones, open_takeovers, open_backups,
-    open_alerts, open_metrics,  open_people,           NULL,
+    open_alerts, open_metrics,  open_people,           open_https,     NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -157,6 +164,8 @@ enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure
 /* A service that was never opened is NULL. */
 void node_close_subjects(struct node *node)
 {
+    node_https_close(node->flows.https);
+    node->flows.https = NULL;
     people_reach_close(node->flows.people);
     node->flows.people = NULL;
     node_reports_close(node->flows.reports);

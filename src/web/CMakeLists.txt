@@ -4,7 +4,7 @@ ppn_core(web SOURCES core/web_gate.c core/web_reply.c core/web_route.c LINK ppn_
 ppn_library(web_arguments SOURCES web_arguments.c LINK ppn_base PkgConfig::JANSSON)
 ppn_library(web_server
     SOURCES web_command.c web_console.c web_devices.c web_exchange.c web_files.c web_owner.c web_ppn.c web_relay.c
-            web_server.c web_session.c
+            web_server.c web_session.c web_tls.c
     LINK ppn_web ppn_web_arguments ppn_api_words ppn_input ppn_os crypt PkgConfig::MICROHTTPD PkgConfig::OPENSSL
          PkgConfig::QRENCODE ${WSLAY_LIBRARY})
 file(RELATIVE_PATH programs ${CMAKE_INSTALL_FULL_LIBEXECDIR}/ppn ${CMAKE_INSTALL_FULL_BINDIR})

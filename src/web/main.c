@@ -19,17 +19,21 @@ enum { EXIT_USAGE = 2, COMMAND_ARGUMENTS = 6 };
 
 struct options {
     struct web_owner_options owner;
-    bool devices;
+    bool devices, tls;
     const char *address;
 };
 
 static bool read_options(int argc, char **argv, struct web_server *server, struct options *options)
 {
-    static const struct option known[] = {
-        {"socket", required_argument, NULL, 's'},  {"node", required_argument, NULL, 'n'},
-        {"port", required_argument, NULL, 'p'},    {"open", no_argument, NULL, 'o'},
-        {"json", no_argument, NULL, 'j'},          {"devices", no_argument, NULL, 'd'},
-        {"address", required_argument, NULL, 'a'}, {NULL, 0, NULL, 0}};
+    static const struct option known[] = {{"socket", required_argument, NULL, 's'},
+                                          {"node", required_argument, NULL, 'n'},
+                                          {"port", required_argument, NULL, 'p'},
+                                          {"open", no_argument, NULL, 'o'},
+                                          {"json", no_argument, NULL, 'j'},
+                                          {"devices", no_argument, NULL, 'd'},
+                                          {"address", required_argument, NULL, 'a'},
+                                          {"tls", no_argument, NULL, 't'},
+                                          {NULL, 0, NULL, 0}};
     for (int letter; (letter = getopt_long(argc, argv, "", known, NULL)) != -1;) {
         if (letter == '?')
             return false;
@@ -44,6 +48,7 @@ static bool read_options(int argc, char **argv, struct web_server *server, struc
         options->owner.open |= letter == 'o';
         options->owner.json |= letter == 'j';
         options->devices |= letter == 'd';
+        options->tls |= letter == 't';
     }
     return optind == argc && server->socket_path != NULL &&
            options->devices == (options->address != NULL);
@@ -87,7 +92,7 @@ int main(int argc, char **argv)
     enum ppn_error error = os_loop_open(&server.loop, &failure);
     if (error == PPN_OK) {
         os_loop_on_signal(server.loop, on_signal, server.loop);
-        error = options.devices ? web_devices_serve(&server, options.address, &failure)
+        error = options.devices ? web_devices_serve(&server, options.address, options.tls, &failure)
                                 : web_owner_serve(&server, &options.owner, &failure);
         web_server_close(&server);
         os_loop_close(server.loop);

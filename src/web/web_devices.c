@@ -55,6 +55,8 @@ static void take_table(struct web_server *server, struct ppn_slice line)
     if (rows == NULL || count < json_array_size(rows))
         ppn_log(PPN_LOG_WARN, "web-table-not-understood", "devices=%u", count);
     (void)ppn_text_copy(server->node, sizeof(server->node), text_of(table, "node"));
+    web_server_set_https(server, json_object_get(table, "https"),
+                         json_is_false(json_object_get(table, "http")));
     json_decref(table);
     web_server_set_devices(server, devices, count);
 }
@@ -86,7 +88,7 @@ static void on_close(void *context, enum ppn_error reason, const char *text)
     os_loop_stop(devices->server->loop);
 }
 
-enum ppn_error web_devices_serve(struct web_server *server, const char *address,
+enum ppn_error web_devices_serve(struct web_server *server, const char *address, bool tls,
                                  struct ppn_failure *failure)
 {
     static const struct os_stream_handler handler = {.on_read = on_read, .on_close = on_close};
@@ -100,8 +102,10 @@ enum ppn_error web_devices_serve(struct web_server *server, const char *address,
         web_gate_add_host(&server->gate, names[i]);
         web_gate_add_host(&server->gate, host);
     }
-    enum ppn_error error =
-        os_stream_adopt(server->loop, WEB_DEVICES_TABLE_FD, &config, &devices.stream, failure);
+    enum ppn_error error = tls ? web_server_open_tls(server, WEB_DEVICES_TLS_FD, failure) : PPN_OK;
+    if (error == PPN_OK)
+        error =
+            os_stream_adopt(server->loop, WEB_DEVICES_TABLE_FD, &config, &devices.stream, failure);
     if (error != PPN_OK)
         return error;
     os_loop_run(server->loop);

@@ -6,12 +6,13 @@
  *
  *   {"node":"ant","devices":[{"name":"phone","id":"HEX","right":"look","addresses":["10.0.0.2"]}]}
  *
- * The loop stops when that stream ends. */
+ * With --tls it gets a second socket, for TLS. The table may then have "https", which is
+ * {"root","chain","key"} in PEM, and "http":false. The loop stops when that stream ends. */
 
 #include "web/web_exchange.h"
 
-enum { WEB_DEVICES_LISTEN_FD = 3, WEB_DEVICES_TABLE_FD = 4 };
+enum { WEB_DEVICES_LISTEN_FD = 3, WEB_DEVICES_TABLE_FD = 4, WEB_DEVICES_TLS_FD = 5 };
 
 /* `address` is what pool.ppn stands for. Runs the loop. */
-enum ppn_error web_devices_serve(struct web_server *server, const char *address,
+enum ppn_error web_devices_serve(struct web_server *server, const char *address, bool tls,
                                  struct ppn_failure *failure) PPN_CHECK;

@@ -58,18 +58,20 @@ static bool add_policy(const struct web_exchange *exchange, struct MHD_Response 
     const char *host = web_header(exchange, MHD_HTTP_HEADER_HOST);
     /* Older versions of Safari do not count a WebSocket as 'self'. */
     bool known = web_gate_knows_host(&exchange->server->gate, host);
+    const char *scheme = exchange->connection->tls ? " wss://" : " ws://";
     (void)snprintf(policy, sizeof(policy),
                    "default-src 'none'; script-src 'self'; style-src 'self'; "
                    "img-src 'self' data: blob:; font-src 'self'; manifest-src 'self'; "
                    "connect-src 'self'%s%s; base-uri 'none'; form-action 'none'; "
                    "frame-ancestors 'none'; worker-src 'none'",
-                   known ? " ws://" : "", known ? host : "");
+                   known ? scheme : "", known ? host : "");
     return MHD_add_response_header(response, "Content-Security-Policy", policy) == MHD_YES;
 }
 
 enum MHD_Result web_answer(struct web_exchange *exchange, unsigned status, const char *type,
                            const char *caching, struct MHD_Response *response)
 {
+    bool secure = exchange->server->gate.for_owner || exchange->connection->tls;
     const char *const headers[][2] = {
         {MHD_HTTP_HEADER_CONTENT_TYPE, type},
         {MHD_HTTP_HEADER_CACHE_CONTROL, caching},
@@ -78,7 +80,7 @@ enum MHD_Result web_answer(struct web_exchange *exchange, unsigned status, const
         {"Referrer-Policy", "same-origin"},
         {"Cross-Origin-Resource-Policy", "same-origin"},
         /* Browsers complain about this one on plain HTTP, except on the loopback. */
-        {"Cross-Origin-Opener-Policy", exchange->server->gate.for_owner ? "same-origin" : NULL},
+        {"Cross-Origin-Opener-Policy", secure ? "same-origin" : NULL},
         {"Permissions-Policy", "camera=(), microphone=(), geolocation=()"}};
     if (response == NULL)
         return MHD_NO;

@@ -18,12 +18,14 @@ enum {
 struct web_exchange;
 struct web_relay;
 struct web_console;
+struct web_tls;
 
 struct web_connection {
     struct web_connection *next;
     struct ppn_endpoint from;
     uint64_t serial; /* of its account when it was accepted */
     int fd;
+    bool tls;                      /* `fd` then leads to web_tls.h */
     struct web_exchange *exchange; /* NULL between two requests */
 };
 
@@ -34,6 +36,8 @@ struct web_server {
     char node[PPN_NAME_MAX + 1];
     uint16_t port;
     struct web_gate gate;
+    json_t *certificates; /* {"root","chain","key"} in PEM; NULL: it has no HTTPS */
+    struct web_tls *tls;
     struct MHD_Daemon *daemon;
     struct os_io io;
     struct os_timer timer;

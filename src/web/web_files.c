@@ -77,6 +77,15 @@ bool web_files_exist(const char *root)
     return fd >= 0;
 }
 
+/* iOS offers to install a certificate only if it has this content type. */
+static enum MHD_Result send_root(struct web_exchange *exchange, const json_t *pem)
+{
+    return web_answer(exchange, MHD_HTTP_OK, "application/x-x509-ca-cert", "no-store",
+                      MHD_create_response_from_buffer(json_string_length(pem),
+                                                      (void *)json_string_value(pem),
+                                                      MHD_RESPMEM_MUST_COPY));
+}
+
 enum MHD_Result web_files_answer(struct web_exchange *exchange)
 {
     char name[WEB_TARGET_MAX + 1] = "/index.html";
@@ -86,6 +95,9 @@ enum MHD_Result web_files_answer(struct web_exchange *exchange)
     int size = (int)strcspn(exchange->target, "?");
     if (size > 1)
         (void)snprintf(name, sizeof(name), "%.*s", size, exchange->target);
+    const json_t *certificate = json_object_get(exchange->server->certificates, "root");
+    if (json_is_string(certificate) && strcmp(name, "/root.crt") == 0)
+        return send_root(exchange, certificate);
     if (type_of(name) != NULL) {
         bool gzip = accepted != NULL && strstr(accepted, "gzip") != NULL;
         int packed = gzip ? open_file(root, name, ".gz", &about) : -1;

@@ -11,6 +11,7 @@
 
 #include "api/api_server.h"
 #include "base/assert.h"
+#include "base/log.h"
 #include "os/os_address.h"
 #include "os/os_clock.h"
 #include "web/web_command.h"
@@ -18,6 +19,7 @@
 #include "web/web_files.h"
 #include "web/web_relay.h"
 #include "web/web_session.h"
+#include "web/web_tls.h"
 
 enum { CONNECTION_MEMORY = 64 * 1024, DROPPED_BODY_MAX = 1024 * 1024, PROBE_SECONDS = 20 };
 
@@ -110,6 +112,7 @@ static void begin(struct web_exchange *exchange, const char *method)
     struct web_request request = {.method = method,
                                   .target = exchange->target,
                                   .host = web_header(exchange, MHD_HTTP_HEADER_HOST),
+                                  .tls = exchange->connection->tls,
                                   .origin = web_header(exchange, "Origin"),
                                   .authorization =
                                       web_header(exchange, MHD_HTTP_HEADER_AUTHORIZATION)};
@@ -270,6 +273,8 @@ static void watch_peer(int fd)
 static struct web_connection *add_connection(struct web_server *server, struct MHD_Connection *http)
 {
     struct web_connection *connection = calloc(1, sizeof(*connection));
+    int domain = 0;
+    socklen_t size = sizeof(domain);
     if (connection == NULL)
         return NULL;
     connection->fd = MHD_get_connection_info(http, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
@@ -278,8 +283,20 @@ static struct web_connection *add_connection(struct web_server *server, struct M
         &connection->from);
     connection->next = server->connections;
     server->connections = connection;
-    watch_peer(connection->fd);
+    (void)getsockopt(connection->fd, SOL_SOCKET, SO_DOMAIN, &domain, &size);
+    connection->tls = domain == AF_UNIX;
+    if (!connection->tls)
+        watch_peer(connection->fd);
     return connection;
+}
+
+static bool on_tls_accepted(void *context, int plain, int tcp, const struct sockaddr *from,
+                            socklen_t size)
+{
+    struct web_server *server = context;
+    watch_peer(tcp);
+    os_defer(server->loop, &server->again);
+    return MHD_add_connection(server->daemon, plain, from, size) == MHD_YES;
 }
 
 static void on_connection(void *context, struct MHD_Connection *http, void **socket_context,
@@ -325,7 +342,35 @@ void web_server_set_devices(struct web_server *server, const struct web_visitor 
     }
 }
 
+void web_server_set_https(struct web_server *server, json_t *certificates, bool only)
+{
+    const char *chain = "", *key = "";
+    for (struct web_connection *c = server->connections; c != NULL; c = c->next) {
+        if (only && !server->gate.tls_only && !c->tls)
+            cut(c);
+    }
+    server->gate.tls_only = only;
+    json_decref(server->certificates);
+    server->certificates = json_incref(certificates);
+    (void)json_unpack(certificates, "{ss ss}", "chain", &chain, "key", &key);
+    if (server->tls != NULL && !web_tls_set_certificate(server->tls, chain, key) &&
+        certificates != NULL)
+        ppn_log(PPN_LOG_WARN, "web-certificate-unusable", "text=\"the page has no HTTPS\"");
+}
+
 /* ---- open and close ---- */
+
+enum ppn_error web_server_open_tls(struct web_server *server, int fd, struct ppn_failure *failure)
+{
+    const struct web_tls_config config = {.loop = server->loop,
+                                          .listener = fd,
+                                          .accepted = on_tls_accepted,
+                                          .context = server,
+                                          .connections_max = WEB_CONNECTIONS_MAX,
+                                          .connections_each_max = WEB_CONNECTIONS_EACH_MAX};
+    server->tls = web_tls_open(&config);
+    return server->tls != NULL ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
 
 enum ppn_error web_server_open(struct web_server *server, int fd, struct ppn_failure *failure)
 {
@@ -350,6 +395,9 @@ enum ppn_error web_server_open(struct web_server *server, int fd, struct ppn_fai
 
 void web_server_close(struct web_server *server)
 {
+    web_tls_close(server->tls);
+    server->tls = NULL;
+    web_server_set_https(server, NULL, false);
     if (server->daemon == NULL)
         return;
     os_io_stop(&server->io);

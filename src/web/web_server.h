@@ -20,6 +20,13 @@ enum {
 /* The caller has set the members of `server` up to its gate. Takes over the listening socket. */
 enum ppn_error web_server_open(struct web_server *server, int fd,
                                struct ppn_failure *failure) PPN_CHECK;
+/* Takes over a listening socket for TLS. It accepts once the loop runs after web_server_set_https,
+ * and by then web_server_open must have been called. */
+enum ppn_error web_server_open_tls(struct web_server *server, int fd,
+                                   struct ppn_failure *failure) PPN_CHECK;
+/* `certificates` are as in struct web_server, and are kept by reference. With `only`, connections
+ * without TLS get nothing but files, and those that are open end at once. */
+void web_server_set_https(struct web_server *server, json_t *certificates, bool only);
 /* Ends at once all that a device had open, unless its row stays the same. */
 void web_server_set_devices(struct web_server *server, const struct web_visitor *devices,
                             uint32_t count);

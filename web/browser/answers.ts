@@ -110,6 +110,7 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
     trusted_count: machines.length, untrusted: [],
     alerts: vms.length > 0 ? [{ name: "mail", private: true, type: "mail", where: "anna@example.org by smtp.example.org", silent_after_s: 600, open: [] }] : [],
   }),
+  "GET /v1/https": () => ({ on: false, http: true, vm_command: "curl -sS http://10.87.0.1/certificate | sudo sh" }),
   "GET /v1/devices": ({ vms }) => ({
     page: "http://pool.ppn",
     devices: vms.length > 0 ? [{ name: "annas-phone", id: "ab".repeat(32), node: "office", ipv4: "10.87.255.2", ipv6: "fd5e:71c2:9a40::ff02", live: true, may: "operate" }] : [],

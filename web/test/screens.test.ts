@@ -10,6 +10,7 @@ import { channelOf, EMPTY_CHANNEL } from "../src/screens/settings/channel";
 import { checkedName, freeName, nameLike } from "../src/screens/shared/names";
 import { Once } from "../src/screens/shared/once";
 import { readSize, sizeChanges, typedSize } from "../src/screens/shared/sizes";
+import { systemOf } from "../src/screens/shared/systems";
 import { copyAge, type Port, portPlaces, stateNote } from "../src/screens/vm/words";
 
 const asSent = (body: object) => JSON.parse(JSON.stringify(body)) as Record<string, unknown>;
@@ -122,4 +123,9 @@ test("keys of the consoles", () => {
 test("output that is in the log already is shown once", () => {
   const after = (log: string, live: string) => Buffer.from(afterLog(Buffer.from(log), Buffer.from(live))).toString();
   assert.deepEqual([after("one two", "two three"), after("one", "two"), after("", "two"), after("one", "")], [" three", "two", "two", ""]);
+});
+
+test("the steps for trusting the root are those of the device's system", () => {
+  const devices = [["Windows NT 10.0", 10], ["Linux; Android 14", 5], ["iPhone; like Mac OS X", 5], ["Macintosh", 5], ["Macintosh", 0], ["X11; Linux", 0]] as const;
+  assert.deepEqual(devices.map(([agent, touchPoints]) => systemOf(agent, touchPoints)), ["windows", "android", "ios", "ios", "macos", "linux"]);
 });

@@ -5,6 +5,7 @@
 
 #include "base/endpoint.h"
 #include "daemon/api/device_locks.h"
+#include "https/authority.h"
 #include "node/api/action.h"
 #include "node/api/vm_view.h"
 #include "node/vms/directory.h"
@@ -85,9 +86,9 @@ static void run(const struct node_call *call)
             (void)json_array_append_new(
                 vms, vm_json(flows, &vm, !locked && people_list_has(person.operate, &id)));
     }
-    api_reply_json(call->request,
-                   json_pack("{ss sb so}", "name", person.name, "locked",
-                             locked && json_array_size(person.operate) > 0, "vms", vms));
+    api_reply_json(call->request, json_pack("{ss sb sb so}", "name", person.name, "locked",
+                                            locked && json_array_size(person.operate) > 0, "https",
+                                            https_authority(flows) != NULL, "vms", vms));
 }
 
 const struct node_action node_action_me = {.no_vm = true, .run = run};

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/api/alarms.h"
 #include "daemon/api/device_locks.h"
+#include "https/https.h"
 #include "node/pool/flows.h"
 #include "daemon/api/page.h"
 
@@ -320,6 +321,10 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
     if (page != NULL)
         add(alarms, "no-page", "it is tried again by itself; until then use ppn web",
             "phones and laptops that connect here get no page: %s", page);
+    const char *https = node_https_problem(flows->https);
+    if (https != NULL)
+        add(alarms, "no-certificates", "it is tried again by itself; a certificate lasts a week",
+            "certificates of the page or of VMs are not renewed here: %s", https);
     const char *domains = node_domains_problem(flows->domains);
     if (domains != NULL)
         add(alarms, "no-domains",

@@ -15,6 +15,8 @@
 #include "base/log.h"
 #include "daemon/api/action_me.h"
 #include "daemon/api/device_locks.h"
+#include "https/authority.h"
+#include "https/https.h"
 #include "node/mesh/mesh.h"
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
@@ -29,6 +31,7 @@ enum {
     PAGE_UID = VM_UID_BASE - 4, /* only ppn-web has it, as user and as group */
     LISTEN_FD = 3,
     TABLE_FD = 4,
+    TLS_FD = 5,
     TABLES_MAX = 256 * 1024, /* bytes that it has not read yet */
     RESTART_FIRST_MS = 200,
     RESTART_MAX_S = 30,
@@ -91,7 +94,10 @@ static json_t *read_devices(const struct node_flows *flows, uint8_t address[stat
 /* A ppn-web that misses the table is restarted, or it would serve devices without a right. */
 static void send_table(struct node_page *page)
 {
-    json_t *table = json_pack("{ss sO}", "node", page->flows->pool->name, "devices", page->devices);
+    const struct node_flows *flows = page->flows;
+    json_t *table =
+        json_pack("{ss sO sO* sb}", "node", flows->pool->name, "devices", page->devices, "https",
+                  node_https_page(flows->https), "http", https_allows_http(flows));
     char *text = json_dumps(table, JSON_COMPACT);
     size_t size = text != NULL ? strlen(text) : 0;
     json_decref(table);
@@ -103,7 +109,7 @@ static void send_table(struct node_page *page)
     free(text);
 }
 
-static enum ppn_error open_sockets(struct node_page *page, int *listener,
+static enum ppn_error open_sockets(struct node_page *page, int *listener, int *tls_listener,
                                    struct ppn_failure *failure)
 {
     const struct node_pool *pool = page->flows->pool;
@@ -113,7 +119,14 @@ static enum ppn_error open_sockets(struct node_page *page, int *listener,
     memcpy(bind.address, page->address, sizeof(bind.address));
     if (page->server == NULL && api_server_open(pool->loop, &api, &page->server, failure) != PPN_OK)
         return failure->code;
-    return os_listen_tcp(&bind, pool->options.interface, true, listener, failure);
+    if (os_listen_tcp(&bind, pool->options.interface, true, listener, failure) != PPN_OK)
+        return failure->code;
+    bind.port = VM_NIC_PAGE_TLS_PORT;
+    enum ppn_error error =
+        os_listen_tcp(&bind, pool->options.interface, true, tls_listener, failure);
+    if (error != PPN_OK)
+        (void)close(*listener);
+    return error;
 }
 
 static void start(void *context)
@@ -124,10 +137,11 @@ static void start(void *context)
     struct ppn_failure failure = {PPN_ERROR_NOT_FOUND, "ppn-web is missing; install PPN again"};
     char program[OS_PROGRAM_MAX], above[OS_PROGRAM_MAX], text[OS_ENDPOINT_TEXT];
     uint8_t address[16];
-    int listener = -1;
+    int listener = -1, tls_listener = -1;
     os_process_helper("ppn-web", PPN_HELPERS_FROM_SBIN, program);
     page->web.since = os_now(page->flows->pool->loop);
-    if (access(program, X_OK) != 0 || open_sockets(page, &listener, &failure) != PPN_OK) {
+    if (access(program, X_OK) != 0 ||
+        open_sockets(page, &listener, &tls_listener, &failure) != PPN_OK) {
         os_supervisor_restart(&page->web, failure.text);
         return;
     }
@@ -135,20 +149,22 @@ static void start(void *context)
     node_page_address(page->flows->pool, address);
     os_address_text(address, text);
     const char *const argv[] = {program,     "--devices", "--socket", page->socket,
-                                "--address", text,        NULL};
-    const struct os_child_config config = {.argv = argv,
-                                           .environment = environment,
-                                           .output_max = 4096,
-                                           .fds = {{listener, LISTEN_FD}, {prefix, OS_PREFIX_FD}},
-                                           .fd_count = prefix >= 0 ? 2 : 1,
-                                           .set_user = true,
-                                           .uid = PAGE_UID,
-                                           .gid = PAGE_UID,
-                                           .no_new_privileges = true,
-                                           .drop_bounding_set = true,
-                                           .ends_with_us = true};
+                                "--address", text,        "--tls",    NULL};
+    const struct os_child_config config = {
+        .argv = argv,
+        .environment = environment,
+        .output_max = 4096,
+        .fds = {{listener, LISTEN_FD}, {tls_listener, TLS_FD}, {prefix, OS_PREFIX_FD}},
+        .fd_count = prefix >= 0 ? 3 : 2,
+        .set_user = true,
+        .uid = PAGE_UID,
+        .gid = PAGE_UID,
+        .no_new_privileges = true,
+        .drop_bounding_set = true,
+        .ends_with_us = true};
     bool runs = os_supervisor_run(&page->web, &config);
     (void)close(listener);
+    (void)close(tls_listener);
     if (prefix >= 0)
         (void)close(prefix);
     if (runs)
@@ -214,6 +230,13 @@ static void on_settings(void *context)
     node_tell_alarms(page->flows->pool); /* a locked device matters once its person operates */
 }
 
+static void on_https(void *context)
+{
+    struct node_page *page = context;
+    if (page->web.child != NULL)
+        send_table(page);
+}
+
 struct node_page *node_page_open(const struct node_flows *flows)
 {
     struct node_page *page = calloc(1, sizeof(*page));
@@ -233,6 +256,7 @@ struct node_page *node_page_open(const struct node_flows *flows)
     page->people = (struct node_shared_watch){.changed = on_settings, .context = page};
     node_shared_watch(flows->shared, &page->people);
     (void)snprintf(page->socket, sizeof(page->socket), "%s.web", flows->pool->options.socket);
+    node_https_watch(flows->https, on_https, page);
     os_supervisor_init(&page->web, flows->pool->loop, &web);
     return page;
 }
@@ -242,6 +266,7 @@ void node_page_close(struct node_page *page)
     if (page == NULL)
         return;
     node_shared_unwatch(page->flows->shared, &page->people);
+    node_https_watch(page->flows->https, NULL, NULL);
     stop(page);
     free(page);
 }

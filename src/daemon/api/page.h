@@ -4,9 +4,9 @@
 /* Runs ppn-web for the devices that may see the web page and whose tunnel ends here, and only while
  * there is such a device. ppn-web runs as its own user, and gets three things:
  *
- * - a listening socket that is bound to the mesh interface. There WireGuard has proven the source
- *   address, and the rules of vm/net/vm_nic.h lead a device's port 80 to it;
- * - the table of those devices, again at each change;
+ * - two listening sockets that are bound to the mesh interface. There WireGuard has proven the source
+ *   address, and the rules of vm/net/vm_nic.h lead a device's ports 80 and 443 to them;
+ * - the table of those devices with the page's certificate, again at each change;
  * - a socket of the API on which nobody can change who is a member, or get a login.
  *
  * This process accepts no TCP connection for it. If it cannot run, an alarm says why, and it is

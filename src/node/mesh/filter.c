@@ -70,7 +70,7 @@ static const char chains[] =
     "    iifname != \"%s\" accept\n"
     "    ct state established,related ct direction reply accept\n"
     "    ct status dnat meta l4proto { tcp, udp } th dport %d accept\n"
-    "    ct status dnat meta nfproto ipv4 tcp dport %d accept\n"
+    "    ct status dnat meta nfproto ipv4 tcp dport { %d, %d } accept\n"
     "    ct status dnat meta nfproto ipv4 meta l4proto { tcp, udp } th dport %d-%d accept\n"
     "    meta nfproto ipv4 drop\n"
     "    ip6 saddr %s/48 drop\n"
@@ -118,10 +118,10 @@ size_t node_filter_text(const struct node_filter_rules *rules, char *text, size_
     admission_guest_network(rules->address, network);
     os_address_text(network, guests);
     size += (size_t)snprintf(text + size, capacity - size, chains, address, mesh, own4, mesh,
-                             VM_NIC_DNS_PORT, VM_NIC_PAGE_PORT, VM_PEOPLE_DNS_PORT_FIRST,
-                             VM_PEOPLE_DNS_PORT_LAST, guests, PPN_PORT_PEER,
-                             PPN_PORT_GOSSIP, PPN_PORT_PROBE_REQUEST, ports, mesh, mesh, mesh, mesh,
-                             mesh, mesh, mesh, mesh);
+                             VM_NIC_DNS_PORT, VM_NIC_PAGE_PORT, VM_NIC_PAGE_TLS_PORT,
+                             VM_PEOPLE_DNS_PORT_FIRST, VM_PEOPLE_DNS_PORT_LAST, guests,
+                             PPN_PORT_PEER, PPN_PORT_GOSSIP, PPN_PORT_PROBE_REQUEST, ports, mesh,
+                             mesh, mesh, mesh, mesh, mesh, mesh, mesh);
     PPN_ASSERT(size < capacity);
     return size;
 }

@@ -56,6 +56,7 @@ struct node_flows {
     struct node_replicas *replicas;
     struct node_alerts *alerts;
     struct node_reports *reports;
+    struct node_https *https;
 
     struct node_events *events;
     struct node_event_poller *poller;

@@ -61,8 +61,11 @@ enum {
     /* The TCP and UDP port of PPN's DNS server. Rules redirect port 53 to it, because another DNS
      * server may use 53 on all addresses. Only root can bind ports below 1024. */
     VM_NIC_DNS_PORT = 253,
-    /* The same for TCP port 80 of the page for devices. */
-    VM_NIC_PAGE_PORT = 254
+    /* The same for TCP ports 80 and 443 of the page for devices. */
+    VM_NIC_PAGE_PORT = 254,
+    VM_NIC_PAGE_TLS_PORT = 255,
+    /* The same for TCP port 80 of a guest's gateway, where the guest gets its certificate. */
+    VM_NIC_CERTIFICATE_PORT = 252
 };
 
 struct vm_rules {

@@ -161,7 +161,7 @@ static bool has_page(const struct vm_pool *pool)
     return pool && pool->mesh[0] && memchr(pool->sees_page, true, pool->device_count) != NULL;
 }
 
-/* Leads port 80 of the range's first address to ppn-web, for the devices that have a right. Only
+/* Leads ports 80 and 443 of the range's first address to ppn-web, for the devices that have a right. Only
  * their own tunnels bring these source addresses to the mesh interface. */
 static void add_page(struct text *text, const struct vm_pool *pool)
 {
@@ -185,11 +185,14 @@ static void add_page(struct text *text, const struct vm_pool *pool)
     os_address_text(first, own);
     add(text,
         "  chain page {\n    type nat hook prerouting priority dstnat - 5; policy accept;\n"
-        "    iifname \"%s\" ip saddr @page4 ip daddr %s tcp dport 80 dnat ip to %s:%d\n  }\n"
+        "    iifname \"%s\" ip saddr @page4 ip daddr %s tcp dport 80 dnat ip to %s:%d\n"
+        "    iifname \"%s\" ip saddr @page4 ip daddr %s tcp dport 443 dnat ip to %s:%d\n  }\n",
+        pool->mesh, address, own, VM_NIC_PAGE_PORT, pool->mesh, address, own, VM_NIC_PAGE_TLS_PORT);
+    add(text,
         "  chain page_only {\n    type filter hook input priority filter - 6; policy accept;\n"
         "    iifname \"%s\" ip saddr @page4 accept\n"
-        "    ip daddr %s tcp dport %d drop\n  }\n",
-        pool->mesh, address, own, VM_NIC_PAGE_PORT, pool->mesh, own, VM_NIC_PAGE_PORT);
+        "    ip daddr %s tcp dport { %d, %d } drop\n  }\n",
+        pool->mesh, own, VM_NIC_PAGE_PORT, VM_NIC_PAGE_TLS_PORT);
 }
 
 /* The other machines matter only to guests and devices here. Without those the text stays the same
@@ -258,8 +261,9 @@ static void add_guards(struct text *text, const struct vm_rules *rules)
         "  chain host {\n    type filter hook input priority filter - 5; policy accept;\n"
         "    " TO_GATEWAY4 " meta l4proto { tcp, udp } th dport %d accept\n"
         "    " TO_GATEWAY6 " meta l4proto { tcp, udp } th dport %d accept\n"
+        "    " TO_GATEWAY4 " tcp dport %d accept\n"
         "    iifname " TAPS " jump guest\n",
-        VM_NIC_DNS_PORT, VM_NIC_DNS_PORT);
+        VM_NIC_DNS_PORT, VM_NIC_DNS_PORT, VM_NIC_CERTIFICATE_PORT);
     if (pool && pool->mesh[0]) {
         char guests4[OS_ENDPOINT_TEXT], guests6[OS_ENDPOINT_TEXT];
         os_address_text(pool->range4, guests4);
@@ -271,8 +275,9 @@ static void add_guards(struct text *text, const struct vm_rules *rules)
                 "dport %d accept\n",
                 pool->mesh, VM_NIC_DNS_PORT);
         if (has_page(pool))
-            add(text, "    iifname \"%s\" ip saddr @page4 ct status dnat tcp dport %d accept\n",
-                pool->mesh, VM_NIC_PAGE_PORT);
+            add(text,
+                "    iifname \"%s\" ip saddr @page4 ct status dnat tcp dport { %d, %d } accept\n",
+                pool->mesh, VM_NIC_PAGE_PORT, VM_NIC_PAGE_TLS_PORT);
         add(text,
             "    iifname \"%s\" ip saddr %s/%u ip saddr & 0.0.0.255 != 0.0.0.1 jump guest\n"
             "    iifname \"%s\" ip6 saddr %s/48 jump guest\n",
@@ -294,7 +299,7 @@ static const char *mesh_too(const struct vm_pool *pool, char text[static OS_INTE
 }
 
 /* Redirects DNS queries to PPN's server: those from VMs to their gateway, and those from this
- * machine to its own mesh address. */
+ * machine to its own mesh address. A VM's requests for its certificate take the same way. */
 static void add_dns(struct text *text, const struct vm_pool *pool)
 {
     static const char *const protocols[] = {"udp", "tcp"};
@@ -306,6 +311,8 @@ static void add_dns(struct text *text, const struct vm_pool *pool)
             "    " TO_GATEWAY4 " %s dport 53 dnat ip to ip daddr : %d\n"
             "    " TO_GATEWAY6 " %s dport 53 dnat ip6 to [fe80::1]:%d\n",
             protocols[i], VM_NIC_DNS_PORT, protocols[i], VM_NIC_DNS_PORT);
+    add(text, "    " TO_GATEWAY4 " tcp dport 80 dnat ip to ip daddr : %d\n",
+        VM_NIC_CERTIFICATE_PORT);
     if (pool && pool->carries_devices && ppn_address_is_ipv4(pool->own.ipv4)) {
         uint8_t gateway[16];
         char block[OS_ENDPOINT_TEXT];

@@ -192,12 +192,12 @@ static struct web_verdict refuse(unsigned status, enum ppn_error code, const cha
 /* Browsers leave out the header only when a page reads from its own origin. */
 static bool origin_fits(const struct web_request *request, enum web_handler handler)
 {
-    static const char scheme[] = "http://";
+    const char *scheme = request->tls ? "https://" : "http://";
     if (request->origin == NULL)
         return handler == WEB_HANDLER_FILE ||
                (handler != WEB_HANDLER_CONSOLE && strcmp(request->method, "GET") == 0);
-    return strncmp(request->origin, scheme, sizeof(scheme) - 1) == 0 &&
-           strcmp(request->origin + sizeof(scheme) - 1, request->host) == 0;
+    return strncmp(request->origin, scheme, strlen(scheme)) == 0 &&
+           strcmp(request->origin + strlen(scheme), request->host) == 0;
 }
 
 static struct web_verdict refuse_right(const struct web_visitor *device, enum web_right needed)
@@ -225,7 +225,7 @@ struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_reque
         return refuse(403, PPN_ERROR_UNAUTHORIZED,
                       gate->for_owner ? "The page answers only at the address and port of its "
                                         "link. With ssh -L, use the same port on both sides."
-                                      : "The page answers only as http://pool.ppn.");
+                                      : "The page answers only as pool.ppn.");
     if (!web_target_valid(request->target))
         return refuse(400, PPN_ERROR_INVALID,
                       "The path is malformed, or a name in it has a character that no name has.");
@@ -236,6 +236,9 @@ struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_reque
             "Only the page itself may ask this: the header Origin is missing or foreign.");
     if (route.handler == WEB_HANDLER_NONE)
         return refuse(404, PPN_ERROR_NOT_FOUND, "There is no such path.");
+    if (gate->tls_only && !request->tls && route.handler != WEB_HANDLER_FILE)
+        return refuse(426, PPN_ERROR_UNAUTHORIZED,
+                      "The owner has switched plain HTTP off. Open https://pool.ppn.");
     if (route.handler == WEB_HANDLER_CONSOLE) {
         if (!has_ticket(account, request->target, now))
             return refuse(403, PPN_ERROR_UNAUTHORIZED,

@@ -60,6 +60,7 @@ struct web_account {
 /* All zeros is a gate for devices, with no device yet. */
 struct web_gate {
     bool for_owner;
+    bool tls_only; /* a request without TLS gets nothing but files */
     char hosts[WEB_HOSTS_MAX][WEB_HOST_MAX + 1];
     struct web_slot links[WEB_LINKS_MAX];
     struct web_secret local_codes[WEB_LINKS_MAX];
@@ -72,6 +73,7 @@ struct web_request {
     const char *method, *target;
     const char *host, *origin, *authorization;
     uint8_t source[16];
+    bool tls;
 };
 
 struct web_verdict {

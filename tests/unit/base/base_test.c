@@ -161,7 +161,8 @@ Test(features, keep_the_bits_and_names_that_other_nodes_read)
         "copies",      "leases",       "backups",         "alerts",
         "screen",      "tpm",          "figures",         "web",
         "encryption",  "cpu-types",    "backup-places",   "backup-streams",
-        "disk-import", "move-to-copy", "copy-snapshots", "people"};
+        "disk-import", "move-to-copy", "copy-snapshots", "people",
+        "https"};
     cr_assert_eq(sizeof(names) / sizeof(*names), PPN_FEATURE_COUNT);
     for (unsigned bit = 0; bit < PPN_FEATURE_COUNT; bit++)
         cr_assert_str_eq(ppn_feature_name(1U << bit), names[bit]);

@@ -59,6 +59,7 @@ Test(rules, of_the_owners_machine)
                   "    iifname != \"ppnvm*\" accept\n"));
     cr_expect(has("\"ppnvm3\" . 198.18.0.1\n"));
     cr_expect(has(" @gateways4 udp dport 53 dnat ip to ip daddr : 253\n"));
+    cr_expect(has(" @gateways4 tcp dport 80 dnat ip to ip daddr : 252\n"));
     cr_expect(has("    ip6 daddr fd5a:1:2:7::1 udp dport 53 dnat ip6 to [fd5a:1:2:7::1]:253\n"));
     cr_expect(has(" 168.63.129.16, "), "where Azure gives a machine its secrets");
     cr_expect_not(has("ct status dnat"), "guests reach what the host forwards");
@@ -251,5 +252,6 @@ Test(rules, of_the_page)
     cr_expect(has("set page4 {\n    type ipv4_addr\n    elements = {\n198.18.7.253\n    }"));
     cr_expect(has("iifname \"ppn0\" ip saddr @page4 ip daddr 198.18.0.1 tcp dport 80 dnat ip to "
                   "198.18.7.1:254\n"));
-    cr_expect(has("ip saddr @page4 accept\n    ip daddr 198.18.7.1 tcp dport 254 drop\n"));
+    cr_expect(has("@page4 ip daddr 198.18.0.1 tcp dport 443 dnat ip to 198.18.7.1:255\n"));
+    cr_expect(has("@page4 accept\n    ip daddr 198.18.7.1 tcp dport { 254, 255 } drop\n"));
 }

@@ -14,6 +14,7 @@ import pathlib
 import shutil
 import socket
 import socketserver
+import ssl
 import struct
 import subprocess
 import sys
@@ -114,12 +115,17 @@ class Daemon(http.server.BaseHTTPRequestHandler):
 
 
 class Client:
-    def __init__(self, port: int, host: str, source: str = "127.0.0.1") -> None:
-        self.port, self.source = port, source
-        self.headers = {"Host": host, "Origin": f"http://{host}"}
+    def __init__(self, port: int, host: str, source: str = "127.0.0.1", tls: ssl.SSLContext | None = None) -> None:
+        self.port, self.source, self.tls = port, source, tls
+        self.headers = {"Host": host, "Origin": f"{'https' if tls else 'http'}://{host}"}
+
+    def connect(self) -> socket.socket:
+        connection = socket.create_connection(("127.0.0.1", self.port), WAIT_S, (self.source, 0))
+        return self.tls.wrap_socket(connection, server_hostname=self.headers["Host"]) if self.tls else connection
 
     def ask(self, method: str, path: str, body: bytes | None = None, **headers: str) -> http.client.HTTPResponse:
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, WAIT_S, (self.source, 0))
+        connection = http.client.HTTPConnection("127.0.0.1", self.port)
+        connection.sock = self.connect()
         more = {key.replace("_", "-"): value for key, value in headers.items()}
         connection.request(method, path, body, {"Connection": "close"} | self.headers | more)
         return connection.getresponse()
@@ -137,7 +143,7 @@ class Client:
         return session
 
     def raw(self, line: str, headers: dict[str, str]) -> socket.socket:
-        connection = socket.create_connection(("127.0.0.1", self.port), WAIT_S, (self.source, 0))
+        connection = self.connect()
         lines = "".join(f"{key}: {value}\r\n" for key, value in (self.headers | headers).items())
         connection.sendall(f"{line} HTTP/1.1\r\n{lines}\r\n".encode())
         return connection
@@ -355,25 +361,30 @@ class Owner(Case):
 
 
 class Devices(Case):
+    settings: dict[str, Any] = {}  # the rest of the table
+    tls: ssl.SSLContext | None = None
+
     def setUp(self) -> None:
         super().setUp()
-        with socket.create_server(("127.0.0.1", 0)) as listener:
+        with socket.create_server(("127.0.0.1", 0)) as listener, socket.create_server(("127.0.0.1", 0)) as secure:
             self.table, other = socket.socketpair()
             self.port = listener.getsockname()[1]
+            port = secure.getsockname()[1] if self.tls else self.port
             listener.setblocking(False)
-            moves = f'exec "$@" 3<&{listener.fileno()} 4<&{other.fileno()}'
+            secure.setblocking(False)
+            moves = f'exec "$@" 3<&{listener.fileno()} 4<&{other.fileno()} 5<&{secure.fileno()}'
             self.start("bash", "-c", moves, "-", PPN.parent / "ppn-web", "--devices", "--socket", self.socket,
-                       "--address", "127.0.0.1", pass_fds=(listener.fileno(), other.fileno()))
+                       "--address", "127.0.0.1", "--tls", pass_fds=(listener.fileno(), other.fileno(), secure.fileno()))
             other.close()
         self.addCleanup(self.table.close)
         self.tell("look", "operate")
-        self.phone, self.laptop = (Client(self.port, "pool.ppn", f"127.0.0.{n}") for n in (2, 3))
+        self.phone, self.laptop = (Client(port, "pool.ppn", f"127.0.0.{n}", self.tls) for n in (2, 3))
         self.assertEqual([self.phone.sign_in()["right"], self.laptop.sign_in()["right"]], ["look", "operate"])
 
     def tell(self, *rights: str) -> None:
         rows = [{"name": f"d{n}", "id": str(n), "right": right, "addresses": [f"127.0.0.{n}"]}
                 for n, right in enumerate(rights, 2)]
-        self.table.sendall(json.dumps({"node": "ant", "devices": rows}).encode() + b"\n")
+        self.table.sendall(json.dumps({"node": "ant", "devices": rows} | self.settings).encode() + b"\n")
 
     def test_a_right_that_is_taken_away_ends_all_at_once(self) -> None:
         with (self.laptop.console("a") as console, self.laptop.ask("GET", "/v1/events?all=1") as events,
@@ -384,7 +395,7 @@ class Devices(Case):
             self.assertRaises((EOFError, ConnectionError), message, console)
             self.assertRaises((http.client.IncompleteRead, ConnectionError), events.read)
             until(lambda: len(Daemon.ended) == 2)
-            self.assertRaises(ConnectionError, self.laptop.status, "GET", "/")
+            self.assertRaises((ConnectionError, ssl.SSLError), self.laptop.status, "GET", "/")
             self.assertEqual(self.phone.status("GET", "/v1/status"), 200)
             self.assertEqual(len(Daemon.ended), 2)
 
@@ -401,6 +412,44 @@ class Devices(Case):
         self.assertEqual(self.laptop.status("GET", "/v1/status"), 200)
         streams[0].close()
         until(lambda: self.phone.status("GET", "/v1/status") == 200)
+
+
+def certify(**order: object) -> Any:
+    text = json.dumps(order | {"now_unix_s": int(time.time())}).encode()
+    return json.loads(subprocess.check_output([PPN.parent / "ppn-certify"], input=text))
+
+
+class DevicesWithTls(Devices):
+    test_a_slow_side_stops_the_other = Owner.test_a_slow_side_stops_the_other
+
+    def setUp(self) -> None:
+        self.authority = certify(pool="office")
+        self.settings = {"https": certify(authority=self.authority, name="pool")}
+        self.tls = ssl.create_default_context(cadata=self.authority["root"])
+        super().setUp()
+
+    def signed_in(self) -> Client:
+        return self.laptop
+
+    def certificate(self) -> bytes | None:
+        with self.phone.connect() as connection:
+            assert isinstance(connection, ssl.SSLSocket)
+            return connection.getpeercert(True)
+
+    def test_a_renewal_cuts_nothing_and_http_off_only_http(self) -> None:
+        plain, old = Client(self.port, "pool.ppn", "127.0.0.3"), self.certificate()
+        plain.sign_in()
+        self.assertEqual(self.laptop.status("POST", "/web/tickets", Origin="http://pool.ppn"), 403)
+        with self.laptop.console("a") as stays, plain.console("a") as ends:
+            self.assertEqual([message(stays)[1], message(ends)[1]], [b"hello"] * 2)
+            self.settings = {"https": certify(authority=self.authority, name="pool"), "http": False}
+            self.tell("look", "operate")
+            self.assertRaises((EOFError, ConnectionError), message, ends)
+            self.assertNotEqual(self.certificate(), old)
+            stays.sendall(frame(BLOCK[:100]))
+            self.assertEqual(message(stays)[1], BLOCK[:100])
+        self.assertEqual([plain.status("GET", "/v1/status"), plain.status("POST", "/web/session", b"{}")], [426] * 2)
+        self.assertEqual(plain.ask("GET", "/root.crt").read().decode(), self.authority["root"])
 
 
 if __name__ == "__main__":

@@ -103,7 +103,7 @@ static unsigned ask_as(const char *host, const char *origin, const char *method,
                        int token)
 {
     struct web_request request = {
-        method, target, host, origin, token != 0 ? text("Bearer ", token) : NULL, {0}};
+        method, target, host, origin, token != 0 ? text("Bearer ", token) : NULL, {0}, false};
     memcpy(request.source, source, sizeof(source));
     return web_gate_decide(&gate, &request, now).status;
 }

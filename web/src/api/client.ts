@@ -168,5 +168,5 @@ export async function runTask(url: string, body: object = {}, onUpdate?: (task: 
 /** The address of a WebSocket of ppn-web, good for one connection. */
 export async function socketUrl(url: string): Promise<string> {
   const { ticket } = await request<{ ticket: string }>("POST", "/web/tickets", {});
-  return `ws://${location.host}${url}?ticket=${encodeURIComponent(ticket)}`;
+  return `${location.origin.replace(/^http/, "ws")}${url}?ticket=${encodeURIComponent(ticket)}`;
 }

@@ -1,7 +1,8 @@
 // What a person sees who is not in: why, and what to do.
 import type { ComponentChildren } from "preact";
+import { Trust } from "../screens/shared/Trust";
 import { type Login, logIn } from "../store/session";
-import { Button, Copy, Prose } from "../ui";
+import { Button, Copy, LinkButton, Prose } from "../ui";
 
 export function Door({ title, children }: { title: string; children: ComponentChildren }) {
   return (
@@ -29,6 +30,15 @@ const REASONS = {
 };
 
 export function Refused({ why, message }: Extract<Login, { state: "out" }>) {
+  if (why === "https") {
+    return (
+      <Door title="This page opens by HTTPS">
+        <LinkButton kind="primary" href="https://pool.ppn/">Open https://pool.ppn</LinkButton>
+        <p class="muted">If the browser warns you there, this device must first trust the pool’s root. Ask the owner for its fingerprint, which is under Settings, HTTPS.</p>
+        <Trust file="/root.crt" />
+      </Door>
+    );
+  }
   if (location.hostname === "127.0.0.1" || location.hostname === "localhost") {
     return (
       <Door title={TITLES[why]}>

@@ -6,9 +6,10 @@ import { Cell, useCell } from "../lib/cell";
 export type Login =
   | { state: "pending" }
   | { state: "in"; session: Session }
-  | { state: "out"; why: "link" | "none" | "ended" | "offline"; message: string };
+  | { state: "out"; why: "link" | "none" | "ended" | "offline" | "https"; message: string };
 
 const KEY = "ppn-token";
+const UPGRADE_REQUIRED = 426;
 
 export const login = new Cell<Login>({ state: "pending" });
 
@@ -53,7 +54,7 @@ export async function logIn(): Promise<void> {
     login.set({ state: "in", session });
   } catch (thrown) {
     const { status, message } = toError(thrown);
-    const why = status === 0 ? "offline" : code !== undefined ? "link" : had ? "ended" : "none";
+    const why = status === 0 ? "offline" : status === UPGRADE_REQUIRED ? "https" : code !== undefined ? "link" : had ? "ended" : "none";
     login.set({ state: "out", why, message });
   }
 }

@@ -7,6 +7,7 @@ import { useGet, useTick } from "../../store/hooks";
 import { Badge, Card, Empty, LinkButton, Loading, Note, Page } from "../../ui";
 import { Toasts } from "../../ui/Toasts";
 import { Console } from "../console/Console";
+import { Trust } from "../shared/Trust";
 import { Power } from "../vm/Power";
 import { isOutOfReach } from "../vm/words";
 import "./person.css";
@@ -14,6 +15,13 @@ import "./person.css";
 const POLL_MS = 2000;
 
 type Told = Pick<Vm, "id" | "name" | "state" | "task" | "ipv4" | "windows" | "from_iso"> & { reachable: boolean; operate: boolean };
+
+interface Me {
+  name: string;
+  locked: boolean;
+  https: boolean;
+  vms: Told[];
+}
 
 /** The shared parts take a whole VM, and show none of these fields. */
 const whole = (vm: Told): Vm => ({ ...vm, node: "", image: "", memory_bytes: 0 });
@@ -32,7 +40,7 @@ function One({ vm }: { vm: Told }) {
   );
 }
 
-function All({ name, locked, vms }: { name: string; locked: boolean; vms: Told[] }) {
+function All({ name, locked, https, vms }: Me) {
   return (
     <Page title="Your VMs" lead={name}>
       <Card>
@@ -50,12 +58,21 @@ function All({ name, locked, vms }: { name: string; locked: boolean; vms: Told[]
         )}
         {locked && <Note>You can operate your VMs when the owner has unlocked this device.</Note>}
       </Card>
+      {https && !isSecureContext && (
+        <details class="card">
+          <summary>Set up HTTPS on this device</summary>
+          <div class="stack">
+            <p class="muted">The browser then stops calling this page “not secure”. Ask the owner for the fingerprint of the pool’s root.</p>
+            <Trust file="/root.crt" />
+          </div>
+        </details>
+      )}
     </Page>
   );
 }
 
 export function Mine() {
-  const { data, error } = useGet<{ name: string; locked: boolean; vms: Told[] }>("/v1/me", [useTick(POLL_MS)]);
+  const { data, error } = useGet<Me>("/v1/me", [useTick(POLL_MS)]);
   const [, id] = useRoute();
   const vm = data?.vms.find((one) => one.id === id && one.operate);
   useEffect(() => {

@@ -3,12 +3,14 @@ import { Page, Tabs } from "../../ui";
 import { Alerts } from "./Alerts";
 import { Devices } from "./Devices";
 import { Encryption } from "./Encryption";
+import { Https } from "./Https";
 import { Images } from "./Images";
 import "./settings.css";
 import { Trash } from "./Trash";
 
 const PARTS = [
   { key: "devices", text: "Devices", Part: Devices },
+  { key: "https", text: "HTTPS", Part: Https },
   { key: "alerts", text: "Alerts", Part: Alerts },
   { key: "encryption", text: "Encryption", Part: Encryption },
   { key: "images", text: "Images", Part: Images },

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "cli/common/cli_print.h"
+#include "cli/common/cli_task.h"
+
+static int refuse_no_root(struct cli *cli, const json_t *state)
+{
+    struct api_client_failure none = {0};
+    (void)ppn_fail(&none.failure, PPN_ERROR_NOT_FOUND, "%s",
+                   cli_flag(state, "on")
+                       ? "this machine is rented or may not operate, so it lacks the root; ask one "
+                         "of your own"
+                       : "the pool has no root yet; make one: ppn https on");
+    return cli_failed(cli, &none);
+}
+
+static void print_state(const json_t *state)
+{
+    const json_t *root = json_object_get(state, "root");
+    if (!cli_flag(state, "on")) {
+        (void)puts("HTTPS is off. To switch it on: ppn https on");
+        return;
+    }
+    (void)printf("HTTPS is on, and http://pool.ppn %s.\n",
+                 cli_flag(state, "http") ? "works too" : "only offers the root");
+    if (root == NULL) {
+        (void)puts("This machine is rented or may not operate, so it has no certificates.");
+        return;
+    }
+    (void)printf("root     %s\nSHA-256  %s\nSHA-1    %s\n"
+                 "To trust it on a device, open the page there, and go to Settings, HTTPS.\n"
+                 "To give a VM its certificate, run in the VM: %s\n",
+                 cli_text(root, "name"), cli_text(root, "sha256"), cli_text(root, "sha1"),
+                 cli_text(state, "vm_command"));
+}
+
+static int show(struct cli *cli, bool only_root)
+{
+    int code = CLI_OK;
+    json_t *state = cli_call(cli, API_GET, "/v1/https", NULL, NULL, &code);
+    const json_t *root = json_object_get(state, "root");
+    if (state == NULL)
+        return code;
+    if (only_root && root == NULL)
+        code = refuse_no_root(cli, state);
+    else if (cli->json)
+        cli_print_json(json_incref(state));
+    else if (only_root)
+        (void)fputs(cli_text(root, "certificate"), stdout);
+    else
+        print_state(state);
+    json_decref(state);
+    return code;
+}
+
+static int change(struct cli *cli, const char *target, json_t *body)
+{
+    int code = CLI_OK;
+    json_decref(cli_call(cli, API_POST, target, body, NULL, &code));
+    return code == CLI_OK ? show(cli, false) : code;
+}
+
+static int replace_root(struct cli *cli, bool yes)
+{
+    int code = cli_confirm(cli, yes, "Every device must then trust the new root. Make it?");
+    return code == CLI_OK ? change(cli, "/v1/https/new-root", json_object()) : code;
+}
+
+static int run_https(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"yes", no_argument, NULL, CLI_LONG},
+                                            CLI_COMMON_OPTIONS};
+    bool yes = false;
+    while (cli_getopt(cli, argc, argv, "h", options) != -1)
+        yes = true;
+    if (!cli_arguments(cli, argc, 0, 2))
+        return cli->exit;
+    int count = argc - optind;
+    const char *word = count > 0 ? argv[optind] : "", *value = count > 1 ? argv[optind + 1] : "";
+    if (count == 0 || (count == 1 && strcmp(word, "root") == 0))
+        return cli_finish(show(cli, count == 1));
+    if (count == 1 && strcmp(word, "on") == 0)
+        return cli_finish(change(cli, "/v1/https/on", json_object()));
+    if (count == 1 && strcmp(word, "new-root") == 0)
+        return cli_finish(replace_root(cli, yes));
+    if (strcmp(word, "http") == 0 && (strcmp(value, "on") == 0 || strcmp(value, "off") == 0))
+        return cli_finish(
+            change(cli, "/v1/https", json_pack("{sb}", "http", strcmp(value, "on") == 0)));
+    return cli_usage(cli, "write on, root, http off, http on or new-root");
+}
+
+const struct cli_command cli_https = {
+    .name = "https",
+    .synopsis = "[on | root | http off | http on | new-root [--yes]]",
+    .summary = "Shows or changes the certificate authority for the page and for VMs",
+    .options = "  on               makes the pool's root, which can sign only names in .ppn\n"
+               "  root             prints the root's certificate, for a device to trust\n"
+               "  http off         devices can use the page only as https://pool.ppn\n"
+               "  http on          http://pool.ppn works too, as it does at first\n"
+               "  new-root         replaces the root, after a machine of yours was stolen\n"
+               "  --yes            with new-root: do not ask\n",
+    .run = run_https,
+    .group = CLI_GROUP_REACH,
+    .examples = "ppn https on\nppn https root\n",
+    .complete = "on root http new-root|off on"};

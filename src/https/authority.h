@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The pool's certificate authority. It is one private shared setting, so each trusted member has it
+ * and signs by itself, and no rented machine gets it. The program ppn-certify does the signing.
+ * docs/internals/https.md has the states and the failures. */
+
+#include <jansson.h>
+
+#include "node/pool/flows.h"
+#include "os/os_child.h"
+
+#define HTTPS_AUTHORITY_SETTING "https/authority" /* private: an answer of ppn-certify */
+#define HTTPS_PAGE_SETTING      "https/page"      /* for all: {"http":false} */
+
+/* Whether the pool has an authority, even if it is withheld from this node. */
+bool https_is_on(const struct node_flows *flows);
+/* Borrowed. NULL: there is none, or this node is not trusted with it. */
+const json_t *https_authority(const struct node_flows *flows);
+/* Whether devices may still use the page without TLS. */
+bool https_allows_http(const struct node_flows *flows);
+
+/* Runs ppn-certify. https/certify/main.c describes `order`, which is taken over. The time is added
+ * to it. */
+enum ppn_error https_certify(const struct node_flows *flows, json_t *order,
+                             os_child_exit_fn *on_exit, void *context, struct os_child **child,
+                             struct ppn_failure *failure) PPN_CHECK;
+/* For `on_exit`: the answer, which the caller releases, or NULL with the failure. */
+json_t *https_certified(const struct os_child_result *result, struct ppn_failure *failure);

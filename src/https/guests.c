@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: ISC
+#include "https/guests.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "https/authority.h"
+#include "https/core/request.h"
+#include "node/vms/directory.h"
+#include "os/os_address.h"
+#include "os/os_stream.h"
+#include "vm/net/vm_nic.h"
+
+enum { REQUEST_S = 20, PAUSE_MS = 1000, ANSWER_MAX = 8192 };
+
+static const char script[] = {
+#include "guest_script.inc"
+    '\0'};
+
+_Static_assert(sizeof(script) + 256 < ANSWER_MAX, "the script fits into an answer");
+
+struct https_client {
+    struct https_client *next;
+    struct https_guests *guests;
+    uint8_t address[16];
+    struct os_stream *stream;
+    struct os_timer timer; /* the deadline of the request, and then the pause before signing */
+    enum https_request request;
+    uint8_t key[HTTPS_PUBLIC_KEY_SIZE];
+    struct os_child *child;
+};
+
+/* ---- whose name ---- */
+
+struct search {
+    const struct node_pool *pool;
+    const uint8_t *address;
+    struct node_vm *vm;
+    bool found;
+};
+
+static bool look(void *context, const struct node_vm *vm)
+{
+    struct search *search = context;
+    search->found = ppn_node_id_equal(&vm->node, &search->pool->identity.id) &&
+                    vm->info.status.state != PPN_VM_TRASHED &&
+                    memcmp(vm->info.status.address.ipv4, search->address, 16) == 0;
+    if (search->found)
+        *search->vm = *vm;
+    return !search->found;
+}
+
+static bool find_vm(const struct node_flows *flows, const uint8_t *address, struct node_vm *vm)
+{
+    struct search search = {flows->pool, address, vm, false};
+    node_vm_each(flows->directory, look, &search);
+    return search.found;
+}
+
+/* Whether NAME.ppn means this VM, by the rules of node/reach/names_text.c. */
+static bool has_its_name(const struct node_flows *flows, const struct node_vm *vm)
+{
+    const char *name = vm->info.config.name;
+    struct node_member machine;
+    struct node_vm meant;
+    return strcmp(name, NODE_PAGE_NAME) != 0 && !node_member_by_name(flows->pool, name, &machine) &&
+           node_vm_trusted(flows->pool, vm) &&
+           node_vm_by_name(flows->directory, name, &meant) == PPN_OK &&
+           ppn_request_id_equal(&meant.info.id, &vm->info.id);
+}
+
+/* ---- one connection ---- */
+
+static void drop(struct https_client *client)
+{
+    struct https_client **link = &client->guests->clients;
+    while (*link != client)
+        link = &(*link)->next;
+    *link = client->next;
+    os_listener_release(client->guests->listener);
+    os_timer_stop(&client->timer);
+    os_child_kill(client->child);
+    os_stream_close(client->stream);
+    free(client);
+}
+
+/* Frees the client. */
+static void answer(struct https_client *client, const char *status, const char *start,
+                   const char *rest)
+{
+    char text[ANSWER_MAX];
+    int size =
+        snprintf(text, sizeof(text),
+                 "HTTP/1.0 %s\r\nContent-Type: text/plain\r\nContent-Length: %zu\r\n\r\n%s%s",
+                 status, strlen(start) + strlen(rest), start, rest);
+    if (size < (int)sizeof(text) &&
+        os_stream_write(client->stream, ppn_slice(text, (size_t)size)) == PPN_OK) {
+        os_stream_close_after_write(client->stream);
+        client->stream = NULL;
+    }
+    drop(client);
+}
+
+static void on_certified(void *context, const struct os_child_result *result)
+{
+    struct https_client *client = context;
+    struct ppn_failure failure = {PPN_ERROR_IO, "ppn-certify gave no certificate"};
+    json_t *certified = https_certified(result, &failure);
+    const char *chain = json_string_value(json_object_get(certified, "chain"));
+    client->child = NULL;
+    if (chain != NULL)
+        answer(client, "200 OK", chain, "");
+    else
+        answer(client, "500 Internal Server Error", failure.text, "\n");
+    json_decref(certified);
+}
+
+static enum ppn_error certify(struct https_client *client, struct ppn_failure *failure)
+{
+    const struct node_flows *flows = client->guests->flows;
+    const json_t *authority = https_authority(flows);
+    char key[2 * HTTPS_PUBLIC_KEY_SIZE + 1];
+    struct node_vm vm;
+    if (authority == NULL)
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "this VM's machine is rented or may not operate, so it cannot sign; move "
+                        "the VM to a machine of your own");
+    if (!find_vm(flows, client->address, &vm) || !has_its_name(flows, &vm))
+        return ppn_fail(failure, PPN_ERROR_REFUSED,
+                        "this VM has no name in .ppn that is its own; give it one with ppn rename");
+    ppn_hex(client->key, sizeof(client->key), key);
+    return https_certify(flows,
+                         json_pack("{sO ss ss}", "authority", authority, "name",
+                                   vm.info.config.name, "public_key", key),
+                         on_certified, client, &client->child, failure);
+}
+
+static void on_timer(void *context)
+{
+    struct https_client *client = context;
+    struct ppn_failure failure;
+    if (client->request != HTTPS_REQUEST_CERTIFICATE)
+        answer(client, "400 Bad Request", "POST a public key of P-256 in PEM to /certificate",
+               "\n");
+    else if (certify(client, &failure) != PPN_OK)
+        answer(client, "403 Forbidden", failure.text, "\n");
+}
+
+static void send_script(struct https_client *client)
+{
+    char address[OS_ENDPOINT_TEXT], start[OS_ENDPOINT_TEXT + 32];
+    os_address_text(client->guests->address, address);
+    (void)snprintf(start, sizeof(start), "gateway=%s\n", address);
+    answer(client, "200 OK", start, script);
+}
+
+static size_t on_read(void *context, struct ppn_slice bytes)
+{
+    struct https_client *client = context;
+    if (client->request != HTTPS_REQUEST_INCOMPLETE)
+        return bytes.size;
+    client->request = https_request_read(bytes, client->key);
+    if (client->request == HTTPS_REQUEST_INCOMPLETE)
+        return 0;
+    if (client->request == HTTPS_REQUEST_SCRIPT)
+        send_script(client);
+    else
+        os_timer_after(&client->timer, ppn_ms(PAUSE_MS));
+    return bytes.size;
+}
+
+/* A client that has shut down its own direction still waits for the answer. */
+static void on_finish(void *context)
+{
+    (void)context;
+}
+
+static void on_close(void *context, enum ppn_error reason, const char *text)
+{
+    struct https_client *client = context;
+    (void)reason;
+    (void)text;
+    client->stream = NULL;
+    drop(client);
+}
+
+static bool may_connect(const struct https_guests *guests, const uint8_t *address)
+{
+    struct node_vm vm;
+    for (const struct https_client *client = guests->clients; client; client = client->next) {
+        if (memcmp(client->address, address, sizeof(client->address)) == 0)
+            return false;
+    }
+    return find_vm(guests->flows, address, &vm);
+}
+
+static void on_accept(void *context, int fd, const struct ppn_endpoint *from)
+{
+    static const struct os_stream_handler handler = {
+        .on_read = on_read, .on_finish = on_finish, .on_close = on_close};
+    struct https_guests *guests = context;
+    struct os_loop *loop = guests->flows->pool->loop;
+    struct https_client *client =
+        may_connect(guests, from->address) ? malloc(sizeof(*client)) : NULL;
+    const struct os_stream_config config = {.handler = &handler, .context = client};
+    if (client == NULL) {
+        (void)close(fd);
+        os_listener_release(guests->listener);
+        return;
+    }
+    *client = (struct https_client){.next = guests->clients, .guests = guests};
+    guests->clients = client;
+    memcpy(client->address, from->address, sizeof(client->address));
+    os_timer_init(&client->timer, loop, on_timer, client);
+    os_timer_after(&client->timer, ppn_seconds(REQUEST_S));
+    if (os_stream_adopt(loop, fd, &config, &client->stream, NULL) != PPN_OK)
+        drop(client);
+}
+
+/* ---- the listener ---- */
+
+enum ppn_error https_guests_listen(struct https_guests *guests, struct ppn_failure *failure)
+{
+    struct os_listener_config config = {.bind.port = VM_NIC_CERTIFICATE_PORT,
+                                        .freebind = true,
+                                        .connections_max = PPN_VMS_MAX,
+                                        .on_accept = on_accept,
+                                        .context = guests};
+    node_page_address(guests->flows->pool, config.bind.address);
+    if (guests->listener != NULL &&
+        memcmp(guests->address, config.bind.address, sizeof(guests->address)) == 0)
+        return PPN_OK;
+    https_guests_close(guests);
+    memcpy(guests->address, config.bind.address, sizeof(guests->address));
+    return os_listener_open(guests->flows->pool->loop, &config, &guests->listener, failure);
+}
+
+void https_guests_close(struct https_guests *guests)
+{
+    for (struct https_client *client = guests->clients, *next; client != NULL; client = next) {
+        next = client->next;
+        drop(client);
+    }
+    os_listener_close(guests->listener);
+    guests->listener = NULL;
+}

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Follows the pool's authority (authority.h). While there is one, this node answers its guests. If
+ * it can sign, it also keeps a certificate for pool.ppn, whether or not a device connects here. That
+ * certificate and its key are only in memory, and are replaced each day. */
+
+#include <jansson.h>
+
+#include "node/pool/flows.h"
+
+/* NULL: out of memory. */
+struct node_https *node_https_open(const struct node_flows *flows);
+/* NULL is allowed here and in node_https_members. */
+void node_https_close(struct node_https *https);
+
+/* Call this when the members or their rights have changed. */
+void node_https_members(struct node_https *https);
+
+/* {"root","chain","key"} for the page; borrowed. NULL: there is none. */
+const json_t *node_https_page(const struct node_https *https);
+/* `changed` is called when that, or https_allows_http, has changed. NULL ends the calls. */
+void node_https_watch(struct node_https *https, os_fn *changed, void *context);
+
+/* Why certificates are not renewed here. NULL: no problem. */
+const char *node_https_problem(const struct node_https *https);

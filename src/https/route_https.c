@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: ISC
+
+/* /v1/https: shows the root, makes or replaces it, and switches plain HTTP off and on. */
+
+#include <stdlib.h>
+
+#include "admission/admission.h"
+#include "https/authority.h"
+#include "node/api/action.h"
+#include "node/pool/shared_settings.h"
+#include "node/vms/directory.h"
+#include "os/os_address.h"
+
+/* The fields are picked one by one, because the setting also has the key. */
+static json_t *root_json(const json_t *authority)
+{
+    return json_pack("{sO sO sO sO}", "name", json_object_get(authority, "name"), "certificate",
+                     json_object_get(authority, "root"), "sha256",
+                     json_object_get(authority, "sha256"), "sha1",
+                     json_object_get(authority, "sha1"));
+}
+
+static void show(const struct node_call *call)
+{
+    const struct node_flows *flows = call->flows;
+    const json_t *authority = https_authority(flows);
+    char gateway[OS_ENDPOINT_TEXT];
+    uint8_t address[16];
+    node_page_address(flows->pool, address);
+    os_address_text(address, gateway);
+    api_reply_json(call->request,
+                   json_pack("{sb sb so* so}", "on", https_is_on(flows), "http",
+                             https_allows_http(flows), "root",
+                             authority != NULL ? root_json(authority) : NULL, "vm_command",
+                             json_sprintf("curl -sS http://%s/certificate | sudo sh", gateway)));
+}
+
+const struct node_action node_action_https = {.no_vm = true, .run = show};
+
+static void answer(void *context, const struct ppn_failure *failure)
+{
+    if (failure != NULL)
+        api_reply_failure(context, failure);
+    else
+        api_reply_done(context, NULL);
+}
+
+static void set(const struct node_flows *flows, struct api_request *request, const char *name,
+                const json_t *value, enum node_shared_audience audience)
+{
+    struct ppn_failure failure;
+    /* Without a watch the request lives until it is answered. */
+    api_request_watch(request, &(struct api_watch){.context = NULL});
+    if (node_shared_set(flows->shared, name, value, audience, answer, request, &failure) != PPN_OK)
+        api_reply_failure(request, &failure);
+}
+
+/* ---- a new root ---- */
+
+struct making {
+    const struct node_flows *flows;
+    struct api_request *request;
+    struct os_child *child;
+    bool replaces;
+};
+
+static void on_made(void *context, const struct os_child_result *result)
+{
+    struct making *making = context;
+    struct ppn_failure failure;
+    json_t *authority = https_certified(result, &failure);
+    if (authority == NULL)
+        api_reply_failure(making->request, &failure);
+    else if (!making->replaces && https_is_on(making->flows))
+        api_reply_done(making->request, NULL);
+    else
+        set(making->flows, making->request, HTTPS_AUTHORITY_SETTING, authority,
+            NODE_SHARED_PRIVATE);
+    json_decref(authority);
+    free(making);
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct making *making = context;
+    (void)request;
+    os_child_kill(making->child);
+    free(making);
+}
+
+static void make_root(const struct node_call *call, bool replaces)
+{
+    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct making *making = malloc(sizeof(*making));
+    if (making != NULL)
+        *making = (struct making){call->flows, call->request, NULL, replaces};
+    if (making == NULL ||
+        https_certify(call->flows, json_pack("{ss}", "pool", call->flows->pool->network_name),
+                      on_made, making, &making->child, &failure) != PPN_OK) {
+        free(making);
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    api_request_watch(call->request, &(struct api_watch){.context = making, .gone = on_gone});
+}
+
+/* A node that was off may not know of a root that devices trust already, and would replace it. */
+static void switch_on(const struct node_call *call)
+{
+    if (https_is_on(call->flows))
+        api_reply_done(call->request, NULL);
+    else if (!node_shared_synced(call->flows->shared))
+        api_reply_error(call->request, PPN_ERROR_BUSY,
+                        "%s has not heard from your other machines whether the pool has a root. "
+                        "Start one of them; or, if no device trusts a root yet: ppn https new-root",
+                        call->flows->pool->name);
+    else
+        make_root(call, false);
+}
+
+static void replace_root(const struct node_call *call)
+{
+    make_root(call, true);
+}
+
+const struct node_action node_action_https_on = {.no_vm = true, .run = switch_on};
+const struct node_action node_action_https_new_root = {.no_vm = true, .run = replace_root};
+
+/* ---- plain HTTP ---- */
+
+/* No device may lose its page, and no older node may go on serving it in clear. */
+static enum ppn_error check_devices(const struct node_flows *flows, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = flows->pool;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct node_device device;
+    struct node_member machine;
+    struct node_vm vm;
+    if (!https_is_on(flows))
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "switch HTTPS on first: ppn https on");
+    if (node_member_by_name(pool, NODE_PAGE_NAME, &machine) ||
+        node_vm_by_name(flows->directory, NODE_PAGE_NAME, &vm) != PPN_ERROR_NOT_FOUND)
+        return ppn_fail(
+            failure, PPN_ERROR_CONFLICT,
+            "a VM or machine is named " NODE_PAGE_NAME ", so devices find the page "
+            "only by its address, which has no certificate. First give it another name");
+    for (uint32_t cursor = 0; node_device_next(pool, &cursor, &device);) {
+        if (device.may == ADMISSION_MAY_NOTHING && device.person == 0)
+            continue;
+        if (!node_shared_trusted(pool, &device.node))
+            return ppn_fail(
+                failure, PPN_ERROR_CONFLICT,
+                "%s would lose the page: it connects through %s, which is rented or may "
+                "not operate, and so has no HTTPS. First remove it, and add it anew through "
+                "another machine",
+                device.name, node_member_name(pool, &device.node, scratch));
+        if (node_check_features(pool, &device.node, PPN_FEATURE_HTTPS, failure) != PPN_OK)
+            return failure->code;
+    }
+    return PPN_OK;
+}
+
+struct settings {
+    bool http;
+};
+
+static void change(const struct node_call *call)
+{
+    const struct settings *settings = call->arguments;
+    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    json_t *value = json_pack("{sb}", "http", settings->http);
+    if (value == NULL || (!settings->http && check_devices(call->flows, &failure) != PPN_OK))
+        api_reply_failure(call->request, &failure);
+    else
+        set(call->flows, call->request, HTTPS_PAGE_SETTING, value, NODE_SHARED_ALL);
+    json_decref(value);
+}
+
+static const struct api_field settings_fields[] = {
+    {API_BOOL(struct settings, http, "http"), .required = true}, API_FIELDS_END};
+
+const struct node_action node_action_https_settings = {.no_vm = true,
+                                                       .arguments_size = sizeof(struct settings),
+                                                       .fields = settings_fields,
+                                                       .run = change};

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Ends TLS for the HTTP server, with OpenSSL. Each accepted connection is joined to a socket pair,
+ * whose other end the server gets together with the browser's address. So the server's limits and
+ * timeouts cover the handshake too, and a new certificate cuts no connection. */
+
+#include <sys/socket.h>
+
+#include "os/os_loop.h"
+
+struct web_tls;
+
+struct web_tls_config {
+    struct os_loop *loop;
+    int listener; /* taken over */
+    /* Gets the plain end, which it owns from then on. False: it has refused and closed it. */
+    bool (*accepted)(void *context, int plain, int tcp, const struct sockaddr *from,
+                     socklen_t size);
+    void *context;
+    /* The server counts only until it closes its end, while a browser may be slow to take the rest. */
+    uint32_t connections_max, connections_each_max;
+};
+
+/* NULL: out of memory. Connections wait until the first web_tls_set_certificate. */
+struct web_tls *web_tls_open(const struct web_tls_config *config);
+/* Both are PEM, and apply to later connections. False: they are empty or unusable, and later
+ * connections are closed at once. */
+bool web_tls_set_certificate(struct web_tls *tls, const char *chain, const char *key);
+/* NULL is allowed. */
+void web_tls_close(struct web_tls *tls);
