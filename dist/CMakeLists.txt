@@ -6,7 +6,9 @@ configure_file(ppn-ports.service.in ${CMAKE_CURRENT_BINARY_DIR}/ppn-ports.servic
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/ppn-node.service ppn-vms.service ${CMAKE_CURRENT_BINARY_DIR}/ppn-ports.service
     DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/system)
 configure_file(ppn-disks.service.in ${CMAKE_CURRENT_BINARY_DIR}/ppn-disks.service @ONLY)
+configure_file(ppn-updates.service.in ${CMAKE_CURRENT_BINARY_DIR}/ppn-updates.service @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/ppn-disks.service ppn-disks.timer
+    ${CMAKE_CURRENT_BINARY_DIR}/ppn-updates.service ppn-updates.timer
     DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/system)
 install(FILES ppn.sysusers DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/sysusers.d RENAME ppn.conf)
 install(FILES ppn.tmpfiles DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/tmpfiles.d RENAME ppn.conf)

@@ -155,6 +155,14 @@ paths:
                             disk_health: { type: string, enum: [good, failing, unknown] }
                             disk_note: { type: string, description: what the machine says of a failing disk }
                             disk_nearly_full: { type: boolean }
+                            updates:
+                              type: object
+                              description: What apt would upgrade, by the lists that it has. Absent if that is not known
+                              required: [pending, security, lists_unix_ms]
+                              properties:
+                                pending: { type: integer }
+                                security: { type: integer, description: how many of them come from a source of security updates }
+                                lists_unix_ms: { type: integer, description: when the newest list was published }
                   vms:
                     type: array
                     items:
@@ -440,6 +448,29 @@ paths:
             schema: { type: object, required: [order], properties: { order: { type: object } } }
       responses:
         "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/notes:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    get:
+      operationId: node_notes
+      x-from: local
+      summary: People's notes on a machine, also while it is down
+      description: A node that is rented, or lacks the right `operate`, answers `unauthorized`.
+      responses:
+        "200": { $ref: '#/components/responses/Notes' }
+        default: { $ref: '#/components/responses/Failure' }
+    put:
+      operationId: node_notes_set
+      x-from: local
+      summary: Replaces the notes on a machine
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, required: [notes], properties: { notes: { type: string, description: "Plain text of at most 8192 bytes; empty: none" } } }
+      responses:
+        "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/nodes/{who}/cordon:
     parameters:
@@ -1271,6 +1302,67 @@ paths:
       description: The streams carry RFB 3.8 without a password. At most 4 viewers share a screen. They end when the VM stops or moves, or its node restarts.
       responses:
         "101": { description: "Two raw byte streams; ask with Connection: Upgrade, Upgrade: ppn-console" }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/notes:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    get:
+      operationId: vm_notes
+      x-from: local
+      summary: People's notes on a VM, also while it is down
+      description: A node that is rented, or lacks the right `operate`, answers `unauthorized`.
+      responses:
+        "200": { $ref: '#/components/responses/Notes' }
+        default: { $ref: '#/components/responses/Failure' }
+    put:
+      operationId: vm_notes_set
+      x-from: local
+      summary: Replaces the notes on a VM
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, required: [notes], properties: { notes: { type: string, description: "Plain text of at most 8192 bytes; empty: none" } } }
+      responses:
+        "200": { $ref: '#/components/responses/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/keyboard:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    get:
+      operationId: keyboard
+      x-from: local
+      summary: The keyboard layout that the guest is said to use, and the keys that type each character on its screen
+      responses:
+        "200":
+          description: The layout
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, layout, layouts, keys]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  layout: { type: string, description: "By default `us` for a guest with cloud-init, else `other`, which has the keys of `us`" }
+                  layouts:
+                    type: array
+                    items: { type: object, required: [name, title], properties: { name: { type: string }, title: { type: string } } }
+                  keys:
+                    type: object
+                    description: For each character its strokes. A stroke lists keys that are held together, as scancodes of QEMU's extended key event in RFB
+                    additionalProperties: { type: array, items: { type: array, items: { type: integer } } }
+        default: { $ref: '#/components/responses/Failure' }
+    put:
+      operationId: keyboard_set
+      x-from: local
+      summary: Says which layout the guest uses. It changes nothing in the guest
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, required: [layout], properties: { layout: { type: string, description: "A name from `layouts`; empty: the default" } } }
+      responses:
+        "200": { $ref: '#/components/responses/Done' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/login:
     parameters:
@@ -2190,6 +2282,16 @@ components:
             properties:
               schema: { type: integer, enum: [1] }
               person: { $ref: '#/components/schemas/Person' }
+    Done:
+      description: Done
+      content:
+        application/json:
+          schema: { type: object, required: [schema, ok], properties: { schema: { type: integer, enum: [1] }, ok: { type: boolean } } }
+    Notes:
+      description: The notes; empty if there are none
+      content:
+        application/json:
+          schema: { type: object, required: [schema, notes], properties: { schema: { type: integer, enum: [1] }, notes: { type: string } } }
     Day:
       description: One value a minute, oldest first; the last is the present minute
       content:

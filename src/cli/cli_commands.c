@@ -77,6 +77,7 @@ extern const struct cli_command cli_history;
 extern const struct cli_command cli_snapshot, cli_snapshots, cli_revert;
 extern const struct cli_command cli_encrypt;
 extern const struct cli_command cli_resize, cli_rename, cli_change, cli_eject;
+extern const struct cli_command cli_notes, cli_keyboard, cli_type;
 
 const struct cli_command *const cli_commands[] = {
     COMMAND("run", "IMAGE [OPTION]...", "Runs a new VM on the node that suits it best",
@@ -117,6 +118,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_rename,
     &cli_change,
     &cli_eject,
+    &cli_notes,
     COMMAND("ps", "", "The same as ls", "", cmd_ps, CLI_GROUP_VMS, "ppn ps --json\n"),
     COMMAND("shell", "[USER@]VM", "Opens a shell in a VM", "", cmd_shell, CLI_GROUP_VMS,
             "ppn shell web\n"),
@@ -136,6 +138,8 @@ const struct cli_command *const cli_commands[] = {
             cmd_logs, CLI_GROUP_VMS, "ppn logs web -f\n"),
     COMMAND("console", "VM", "Opens a VM's serial console; Ctrl-] leaves it", "", cmd_console,
             CLI_GROUP_VMS, "ppn console web\n"),
+    &cli_keyboard,
+    &cli_type,
     &cli_kill,
     &cli_protect,
     &cli_copies,

@@ -6,27 +6,34 @@
 #include <string.h>
 
 #include "monitor/send/smart.h"
+#include "monitor/send/updates.h"
 #include "node/pool/pool.h"
 #include "os/os_file.h"
 
 enum { REPEAT_S = 300 };
 
-/* The daemon may not open disks, so ppn-disks.service runs smartctl and leaves this report. */
-static struct alert_disks read_report(const struct node_pool *pool)
+/* Reads what ppn-disks.service or ppn-updates.service has left in /run. NULL: there is nothing. */
+static json_t *read_report(const struct node_pool *pool, const char *file)
 {
     char path[OS_PATH_MAX];
     const char *socket = pool->options.socket, *slash = strrchr(socket, '/');
     uint8_t *bytes = NULL;
     size_t size = 0;
     json_t *report = NULL;
-    (void)snprintf(path, sizeof(path), "%.*s" ALERT_DISKS_FILE,
-                   slash != NULL ? (int)(slash + 1 - socket) : 0, socket);
+    (void)snprintf(path, sizeof(path), "%.*s%s", slash != NULL ? (int)(slash + 1 - socket) : 0,
+                   socket, file);
     if (os_file_read(path, ALERT_DISKS_FILE_MAX, &bytes, &size, NULL) == PPN_OK)
         report = json_loadb((const char *)bytes, size, 0, NULL);
-    struct alert_disks disks = alert_disks_of(report);
-    json_decref(report);
     free(bytes);
-    return disks;
+    return report;
+}
+
+struct metrics_updates node_health_updates(const struct node_pool *pool)
+{
+    json_t *report = read_report(pool, ALERT_UPDATES_FILE);
+    struct metrics_updates updates = alert_updates_of(report);
+    json_decref(report);
+    return updates;
 }
 
 static void set_finding(struct ppn_finding *finding, const struct alert_disks *disks)
@@ -66,7 +73,9 @@ static void measure_room(const struct node_pool *pool, bool was, struct alert_he
 void node_health_measure(struct node_health *health)
 {
     struct node_pool *pool = health->pool;
-    struct alert_disks disks = read_report(pool);
+    json_t *report = read_report(pool, ALERT_DISKS_FILE);
+    struct alert_disks disks = alert_disks_of(report);
+    json_decref(report);
     struct alert_health own = {.failing = disks.verdict};
     memcpy(own.failing_note, disks.note, sizeof(own.failing_note));
     if (store_disk_error(pool->store) != PPN_OK) {

@@ -5,6 +5,7 @@
  * reports to the senders, because it may have no channel itself, or no route to the internet. */
 
 #include "monitor/core/condition.h"
+#include "monitor/core/metrics.h"
 #include "monitor/senders.h"
 
 struct node_health_row {
@@ -28,6 +29,9 @@ void node_health_free(struct node_health *health);
 void node_health_measure(struct node_health *health);
 /* Sends this machine's health to new senders, or to all after a change, with `all`, and periodically. */
 void node_health_spread(struct node_health *health, const struct node_senders *senders, bool all);
+
+/* This machine's pending updates, as they were last counted. */
+struct metrics_updates node_health_updates(const struct node_pool *pool);
 
 void node_health_hear(struct node_health *health, const struct ppn_node_id *from,
                       const struct alert_health *theirs);

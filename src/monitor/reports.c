@@ -7,6 +7,7 @@
 
 #include "monitor/alerts.h"
 #include "monitor/core/metrics_codec.h"
+#include "monitor/health.h"
 #include "monitor/sampler.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
@@ -68,6 +69,7 @@ static void add_health(const struct node_reports *reports, struct metrics_machin
     machine->disk_nearly_full = health->full == ALERT_BAD;
     memcpy(machine->disk_note, health->failing_note, sizeof(machine->disk_note));
     alert_clean(machine->disk_note);
+    machine->updates = node_health_updates(reports->config.pool);
 }
 
 static bool is_asked_for_by(const struct node_reports *reports, const struct ppn_request_id *vm,

@@ -97,6 +97,12 @@ static void add_machine(struct api_request *request, const struct node_metrics_m
     if (machine->disk_health == METRICS_HEALTH_FAILING && machine->disk_note[0] != '\0')
         add_text(request, "disk_note", machine->disk_note);
     add_flag(request, "disk_nearly_full", machine->disk_nearly_full);
+    if (machine->updates.lists_unix_ms > 0)
+        api_text_add(request,
+                     ",\"updates\":{\"pending\":%" PRIu32 ",\"security\":%" PRIu32
+                     ",\"lists_unix_ms\":%" PRId64 "}",
+                     machine->updates.pending, machine->updates.security,
+                     machine->updates.lists_unix_ms);
     api_text_add(request, "}");
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* The frames of alerts and of shared settings, a channel, replies of servers, and the output of smartctl. */
+/* The frames of alerts and of shared settings, a channel, replies of servers, and the output of smartctl and apt. */
 
 #include <string.h>
 
@@ -9,6 +9,7 @@
 #include "monitor/send/channel.h"
 #include "monitor/send/reply.h"
 #include "monitor/send/smart.h"
+#include "monitor/send/updates.h"
 #include "monitor/send/webhook.h"
 #include "wire/shared.h"
 
@@ -75,6 +76,8 @@ static void fuzz_json(struct ppn_slice input)
     PPN_ASSERT(disks.count == 1);
     assert_one_line(disks.note);
     json_decref(report);
+    struct metrics_updates counted = alert_updates_count(input), read = alert_updates_of(json);
+    PPN_ASSERT(counted.security <= counted.pending && read.security <= read.pending);
     json_decref(json);
 }
 

@@ -16,6 +16,7 @@ function figures({ machines, vms, failingDisk }: Scene): object {
       cpu_percent: 5 + 35 * noise(index + 1), memory_used_bytes: Math.round(machine.memory_total_bytes * (0.3 + 0.35 * noise(index, 2))),
       lid_closed: machine.lid_closed === true, throttled: false, disk_nearly_full: false,
       temperature_celsius: 42 + 20 * noise(index, 3),
+      updates: { pending: index === 1 ? 12 : 0, security: index === 1 ? 3 : 0, lists_unix_ms: NOW - 400 * MINUTE },
       ...(machine.name === failingDisk ? { disk_health: "failing", disk_note: "sda: 24 sectors cannot be read" } : { disk_health: "good" }),
     })),
     vms: vms.map(({ id, name, node, state }, index) => ({ id, name, node, state, status: "ok", cpus: 1, memory_total_bytes: GIB, disk_total_bytes: 20 * GIB, cpu_percent: 30 * noise(index, 5) ** 2 })),
@@ -85,6 +86,9 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
   "GET /v1/figures": figures,
   "GET /v1/nodes/{who}/figures": (_scene, who, query) => day(who, Number(query.get("minutes") ?? 1440), true),
   "GET /v1/vms/{vm}/figures": (_scene, who, query) => day(who, Number(query.get("minutes") ?? 1440), false),
+  "GET /v1/nodes/{who}/notes": () => ({ notes: "Büro 2. OG, behind the printer.\nIts fan rattles; the key to the room is at the reception." }),
+  "GET /v1/vms/{vm}/notes": () => ({ notes: "" }),
+  "GET /v1/vms/{vm}/keyboard": () => ({ layout: "us", layouts: [{ name: "us", title: "English (US)" }], keys: { a: [[30]] } }),
   "GET /v1/paths": paths,
   "GET /v1/nodes/{who}/path": (_scene, who) => ({ node: who, path: "lan" }),
   "GET /v1/encryption": ({ vms, machines }) => ({

@@ -105,14 +105,21 @@ async function consoles(page: Page): Promise<void> {
   const before = await litPixels();
   await screen.click();
   // A key that is held while the machine stalls would repeat, so the pauses are between the keys.
-  for (const key of "touch /tmp/typed-on-screen\n") {
+  for (const key of "touch /tmp/typed-on-screen") {
     await page.keyboard.type(key);
     await sleep(60);
   }
+  // These are keys of a German keyboard, and the guest is American.
+  await page.locator("button:enabled", { hasText: "Type text" }).waitFor();
+  for (const [key, code] of [["-", "Slash"], ["z", "KeyY"]]) await screen.dispatchEvent("keydown", { key, code });
+  await button(page, "Type text").click();
+  await page.getByRole("dialog").getByRole("textbox").fill("_Q:\n");
+  await confirm(page, "Type it");
   await until("the screen shows what was typed", async () => (await litPixels()) > before + 200);
+  await sleep(1000); // the rest of the text is dropped when the screen closes
   await button(page, "Serial console").click();
   await type(page, "until ls /tmp/typed-*; do sleep 1; done");
-  await terminal(page).getByText("typed-on-screen").last().waitFor();
+  await terminal(page).getByText("typed-on-screen-z_Q:").last().waitFor();
 }
 
 /** The guest stays off afterwards. Its disk shows after the takeover what the revert did. */
@@ -137,6 +144,10 @@ async function otherScreens(page: Page): Promise<void> {
   await assertAccessible(page);
   await page.getByRole("link", { name: "n2" }).last().click();
   await page.getByText(`room=${MARKUP}`).waitFor();
+  await button(page, "Add notes").click();
+  await page.getByRole("dialog").getByRole("textbox").fill(`Büro 2. OG\n${MARKUP}`);
+  await confirm(page, "Save");
+  await page.getByText(`Büro 2. OG ${MARKUP}`).waitFor();
   await assertNoMarkup(page);
   await assertAccessible(page);
   for (const name of ["VMs", "Backups", "Activity", "Settings"]) {
@@ -246,7 +257,7 @@ await visit("n1", async (here) => {
   await here.step("the first VM, from an upload", () => firstVm(page));
   await here.step("typing in both consoles", () => consoles(page));
   await here.step("another site is refused", () => foreignOrigin(here, page));
-  await here.step("the other screens, and markup in a label", () => otherScreens(page));
+  await here.step("the other screens, and markup in a label and in notes", () => otherScreens(page));
   await here.step("a device gets its code", () => addDevice(page));
   await here.step("a device that may only look", () => lookOnly(here, page));
   await here.step("a person sees only her VM", () => person(here, page));

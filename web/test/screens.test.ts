@@ -4,7 +4,7 @@ import { ApiError } from "../src/api/client";
 import type { Vm } from "../src/api/types";
 import { GIB, MIB } from "../src/lib/format";
 import { everyText, keepFor, keepsLess, otherDisks, readKeep, restoreSource, writeKeep } from "../src/screens/backups/plan";
-import { afterLog, isLeaveKey, keysymOf, needsShift, textChange, withCtrl } from "../src/screens/console/keys";
+import { afterLog, codesOf, isLeaveKey, strokesOf, textChange, translate, withCtrl } from "../src/screens/console/keys";
 import { demand, FIRST_WISH, readKeys } from "../src/screens/new/wish";
 import { channelOf, EMPTY_CHANNEL } from "../src/screens/settings/channel";
 import { checkedName, freeName, nameLike } from "../src/screens/shared/names";
@@ -113,11 +113,24 @@ test("a VM says why it is in its state, and how old its copy is", () => {
 
 test("keys of the consoles", () => {
   assert.deepEqual(["c", "D", "[", "1"].map(withCtrl), ["\x03", "\x04", "\x1b", "1"]);
-  assert.deepEqual(["a", "ä", "€", "\n"].map(keysymOf), [0x61, 0xe4, 0x10020ac, 0xff0d]);
-  assert.deepEqual(["A", "_", "a", "-"].map(needsShift), [true, true, false, false]);
   assert.deepEqual(textChange("  teh", "  the "), { erased: 2, added: ["h", "e", " "] });
   assert.ok(isLeaveKey({ ctrlKey: true, altKey: false, key: "+", code: "BracketRight" }));
   assert.ok(!isLeaveKey({ ctrlKey: true, altKey: true, key: "]", code: "Digit9" }), "Windows tells AltGr as Ctrl and Alt");
+});
+
+test("the screen gets the keys of the guest's layout", () => {
+  const keyboard = { layout: "de", layouts: [], keys: { z: [[0x15]], Z: [[0x2a, 0x15]], "@": [[0xb8, 0x10]], é: [[0x0d], [0x12]], "\n": [[0x1c]] } };
+  const sent = (key: string, code: string, more = {}, layout = "de") =>
+    translate({ ...keyboard, layout }, { key, code, shift: false, altGr: false, capsLock: false, ...more })?.map(codesOf);
+  assert.deepEqual(codesOf([0x29, 0x2b, 0x35, 0x56]), ["Backquote", "Backslash", "Slash", "IntlBackslash"]);
+  assert.deepEqual(sent("z", "KeyZ"), [["KeyY"]]);
+  assert.deepEqual(sent("Z", "KeyZ", { capsLock: true }), [["KeyY"]]);
+  assert.deepEqual(sent("@", "Digit2", { shift: true }), [["AltRight", "KeyQ"]]);
+  assert.deepEqual(sent("Dead", "BracketLeft"), []);
+  const asItIs = [sent("z", "KeyY"), sent("@", "KeyQ", { altGr: true }), sent("Dead", "Equal"), sent("F1", "F1"), sent("я", "KeyZ"), sent("z", "KeyZ", {}, "other")];
+  assert.deepEqual(asItIs.filter(Boolean), []);
+  assert.deepEqual(strokesOf(keyboard, "e\u0301\r\n").map(codesOf), [["Equal"], ["KeyE"], ["Enter"]]);
+  assert.throws(() => strokesOf(keyboard, "z🙂"), /no “🙂”/);
 });
 
 test("output that is in the log already is shown once", () => {

@@ -4,6 +4,7 @@ import { NOW } from "../browser/scenes";
 import type { Effect, Join } from "../src/api/types";
 import { remedy } from "../src/screens/home/remedy";
 import { todos, TODOS_SHOWN, urgentCount, verdict } from "../src/screens/home/todos";
+import { updatesText } from "../src/screens/machines/updates";
 import type { Pool } from "../src/store/pool";
 import { named, poolOf } from "./pools";
 
@@ -13,6 +14,18 @@ const buttons = (pool: Pool) => of(pool).map(({ button }) => button);
 test("a safe pool has its sentence and nothing to do", () => {
   assert.deepEqual(verdict(poolOf("three")), { tone: "good", title: "You can lose any one machine.", text: "" });
   assert.deepEqual(of(poolOf("three")), []);
+});
+
+test("security updates are something to do, and old lists do not pass for being up to date", () => {
+  const pool = poolOf("three");
+  const updates = (pending: number, security: number, days = 1) => ({ pending, security, lists_unix_ms: NOW - days * 86_400_000 });
+  const titles = (security: number) => {
+    const { id, name } = named(pool.machines, "attic");
+    return todos(pool, new Map([[id, { id, name, status: "ok", updates: updates(5, security) }]]), NOW).map(({ title }) => title);
+  };
+  assert.deepEqual([titles(0), titles(2)], [[], ["Install the security updates of attic"]]);
+  const texts = [undefined, updates(0, 0), updates(1, 0), updates(5, 2), updates(0, 0, 40)].map((one) => updatesText(one, NOW));
+  assert.deepEqual(texts, [undefined, undefined, "1 update", "5 updates, 2 for security", "Updates not checked for 40 days"]);
 });
 
 test("an empty pool leads to the first VM and the second machine, and does not call itself safe", () => {

@@ -88,6 +88,21 @@ static const char *problem_of(const json_t *node)
     return is(node, "status", "waiting") ? "has not answered yet" : "";
 }
 
+static void print_updates(const json_t *node, FILE *out)
+{
+    const json_t *updates = json_object_get(node, "updates");
+    char name[CLI_CELL_MAX + 1], age[CLI_TEXT_MAX];
+    if (cli_number(updates, "pending", 0) == 0)
+        return;
+    (void)snprintf(name, sizeof(name), "%s", cli_text(node, "name"));
+    cli_clean(name);
+    cli_age_text(cli_now_ms() - cli_number(updates, "lists_unix_ms", 0), age);
+    (void)fprintf(out,
+                  "%s has updates pending: %lld, for security: %lld (age of apt's lists: %s)\n",
+                  name, (long long)cli_number(updates, "pending", 0),
+                  (long long)cli_number(updates, "security", 0), age);
+}
+
 static void print_nodes(const struct cli *cli, const json_t *nodes, FILE *out)
 {
     static const char *const heads[] = {"NODE",        ">CPU",    ">MEMORY", ">DISK",
@@ -113,6 +128,7 @@ static void print_nodes(const struct cli *cli, const json_t *nodes, FILE *out)
         if (problem_of(node)[0] != '\0')
             (void)fprintf(out, "%s%s%s\n", cli_colour(cli, CLI_YELLOW), text,
                           cli_colour(cli, CLI_PLAIN));
+        print_updates(node, out);
     }
 }
 

@@ -11,6 +11,7 @@
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_protect.h"
 #include "cli/vm/cli_publish.h"
+#include "cli/vm/cmd_notes.h"
 
 enum { TARGET_MAX = 512, VMS_OFF_TIMEOUT_S = PPN_SHUTDOWN_WINDOWS_S + 30, OPTION_RAW = CLI_LONG };
 
@@ -218,7 +219,11 @@ int cmd_show(struct cli *cli, int argc, char **argv)
     } else if (ports != NULL && cli->json) {
         cli_print_json(json_pack("{s:i, s:O}", "schema", 1, "vms", found));
     } else if (ports != NULL) {
-        json_array_foreach(found, index, vm) show(cli, &all, vm);
+        json_array_foreach(found, index, vm)
+        {
+            show(cli, &all, vm);
+            cli_notes_show(cli, vm);
+        }
     }
     json_decref(found);
     json_decref(ports);

@@ -68,6 +68,12 @@ enum metrics_health { METRICS_HEALTH_UNKNOWN, METRICS_HEALTH_GOOD, METRICS_HEALT
 
 enum { METRICS_NOTE_MAX = 159 };
 
+/* The packages that apt would upgrade. */
+struct metrics_updates {
+    uint32_t pending, security; /* the second are among the first */
+    int64_t lists_unix_ms;      /* the date of apt's newest list; 0: nothing is known */
+};
+
 struct metrics_machine {
     struct metrics metrics;
     uint32_t cpus;
@@ -75,6 +81,7 @@ struct metrics_machine {
     enum metrics_health disk_health;
     bool disk_nearly_full;
     char disk_note[METRICS_NOTE_MAX + 1]; /* about a failing disk */
+    struct metrics_updates updates;
 };
 
 struct metrics_vm {

@@ -6,7 +6,7 @@
 enum {
     METRICS_MAJOR = 1,
     METRICS_SIZE_MAX = 3 + WIRE_SIZE_U32 + 2 * METRICS_OF_MACHINE * WIRE_SIZE_UINT,
-    HEAD_SIZE_MAX = 64 + METRICS_SIZE_MAX + METRICS_NOTE_MAX
+    HEAD_SIZE_MAX = 96 + METRICS_SIZE_MAX + METRICS_NOTE_MAX
 };
 
 _Static_assert(HEAD_SIZE_MAX + PPN_VMS_MAX * (1 + WIRE_SIZE_BIN16 + METRICS_SIZE_MAX) <=
@@ -46,7 +46,7 @@ static void metrics_fields(struct wire_codec *c, struct metrics *metrics, uint32
 
 static void machine_fields(struct wire_codec *c, struct metrics_machine *machine)
 {
-    wire_array(c, 7);
+    wire_array(c, 10);
     metrics_fields(c, &machine->metrics, METRICS_OF_MACHINE);
     wire_u32(c, &machine->cpus);
     wire_u64(c, &machine->memory_bytes);
@@ -54,6 +54,11 @@ static void machine_fields(struct wire_codec *c, struct metrics_machine *machine
     wire_enum(c, &machine->disk_health, METRICS_HEALTH_FAILING, METRICS_HEALTH_UNKNOWN);
     wire_bool(c, &machine->disk_nearly_full);
     wire_text(c, machine->disk_note, METRICS_NOTE_MAX);
+    if (wire_more(c)) {
+        wire_u32(c, &machine->updates.pending);
+        wire_u32(c, &machine->updates.security);
+        wire_i64(c, &machine->updates.lists_unix_ms);
+    }
     wire_end(c);
 }
 

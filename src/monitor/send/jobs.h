@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The two jobs of the program ppn-alert. */
+/* The jobs of the program ppn-alert. */
 
 #include <jansson.h>
 
@@ -15,3 +15,8 @@ enum ppn_error alert_deliver(const json_t *order, struct ppn_failure *failure) P
  * report at `path`. */
 enum ppn_error alert_check_disks(const char *block, const char *path,
                                  struct ppn_failure *failure) PPN_CHECK;
+
+/* Asks apt what it would upgrade, by the package lists that it has in `folder`, and replaces the
+ * report at `path`. It removes the report if there are no lists, or if apt fails. */
+enum ppn_error alert_check_updates(const char *folder, const char *path,
+                                   struct ppn_failure *failure) PPN_CHECK;

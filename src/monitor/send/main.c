@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* ppn-alert does what the daemon must not: it speaks TLS to the outside, and it opens disks. */
+/* ppn-alert does what the daemon must not: it speaks TLS outside, opens disks and runs apt. */
 
 #include <signal.h>
 #include <stdio.h>
@@ -31,9 +31,12 @@ int main(int argc, char **argv)
         error = send_order(&failure);
     else if (argc == 4 && strcmp(argv[1], "disks") == 0)
         error = alert_check_disks(argv[2], argv[3], &failure);
+    else if (argc == 4 && strcmp(argv[1], "updates") == 0)
+        error = alert_check_updates(argv[2], argv[3], &failure);
     else
         error = ppn_fail(&failure, PPN_ERROR_INVALID,
-                         "usage: ppn-alert send <ORDER, or ppn-alert disks /sys/block REPORT");
+                         "usage: ppn-alert send <ORDER, ppn-alert disks /sys/block REPORT, or "
+                         "ppn-alert updates /var/lib/apt/lists REPORT");
     if (error != PPN_OK)
         (void)fprintf(stderr, "%s\n", failure.text);
     /* LeakSanitizer cannot look at a hardened process, and would fail it at a normal exit. */

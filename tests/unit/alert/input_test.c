@@ -5,6 +5,7 @@
 #include "base/vm.h"
 #include "monitor/send/channel.h"
 #include "monitor/send/smart.h"
+#include "monitor/send/updates.h"
 
 static json_t *parse(const char *quoted)
 {
@@ -133,4 +134,25 @@ Test(condition, only_a_vm_that_should_run_waits_for_its_key)
     cr_expect_str_eq(condition.text, "no helper. To see more: ppn show web");
     status.locked = false;
     cr_expect_eq(alert_judge_key(&status, &condition), ALERT_GOOD);
+}
+
+Test(updates, only_upgrades_count_and_only_the_origin_tells_of_security)
+{
+    static const char output[] =
+        "The following packages will be upgraded:\n"
+        "Inst tls [1] (2 Debian-Security:12/stable-security [amd64]) []\n"
+        "Inst a-security-tool [1] (2 Debian:12.9/stable [all]) [b-security ]\n"
+        "Inst kernel-2 (2 Debian-Security:12/stable-security [amd64])\n"
+        "Conf tls (2 Debian-Security:12/stable-security [amd64])\n";
+    struct metrics_updates updates = {0};
+    for (size_t size = 0; size < sizeof(output); size++) {
+        uint32_t before = updates.pending;
+        updates = alert_updates_count(ppn_slice(output, size));
+        cr_expect(updates.pending >= before && updates.security <= 1);
+    }
+    cr_expect(updates.pending == 2 && updates.security == 1);
+    json_t *report = parse("{'version':1,'pending':1,'security':2,'lists_unix_ms':5}");
+    cr_expect_eq(alert_updates_of(report).lists_unix_ms, 0);
+    cr_expect_eq(alert_updates_of(NULL).lists_unix_ms, 0);
+    json_decref(report);
 }

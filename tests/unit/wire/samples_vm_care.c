@@ -248,6 +248,8 @@ static void add_figures(struct samples *samples, bool maximal)
     *report = (struct metrics_report){
         .has_machine = true, .machine.metrics = values, .vm_count = maximal ? PPN_VMS_MAX : 1};
     memset(report->machine.disk_note, 'n', maximal ? METRICS_NOTE_MAX : 3);
+    if (maximal)
+        report->machine.updates = (struct metrics_updates){UINT32_MAX, UINT32_MAX, INT64_MAX};
     for (uint32_t i = 0; i < report->vm_count; i++)
         report->vms[i] = (struct metrics_vm){.metrics = values};
     struct ppn_writer writer = start();

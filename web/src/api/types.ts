@@ -143,6 +143,16 @@ export interface Vm {
   pending?: Record<string, { now: number; next: number }>;
 }
 
+/** The scancodes of keys that are pressed together. */
+export type Stroke = number[];
+
+export interface Keyboard {
+  layout: string;
+  layouts: { name: string; title: string }[];
+  /** What makes each character in the guest. */
+  keys: Partial<Record<string, Stroke[]>>;
+}
+
 export interface Encryption {
   on: boolean;
   default: boolean;
@@ -228,6 +238,12 @@ export type Column =
   | "cpu_percent" | "memory_used_bytes" | "disk_used_bytes" | "disk_read_bytes_per_s" | "disk_write_bytes_per_s"
   | "network_receive_bytes_per_s" | "network_transmit_bytes_per_s" | "temperature_celsius" | "battery_percent";
 
+export interface Updates {
+  pending: number;
+  security: number;
+  lists_unix_ms: number;
+}
+
 /** The latest figures of a machine or a VM. What is not known is absent. */
 export interface Latest extends Partial<Record<Column, number>> {
   id: string;
@@ -238,6 +254,7 @@ export interface Latest extends Partial<Record<Column, number>> {
   disk_health?: "good" | "failing" | "unknown";
   disk_note?: string;
   disk_nearly_full?: boolean;
+  updates?: Updates;
 }
 
 export interface Figures {

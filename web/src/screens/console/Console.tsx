@@ -1,11 +1,15 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { path, send } from "../../api/client";
-import type { Failure, Vm } from "../../api/types";
+import type { Failure, Keyboard, Vm } from "../../api/types";
+import { useGet } from "../../store/hooks";
+import { usePool } from "../../store/live";
 import { Badge, Button, ErrorNote } from "../../ui";
+import { Opens } from "../shared/Opens";
 import { type Connection, stayConnected } from "./connection";
 import "./console.css";
 import type { Display } from "./display";
 import { isLeaveKey, type KeyName, KEYS } from "./keys";
+import { Layout, TypeText } from "./Typing";
 
 export type ConsoleKind = "console" | "screen";
 
@@ -49,6 +53,18 @@ function KeyRow({ display, ctrl, onCtrl }: { display: Display | undefined; ctrl:
   );
 }
 
+function ScreenButtons({ vm, display, open }: { vm: Vm; display: Display; open: boolean }) {
+  const { data: keyboard, reload } = useGet<Keyboard>(path`/v1/vms/${vm.id}/keyboard`, [usePool().seen.history, vm.no_cloud_init]);
+  useEffect(() => void (display.keyboard = keyboard), [keyboard]);
+  return (
+    <>
+      <Opens small disabled={!keyboard} dialog={(close) => keyboard && <Layout vm={vm} keyboard={keyboard} onDone={reload} onClose={close} />}>Layout</Opens>
+      <Opens small disabled={!keyboard || !open} dialog={(close) => keyboard && <TypeText keyboard={keyboard} display={display} onClose={close} />}>Type text</Opens>
+      <Button small onClick={display.ctrlAltDel}>Ctrl-Alt-Del</Button>
+    </>
+  );
+}
+
 /** Tab passes it by. A click or the button "Keyboard" leads in, and Ctrl+] out. */
 function OpenConsole({ vm, kind }: { vm: Vm; kind: ConsoleKind }) {
   const [ctrl, setCtrl] = useState(false);
@@ -84,7 +100,7 @@ function OpenConsole({ vm, kind }: { vm: Vm; kind: ConsoleKind }) {
         <span class="hint" id="console-hint">{hint}<span class="wide-only">Ctrl+] takes the keyboard back.</span></span>
         {display?.speak && <button type="button" class="button plain small on-focus" aria-pressed={speaks} onClick={speak}>Screen reader mode</button>}
         <button type="button" class="button plain small" ref={way} aria-describedby="console-hint" onClick={() => display?.focus()}>Keyboard</button>
-        {display?.ctrlAltDel && <Button small onClick={display.ctrlAltDel}>Ctrl-Alt-Del</Button>}
+        {display && kind === "screen" && <ScreenButtons vm={vm} display={display} open={open} />}
         {document.fullscreenEnabled && <Button small onClick={enlarge}>Full screen</Button>}
       </div>
     </div>

@@ -1,3 +1,4 @@
+import type { Keyboard } from "../../api/types";
 import type { KeyName } from "./keys";
 
 /** What the frame of a console needs of xterm.js and of noVNC. */
@@ -7,6 +8,10 @@ export interface Display {
   focus(): void;
   press(key: KeyName): void;
   ctrlAltDel?: () => void;
+  /** The guest's layout, which the screen needs for typing. */
+  keyboard?: Keyboard;
+  /** Throws if it cannot type all of the text. */
+  type?: (text: string) => void;
   /** Shows what a VM that is off printed last. */
   recall?: () => void;
   speak?: (on: boolean) => void;

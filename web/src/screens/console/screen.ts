@@ -1,23 +1,29 @@
 import RFB from "@novnc/novnc";
+import type { Keyboard } from "../../api/types";
 import type { Display, DisplayOptions } from "./display";
-import { type KeyName, KEYS, keysymOf, needsShift, textChange } from "./keys";
+import { codesOf, type KeyName, strokesOf, textChange, translate } from "./keys";
 
-const BACKSPACE = 0xff08;
-const SHIFT = 0xffe1;
-const CONTROL = 0xffe3;
+/** QEMU goes by the key's code. */
+const NO_KEYSYM = 0;
+const ON_MAC = navigator.userAgent.includes("Mac");
 /** Something to erase, since a phone tells nothing about Backspace in an empty field. */
 const FILLER = " ".repeat(64);
 /** The guest's keyboard has a small buffer, which a pasted or dictated text would overrun. */
-const KEY_GAP_MS = 30;
+const KEY_GAP_MS = 50;
 const WAITING_KEYS_MAX = 4096;
 
 export class Screen implements Display {
+  keyboard: Keyboard | undefined;
   private rfb: RFB | undefined;
   private readonly touch = matchMedia("(pointer: coarse)").matches;
   /** A phone shows its keyboard only for a text field. */
   private readonly field = document.createElement("textarea");
   private text = FILLER;
   private readonly waiting: (() => void)[] = [];
+  /** The guest has got a dead key, and combines it with the next one. */
+  private accentWaits = false;
+  /** The one that was pressed last. noVNC releases only that one. */
+  private shiftKey: string | undefined;
 
   constructor(private readonly options: DisplayOptions) {
     const { field } = this;
@@ -27,6 +33,7 @@ export class Screen implements Display {
     field.onfocus = () => this.refill();
     field.oninput = () => this.typed();
     options.parent.append(field);
+    options.parent.addEventListener("keydown", (event) => this.pressed(event), { capture: true });
   }
 
   attach(socket: WebSocket): void {
@@ -36,6 +43,7 @@ export class Screen implements Display {
     rfb.background = "transparent";
     rfb.addEventListener("disconnect", () => {
       if (this.rfb === rfb) this.rfb = undefined;
+      this.waiting.splice(1); // the rest of a text must not reach the guest's next boot
     });
     this.rfb = rfb;
     const canvas = this.options.parent.querySelector("canvas");
@@ -49,10 +57,17 @@ export class Screen implements Display {
   }
 
   press(key: KeyName): void {
-    this.stroke(KEYS[key].keysym, key, false);
+    this.enqueue([key]);
   }
 
   ctrlAltDel = (): void => this.rfb?.sendCtrlAltDel();
+
+  type = (text: string): void => {
+    if (this.keyboard === undefined || this.rfb === undefined) throw new Error("The screen is not connected. Nothing was typed.");
+    const strokes = strokesOf(this.keyboard, text);
+    if (this.waiting.length + strokes.length > WAITING_KEYS_MAX) throw new Error(`The text is too long. Type at most ${WAITING_KEYS_MAX} keys at a time.`);
+    for (const stroke of strokes) this.enqueue(codesOf(stroke));
+  };
 
   close(): void {
     this.rfb?.disconnect();
@@ -67,24 +82,37 @@ export class Screen implements Display {
 
   private typed(): void {
     const { erased, added } = textChange(this.text, this.field.value);
-    for (let count = 0; count < erased; count++) this.stroke(BACKSPACE, "Backspace", false);
-    for (const character of added) this.stroke(keysymOf(character), null, needsShift(character));
+    for (let count = 0; count < erased; count++) this.enqueue(["Backspace"]);
+    for (const stroke of added.flatMap((character) => this.keyboard?.keys[character] ?? [])) this.enqueue(codesOf(stroke));
     this.text = this.field.value;
     if (this.text === "" || this.text.endsWith("\n")) this.refill();
   }
 
-  private stroke(keysym: number, code: string | null, shift: boolean): void {
-    const ctrl = this.options.takeCtrl();
-    const hold = (down: boolean) => {
-      if (ctrl) this.rfb?.sendKey(CONTROL, "ControlLeft", down);
-      if (shift) this.rfb?.sendKey(SHIFT, "ShiftLeft", down);
-    };
+  /** noVNC sends the place of a key. That is replaced here if the guest has the character in another place. */
+  private pressed(event: KeyboardEvent): void {
+    const { key, code, shiftKey: shift } = event;
+    if (key === "Shift") this.shiftKey = code;
+    if (this.keyboard === undefined || event.target === this.field || ["Shift", "Alt", "AltGraph", "Control"].includes(key)) return;
+    const altGr = event.getModifierState("AltGraph") || (ON_MAC && event.altKey);
+    const strokes = this.accentWaits ? undefined : translate(this.keyboard, { key, code, shift, altGr, capsLock: event.getModifierState("CapsLock") });
+    this.accentWaits = key === "Dead" && strokes === undefined && !this.accentWaits;
+    if (strokes === undefined) return;
+    event.preventDefault();
+    event.stopPropagation();
+    for (const held of [...(shift ? ["ShiftLeft", "ShiftRight"] : []), ...(altGr ? ["AltLeft", "AltRight"] : [])]) this.rfb?.sendKey(NO_KEYSYM, held, false);
+    for (const stroke of strokes) this.strike(codesOf(stroke));
+    if (shift && this.shiftKey !== undefined) this.rfb?.sendKey(NO_KEYSYM, this.shiftKey, true);
+  }
+
+  private strike(codes: string[]): void {
+    for (const code of codes) this.rfb?.sendKey(NO_KEYSYM, code, true);
+    for (const code of [...codes].reverse()) this.rfb?.sendKey(NO_KEYSYM, code, false);
+  }
+
+  private enqueue(codes: string[]): void {
+    const all = this.options.takeCtrl() ? ["ControlLeft", ...codes] : codes;
     if (this.waiting.length >= WAITING_KEYS_MAX) return;
-    this.waiting.push(() => {
-      hold(true);
-      this.rfb?.sendKey(keysym, code);
-      hold(false);
-    });
+    this.waiting.push(() => this.strike(all));
     if (this.waiting.length === 1) this.sendWaiting();
   }
 

@@ -163,6 +163,14 @@ function safetyTodos(pool: Pool): Todo[] {
   return todos;
 }
 
+/** The page cannot install updates. Those that are not for security show only on the machine's card. */
+function updateTodos(pool: Pool, figures: ReadonlyMap<string, Latest>): Todo[] {
+  const behind = pool.machines.filter((machine) => !isDown(machine) && figures.get(machine.id)?.updates?.security);
+  if (behind.length === 0) return [];
+  const alarm = { code: "updates", text: `security updates wait on ${names(behind)}`, fix: "On one machine after the other, run `sudo apt update && sudo apt full-upgrade`, and then reboot it." };
+  return [{ key: "updates", tone: "quiet", title: `Install the security updates of ${names(behind)}`, text: "Debian has published them.", button: "Show the fix", act: { kind: "explain", alarm } }];
+}
+
 function hints(pool: Pool): Todo[] {
   const findings = pool.status?.findings ?? [];
   const todos = findings.filter((finding) => finding.severity === "problem" && finding.code !== "disk-failing" && !(finding.code.includes("kvm") && lacksKvm(pool))).map((finding): Todo => ({ ...alarmTodo(finding), tone: "warn" }));
@@ -197,6 +205,7 @@ export function todos(pool: Pool, figures: ReadonlyMap<string, Latest>, now: num
     ...(pool.vms.length > 0 ? kvmTodos(pool) : []),
     ...joins.slice(1),
     ...hints(pool),
+    ...updateTodos(pool, figures),
   ];
 }
 

@@ -3,7 +3,9 @@ import { bytes, count, percent } from "../../lib/format";
 import { memo } from "../../lib/memo";
 import { href } from "../../lib/route";
 import { isDown, isRented, machineState, type Tone } from "../../lib/states";
+import { now } from "../../store/live";
 import { Badge, Icon, type IconName, Meter } from "../../ui";
+import { updatesText } from "./updates";
 
 interface Props {
   machine: Machine;
@@ -18,7 +20,7 @@ export function machineLine(machine: Machine): string {
   return [count(machine.vm_count ?? 0, "VM"), machine.cpus ? count(machine.cpus, "CPU") : "", place].filter((part) => part !== "").join(" · ");
 }
 
-/** Battery, heat and disk health, as far as the machine knows them. */
+/** Battery, heat, disk health and updates, as far as the machine knows them. */
 function signs({ machine, latest }: Props): [icon: IconName, text: string, tone: Tone][] {
   const all: [IconName, string, Tone][] = [];
   const battery = latest?.battery_percent ?? machine.battery_percent;
@@ -29,6 +31,8 @@ function signs({ machine, latest }: Props): [icon: IconName, text: string, tone:
   if (machine.throttled) all.push(["heat", "Throttled", "warn"]);
   if (latest?.disk_health === "failing") all.push(["disk", "Disk failing", "bad"]);
   else if (latest?.disk_health === "good") all.push(["disk", "Disk healthy", "quiet"]);
+  const updates = updatesText(latest?.updates, now());
+  if (updates !== undefined) all.push(["restart", updates, latest?.updates?.security ? "warn" : "quiet"]);
   return all;
 }
 

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { path, request } from "../../api/client";
-import type { Effect, Machine } from "../../api/types";
-import { bytes, capital, dateTime } from "../../lib/format";
+import type { Effect, Machine, Updates } from "../../api/types";
+import { bytes, capital, count, dateTime } from "../../lib/format";
 import { href } from "../../lib/route";
 import { answersAgain, isDown, machineState } from "../../lib/states";
 import { useFigures } from "../../store/figures";
@@ -12,6 +12,7 @@ import { Badge, Button, Card, DayGraphs, Empty, ErrorNote, Facts, Icon, Loading,
 import { ActButton, ActDialog } from "../home/Acts";
 import { remedy, withoutCommands } from "../home/remedy";
 import type { Act } from "../home/todos";
+import { Notes } from "../shared/Notes";
 import { VmTable } from "../vms/VmList";
 import { ChecksDialog } from "./ChecksDialog";
 import { DrainDialog } from "./DrainDialog";
@@ -95,7 +96,7 @@ function Paths({ machine }: { machine: Machine }) {
   );
 }
 
-function About({ machine }: { machine: Machine }) {
+function About({ machine, updates }: { machine: Machine; updates: Updates | undefined }) {
   const kvm = machine.kvm === "boots" ? "KVM works" : machine.kvm === "none" ? "No KVM: VMs are emulated, and slow" : "KVM has not passed its test";
   return (
     <Card title="About">
@@ -107,6 +108,7 @@ function About({ machine }: { machine: Machine }) {
         ["Member until", machine.lease_until_unix_ms !== undefined && dateTime(machine.lease_until_unix_ms)],
         ["Provider", machine.cloud],
         ["Version", machine.version],
+        ["Debian", updates && `${count(updates.pending, "update")} pending, as of ${dateTime(updates.lists_unix_ms)}`],
         ["Address", machine.address],
         ["Fingerprint", machine.fingerprint],
       ]} />
@@ -159,11 +161,12 @@ export function MachineScreen({ name }: { name: string }) {
           <Card title={isDown(machine) ? "Last known" : "Now"}><Vitals machine={machine} latest={latest} /></Card>
           <IfItDies machine={machine} />
         </div>
+        <Notes name={name} url={path`/v1/nodes/${machine.id}/notes`} />
         {vms.length > 0 && <Card title="VMs"><VmTable vms={vms} /></Card>}
         {!isDown(machine) && <DayGraphs url={path`/v1/nodes/${machine.id}/figures`} />}
         <div class="columns">
           <div class="stack"><Paths machine={machine} /><Labels machine={machine} /></div>
-          <About machine={machine} />
+          <About machine={machine} updates={latest?.updates} />
         </div>
       </div>
     </Page>

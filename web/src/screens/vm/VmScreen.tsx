@@ -9,6 +9,7 @@ import { useMay } from "../../store/session";
 import { Badge, DayGraphs, Empty, LinkButton, Page } from "../../ui";
 import { Console } from "../console/Console";
 import { TakeoverDialog } from "../machines/TakeoverDialog";
+import { Notes } from "../shared/Notes";
 import { Opens } from "../shared/Opens";
 import { Address } from "./Address";
 import { Details } from "./Details";
@@ -56,6 +57,7 @@ export function VmScreen({ route: [key = "", first] }: { route: string[] }) {
           {here && <Snapshots vm={vm} />}
           <Details vm={vm} />
         </div>
+        <Notes name={vm.name} url={path`/v1/vms/${vm.id}/notes`} />
         {here && <DayGraphs url={path`/v1/vms/${vm.id}/figures`} />}
       </div>
     </Page>

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Texts that people attach to a VM or a machine: notes, and a guest's keyboard layout. Each VM or
+ * machine that has any has one private shared setting, {"of": ID, KEY: TEXT, ...}. They are not in
+ * a VM's record, because a node of 0.3.0 drops the fields that it does not know when a VM moves
+ * there, whereas it passes every shared setting on. They can also be read while the VM's machine
+ * is dead, and a rented machine never gets them. */
+
+#include "node/api/action.h"
+
+/* The pool never gets the name of a shared setting back, so annotations take at most half of the
+ * names. After that they reuse those of VMs and machines that are gone, or that have no text. */
+enum { NODE_ANNOTATED_MAX = 512 };
+
+/* `id` is a VM's UUID, or a node's id in hexadecimal digits. The text is borrowed until the caller
+ * returns to the loop. It is "" if there is none, or if this node may not read it. */
+const char *node_annotation(const struct node_flows *flows, const char *id, const char *key);
+
+/* Answers the request when the text is on this node's disk. */
+void node_annotate(const struct node_call *call, const char *id, const char *key, const char *text);
+
+/* Finds the VM that the path names, on any node. False: the request got an error. */
+bool node_annotated_vm(const struct node_call *call, struct node_vm *vm,
+                       char id[static PPN_UUID_TEXT]);

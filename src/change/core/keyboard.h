@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Keyboard layouts. A guest's screen takes keys, not characters, so whoever types a text there must
+ * know which keys make each character in the guest's layout. Pure. */
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <uchar.h>
+
+enum {
+    KEYBOARD_KEYS = 48, /* that differ between layouts, on a keyboard with 105 keys */
+    /* PC scancodes, as QEMU's extension of RFB has them: the prefix E0 is the highest bit. */
+    KEYBOARD_SHIFT = 0x2a,
+    KEYBOARD_ALT_GR = 0xb8,
+    KEYBOARD_CHARACTER_MAX = 0x20ac /* no layout has a character after the euro sign */
+};
+
+struct keyboard_layout {
+    const char *name, *title;
+    /* What the keys give alone, with Shift and with AltGr, from the top left to the bottom right.
+     * The key above or beside Enter ends the third row. A space stands for nothing. */
+    const char32_t *levels[3];
+    const char32_t *dead, *dead_in_windows; /* accents that wait for the next key */
+};
+
+/* The list ends with a layout whose name is NULL. */
+extern const struct keyboard_layout keyboard_layouts[];
+/* NULL: there is none of this name. */
+const struct keyboard_layout *keyboard_layout(const char *name);
+
+struct keyboard_stroke {
+    uint8_t modifier; /* held meanwhile; 0: none */
+    uint8_t key;
+};
+
+/* Returns how many strokes make the character: two with a dead key, and none if the layout lacks
+ * it. */
+uint32_t keyboard_strokes(const struct keyboard_layout *layout, bool windows, char32_t character,
+                          struct keyboard_stroke strokes[static 2]);

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: ISC
+#include "cli/vm/cmd_notes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/common/cli_print.h"
+#include "cli/vm/cli_given_text.h"
+
+enum { TARGET_MAX = 512, OPTION_MACHINE = CLI_LONG };
+
+/* Others wrote the notes, so their control characters must not reach a terminal. */
+static void print_lines(const struct cli *cli, const char *notes, bool in_show)
+{
+    char *copy = strdup(notes), *rest = copy;
+    for (const char *heading = "notes"; rest != NULL && rest[0] != '\0'; heading = "") {
+        char *line = strsep(&rest, "\n");
+        for (char *tab = line; (tab = strchr(tab, '\t')) != NULL;)
+            *tab = ' ';
+        cli_clean(line);
+        if (in_show)
+            cli_fact(cli, heading, CLI_PLAIN, "%s", line);
+        else
+            (void)puts(line);
+    }
+    free(copy);
+}
+
+void cli_notes_show(struct cli *cli, const json_t *vm)
+{
+    char target[TARGET_MAX];
+    struct api_client_failure failure;
+    struct api_client_call call = {.method = API_GET, .target = target};
+    char *text = NULL;
+    if (cli_target(target, sizeof(target), "vms", cli_text(vm, "id"), "/notes") &&
+        api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK) {
+        json_t *answer = json_loads(text, 0, NULL);
+        print_lines(cli, cli_text(answer, "notes"), true);
+        json_decref(answer);
+    }
+    free(text);
+}
+
+static int print_notes(struct cli *cli, const char *target)
+{
+    json_t *answer = NULL;
+    int code = cli_simple(cli, API_GET, target, NULL, &answer);
+    const char *notes = cli->json ? "" : cli_text(answer, "notes");
+    if (cli->terminal)
+        print_lines(cli, notes, false);
+    else if (notes[0] != '\0')
+        (void)puts(notes);
+    json_decref(answer);
+    return code;
+}
+
+static int set_notes(struct cli *cli, const char *target, const char *argument)
+{
+    char *text = cli_given_text(cli, argument);
+    if (text == NULL)
+        return CLI_USAGE;
+    for (size_t size = strlen(text); size > 0 && text[size - 1] == '\n'; size--)
+        text[size - 1] = '\0';
+    int code = cli_simple(cli, API_PUT, target, json_pack("{s:s}", "notes", text), NULL);
+    free(text);
+    return code;
+}
+
+static bool is_listed(struct cli *cli, const char *list, const char *name)
+{
+    json_t *all = cli_fetch_list(cli, list);
+    bool found = false;
+    for (size_t i = 0; i < json_array_size(all); i++)
+        found = found || cli_vm_meant(json_array_get(all, i), name);
+    json_decref(all);
+    return found;
+}
+
+static int cmd_notes(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"machine", no_argument, NULL, OPTION_MACHINE},
+                                            CLI_COMMON_OPTIONS};
+    char target[TARGET_MAX];
+    bool machine = false;
+    while (cli_getopt(cli, argc, argv, "h", options) != -1)
+        machine = true;
+    if (!cli_arguments(cli, argc, 1, 2))
+        return cli->exit;
+    const char *name = argv[optind];
+    machine = machine || (!is_listed(cli, "/v1/vms", name) && is_listed(cli, "/v1/nodes", name));
+    if (!cli_target(target, sizeof(target), machine ? "nodes" : "vms", name, "/notes"))
+        return cli_usage(cli, "the name is too long");
+    return cli_finish(optind + 1 < argc ? set_notes(cli, target, argv[optind + 1])
+                                        : print_notes(cli, target));
+}
+
+const struct cli_command cli_notes = {
+    .name = "notes",
+    .synopsis = "VM|NODE [TEXT] [--machine]",
+    .summary = "Shows or replaces your notes on a VM or a machine",
+    .options = "  TEXT             the new notes; - is standard input, and \"\" clears them\n"
+               "  --machine        the machine, if a VM has the same name\n",
+    .run = cmd_notes,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn notes attic \"Second floor, behind the printer\"\n"
+                "ppn notes web\n",
+    .complete = "/v1/vms /v1/nodes",
+};

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Counts the pending updates in what `apt-get --simulate` prints. "ppn-alert updates" writes a
+ * report, which the daemon reads:
+ *
+ *   {"version":1,"pending":12,"security":3,"lists_unix_ms":1790000000000} */
+
+#include <jansson.h>
+
+#include "base/slice.h"
+#include "monitor/core/metrics.h"
+
+#define ALERT_UPDATES_FILE "updates.json" /* beside the daemon's socket */
+
+/* Leaves lists_unix_ms zero. */
+struct metrics_updates alert_updates_count(struct ppn_slice output);
+
+/* NULL: out of memory. */
+json_t *alert_updates_report(const struct metrics_updates *updates);
+/* All is zero if `report` is NULL or malformed. */
+struct metrics_updates alert_updates_of(json_t *report);
