@@ -774,6 +774,26 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/password:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_password
+      x-from: members
+      summary: Sets the password of the VM's user in the running guest
+      description: The VM's node logs in by SSH, which may take 50 s, and stores nothing. A node of 0.3.0 cannot do that.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, required: [password_hash], properties: { password_hash: { type: string, description: as crypt(5) writes it } } }
+      responses:
+        "200":
+          description: The password is set
+          content:
+            application/json:
+              schema: { type: object, required: [schema, user], properties: { schema: { type: integer, enum: [1] }, user: { type: string } } }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/snapshots:
     parameters:
       - { $ref: '#/components/parameters/vm' }

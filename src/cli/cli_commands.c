@@ -77,7 +77,7 @@ extern const struct cli_command cli_history;
 extern const struct cli_command cli_snapshot, cli_snapshots, cli_revert;
 extern const struct cli_command cli_encrypt;
 extern const struct cli_command cli_resize, cli_rename, cli_change, cli_eject;
-extern const struct cli_command cli_notes, cli_keyboard, cli_type;
+extern const struct cli_command cli_notes, cli_keyboard, cli_type, cli_password;
 
 const struct cli_command *const cli_commands[] = {
     COMMAND("run", "IMAGE [OPTION]...", "Runs a new VM on the node that suits it best",
@@ -138,6 +138,7 @@ const struct cli_command *const cli_commands[] = {
             cmd_logs, CLI_GROUP_VMS, "ppn logs web -f\n"),
     COMMAND("console", "VM", "Opens a VM's serial console; Ctrl-] leaves it", "", cmd_console,
             CLI_GROUP_VMS, "ppn console web\n"),
+    &cli_password,
     &cli_keyboard,
     &cli_type,
     &cli_kill,

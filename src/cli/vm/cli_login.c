@@ -10,23 +10,43 @@
 #include "base/name.h"
 #include "cli/sign/cli_ask.h"
 
-bool cli_login_password(char hash[static PPN_PASSWORD_HASH_MAX + 1])
+static bool make_hash(const char *password, char hash[static PPN_PASSWORD_HASH_MAX + 1])
+{
+    char salt[CRYPT_GENSALT_OUTPUT_SIZE];
+    const char *made =
+        crypt_gensalt_rn("$6$", 0, NULL, 0, salt, sizeof(salt)) ? crypt(password, salt) : NULL;
+    if (made != NULL && made[0] == '$' && ppn_text_copy(hash, PPN_PASSWORD_HASH_MAX + 1, made))
+        return true;
+    (void)fputs("ppn: the password cannot be hashed; choose a shorter one\n", stderr);
+    return false;
+}
+
+bool cli_login_password_file(const char *path, char hash[static PPN_PASSWORD_HASH_MAX + 1])
+{
+    char secret[INPUT_SECRET_MAX + 1] = "";
+    bool made = cli_read_secret(path, secret) == 0 && make_hash(secret, hash);
+    explicit_bzero(secret, sizeof(secret));
+    return made;
+}
+
+bool cli_login_password(const char *command, char hash[static PPN_PASSWORD_HASH_MAX + 1])
 {
     char first[ADMISSION_PASSPHRASE_MAX + 1] = "", second[ADMISSION_PASSPHRASE_MAX + 1] = "";
-    char salt[CRYPT_GENSALT_OUTPUT_SIZE];
     bool asked = cli_ask_exact("Password for the console: ", first) &&
                  cli_ask("The same again: ", true, second);
     /* The guest's login does not trim, so the person must know what to type there. */
     if (input_secret_trim(first))
         (void)fputs("The blanks at the ends are no part of the password.\n", stderr);
-    const char *made = NULL;
+    bool made = false;
     if (!asked)
-        (void)fputs("ppn run: --password asks on a terminal, and there is none\n", stderr);
+        (void)fprintf(stderr, "ppn %s: it asks for the password on a terminal, and there is none\n",
+                      command);
     else if (first[0] == '\0' || strcmp(first, second) != 0)
-        (void)fputs("ppn run: the two passwords differ, or are empty; no VM was made\n", stderr);
-    else if (crypt_gensalt_rn("$6$", 0, NULL, 0, salt, sizeof(salt)) != NULL)
-        made = crypt(first, salt);
+        (void)fprintf(stderr, "ppn %s: the two passwords differ, or are empty; nothing was done\n",
+                      command);
+    else
+        made = make_hash(first, hash);
     explicit_bzero(first, sizeof(first));
     explicit_bzero(second, sizeof(second));
-    return made != NULL && ppn_text_copy(hash, PPN_PASSWORD_HASH_MAX + 1, made);
+    return made;
 }

@@ -212,7 +212,7 @@ bool run_request_read(struct cli *cli, struct run_request *ask, int argc, char *
         cli_keys_of_person(ask->keys);
     if (ask->password && !ask->dry_run) {
         char hash[PPN_PASSWORD_HASH_MAX + 1];
-        if (!cli_login_password(hash)) {
+        if (!cli_login_password("run", hash)) {
             cli->exit = CLI_USAGE;
             return false;
         }

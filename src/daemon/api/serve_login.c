@@ -14,6 +14,7 @@
 #include "os/os_stream.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/guest/vm_login.h"
+#include "vm/guest/vm_password.h"
 #include "vm/host/vm_host.h"
 
 /* People log in to VMs of this node: a certificate for the key that they made, and a connection to
@@ -107,6 +108,117 @@ static void serve_vm_login(void *context, struct api_request *request)
 const struct node_action node_action_vm_login = {
     .direct = {.serve = serve_vm_login, .parse = api_parse_login,
                .size = sizeof(struct api_login)}};
+
+/* ---- a new password ---- */
+
+struct password {
+    char hash[PPN_PASSWORD_HASH_MAX + 1];
+};
+
+static void read_password(struct api_fields *fields, void *arguments)
+{
+    struct password *password = arguments;
+    api_field_text(fields, "password_hash", password->hash, sizeof(password->hash));
+    if (password->hash[0] != '$' || strpbrk(password->hash, ": \n") != NULL)
+        api_fields_fail(fields, "field \"password_hash\": as crypt(5) writes it");
+}
+
+/* It ends with its request, so the limits of the API also bound the number of these. */
+struct setting {
+    struct api_request *request;
+    struct os_child *child;
+    char name[PPN_NAME_MAX + 1], user[PPN_USER_MAX + 1];
+};
+
+static void on_password_set(void *context, const struct os_child_result *result)
+{
+    struct setting setting = *(struct setting *)context;
+    const char *problem = vm_password_problem(result);
+    free(context);
+    if (problem != NULL)
+        api_reply_error(setting.request, PPN_ERROR_CONFLICT, "VM %s: %s", setting.name, problem);
+    else
+        api_reply_json(setting.request, json_pack("{s:s}", "user", setting.user));
+}
+
+static void on_setting_gone(void *context, struct api_request *request)
+{
+    struct setting *setting = context;
+    (void)request;
+    os_child_kill(setting->child);
+    free(setting);
+}
+
+static void begin_setting(const struct node_call *call, const struct vm_guest *guest)
+{
+    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct setting *setting = calloc(1, sizeof(*setting));
+    struct vm_password password = {
+        .login_secret = guest->login_secret,
+        .address = &guest->address,
+        .user = guest->user,
+        .hash = ((const struct password *)call->arguments)->hash,
+        .until_unix_s = (uint64_t)(os_clock_wall().unix_ms / 1000 + CERTIFICATE_S)};
+    if (setting == NULL || vm_password_set(call->flows->pool->loop, &password, on_password_set,
+                                           setting, &setting->child, &failure) != PPN_OK) {
+        free(setting);
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    setting->request = call->request;
+    memcpy(setting->name, call->vm.info.config.name, sizeof(setting->name));
+    memcpy(setting->user, guest->user, sizeof(setting->user));
+    api_request_watch(call->request,
+                      &(struct api_watch){.context = setting, .gone = on_setting_gone});
+}
+
+static void set_password(const struct node_call *call)
+{
+    const struct ppn_vm_info *info = &call->vm.info;
+    struct api_vm_ref ref = {.is_id = true, .id = info->id};
+    struct vm_guest guest;
+    struct node_vm vm;
+    if (ppn_demand_by_hand(&info->config.demand) || info->status.no_cloud_init) {
+        api_reply_error(call->request, PPN_ERROR_CONFLICT,
+                        "VM %s has no cloud-init, so PPN has no account there; change the password "
+                        "inside the VM",
+                        info->config.name);
+        return;
+    }
+    if (!find_guest(call->flows, call->request, &ref, &vm, &guest))
+        return;
+    /* Until its first boot has finished, cloud-init may set the first password again. */
+    if (info->status.ready)
+        begin_setting(call, &guest);
+    else
+        api_reply_error(call->request, PPN_ERROR_BUSY,
+                        "VM %s is still setting itself up; try again when it has finished",
+                        info->config.name);
+    sodium_memzero(&guest, sizeof(guest));
+}
+
+/* An older node refuses the route by itself, so it has no feature of its own. One of the same
+ * release serves to name the cause. */
+static void check_version(struct node_call *call)
+{
+    struct ppn_failure failure;
+    enum ppn_error error = node_check_features(call->flows->pool, &call->vm.node,
+                                               PPN_FEATURE_BACKUP_REPOSITORIES, &failure);
+    if (error == PPN_ERROR_UNSUPPORTED)
+        (void)ppn_fail(&failure, error,
+                       "the machine of %s runs an older version of PPN, so it cannot set a "
+                       "password: upgrade it",
+                       call->vm.info.config.name);
+    if (error == PPN_OK)
+        node_call_proceed(call);
+    else
+        node_call_fail(call, &failure);
+}
+
+const struct node_action node_action_vm_password = {.arguments_size = sizeof(struct password),
+                                                    .read = read_password,
+                                                    .prepare = check_version,
+                                                    .run = set_password};
 
 /* ---- the connection ---- */
 

@@ -1,12 +1,18 @@
 import type { ComponentChildren } from "preact";
 import type { Failure } from "../api/types";
+import { withWays } from "../lib/advice";
 import { causeAndStep, nextStep } from "../lib/format";
 import type { Tone } from "../lib/states";
 import { Icon } from "./Icon";
 
-/** A sentence of the daemon, which puts commands between backticks. */
+const withCode = (text: string) => text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 1 ? <code>{part}</code> : part));
+
+/** The screen that a button leads to may be the one behind its dialog. */
+const closeDialog = ({ currentTarget }: { currentTarget: HTMLElement }) => currentTarget.closest("dialog")?.close();
+
+/** A sentence of the daemon. Its commands become buttons where the page can do the same, and code between backticks. */
 export function Prose({ text }: { text: string }) {
-  return <>{text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 1 ? <code>{part}</code> : part))}</>;
+  return <>{withWays(text).map((part) => (typeof part === "string" ? withCode(part) : <a class="button plain small" href={part.href} onClick={closeDialog}>{part.button}</a>))}</>;
 }
 
 export function Note({ tone = "quiet", children }: { tone?: Tone; children: ComponentChildren }) {

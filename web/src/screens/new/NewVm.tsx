@@ -53,7 +53,7 @@ function Login({ fields: { form, bind } }: { fields: Fields }) {
   const { own } = useMay();
   return (
     <Card title="Login">
-      <TextField label="Password" type={shown ? "text" : "password"} hint="For the user ppn at the console. Without one, you get in only by SSH." {...bind("password")} />
+      <TextField label="Password" type={shown ? "text" : "password"} hint="For the user ppn at the console. You can also set it later." {...bind("password")} />
       {form.password && <Checkbox label="Show what I type" checked={shown} onChange={setShown} />}
       <TextField label="SSH keys" rows={2} placeholder="ssh-ed25519 AAAA…" {...bind("keys")}
         hint={<>Optional: public keys, one a line{own && ", in place of your own on this machine"}. <code>ppn ssh</code> needs none.</>} />

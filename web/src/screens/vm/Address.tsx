@@ -6,6 +6,7 @@ import { useMay } from "../../store/session";
 import { Card, Choices, Copy, ErrorNote, Facts, FormDialog, Note, Prose, Select, TextField } from "../../ui";
 import { machineOptions, useForm } from "../shared/hooks";
 import { Opens } from "../shared/Opens";
+import { Password } from "./Password";
 import type { VmDialog } from "./Power";
 import { isOutOfReach, type Port, portPlaces } from "./words";
 
@@ -76,6 +77,7 @@ export function Address({ vm }: { vm: Vm }) {
   const publish = <Opens small icon="globe" dialog={(close) => <Publish vm={vm} onDone={reload} onClose={close} />}>Publish</Opens>;
   const named = !vm.by_id_only && /^[a-z0-9-]+$/.test(vm.name);
   const ownAccounts = vm.no_cloud_init || vm.from_iso;
+  const password = <Opens small dialog={(close) => <Password vm={vm} onClose={close} />}>Set password</Opens>;
   return (
     <Card title="Address" actions={operate && !isOutOfReach(vm) && publish}>
       <Facts rows={[
@@ -83,7 +85,7 @@ export function Address({ vm }: { vm: Vm }) {
         ["IPv4", vm.ipv4 && <Copy text={vm.ipv4} what="the IPv4 address" />],
         ["IPv6", !ownAccounts && vm.ipv6 && <Copy text={vm.ipv6} what="the IPv6 address" />],
         ["Log in", ownAccounts ? "With an account of its own system" : <Copy text={`ppn ssh ${named ? vm.name : vm.id}`} what="the command" />],
-        ["User", !ownAccounts && vm.user],
+        ["User", !ownAccounts && <div class="row">{vm.user}{operate && vm.state === "running" && password}</div>],
       ]} />
       <ErrorNote error={error} />
       {ports.length > 0 && <><h3>Published</h3><ul class="rows">{ports.map((port) => <Published key={`${port.domain}:${port.port}/${port.protocol}`} vm={vm} port={port} onDone={reload} />)}</ul></>}
