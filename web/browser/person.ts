@@ -48,6 +48,10 @@ export async function person(here: Visit, owner: Page): Promise<void> {
   await button(phone, "Serial console").click();
   await phone.getByText("Connected", { exact: true }).waitFor();
   await look(phone, "person-vm");
+  await button(phone, "Screen").click();
+  await button(phone, "Type text").click(); // It needs the keyboard layout.
+  await confirm(phone, "Cancel");
+  assert.equal(await button(phone, "Layout").count(), 0);
 
   await button(owner, `Remove ${NAME}`).click();
   await confirm(owner, "Remove");

@@ -3,6 +3,7 @@ import { path, send } from "../../api/client";
 import type { Failure, Keyboard, Vm } from "../../api/types";
 import { useGet } from "../../store/hooks";
 import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
 import { Badge, Button, ErrorNote } from "../../ui";
 import { Opens } from "../shared/Opens";
 import { type Connection, stayConnected } from "./connection";
@@ -54,11 +55,12 @@ function KeyRow({ display, ctrl, onCtrl }: { display: Display | undefined; ctrl:
 }
 
 function ScreenButtons({ vm, display, open }: { vm: Vm; display: Display; open: boolean }) {
+  const { operate } = useMay(); // A person uses the layout, but does not choose it.
   const { data: keyboard, reload } = useGet<Keyboard>(path`/v1/vms/${vm.id}/keyboard`, [usePool().seen.history, vm.no_cloud_init]);
   useEffect(() => void (display.keyboard = keyboard), [keyboard]);
   return (
     <>
-      <Opens small disabled={!keyboard} dialog={(close) => keyboard && <Layout vm={vm} keyboard={keyboard} onDone={reload} onClose={close} />}>Layout</Opens>
+      {operate && <Opens small disabled={!keyboard} dialog={(close) => keyboard && <Layout vm={vm} keyboard={keyboard} onDone={reload} onClose={close} />}>Layout</Opens>}
       <Opens small disabled={!keyboard || !open} dialog={(close) => keyboard && <TypeText keyboard={keyboard} display={display} onClose={close} />}>Type text</Opens>
       <Button small onClick={display.ctrlAltDel}>Ctrl-Alt-Del</Button>
     </>
