@@ -111,6 +111,8 @@ const struct node_action node_action_vm_login = {
 
 /* ---- a new password ---- */
 
+enum { PASSWORD_GID = VM_UID_BASE - 5 }; /* only the SSH client of vm_password.h has it */
+
 struct password {
     char hash[PPN_PASSWORD_HASH_MAX + 1];
 };
@@ -158,7 +160,8 @@ static void begin_setting(const struct node_call *call, const struct vm_guest *g
         .address = &guest->address,
         .user = guest->user,
         .hash = ((const struct password *)call->arguments)->hash,
-        .until_unix_s = (uint64_t)(os_clock_wall().unix_ms / 1000 + CERTIFICATE_S)};
+        .until_unix_s = (uint64_t)(os_clock_wall().unix_ms / 1000 + CERTIFICATE_S),
+        .gid = PASSWORD_GID};
     if (setting == NULL || vm_password_set(call->flows->pool->loop, &password, on_password_set,
                                            setting, &setting->child, &failure) != PPN_OK) {
         free(setting);

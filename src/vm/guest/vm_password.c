@@ -86,7 +86,7 @@ enum ppn_error vm_password_set(struct os_loop *loop, const struct vm_password *p
                                      .output = OS_CHILD_NULL,
                                      .set_user = root,
                                      .uid = NOBODY,
-                                     .gid = NOBODY,
+                                     .gid = password->gid,
                                      .no_new_privileges = true,
                                      .drop_bounding_set = root,
                                      .timeout = ppn_seconds(VM_PASSWORD_S + 2)};

@@ -17,6 +17,7 @@ struct vm_password {
     const char *user;
     const char *hash;      /* crypt(5), without a colon or a line end */
     uint64_t until_unix_s; /* of the certificate */
+    gid_t gid;             /* of no other program, or that one could read the key in /proc */
 };
 
 /* Starts the client, as os_child_spawn does. */
