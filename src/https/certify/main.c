@@ -27,7 +27,8 @@ enum {
     SERVER_DAYS = 7,
     BACKDATED_DAYS = 1, /* for a client whose clock is behind */
     SERIAL_BITS = 127,
-    TEXT_MAX = 128
+    TEXT_MAX = 128,
+    NOBODY = 65534
 };
 
 /* A kind of name that the constraints do not mention would be free, so all addresses are excluded.
@@ -220,6 +221,7 @@ static json_t *certify(const json_t *authority, const char *label, const char *p
 
 int main(void)
 {
+    need(!os_process_is_root() || os_process_become(NOBODY, NULL) == PPN_OK, "give up root");
     os_process_harden();
     json_t *order = json_loadf(stdin, 0, NULL);
     const json_t *authority = json_object_get(order, "authority");
@@ -231,7 +233,6 @@ int main(void)
                                    json_string_value(json_object_get(order, "public_key")));
     need(answer != NULL && json_dumpf(answer, stdout, JSON_COMPACT) == 0 && fflush(stdout) == 0,
          "write the answer");
-    json_decref(answer);
-    json_decref(order);
-    return EXIT_SUCCESS;
+    /* LeakSanitizer cannot look at a hardened process, and would fail it at a normal exit. */
+    _Exit(EXIT_SUCCESS);
 }

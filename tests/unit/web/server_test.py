@@ -436,6 +436,11 @@ class DevicesWithTls(Devices):
             assert isinstance(connection, ssl.SSLSocket)
             return connection.getpeercert(True)
 
+    def test_certificates_are_not_made_as_root(self) -> None:
+        with subprocess.Popen([PPN.parent / "ppn-certify"], stdin=subprocess.PIPE, stderr=subprocess.DEVNULL) as child:
+            until(lambda: "\nUid:\t0\t" not in pathlib.Path(f"/proc/{child.pid}/status").read_text())
+            self.assertIsNone(child.poll())
+
     def test_a_renewal_cuts_nothing_and_http_off_only_http(self) -> None:
         plain, old = Client(self.port, "pool.ppn", "127.0.0.3"), self.certificate()
         plain.sign_in()
