@@ -357,7 +357,7 @@ paths:
                       type: object
                       required: [kind, blocks, text, fix]
                       properties:
-                        kind: { type: string, enum: [orphans, admin-key, relay, tunnels, ports, copies, backups, keys] }
+                        kind: { type: string, enum: [orphans, admin-key, relay, tunnels, ports, copies, backups, keys, vpn] }
                         needs_paper: { type: boolean }
                         blocks: { type: boolean }
                         text: { type: string }
@@ -2052,7 +2052,8 @@ paths:
                       properties:
                         name: { type: string }
                         id: { type: string }
-                        node: { type: string, description: "where its tunnel ends; empty: that is no member any more" }
+                        node: { type: string, description: "where its tunnel ends; empty: that is no member any more, or nobody serves the VPN" }
+                        vpn: { type: boolean, description: "it uses the pool's VPN, so its node can change" }
                         ipv4: { type: string }
                         ipv6: { type: string }
                         live: { type: boolean, description: its entry in the log is in force }
@@ -2142,6 +2143,72 @@ paths:
                         from_iso: { type: boolean }
                         reachable: { type: boolean, description: "false: `GET /v1/people` has a `problem` for it" }
                         operate: { type: boolean }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vpn:
+    get:
+      operationId: vpn
+      x-from: local
+      summary: The VPN, whose devices outlive any one machine
+      responses:
+        "200":
+          description: While it is off, and on a machine that is rented or may not operate, it has only the required fields
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, "on", node]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  "on": { type: boolean }
+                  node: { type: string, description: "the server; empty until a device connects" }
+                  machines: { type: array, items: { type: string }, description: those that can be the server }
+                  public_key: { type: string }
+                  address: { type: string, description: the floating one in the office }
+                  endpoint: { type: string, description: "HOST:PORT in the settings of new devices" }
+                  router: { type: string, description: "what the router must forward; empty: devices come through none" }
+                  reached: { type: boolean, description: a device has connected at this address }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: vpn_change
+      x-from: local
+      summary: Sets where devices find the VPN, and switches it on
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                address: { type: string, description: a free IPv4 address in the network of this machine }
+                endpoint: { type: string, description: "HOST or HOST:PORT of the router" }
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+    delete:
+      operationId: vpn_off
+      x-from: local
+      summary: Forgets the VPN's key, unless a device uses it
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vpn/on:
+    post:
+      operationId: vpn_on
+      x-from: local
+      summary: Switches the VPN on with a free address, unless it is on
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/https:
     get:
@@ -2576,7 +2643,7 @@ components:
       type: object
       required: [code, text, fix]
       properties:
-        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-certificates, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, retention-shorter, proof-failed, clock-off, away, vm-locked, device-locked] }
+        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-certificates, no-vpn, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, retention-shorter, proof-failed, clock-off, away, vm-locked, device-locked] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
     Node:

@@ -109,7 +109,7 @@ uint32_t admission_device_demotions(const struct admission *log, const struct pp
     return count;
 }
 
-/* ---- devices of people ---- */
+/* ---- devices of people, and of the VPN ---- */
 
 /* The `node` of their entries: the first half of the member's id, zeros, and the person's id. */
 enum { MEMBER_SIZE = 16, PERSON_AT = 24 };
@@ -125,10 +125,26 @@ static uint64_t person_in(const struct ppn_node_id *node)
     return person;
 }
 
+struct ppn_node_id admission_vpn_node(void)
+{
+    struct ppn_node_id node = {{0}};
+    memset(node.bytes, 0xff, MEMBER_SIZE);
+    return node;
+}
+
+bool admission_device_is_vpn(const struct admission_device *device)
+{
+    const struct ppn_node_id vpn = admission_vpn_node();
+    return ppn_node_id_equal(&device->node, &vpn);
+}
+
 uint64_t admission_device_person(const struct admission *log, struct admission_device *device)
 {
+    const struct ppn_node_id vpn = admission_vpn_node();
     const struct admission_member *member;
     uint64_t person = person_in(&device->node);
+    if (person != 0 && memcmp(vpn.bytes, device->node.bytes, MEMBER_SIZE) == 0)
+        device->node = vpn;
     for (uint32_t i = 0; person != 0 && (member = admission_member_at(log, i)) != NULL; i++) {
         if (memcmp(member->id.bytes, device->node.bytes, MEMBER_SIZE) == 0)
             device->node = member->id;
@@ -206,6 +222,10 @@ void admission_device_addresses(const struct admission *log, const struct admiss
         member = &nobody;
     memcpy(ipv4, member->guests4, 16);
     memcpy(ipv6, member->guests6, 16);
+    if (admission_device_is_vpn(device) && (member = admission_member_at(log, 0)) != NULL) {
+        ppn_address_from_ipv4(admission_guest_range(log).address, ipv4);
+        admission_guest_network(member->address, ipv6);
+    }
     if (!ppn_address_is_zero(ipv4))
         ipv4[15] = (uint8_t)device->number;
     if (!ppn_address_is_zero(ipv6))

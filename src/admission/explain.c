@@ -115,7 +115,7 @@ static void describe_device(const struct admission *log, const struct admission_
     struct admission_key node = admission_node_key(&device.node);
     key_words(log, &node, who);
     snprintf(text, 320, "adds the device %s%s at %s", act->name, personal ? " of a person" : "",
-             who);
+             admission_device_is_vpn(&device) ? "the VPN" : who);
 }
 
 static void describe_act(const struct admission *log, const struct admission_entry *entry,

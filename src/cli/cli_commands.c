@@ -48,6 +48,7 @@
 /* Commands that are defined beside their options. */
 extern const struct cli_command cli_alerts;
 extern const struct cli_command cli_https;
+extern const struct cli_command cli_vpn;
 extern const struct cli_command cli_encryption, cli_unlock;
 extern const struct cli_command cli_kill;
 extern const struct cli_command cli_drain;
@@ -222,6 +223,7 @@ const struct cli_command *const cli_commands[] = {
             CLI_GROUP_REACH, "ppn devices\n"),
     &cli_person,
     &cli_people,
+    &cli_vpn,
     &cli_https,
 
     COMMAND("setup", "[--check] [--encrypt | --no-encrypt] [--swap HOW] [KEY=VALUE]...",

@@ -37,6 +37,7 @@
 #include "os/os_notify.h"
 #include "os/os_random.h"
 #include "os/os_udp.h"
+#include "vpn/vpn.h"
 
 enum {
     WORKER_THREADS = 2,
@@ -481,6 +482,7 @@ static void on_mesh_ready(void *context, const struct ppn_failure *failure)
     hint_restored(node);
     node_names_mesh(node->flows.names);
     node_page_mesh(node->flows.page);
+    node_vpn_mesh(node->flows.vpn);
     node_relay_start(node->flows.relay);
     node_host_facts_publish(node->host_facts);
     node_gossip_start(node->flows.gossip);
@@ -498,6 +500,7 @@ static void on_mesh_reset(void *context)
     enum ppn_error error = PPN_OK;
     node_names_mesh(node->flows.names);
     node_page_mesh(node->flows.page);
+    node_vpn_mesh(node->flows.vpn);
     if (!node_peers_up(node->flows.peers) || node->pool.gossip == NULL)
         return;
     node_peers_shut(node->flows.peers);
@@ -518,6 +521,7 @@ static void take_no_part(void *context)
     node_join_server_shut(node->flows.join_server);
     node_mesh_shut(node->flows.mesh, true);
     node_page_mesh(node->flows.page);
+    node_vpn_mesh(node->flows.vpn);
     node_relay_shut(node->flows.relay);
 }
 

@@ -40,6 +40,7 @@
 #include "node/vms/ownership.h"
 #include "node/vms/spawn/spawn.h"
 #include "node/vms/spawn/spawn_origin.h"
+#include "vpn/vpn.h"
 
 static const char *state_name(enum gossip_state state)
 {
@@ -114,6 +115,7 @@ void node_notify_gossip(void *context, const struct node_change *change)
         node_tell_alarms(&node->pool);
     if ((change->what & (GOSSIP_CHANGED_STATE | GOSSIP_CHANGED_PROFILE)) != 0) {
         node_publish_changed(node->flows.publish);
+        node_vpn_changed(node->flows.vpn);
         node_keys_members(node->flows.keys);
     }
     node_events_gossip(node->flows.events, change);
@@ -155,6 +157,7 @@ void node_notify_members(void *context, const struct ppn_node_id *added, uint32_
     node_device_locks_follow(&node->flows);
     node_page_devices(node->flows.page);
     node_https_members(node->flows.https);
+    node_vpn_changed(node->flows.vpn);
     node_filter_members(node->flows.filter);
     node_own_vms_members(node->flows.own_vms);
     node_own_vms_obey(node->flows.own_vms);

@@ -20,6 +20,7 @@
 #include "replica/replicas.h"
 #include "vm/host/vm_conversion.h"
 #include "vm/host/vm_growth.h"
+#include "vpn/vpn.h"
 
 static void on_task(void *context, const struct node_task *task)
 {
@@ -140,12 +141,25 @@ static enum ppn_error open_https(struct node *node, struct ppn_failure *failure)
     return node->flows.https ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
+/* The devices have another machine, which is as if their entries in the log had changed. */
+static void on_vpn_moved(void *context)
+{
+    node_notify_members(context, NULL, 0, NULL, 0);
+}
+
+static enum ppn_error open_vpn(struct node *node, struct ppn_failure *failure)
+{
+    node->flows.vpn = node_vpn_open(&node->flows, on_vpn_moved, node);
+    return node->flows.vpn ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
 typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* The subjects, in the order of opening. Each registers its kinds of tasks. */
 static open_fn *const openers[] = {
     open_growth, open_replicas, open_moves_and_clones, open_takeovers, open_backups,
-    open_alerts, open_metrics,  open_people,           open_https,     NULL,
+    open_alerts, open_metrics,  open_people,           open_https,     open_vpn,
+    NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -164,6 +178,8 @@ enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure
 /* A service that was never opened is NULL. */
 void node_close_subjects(struct node *node)
 {
+    node_vpn_close(node->flows.vpn);
+    node->flows.vpn = NULL;
     node_https_close(node->flows.https);
     node->flows.https = NULL;
     people_reach_close(node->flows.people);

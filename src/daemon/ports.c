@@ -5,6 +5,7 @@
 
 #include "base/limits.h"
 #include "node/mesh/bridge.h"
+#include "vpn/settings.h"
 
 enum { FREE_FOR_ALL = 1024 }; /* every user may bind this port and higher ones */
 
@@ -24,6 +25,7 @@ uint32_t node_ports_guarded(const struct node_options *options,
     /* A machine without a relay needs these too: if UDP is blocked, its bridge listens there. */
     add(ranges, &count, options->relay_port, options->relay_port_last);
     add(ranges, &count, options->relay_tcp_port, options->relay_tcp_port);
+    add(ranges, &count, VPN_PORT, VPN_PORT);
     return count;
 }
 

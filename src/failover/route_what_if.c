@@ -4,6 +4,7 @@
 
 #include "failover/route_what_if.h"
 
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,6 +19,7 @@
 #include "node/vms/spawn/placement_view.h"
 #include "os/os_clock.h"
 #include "placement/what_if.h"
+#include "vpn/settings.h"
 
 enum { EFFECTS_MAX = PPN_VMS_MAX + WHAT_IF_KINDS };
 
@@ -34,7 +36,7 @@ struct survey {
     uint32_t vm_capacity;
     struct what_if_effect *effects; /* room for EFFECTS_MAX */
     struct node_orphans orphan;
-    char revoked[PPN_FINGERPRINT_TEXT];
+    char revoked[PPN_FINGERPRINT_TEXT], router[VPN_ROUTER_TEXT];
 };
 
 static uint32_t index_of(const struct survey *s, const struct ppn_node_id *id)
@@ -157,6 +159,21 @@ static void take_keys(struct survey *s)
     }
 }
 
+static void take_vpn(struct survey *s)
+{
+    struct vpn_config config;
+    s->pool.vpn_on = vpn_config_read(s->flows, &config);
+    if (!s->pool.vpn_on)
+        return;
+    sodium_memzero(config.key, sizeof(config.key));
+    s->pool.vpn_devices = vpn_device_count(s->flows->pool);
+    for (uint32_t i = 0; i < s->pool.node_count; i++)
+        s->duties[i].vpn = vpn_can_serve(s->flows, &config, &s->nodes[i].id);
+    vpn_router_text(&config, s->router);
+    if (s->router[0] != '\0' && !vpn_was_reached(s->flows, &config))
+        s->pool.vpn_router = s->router;
+}
+
 static void survey_free(struct survey *s)
 {
     free(s->nodes);
@@ -195,9 +212,10 @@ static bool survey(const struct node_flows *flows, struct survey *s)
     qsort(s->vms, s->pool.vm_count, sizeof(*s->vms), what_if_order);
     take_orphan(s);
     take_keys(s);
+    take_vpn(s);
     node_publication_each(flows->directory, take_port, s);
     for (uint32_t cursor = 0; node_device_next(flows->pool, &cursor, &device);)
-        if (index_of(s, &device.node) != WHAT_IF_NOWHERE)
+        if (!device.vpn && index_of(s, &device.node) != WHAT_IF_NOWHERE)
             s->duties[index_of(s, &device.node)].tunnels++;
     return !s->failed;
 }

@@ -145,7 +145,7 @@ static enum ppn_error check_devices(const struct node_flows *flows, struct ppn_f
             "a VM or machine is named " NODE_PAGE_NAME ", so devices find the page "
             "only by its address, which has no certificate. First give it another name");
     for (uint32_t cursor = 0; node_device_next(pool, &cursor, &device);) {
-        if (device.may == ADMISSION_MAY_NOTHING && device.person == 0)
+        if (device.vpn || (device.may == ADMISSION_MAY_NOTHING && device.person == 0))
             continue;
         if (!node_shared_trusted(pool, &device.node))
             return ppn_fail(

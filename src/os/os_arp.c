@@ -39,7 +39,19 @@ struct os_arp {
     bool told;            /* the conflict with another machine was logged */
     os_arp_done_fn *done; /* of a probe that is not done */
     void *context;
+    struct os_arp *next_hold;
 };
+
+/* A probe does not hear the answers of its own machine, so it looks here too. */
+static struct os_arp *holds;
+
+static bool is_held_here(const struct os_arp *probe)
+{
+    const struct os_arp *hold = holds;
+    while (hold && memcmp(hold->address, probe->address, sizeof(hold->address)) != 0)
+        hold = hold->next_hold;
+    return hold != NULL;
+}
 
 static const uint8_t everybody[ETH_ALEN] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 
@@ -83,7 +95,7 @@ static void on_timer(void *context)
     if (arp->sent == TIMES && !arp->asks)
         return;
     if (arp->sent == TIMES && !arp->holds) {
-        end_probe(arp, false);
+        end_probe(arp, is_held_here(arp));
         return;
     }
     if (arp->sent == TIMES) {
@@ -184,6 +196,8 @@ enum ppn_error os_arp_hold(struct os_loop *loop, const char *interface,
     if (error)
         return error;
     (*arp)->holds = true;
+    (*arp)->next_hold = holds;
+    holds = *arp;
     on_timer(*arp);
     return PPN_OK;
 }
@@ -218,6 +232,11 @@ void os_arp_close(struct os_arp *arp)
 {
     if (!arp)
         return;
+    struct os_arp **at = &holds;
+    while (*at && *at != arp)
+        at = &(*at)->next_hold;
+    if (*at)
+        *at = arp->next_hold;
     os_io_stop(&arp->io);
     os_timer_stop(&arp->timer);
     close(arp->fd);

@@ -107,10 +107,12 @@ static void update_servers(struct people_reach *reach)
     uint64_t wanted[VM_PEOPLE_DEVICES_MAX] = {0};
     struct node_device device;
     struct person person;
+    uint8_t page[16];
+    node_page_address(flows->pool, page); /* it is in the first block */
     for (uint32_t cursor = 0; node_device_next(flows->pool, &cursor, &device);) {
         if (node_device_sees_page(flows->pool, &device) &&
             people_find(flows->shared, device.person, &person))
-            wanted[vm_people_dns_port(device.guests4) - VM_PEOPLE_DNS_PORT_FIRST] = person.id;
+            wanted[vm_people_dns_port(page, device.guests4) - VM_PEOPLE_DNS_PORT_FIRST] = person.id;
     }
     for (uint32_t i = 0; i < VM_PEOPLE_DEVICES_MAX; i++) {
         struct dns_server *server = &reach->servers[i];

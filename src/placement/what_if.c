@@ -21,7 +21,7 @@ const char *what_if_kind_name(enum what_if_kind kind)
 {
     static const char *const names[WHAT_IF_KINDS] = {
         "restarts",  "takeover", "no-room", "no-operator", "sealed", "backup",  "lost", "orphans",
-        "admin-key", "relay",    "tunnels", "ports",       "copies", "backups", "keys"};
+        "admin-key", "relay",    "tunnels", "ports",       "copies", "backups", "keys", "vpn"};
     PPN_ASSERT(kind < WHAT_IF_KINDS);
     return names[kind];
 }
@@ -375,19 +375,50 @@ static void judge_roles(struct loss *c)
     }
 }
 
+static bool vpn_remains(const struct loss *c)
+{
+    bool remaining = false;
+    for (uint32_t i = 0; i < c->pool->node_count; i++)
+        remaining |= remains(c, i) && c->pool->duties[i].vpn;
+    return remaining;
+}
+
+static void judge_vpn(struct loss *c)
+{
+    if (c->pool->vpn_devices == 0 || !c->pool->duties[c->lost].vpn)
+        return;
+    if (!vpn_remains(c)) {
+        struct what_if_effect *e = add(c, WHAT_IF_VPN, true);
+        say(e->text, "phones and laptops would lose their tunnels, because no other machine in its "
+                     "network can serve the VPN");
+        say(e->fix, "start or upgrade a second machine of your own in that network, or add one: "
+                    "ppn enroll");
+    } else if (c->pool->vpn_router != NULL) {
+        struct what_if_effect *e = add(c, WHAT_IF_VPN, true);
+        say(e->text, "phones and laptops may not connect, because none has come through your "
+                     "router to the VPN yet");
+        say(e->fix, "in your router, %s. Then switch on the tunnel of a device",
+            c->pool->vpn_router);
+    }
+}
+
 static void judge_duties(struct loss *c)
 {
     const struct what_if_duties *duties = &c->pool->duties[c->lost];
     if (duties->tunnels > 0) {
-        bool others = false;
+        bool others = c->pool->vpn_devices > 0 && vpn_remains(c);
         for (uint32_t i = 0; i < c->pool->node_count; i++)
             others |= remains(c, i) && c->pool->duties[i].tunnels > 0;
         struct what_if_effect *e = add(c, WHAT_IF_TUNNELS, !others);
         say(e->text, "%u %s would lose %s tunnel", duties->tunnels,
             duties->tunnels == 1 ? "phone or laptop" : "phones or laptops",
             duties->tunnels == 1 ? "its" : "their");
-        say(e->fix, "add a second tunnel through another machine: ppn device add NAME --via NODE");
+        say(e->fix, "%s",
+            c->pool->vpn_on ? "remove each, and add it again, so that it uses the VPN: see ppn devices"
+                            : "switch the VPN on, set your router as it says, and add the devices "
+                              "again: ppn vpn on");
     }
+    judge_vpn(c);
     if (duties->ports > 0) {
         struct what_if_effect *e = add(c, WHAT_IF_PORTS, false);
         say(e->text, "published ports or domains at its address would be silent: %u",
@@ -439,7 +470,8 @@ static const char *subject_of(const struct what_if_effect *effect)
         [WHAT_IF_ORPHANS] = "the VMs of a revoked machine",
         [WHAT_IF_ADMIN_KEY] = "the only admin key",
         [WHAT_IF_RELAY] = "the only relay",
-        [WHAT_IF_TUNNELS] = "the tunnels of phones and laptops"};
+        [WHAT_IF_TUNNELS] = "the tunnels of phones and laptops",
+        [WHAT_IF_VPN] = "the VPN"};
     return effect->vm != NULL ? effect->vm->config.name : subjects[effect->kind];
 }
 

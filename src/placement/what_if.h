@@ -24,7 +24,8 @@ struct what_if_vm {
 
 /* What a machine does for the pool besides running VMs. */
 struct what_if_duties {
-    uint32_t tunnels; /* of phones and laptops */
+    uint32_t tunnels; /* of phones and laptops that do not use the VPN */
+    bool vpn;         /* it can serve the VPN */
     uint32_t ports;   /* published ports and domains that it answers for VMs of other machines */
     /* With `orphans` in its load: one such VM, and its revoked machine. Only the holder knows them. */
     const char *orphan, *revoked;
@@ -40,6 +41,9 @@ struct what_if_pool {
     uint32_t vm_count;
     bool no_recovery; /* one root key, and no recovery phrase */
     int64_t now_unix_ms;
+    bool vpn_on;
+    uint32_t vpn_devices;
+    const char *vpn_router; /* what the router must do, until a device proves it; else NULL */
 };
 
 enum what_if_kind {
@@ -60,6 +64,7 @@ enum what_if_kind {
     WHAT_IF_REPLICAS,
     WHAT_IF_BACKUPS,
     WHAT_IF_KEYS,
+    WHAT_IF_VPN,
     WHAT_IF_KINDS
 };
 

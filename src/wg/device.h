@@ -63,7 +63,7 @@ struct wg_device_config {
     enum wg_mode mode;
     uint8_t private_key[WG_KEY_SIZE]; /* copied, wiped at close */
     uint16_t listen_port;             /* UDP */
-    uint8_t address[16];              /* this node's mesh address */
+    uint8_t address[16];              /* this node's mesh address; zero: no address or route */
     struct wg_guests guests;
     /* Called on the loop, never from inside wg_device_open or wg_device_run. */
     void *context;

@@ -110,7 +110,9 @@ size_t wg_address_script(char text[static WG_ADDRESS_TEXT_MAX],
     const char *name = device->interface;
     int size;
     wg_cidr_text(device->address, 128, own);
-    if (backend == WG_BACKEND_PLAIN) {
+    if (ppn_address_is_zero(device->address)) {
+        size = snprintf(text, WG_ADDRESS_TEXT_MAX, "link set dev %s mtu %d up\n", name, WG_MTU);
+    } else if (backend == WG_BACKEND_PLAIN) {
         *strchr(own, '/') = '\0';
         size = snprintf(text, WG_ADDRESS_TEXT_MAX, "addr replace %s/%d dev %s nodad\n", own,
                         WG_NETWORK_BITS, name);

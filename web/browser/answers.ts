@@ -114,6 +114,7 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
     trusted_count: machines.length, untrusted: [],
     alerts: vms.length > 0 ? [{ name: "mail", private: true, type: "mail", where: "anna@example.org by smtp.example.org", silent_after_s: 600, open: [] }] : [],
   }),
+  "GET /v1/vpn": ({ vms }) => (vms.length > 0 ? { on: true, node: "office", address: "192.168.1.212", endpoint: "office.example.org:51819", router: "forward UDP port 51819 to 192.168.1.212, port 51819", reached: true, machines: ["office", "attic"] } : { on: false, node: "" }),
   "GET /v1/https": () => ({ on: false, http: true, vm_command: "curl -sS http://10.87.0.1/certificate | sudo sh" }),
   "GET /v1/devices": ({ vms }) => ({
     page: "http://pool.ppn",

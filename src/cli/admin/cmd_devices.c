@@ -53,6 +53,8 @@ struct place {
     char page[PAGE_MAX]; /* "": the device has no right */
     bool locked;         /* device_unlock.h */
     uint64_t person;     /* whose device it is; 0: nobody's */
+    bool vpn;            /* it ends at the pool's VPN, which has this key, and at no one member */
+    uint8_t vpn_key[ADMISSION_WG_KEY_SIZE];
 };
 
 /* ---- the member ---- */
@@ -117,7 +119,7 @@ static int find_person(struct cli *cli, const char *who, const json_t *node, str
     json_t *person = cli_person_find(cli, who, &code);
     place->person = cli_person_id(person);
     json_decref(person);
-    if (code != CLI_OK)
+    if (code != CLI_OK || place->vpn)
         return code;
     if (place->rented || (cli_take_rights(node) & PPN_RIGHT_OPERATE) == 0)
         (void)fprintf(stderr,
@@ -134,9 +136,41 @@ static int find_person(struct cli *cli, const char *who, const json_t *node, str
     return CLI_REFUSED;
 }
 
+/* False: the VPN is off, or this node does not know it. */
+static bool find_vpn(struct cli *cli, const char *host, struct place *place)
+{
+    const struct api_client_call call = {.method = API_GET, .target = "/v1/vpn"};
+    struct api_client_failure failure;
+    char *text = NULL;
+    size_t size = 0;
+    bool answered = api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK;
+    json_t *vpn = answered ? json_loads(text, 0, NULL) : NULL;
+    const char *key = cli_text(vpn, "public_key"), *usual = cli_text(vpn, "endpoint");
+    const char *port = strrchr(usual, ':');
+    place->vpn = sodium_base642bin(place->vpn_key, sizeof(place->vpn_key), key, strlen(key), NULL,
+                                   &size, NULL, sodium_base64_VARIANT_ORIGINAL) == 0 &&
+                 size == sizeof(place->vpn_key) && port != NULL;
+    (void)snprintf(place->endpoint, sizeof(place->endpoint), "%s%s", host != NULL ? host : usual,
+                   place->vpn && host != NULL && strchr(host, ':') == NULL ? port : "");
+    (void)ppn_text_copy(place->name, sizeof(place->name), "the VPN");
+    json_decref(vpn);
+    free(text);
+    return place->vpn;
+}
+
+static int refuse_endpoint(struct cli *cli)
+{
+    return cli_usage(cli, "the endpoint is no host name or address; write --endpoint HOST[:PORT]");
+}
+
 static int find_place(struct cli *cli, const struct asked *asked, struct place *place)
 {
     int code = CLI_OK;
+    if (asked->via == NULL && find_vpn(cli, asked->endpoint, place)) {
+        if (!cli_device_endpoint_valid(place->endpoint))
+            return refuse_endpoint(cli);
+        return asked->person != NULL ? find_person(cli, asked->person, NULL, place) : CLI_OK;
+    }
     json_t *answer = cli_call(cli, API_GET, "/v1/nodes", NULL, NULL, &code);
     if (answer == NULL)
         return code;
@@ -160,8 +194,7 @@ static int find_place(struct cli *cli, const struct asked *asked, struct place *
                       node == NULL ? "none of your machines has a" : "that machine has no");
         code = CLI_REFUSED;
     } else if (!cli_device_endpoint_valid(place->endpoint)) {
-        code =
-            cli_usage(cli, "the endpoint is no host name or address; write --endpoint HOST[:PORT]");
+        code = refuse_endpoint(cli);
     } else if (asked->person != NULL) {
         code = find_person(cli, asked->person, node, place);
     }
@@ -200,7 +233,7 @@ static void write_config(const struct admission *log, struct admission_device de
     char own4[INET6_ADDRSTRLEN], own6[INET6_ADDRSTRLEN], guests6[INET6_ADDRSTRLEN];
     char private[48], public[48], first[16], dns[16], address[INET6_ADDRSTRLEN + 8] = "";
     admission_device_addresses(log, &device, ipv4, ipv6);
-    admission_guest_network(member->address, network6);
+    admission_guest_network(admission_member_at(log, 0)->address, network6);
     cli_device_address(ipv4, own4);
     cli_device_address(ipv6, own6);
     cli_device_address(network6, guests6);
@@ -209,7 +242,7 @@ static void write_config(const struct admission *log, struct admission_device de
     ipv4_text(range.address, first);
     ipv4_text(range.address + 1, dns);
     key_text(secret, private);
-    key_text(member->wg_key, public);
+    key_text(place->vpn ? place->vpn_key : member->wg_key, public);
     (void)snprintf(config, CONFIG_MAX,
                    "[Interface]\nPrivateKey = %s\nAddress = %s%s/128\nDNS = %s, ppn\n\n"
                    "[Peer]\nPublicKey = %s\nAllowedIPs = %s/%u, %s/48\nEndpoint = %s\n"
@@ -298,7 +331,7 @@ static int hand_over(struct cli *cli, const struct asked *asked, const struct pl
     if (cli->json) {
         cli_print_json(json_pack(
             "{s:i, s:b, s:s, s:s, s:s*, s:s, s:s*}", "schema", 1, "locked", place->locked, "name",
-            asked->name, "node", place->name, "config", asked->file == NULL ? config : NULL, "may",
+            asked->name, "node", place->vpn ? "" : place->name, "config", asked->file == NULL ? config : NULL, "may",
             admission_may_name(place->page[0] != '\0' ? asked->may : ADMISSION_MAY_NOTHING), "page",
             place->page[0] != '\0' ? place->page : NULL));
     } else if (asked->file != NULL) {
@@ -351,10 +384,10 @@ static int prepare(struct cli *cli, const struct asked *asked, const struct admi
                       asked->name, asked->name);
         return CLI_REFUSED;
     }
-    if (member == NULL)
+    if (member == NULL && !place->vpn)
         return cli_usage(cli, "%s is no longer a member", place->name);
-    device->node = member->id;
-    device->number = admission_device_free_number(log, &member->id);
+    device->node = place->vpn ? admission_vpn_node() : member->id;
+    device->number = admission_device_free_number(log, &device->node);
     if (device->number == 0) {
         (void)fprintf(stderr,
                       "ppn device: %s has %d devices, the most allowed: choose another "
@@ -362,7 +395,7 @@ static int prepare(struct cli *cli, const struct asked *asked, const struct admi
                       place->name, ADMISSION_DEVICES_MAX);
         return CLI_REFUSED;
     }
-    if (place->person != 0)
+    if (place->person != 0 || place->vpn)
         admission_device_for(log, device, place->person);
     if (place->rented)
         (void)fprintf(stderr,
@@ -610,6 +643,7 @@ struct shown {
     char id[PPN_HEX_MAX], node[PPN_NAME_MAX + 1];
     char ipv4[INET6_ADDRSTRLEN], ipv6[INET6_ADDRSTRLEN], text[ADMISSION_TEXT_MAX];
     char person[PPN_HEX_MAX], may[CLI_CELL_MAX];
+    bool vpn;
 };
 
 static void show_person(const json_t *people, struct shown *shown)
@@ -636,7 +670,8 @@ static void show(const struct admission *log, const json_t *people, struct shown
     shown->ipv4[0] = shown->ipv6[0] = '\0';
     if (ppn_address_is_ipv4(ipv4))
         cli_device_address(ipv4, shown->ipv4);
-    if (member != NULL)
+    shown->vpn = admission_device_is_vpn(device);
+    if (member != NULL || shown->vpn)
         cli_device_address(ipv6, shown->ipv6);
     (void)snprintf(shown->node, sizeof(shown->node), "%s", member != NULL ? member->name : "");
     if (!shown->state.live && admission_record_find(log, &shown->state.id, &index))
@@ -644,7 +679,7 @@ static void show(const struct admission *log, const json_t *people, struct shown
     else
         (void)snprintf(
             shown->text, sizeof(shown->text), "%s",
-            member != NULL
+            member != NULL || shown->vpn
                 ? "in force"
                 : "its machine is no longer a member: remove the device, and add it again");
     (void)ppn_text_copy(shown->may, sizeof(shown->may), admission_may_name(shown->state.may));
@@ -657,6 +692,7 @@ static void print_devices(struct cli *cli, const struct admission *log)
     static const char *const heads[] = {"NAME", "VIA", "IPV4", "IPV6", "ID", "MAY", "STATE"};
     struct shown shown;
     struct cli_table table;
+    bool tied = false;
     json_t *list = json_array(), *people = cli_fetch_list(cli, "/v1/people");
     cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
     for (uint32_t i = 0; admission_device_at(log, i, &shown.state); i++) {
@@ -664,13 +700,14 @@ static void print_devices(struct cli *cli, const struct admission *log)
             continue;
         show(log, people, &shown);
         (void)json_array_append_new(
-            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:s, s:s, s:s*}", "name",
+            list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:s, s:s, s:s*, s:b}", "name",
                             shown.state.device.name, "id", shown.id, "node", shown.node, "ipv4",
                             shown.ipv4, "ipv6", shown.ipv6, "live", shown.state.live, "state",
                             shown.text, "may", admission_may_name(shown.state.may), "person",
-                            shown.state.person != 0 ? shown.person : NULL));
+                            shown.state.person != 0 ? shown.person : NULL, "vpn", shown.vpn));
+        tied |= !shown.vpn;
         cli_cell(&table, CLI_BOLD, "%s", shown.state.device.name);
-        cli_cell(&table, CLI_PLAIN, "%s", shown.node);
+        cli_cell(&table, CLI_PLAIN, "%s", shown.vpn ? "VPN" : shown.node);
         cli_cell(&table, CLI_PLAIN, "%s", shown.ipv4);
         cli_cell(&table, CLI_PLAIN, "%s", shown.ipv6);
         cli_cell(&table, CLI_CYAN, "%.*s", CLI_DEVICE_ID_DIGITS, shown.id);
@@ -687,6 +724,10 @@ static void print_devices(struct cli *cli, const struct admission *log)
         (void)fprintf(stderr, "No phone or laptop yet. To add one: ppn device add phone\n");
     json_decref(list);
     cli_table_print(cli, &table, stdout);
+    (void)fflush(stdout);
+    if (tied && admission_member_count(log) > 1)
+        (void)fprintf(stderr, "A device with a machine under VIA stops when that is off. To change "
+                              "that: ppn vpn on, then remove the device and add it again\n");
 }
 
 int cmd_devices(struct cli *cli, int argc, char **argv)

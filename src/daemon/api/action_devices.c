@@ -25,17 +25,21 @@ static json_t *address_json(const uint8_t address[static 16])
     return json_string(text);
 }
 
-static json_t *device_json(const struct admission *log, const struct admission_device_state *state)
+static json_t *device_json(const struct node_pool *pool, const struct admission_device_state *state)
 {
-    const struct admission_member *member = admission_member_by_id(log, &state->device.node);
+    const struct admission *log = pool->log;
+    bool vpn = admission_device_is_vpn(&state->device);
+    const struct admission_member *member =
+        admission_member_by_id(log, vpn ? &pool->vpn_server : &state->device.node);
     uint8_t ipv4[16], ipv6[16];
     char id[PPN_HEX_MAX];
     ppn_hex(state->id.bytes, sizeof(state->id.bytes), id);
     admission_device_addresses(log, &state->device, ipv4, ipv6);
-    return json_pack("{ss ss ss so so sb ss so*}", "name", state->device.name, "id", id, "node",
+    return json_pack("{ss ss ss so so sb ss so* sb}", "name", state->device.name, "id", id, "node",
                      member != NULL ? member->name : "", "ipv4", address_json(ipv4), "ipv6",
                      address_json(ipv6), "live", state->live, "may", admission_may_name(state->may),
-                     "person", state->person != 0 ? people_id_json(state->person) : NULL);
+                     "person", state->person != 0 ? people_id_json(state->person) : NULL,
+                     "vpn", vpn);
 }
 
 static json_t *page_json(const struct node_flows *flows)
@@ -59,7 +63,7 @@ static void run_devices(const struct node_call *call)
     json_t *devices = json_array();
     for (uint32_t i = 0; admission_device_at(log, i, &state); i++) {
         if (!state.revoked)
-            (void)json_array_append_new(devices, device_json(log, &state));
+            (void)json_array_append_new(devices, device_json(call->flows->pool, &state));
     }
     api_reply_json(call->request,
                    json_pack("{so so}", "page", page_json(call->flows), "devices", devices));
@@ -72,6 +76,8 @@ static enum ppn_error find_unlockable(const struct node_call *call, struct node_
     const struct node_pool *pool = call->flows->pool;
     bool found = node_device_by_id(pool, api_request_segment(call->request, 0), device);
     bool has_key = node_keys_public(call->flows->keys, NULL);
+    if (found && device->vpn) /* any member can store and share its unlock */
+        device->node = pool->identity.id;
     if (found && has_key && node_device_has_lock(device))
         return PPN_OK;
     if (!api_request_asker(call->request).local)
@@ -111,19 +117,30 @@ struct unlocking {
     struct node_device device;
 };
 
+static void on_shared(void *context, const struct ppn_failure *failure)
+{
+    struct unlocking *unlocking = context;
+    if (unlocking->request != NULL && failure != NULL)
+        api_reply_failure(unlocking->request, failure);
+    else if (unlocking->request != NULL)
+        api_reply_json(unlocking->request, json_pack("{ss}", "name", unlocking->device.name));
+    free(unlocking);
+}
+
 static void on_unlocked(void *context, enum ppn_error error)
 {
     struct unlocking *unlocking = context;
     const struct node_flows *flows = unlocking->flows;
-    if (unlocking->request == NULL) {
-        /* The asker has gone. */
-    } else if (error == PPN_OK) {
-        api_reply_json(unlocking->request, json_pack("{ss}", "name", unlocking->device.name));
-    } else {
-        api_reply_error(unlocking->request, error,
-                        "%s cannot write to its disk; see ppn doctor there", flows->pool->name);
+    struct ppn_failure failure;
+    if (error != PPN_OK) {
+        (void)ppn_fail(&failure, error, "%s cannot write to its disk; see ppn doctor there",
+                       flows->pool->name);
+        on_shared(unlocking, &failure);
+    } else if (!unlocking->device.vpn || flows->pool->stopping) {
+        on_shared(unlocking, NULL);
+    } else if (node_device_unlocks_share(flows, on_shared, unlocking, &failure) != PPN_OK) {
+        on_shared(unlocking, &failure);
     }
-    free(unlocking);
     if (flows->pool->stopping)
         return;
     node_device_locks_follow(flows); /* it may have lost its right meanwhile */

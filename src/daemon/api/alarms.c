@@ -23,6 +23,7 @@
 #include "failover/takeover.h"
 #include "node/vms/directory.h"
 #include "people/people.h"
+#include "vpn/vpn.h"
 
 static void add(struct node_alarms *alarms, const char *code, const char *fix, const char *format,
                 ...) __attribute__((format(printf, 4, 5)));
@@ -325,6 +326,10 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
     if (https != NULL)
         add(alarms, "no-certificates", "it is tried again by itself; a certificate lasts a week",
             "certificates of the page or of VMs are not renewed here: %s", https);
+    const char *vpn = node_vpn_problem(flows->vpn);
+    if (vpn != NULL)
+        add(alarms, "no-vpn", "it is tried again by itself; it needs UDP port 51819, nft and tc",
+            "this machine cannot serve the VPN: %s", vpn);
     const char *domains = node_domains_problem(flows->domains);
     if (domains != NULL)
         add(alarms, "no-domains",

@@ -21,14 +21,19 @@ static struct ppn_slice key_of(const struct node_device *device, uint8_t key[sta
     return ppn_slice(key, KEY_SIZE);
 }
 
+static uint32_t demotions_of(const struct node_pool *pool, const struct node_device *device)
+{
+    struct ppn_hash id;
+    memcpy(id.bytes, device->id.bytes, sizeof(id.bytes));
+    return admission_device_demotions(pool->log, &id);
+}
+
 static struct ppn_slice value_of(const struct node_pool *pool, const struct node_device *device,
                                  uint8_t value[static VALUE_SIZE])
 {
     struct ppn_writer writer = ppn_writer(value, VALUE_SIZE);
-    struct ppn_hash id;
-    memcpy(id.bytes, device->id.bytes, sizeof(id.bytes));
     ppn_write_u8(&writer, VERSION);
-    ppn_write_u32(&writer, admission_device_demotions(pool->log, &id));
+    ppn_write_u32(&writer, demotions_of(pool, device));
     return ppn_written(&writer);
 }
 
@@ -57,6 +62,51 @@ void node_device_unlock(const struct node_flows *flows, const struct node_device
     store_batch_put(&batch, STORE_META, key_of(device, key), value_of(flows->pool, device, value));
     store_commit(flows->pool->store, &batch, done, context);
 }
+
+/* ---- devices of the VPN ---- */
+
+/* {ID: demotions} */
+static const char setting[] = "vpn/unlocked";
+
+enum ppn_error node_device_unlocks_share(const struct node_flows *flows, node_shared_done_fn *done,
+                                         void *context, struct ppn_failure *failure)
+{
+    json_t *unlocked = json_object();
+    struct node_device device;
+    char id[PPN_HEX_MAX];
+    for (uint32_t cursor = 0; node_device_next(flows->pool, &cursor, &device);) {
+        ppn_hex(device.id.bytes, sizeof(device.id.bytes), id);
+        if (device.vpn && node_device_has_lock(&device) && !node_device_locked(flows, &device))
+            (void)json_object_set_new(unlocked, id,
+                                      json_integer(demotions_of(flows->pool, &device)));
+    }
+    enum ppn_error error = node_shared_set(flows->shared, setting, unlocked, NODE_SHARED_PRIVATE,
+                                           done, context, failure);
+    json_decref(unlocked);
+    return error;
+}
+
+bool node_device_unlocks_adopt(const struct node_flows *flows)
+{
+    struct node_shared_entry entry;
+    struct node_device device;
+    char id[PPN_HEX_MAX];
+    uint32_t cursor = 0;
+    if (!node_shared_next(flows->shared, setting, &cursor, &entry) || entry.value == NULL ||
+        !node_shared_trusted(flows->pool, &entry.signer))
+        return false;
+    bool at_home = node_keys_at_home(flows->keys, &entry.signer);
+    for (cursor = 0; at_home && node_device_next(flows->pool, &cursor, &device);) {
+        ppn_hex(device.id.bytes, sizeof(device.id.bytes), id);
+        const json_t *demotions = json_object_get(entry.value, id);
+        if (device.vpn && json_is_integer(demotions) && node_device_locked(flows, &device) &&
+            json_integer_value(demotions) == demotions_of(flows->pool, &device))
+            node_device_unlock(flows, &device, NULL, NULL);
+    }
+    return true;
+}
+
+/* ---- stale records ---- */
 
 struct sweep {
     const struct node_pool *pool;

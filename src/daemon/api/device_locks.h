@@ -3,7 +3,8 @@
 
 /* A device with the right `operate` can read encrypted VMs, and the admin key that grants it may be
  * on a stolen laptop. So in a pool with a key, a device is read-only until a machine at home
- * unlocks it. The node where the device's tunnel ends stores the unlock.
+ * unlocks it. The node where the device's tunnel ends stores the unlock. That of a device of the
+ * VPN also goes into a shared setting, from which each trusted member stores it for itself.
  *
  *   locked -> unlocked   POST /v1/devices/ID/unlock, once it is on the disk
  *   unlocked -> locked   the device loses the right `operate`, or is removed
@@ -14,6 +15,7 @@
  *   the record is damaged      the device is locked
  *   the device's node is off   the unlock fails; an alarm of that node names the command */
 
+#include "node/pool/shared_settings.h"
 #include "store/store.h"
 
 struct node_device;
@@ -26,5 +28,12 @@ bool node_device_locked(const struct node_flows *flows, const struct node_device
 /* `done` is called as by store_commit. */
 void node_device_unlock(const struct node_flows *flows, const struct node_device *device,
                         store_done_fn *done, void *context);
+/* Tells the trusted members which devices of the VPN are unlocked here. `done` is called as by
+ * node_shared_set. */
+enum ppn_error node_device_unlocks_share(const struct node_flows *flows, node_shared_done_fn *done,
+                                         void *context, struct ppn_failure *failure) PPN_CHECK;
+/* Stores what another member has shared, if that is at home. True: call it again later, because
+ * this node may yet hear of a device, or of where that member is. */
+bool node_device_unlocks_adopt(const struct node_flows *flows);
 /* Call this when the log has changed. It deletes the unlocks of devices that lost `operate`. */
 void node_device_locks_follow(const struct node_flows *flows);

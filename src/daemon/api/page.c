@@ -35,7 +35,8 @@ enum {
     TABLES_MAX = 256 * 1024, /* bytes that it has not read yet */
     RESTART_FIRST_MS = 200,
     RESTART_MAX_S = 30,
-    SETTLED_MS = 1000
+    SETTLED_MS = 1000,
+    UNLOCKS_AGAIN_S = 5
 };
 
 struct node_page {
@@ -45,6 +46,7 @@ struct node_page {
     char socket[NODE_PATH_MAX + 8];
     struct os_supervisor web;
     struct node_shared_watch people;
+    struct os_timer unlocks;
     json_t *devices;     /* the table; empty: nothing runs */
     uint8_t address[16]; /* where it listens */
     char problem[PPN_FAILURE_TEXT_MAX];
@@ -73,6 +75,9 @@ static json_t *read_devices(const struct node_flows *flows, uint8_t address[stat
     const struct node_pool *pool = flows->pool;
     json_t *devices = json_array();
     struct node_device device;
+    struct node_member self;
+    if (!node_member_by_id(pool, &pool->identity.id, &self) || !ppn_address_is_ipv4(self.guests4))
+        return devices;
     if (pool->phase != NODE_MEMBER || pool->options.mesh == NODE_MESH_PLAIN ||
         !node_mesh_started(flows->mesh) || node_mesh_backend(flows->mesh) == WG_BACKEND_NONE)
         return devices;
@@ -85,7 +90,7 @@ static json_t *read_devices(const struct node_flows *flows, uint8_t address[stat
         os_address_text(device.guests4, ipv4);
         (void)json_array_append_new(devices, json_pack("{ss ss ss s[s]}", "name", device.name, "id",
                                                        id, "right", right, "addresses", ipv4));
-        memcpy(address, device.guests4, sizeof(device.guests4));
+        memcpy(address, self.guests4, sizeof(self.guests4));
         address[15] = 1;
     }
     return devices;
@@ -226,6 +231,8 @@ void node_page_mesh(struct node_page *page)
 static void on_settings(void *context)
 {
     struct node_page *page = context;
+    if (node_device_unlocks_adopt(page->flows))
+        os_timer_after(&page->unlocks, ppn_seconds(UNLOCKS_AGAIN_S));
     node_page_devices(page);
     node_tell_alarms(page->flows->pool); /* a locked device matters once its person operates */
 }
@@ -255,6 +262,8 @@ struct node_page *node_page_open(const struct node_flows *flows)
     page->backend.allows_person = node_allows_person;
     page->people = (struct node_shared_watch){.changed = on_settings, .context = page};
     node_shared_watch(flows->shared, &page->people);
+    os_timer_init(&page->unlocks, flows->pool->loop, on_settings, page);
+    os_timer_after(&page->unlocks, ppn_seconds(UNLOCKS_AGAIN_S));
     (void)snprintf(page->socket, sizeof(page->socket), "%s.web", flows->pool->options.socket);
     node_https_watch(flows->https, on_https, page);
     os_supervisor_init(&page->web, flows->pool->loop, &web);
@@ -266,6 +275,7 @@ void node_page_close(struct node_page *page)
     if (page == NULL)
         return;
     node_shared_unwatch(page->flows->shared, &page->people);
+    os_timer_stop(&page->unlocks);
     node_https_watch(page->flows->https, NULL, NULL);
     stop(page);
     free(page);

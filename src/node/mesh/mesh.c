@@ -17,6 +17,8 @@
 #include "os/os_net.h"
 #include "os/os_random.h"
 
+enum { VPN_SINGLES_MAX = 2 * WG_DEVICES_MAX };
+
 /* An endpoint where a member was reached. */
 struct hint {
     struct ppn_node_id id;
@@ -205,7 +207,7 @@ static uint32_t add_devices(const struct node_mesh *mesh, struct wg_member *memb
     struct node_device device;
     uint32_t cursor = 0, count = 0;
     while (count < WG_DEVICES_MAX && node_device_next(mesh->pool, &cursor, &device)) {
-        if (!ppn_node_id_equal(&device.node, &mesh->pool->identity.id))
+        if (device.vpn || !ppn_node_id_equal(&device.node, &mesh->pool->identity.id))
             continue;
         struct wg_member *member = &members[count++];
         *member = (struct wg_member){.node = device.id, .device = true};
@@ -216,6 +218,23 @@ static uint32_t add_devices(const struct node_mesh *mesh, struct wg_member *memb
     return count;
 }
 
+/* The addresses of moved VMs, and those of the VPN's devices, which are behind its server. */
+static size_t list_singles(const struct node_mesh *mesh, struct wg_single *singles)
+{
+    struct node_device device;
+    size_t count = 0;
+    for (uint32_t cursor = 0;
+         count < VPN_SINGLES_MAX && node_device_next(mesh->pool, &cursor, &device);) {
+        for (int ipv4 = 0; device.vpn && ipv4 < 2; ipv4++) {
+            singles[count].node = device.node;
+            memcpy(singles[count++].address, ipv4 ? device.guests4 : device.guests6, 16);
+        }
+    }
+    for (size_t i = 0; i < mesh->single_count; i++)
+        singles[count++] = mesh->singles[i];
+    return count;
+}
+
 void node_mesh_members(struct node_mesh *mesh)
 {
     const struct admission *log = mesh->pool->log;
@@ -223,7 +242,10 @@ void node_mesh_members(struct node_mesh *mesh)
     if (!ready(mesh) || count == 0)
         return;
     struct wg_member *members = calloc(count + WG_DEVICES_MAX, sizeof(*members));
-    if (members == NULL) {
+    struct wg_single *singles = calloc(mesh->single_count + VPN_SINGLES_MAX, sizeof(*singles));
+    if (members == NULL || singles == NULL) {
+        free(members);
+        free(singles);
         node_fatal(mesh->pool, "mesh", "out of memory");
         return;
     }
@@ -243,9 +265,10 @@ void node_mesh_members(struct node_mesh *mesh)
     event.members.log_version = ++mesh->version;
     event.members.count = count;
     event.members.members = members;
-    event.members.single_count = mesh->single_count;
-    event.members.singles = mesh->singles;
+    event.members.single_count = list_singles(mesh, singles);
+    event.members.singles = singles;
     step(mesh, &event);
+    free(singles);
     free(members);
     look_at_guests(mesh);
     node_paths_members(mesh->paths);

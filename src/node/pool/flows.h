@@ -57,6 +57,7 @@ struct node_flows {
     struct node_alerts *alerts;
     struct node_reports *reports;
     struct node_https *https;
+    struct node_vpn *vpn;
 
     struct node_events *events;
     struct node_event_poller *poller;

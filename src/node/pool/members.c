@@ -199,10 +199,12 @@ bool node_device_next(const struct node_pool *pool, uint32_t *cursor, struct nod
     struct admission_device_state state;
     while (admission_device_at(pool->log, *cursor, &state)) {
         (*cursor)++;
-        if (!state.live || admission_member_by_id(pool->log, &state.device.node) == NULL)
+        device->vpn = admission_device_is_vpn(&state.device);
+        if (!state.live ||
+            (!device->vpn && admission_member_by_id(pool->log, &state.device.node) == NULL))
             continue;
         memcpy(device->id.bytes, state.id.bytes, sizeof(device->id.bytes));
-        device->node = state.device.node;
+        device->node = device->vpn ? pool->vpn_server : state.device.node;
         device->may = state.may;
         device->person = state.person;
         memcpy(device->name, state.device.name, sizeof(device->name));

@@ -79,6 +79,7 @@ struct node_pool {
     uint32_t loan_count;
     const struct ownership_table *owners;       /* owners.h; by node/vms/ownership.c */
     const struct gossip *gossip;                /* who is alive; NULL while there is no mesh */
+    struct ppn_node_id vpn_server;              /* by vpn/vpn.c; zero: no member is that */
     struct ppn_profile profile;                 /* of this machine, as measured: by host_facts.c */
     struct ppn_load load;                       /* likewise */
     bool disk_low;                              /* likewise: its disk is full, or nearly */
@@ -163,6 +164,7 @@ struct node_device {
     char name[PPN_NAME_MAX + 1];
     uint32_t may;    /* enum admission_may */
     uint64_t person; /* people/people.h; 0: it is nobody's, and reaches all VMs */
+    bool vpn;        /* its `node` is the pool's vpn_server, and its addresses are no member's */
 };
 /* Whether this node serves it the page: it has a right or is a person's, it has an IPv4 address,
  * and its tunnel ends here. */

@@ -8,9 +8,10 @@
 #include "vm/net/vm_nic.h"
 #include "vm/net/vm_rules_text.h"
 
-uint16_t vm_people_dns_port(const uint8_t address[static 16])
+uint16_t vm_people_dns_port(const uint8_t range4[static 16], const uint8_t address[static 16])
 {
-    return (uint16_t)(VM_PEOPLE_DNS_PORT_FIRST + address[15] - (VM_NUMBER_LAST + 1));
+    int vpn = memcmp(range4, address, 15) == 0 ? VM_PEOPLE_DEVICES_MAX / 2 : 0;
+    return (uint16_t)(VM_PEOPLE_DNS_PORT_FIRST + vpn + address[15] - (VM_NUMBER_LAST + 1));
 }
 
 static bool has_people(const struct vm_pool *pool)
@@ -68,7 +69,7 @@ static void add_dns(const struct vm_pool *pool, struct ppn_writer *text)
             vm_rules_add(text,
                          "    iifname \"%s\" ip saddr %s ip daddr %s %s dport 53 redirect to :%d\n",
                          pool->mesh, device, server, protocols[k],
-                         vm_people_dns_port(pool->devices[i].ipv4));
+                         vm_people_dns_port(pool->range4, pool->devices[i].ipv4));
     }
     vm_rules_add(text, "  }\n");
 }
@@ -103,6 +104,7 @@ void vm_people_input(const struct vm_rules *rules, struct ppn_writer *text)
             vm_rules_add(text,
                          "    iifname \"%s\" ip saddr %s ct status dnat meta l4proto { tcp, udp } "
                          "th dport %d accept\n",
-                         pool->mesh, device, vm_people_dns_port(pool->devices[i].ipv4));
+                         pool->mesh, device,
+                         vm_people_dns_port(pool->range4, pool->devices[i].ipv4));
     }
 }

@@ -13,7 +13,8 @@
 struct vm_rules;
 
 enum {
-    VM_PEOPLE_DEVICES_MAX = 254 - VM_NUMBER_LAST, /* at one machine: each has a number */
+    /* At one machine: each has a number in its block, or in the first, which is the VPN's. */
+    VM_PEOPLE_DEVICES_MAX = 2 * (254 - VM_NUMBER_LAST),
     VM_PEOPLE_DNS_PORT_FIRST = 256,
     VM_PEOPLE_DNS_PORT_LAST = VM_PEOPLE_DNS_PORT_FIRST + VM_PEOPLE_DEVICES_MAX - 1,
     VM_PEOPLE_RULES_TEXT =
@@ -21,7 +22,7 @@ enum {
 };
 
 /* The port of the DNS server that knows only the VMs of the device with this address. */
-uint16_t vm_people_dns_port(const uint8_t address[static 16]);
+uint16_t vm_people_dns_port(const uint8_t range4[static 16], const uint8_t address[static 16]);
 
 /* Sets and chains, for the table. */
 void vm_people_chains(const struct vm_rules *rules, struct ppn_writer *text);

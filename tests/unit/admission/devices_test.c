@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "admission/demotions.h"
+#include "base/endpoint.h"
 #include "fixture.h"
 
 static struct admission_made add(struct fixture *f, struct admission_keypair *by, uint8_t key,
@@ -220,5 +221,29 @@ Test(devices, that_of_a_person_names_no_member_and_shares_no_address)
     key = subject(&later);
     revoke(&f, &f.founder, &key);
     cr_expect_eq(entry_for(&f, 80, 9).as.device.number, ADMISSION_DEVICE_FIRST + 1);
+    fixture_free(&f);
+}
+
+Test(devices, that_of_the_vpn_has_addresses_in_no_members_block)
+{
+    struct fixture f = fixture_new();
+    struct admission_keypair *by = &f.founder;
+    admit(&f, &f.founder, 10, "home");
+    for (uint8_t person = 0; person < 2; person++) {
+        uint8_t ipv4[16], ipv6[16], first[16];
+        struct admission_entry entry = {
+            .kind = ADMISSION_DEVICE,
+            .as.device = {.name = "phone", .node = admission_vpn_node(), .wg_key = {77, person}}};
+        admission_device_for(f.log, &entry.as.device, person);
+        struct admission_made made = make_by(&f, &by, 1, entry);
+        accept(&f, &made);
+        struct admission_device_state one = state(&f, &made.id);
+        cr_expect(one.live && one.person == person && admission_device_is_vpn(&one.device));
+        admission_device_addresses(f.log, &one.device, ipv4, ipv6);
+        ppn_address_from_ipv4(
+            admission_guest_range(f.log).address + ADMISSION_DEVICE_FIRST + person, first);
+        cr_expect_arr_eq(ipv4, first, sizeof(first));
+        cr_expect_eq(ipv6[15], first[15]);
+    }
     fixture_free(&f);
 }

@@ -34,7 +34,7 @@ Test(filter, what_members_reach)
         "    ct state established,related ct direction reply accept\n"
         "    ct status dnat meta l4proto { tcp, udp } th dport 253 accept\n"
         "    ct status dnat meta nfproto ipv4 tcp dport { 254, 255 } accept\n"
-        "    ct status dnat meta nfproto ipv4 meta l4proto { tcp, udp } th dport 256-319 accept\n"
+        "    ct status dnat meta nfproto ipv4 meta l4proto { tcp, udp } th dport 256-383 accept\n"
         "    meta nfproto ipv4 drop\n    ip6 saddr fd00::/48 drop\n"
         "    icmpv6 type { destination-unreachable, packet-too-big, time-exceeded, "
         "parameter-problem, echo-request, echo-reply } accept\n"

@@ -465,12 +465,13 @@ Test(options, ports_that_only_root_may_take)
         {PPN_PORT_PEER, PPN_PORT_PEER},
         {PPN_PORT_PROBE_REQUEST, PPN_PORT_PROBE_REQUEST},
         {4000, 4000},
-        {5000, 5010}};
-    cr_assert_eq(node_ports_guarded(&options, ranges), 4, "443 is root's by nature");
+        {5000, 5010},
+        {51819, 51819}};
+    cr_assert_eq(node_ports_guarded(&options, ranges), 5, "443 is root's by nature");
     cr_assert_arr_eq(ranges, expected, sizeof(expected));
     cr_assert_eq(PARSE("--free-ports", "--relay-tcp", "8443"), PPN_OK);
     cr_assert(options.free_ports && !options.guard_ports);
-    cr_assert_eq(node_ports_guarded(&options, ranges), 5);
+    cr_assert_eq(node_ports_guarded(&options, ranges), 6);
     cr_assert_eq(ranges[4].last, 8443);
 }
 

@@ -19,7 +19,7 @@ static void three_machines(void)
 {
     for (int i = 0; i < NODES; i++)
         (void)pool_add(&machines, 4 * GIB, 2);
-    view = (struct what_if_pool){machines.nodes, duties, NODES, vms, 0, false, NOW_MS};
+    view = (struct what_if_pool){machines.nodes, duties, NODES, vms, 0, false, NOW_MS, .vpn_on = false};
 }
 
 TestSuite(what_if, .init = three_machines);
@@ -194,6 +194,19 @@ Test(what_if, tunnels_block_if_no_other_machine_has_one)
     expect(1, WHAT_IF_PORTS, false);
     duties[2].tunnels = 1;
     expect(0, WHAT_IF_TUNNELS, false);
+}
+
+Test(what_if, the_vpn_needs_a_second_machine_and_the_router)
+{
+    view.vpn_on = duties[0].vpn = true;
+    view.vpn_devices = 1;
+    cr_assert(strstr(expect(0, WHAT_IF_VPN, true)->fix, "second machine"));
+    duties[1].vpn = true;
+    view.vpn_router = "forward a port";
+    cr_assert(strstr(expect(0, WHAT_IF_VPN, true)->fix, "in your router, forward a port"));
+    view.vpn_router = NULL;
+    duties[0].tunnels = 1;
+    cr_assert(strstr(expect(0, WHAT_IF_TUNNELS, false)->fix, "add it again"));
 }
 
 Test(what_if, a_members_note_stays_plain_text)

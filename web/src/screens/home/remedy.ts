@@ -26,6 +26,7 @@ export function remedy(pool: Pool, effect: Effect): Remedy | undefined {
   if (absent !== undefined) return link(`See ${absent}`, "machines", absent);
   if (dead !== undefined) return { text: fix.startsWith("ppn ") ? "" : text, button: "Take over", act: { kind: "takeover", node: dead } };
   if (fix.includes("ppn enroll")) return { text, button: "Add a machine", act: { kind: "invite" } };
+  if (effect.kind === "vpn" || fix.endsWith("ppn vpn on")) return link("Set up the VPN", "settings", "devices");
   if (effect.kind === "tunnels") return link("See devices", "settings", "devices");
   if (effect.kind === "keys") return link("See encryption", "settings", "encryption");
   if (effect.kind === "ports") return link("See VMs", "vms");

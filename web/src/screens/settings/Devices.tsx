@@ -9,6 +9,7 @@ import { checkedName, freeName, nameLike } from "../shared/names";
 import { Opens } from "../shared/Opens";
 import { OwnerOnly } from "../shared/OwnerOnly";
 import { People, type Person } from "./People";
+import { Vpn, type VpnState } from "./Vpn";
 
 type May = "nothing" | "look" | "operate";
 
@@ -20,6 +21,7 @@ interface Device {
   live: boolean;
   may: May;
   person?: string;
+  vpn?: boolean;
 }
 
 interface Added {
@@ -37,7 +39,7 @@ const RIGHTS = [
 const MAY = { nothing: "Reaches VMs", look: "Reaches VMs, and may look at this page", operate: "Reaches VMs, and may operate them from this page" };
 /** wg-quick takes the name of the file for the interface. */
 const INTERFACE_NAME_MAX = 15;
-/** No event tells of a change of people. */
+/** No event tells of a change of people, or of the VPN. */
 const PEOPLE_POLL_MS = 5000;
 
 function Right({ value, onChange }: { value: May; onChange: (may: May) => void }) {
@@ -49,13 +51,14 @@ function Right({ value, onChange }: { value: May; onChange: (may: May) => void }
   );
 }
 
-function Add({ devices, person, onAdded, onClose }: { devices: Device[]; person?: Person; onAdded: (added: Added, seesPage: boolean) => void; onClose: () => void }) {
+function Add({ devices, vpn, person, onAdded, onClose }: { devices: Device[]; vpn: boolean; person?: Person; onAdded: (added: Added, seesPage: boolean) => void; onClose: () => void }) {
   const { machines } = usePool();
   const name = freeName(nameLike(`${person?.name ?? ""} phone`, "phone"), devices);
   const { form, set, bind } = useForm<{ name: string; may: May; via: string; endpoint: string }>({ name, may: person ? "nothing" : "look", via: "", endpoint: "" });
   const reachable = machines.some((machine) => machine.public_endpoints?.length);
+  const ofMachine = !vpn || form.via !== "";
   const add = async () => {
-    const fields = { name: checkedName(form.name), via: form.via, endpoint: form.endpoint.trim(), right: form.may === "nothing" ? "" : form.may, person: person?.id };
+    const fields = { name: checkedName(form.name), via: form.via, endpoint: ofMachine ? form.endpoint.trim() : "", right: form.may === "nothing" ? "" : form.may, person: person?.id };
     onAdded(await command<Added>("device-add", fields), person !== undefined || form.may !== "nothing");
   };
   const hint = reachable ? "Optional: a name that follows your public address." : "No machine has a public address. With a machine’s office address, it works in the office.";
@@ -64,8 +67,8 @@ function Add({ devices, person, onAdded, onClose }: { devices: Device[]; person?
       <TextField label="Name" required {...bind("name")} />
       {!person && <Right value={form.may} onChange={set("may")} />}
       {!person && <p class="hint">It reaches all VMs. For somebody who needs only some, add a person first.</p>}
-      <Select label="Connects through" value={form.via} options={machineOptions(machines, "Automatic")} onChange={set("via")} />
-      <TextField label="Address of that machine" required={!reachable} hint={hint} {...bind("endpoint")} />
+      <Select label="Connects through" value={form.via} options={machineOptions(machines, vpn ? "The VPN" : "Automatic")} onChange={set("via")} />
+      {ofMachine && <TextField label="Address of that machine" required={!reachable} hint={hint} {...bind("endpoint")} />}
     </FormDialog>
   );
 }
@@ -108,10 +111,10 @@ function ChangeRight({ device, onClose }: { device: Device; onClose: () => void 
   );
 }
 
-function Row({ device, people }: { device: Device; people: Person[] | undefined }) {
+function Row({ device, vpn, people }: { device: Device; vpn: boolean; people: Person[] | undefined }) {
   const person = people?.find(({ id }) => id === device.person);
   const orphaned = device.person !== undefined && people !== undefined && person === undefined;
-  const works = device.live && device.node !== "" && !orphaned;
+  const works = device.live && (device.vpn === true || device.node !== "") && !orphaned;
   const may = device.person === undefined ? MAY[device.may] : `Reaches the VMs of ${person?.name ?? "its person"}`;
   const remove = (close: () => void) => (
     <FormDialog title={`Remove ${device.name}`} action="Remove" danger onClose={close} onSubmit={() => command("device-remove", { name: device.id })}>
@@ -122,7 +125,8 @@ function Row({ device, people }: { device: Device; people: Person[] | undefined 
     <li>
       <div>
         <strong>{device.name}</strong>
-        <span class="hint">{works ? `${may}. Through ${device.node}, as ${device.ipv4}` : orphaned ? "Its person is gone. Remove it." : "Remove it, and add it again."}</span>
+        <span class="hint">{works ? `${may}. Through ${device.vpn ? "the VPN" : device.node}, as ${device.ipv4}` : orphaned ? "Its person is gone. Remove it." : "Remove it, and add it again."}</span>
+        {works && vpn && !device.vpn && <span class="hint">It stops when {device.node} is off. To use the VPN, remove it and add it again.</span>}
       </div>
       {!works && <Badge tone="warn" word="Does not work" />}
       {useMay().own && (
@@ -139,10 +143,12 @@ export function Devices() {
   const entries = usePool().seen["log-entry"];
   const { data, error } = useGet<{ page: string; devices: Device[] }>("/v1/devices", [entries]);
   const people = useGet<{ people: Person[] }>("/v1/people", [entries, useTick(PEOPLE_POLL_MS)]);
+  const vpn = useGet<VpnState>("/v1/vpn", [entries, useTick(PEOPLE_POLL_MS)]);
+  const hasVpn = vpn.data?.address !== undefined;
   const [shown, setShown] = useState<{ added: Added; seesPage: boolean }>();
   const devices = data?.devices ?? [];
   const add = (person?: Person) => (
-    <Opens small icon="plus" label={person && `Add a device for ${person.name}`} dialog={(close) => <Add devices={devices} person={person} onAdded={(added, seesPage) => setShown({ added, seesPage })} onClose={close} />}>Add a device</Opens>
+    <Opens small icon="plus" label={person && `Add a device for ${person.name}`} dialog={(close) => <Add devices={devices} vpn={hasVpn} person={person} onAdded={(added, seesPage) => setShown({ added, seesPage })} onClose={close} />}>Add a device</Opens>
   );
   return (
     <div class="stack">
@@ -150,11 +156,12 @@ export function Devices() {
         <ErrorNote error={error} />
         {!data && !error && <Loading />}
         {data?.devices.length === 0 && <Empty icon="phone" title="No device yet">With the WireGuard app, a phone or a Windows PC reaches your VMs and this page from anywhere.</Empty>}
-        {devices.length > 0 && <ul class="rows">{devices.map((device) => <Row key={device.id} device={device} people={people.data?.people} />)}</ul>}
+        {devices.length > 0 && <ul class="rows">{devices.map((device) => <Row key={device.id} device={device} vpn={hasVpn} people={people.data?.people} />)}</ul>}
         <OwnerOnly what="add or remove a device or a person, or to change their rights" />
         {shown && <Code added={shown.added} page={shown.seesPage ? data?.page : undefined} onClose={() => setShown(undefined)} />}
       </Card>
       <People list={people} addDevice={add} />
+      {vpn.data && <Vpn state={vpn.data} onChange={vpn.reload} />}
     </div>
   );
 }

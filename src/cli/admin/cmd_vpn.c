@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "cli/common/cli_print.h"
+
+enum { OPTION_ADDRESS = CLI_LONG, OPTION_ENDPOINT };
+
+static void print_machines(const json_t *state)
+{
+    const json_t *machines = json_object_get(state, "machines");
+    (void)printf("server    %s\nmachines ", cli_text(state, "node")[0] != '\0'
+                                                ? cli_text(state, "node")
+                                                : "none until a device connects");
+    for (size_t i = 0; i < json_array_size(machines); i++) {
+        const char *name = json_string_value(json_array_get(machines, i));
+        (void)printf(" %s", name != NULL ? name : "");
+    }
+    (void)puts(json_array_size(machines) > 1
+                   ? ""
+                   : " (it takes two in that network to survive a failure)");
+}
+
+static void print_state(const json_t *state)
+{
+    const char *address = cli_text(state, "address"), *router = cli_text(state, "router");
+    if (!cli_flag(state, "on")) {
+        (void)puts(
+            "The VPN is off, so each device depends on one machine. To change that: ppn vpn on");
+        return;
+    }
+    if (address[0] == '\0') {
+        (void)puts(
+            "The VPN is on. This machine is rented or may not operate, so it takes no part.");
+        return;
+    }
+    (void)printf("The VPN is on, and ppn device add uses it.\nendpoint  %s\naddress   %s\n",
+                 cli_text(state, "endpoint"), address);
+    print_machines(state);
+    (void)printf("Your router must give %s to nobody else", address);
+    if (router[0] != '\0')
+        (void)printf(", and must %s.\n", router);
+    else
+        (void)puts(".\nNew devices connect only in your office. For everywhere, name the router's "
+                   "public address: ppn vpn on --endpoint HOST");
+}
+
+static int show(struct cli *cli)
+{
+    json_t *state = NULL;
+    int code = cli_simple(cli, API_GET, "/v1/vpn", NULL, &state);
+    if (state != NULL && !cli->json)
+        print_state(state);
+    json_decref(state);
+    return code;
+}
+
+static int change(struct cli *cli, enum api_method method, const char *target, json_t *body)
+{
+    int code = CLI_OK;
+    json_decref(cli_call(cli, method, target, body, NULL, &code));
+    return code == CLI_OK ? show(cli) : code;
+}
+
+static int run_vpn(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"address", required_argument, NULL, OPTION_ADDRESS},
+                                            {"endpoint", required_argument, NULL, OPTION_ENDPOINT},
+                                            CLI_COMMON_OPTIONS};
+    const char *address = NULL, *endpoint = NULL;
+    for (int letter; (letter = cli_getopt(cli, argc, argv, "h", options)) != -1;) {
+        address = letter == OPTION_ADDRESS ? optarg : address;
+        endpoint = letter == OPTION_ENDPOINT ? optarg : endpoint;
+    }
+    if (!cli_arguments(cli, argc, 0, 1))
+        return cli->exit;
+    const char *word = optind < argc ? argv[optind] : "";
+    if (address != NULL || endpoint != NULL) {
+        json_t *body = strcmp(word, "on") == 0
+                           ? json_pack("{ss* ss*}", "address", address, "endpoint", endpoint)
+                           : NULL;
+        return body != NULL ? cli_finish(change(cli, API_POST, "/v1/vpn", body))
+                            : cli_usage(cli, "write on --address ADDRESS or on --endpoint HOST");
+    }
+    if (strcmp(word, "on") == 0)
+        return cli_finish(change(cli, API_POST, "/v1/vpn/on", json_object()));
+    if (strcmp(word, "off") == 0)
+        return cli_finish(change(cli, API_DELETE, "/v1/vpn", NULL));
+    return word[0] == '\0' ? cli_finish(show(cli)) : cli_usage(cli, "write on or off");
+}
+
+const struct cli_command cli_vpn = {
+    .name = "vpn",
+    .synopsis = "[on [--endpoint HOST[:PORT]] [--address ADDRESS] | off]",
+    .summary = "Lets the tunnels of devices outlive any one machine",
+    .options = "  on               new devices connect to an address that your machines share\n"
+               "  --endpoint HOST  the public name or address of your router\n"
+               "  --address ADDR   the shared address in your office; by default a free one\n"
+               "  off              forgets the key, once no device uses it\n",
+    .run = run_vpn,
+    .group = CLI_GROUP_REACH,
+    .examples = "ppn vpn on\nppn vpn on --endpoint office.example.org\n",
+    .complete = "on off"};

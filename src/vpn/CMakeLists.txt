@@ -1,0 +1,1 @@
+ppn_subject(vpn LINK ppn_node_api ppn_node_mesh)

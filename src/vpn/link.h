@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The VPN's WireGuard interface. It has no address, and its peers are the VPN's devices. */
+
+#include "base/error.h"
+#include "os/os_loop.h"
+#include "wg/wg.h"
+
+struct node_pool;
+struct vpn_link;
+
+/* None is called from inside a function of this header, and none may close the link. */
+struct vpn_link_hooks {
+    void *context;
+    /* The interface is new. With `failure`: it could not be made, and the link is of no use. */
+    void (*made)(void *context, const struct ppn_failure *failure);
+    /* A device has sent something that only it can have sent. */
+    os_fn *heard;
+};
+
+enum ppn_error vpn_link_open(const struct node_pool *pool, const uint8_t key[static WG_KEY_SIZE],
+                             const struct vpn_link_hooks *hooks, struct vpn_link **link,
+                             struct ppn_failure *failure) PPN_CHECK;
+/* Removes the interface. NULL is allowed, here and below. */
+void vpn_link_close(struct vpn_link *link);
+
+bool vpn_link_is_up(const struct vpn_link *link);
+bool vpn_link_has_key(const struct vpn_link *link, const uint8_t key[static WG_KEY_SIZE]);
+/* Makes the devices in the log its peers, or nobody. */
+void vpn_link_admit(struct vpn_link *link, bool devices);

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The input of nft and tc for the VPN. Pure.
+ *
+ * tc passes the packets of the VPN's interface through the mesh interface, in both directions. So
+ * the firewall of VMs, the DNS servers and the page treat its devices like all others. */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "vm/net/vm_address.h"
+#include "wg/wg.h"
+
+#define VPN_INTERFACE "ppnvpn"
+#define VPN_TABLE     "ppn_vpn" /* of the family inet */
+
+enum { VPN_RULES_TEXT = WG_DEVICES_MAX * 512 + 4096, VPN_TC_TEXT = 1024 };
+
+struct vpn_rules {
+    const char *mesh;       /* the interface */
+    uint8_t address[16];    /* the floating one; zero: the table is empty */
+    uint16_t port;          /* of WireGuard */
+    bool serves;            /* this member is the server */
+    struct vm_block block;  /* the first addresses of block 0, where the devices are */
+    struct vm_block source; /* this machine's own addresses in the mesh */
+    uint32_t masqueraded_count;
+    struct vm_block masqueraded[WG_DEVICES_MAX]; /* devices that send with `source` */
+};
+
+/* Both return the length. */
+size_t vpn_rules_text(const struct vpn_rules *rules, char text[static VPN_RULES_TEXT]);
+/* For `tc -batch -`. It replaces what an earlier script made. */
+size_t vpn_tc_text(const struct vpn_rules *rules, char text[static VPN_TC_TEXT]);

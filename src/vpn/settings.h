@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the members share about the VPN:
+ *
+ *   vpn/config   private   {"key", "address", "bits", "host", "port"}
+ *   vpn/server   for all   {"node", "address"}: who serves, and where a device reached it */
+
+#include <jansson.h>
+
+#include "base/limits.h"
+#include "node/reach/lan.h"
+#include "os/os_address.h"
+#include "wg/wg.h"
+
+struct node_flows;
+struct node_pool;
+
+#define VPN_CONFIG_SETTING "vpn/config"
+#define VPN_SERVER_SETTING "vpn/server"
+
+enum { VPN_PORT = PPN_PORT_PUBLIC - 1, VPN_ROUTER_TEXT = 96 };
+
+struct vpn_config {
+    uint8_t key[WG_KEY_SIZE]; /* private */
+    struct node_lan lan;      /* the floating address */
+    /* Where devices connect: the router's public address or name. "": the floating address. */
+    char host[OS_HOST_MAX + 1];
+    uint16_t port;
+};
+
+/* Also true on a member that does not get the configuration. */
+bool vpn_is_on(const struct node_flows *flows);
+/* False: the VPN is off, or this member is not trusted. The caller wipes the key. */
+bool vpn_config_read(const struct node_flows *flows, struct vpn_config *config);
+json_t *vpn_config_json(const struct vpn_config *config);
+
+/* Takes HOST or HOST:PORT. False: it is neither, and `config` is as it was. */
+bool vpn_endpoint_parse(const char *text, struct vpn_config *config);
+/* What the router must do, as an order. "": devices do not come through a router. */
+void vpn_router_text(const struct vpn_config *config, char text[static VPN_ROUTER_TEXT]);
+
+/* Zero: no trusted member is named. */
+struct ppn_node_id vpn_server_read(const struct node_flows *flows);
+json_t *vpn_server_json(const struct ppn_node_id *node, const struct vpn_config *config);
+/* Whether a device has ever connected at the present address. */
+bool vpn_was_reached(const struct node_flows *flows, const struct vpn_config *config);
+
+/* Whether the member runs a release without the VPN, which came together with people. */
+bool vpn_is_unknown_to(const struct node_pool *pool, const struct ppn_node_id *member);
+/* Whether the member could be the server, by what it last said of itself. */
+bool vpn_can_serve(const struct node_flows *flows, const struct vpn_config *config,
+                   const struct ppn_node_id *member);
+uint32_t vpn_device_count(const struct node_pool *pool);

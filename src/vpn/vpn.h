@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The pool's VPN. A WireGuard client knows one key and one endpoint, so the trusted members share a
+ * key, and a floating address in the office. The member where the tunnels end is the *server*. A
+ * shared setting names it, and all members route the devices' addresses there.
+ *
+ * A trusted member in the office's network is in one of three states:
+ *
+ *   standby   -> candidate   the server is not alive, or is in another network. It asks by ARP for
+ *                            the address, and takes it if nobody answers
+ *   candidate -> server      a device has reached it, so it names itself in the setting
+ *   any       -> standby     the setting names another member, which is alive in this network
+ *
+ * Invariants:
+ *   1. Only trusted members have the key, and only they are believed to be the server.
+ *   2. Only a member that devices reach becomes the server. Silence of the old one is not enough.
+ *   3. The interface has no peers until the firewall guards it.
+ *
+ *   failure                            result
+ *   the server dies or stops           a candidate answers; a device shakes hands anew after it has
+ *                                      sent for 15 s without a reply
+ *   it returns                         it finds the address taken, and becomes a standby
+ *   it is revoked                      the same: the devices' addresses are in no member's block
+ *   the mesh splits, but not the LAN   the server still answers ARP, and stays
+ *   a laptop wakes in another network  it may take the address there, but no device comes
+ *   both sides of a split have devices the later setting wins when they meet
+ *   a candidate's disk is full         it tries again with each packet of a device
+ *   a member runs 0.3.0                it knows no such device. The server masquerades devices of
+ *                                      nobody, so they reach its VMs; those of people do not */
+
+#include "os/os_loop.h"
+
+struct node_flows;
+struct node_vpn;
+
+/* `moved` is called after the pool's vpn_server has changed. NULL: out of memory. */
+struct node_vpn *node_vpn_open(const struct node_flows *flows, os_fn *moved, void *context);
+/* Removes the interface. NULL is allowed, here and below. */
+void node_vpn_close(struct node_vpn *vpn);
+
+/* Call this when the log, or the liveness or profile of a member has changed. */
+void node_vpn_changed(struct node_vpn *vpn);
+/* Call this when the mesh interface was created or removed. */
+void node_vpn_mesh(struct node_vpn *vpn);
+
+/* Why this machine could not serve the VPN. NULL: no problem. */
+const char *node_vpn_problem(const struct node_vpn *vpn);
