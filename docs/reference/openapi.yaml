@@ -1004,7 +1004,7 @@ paths:
       summary: Lists the places that the pool knows
       responses:
         "200":
-          description: '"node", which is this one, and "places" with "key", "location", "kind" and "repository"'
+          description: '"node", which is this one, and "places" with "key", "location", "kind" (folder, sftp, s3 or smb) and "repository"'
           content:
             application/json:
               schema: { type: object }
@@ -1014,7 +1014,7 @@ paths:
       x-from: members
       summary: Opens or makes the repository of a place, and tells the pool; for a known place it replaces the keys
       description: |
-        `exists`: the place has a repository, and its password is needed.
+        `exists`: the place has a repository, and its password is needed. The `path` of a USB disk's volume is mounted first.
       requestBody:
         content:
           application/json:
@@ -1029,12 +1029,75 @@ paths:
                 s3_key_id: { type: string, description: a known place keeps its keys if none is given }
                 s3_secret: { type: string }
                 s3_region: { type: string }
+                smb_user: { type: string, description: 'USER or DOMAIN\USER; a known place keeps it and its password if none is given' }
+                smb_password: { type: string }
                 ca: { type: string, description: "PEM of at most 16 KiB, for S3 with its own certificate; a known place keeps it" }
                 ssh_key: { type: string, description: a private key of OpenSSH without a passphrase }
                 host_key: { type: string, description: "the server's key, as TYPE BASE64" }
       responses:
         "200":
           description: '"place", and "created" if nobody has seen its page yet'
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/usb-disks:
+    get:
+      operationId: usb_disks
+      x-from: members
+      summary: Lists the USB disks of the owner's machines; a member gets only those of this one
+      responses:
+        "200":
+          description: The disks
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  silent: { type: array, items: { type: string }, description: machines that did not list theirs }
+                  disks:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: { type: string, description: changes with the disk's port and with its volumes }
+                        node: { type: string }
+                        device: { type: string }
+                        vendor: { type: string }
+                        model: { type: string }
+                        serial: { type: string }
+                        size_bytes: { type: integer }
+                        in_use: { type: boolean, description: "mounted, swap, or part of LUKS, RAID or LVM" }
+                        read_only: { type: boolean }
+                        volumes:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              device: { type: string }
+                              size_bytes: { type: integer }
+                              type: { type: string, description: "as blkid names it, or unreadable; empty: unknown" }
+                              label: { type: string }
+                              uuid: { type: string }
+                              path: { type: string, description: "NODE:PATH is its place for backups; empty: PPN does not mount this type" }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/format-usb-disk:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    post:
+      operationId: usb_format
+      x-from: members
+      summary: Erases a USB disk, and gives it one partition with ext4
+      description: |
+        `not-found`: no USB disk has this id now. `refused`: it is in use, or has a place of this pool.
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [disk], properties: { disk: { type: string, description: its id in /v1/usb-disks } } }
+      responses:
+        "200":
+          description: '"disk", as in the list but without "node"'
           content:
             application/json:
               schema: { type: object }
@@ -1180,6 +1243,7 @@ paths:
                       runner: { type: string, description: "the node that makes the backups; empty: none is alive" }
                       retention_note: { type: string }
                       other_place: { type: string, description: "the second disk; empty: none" }
+                      second_place: { type: string, description: "gets every backup too; empty: none" }
                       spare_places: { type: array, items: { type: string }, description: "folders beside the place; they get backups while it is away, and keep all" }
                       present_place: { type: string, description: the one of all these that was there last }
                       runner_outdated: { type: boolean, description: "it runs 0.3, which deletes backups before they are 48 hours old" }
@@ -1207,6 +1271,7 @@ paths:
                         proof_boot_s: { type: integer }
                         proof_sign: { type: string, enum: [none, disk, login, cloud-init] }
                         proof_note: { type: string }
+                        second_backup_unix_ms: { type: integer, description: "of its last backup in the second place; 0: none" }
                         thinning_unix_ms: { type: integer, description: "after it was taken in again: when its old backups begin to go" }
         default: { $ref: '#/components/responses/Failure' }
     post:
@@ -1223,6 +1288,7 @@ paths:
               properties:
                 place: { type: string, description: one that the pool knows }
                 other_place: { type: string, description: "another folder of that machine, used while the place is away; empty, or a new place: none" }
+                second_place: { type: string, description: "another place that the pool knows, which gets every backup too; empty: none" }
                 every: { type: string, description: "hour, day (at first), week, or like 6h, 2d, 4w" }
                 at: { type: string, description: "the runner's local time; at first 03:00" }
                 keep: { type: string, description: "or all; at first that of the last schedule, or 7d,4w,12m" }

@@ -12,6 +12,7 @@
 #include "backup/backup_link.h"
 #include "backup/backup_validate.h"
 #include "backup/flow.h"
+#include "backup/usb_client.h"
 #include "base/features.h"
 #include "base/log.h"
 #include "keys/keys_view.h"
@@ -92,14 +93,20 @@ static void stop_work(struct node_backup *backup)
     backup->taken = NULL;
 }
 
+/* One that has just given way begins its step by itself, when that is stored. */
+static void wake(struct node_backup *backup)
+{
+    if (backup != NULL && !node_task_storing(backup->task))
+        node_task_repeat(backup->task, ppn_ms(0));
+}
+
 static void close_backup(void *work)
 {
     struct node_backup *backup = work, **at = &backup->backups->first;
     stop_work(backup);
     if (backup == *at) {
         delete_files(backup->backups);
-        if (backup->next != NULL)
-            node_task_repeat(backup->next->task, ppn_ms(0));
+        wake(backup->next);
     }
     while (*at != backup)
         at = &(*at)->next;
@@ -163,6 +170,24 @@ static void drop_parent(struct node_backup *backup)
     backup->kind = VM_INCREMENT_FLAT;
 }
 
+/* Between two rounds, such as slices, a backup to another place goes first. False: none waits. */
+static bool give_way(struct node_backup *backup)
+{
+    struct node_backup *before = backup;
+    while (before->next != NULL &&
+           strcmp(location_of(before->next->task), location_of(backup->task)) == 0)
+        before = before->next;
+    struct node_backup *other = before->next;
+    if (other == NULL)
+        return false;
+    before->next = other->next;
+    other->next = backup;
+    backup->backups->first = other;
+    delete_files(backup->backups);
+    wake(other);
+    return true;
+}
+
 /* Begins another round, which may succeed after a restart of the source, a move or a bad parent. */
 static void try_again(struct node_backup *backup, const struct ppn_failure *cause, bool whole)
 {
@@ -176,7 +201,7 @@ static void try_again(struct node_backup *backup, const struct ppn_failure *caus
         node_task_note(backup->task, "The last backup is damaged, so the whole disk is read.");
         drop_parent(backup);
     }
-    node_task_go(backup->task, whole ? TAKE : LOOK);
+    node_task_go(backup->task, whole ? TAKE : give_way(backup) ? WAIT : LOOK);
 }
 
 /* ---- restic ---- */
@@ -552,6 +577,8 @@ static void begin_work(void *work)
     const struct node_pool *pool = backups->flows->pool;
     struct ppn_failure failure;
     char folder[FILE_PATH];
+    if (backup != backups->first)
+        return;
     if (node_repository_find(backups, location_of(backup->task), &backup->repo, &failure) !=
             PPN_OK ||
         node_repository_check_runner(pool, &backup->repo, &pool->identity.id, &failure) != PPN_OK) {
@@ -624,6 +651,15 @@ void node_backup_describe(const struct ppn_request_id *vm, const char *name,
         .row = WAIT, .state = json_pack("{s:s, s:s}", "vm", id, "place", repo->location.text)};
 }
 
+/* A sync would unmount the disk of a place that is just being added. */
+static json_t *own_places(void *context)
+{
+    const struct node_backups *backups = context;
+    return LIST_EMPTY(&backups->changes)
+               ? node_repository_paths(backups, backups->flows->pool->name)
+               : NULL;
+}
+
 struct node_backups *node_backups_open(const struct node_flows *flows, struct node_shared *shared)
 {
     struct node_backups *backups = calloc(1, sizeof(*backups));
@@ -634,7 +670,9 @@ struct node_backups *node_backups_open(const struct node_flows *flows, struct no
     backups->restics = node_restics_open(backups->flows);
     backups->sources = node_backup_sources_open(backups->flows);
     backups->remote_jobs = node_remote_job_host_open(backups->flows, backups->restics);
-    if (backups->restics == NULL || backups->sources == NULL || backups->remote_jobs == NULL) {
+    backups->usb = node_usb_open(flows->pool, own_places, backups);
+    if (backups->restics == NULL || backups->sources == NULL || backups->remote_jobs == NULL ||
+        backups->usb == NULL) {
         node_backups_close(backups);
         return NULL;
     }
@@ -648,6 +686,7 @@ void node_backups_close(struct node_backups *backups)
     if (backups == NULL)
         return;
     node_repositories_close(backups);
+    node_usb_close(backups->usb);
     node_remote_job_host_close(backups->remote_jobs);
     node_restics_close(backups->restics);
     node_backup_sources_close(backups->sources);

@@ -4,7 +4,8 @@
 /* The task `backup`. It runs on the *runner*, the owner's machine that runs restic, and gets the
  * changed blocks (an increment) from the *source*, the VM's node. The two may be one machine.
  *
- *   wait    for the runner's other backups: it makes one at a time
+ *   wait    for the runner's other backups: it makes one at a time, and after a slice lets one
+ *           to another place go first
  *   look    find the parent in the repository: the VM's last complete or partial snapshot
  *   take    the source exports what changed since the parent's point, and what the parent lacks
  *   sums    only if the source does not know that point: compare with the parent's checksums

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The state of the backup service, which backup.c and repository.c share. */
+/* The state of the backup service, which its files share. */
 
 #include <sys/queue.h>
 
@@ -15,6 +15,7 @@ struct node_backups {
     struct node_restics *restics;
     struct node_backup_sources *sources;
     struct node_remote_job_host *remote_jobs;
+    struct node_usb *usb;
     LIST_HEAD(, node_repository_change) changes;
     struct node_backup *first; /* the running backup, followed by the waiting ones */
     void (*ended)(void *context, const struct node_backup_outcome *outcome);

@@ -8,6 +8,7 @@
 
 #include "backup/flow.h"
 #include "backup/restic.h"
+#include "backup/usb_client.h"
 #include "base/features.h"
 #include "input/secret.h"
 #include "input/text.h"
@@ -46,6 +47,17 @@ bool node_repository_next(const struct node_backups *backups, uint32_t *cursor,
         if (read_repository(backups, entry.value, repo) && repo->repository[0] != '\0')
             return true;
     return false;
+}
+
+json_t *node_repository_paths(const struct node_backups *backups, const char *host)
+{
+    json_t *paths = json_object();
+    struct restic_repository repo;
+    for (uint32_t cursor = 0; node_repository_next(backups, &cursor, &repo);)
+        if (repo.location.kind == RESTIC_FOLDER &&
+            (host == NULL || strcmp(repo.location.host, host) == 0))
+            (void)json_object_set_new(paths, repo.location.path, json_true());
+    return paths;
 }
 
 static enum ppn_error find_only(const struct node_backups *backups, struct restic_repository *repo,
@@ -187,6 +199,8 @@ struct node_repository_change {
     bool drawn;                        /* the password is new, and random */
     char given[RESTIC_SECRET_MAX + 1]; /* the request's password, or "" */
     unsigned spelling;                 /* the next spelling of it to try */
+    uint32_t known;                    /* the cursor of the next known password to try */
+    struct node_usb_call *mount;
     struct node_restic *job;
     node_repository_fn *done;
     void *context;
@@ -195,6 +209,7 @@ struct node_repository_change {
 static void free_change(struct node_repository_change *change)
 {
     LIST_REMOVE(change, link);
+    node_usb_cancel(change->mount);
     node_restic_cancel(change->job);
     node_shared_forget(change->backups->shared, change);
     sodium_memzero(change, sizeof(*change));
@@ -252,17 +267,32 @@ static bool next_spelling(struct node_repository_change *change)
                                  sizeof(change->repo.password));
 }
 
+/* A disk that was carried to another machine has the password that the pool knows from the first. */
+static bool take_known_password(struct node_repository_change *change)
+{
+    struct restic_repository other;
+    while (change->repo.location.kind == RESTIC_FOLDER &&
+           node_repository_next(change->backups, &change->known, &other)) {
+        if (other.location.kind == RESTIC_FOLDER &&
+            strcmp(other.location.path, change->repo.location.path) == 0) {
+            memcpy(change->repo.password, other.password, sizeof(other.password));
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_wrong_password(struct node_repository_change *change,
                               const struct ppn_failure *failure)
 {
     struct ppn_failure own;
     change->create = false;
-    if (change->given[0] == '\0') {
+    if (change->given[0] == '\0' && !take_known_password(change)) {
         (void)ppn_fail(&own, PPN_ERROR_EXISTS,
                        "%s has a repository: give the password from its page with --password-file",
                        change->repo.location.text);
         end_change(change, &own);
-    } else if (!next_spelling(change)) {
+    } else if (change->given[0] != '\0' && !next_spelling(change)) {
         end_change(change, failure);
     } else if (!run_prepare(change, PROBE)) {
         end_change(change, &no_memory);
@@ -337,7 +367,7 @@ static uint32_t count_repositories(const struct node_backups *backups)
     return count;
 }
 
-/* Validates the credentials. S3 keys or a certificate that the request omits keep their old values. */
+/* Validates the credentials. Those that the request omits keep their old values. */
 static enum ppn_error settle_keys(struct restic_repository *repo,
                                   const struct restic_repository *known,
                                   struct ppn_failure *failure)
@@ -357,6 +387,14 @@ static enum ppn_error settle_keys(struct restic_repository *repo,
         memcpy(repo->s3_secret, known->s3_secret, sizeof(repo->s3_secret));
         memcpy(repo->s3_region, known->s3_region, sizeof(repo->s3_region));
     }
+    if (known != NULL && repo->smb_user[0] == '\0') {
+        memcpy(repo->smb_user, known->smb_user, sizeof(repo->smb_user));
+        memcpy(repo->smb_password, known->smb_password, sizeof(repo->smb_password));
+    }
+    (void)input_secret_trim(repo->smb_user);
+    if (kind == RESTIC_SMB && repo->smb_user[0] == '\0')
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "a share needs \"smb_user\" and \"smb_password\"");
     (void)input_secret_trim(repo->s3_key_id);
     (void)input_secret_trim(repo->s3_secret);
     (void)input_secret_trim(repo->s3_region);
@@ -365,6 +403,28 @@ static enum ppn_error settle_keys(struct restic_repository *repo,
     if (kind == RESTIC_SFTP && (repo->ssh_key[0] == '\0' || repo->host_key[0] == '\0'))
         return ppn_fail(failure, PPN_ERROR_INVALID, "SFTP needs \"ssh_key\" and \"host_key\"");
     return PPN_OK;
+}
+
+/* A machine without ppn-usb can still use the folders that its owner has mounted. */
+static void on_mounted(void *context, json_t *answer, const struct ppn_failure *failure)
+{
+    struct node_repository_change *change = context;
+    (void)answer;
+    change->mount = NULL;
+    if (failure != NULL && failure->code != PPN_ERROR_UNSUPPORTED)
+        end_change(change, failure);
+    else if (!run_prepare(change, PROBE))
+        end_change(change, &no_memory);
+}
+
+static bool begin_change(struct node_repository_change *change)
+{
+    const struct restic_location *location = &change->repo.location;
+    struct ppn_failure unused;
+    if (location->kind == RESTIC_FOLDER)
+        change->mount =
+            node_usb_mount(change->backups->usb, location->path, on_mounted, change, &unused);
+    return change->mount != NULL || run_prepare(change, PROBE);
 }
 
 enum ppn_error node_repository_add(struct node_backups *backups,
@@ -401,7 +461,7 @@ enum ppn_error node_repository_add(struct node_backups *backups,
         memcpy(change->repo.password, known.password, sizeof(known.password));
     else
         draw_password(change->repo.password);
-    if (run_prepare(change, PROBE))
+    if (begin_change(change))
         return PPN_OK;
     free_change(change);
     return ppn_fail(failure, no_memory.code, "%s", no_memory.text);

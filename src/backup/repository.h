@@ -20,6 +20,8 @@ enum ppn_error node_repository_find(const struct node_backups *backups, const ch
 /* Iterates over the initialized repositories. Start with *cursor = 0; false means the end. */
 bool node_repository_next(const struct node_backups *backups, uint32_t *cursor,
                           struct restic_repository *repo);
+/* The paths of a machine's folders, or with NULL of all, as the keys of a new object. */
+json_t *node_repository_paths(const struct node_backups *backups, const char *host);
 
 /* UNAUTHORIZED for a member that is rented or lacks `operate`. */
 enum ppn_error node_repository_check_asker(const struct node_pool *pool,

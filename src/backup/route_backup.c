@@ -278,7 +278,7 @@ const struct node_action node_action_backups = {
 
 static json_t *repo_json(const struct restic_repository *repo)
 {
-    static const char *const kinds[] = {"folder", "sftp", "s3"};
+    static const char *const kinds[] = {"folder", "sftp", "s3", "smb"};
     char key[RESTIC_REPOSITORY_KEY_TEXT];
     restic_repository_key(repo->location.text, key);
     return json_pack("{s:s, s:s, s:s, s:s}", "key", key, "location", repo->location.text, "kind",
@@ -308,6 +308,8 @@ static const struct api_field repository_fields[] = {
     {API_TEXT(struct arguments, repo.s3_key_id, "s3_key_id")},
     {API_TEXT(struct arguments, repo.s3_secret, "s3_secret")},
     {API_TEXT(struct arguments, repo.s3_region, "s3_region")},
+    {API_TEXT(struct arguments, repo.smb_user, "smb_user")},
+    {API_TEXT(struct arguments, repo.smb_password, "smb_password")},
     {API_TEXT(struct arguments, repo.ssh_key, "ssh_key")},
     {API_TEXT(struct arguments, repo.host_key, "host_key")},
     {API_TEXT(struct arguments, repo.ca, "ca")},

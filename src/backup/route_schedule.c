@@ -49,11 +49,13 @@ static void await(const struct node_call *call, enum ppn_error error,
 
 struct schedule_arguments {
     char repo[RESTIC_LOCATION_MAX + 1], other_repo[RESTIC_LOCATION_MAX + 1];
+    char second_repo[RESTIC_LOCATION_MAX + 1];
 };
 
 static const struct api_field schedule_fields[] = {
     {API_TEXT(struct schedule_arguments, repo, "place")},
     {API_TEXT(struct schedule_arguments, other_repo, "other_place")},
+    {API_TEXT(struct schedule_arguments, second_repo, "second_place")},
     API_FIELDS_END};
 
 /* Only accepts these fields: run_set applies them to the present schedule. */
@@ -102,6 +104,31 @@ static enum ppn_error choose_repositories(const struct node_call *call,
     return PPN_OK;
 }
 
+/* The second place stays when the first one changes, unless it has become that one. */
+static enum ppn_error choose_second(const struct node_call *call, struct schedule_setting *setting,
+                                    struct ppn_failure *failure)
+{
+    const char *named = ((const struct schedule_arguments *)call->arguments)->second_repo;
+    char *second = setting->second_repo;
+    struct restic_repository repo;
+    if (named[0] != '\0') {
+        if (node_repository_find(call->flows->backups, named, &repo, failure) != PPN_OK)
+            return failure->code;
+        if (strcmp(second, repo.location.text) != 0)
+            setting->second_since_ms = node_time_now(call->flows->time).unix_ms;
+        memcpy(second, repo.location.text, sizeof(setting->second_repo));
+    } else if (json_object_get(call->body, "second_place") != NULL) {
+        second[0] = '\0';
+    }
+    if (strcmp(second, setting->repo) != 0 && strcmp(second, setting->other_repo) != 0)
+        return PPN_OK;
+    second[0] = '\0';
+    return named[0] == '\0' ? PPN_OK
+                            : ppn_fail(failure, PPN_ERROR_INVALID,
+                                       "the schedule backs up there already: name another place, "
+                                       "best one in another building");
+}
+
 static void run_set(const struct node_call *call)
 {
     struct node_schedule *schedule = call->flows->schedule;
@@ -118,6 +145,8 @@ static void run_set(const struct node_call *call)
     enum ppn_error error = schedule_plan_change(call->body, &setting.plan, &failure);
     if (error == PPN_OK)
         error = choose_repositories(call, &setting, &failure);
+    if (error == PPN_OK)
+        error = choose_second(call, &setting, &failure);
     if (error == PPN_OK)
         error = node_schedule_set(schedule, &setting,
                                   strcmp(actor.via, "device") == 0 ? actor.who : NULL, names_rule,

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "backup/backup_validate.h"
+#include "backup/flow.h"
 #include "backup/schedule_state.h"
+#include "backup/usb_client.h"
 #include "base/log.h"
 #include "base/retry.h"
 #include "node/pool/shared_settings.h"
@@ -29,7 +31,7 @@ static struct ppn_instant now_of(const struct node_schedule *schedule)
 
 static void look_soon(struct node_schedule *schedule)
 {
-    os_timer_after(&schedule->timer, ppn_ms(0));
+    os_timer_after(&schedule->first->timer, ppn_ms(0));
 }
 
 /* Returns the VM's back-off entry, or else the entry that expired first, for reuse. */
@@ -116,6 +118,8 @@ static void on_backup(void *context, const struct node_backup_outcome *outcome)
     struct node_schedule *schedule = context;
     struct report_event event = {.vm = outcome->vm, .kind = REPORT_MADE};
     restic_repository_key(outcome->repo, event.repo);
+    if (schedule->second->on && schedule_disks_have(schedule->second, event.repo))
+        schedule = schedule->second;
     bool scheduled = schedule->on && schedule_disks_have(schedule, event.repo);
     look_soon(schedule);
     if (outcome->failure != NULL) {
@@ -184,16 +188,26 @@ static void begin(struct node_schedule *schedule, struct node_task_request *requ
         on_begun(schedule, NULL, &failure);
 }
 
+/* A first backup to another building can take days, and the first place must not wait for it. */
+static bool may_overtake(const struct node_schedule *schedule, const struct node_task *task)
+{
+    const struct node_schedule *second = schedule->second;
+    const char *place = json_string_value(json_object_get(node_task_state(task), "place"));
+    return schedule != second && second->on && place != NULL &&
+           strcmp(place, second->setting.repo) == 0;
+}
+
 static bool is_busy(const struct node_schedule *schedule)
 {
     const struct node_tasks *tasks = schedule->flows->tasks;
     for (const struct node_task *task = NULL; (task = node_tasks_next(tasks, task)) != NULL;) {
         const char *kind = node_task_kind_name(task);
-        if (!node_task_finished(task) &&
+        if (!node_task_finished(task) && !may_overtake(schedule, task) &&
             (strcmp(kind, NODE_BACKUP_KIND) == 0 || strcmp(kind, NODE_RESTORE_TEST_KIND) == 0))
             return true;
     }
-    return schedule->beginning || schedule->retention.job != NULL || schedule->disks.job != NULL;
+    return schedule->beginning || schedule->first->beginning ||
+           schedule->first->disks.job != NULL || schedule->retention.job != NULL;
 }
 
 struct search {
@@ -321,7 +335,7 @@ static void test_restores(struct node_schedule *schedule, struct backup_clock no
 static bool may_work(const struct node_schedule *schedule)
 {
     const struct node_pool *pool = schedule->flows->pool;
-    bool settled = node_settled(pool) || schedule->just_made;
+    bool settled = node_settled(pool) || schedule->first->just_made;
     bool informed =
         node_shared_synced(schedule->shared) ||
         ppn_due(ppn_after(pool->started, ppn_seconds(SYNC_PATIENCE_S)), now_of(schedule));
@@ -330,19 +344,27 @@ static bool may_work(const struct node_schedule *schedule)
            node_repository_check_reader(pool, &schedule->repo, &pool->identity.id, NULL) == PPN_OK;
 }
 
-static void look(void *context)
+static void forget_failures(struct node_schedule *schedule)
 {
-    struct node_schedule *schedule = context;
+    memset(schedule->waits, 0, sizeof(schedule->waits));
+    back_off(schedule, &schedule->repo_wait, 0);
+}
+
+static void work(struct node_schedule *schedule)
+{
+    bool is_first = schedule == schedule->first;
+    uint64_t arrivals = node_usb_arrivals(schedule->backups->usb);
     struct ppn_node_id runner;
-    if (!schedule->on)
+    if (!schedule->on || !may_work(schedule))
         return;
-    os_timer_after(&schedule->timer, ppn_seconds(LOOK_S));
-    schedule_change_remember(schedule);
-    if (!may_work(schedule))
-        return;
+    /* The disk that was missing may just have been plugged in. */
+    if (arrivals != schedule->usb_arrivals)
+        forget_failures(schedule);
+    schedule->usb_arrivals = arrivals;
     bool runs = schedule_runner(schedule, &runner) && is_self(schedule, &runner);
-    bool may_thin =
-        runs && schedule_change_step(schedule) && schedule->disks.present < schedule->disks.named;
+    bool may_thin = runs &&
+                    (is_first ? schedule_change_step(schedule) : schedule->setting.checked) &&
+                    schedule->disks.present < schedule->disks.named;
     if (!is_over(schedule, &schedule->repo_wait))
         return;
     struct backup_clock now = schedule_clock(schedule);
@@ -353,11 +375,35 @@ static void look(void *context)
             node_retention_work(&schedule->retention, &schedule->repo, &schedule->setting.plan, now,
                                 schedule->full);
     }
-    if (schedule->retention.job == NULL)
+    if (is_first && schedule->retention.job == NULL)
         test_restores(schedule, now);
 }
 
+static void look(void *context)
+{
+    struct node_schedule *schedule = context;
+    if (!schedule->on)
+        return;
+    os_timer_after(&schedule->timer, ppn_seconds(LOOK_S));
+    schedule_change_remember(schedule);
+    work(schedule);
+    work(schedule->second);
+}
+
 /* ---- the setting ---- */
+
+static void read_second(const struct node_schedule *first)
+{
+    struct node_schedule *second = first->second;
+    struct schedule_setting *setting = &second->setting;
+    if (strcmp(setting->repo, first->setting.second_repo) != 0)
+        forget_failures(second);
+    *setting = (struct schedule_setting){.plan = first->setting.plan,
+                                         .since_ms = first->setting.second_since_ms,
+                                         .checked = first->setting.checked};
+    memcpy(setting->repo, first->setting.second_repo, sizeof(setting->repo));
+    second->on = first->on && setting->repo[0] != '\0' && schedule_disks_read(second);
+}
 
 static void read_settings(struct node_schedule *schedule)
 {
@@ -366,10 +412,9 @@ static void read_settings(struct node_schedule *schedule)
     schedule->on = schedule_setting_read(node_shared_get(schedule->shared, SCHEDULE_SETTING_NAME),
                                          &schedule->setting) &&
                    schedule_disks_read(schedule);
-    if (strcmp(before.repo, schedule->setting.repo) != 0) {
-        memset(schedule->waits, 0, sizeof(schedule->waits));
-        back_off(schedule, &schedule->repo_wait, 0);
-    }
+    if (strcmp(before.repo, schedule->setting.repo) != 0)
+        forget_failures(schedule);
+    read_second(schedule);
     schedule->folder_count = 0;
     for (uint32_t cursor = 0; schedule->folder_count < NODE_REPOSITORIES_MAX &&
                               node_repository_next(schedule->backups, &cursor, &repo);) {
@@ -401,7 +446,7 @@ struct node_schedule *node_schedule_open(struct node_backups *backups, struct no
                                          struct retention_history history)
 {
     const struct node_flows *flows = node_backups_flows(backups);
-    struct node_schedule *schedule = calloc(1, sizeof(*schedule));
+    struct node_schedule *schedule = calloc(2, sizeof(*schedule));
     if (schedule == NULL)
         return NULL;
     schedule->report =
@@ -410,14 +455,19 @@ struct node_schedule *node_schedule_open(struct node_backups *backups, struct no
         free(schedule);
         return NULL;
     }
-    schedule->backups = backups;
-    schedule->flows = flows;
-    schedule->shared = shared;
-    schedule->retention = (struct node_retention){.history = history,
-                                                  .backups = backups,
-                                                  .report = schedule->report,
-                                                  .ended = on_retention,
-                                                  .context = schedule};
+    for (struct node_schedule *one = schedule; one < schedule + 2; one++) {
+        one->first = schedule;
+        one->second = schedule + 1;
+        one->backups = backups;
+        one->flows = flows;
+        one->shared = shared;
+        one->report = schedule->report;
+        one->retention = (struct node_retention){.history = history,
+                                                 .backups = backups,
+                                                 .report = schedule->report,
+                                                 .ended = on_retention,
+                                                 .context = one};
+    }
     schedule->tests = (struct node_restore_tests){backups, on_test_ended, schedule};
     node_restore_tests_register(&schedule->tests);
     node_backups_listen(backups, on_backup, schedule);
@@ -438,6 +488,7 @@ void node_schedule_close(struct node_schedule *schedule)
     node_backups_listen(schedule->backups, NULL, NULL);
     os_timer_stop(&schedule->timer);
     node_retention_cancel(&schedule->retention);
+    node_retention_cancel(&schedule->second->retention);
     node_restic_cancel(schedule->disks.job);
     node_shared_forget(schedule->shared, schedule);
     node_report_close(schedule->report);

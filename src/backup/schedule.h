@@ -7,12 +7,13 @@
  *   the runner   backs up each VM that is due, the longest waiting first; then retention; then a prune
  *   any reader   tests a restore when no backup is due, if it is the best idle machine for it
  *
- * Invariants: a node does one of these at a time. What is due follows from the report alone, so
+ * Invariants: for each of the two places, a node does one of these at a time. What is due follows from the report alone, so
  * nothing queues up, and any node can take the work over.
  *
  *   what fails                         then
  *   the repository is offline or full  all VMs wait 30 s, doubling up to an hour, and show why
  *   one of two disks is unplugged      the runner finds the other one before each backup
+ *   one of two places                  the other one gets its backups, and the VMs show the failure
  *   the backup of one VM               only that VM backs off; the others go on
  *   the runner                         for SFTP and S3 the next machine goes on; a folder waits for it
  *   the pool was off                   each VM is backed up once, when it is back

@@ -26,11 +26,12 @@
 static void change(const struct node_schedule *schedule, const struct schedule_setting *last,
                    bool on, struct schedule_request request, struct schedule_setting *setting)
 {
-    const char *repos[] = {setting->repo, setting->other_repo};
+    const char *repos[] = {setting->repo, setting->other_repo, setting->second_repo};
     char key[RESTIC_REPOSITORY_KEY_TEXT];
     for (size_t i = 0; i < sizeof(repos) / sizeof(repos[0]); i++) {
         if (repos[i][0] == '\0' ||
-            (on && (strcmp(repos[i], last->repo) == 0 || strcmp(repos[i], last->other_repo) == 0)))
+            (on && (strcmp(repos[i], last->repo) == 0 || strcmp(repos[i], last->other_repo) == 0 ||
+                    strcmp(repos[i], last->second_repo) == 0)))
             continue;
         restic_repository_key(repos[i], key);
         request.new_repo = true;
@@ -61,6 +62,10 @@ bool node_schedule_last(const struct node_schedule *schedule, struct schedule_se
     if (had && !setting->checked) {
         if (strcmp(setting->repo, last.repo) == 0)
             memcpy(setting->other_repo, last.other_repo, sizeof(last.other_repo));
+        if (strcmp(setting->repo, last.second_repo) != 0) {
+            memcpy(setting->second_repo, last.second_repo, sizeof(last.second_repo));
+            setting->second_since_ms = last.second_since_ms;
+        }
         struct schedule_request request = {.by = signer_of_setting(schedule, scratch),
                                            .names_rule = true};
         change(schedule, &last, true, request, setting);
@@ -203,9 +208,10 @@ bool schedule_change_step(struct node_schedule *schedule)
     if (search.found)
         node_report_add(schedule->report, search.waited);
     /* The two settings differ if a node of 0.3.0 has shortened the retention or dropped the second
-     * disk. In that case the corrected setting is stored; otherwise only SCHEDULE_LAST_NAME is. */
+     * disk or place. In that case the corrected setting is stored; otherwise only SCHEDULE_LAST_NAME is. */
     bool same = setting.waiting.asked_ms == schedule->setting.waiting.asked_ms &&
-                strcmp(setting.other_repo, schedule->setting.other_repo) == 0;
+                strcmp(setting.other_repo, schedule->setting.other_repo) == 0 &&
+                strcmp(setting.second_repo, schedule->setting.second_repo) == 0;
     bool waits = same && setting.waiting.asked_ms != 0;
     if (waits && count(&waited, setting.waiting.asked_ms, search.now_ms))
         node_report_add(schedule->report, waited);

@@ -85,7 +85,8 @@ bool schedule_disks_read(struct node_schedule *schedule)
         add(schedule, &repo);
     disks->named = disks->count;
     for (uint32_t cursor = 0; node_repository_next(schedule->backups, &cursor, &repo);)
-        if (is_beside(&schedule->repo, &repo))
+        if (schedule == schedule->first && is_beside(&schedule->repo, &repo) &&
+            strcmp(repo.location.text, setting->second_repo) != 0)
             add(schedule, &repo);
     disks->present = choose_present(schedule);
     memcpy(schedule->key, disks->keys[disks->present], sizeof(schedule->key));

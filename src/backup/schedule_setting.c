@@ -24,10 +24,12 @@ json_t *schedule_setting_json(const struct schedule_setting *setting)
     backup_hour_text(setting->plan.at_s, at);
     backup_keep_text(&setting->plan.keep, keep);
     backup_every_text(setting->plan.restore_test_s, test_every);
-    return json_pack("{s:i, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:o}", "version", VERSION, "place",
-                     setting->repo, "every", every, "at", at, "keep", keep, "prove_every",
+    return json_pack("{s:i, s:s, s:s, s:s, s:s, s:s, s:I, s:s, s:s, s:I, s:o}", "version", VERSION,
+                     "place", setting->repo, "every", every, "at", at, "keep", keep, "prove_every",
                      test_every, "since_unix_ms", (json_int_t)setting->since_ms, "other_place",
-                     setting->other_repo, "waiting", waiting_json(&setting->waiting));
+                     setting->other_repo, "second_place", setting->second_repo,
+                     "second_since_unix_ms", (json_int_t)setting->second_since_ms, "waiting",
+                     waiting_json(&setting->waiting));
 }
 
 /* Returns NULL for a missing key. A value that is no string reads as "", which every parser refuses. */
@@ -71,11 +73,17 @@ static void read_waiting(const json_t *object, struct schedule_waiting *waiting)
 bool schedule_setting_read(const json_t *object, struct schedule_setting *setting)
 {
     const char *repo = text_of(object, "place"), *other = text_of(object, "other_place");
+    const char *second = text_of(object, "second_place");
     *setting = (struct schedule_setting){
+        .second_since_ms = json_integer_value(json_object_get(object, "second_since_unix_ms")),
         .since_ms = json_integer_value(json_object_get(object, "since_unix_ms")),
         .checked = json_object_get(object, "waiting") != NULL};
     read_waiting(json_object_get(object, "waiting"), &setting->waiting);
     if (other != NULL && !ppn_text_copy(setting->other_repo, sizeof(setting->other_repo), other))
+        return false;
+    if ((second != NULL &&
+         !ppn_text_copy(setting->second_repo, sizeof(setting->second_repo), second)) ||
+        setting->second_since_ms < 0 || setting->second_since_ms > BACKUP_TIME_MAX_MS)
         return false;
     return json_integer_value(json_object_get(object, "version")) == VERSION && repo != NULL &&
            repo[0] != '\0' && ppn_text_copy(setting->repo, sizeof(setting->repo), repo) &&

@@ -27,7 +27,9 @@ struct schedule_waiting {
 
 struct schedule_setting {
     char repo[RESTIC_LOCATION_MAX + 1];
-    char other_repo[RESTIC_LOCATION_MAX + 1]; /* a second disk, or "" */
+    char other_repo[RESTIC_LOCATION_MAX + 1];  /* a second disk, or "" */
+    char second_repo[RESTIC_LOCATION_MAX + 1]; /* a place that gets every backup too, or "" */
+    int64_t second_since_ms;
     struct backup_plan plan;
     int64_t since_ms; /* when it was switched on for this repository */
     struct schedule_waiting waiting;

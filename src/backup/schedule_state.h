@@ -33,7 +33,11 @@ struct schedule_disks {
     struct ppn_instant found_until;
 };
 
+/* The second place is a schedule of its own, with the same plan. It has its own runner, back-off and
+ * retention, so that either place can fail alone. It shares the report and the first one's timer,
+ * and has no rotating disks and no restore tests. */
 struct node_schedule {
+    struct node_schedule *first, *second; /* the pair; one of them is this one */
     struct node_backups *backups;
     const struct node_flows *flows;
     struct node_shared *shared;
@@ -57,7 +61,8 @@ struct node_schedule {
     bool beginning; /* a task is being written */
     bool changing;  /* a delayed change is being stored; `change` then goes into the history */
     struct retention_entry change;
-    bool full; /* the last backup found no room */
+    uint64_t usb_arrivals; /* as last seen */
+    bool full;             /* the last backup found no room */
     struct schedule_wait repo_wait, retention_wait, waits[SCHEDULE_WAITS_MAX];
 };
 

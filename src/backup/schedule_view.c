@@ -133,6 +133,8 @@ static void describe(const struct node_schedule *schedule, const struct ppn_node
     report_note(status->restore_test_note, "%s", verdict->note);
     if (covered)
         explain_backup(schedule, node, info);
+    if (covered && schedule->second->on && status->backup_note[0] == '\0')
+        explain_backup(schedule->second, node, info);
 }
 
 void schedule_describe(void *context, struct node_vm *vm)
@@ -162,30 +164,36 @@ static bool add_vm(void *context, const struct node_vm *vm)
     const struct ppn_protection_status *status = &vm->info.status.protection;
     enum vm_boot_verdict_sign sign =
         node_report_find(view->schedule->report, &vm->info.id, REPORT_TEST_PASSED, NULL)->sign;
+    const struct node_schedule *second = view->schedule->second;
+    int64_t second_ms =
+        second->on ? schedule_disks_find(second, &vm->info.id, REPORT_MADE)->data_ms : 0;
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(&vm->info.id, id);
     if (vm->info.status.state != PPN_VM_TRASHED)
         (void)json_array_append_new(
             view->vms,
-            json_pack("{s:s, s:s, s:b, s:I, s:s, s:I, s:I, s:s, s:s, s:I}", "id", id, "name",
+            json_pack("{s:s, s:s, s:b, s:I, s:s, s:I, s:I, s:s, s:s, s:I, s:I}", "id", id, "name",
                       vm->info.config.name, "no_backup", vm->info.config.protection.no_backup,
                       "backup_unix_ms", (json_int_t)status->backup_unix_ms, "backup_note",
                       status->backup_note, "proof_unix_ms",
                       (json_int_t)status->restore_test_unix_ms, "proof_boot_s",
                       (json_int_t)status->restore_test_boot_s, "proof_sign",
                       vm_boot_verdict_sign_words[sign], "proof_note", status->restore_test_note,
-                      "thinning_unix_ms", (json_int_t)change_due_ms(view->schedule, &vm->info)));
+                      "thinning_unix_ms", (json_int_t)change_due_ms(view->schedule, &vm->info),
+                      "second_backup_unix_ms", (json_int_t)second_ms));
     return true;
 }
 
 /* Returns why old backups cannot be removed, or "" if retention works. */
 static const char *retention_note(const struct node_schedule *schedule)
 {
-    const char *note =
-        node_report_find(schedule->report, NULL, REPORT_THINNED, schedule->key)->note;
-    return note[0] != '\0'
-               ? note
-               : node_report_find(schedule->report, NULL, REPORT_PRUNED, schedule->key)->note;
+    const char *keys[] = {schedule->key, schedule->second->key}, *note = "";
+    for (size_t i = 0; note[0] == '\0' && i < (schedule->second->on ? 2U : 1U); i++) {
+        note = node_report_find(schedule->report, NULL, REPORT_THINNED, keys[i])->note;
+        if (note[0] == '\0')
+            note = node_report_find(schedule->report, NULL, REPORT_PRUNED, keys[i])->note;
+    }
+    return note;
 }
 
 /* Only a runner of 0.3 deletes recent backups, which later versions keep. */
@@ -216,6 +224,7 @@ static json_t *setting_json(const struct node_schedule *schedule)
                            : "";
     int64_t next_ms = backup_next_slot_ms(&schedule->setting.plan, schedule_clock(schedule));
     (void)json_object_del(object, "version");
+    (void)json_object_del(object, "second_since_unix_ms");
     (void)json_object_update_new(object, json_pack("{s:s, s:I, s:s}", "runner", name,
                                                    "next_unix_ms", (json_int_t)next_ms,
                                                    "retention_note", retention_note(schedule)));

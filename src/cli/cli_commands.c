@@ -58,7 +58,7 @@ extern const struct cli_command cli_top, cli_metrics;
 extern const struct cli_command cli_move;
 extern const struct cli_command cli_protect, cli_copies;
 extern const struct cli_command cli_clone, cli_export, cli_import, cli_decrypt;
-extern const struct cli_command cli_backup, cli_backups, cli_restore, cli_prove;
+extern const struct cli_command cli_backup, cli_backups, cli_restore, cli_prove, cli_usb;
 extern const struct cli_command cli_thaw;
 extern const struct cli_command cli_restart;
 extern const struct cli_command cli_start;
@@ -153,6 +153,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_decrypt,
     &cli_backup,
     &cli_backups,
+    &cli_usb,
     &cli_restore,
     &cli_prove,
     &cli_tasks,

@@ -105,6 +105,10 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
   }),
   "GET /v1/vms/{vm}/snapshots": () => ({ limit: 16, snapshots: [{ name: "before-upgrade", id: uuid(7000), created_unix_ms: NOW - 12 * MINUTE, guest: "frozen" }] }),
   "GET /v1/backup-places": (scene) => ({ node: "office", places: scene.vms.length > 0 ? [PLACE] : [] }),
+  "GET /v1/usb-disks": () => ({
+    silent: [],
+    disks: [{ id: "5c0e7a41d2b9f368", node: "office", vendor: "WD", model: "Elements 25A2", size_bytes: 931 * GIB, in_use: false, read_only: false, volumes: [{ size_bytes: 931 * GIB, type: "ntfs", label: "Fotos", path: "" }] }],
+  }),
   "GET /v1/backup-schedule": schedule,
   "GET /v1/backups": ({ vms }) => ({
     place: PLACE.location,

@@ -18,6 +18,7 @@ export const backups: Part = async (page) => {
   await go(page, "backups");
   await look(page, "backups-empty");
   await button(page, "Add a place").click();
+  await choose(page, "Mounted disk");
   await field(page, "Folder").fill("usb");
   await isRefused(dialog(page), "Add the place", /whole path/);
   await field(page, "Folder").fill(USB);
@@ -69,7 +70,7 @@ async function forget(page: Page, place: string): Promise<void> {
 export const places: Part = async (page) => {
   await go(page, "backups");
   await button(page, "Add a place").click();
-  await choose(page, "NAS");
+  await choose(page, "SSH server");
   await field(page, "Account and folder").fill(`anna@${DESK}:backups`);
   await button(dialog(page), "Add the place").click();
   await sees(dialog(page), /SHA256:/);
@@ -85,6 +86,7 @@ export const places: Part = async (page) => {
   // As after a fire: the place is known only from its page.
   await forget(page, `n1:${USB}`);
   await button(page, "Add a place").click();
+  await choose(page, "Mounted disk");
   await field(page, "Folder").fill(USB);
   await isRefused(dialog(page), "Add the place", /password/);
   await field(page, "Password from the printed page").fill(readFileSync(join(WORK, "password"), "utf8"));

@@ -22,7 +22,7 @@ enum {
     EXIT_UNREAD = 3,
     OUTPUT_MAX = 512 * 1024 * 1024, /* the names of all pieces of the largest disk */
     OPTIONS_MAX = 8,
-    VARIABLES_MAX = 16,
+    VARIABLES_MAX = 24,
     VARIABLE_MAX = 1024,
     SSH_LOG_PATH = 32,
     SSH_LOG_MAX = 8192,
@@ -53,16 +53,64 @@ static void set(struct environment *environment, const char *name, const char *v
     environment->list[environment->count++] = text;
 }
 
+static char obscured_password[VARIABLE_MAX / 2];
+
+enum ppn_error restic_child_obscure(struct restic_job *job)
+{
+    struct os_child_result result;
+    struct os_child_config child = {
+        .argv = (const char *const[]){"rclone", "--config=/dev/null", "obscure", "-", NULL},
+        .input = input_string(job->repo.smb_password),
+        .ends_with_us = true,
+        .timeout = ppn_seconds(QUICK_S)};
+    if (child.input.size == 0)
+        return PPN_OK;
+    enum ppn_error error = os_child_run_sync(&child, &result, &job->failure);
+    if (error == PPN_OK) {
+        error = os_child_ok(&result) ? PPN_OK : PPN_ERROR_UNSUPPORTED;
+        (void)input_copy(obscured_password, sizeof(obscured_password), input_trim(result.out));
+        os_child_result_free(&result);
+    }
+    return error == PPN_OK
+               ? PPN_OK
+               : ppn_fail(&job->failure, PPN_ERROR_UNSUPPORTED,
+                          "rclone does not run on %s: run sudo apt install rclone there",
+                          job->node);
+}
+
+/* restic starts rclone, which speaks SMB. Only restic tries again, so that its errors come at once. */
+static void describe_share(const struct restic_repository *repo, struct environment *environment)
+{
+    const char *backslash = strchr(repo->smb_user, '\\'), *host = repo->location.host;
+    char text[VARIABLE_MAX / 2];
+    (void)snprintf(text, sizeof(text), "rclone::smb:%s", repo->location.path + 1);
+    set(environment, "RESTIC_REPOSITORY", text);
+    (void)snprintf(text, sizeof(text), strchr(host, ':') != NULL ? "[%s]" : "%s", host);
+    set(environment, "RCLONE_SMB_HOST", text);
+    (void)snprintf(text, sizeof(text), "%u", (unsigned)repo->location.port);
+    set(environment, "RCLONE_SMB_PORT", text);
+    (void)snprintf(text, sizeof(text), "%.*s",
+                   backslash != NULL ? (int)(backslash - repo->smb_user) : 0, repo->smb_user);
+    set(environment, "RCLONE_SMB_DOMAIN", text);
+    set(environment, "RCLONE_SMB_USER", backslash != NULL ? backslash + 1 : repo->smb_user);
+    set(environment, "RCLONE_SMB_PASS", obscured_password);
+    set(environment, "RCLONE_CONFIG", "/dev/null");
+    set(environment, "RCLONE_LOW_LEVEL_RETRIES", "1");
+}
+
 static void fill_environment(const struct restic_repository *repo, struct environment *environment)
 {
     const struct restic_location *location = &repo->location;
     char sftp[sizeof("sftp:server:") + RESTIC_LOCATION_MAX];
     /* "server" is a placeholder: the ssh command names the real host. */
     (void)snprintf(sftp, sizeof(sftp), "sftp:server:%s", location->path);
-    set(environment, "RESTIC_REPOSITORY",
-        location->kind == RESTIC_FOLDER ? "/proc/self/fd/4/."
-        : location->kind == RESTIC_SFTP ? sftp
-                                        : location->text);
+    if (location->kind == RESTIC_SMB)
+        describe_share(repo, environment);
+    else
+        set(environment, "RESTIC_REPOSITORY",
+            location->kind == RESTIC_FOLDER ? "/proc/self/fd/4/."
+            : location->kind == RESTIC_SFTP ? sftp
+                                            : location->text);
     set(environment, "RESTIC_PASSWORD", repo->password);
     set(environment, "AWS_ACCESS_KEY_ID", repo->s3_key_id);
     set(environment, "AWS_SECRET_ACCESS_KEY", repo->s3_secret);

@@ -24,6 +24,9 @@ struct restic_call {
 enum ppn_error restic_child_run(struct restic_job *job, const struct restic_call *call,
                                 struct os_child_result *result) PPN_CHECK;
 
+/* Call it once before restic runs for a share: rclone takes a password only in its own encoding. */
+enum ppn_error restic_child_obscure(struct restic_job *job) PPN_CHECK;
+
 /* The snapshots of PPN, oldest first. The caller frees them. */
 enum ppn_error restic_child_list(struct restic_job *job, struct restic_snapshot **snapshots,
                                  size_t *count) PPN_CHECK;

@@ -209,5 +209,8 @@ enum ppn_error restic_job_enter(struct restic_job *job, bool alone)
         (!keep_file("ssh-key", "", repo->ssh_key) ||
          !keep_file("known-hosts", "server ", repo->host_key)))
         return restic_local_failure(job, PREPARE);
-    return repo->location.kind == RESTIC_S3 ? check_server(job) : PPN_OK;
+    if (repo->location.kind == RESTIC_SMB && restic_child_obscure(job) != PPN_OK)
+        return job->failure.code;
+    return repo->location.kind == RESTIC_S3 || repo->location.kind == RESTIC_SMB ? check_server(job)
+                                                                                 : PPN_OK;
 }

@@ -18,6 +18,8 @@ enum cause {
     LOCKED,
     PASSWORD,
     KEYS,
+    LOGON,
+    NO_SHARE,
     HOST_KEY,
     NO_SFTP,
     GREETING,
@@ -46,6 +48,8 @@ static const struct meaning {
     [LOCKED] = {PPN_ERROR_BUSY, false, "is locked by another restic", "Try again later"},
     [PASSWORD] = {PPN_ERROR_UNAUTHORIZED, true, "", ""},
     [KEYS] = {PPN_ERROR_UNAUTHORIZED, true, "refuses access", ""},
+    [LOGON] = {PPN_ERROR_UNAUTHORIZED, true, "refuses the user or the password", ""},
+    [NO_SHARE] = {PPN_ERROR_UNREACHABLE, true, "is no share of that server", ""},
     [HOST_KEY] = {PPN_ERROR_UNAUTHORIZED, true, "shows another host key than before",
                   "If you changed it, run ppn backup with --new-keys"},
     [NO_SFTP] = {PPN_ERROR_UNREACHABLE, true, "takes the login, but offers no SFTP",
@@ -81,6 +85,8 @@ static const struct pattern {
     PATTERN(LOCKED, "already locked"),
     PATTERN(PASSWORD, "wrong password"),
     PATTERN(KEYS, "Permission denied ("),
+    PATTERN(LOGON, "logon is invalid"),
+    PATTERN(NO_SHARE, "share name cannot be found"),
     PATTERN(HOST_KEY, "Host key verification failed"),
     PATTERN(NO_SFTP, "subsystem request failed"),
     PATTERN(GREETING, NOT_SFTP),
@@ -88,6 +94,8 @@ static const struct pattern {
     PATTERN(CERTIFICATE, "x509: "),
     PATTERN(OWN_DISK_FULL, "no space left", .also = RESTIC_WORK "/"),
     PATTERN(FULL, "no space left"),
+    PATTERN(FULL, "{Disk Full}"),
+    PATTERN(FULL, "disk was full"),
     PATTERN(FULL, "minimum free d"), /* MinIO: "disk threshold", later "drive threshold" */
     PATTERN(STORAGE_LIMIT, "storage cap exceeded"),
     PATTERN(LIMIT, "cap exceeded"),
@@ -153,6 +161,9 @@ bool restic_error_is_final(const struct restic_repository *repo, struct ppn_slic
 {
     char pause[sizeof("1234.123456789ms")], *unit;
     size_t pattern = pattern_of(repo, line);
+    /* rclone prints the cause on a line of its own, and tells restic only that it has failed. */
+    if (pattern < PATTERNS && input_begins(line, "rclone: ") && has(line, "Post request"))
+        return meanings[patterns[pattern].cause].final;
     if (pattern == PATTERNS || !has(line, RETRY))
         return false;
     /* Bytes that arrived wrong may arrive right the next time. */
@@ -219,7 +230,7 @@ static struct ppn_slice without_steps(struct ppn_slice line, const char *pattern
 static void quote(const struct restic_repository *repo, struct ppn_slice line, size_t room,
                   char words[static RESTIC_WORDS_MAX + 1])
 {
-    const char *const secrets[] = {repo->password, repo->s3_secret};
+    const char *const secrets[] = {repo->password, repo->s3_secret, repo->smb_password};
     for (size_t i = 0; i < sizeof(secrets) / sizeof(secrets[0]); i++)
         if (secrets[i][0] != '\0' && memmem(line.data, line.size, secrets[i], strlen(secrets[i])))
             line = input_string("its words are left out, since they hold a secret");
@@ -266,6 +277,8 @@ enum ppn_error restic_error_explain(const struct restic_output *said,
     if (cause == PASSWORD)
         return ppn_fail(failure, meaning->error, "wrong password for %s; see its printed page",
                         said->repo->location.text);
+    if (cause == LOGON || cause == NO_SHARE)
+        return ppn_fail(failure, meaning->error, "%s", start);
     if (cause == OWN_DISK_FULL)
         return ppn_fail(failure, meaning->error,
                         "the disk of %s is too full for restic: make room there, and try again",

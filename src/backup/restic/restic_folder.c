@@ -84,6 +84,9 @@ static enum ppn_error cannot_use(struct restic_job *job)
     if (errno == ENOENT && (is_below(job, "/home/") || is_below(job, "/root/")))
         return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE, "%s is in a home folder: " WRITABLE,
                         repo);
+    if (errno == ENOENT && strstr(job->repo.location.path, "/media/ppn-usb/") != NULL)
+        return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
+                        "the USB disk of %s is not plugged in, or cannot be read", repo);
     if (errno == ENOENT)
         return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
                         "%s does not exist; is its disk mounted?", repo);

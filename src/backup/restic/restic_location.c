@@ -12,9 +12,12 @@
 
 #define SFTP_FORM "sftp:USER@HOST:PATH, or sftp://USER@HOST:PORT//PATH"
 #define S3_FORM   "s3:https://HOST/BUCKET"
-#define ALL_FORMS "a whole path such as /media/usb/ppn, NODE:/PATH, sftp:USER@HOST:PATH or " S3_FORM
+#define SMB_FORM  "\\\\HOST\\SHARE or smb://HOST/SHARE/FOLDER"
+#define ALL_FORMS                                                                                  \
+    "a whole path such as /media/usb/ppn, NODE:/PATH, smb://HOST/SHARE, sftp:USER@HOST:PATH "      \
+    "or " S3_FORM
 
-enum { SSH_PORT = 22, HTTP_PORT = 80, HTTPS_PORT = 443 };
+enum { SSH_PORT = 22, HTTP_PORT = 80, HTTPS_PORT = 443, SMB_PORT = 445 };
 
 static bool skip(const char **at, const char *prefix)
 {
@@ -161,11 +164,40 @@ static const char *parse_s3(const char *at, struct restic_location *location)
     return spell(location, plain ? "s3:http://" : "s3:https://", usual_port, "") ? NULL : TOO_LONG;
 }
 
+/* A share usually has other files, so the backups never lie at its top. */
+static const char *parse_smb(const char *typed, struct restic_location *location)
+{
+    char text[RESTIC_LOCATION_MAX + 1], *path = location->path;
+    const char *at = text;
+    (void)ppn_text_copy(text, sizeof(text), typed);
+    for (char *slash = text; (slash = strchr(slash, '\\')) != NULL;)
+        *slash = '/';
+    location->kind = RESTIC_SMB;
+    location->port = SMB_PORT;
+    if (memchr(at, '@', strcspn(at, "/")) != NULL)
+        return "the user and the password do not belong into it, since PPN asks for them";
+    if (!take_host(&at, location) || strchr(":/", *at) == NULL)
+        return BAD_HOST;
+    if (!take_port(&at, location) || strchr("/", *at) == NULL)
+        return BAD_PORT;
+    if (strpbrk(at, "\"*:<>?|") != NULL)
+        return "a name on a share has none of \" * : < > ? |";
+    if (!take_path(at, path))
+        return "the share is missing, or its folder has ..";
+    size_t size = strlen(path);
+    if (strchr(path + 1, '/') == NULL &&
+        !ppn_text_copy(path + size, sizeof(location->path) - size, "/ppn"))
+        return TOO_LONG;
+    return spell(location, "smb://", SMB_PORT, "") ? NULL : TOO_LONG;
+}
+
 /* Explains a location that is written in another program's syntax, or returns NULL. */
 static const char *explain_foreign_form(const char *at)
 {
-    if (skip(&at, "\\\\") || skip(&at, "//") || skip(&at, "smb://") || skip(&at, "nfs://"))
-        return "a share must first be mounted on a machine of the pool";
+    if (skip(&at, "nfs://"))
+        return "an NFS share must first be mounted on a machine of the pool";
+    if (skip(&at, "\\"))
+        return "a share begins with two backslashes, which a shell keeps only between ' and '";
     if (strspn(at, INPUT_LETTERS) == 1 && at[1] == ':' && at[2] == '\\')
         return "a drive of Windows is no folder on a machine of the pool";
     if (skip(&at, "https://") || skip(&at, "http://"))
@@ -225,6 +257,9 @@ enum ppn_error restic_location_parse(const char *text, const char *node,
     } else if (skip(&at, "s3:")) {
         form = S3_FORM;
         wrong = parse_s3(at, location);
+    } else if (skip(&at, "smb://") || skip(&at, "\\\\") || skip(&at, "//")) {
+        form = SMB_FORM;
+        wrong = parse_smb(at, location);
     } else {
         wrong = parse_folder(at, node, location);
     }
@@ -265,6 +300,6 @@ bool restic_location_looks_absolute(const char *typed, const struct restic_locat
 
 bool restic_location_is_first_version(const struct restic_location *location)
 {
-    return strchr(location->text, '\'') == NULL &&
+    return location->kind != RESTIC_SMB && strchr(location->text, '\'') == NULL &&
            input_only(input_string(location->user), PLAIN_USER);
 }

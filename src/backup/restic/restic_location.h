@@ -6,6 +6,7 @@
  *   NODE:/media/usb/ppn                       a folder; without NODE, on the machine that is asked
  *   sftp:USER@HOST:PATH                       or sftp://USER@HOST:PORT/PATH, with //PATH from the root
  *   s3:https://HOST[:PORT]/BUCKET[/PREFIX]    or http://
+ *   smb://HOST[:PORT]/SHARE[/PATH]            or \\HOST\SHARE\PATH; without a path, the folder ppn
  *
  * Locations are stored and printed on paper, so a text that was read once keeps its meaning. */
 
@@ -17,15 +18,15 @@
 
 enum { RESTIC_LOCATION_MAX = 255 };
 
-enum restic_kind { RESTIC_FOLDER, RESTIC_SFTP, RESTIC_S3 };
+enum restic_kind { RESTIC_FOLDER, RESTIC_SFTP, RESTIC_S3, RESTIC_SMB };
 
 struct restic_location {
     enum restic_kind kind;
     char text[RESTIC_LOCATION_MAX + 1]; /* the canonical spelling; it holds no secret */
     char host[PPN_DOMAIN_MAX + 1];      /* of a folder: its node's name, or "" */
     char user[PPN_NAME_MAX + 1];        /* SFTP */
-    uint16_t port;                      /* SFTP and S3 */
-    char path[RESTIC_LOCATION_MAX + 1]; /* folder and SFTP */
+    uint16_t port;                      /* of a server */
+    char path[RESTIC_LOCATION_MAX + 1]; /* of a share: with its name */
 };
 
 /* `node` is put before a folder that names none; it may be "". INVALID names the wrong part. */

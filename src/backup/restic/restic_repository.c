@@ -15,8 +15,9 @@ enum { REPOSITORY_VERSION = 2 };
 static const struct {
     const char *key;
     size_t offset, capacity;
-} texts[] = {TEXT(repository), TEXT(password), TEXT(s3_key_id), TEXT(s3_secret),
-             TEXT(s3_region),  TEXT(ssh_key),  TEXT(host_key),  TEXT(ca)};
+} texts[] = {TEXT(repository), TEXT(password),    TEXT(s3_key_id), TEXT(s3_secret),
+             TEXT(s3_region),  TEXT(ssh_key),     TEXT(host_key),  TEXT(ca),
+             TEXT(smb_user),   TEXT(smb_password)};
 enum { TEXTS = sizeof(texts) / sizeof(texts[0]) };
 
 int restic_repository_version(const struct restic_repository *repo)

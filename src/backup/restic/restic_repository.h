@@ -26,6 +26,8 @@ struct restic_repository {
     char password[RESTIC_SECRET_MAX + 1];
     char s3_key_id[RESTIC_SECRET_MAX + 1], s3_secret[RESTIC_SECRET_MAX + 1];
     char s3_region[PPN_NAME_MAX + 1];
+    char smb_user[RESTIC_SECRET_MAX + 1]; /* may be DOMAIN\USER */
+    char smb_password[RESTIC_SECRET_MAX + 1];
     char ssh_key[RESTIC_SSH_TEXT_MAX + 1];  /* private, as in its file */
     char host_key[RESTIC_SSH_TEXT_MAX + 1]; /* "TYPE BASE64" */
     char ca[INPUT_CERTIFICATE_MAX + 1];     /* PEM, of an S3 server with its own certificate */

@@ -46,6 +46,7 @@ static void print_page(FILE *out, const json_t *page, const struct restic_locati
     static const char *const needs[] = {
         [RESTIC_FOLDER] = "Mount the disk on that machine. If its path is now another, use that.",
         [RESTIC_SFTP] = "You need your own login to that server.",
+        [RESTIC_SMB] = "It also asks for a user of the share.",
         [RESTIC_S3] = "It also asks for the key id and the secret key."};
     escape(location->kind == RESTIC_FOLDER ? location->path : location->text, where);
     (void)fputs("==== PPN backups: print this page, and keep it in another building ====\n\n", out);
@@ -70,7 +71,9 @@ static void print_page(FILE *out, const json_t *page, const struct restic_locati
         "\"complete\" is one VM. Its file disk/*/N.* is the Nth MiB of the raw disk; all\n"
         "other MiB are zeros. manifest.json has the disk's size.\n\n"
         "==== ppn backups --page prints it again ====\n",
-        where, has_ca ? " --ca FILE" : "", needs[location->kind],
+        where, has_ca ? " --ca FILE" : "",
+        strstr(location->path, "/media/ppn-usb/") != NULL ? "Plug the disk into that machine first."
+                                                          : needs[location->kind],
         has_ca ? "\nFILE is the certificate of the server." : "");
 }
 

@@ -53,11 +53,26 @@ static int add_files(const struct cli_repository *repo, json_t *body)
     return code;
 }
 
+static int add_login(struct cli *cli, json_t *body)
+{
+    char user[ADMISSION_PASSPHRASE_MAX + 1];
+    bool named = add_variable("PPN_SMB_USER", "smb_user", body) ||
+                 (isatty(STDIN_FILENO) && cli_ask("User of the share: ", false, user) &&
+                  json_object_set_new(body, "smb_user", json_string(user)) == 0);
+    if (named && (add_variable("PPN_SMB_PASSWORD", "smb_password", body) ||
+                  ask_secret("Password of that user: ", "smb_password", body)))
+        return CLI_OK;
+    return cli_usage(cli, "a share needs a user and a password: set PPN_SMB_USER and "
+                          "PPN_SMB_PASSWORD, or run this on a terminal");
+}
+
 static int add_keys(struct cli *cli, const struct cli_repository *repo,
                     const struct restic_location *location, json_t *body)
 {
     if (location->kind == RESTIC_SFTP)
         return cli_sftp_keys(cli, location, repo->yes, body);
+    if (location->kind == RESTIC_SMB)
+        return add_login(cli, body);
     if (location->kind != RESTIC_S3)
         return CLI_OK;
     (void)add_variable("AWS_DEFAULT_REGION", "s3_region", body);

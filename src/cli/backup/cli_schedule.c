@@ -37,6 +37,8 @@ static void print_disks(const struct cli *cli, const json_t *schedule)
             cli_fact(cli, "or to", CLI_PLAIN,
                      "%s, where all are kept until you name it with ppn backup --or", repo);
     }
+    if (cli_text(schedule, "second_place")[0] != '\0')
+        cli_fact(cli, "also to", CLI_PLAIN, "%s", cli_text(schedule, "second_place"));
 }
 
 static void print_waiting(const struct cli *cli, const json_t *schedule)
@@ -81,7 +83,7 @@ static void print_setting(const struct cli *cli, const json_t *schedule)
                  cli_text(schedule, "retention_note"));
 }
 
-static void add_row(struct cli_table *table, const json_t *vm)
+static void add_row(struct cli_table *table, const json_t *vm, bool second)
 {
     const char *backup_note = cli_text(vm, "backup_note"),
                *restore_test_note = cli_text(vm, "proof_note");
@@ -102,6 +104,10 @@ static void add_row(struct cli_table *table, const json_t *vm)
                  strcmp(cli_text(vm, "proof_sign"), "disk") == 0 ? " (by its disk alone)" : "");
     else
         cli_cell(table, CLI_PLAIN, "not proven");
+    int64_t second_ms = cli_number(vm, "second_backup_unix_ms", 0);
+    cli_when_text(second_ms, when);
+    if (second)
+        cli_cell(table, CLI_PLAIN, "%s", second_ms != 0 ? when : "none");
 }
 
 static void print_note(const json_t *vm, const char *key, const char *what)
@@ -135,7 +141,8 @@ static bool is_wanted(const json_t *vm, const char *name)
 
 static void print_all(const struct cli *cli, const json_t *answer, const char *vm)
 {
-    static const char *const heads[] = {"VM", "LAST BACKUP", "PROOF"};
+    static const char *const heads[] = {"VM", "LAST BACKUP", "PROOF", "SECOND PLACE"};
+    bool second = cli_text(json_object_get(answer, "schedule"), "second_place")[0] != '\0';
     const json_t *vms = json_object_get(answer, "vms");
     struct cli_table table;
     bool any = false;
@@ -144,10 +151,10 @@ static void print_all(const struct cli *cli, const json_t *answer, const char *v
         any |= is_wanted(json_array_get(vms, i), vm);
     if (!any)
         return;
-    cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]) - !second);
     for (size_t i = 0; i < json_array_size(vms); i++)
         if (is_wanted(json_array_get(vms, i), vm))
-            add_row(&table, json_array_get(vms, i));
+            add_row(&table, json_array_get(vms, i), second);
     (void)putchar('\n');
     cli_table_print(cli, &table, stdout);
     for (size_t i = 0; i < json_array_size(vms); i++) {
@@ -179,9 +186,9 @@ void cli_schedule_print(struct cli *cli, const char *vm)
 
 void cli_schedule_take(struct cli_schedule *schedule, int letter)
 {
-    const char **texts[] = {&schedule->every, &schedule->at, &schedule->keep, &schedule->test_every,
-                            &schedule->other_repo};
-    if (letter >= CLI_SCHEDULE_EVERY && letter <= CLI_SCHEDULE_OR)
+    const char **texts[] = {&schedule->every,      &schedule->at,         &schedule->keep,
+                            &schedule->test_every, &schedule->other_repo, &schedule->second_repo};
+    if (letter >= CLI_SCHEDULE_EVERY && letter <= CLI_SCHEDULE_ALSO)
         *texts[letter - CLI_SCHEDULE_EVERY] = optarg;
     schedule->off |= letter == CLI_SCHEDULE_OFF;
     schedule->on |= letter == CLI_SCHEDULE_ON;
@@ -190,7 +197,8 @@ void cli_schedule_take(struct cli_schedule *schedule, int letter)
 static bool has_settings(const struct cli_schedule *schedule)
 {
     return schedule->every != NULL || schedule->at != NULL || schedule->keep != NULL ||
-           schedule->test_every != NULL || schedule->other_repo != NULL;
+           schedule->test_every != NULL || schedule->other_repo != NULL ||
+           schedule->second_repo != NULL;
 }
 
 bool cli_schedule_given(const struct cli_schedule *schedule)
@@ -241,26 +249,39 @@ static bool names_repository(const struct cli_repository *repo)
     return repo->text != NULL || repo->ca != NULL || repo->new_keys;
 }
 
+/* Leaves `location` empty if the option is missing, or is "none". */
+static int resolve_further(struct cli *cli, struct cli_repository repo, const char *text,
+                           char location[static RESTIC_LOCATION_MAX + 1])
+{
+    repo.text = text;
+    return text == NULL || strcmp(text, "none") == 0 ? CLI_OK
+                                                     : cli_repository_resolve(cli, &repo, location);
+}
+
 static int set(struct cli *cli, const struct cli_schedule *given, const struct cli_repository *repo)
 {
     char location[RESTIC_LOCATION_MAX + 1] = "", other[RESTIC_LOCATION_MAX + 1] = "";
-    struct cli_repository second = *repo;
+    char second[RESTIC_LOCATION_MAX + 1] = "";
     json_t *answer = NULL;
     int code = check_options(cli, given);
     if (code == CLI_OK && given->keep != NULL)
         code = confirm_keep(cli, given->keep, repo->yes);
-    if (code == CLI_OK && names_repository(repo))
+    if (code == CLI_OK && names_repository(repo) &&
+        (repo->text != NULL || given->second_repo == NULL))
         code = cli_repository_resolve(cli, repo, location);
     if (repo->text == NULL)
         location[0] = '\0'; /* the schedule keeps its repository */
-    second.text = given->other_repo;
-    if (code == CLI_OK && second.text != NULL && strcmp(second.text, "none") != 0)
-        code = cli_repository_resolve(cli, &second, other);
+    if (code == CLI_OK)
+        code = resolve_further(cli, *repo, given->other_repo, other);
+    if (code == CLI_OK)
+        code = resolve_further(cli, *repo, given->second_repo, second);
     if (code != CLI_OK)
         return code;
-    json_t *body = json_pack("{s:s, s:s*, s:s*, s:s*, s:s*, s:s*}", "place", location, "every",
-                             given->every, "at", given->at, "keep", given->keep, "prove_every",
-                             given->test_every, "other_place", second.text != NULL ? other : NULL);
+    json_t *body =
+        json_pack("{s:s, s:s*, s:s*, s:s*, s:s*, s:s*, s:s*}", "place", location, "every",
+                  given->every, "at", given->at, "keep", given->keep, "prove_every",
+                  given->test_every, "other_place", given->other_repo != NULL ? other : NULL,
+                  "second_place", given->second_repo != NULL ? second : NULL);
     json_decref(cli_call(cli, API_POST, TARGET, body, NULL, &code));
     if (code == CLI_OK)
         code = cli_simple(cli, API_GET, TARGET, NULL, &answer);

@@ -8,7 +8,7 @@
 
 /* The schedule's options as typed. Starts as all zeros. */
 struct cli_schedule {
-    const char *every, *at, *keep, *test_every, *other_repo;
+    const char *every, *at, *keep, *test_every, *other_repo, *second_repo;
     bool off, on;
 };
 
@@ -18,6 +18,7 @@ enum {
     CLI_SCHEDULE_KEEP,
     CLI_SCHEDULE_TEST_EVERY,
     CLI_SCHEDULE_OR,
+    CLI_SCHEDULE_ALSO,
     CLI_SCHEDULE_OFF,
     CLI_SCHEDULE_ON
 };
@@ -28,6 +29,7 @@ enum {
         {"keep", required_argument, NULL, CLI_SCHEDULE_KEEP},                                      \
         {"prove-every", required_argument, NULL, CLI_SCHEDULE_TEST_EVERY},                         \
         {"or", required_argument, NULL, CLI_SCHEDULE_OR},                                          \
+        {"also", required_argument, NULL, CLI_SCHEDULE_ALSO},                                      \
         {"off", no_argument, NULL, CLI_SCHEDULE_OFF},                                              \
     {                                                                                              \
         "on", no_argument, NULL, CLI_SCHEDULE_ON                                                   \
@@ -39,6 +41,7 @@ enum {
     "  --prove-every week\n"                                                                       \
     "                   boot each VM's backup this often; or never\n"                              \
     "  --or PLACE       a second disk: the schedule takes the one that is there; or none\n"        \
+    "  --also PLACE     a second place, which gets every backup too; or none\n"                    \
     "  --off            end the schedule; with a VM, leave that VM out of it\n"                    \
     "  --on             with a VM: take it in again\n"
 

@@ -77,13 +77,13 @@ static int run(struct cli *cli, int argc, char **argv)
 const struct cli_command cli_backup = {
     .name = "backup",
     .synopsis = "VM|--every day [--to PLACE] [OPTION...]",
-    .summary = "Backs a VM up while it runs, encrypted: to a USB disk, SFTP or S3",
+    .summary = "Backs a VM up while it runs, encrypted: to a USB disk, a NAS or S3",
     .options =
-        "  --to PLACE       /media/usb/ppn, NODE:/PATH, sftp:USER@HOST:PATH or\n"
+        "  --to PLACE       /media/usb/ppn, NODE:/PATH, smb://HOST/SHARE, sftp:USER@HOST:PATH or\n"
         "                   s3:https://HOST/BUCKET; without it, the schedule's or the only one\n"
         "  --system-disk    allow a new folder on a machine's own disk\n"
-        "  --new-keys       the keys of an S3 or SFTP server have changed\n" CLI_SCHEDULE_HELP
-            CLI_REPOSITORY_PASSWORD_HELP CLI_YES_HELP CLI_DETACH_HELP,
+        "  --new-keys       a server's keys, or the password of a share, have "
+        "changed\n" CLI_SCHEDULE_HELP CLI_REPOSITORY_PASSWORD_HELP CLI_YES_HELP CLI_DETACH_HELP,
     .run = run,
     .group = CLI_GROUP_VMS,
     .examples = "ppn backup web --to /media/usb/ppn\nppn backup web --to sftp:anna@nas:backups\n"

@@ -40,6 +40,10 @@ Test(location, each_place_has_one_spelling)
         {"sftp:me@nas:2222/backups", "sftp:me@nas:2222/backups"},
         {"nfs:/media/usb ", "nfs:/media/usb "},
         {"s3:s3.example.com/bucket/", "s3:https://s3.example.com/bucket"},
+        {"\\\\nas\\backup", "smb://nas/backup/ppn"},
+        {"\"\\\\nas\\Büro 2\\a\\b\\\"", "smb://nas/Büro 2/a/b"},
+        {"//nas/backup/", "smb://nas/backup/ppn"},
+        {"SMB://[fd00::1]:1445/b/c", "smb://[fd00::1]:1445/b/c"},
         {"s3:https://nas:443/b/c", "s3:https://nas/b/c"},
         {"s3:http://nas:9000/b", "s3:http://nas:9000/b"}};
     struct restic_location location;
@@ -72,6 +76,10 @@ Test(location, options_secrets_and_other_backends_are_refused)
                                         "s3:https://nas",
                                         "s3:https://key:hunter2@nas/b",
                                         "s3:https://nas/b?x",
+                                        "smb://anna:hunter2@nas/b",
+                                        "smb://nas/b/../c",
+                                        "smb://nas/b,user=x:c",
+                                        "smb://-nas/b",
                                         "rclone:remote:b",
                                         "rest:http://nas/b",
                                         "https://nas/b"};
@@ -97,7 +105,9 @@ Test(location, a_refusal_names_the_wrong_part)
                                            {"s3://bucket/b", "provider's server"},
                                            {"s3:https://nas", "bucket is missing"},
                                            {"https://nas/b", "s3: is missing"},
-                                           {"\\\\nas\\b", "share"},
+                                           {"\\\\nas", "share is missing"},
+                                           {"\\nasbackup", "two backslashes"},
+                                           {"nfs://nas/b", "mounted"},
                                            {"E:\\b", "Windows"}};
     struct restic_location location;
     struct ppn_failure failure;
@@ -133,11 +143,8 @@ Test(repo, keeps_the_first_version_while_older_nodes_can_use_it)
     static const struct {
         const char *location, *ca;
         int version;
-    } cases[] = {{"sftp:a@nas:2222/b", "", 1},
-                 {"s3:nas/b", "", 1},
-                 {"s3:nas/b", "PEM", 2},
-                 {"sftp:a@b@nas:b", "", 2},
-                 {"n:/a'b", "", 2}};
+    } cases[] = {{"sftp:a@nas:2222/b", "", 1}, {"s3:nas/b", "", 1},    {"s3:nas/b", "PEM", 2},
+                 {"sftp:a@b@nas:b", "", 2},    {"smb://nas/b", "", 2}, {"n:/a'b", "", 2}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         cr_assert_eq(restic_location_parse(cases[i].location, "", &repo.location, NULL), PPN_OK);
         cr_assert(ppn_text_copy(repo.ca, sizeof(repo.ca), cases[i].ca));
@@ -151,14 +158,15 @@ Test(repo, keeps_the_first_version_while_older_nodes_can_use_it)
 
 Test(location, its_spelling_reads_back_the_same)
 {
-    static const char *const starts[] = {"/", "n:/", "sftp:a@b", "sftp://a@", "s3:", "s3:http://"};
+    static const char *const starts[] = {"/",   "n:/",        "sftp:a@b", "sftp://a@",
+                                         "s3:", "s3:http://", "smb://",   "\\\\a\\"};
     static const char *const parts[] = {"/", "/",     ".", ":", "a", "b", "22",
                                         "7", "[::1]", "~", " ", "@", "'", "\\"};
     unsigned valid = 0;
     for (unsigned round = 0; round < ROUNDS; round++) {
         struct restic_location first, second;
         char text[128];
-        size_t size = (size_t)snprintf(text, sizeof(text), "%s", starts[draw() % 6]);
+        size_t size = (size_t)snprintf(text, sizeof(text), "%s", starts[draw() % 8]);
         for (uint64_t count = draw() % 8; count > 0; count--)
             size += (size_t)snprintf(text + size, sizeof(text) - size, "%s", parts[draw() % 14]);
         if (restic_location_parse(text, "here", &first, NULL) != PPN_OK)

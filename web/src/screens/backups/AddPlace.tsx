@@ -5,14 +5,17 @@ import { useSession } from "../../store/session";
 import { Checkbox, Choices, FormDialog, Note, Select, TextField } from "../../ui";
 import { throwWithoutFlags } from "../shared/flags";
 import { machineOptions, useForm } from "../shared/hooks";
-import type { Place } from "./plan";
+import type { Place, Schedule } from "./plan";
+import { UsbChoice, useUsbChoice } from "./UsbChoice";
 
 const KINDS = [
-  { value: "folder", title: "USB disk", text: "or a mounted share" },
-  { value: "sftp", title: "NAS", text: "or any SSH server" },
+  { value: "usb", title: "USB disk", text: "at any machine" },
+  { value: "smb", title: "NAS", text: "or a Windows share" },
+  { value: "sftp", title: "SSH server", text: "by SFTP" },
   { value: "s3", title: "S3", text: "at a provider" },
+  { value: "folder", title: "Mounted disk", text: "by its path" },
 ];
-const EMPTY = { kind: "folder", node: "", folder: "", systemDisk: false, account: "", bucket: "", keyId: "", secret: "", region: "", ca: "", password: "", nightly: true };
+const EMPTY = { kind: "usb", share: "", user: "", userPassword: "", also: false, node: "", folder: "", systemDisk: false, account: "", bucket: "", keyId: "", secret: "", region: "", ca: "", password: "", nightly: true };
 type Fields = ReturnType<typeof useForm<typeof EMPTY>>;
 
 const KNOWN_TRIES = 100;
@@ -26,8 +29,10 @@ async function untilKnown(place: Place): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, KNOWN_PAUSE_MS));
 }
 
-function placeBody(form: typeof EMPTY): object {
+function placeBody(form: typeof EMPTY, disk?: string): object {
   const common = { create: true, password: form.password || undefined };
+  if (disk !== undefined) return { ...common, place: disk };
+  if (form.kind === "smb") return { ...common, place: form.share.trim().replace(/^(?![\\/"]|smb:)/i, "//"), smb_user: form.user, smb_password: form.userPassword };
   if (form.kind === "folder") return { ...common, place: `${form.node && `${form.node}:`}${form.folder.trim()}`, system_disk: form.systemDisk };
   return { ...common, place: `s3:${form.bucket.trim().replace(/^s3:/, "")}`, s3_key_id: form.keyId.trim(), s3_secret: form.secret.trim(), s3_region: form.region.trim() || undefined, ca: form.ca.trim() || undefined };
 }
@@ -37,6 +42,16 @@ function Where({ fields: { form, set, bind } }: { fields: Fields }) {
   const others = usePool().machines.filter(({ name }) => name !== node);
   if (form.kind === "sftp")
     return <TextField label="Account and folder" required placeholder="anna@nas:backups" hint="With a port: //anna@nas:2222/backups. Use an account that has nothing but backups: each of your machines can then log in to it." {...bind("account")} />;
+  if (form.kind === "smb")
+    return (
+      <>
+        <TextField label="Share" required placeholder={"\\\\nas\\backup"} hint="As in Windows Explorer. If the name is not found, use the address of the NAS." {...bind("share")} />
+        <div class="fields">
+          <TextField label="User" required {...bind("user")} />
+          <TextField label="Password of that user" type="password" {...bind("userPassword")} />
+        </div>
+      </>
+    );
   if (form.kind === "s3")
     return (
       <>
@@ -59,16 +74,20 @@ function Where({ fields: { form, set, bind } }: { fields: Fields }) {
 }
 
 interface Props {
-  scheduled: boolean;
+  places: Place[];
+  schedule: Schedule | undefined;
   onChange: () => void;
   /** Nobody has seen the password of this place yet. */
   onCreated: (place: Place) => void;
   onClose: () => void;
 }
 
-export function AddPlace({ scheduled, onChange, onCreated, onClose }: Props) {
+export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Props) {
   const fields = useForm(EMPTY);
   const { form, set, bind } = fields;
+  const scheduled = schedule !== undefined;
+  const usb = useUsbChoice(form.kind === "usb", places);
+  const erases = form.kind === "usb" && usb.erase;
   const [asked, setAsked] = useState<{ account: string; question: string }>();
   const question = form.kind === "sftp" && asked?.account === form.account ? asked.question : undefined;
   const addServer = async () => {
@@ -84,21 +103,25 @@ export function AddPlace({ scheduled, onChange, onCreated, onClose }: Props) {
     if (place) onCreated(place);
     return undefined;
   };
-  const addOther = async () => {
-    const { place, created } = await request<{ place: Place; created: boolean }>("POST", "/v1/backup-places", placeBody(form));
+  const addOther = async (disk?: string) => {
+    const { place, created } = await request<{ place: Place; created: boolean }>("POST", "/v1/backup-places", placeBody(form, disk));
     await untilKnown(place);
     if (created) onCreated(place);
     // A repository that exists already may hold what a fire left, and a schedule would thin that out unasked.
     if (form.nightly && !scheduled && created) await request("POST", "/v1/backup-schedule", { place: place.location });
+    if (form.also && scheduled && created) await request("POST", "/v1/backup-schedule", { second_place: place.location });
     return undefined;
   };
+  const add = () => (form.kind === "sftp" ? addServer() : form.kind === "usb" ? usb.prepare(addOther) : addOther());
   return (
-    <FormDialog title="Add a place for backups" action={question ? "Yes, go on" : "Add the place"} onClose={onClose} onSubmit={() => (form.kind === "sftp" ? addServer() : addOther()).catch(throwWithoutFlags).finally(onChange)}>
+    <FormDialog title="Add a place for backups" action={question ? "Yes, go on" : erases ? "Erase and add the place" : "Add the place"} danger={erases} disabled={form.kind === "usb" && !usb.ready}
+      onClose={onClose} onSubmit={() => add().catch(throwWithoutFlags).finally(onChange)}>
       <Choices label="Kind" value={form.kind} options={KINDS} onChange={set("kind")} />
-      <Where fields={fields} />
+      {form.kind === "usb" ? <UsbChoice choice={usb} /> : <Where fields={fields} />}
       {form.kind === "sftp" && <p class="hint">All VMs are then backed up there every night{scheduled && ", in place of the present schedule"}.</p>}
-      {form.kind !== "sftp" && <TextField label="Password from the printed page" type="password" hint="Only if the place has backups already." {...bind("password")} />}
+      {form.kind !== "sftp" && !erases && <TextField label="Password from the printed page" type="password" hint="Only if the place has backups already." {...bind("password")} />}
       {form.kind !== "sftp" && !scheduled && !form.password && <Checkbox label="Back up all VMs now, and then every night" checked={form.nightly} onChange={set("nightly")} />}
+      {form.kind !== "sftp" && scheduled && !schedule.second_place && !form.password && <Checkbox label="Make it the second place of the schedule" hint="It then gets every backup too. Best is a place in another building." checked={form.also} onChange={set("also")} />}
       <div role="status">{question && <Note tone="warn">{question}</Note>}</div>
     </FormDialog>
   );

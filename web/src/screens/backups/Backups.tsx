@@ -53,7 +53,7 @@ export function Backups() {
           </>
         )}
       </div>
-      {adding && <AddPlace scheduled={schedule !== undefined} onChange={reload} onCreated={setPrinting} onClose={() => setAdding(false)} />}
+      {adding && <AddPlace places={places} schedule={schedule} onChange={reload} onCreated={setPrinting} onClose={() => setAdding(false)} />}
       {printing && <PrintedPage place={printing} onClose={() => setPrinting(undefined)} />}
     </Page>
   );

@@ -4,9 +4,9 @@ import { useMay } from "../../store/session";
 import { Button, Card, Checkbox, FormDialog, Note } from "../../ui";
 import { Opens } from "../shared/Opens";
 import { OwnerOnly } from "../shared/OwnerOnly";
-import type { Place, Schedule } from "./plan";
+import { isUsb, type Place, type Schedule } from "./plan";
 
-const KINDS = { folder: "A disk or a share", sftp: "An SSH server", s3: "S3" };
+const KINDS = { folder: "A disk or a share", smb: "A NAS or a Windows share", sftp: "An SSH server", s3: "S3" };
 
 function Forget({ place, scheduled, onDone, onClose }: { place: Place; scheduled: boolean; onDone: () => void; onClose: () => void }) {
   const [sure, setSure] = useState(false);
@@ -34,12 +34,12 @@ export function Places({ places, schedule, onAdd, onPrint, onChange }: Props) {
       <ul class="rows">
         {places.map((place) => (
           <li key={place.key}>
-            <div><strong>{place.location}</strong><span class="hint">{KINDS[place.kind]}</span></div>
+            <div><strong>{place.location}</strong><span class="hint">{isUsb(place) ? "A USB disk" : KINDS[place.kind]}</span></div>
             {own && (
               <div class="row">
                 <Button small label={`Print the password of ${place.location}`} onClick={() => onPrint(place)}>Print the password</Button>
                 <Opens small kind="quiet" icon="trash" label={`Forget ${place.location}`}
-                  dialog={(close) => <Forget place={place} scheduled={schedule?.place === place.location} onDone={onChange} onClose={close} />} />
+                  dialog={(close) => <Forget place={place} scheduled={[schedule?.place, schedule?.second_place].includes(place.location)} onDone={onChange} onClose={close} />} />
               </div>
             )}
           </li>

@@ -1,13 +1,14 @@
 import { path, request } from "../../api/client";
 import { useLoad } from "../../store/hooks";
 import { Button, Dialog, ErrorNote, Facts, Loading, Note } from "../../ui";
-import { type Place, restoreSource } from "./plan";
+import { isUsb, type Place, restoreSource } from "./plan";
 
 type Secrets = Record<"pool" | "password" | "s3_key_id" | "s3_secret" | "s3_region" | "ca", string>;
 
 const NEEDS = {
   folder: "Mount the disk on that machine. If its path is now another, use that.",
   sftp: "You need your own login to that server.",
+  smb: "It also asks for a user of the share.",
   s3: "It also asks for the key id and the secret key.",
 };
 
@@ -25,7 +26,7 @@ export function PrintedPage({ place, onClose }: { place: Place; onClose: () => v
           <Facts rows={[["Pool", data.pool], ["Place", exact(place.location)], ["Password", exact(data.password)], ["Key id", exact(data.s3_key_id)], ["Secret key", exact(data.s3_secret)], ["Region", data.s3_region]]} />
           <p>To bring all VMs back, install PPN and restic on any machine, and run:</p>
           <p class="exact">sudo ppn setup<br />sudo ppn restore --all --from '{restoreSource(place).replace(/'/g, "'\\''")}'{data.ca && " --ca FILE"}</p>
-          <p>It asks for the password. {NEEDS[place.kind]}{data.ca && " FILE is the certificate of the server."}</p>
+          <p>It asks for the password. {isUsb(place) ? "Plug the disk into that machine first." : NEEDS[place.kind]}{data.ca && " FILE is the certificate of the server."}</p>
           <p>Encrypted VMs also need this pool’s recovery phrase, which is not on this page. Say yes to encryption in ppn setup. Before you restore, run sudo ppn unlock --paper, and type that phrase.</p>
           <p class="muted">Without PPN: this is a restic repository, and each snapshot with the tag “complete” is one VM. Its file disk/*/N.* is the Nth MiB of the raw disk; all other MiB are zeros. manifest.json has the disk’s size.</p>
           <footer><Button onClick={onClose}>Done</Button><Button kind="primary" onClick={() => print()}>Print</Button></footer>

@@ -17,16 +17,18 @@ interface Props {
 const everyOptions = (usual: string[], present: string) => [...new Set([...usual, present])].map((every) => [every, everyText(every)] as const);
 
 function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => void }) {
-  const { place = places[0]?.location ?? "", every = "day", at = "03:00", keep = "7d,4w,12m", prove_every = "week", other_place = "" } = schedule ?? {};
-  const { form, set, bind } = useForm({ place, other_place, every, at, prove_every, keep: readKeep(keep) });
+  const { place = places[0]?.location ?? "", every = "day", at = "03:00", keep = "7d,4w,12m", prove_every = "week", other_place = "", second_place = "" } = schedule ?? {};
+  const { form, set, bind } = useForm({ place, other_place, second_place, every, at, prove_every, keep: readKeep(keep) });
   const fewer = schedule !== undefined && keepsLess(readKeep(keep), form.keep);
   const { own } = useMay();
   const others = otherDisks(places, form.place).map(({ location }) => [location, location] as const);
   const other = others.some(([location]) => location === form.other_place) ? form.other_place : "";
+  const seconds = places.filter(({ location }) => location !== form.place && location !== other).map(({ location }) => [location, location] as const);
+  const second = seconds.some(([location]) => location === form.second_place) ? form.second_place : "";
   // A request with the rule replaces a change that waits, so it is sent only if it was edited.
   const edited = schedule === undefined || form.every !== every || writeKeep(form.keep) !== keep;
   const rule = edited ? { every: form.every, keep: writeKeep(form.keep) } : {};
-  const save = () => request("POST", URL, { place: form.place, other_place: other, at: form.at, prove_every: form.prove_every, ...rule }).then(onChange);
+  const save = () => request("POST", URL, { place: form.place, other_place: other, second_place: second, at: form.at, prove_every: form.prove_every, ...rule }).then(onChange);
   const chooseEvery = (chosen: string) => {
     set("every")(chosen);
     set("keep")(keepFor(chosen, form.keep));
@@ -35,6 +37,7 @@ function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => 
     <FormDialog title="Schedule of backups" action={fewer && own ? "Save and delete older backups" : "Save"} danger={fewer} onClose={onClose} onSubmit={save}>
       <Select label="Place" value={form.place} options={places.map(({ location }) => [location, location])} onChange={set("place")} />
       {others.length > 0 && <Select label="Second disk, used in turns" value={other} options={[["", "None"], ...others]} onChange={set("other_place")} />}
+      {seconds.length > 0 && <Select label="Second place, which gets every backup too" value={second} options={[["", "None"], ...seconds]} onChange={set("second_place")} />}
       <div class="fields">
         <Select label="Back up" value={form.every} options={everyOptions(["hour", "6h", "day", "week"], every)} onChange={chooseEvery} />
         <TextField label="At" type="time" required {...bind("at")} />
@@ -84,6 +87,7 @@ export function ScheduleCard(props: Props) {
         <Facts rows={[
           ["Backups", `${everyText(schedule.every)}, next on ${dateTime(schedule.next_unix_ms)}`],
           ["To", [schedule.place, schedule.other_place, ...(schedule.spare_places ?? []).map((place) => `${place} (all are kept there)`)].filter(Boolean).join(" or ")],
+          ["Also to", schedule.second_place],
           ["Kept", keepText(readKeep(schedule.keep))],
           ["Proofs", everyText(schedule.prove_every)],
           ["Made by", schedule.runner],

@@ -25,6 +25,7 @@ export interface Standing {
   proof_note: string;
   /** After it was taken in again: when its old backups begin to be deleted. */
   thinning_unix_ms?: number;
+  second_backup_unix_ms?: number;
 }
 
 interface Setting {
@@ -88,6 +89,7 @@ function Row({ vm, task, now, ...setting }: Setting & { vm: Standing; task: Task
       <div class="standing">
         <Badge tone={vm.backup_note ? "bad" : backedUp ? "good" : vm.no_backup ? "quiet" : "warn"} word={backedUp ? `Backed up ${ago(vm.backup_unix_ms, now)}` : "No backup"} />
         {backedUp && <span class="hint">{capital(proven ? `proven ${ago(vm.proof_unix_ms, now)}, ${vm.proof_sign === "disk" ? "by its disk alone" : `up in ${vm.proof_boot_s} s`}` : "not proven yet")}</span>}
+        {backedUp && setting.schedule?.second_place && <span class="hint">Second place: {vm.second_backup_unix_ms ? ago(vm.second_backup_unix_ms, now) : "not yet"}</span>}
       </div>
       {useMay().operate && <Actions vm={vm} {...setting} />}
     </li>

@@ -4,7 +4,7 @@ import { count, list } from "../../lib/format";
 export interface Place {
   key: string;
   location: string;
-  kind: "folder" | "sftp" | "s3";
+  kind: "folder" | "sftp" | "s3" | "smb";
 }
 
 export interface Schedule {
@@ -18,6 +18,8 @@ export interface Schedule {
   retention_note: string;
   /** The second disk, or "". */
   other_place?: string;
+  /** It gets every backup too; or "". */
+  second_place?: string;
   /** The disk that was there last. */
   present_place?: string;
   /** Folders beside the place, which get backups while it is away, and keep them all. */
@@ -76,3 +78,6 @@ export function everyText(every: string): string {
 
 /** What `ppn restore --from` takes in a new pool, where the folder's machine has another name. */
 export const restoreSource = ({ kind, location }: Place): string => (kind === "folder" ? location.slice(location.indexOf("/")) : location);
+
+/** Whether PPN itself mounts the disk of this place. */
+export const isUsb = ({ kind, location }: Place): boolean => kind === "folder" && location.includes("/media/ppn-usb/");

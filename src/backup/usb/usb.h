@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* ppn-usb lists, mounts and formats USB disks for ppn-node, whose service may do none of that.
+ * systemd starts it for each connection to ppn-usb.socket. It reads one JSON request, writes one
+ * answer, with "error" and "text" after a failure, and keeps no state.
+ *
+ *   verb     further fields     what it does
+ *   list                        answers "disks"
+ *   mount    places             mounts the file systems of these places, if they are plugged in
+ *   sync     places             the same, and unmounts all others; "mounted": it has mounted one
+ *   format   disk, places       makes one partition with ext4, and answers the new "disk"
+ *
+ * "places" has paths as its keys. A file system's place is MEDIA/ID/ppn, where ID is the first eight
+ * digits of its UUID. So it has the same path at every port and on every machine.
+ *
+ * Invariants:
+ * 1. No device and no path comes from a request. Requests only choose among what lsblk calls USB.
+ * 2. A disk's id is a hash of all that the list says of its content. So a disk is formatted only if
+ *    it still is what the owner was shown.
+ * 3. A disk that is in use, or that has one of the places, is never formatted.
+ *
+ *   what fails                      then
+ *   the disk is pulled              its mount goes at the next sync; ext4 replays its journal later
+ *   power or cable, in a format     the disk is listed with what it has now, and is formatted again
+ *   a file system does not mount    the others are mounted, and the answer has mount's words */
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "base/error.h"
+
+enum { USB_DISKS_MAX = 16, USB_VOLUMES_MAX = 16, USB_ID_DIGITS = 8 };
+
+struct usb_job {
+    const char *media; /* the folder of the mount points */
+    const json_t *request;
+    json_t *answer;
+    struct ppn_failure failure;
+};
+
+/* Each of these returns the code of job->failure. */
+enum ppn_error usb_mount(struct usb_job *job, bool unmount_others) PPN_CHECK;
+enum ppn_error usb_format(struct usb_job *job) PPN_CHECK;
+
+/* The disks as in openapi.yaml, without "node". The caller releases them. NULL: see job->failure. */
+json_t *usb_list(struct usb_job *job);
+
+/* Runs a program to its end. `input` may be NULL. If `output` is not NULL, it gets the JSON that the
+ * program has printed, or NULL. The failure has the program's words. */
+enum ppn_error usb_run(struct usb_job *job, const char *const *argv, const char *input,
+                       json_t **output) PPN_CHECK;
+
+/* "" if the object has no such text. */
+static inline const char *usb_text(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+static inline bool usb_is_place(const struct usb_job *job, const json_t *volume)
+{
+    return json_object_get(json_object_get(job->request, "places"), usb_text(volume, "path")) !=
+           NULL;
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The daemon's side of ppn-usb (backup/usb/usb.h): its requests, and the watch that has the disks of this
+ * machine's places mounted whenever they are plugged in. */
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "base/error.h"
+
+struct node_pool;
+struct node_usb;
+struct node_usb_call;
+
+/* One of `answer` and `failure` is NULL. UNSUPPORTED: nothing listens on the socket. */
+typedef void node_usb_fn(void *context, json_t *answer, const struct ppn_failure *failure);
+
+/* Takes over `request`. `done` comes once, from the loop, and the call is freed by then. NULL: see
+ * `failure`; `done` does not come. */
+struct node_usb_call *node_usb_ask(struct node_usb *usb, json_t *request, node_usb_fn *done,
+                                   void *context, struct ppn_failure *failure);
+/* The same, to mount the disk of a folder that may become a place. If it does not, the watch unmounts it. */
+struct node_usb_call *node_usb_mount(struct node_usb *usb, const char *path, node_usb_fn *done,
+                                     void *context, struct ppn_failure *failure);
+/* `done` does not come, but ppn-usb finishes its work. NULL is allowed. */
+void node_usb_cancel(struct node_usb_call *call);
+
+/* How often the watch has mounted a disk. */
+uint64_t node_usb_arrivals(const struct node_usb *usb);
+
+/* `wanted` gives the "places" of a sync, or NULL while none may begin. NULL: out of memory. */
+struct node_usb *node_usb_open(const struct node_pool *pool, json_t *(*wanted)(void *context),
+                               void *context);
+/* Calls that are left get CLOSED. The disks stay mounted. NULL is allowed. */
+void node_usb_close(struct node_usb *usb);

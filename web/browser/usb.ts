@@ -1,0 +1,50 @@
+// A USB disk and a share become places, with no terminal; tests/system/web/usb starts it.
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { assertAccessible, button, confirm, ppn, run, visit } from "./lab";
+
+const [plug = "", nas = ""] = process.argv.slice(2);
+
+async function look(page: Page, name: string): Promise<void> {
+  await assertAccessible(page);
+  const folder = process.env.PPN_SCREENSHOTS;
+  if (folder !== undefined) await page.screenshot({ path: join(folder, `${name}.png`) });
+}
+
+void visit("n1", async (current) => {
+  const page = await current.open(await current.link());
+  const dialog = page.getByRole("dialog");
+
+  await current.step("a disk shows when it is plugged in, and is erased only on request", async () => {
+    await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Backups" }).click();
+    await button(page, "Add a place").click();
+    await dialog.getByText("Plug a USB disk into one of your machines").waitFor();
+    assert.ok(await button(dialog, "Add the place").isDisabled());
+    await run(plug, "n2", "Elements");
+    await dialog.getByText("It has “<b>Fotos</b>” (ext4").waitFor();
+    await dialog.getByLabel("Erase this disk").check();
+    await dialog.getByText("This erases “<b>Fotos</b>”").waitFor();
+    await look(page, "usb-erase");
+    await confirm(page, "Erase and add the place");
+    await dialog.getByText("Plug the disk into that machine").waitFor();
+    await button(page, "Done").click();
+    await page.getByText(/^Backed up/).waitFor();
+    assert.match(await ppn("n1", "usb"), /ext4 "PPN backups" \(in use\)/);
+  });
+
+  await current.step("a share is the second place", async () => {
+    await button(page, "Add a place").click();
+    await dialog.getByText("is a place for backups already").waitFor();
+    await dialog.getByRole("radio", { name: /^NAS/ }).check();
+    await dialog.getByLabel("Share", { exact: true }).fill(`\\\\${nas}\\backup`);
+    await dialog.getByLabel("User", { exact: true }).fill("anna");
+    await dialog.getByLabel("Password of that user").fill("secret");
+    await dialog.getByLabel("Make it the second place").check();
+    await look(page, "usb-share");
+    await confirm(page, "Add the place");
+    await button(page, "Done").click();
+    await page.getByText(/^Second place: (?!not yet)/).waitFor();
+    await look(page, "usb-both");
+  });
+});

@@ -1,0 +1,42 @@
+// USB disks, as the API lists them and as people read them. Pure.
+import { bytes } from "../../lib/format";
+
+export interface Volume {
+  size_bytes: number;
+  type: string;
+  label: string;
+  /** Where its backups would be; "" if PPN does not mount this type. */
+  path: string;
+}
+
+export interface UsbDisk {
+  id: string;
+  node: string;
+  vendor: string;
+  model: string;
+  size_bytes: number;
+  in_use: boolean;
+  read_only: boolean;
+  volumes: Volume[];
+}
+
+const TYPES = new Map([["ntfs", "NTFS"], ["exfat", "exFAT"], ["vfat", "FAT"], ["apfs", "APFS"], ["hfsplus", "Mac OS"], ["crypto_LUKS", "encrypted"], ["", "unknown"]]);
+
+export const diskTitle = (disk: UsbDisk): string => `${`${disk.vendor} ${disk.model}`.trim() || "USB disk"}, ${bytes(disk.size_bytes)}, on ${disk.node}`;
+
+export function contentText({ volumes }: UsbDisk): string {
+  const one = ({ label, type, size_bytes }: Volume) => `${label ? `“${label}”` : "a volume without a name"} (${TYPES.get(type) ?? type}, ${bytes(size_bytes)})`;
+  return volumes.map(one).join(", ") || "no file system";
+}
+
+/** The path on the largest volume that PPN mounts. The small boot partition beside NTFS is not what the owner means. */
+export function usablePath({ volumes, size_bytes }: Pick<UsbDisk, "volumes" | "size_bytes">): string | undefined {
+  return volumes.filter((volume) => volume.path && volume.size_bytes > size_bytes / 10).sort((a, b) => b.size_bytes - a.size_bytes)[0]?.path;
+}
+
+/** Why the disk cannot become a place, or "". */
+export function obstacle(disk: UsbDisk, locations: readonly string[]): string {
+  if (disk.volumes.some(({ path }) => locations.includes(`${disk.node}:${path}`))) return "is a place for backups already";
+  if (disk.read_only) return "is write-protected";
+  return disk.in_use && usablePath(disk) === undefined ? "is in use" : "";
+}

@@ -1,0 +1,19 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { contentText, obstacle, usablePath, type UsbDisk } from "../src/screens/backups/usb";
+
+const boot = { size_bytes: 2, type: "vfat", label: "EFI", path: "/media/ppn-usb/1a2b3c4d/ppn" };
+const data = { size_bytes: 998, type: "ntfs", label: "", path: "" };
+const disk: UsbDisk = { id: "1", node: "attic", vendor: "", model: "", size_bytes: 1000, in_use: false, read_only: false, volumes: [boot, data] };
+
+test("a boot partition is no place, and the question names every volume", () => {
+  assert.equal(usablePath(disk), undefined);
+  assert.equal(usablePath({ ...disk, volumes: [boot, { ...data, path: "/large" }] }), "/large");
+  assert.match(contentText(disk), /^“EFI” \(FAT, .*\), a volume without a name \(NTFS, /);
+});
+
+test("a disk is offered unless it is in use or a place on that machine", () => {
+  assert.equal(obstacle(disk, [`office:${boot.path}`]), "");
+  assert.match(obstacle(disk, [`attic:${boot.path}`]), /already/);
+  assert.match(obstacle({ ...disk, in_use: true }, []), /in use/);
+});
