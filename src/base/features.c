@@ -32,9 +32,9 @@ static const struct words {
     {"copy-snapshots", "keep snapshots in a copy"},
     {"people", "serve the devices of people"},
     {"https", "serve the page by HTTPS"},
+    [29] = {"restore-in-place", "restore a backup into an existing VM"},
+    [30] = {"maintenance", "show its journal or its checks, or be rebooted"},
 };
-
-_Static_assert(sizeof(words) / sizeof(*words) == PPN_FEATURE_COUNT, "every feature has its words");
 
 static const struct words *words_of(uint32_t features)
 {

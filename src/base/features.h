@@ -5,7 +5,7 @@
  * older node skips the fields that it does not know. So each node announces its features in its
  * profile, and a request goes only to a node that has those that it needs.
  *
- * The bits are sent: a new feature takes the next one, and none is ever used again. */
+ * The bits are sent: a new feature takes a free one, and none is ever used again. */
 
 #include <stdint.h>
 
@@ -34,10 +34,14 @@ enum ppn_feature {
     PPN_FEATURE_MOVE_TO_REPLICA = 1 << 21,     /* it builds a VM that moves here on its replica */
     PPN_FEATURE_REPLICA_SNAPSHOTS = 1 << 22,   /* it sends and holds the snapshots of replicas */
     PPN_FEATURE_PEOPLE = 1 << 23,              /* it lets a person's devices reach her VMs */
-    PPN_FEATURE_HTTPS = 1 << 24                /* it serves the page by HTTPS */
+    PPN_FEATURE_HTTPS = 1 << 24,               /* it serves the page by HTTPS */
+    PPN_FEATURE_RESTORE_IN_PLACE = 1 << 29,    /* it restores a backup into an existing VM */
+    PPN_FEATURE_MAINTENANCE = 1 << 30          /* it shows its journal and checks, and reboots */
 };
 
-enum { PPN_FEATURE_COUNT = 25, PPN_FEATURES_ALL = (1 << PPN_FEATURE_COUNT) - 1 };
+enum {
+    PPN_FEATURES_ALL = ((1 << 25) - 1) | PPN_FEATURE_RESTORE_IN_PLACE | PPN_FEATURE_MAINTENANCE
+};
 
 /* Both describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The name is
  * the word in JSON ("root-login"). The text completes "it cannot ...". */

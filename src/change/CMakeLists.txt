@@ -1,1 +1,1 @@
-ppn_subject(change LINK ppn_failover)
+ppn_subject(change LINK ppn_backup ppn_failover)

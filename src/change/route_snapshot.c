@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: ISC
-/* The snapshots of a VM: the list, and the tasks that take one, remove one and revert to one. */
+/* The snapshots of a VM: the list, and the tasks that take one, remove one and revert to one. A
+ * restore in place is here too, since it is a revert to a backup. */
 
+#include <string.h>
+
+#include "backup/repository.h"
 #include "change/snapshot_task.h"
 #include "node/api/action.h"
+#include "node/pool/shared_settings.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
@@ -11,6 +16,7 @@
 struct arguments {
     char name[PPN_NAME_MAX + 1];
     uint32_t grace_seconds;
+    char place[RESTIC_LOCATION_MAX + 1], backup[RESTIC_ID_TEXT];
 };
 
 static struct vm_host *host_of(const struct node_flows *flows)
@@ -57,20 +63,28 @@ static bool fits_share(const struct node_call *call, char why[static PPN_REASON_
     return node_share_fits(flows->pool, host_of(flows), node_spawn_core(flows->spawn), &ask, why);
 }
 
+/* False: the request got an error. */
+static bool may_begin(const struct node_call *call, enum vm_snapshot_verb verb, const char *name)
+{
+    struct ppn_failure failure;
+    char why[PPN_REASON_MAX + 1];
+    if (vm_host_snapshot_check(host_of(call->flows), &call->vm.info.id, verb, name, &failure))
+        api_reply_failure(call->request, &failure);
+    else if (verb != VM_SNAPSHOT_REMOVE && !fits_share(call, why))
+        api_reply_error(call->request, PPN_ERROR_REFUSED, "no room for another snapshot: %s", why);
+    else
+        return true;
+    return false;
+}
+
 static void begin(const struct node_call *call, enum vm_snapshot_verb verb, const char *name)
 {
     const struct arguments *arguments = call->arguments;
-    struct vm_host *host = host_of(call->flows);
-    struct ppn_failure failure;
-    char text[NODE_SNAPSHOT_TEXT], why[PPN_REASON_MAX + 1];
+    char text[NODE_SNAPSHOT_TEXT];
     if (!ppn_name_valid(name)) {
         api_reply_error(call->request, PPN_ERROR_INVALID,
                         "a snapshot's name is 1 to 63 of a-z, 0-9 and '-'");
-    } else if (vm_host_snapshot_check(host, &call->vm.info.id, verb, name, &failure) != PPN_OK) {
-        api_reply_failure(call->request, &failure);
-    } else if (verb != VM_SNAPSHOT_REMOVE && !fits_share(call, why)) {
-        api_reply_error(call->request, PPN_ERROR_REFUSED, "no room for another snapshot: %s", why);
-    } else {
+    } else if (may_begin(call, verb, name)) {
         struct node_task_step first =
             node_snapshot_first_step(verb, &call->vm.info, name, arguments->grace_seconds, text);
         node_call_begin_task(call, &node_snapshot_kinds[verb], &first);
@@ -120,3 +134,43 @@ const struct node_action node_action_revert = {.feature = PPN_FEATURE_VM_CHANGES
                                                .arguments_size = sizeof(struct arguments),
                                                .fields = grace_fields,
                                                .run = run_revert};
+
+static void read_restore(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    api_field_text(fields, "place", arguments->place, sizeof(arguments->place));
+    api_field_text(fields, "backup", arguments->backup, sizeof(arguments->backup));
+    if (strspn(arguments->backup, "0123456789abcdef") != RESTIC_ID_TEXT - 1)
+        api_fields_fail(fields, "field \"backup\" must be the whole id of a backup");
+}
+
+static void run_restore_into(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    const struct node_pool *pool = call->flows->pool;
+    struct restic_repository repo;
+    struct ppn_failure failure;
+    enum ppn_error error = node_repository_check_asker(pool, &call->asker, &failure);
+    if (error == PPN_OK && !node_shared_trusted(pool, &pool->identity.id))
+        error = ppn_fail(&failure, PPN_ERROR_UNAUTHORIZED,
+                         "%s is rented or lacks the right `operate`, so it may not open backups. "
+                         "First move %s to one of your own machines",
+                         pool->name, call->vm.info.config.name);
+    if (error == PPN_OK)
+        error = node_repository_find(call->flows->backups, arguments->place, &repo, &failure);
+    if (error != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+    } else if (may_begin(call, VM_SNAPSHOT_REVERT, "")) {
+        struct node_task_step first = node_restore_into_first_step(
+            repo.location.text, arguments->backup, arguments->grace_seconds);
+        node_call_begin_task(call, &node_restore_into_kind, &first);
+    }
+}
+
+const struct node_action node_action_restore_into = {.feature = PPN_FEATURE_RESTORE_IN_PLACE,
+                                                     .task = true,
+                                                     .kind = &node_restore_into_kind,
+                                                     .arguments_size = sizeof(struct arguments),
+                                                     .fields = grace_fields,
+                                                     .read = read_restore,
+                                                     .run = run_restore_into};

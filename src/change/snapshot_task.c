@@ -4,13 +4,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "backup/restore_fetch.h"
 #include "node/pool/flows.h"
+#include "os/os_file.h"
 #include "replica/replicas.h"
 #include "vm/host/vm_host.h"
 
 enum { START_S = 30 }; /* a revert waits this long for its guest to run again */
+enum { MESH_S = 60 };  /* a resumed restore waits this long for the machine with the backups */
 
-enum step { BEGUN, FAILED, STEPS };
+enum step { BEGUN, FAILED, FETCH, STEPS };
 
 struct work {
     struct node_task *task;
@@ -23,7 +26,27 @@ struct work {
     bool ran, awaits_guest;
     const char *step; /* the last one that was logged */
     struct vm_snapshot made;
+    bool restores;
+    char folder[OS_PATH_MAX]; /* of the fetched files */
+    struct node_restore_fetch fetch;
 };
+
+static bool runs(const struct ppn_vm_info *vm)
+{
+    return vm->status.state == PPN_VM_RUNNING || vm->status.state == PPN_VM_STARTING;
+}
+
+static void end(struct work *work, const struct ppn_failure *failure, json_t *result)
+{
+    if (work->restores)
+        (void)!os_delete(work->folder, NULL); /* else it goes with the VM */
+    node_task_end(work->task, failure, result);
+}
+
+static void fail(void *work, const struct ppn_failure *failure)
+{
+    end(work, failure, NULL);
+}
 
 json_t *node_snapshot_json(const struct vm_snapshot *snapshot)
 {
@@ -46,7 +69,6 @@ struct node_task_step node_snapshot_first_step(enum vm_snapshot_verb verb,
                                                uint32_t grace_seconds,
                                                char text[static NODE_SNAPSHOT_TEXT])
 {
-    bool ran = vm->status.state == PPN_VM_RUNNING || vm->status.state == PPN_VM_STARTING;
     if (verb == VM_SNAPSHOT_REVERT)
         (void)snprintf(text, NODE_SNAPSHOT_TEXT, "Reverting %s to %s", vm->config.name, name);
     else
@@ -56,7 +78,16 @@ struct node_task_step node_snapshot_first_step(enum vm_snapshot_verb verb,
                                    .text = text,
                                    .state =
                                        json_pack("{s:s, s:I, s:b}", "name", name, "grace_seconds",
-                                                 (json_int_t)grace_seconds, "ran", ran)};
+                                                 (json_int_t)grace_seconds, "ran", runs(vm))};
+}
+
+struct node_task_step node_restore_into_first_step(const char *place, const char *backup,
+                                                   uint32_t grace_seconds)
+{
+    return (struct node_task_step){.row = FETCH,
+                                   .state = json_pack("{s:s, s:s, s:I}", "place", place, "backup",
+                                                      backup, "grace_seconds",
+                                                      (json_int_t)grace_seconds)};
 }
 
 /* What a reverted VM does now, as the end of a sentence. */
@@ -90,12 +121,15 @@ static void succeed(void *context)
             json_sprintf("%s has the snapshot %s%s.", vm, work->name, guests[work->made.guest]);
     else if (work->verb == VM_SNAPSHOT_REMOVE)
         message = json_sprintf("The snapshot %s of %s is removed.", work->name, vm);
+    else if (work->restores)
+        message = json_sprintf("%s is restored%s. Its state before is the snapshot %s.", vm, guest,
+                               work->made.name);
     else
         message = json_sprintf("%s is back at %s%s. Its state before is the snapshot %s.", vm,
                                work->name, guest, work->made.name);
-    node_task_end(work->task, NULL,
-                  json_pack("{s:o, s:o*}", "message", message, "snapshot",
-                            work->made.name[0] ? node_snapshot_json(&work->made) : NULL));
+    end(work, NULL,
+        json_pack("{s:o, s:o*}", "message", message, "snapshot",
+                  work->made.name[0] ? node_snapshot_json(&work->made) : NULL));
 }
 
 static void on_guest(void *context)
@@ -128,7 +162,9 @@ static void end_failed_revert(void *context)
         (void)!vm_host_kill(work->host, node_task_vm(work->task));
     else if (work->hold != NULL) /* a task that is resumed at this step has no hold */
         let_run(work);
-    node_task_end(work->task, &stored, NULL);
+    if (work->restores && stored.code != PPN_ERROR_CORRUPT)
+        node_task_note(work->task, "%s is as it was before.", node_task_subject(work->task));
+    fail(work, &stored);
 }
 
 static void on_done(void *context, const struct vm_snapshot *made,
@@ -149,7 +185,7 @@ static void on_done(void *context, const struct vm_snapshot *made,
     work->awaits_guest = failure == NULL && work->verb == VM_SNAPSHOT_REVERT && record != NULL &&
                          record->want_running && vm_hold_guest(work->hold) != VM_HOLD_RUNS;
     if (failure != NULL)
-        node_task_end(work->task, failure, NULL);
+        fail(work, failure);
     else if (work->awaits_guest)
         node_task_after(work->task, ppn_seconds(START_S), succeed);
     else
@@ -182,32 +218,89 @@ static void begin(void *context)
     struct ppn_failure failure;
     struct vm_snapshot_request request = {.verb = work->verb,
                                           .id = *node_task_id(work->task),
-                                          .name = work->name,
+                                          .name = work->restores ? NULL : work->name,
                                           .stop_timeout = ppn_seconds(grace_seconds),
                                           .on_step = on_step,
                                           .done = on_done,
                                           .context = work};
-    if (vm_hold_take(work->host, node_task_vm(work->task), reasons[work->verb], on_guest, work,
-                     &work->hold, &failure) != PPN_OK ||
+    const char *why = work->restores ? "it is being restored from a backup" : reasons[work->verb];
+    if (vm_hold_take(work->host, node_task_vm(work->task), why, on_guest, work, &work->hold,
+                     &failure) != PPN_OK ||
         vm_snapshot_begin(work->hold, &request, &work->op, &failure) != PPN_OK)
-        node_task_end(work->task, &failure, NULL);
+        fail(work, &failure);
+}
+
+static void on_fetch_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
+{
+    const struct work *work = context;
+    node_task_progress(work->task, done_bytes, total_bytes);
+}
+
+static void on_fetched(void *context, const struct ppn_failure *failure)
+{
+    struct work *work = context;
+    struct ppn_vm_info vm;
+    if (failure != NULL && failure->code == PPN_ERROR_UNREACHABLE &&
+        node_task_resumed(work->task) && !node_task_waited(work->task, ppn_seconds(MESH_S))) {
+        node_task_repeat(work->task, ppn_seconds(1));
+    } else if (failure != NULL) {
+        fail(work, failure);
+    } else {
+        json_t *state = json_deep_copy(node_task_state(work->task));
+        work->ran = vm_host_find(work->host, node_task_vm(work->task), &vm) && runs(&vm);
+        (void)json_object_set_new(state, "ran", json_boolean(work->ran));
+        node_task_step(work->task, &(struct node_task_step){BEGUN, "Replacing the disk", state});
+    }
+}
+
+static void fetch(void *context)
+{
+    struct work *work = context;
+    struct ppn_vm_info vm;
+    if (!vm_host_find(work->host, node_task_vm(work->task), &vm)) {
+        fail(work, &(struct ppn_failure){PPN_ERROR_NOT_FOUND, "the VM is no longer on this node"});
+        return;
+    }
+    work->fetch = (struct node_restore_fetch){.backups = work->flows->backups,
+                                              .vm = vm.id,
+                                              .config = vm.config,
+                                              .place = node_task_state_text(work->task, "place"),
+                                              .backup = node_task_state_text(work->task, "backup"),
+                                              .folder = work->folder,
+                                              .context = work,
+                                              .progress = on_fetch_progress,
+                                              .done = on_fetched};
+    node_restore_fetch_begin(&work->fetch);
+}
+
+/* A task is resumed before the host has read its VMs. */
+static void fetch_soon(void *context)
+{
+    const struct work *work = context;
+    node_task_after(work->task, ppn_ms(0), fetch);
 }
 
 static const struct node_step_row steps[STEPS] = {
     [BEGUN] = {"begun", .run = begin},
     [FAILED] = {"failed", .run = end_failed_revert, .retry = true},
+    [FETCH] = {"fetch", "Fetching the backup", .run = fetch_soon},
 };
 
 static bool open_work(void *context, struct node_task *task, void *flows)
 {
     struct work *work = context;
     const char *kind = node_task_kind_name(task);
+    char vm[PPN_UUID_TEXT];
     work->task = task;
     work->flows = flows;
     work->host = work->flows->host;
     work->verb = strcmp(kind, "snapshot") == 0      ? VM_SNAPSHOT_TAKE
                  : strcmp(kind, "snapshot-rm") == 0 ? VM_SNAPSHOT_REMOVE
                                                     : VM_SNAPSHOT_REVERT;
+    work->restores = strcmp(kind, node_restore_into_kind.name) == 0;
+    ppn_request_id_text(node_task_vm(task), vm);
+    (void)snprintf(work->folder, sizeof(work->folder), "%s/vms/%s/" VM_FETCHED_FOLDER,
+                   work->flows->pool->options.state_dir, vm);
     work->ran = json_is_true(json_object_get(node_task_state(task), "ran"));
     (void)ppn_text_copy(work->name, sizeof(work->name), node_task_state_text(task, "name"));
     return true;
@@ -215,14 +308,19 @@ static bool open_work(void *context, struct node_task *task, void *flows)
 
 static void cancel(void *context)
 {
-    const struct work *work = context;
-    if (work->op != NULL)
+    struct work *work = context;
+    if (node_task_row(work->task) == FETCH) {
+        node_restore_fetch_cancel(&work->fetch);
+        fail(work, &(struct ppn_failure){PPN_ERROR_CANCELLED, "it was cancelled"});
+    } else if (work->op != NULL) {
         vm_snapshot_cancel(work->op);
+    }
 }
 
 static void close_work(void *context)
 {
-    const struct work *work = context;
+    struct work *work = context;
+    node_restore_fetch_cancel(&work->fetch);
     vm_snapshot_abandon(work->op);
     vm_hold_release(work->hold);
 }
@@ -236,9 +334,11 @@ static void close_work(void *context)
      .work_size = sizeof(struct work),                                                             \
      .open_work = open_work,                                                                       \
      .resumes_at_once = true,                                                                      \
+     .on_failure = fail,                                                                           \
      .on_cancel = cancel,                                                                          \
      .close_work = close_work}
 const struct node_task_kind node_snapshot_kinds[] = {[VM_SNAPSHOT_TAKE] = KIND("snapshot", false),
                                                      [VM_SNAPSHOT_REMOVE] =
                                                          KIND("snapshot-rm", false),
                                                      [VM_SNAPSHOT_REVERT] = KIND("revert", true)};
+const struct node_task_kind node_restore_into_kind = KIND("restore-into", true);

@@ -5,6 +5,10 @@
  * VM's own list (vm_snapshot_plan.h), so a task stores only its request, and runs it again when
  * it is resumed.
  *
+ * A restore in place is a revert to a backup. It first fetches that into the VM's folder, while the
+ * guest runs and its replica follows; after a crash that step begins anew. The fetched files are
+ * deleted before the task ends.
+ *
  * A failed revert stores its failure before the guest may run. If it were resumed, it would mistake
  * the snapshot that it took before reverting for the VM's present state. */
 
@@ -14,6 +18,7 @@
 
 /* One for each verb: take, remove and revert. Their context is the struct node_flows. */
 extern const struct node_task_kind node_snapshot_kinds[];
+extern const struct node_task_kind node_restore_into_kind;
 
 enum { NODE_SNAPSHOT_TEXT = 192 };
 
@@ -22,6 +27,9 @@ struct node_task_step node_snapshot_first_step(enum vm_snapshot_verb verb,
                                                const struct ppn_vm_info *vm, const char *name,
                                                uint32_t grace_seconds,
                                                char text[static NODE_SNAPSHOT_TEXT]);
+
+struct node_task_step node_restore_into_first_step(const char *place, const char *backup,
+                                                   uint32_t grace_seconds);
 
 /* A snapshot as the API shows it. NULL: out of memory. */
 json_t *node_snapshot_json(const struct vm_snapshot *snapshot);

@@ -17,7 +17,7 @@ struct restore {
     struct cli_task task;
     struct cli_repository repo;
     char location[RESTIC_LOCATION_MAX + 1];
-    bool all;
+    bool all, in_place;
     const char *id;   /* --at: a prefix of a backup's id, or "" */
     int64_t until_ms; /* --at: a time */
     json_t *body;
@@ -45,10 +45,11 @@ static bool read_at(struct restore *restore, const char *text)
 /* Returns the exit code, or -1 to go on. */
 static int read_options(struct restore *restore, int argc, char **argv)
 {
-    enum { FROM = CLI_LONG, AT, ALL, STOPPED, CA, PASSWORD };
+    enum { FROM = CLI_LONG, AT, ALL, IN_PLACE, STOPPED, CA, PASSWORD };
     static const struct option own[] = {{"from", required_argument, NULL, FROM},
                                         {"at", required_argument, NULL, AT},
                                         {"all", no_argument, NULL, ALL},
+                                        {"in-place", no_argument, NULL, IN_PLACE},
                                         {"stopped", no_argument, NULL, STOPPED},
                                         {"ca", required_argument, NULL, CA},
                                         {"password-file", required_argument, NULL, PASSWORD},
@@ -67,6 +68,8 @@ static int read_options(struct restore *restore, int argc, char **argv)
             restore->repo.password_file = optarg;
         else if (letter == ALL)
             restore->all = true;
+        else if (letter == IN_PLACE)
+            restore->in_place = true;
         else if (letter == STOPPED)
             (void)json_object_set_new(restore->body, "stopped", json_true());
         else if (letter != AT)
@@ -82,6 +85,8 @@ static int read_options(struct restore *restore, int argc, char **argv)
         return cli->exit;
     if (restore->all && (json_object_get(restore->body, "name") || restore->id[0] != '\0'))
         return cli_usage(cli, "--all goes with neither --name nor the id of one backup");
+    if (restore->in_place && (restore->all || json_object_size(restore->body) > 0))
+        return cli_usage(cli, "--in-place restores one VM, and changes none of its settings");
     return -1;
 }
 
@@ -217,6 +222,28 @@ static int none_found(const struct restore *restore, const char *what)
     return cli_admin_failed(restore->cli, failure.code, &failure);
 }
 
+static int restore_in_place(const struct restore *restore, const char *text)
+{
+    char when[CLI_TEXT_MAX];
+    const json_t *vm = vm_with(restore, "name", text);
+    if (vm == NULL)
+        vm = vm_with(restore, "id", text);
+    if (vm == NULL)
+        return cli_admin_failed(restore->cli, PPN_ERROR_NOT_FOUND,
+                                &(struct ppn_failure){PPN_ERROR_NOT_FOUND,
+                                                      "the pool has no such VM; without --in-place "
+                                                      "a new one is made from its backup"});
+    const json_t *backup = newest(restore, "vm", cli_text(vm, "id"));
+    if (backup == NULL)
+        return none_found(restore, text);
+    cli_when_text(time_of(backup), when);
+    (void)fprintf(stderr, "Taking %s back to how it was %s (backup %.8s).\n", cli_text(vm, "name"),
+                  when, cli_text(backup, "id"));
+    return cli_task_run_on(
+        restore->cli, &restore->task, cli_text(vm, "id"), "restore",
+        json_pack("{ss ss}", "place", restore->location, "backup", cli_text(backup, "id")), NULL);
+}
+
 /* Restores each VM that the pool lacks, so the command can be repeated after a failure. */
 static int restore_all(const struct restore *restore)
 {
@@ -254,6 +281,8 @@ static int restore_from_repository(struct restore *restore, const char *vm)
     restore->vms = json_object_get(pool, "vms");
     if (pool != NULL && restore->all)
         code = restore_all(restore);
+    else if (pool != NULL && restore->in_place)
+        code = restore_in_place(restore, vm);
     else if (pool != NULL && choose(restore, vm) != NULL)
         code = restore_one(restore, choose(restore, vm), false);
     else if (pool != NULL)
@@ -278,12 +307,13 @@ static int run(struct cli *cli, int argc, char **argv)
 
 const struct cli_command cli_restore = {
     .name = "restore",
-    .synopsis = "VM|--all [--from PLACE] [--at WHEN] [--name NAME] [OPTION...]",
-    .summary = "Makes a new VM from a backup; the old VM is not touched",
+    .synopsis = "VM|--all [--from PLACE] [--at WHEN] [--in-place|--name NAME] [OPTION...]",
+    .summary = "Makes a new VM from a backup, or takes a VM back to one",
     .options =
         "  --all            every VM of the place that the pool lacks\n"
         "  --from PLACE     without it, the pool's only place\n"
         "  --at WHEN        the last backup up to 2026-01-31 or \"2026-01-31 14:00\", or an id\n"
+        "  --in-place       into the VM itself; its present state becomes a snapshot\n"
         "  --name NAME      without it, its old name, or NAME-restored if that is taken\n"
         "  --node NODE      where it is to run\n" CLONE_OPTIONS_HELP CLI_REPOSITORY_PASSWORD_HELP
         "  --yes            trust the host key that an SFTP server shows, and take a backup from\n"
@@ -291,5 +321,5 @@ const struct cli_command cli_restore = {
     .run = run,
     .group = CLI_GROUP_VMS,
     .examples = "ppn restore web\nppn restore web --at 2026-01-31 --name web-january\n"
-                "ppn restore --all --from /media/usb/ppn\n",
+                "ppn restore web --in-place\nppn restore --all --from /media/usb/ppn\n",
     .complete = "/v1/vms"};

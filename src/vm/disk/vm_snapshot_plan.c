@@ -19,7 +19,7 @@ enum ppn_error vm_snapshot_check(struct vm_snapshots *list, enum vm_snapshot_ver
     uint32_t limit = verb == VM_SNAPSHOT_TAKE     ? VM_SNAPSHOTS_TAKEN_MAX
                      : verb == VM_SNAPSHOT_REVERT ? VM_SNAPSHOTS_KEPT_MAX
                                                   : VM_SNAPSHOTS_MAX;
-    if (!exists && (verb == VM_SNAPSHOT_REMOVE || verb == VM_SNAPSHOT_REVERT))
+    if (!exists && (verb == VM_SNAPSHOT_REMOVE || (verb == VM_SNAPSHOT_REVERT && name[0])))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no snapshot %s; see ppn snapshots %s",
                         vm, name, vm);
     if (verb == VM_SNAPSHOT_REMOVE || verb == VM_SNAPSHOT_TIDY)
@@ -96,7 +96,8 @@ static enum vm_snapshot_action intend_take(struct vm_snapshot_plan *plan,
     snapshot->state = VM_SNAPSHOT_TAKING;
     snapshot->guest = facts->runs ? VM_SNAPSHOT_RUNNING : VM_SNAPSHOT_STOPPED;
     if (plan->verb == VM_SNAPSHOT_REVERT)
-        vm_snapshots_free_name(&plan->list, "before-revert", snapshot->name);
+        vm_snapshots_free_name(&plan->list, plan->name[0] ? "before-revert" : "before-restore",
+                               snapshot->name);
     else
         memcpy(snapshot->name, plan->name, sizeof(snapshot->name));
     plan->list.all[plan->list.count++] = *snapshot;
@@ -134,7 +135,8 @@ static enum vm_snapshot_action remove_one(struct vm_snapshot_plan *plan)
 static enum vm_snapshot_action apply(struct vm_snapshot_plan *plan,
                                      const struct vm_snapshot_facts *facts)
 {
-    const struct vm_snapshot *wanted = plan->undoing
+    bool restores = !plan->name[0];
+    const struct vm_snapshot *wanted = plan->undoing || restores
                                            ? vm_snapshots_by_id(&plan->list, &plan->id)
                                            : vm_snapshots_by_name(&plan->list, plan->name);
     if (!wanted || facts->runs) {
@@ -145,14 +147,16 @@ static enum vm_snapshot_action apply(struct vm_snapshot_plan *plan,
     }
     plan->subject = *wanted;
     if (!plan->applied)
-        return VM_SNAPSHOT_DO_APPLY;
+        return restores && !plan->undoing ? VM_SNAPSHOT_DO_APPLY_FETCHED : VM_SNAPSHOT_DO_APPLY;
     if (!plan->grown && plan->disk_bytes < facts->file_bytes)
         return VM_SNAPSHOT_DO_GROW;
     plan->list.reverting = nobody;
+    plan->firmware = VM_SNAPSHOT_FIRMWARE_RESTORE; /* an earlier run may have changed it */
     if (plan->undoing)
         return write_list(plan, "undone");
     plan->list.reverted = plan->id;
-    plan->firmware = VM_SNAPSHOT_FIRMWARE_RESTORE;
+    if (restores)
+        plan->firmware = VM_SNAPSHOT_FIRMWARE_FETCHED;
     return write_list(plan, "reverted");
 }
 
@@ -248,7 +252,8 @@ static void changed(struct vm_snapshot_plan *plan)
         vm_snapshots_drop(&plan->list, vm_snapshots_by_id(&plan->list, &plan->subject.id));
         (void)write_list(plan, "removed");
         plan->step = "deleted";
-    } else if (plan->action == VM_SNAPSHOT_DO_APPLY) {
+    } else if (plan->action == VM_SNAPSHOT_DO_APPLY ||
+               plan->action == VM_SNAPSHOT_DO_APPLY_FETCHED) {
         plan->applied = true;
         plan->known = plan->grown = false; /* it has the snapshot's size now */
         plan->step = "applied";
@@ -261,7 +266,8 @@ static void changed(struct vm_snapshot_plan *plan)
 /* Returns whether the action is tried again. */
 static bool tries_again(struct vm_snapshot_plan *plan, const struct ppn_failure *failure)
 {
-    bool full = failure->code == PPN_ERROR_NO_SPACE && reverting(plan);
+    bool full = failure->code == PPN_ERROR_NO_SPACE && reverting(plan) &&
+                plan->action != VM_SNAPSHOT_DO_APPLY_FETCHED;
     plan->waits = full || failure->code == PPN_ERROR_BUSY;
     if (full)
         plan->step = "waiting-for-room";

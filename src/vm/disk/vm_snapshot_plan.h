@@ -12,6 +12,7 @@
  *   remove   REMOVING in the list -> delete -> out of the list
  *   revert   stop the guest -> take the present state -> "reverting" in the list -> apply -> grow
  *            to the present size -> restore the firmware state, and "reverted" in the list
+ *   restore  a revert without a name: instead of a snapshot it applies a disk from a backup
  *
  * Invariants: a READY snapshot is in the disk. No state of the disk is given up that is not in a
  * snapshot. No guest runs between "reverting" and its end. A snapshot is called frozen only if it
@@ -24,6 +25,7 @@
  *   QEMU, qemu-img or the power  reference counts are repaired, and the work goes on without QEMU
  *   no space, take or remove     it fails, and the list says what is in the disk
  *   no space while reverting     it waits for room, with the guest off
+ *   no space while restoring     back to the state that was kept, and it fails
  *   the snapshot does not apply  back to the state that was kept, and it fails
  *   nor does that state          it ends with CORRUPT, and the guest must stay off */
 
@@ -32,7 +34,7 @@
 enum vm_snapshot_verb {
     VM_SNAPSHOT_TAKE,
     VM_SNAPSHOT_REMOVE, /* succeeds if there is none of that name */
-    VM_SNAPSHOT_REVERT,
+    VM_SNAPSHOT_REVERT, /* with the name "": to the disk in VM_FETCHED_FOLDER */
     /* A hidden snapshot for reading the disk while the guest runs. Any other verb removes it,
      * unless it is in use. */
     VM_SNAPSHOT_TAKE_TEMPORARY,
@@ -52,13 +54,15 @@ enum vm_snapshot_action {
     VM_SNAPSHOT_DO_CREATE,  /* these three with `subject` */
     VM_SNAPSHOT_DO_DELETE,
     VM_SNAPSHOT_DO_APPLY,
-    VM_SNAPSHOT_DO_GROW /* to the size that the VM has now */
+    VM_SNAPSHOT_DO_GROW,         /* to the size that the VM has now */
+    VM_SNAPSHOT_DO_APPLY_FETCHED /* it works on a disk in any state, also a half written one */
 };
 
 enum vm_snapshot_firmware {
     VM_SNAPSHOT_FIRMWARE_KEEP,
     VM_SNAPSHOT_FIRMWARE_SAVE,
-    VM_SNAPSHOT_FIRMWARE_RESTORE
+    VM_SNAPSHOT_FIRMWARE_RESTORE,
+    VM_SNAPSHOT_FIRMWARE_FETCHED
 };
 
 /* The VM as it is when the next action is asked for. The guest is never starting or stopping. */

@@ -24,6 +24,8 @@ enum {
 };
 #define VM_SNAPSHOTS_FILE "snapshots.json"
 #define VM_SNAPSHOTS_OLD  "snapshots.old.json"
+/* In a VM's folder during a restore in place: the disk and the firmware state from the backup. */
+#define VM_FETCHED_FOLDER "restore"
 
 enum vm_snapshot_state { VM_SNAPSHOT_TAKING, VM_SNAPSHOT_READY, VM_SNAPSHOT_REMOVING };
 
@@ -105,3 +107,6 @@ enum ppn_error vm_snapshots_write(const char *directory, const struct vm_snapsho
  * file is skipped, so a revert can mend it. Durable with the next vm_snapshots_write. It blocks. */
 enum ppn_error vm_snapshot_copy_firmware(const char *directory, const struct vm_snapshot *snapshot,
                                          bool back, struct ppn_failure *failure) PPN_CHECK;
+/* Likewise, it restores the firmware state that is in VM_FETCHED_FOLDER. */
+enum ppn_error vm_snapshot_copy_fetched_firmware(const char *directory,
+                                                 struct ppn_failure *failure) PPN_CHECK;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -253,6 +254,18 @@ enum ppn_error vm_snapshot_copy_firmware(const char *directory, const struct vm_
         char kept[VM_SNAPSHOT_TAG];
         vm_snapshot_firmware_file(&snapshot->id, which, kept);
         error = copy_firmware_file(directory, which, kept, back, failure);
+    }
+    return error;
+}
+
+enum ppn_error vm_snapshot_copy_fetched_firmware(const char *directory, struct ppn_failure *failure)
+{
+    enum ppn_error error = PPN_OK;
+    for (enum vm_firmware_state which = 0; !error && which < VM_FIRMWARE_STATES; which++) {
+        char fetched[VM_SNAPSHOT_TAG];
+        (void)snprintf(fetched, sizeof(fetched), VM_FETCHED_FOLDER "/%s",
+                       vm_firmware_state_kind(which)->name);
+        error = copy_firmware_file(directory, which, fetched, true, failure);
     }
     return error;
 }

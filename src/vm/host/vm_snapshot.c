@@ -12,6 +12,7 @@
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/guest/vm_freeze.h"
+#include "vm/host/vm_fetched.h"
 #include "vm/host/vm_flatten.h"
 #include "vm/host/vm_instance.h"
 #include "vm/job/vm_block.h"
@@ -36,6 +37,7 @@ struct vm_snapshot_op {
     struct vm_freeze freeze;
     bool runs;           /* when the present action began */
     uint64_t file_bytes; /* likewise */
+    uint64_t room_bytes; /* likewise */
 };
 
 static struct vm_snapshot_facts facts_of(const struct vm_instance *instance)
@@ -80,10 +82,15 @@ struct list_write {
 static enum ppn_error write_files(struct vm_work *work)
 {
     struct list_write *wanted = work->data;
-    if (wanted->firmware != VM_SNAPSHOT_FIRMWARE_KEEP &&
-        vm_snapshot_copy_firmware(work->directory, &wanted->subject,
-                                  wanted->firmware == VM_SNAPSHOT_FIRMWARE_RESTORE, &work->failure))
-        return work->failure.code;
+    enum ppn_error error = PPN_OK;
+    if (wanted->firmware == VM_SNAPSHOT_FIRMWARE_FETCHED)
+        error = vm_snapshot_copy_fetched_firmware(work->directory, &work->failure);
+    else if (wanted->firmware != VM_SNAPSHOT_FIRMWARE_KEEP)
+        error = vm_snapshot_copy_firmware(work->directory, &wanted->subject,
+                                          wanted->firmware == VM_SNAPSHOT_FIRMWARE_RESTORE,
+                                          &work->failure);
+    if (error)
+        return error;
     wanted->list.held_bytes = wanted->list.count > 0 ? vm_layer_used_bytes(work->directory, 0) : 0;
     return vm_snapshots_write(work->directory, &wanted->list, &work->failure);
 }
@@ -196,6 +203,29 @@ static void check_image(struct vm_script *script)
         vm_script_fail(script, PPN_ERROR_IO, "QEMU does not describe the VM's disk");
 }
 
+/* ---- a disk from a backup ---- */
+
+static void make_overlay(struct vm_script *script)
+{
+    const struct vm_snapshot_op *op = script->owner;
+    uint64_t bytes = op->plan.disk_bytes;
+    vm_fetched_make_overlay(script, bytes > op->file_bytes ? bytes : op->file_bytes);
+}
+
+static void compare(struct vm_script *script)
+{
+    const struct vm_snapshot_op *op = script->owner;
+    vm_fetched_compare(script, op->hold);
+}
+
+static void commit(struct vm_script *script)
+{
+    const struct vm_snapshot_op *op = script->owner;
+    if (op->request.on_step)
+        op->request.on_step(op->request.context, "compared");
+    vm_fetched_commit(script, op->hold, op->room_bytes / 2);
+}
+
 /* ---- the guest's file systems ---- */
 
 static void on_frozen(void *context, bool frozen)
@@ -233,7 +263,7 @@ static void thaw(struct vm_script *script)
 /* ---- the operation: await_guest, act and report, until the plan ends ---- */
 
 /* The steps of each action of the plan. All rows are long enough to end with NULL. */
-static vm_script_step *const actions[][4] = {
+static vm_script_step *const actions[][5] = {
     [VM_SNAPSHOT_DO_WRITE] = {write_list, note_held_bytes},
     [VM_SNAPSHOT_DO_LOOK] = {query_image, check_image},
     [VM_SNAPSHOT_DO_REPAIR] = {drop_bitmaps, run_img},
@@ -244,6 +274,7 @@ static vm_script_step *const actions[][4] = {
     [VM_SNAPSHOT_DO_DELETE] = {delete_snapshot},
     [VM_SNAPSHOT_DO_APPLY] = {drop_bitmaps, run_img},
     [VM_SNAPSHOT_DO_GROW] = {run_img},
+    [VM_SNAPSHOT_DO_APPLY_FETCHED] = {drop_bitmaps, make_overlay, compare, commit},
 };
 
 static void await_guest(struct vm_script *script)
@@ -287,6 +318,7 @@ static void act(struct vm_script *script)
     op->runs = facts.runs;
     script->encrypted = instance->vm.record.config.demand.encrypted;
     op->file_bytes = facts.file_bytes;
+    op->room_bytes = facts.room_bytes;
     script->worker = instance->host->writer;
     script->exit_code = 0;
     if (action == VM_SNAPSHOT_DO_END) {
@@ -315,6 +347,8 @@ static void report(struct vm_script *script)
         vm_snapshot_plan_saw(&op->plan, queried_image(op));
     else
         vm_snapshot_plan_done(&op->plan, failure->code ? failure : NULL);
+    if (op->plan.undoing && !op->plan.name[0])
+        vm_fetched_drop(script); /* the way back may need the room */
     repeat(script, op->plan.step, ppn_ms(0));
 }
 
@@ -366,7 +400,7 @@ enum ppn_error vm_snapshot_begin(struct vm_hold *hold, const struct vm_snapshot_
     if (!op)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     enum ppn_error error = read_for_work(vm_hold_directory(hold), &op->plan.list, failure);
-    if (!error && request->verb <= VM_SNAPSHOT_REVERT) {
+    if (!error && request->verb <= VM_SNAPSHOT_REVERT && request->name) {
         if (!ppn_name_valid(request->name))
             error = ppn_fail(failure, PPN_ERROR_INVALID, "the snapshot's name is not valid");
         (void)ppn_text_copy(op->plan.name, sizeof(op->plan.name), request->name);

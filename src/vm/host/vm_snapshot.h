@@ -18,7 +18,7 @@ typedef void vm_snapshot_done_fn(void *context, const struct vm_snapshot *made,
 struct vm_snapshot_request {
     enum vm_snapshot_verb verb;
     struct ppn_request_id id;         /* of the task; also of the snapshot that it makes */
-    const char *name;                 /* TAKE, REMOVE, REVERT; copied */
+    const char *name;                 /* TAKE, REMOVE, REVERT (NULL: a restore); copied */
     struct ppn_duration stop_timeout; /* REVERT: as for vm_hold_stop */
     /* May be NULL. A step is reached, and the next begins when this returns. */
     void (*on_step)(void *context, const char *step);

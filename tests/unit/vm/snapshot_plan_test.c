@@ -10,7 +10,7 @@
 /* The plan against a model of disk, list and guest, with a fault possible around every action. A
  * state of the disk is a number; TORN is one that a cut has left half applied. */
 
-enum { TORN = -1, ACTIONS_MAX = 2000, WORLDS = 300, OPERATIONS = 12 };
+enum { TORN = -1, FETCHED = -2, ACTIONS_MAX = 2000, WORLDS = 300, OPERATIONS = 12 };
 enum fault { NONE, DAEMON, POWER, QEMU, FULL, FAULTS };
 
 struct stored {
@@ -81,6 +81,10 @@ static void change(enum vm_snapshot_action action)
         HOLDS(ppn_request_id_equal(&world.file.reverting, &world.plan.id));
         world.content = stored->content;
         world.bytes = stored->bytes;
+    } else if (action == VM_SNAPSHOT_DO_APPLY_FETCHED) {
+        HOLDS(!world.runs && stored && stored->content == world.before_revert);
+        HOLDS(ppn_request_id_equal(&world.file.reverting, &world.plan.id));
+        world.content = FETCHED;
     } else if (action == VM_SNAPSHOT_DO_GROW) {
         world.bytes = world.wanted_bytes;
     }
@@ -119,7 +123,7 @@ static bool act(enum vm_snapshot_action action, enum fault fault)
         fault = NONE;
     if (fault == NONE || (fault != FULL && one_in(2)))
         perform(action);
-    else if (action == VM_SNAPSHOT_DO_APPLY)
+    else if (action == VM_SNAPSHOT_DO_APPLY || action == VM_SNAPSHOT_DO_APPLY_FETCHED)
         world.content = TORN;
     if (fault == POWER || fault == QEMU) {
         world.runs = world.frozen = false;
@@ -176,8 +180,10 @@ static void one_operation(uint8_t id)
     char name[] = {(char)('a' + ppn_random_below(&world.random, 3)), 0};
     enum vm_snapshot_verb verb =
         (enum vm_snapshot_verb)ppn_random_below(&world.random, VM_SNAPSHOT_TIDY);
+    if (verb == VM_SNAPSHOT_REVERT && one_in(2))
+        name[0] = 0; /* a restore */
     const struct vm_snapshot *named = vm_snapshots_by_name(&world.file, name);
-    int content = ++world.content + 1000 * id, wanted = named ? inside(named)->content : 0;
+    int content = ++world.content + 1000 * id, wanted = named ? inside(named)->content : FETCHED;
     world.content = content;
     world.runs = one_in(2);
     world.bytes = world.wanted_bytes += one_in(3);

@@ -2,6 +2,7 @@ import { path, request } from "../../api/client";
 import { bytes, dateTime } from "../../lib/format";
 import { useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
 import { Checkbox, ErrorNote, FormDialog, Loading, Note, Select, TaskProgress, TextField, toast } from "../../ui";
 import { useForm, useTask } from "../shared/hooks";
 import { checkedName, freeName } from "../shared/names";
@@ -26,7 +27,8 @@ interface Props {
 
 export function Restore({ places, first, vm, onClose }: Props) {
   const key = (places.find(({ location }) => location === first) ?? places[0])?.key ?? "";
-  const { form, set, bind } = useForm({ key, vm: vm ?? "", backup: "", name: "", start: true });
+  const { form, set, bind } = useForm({ key, vm: vm ?? "", backup: "", name: "", start: true, inPlace: false });
+  const may = useMay();
   const { vms } = usePool();
   const { task, run, leadTo } = useTask();
   const { data, error } = useLoad(form.key, async (signal) => (await request<{ backups: Backup[] }>("GET", path`/v1/backups?place=${form.key}`, undefined, signal)).backups.reverse());
@@ -37,6 +39,14 @@ export function Restore({ places, first, vm, onClose }: Props) {
   const backup = choices.find(({ id }) => id === form.backup) ?? choices[0];
   const laterEncrypted = [...choices, ...vms.filter(({ id }) => id === whose)].some(({ encrypted }) => encrypted);
   const suggested = backup && freeName(vms.some(({ name }) => name === backup.name) ? `${backup.name}-restored` : backup.name, vms);
+  const present = vms.find(({ id }) => id === whose);
+  const mayReplace = may.own && present !== undefined && Boolean(present.encrypted) === Boolean(backup?.encrypted);
+  const inPlace = mayReplace && form.inPlace;
+  const replace = async () => {
+    const { result } = await run(path`/v1/vms/${whose}/restore`, { backup: backup?.id, place: form.key });
+    if (typeof result?.message === "string") toast(result.message);
+    leadTo("vms", present?.name ?? "");
+  };
   const restore = async () => {
     const name = checkedName(form.name.trim() || (suggested ?? ""));
     set("name")(name);
@@ -46,8 +56,10 @@ export function Restore({ places, first, vm, onClose }: Props) {
   };
   const title = (one: Backup) => vms.find(({ id }) => id === one.vm)?.name ?? `${one.name} (gone; last backup ${dateTime(one.time_unix_ms)})`;
   return (
-    <FormDialog title="Restore from a backup" action="Restore" disabled={!backup} onClose={onClose} onSubmit={restore}>
-      <p>This makes a new VM, with an address of its own. The old one is not touched.</p>
+    <FormDialog title="Restore from a backup" action="Restore" disabled={!backup} onClose={onClose} onSubmit={inPlace ? replace : restore}>
+      {inPlace
+        ? <p>{present.name} keeps its name, addresses and ports. If it runs, it is shut down for a while. Its present state is kept as a snapshot.</p>
+        : <p>This makes a new VM, with an address of its own. The old one is not touched.</p>}
       {places.length > 1 && <Select label="Place" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />}
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Reading the list of backups" />}
@@ -57,8 +69,9 @@ export function Restore({ places, first, vm, onClose }: Props) {
           <Select label="VM" value={whose} options={newest.map((one) => [one.vm, title(one)])} onChange={set("vm")} />
           <Select label="Backup" value={backup.id} options={choices.map((one) => [one.id, `${dateTime(one.time_unix_ms)}, ${bytes(one.data_bytes)}`])} onChange={set("backup")} />
           {laterEncrypted && !backup.encrypted && <Note tone="warn">This backup is from before the VM was encrypted. Its disk will lie on a machine in clear, until you encrypt it.</Note>}
-          <TextField label="Name of the new VM" placeholder={suggested} {...bind("name")} />
-          <Checkbox label="Start it" hint="Its programs run as in the original, and may send the same mails." checked={form.start} onChange={set("start")} />
+          {mayReplace && <Checkbox label="Restore in place" hint={`${present.name} itself goes back to this backup.`} checked={form.inPlace} onChange={set("inPlace")} />}
+          {!inPlace && <TextField label="Name of the new VM" placeholder={suggested} {...bind("name")} />}
+          {!inPlace && <Checkbox label="Start it" hint="Its programs run as in the original, and may send the same mails." checked={form.start} onChange={set("start")} />}
         </>
       )}
       <TaskProgress task={task} />

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Makes the disk of a held VM that is off equal to the one in its VM_FETCHED_FOLDER. It writes only
+ * what differs, so the snapshot of the state before goes on sharing all the rest.
+ *
+ * An empty overlay is put on the fetched disk. `qemu-img rebase` moves it onto the VM's disk, which
+ * fills it with the differences, and `qemu-img commit` writes those into that disk. This can be
+ * repeated from any state of the disk. Ciphertext is treated as any data, so it needs no key.
+ *
+ * Each function is an operation of a script whose directory is the VM's folder. */
+
+#include "vm/host/vm_hold.h"
+#include "vm/job/vm_script.h"
+
+void vm_fetched_make_overlay(struct vm_script *script, uint64_t disk_bytes);
+void vm_fetched_compare(struct vm_script *script, const struct vm_hold *hold);
+/* NO_SPACE, before the disk changes, unless `reserve_bytes` stay free. */
+void vm_fetched_commit(struct vm_script *script, const struct vm_hold *hold,
+                       uint64_t reserve_bytes);
+/* Frees the room of the fetched disk and of the overlay. It ends at once, and cannot fail. */
+void vm_fetched_drop(struct vm_script *script);
