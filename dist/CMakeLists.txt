@@ -8,7 +8,7 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/ppn-node.service ppn-vms.service ${CMA
 configure_file(ppn-disks.service.in ${CMAKE_CURRENT_BINARY_DIR}/ppn-disks.service @ONLY)
 configure_file(ppn-updates.service.in ${CMAKE_CURRENT_BINARY_DIR}/ppn-updates.service @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/ppn-disks.service ppn-disks.timer
-    ${CMAKE_CURRENT_BINARY_DIR}/ppn-updates.service ppn-updates.timer
+    ${CMAKE_CURRENT_BINARY_DIR}/ppn-updates.service ppn-updates.timer ppn-reboot.path ppn-reboot.service
     DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/system)
 configure_file(ppn-usb@.service.in ${CMAKE_CURRENT_BINARY_DIR}/ppn-usb@.service @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/ppn-usb@.service ppn-usb.socket

@@ -120,6 +120,81 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/reboot:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    post:
+      operationId: node_reboot
+      summary: Begins a task, on the node that is asked, that moves a node's VMs away, reboots it, and moves them back
+      description: |
+        VMs that run are moved if that works live, and not to a rented machine. If one stays that may not be shut
+        down, nothing reboots, the others return, and the task fails with `refused`. The result is that of a drain,
+        with "away" (id, name, why) for the VMs that did not return. Needs the right `operate`.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                allow_shutdown: { type: boolean, description: any VM that does not move may be shut down }
+                shutdown_vms: { type: array, items: { type: string }, description: ids of the VMs that may be shut down }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/host/reboot:
+    post:
+      operationId: host_reboot
+      x-from: members
+      summary: Reboots this machine if `boot_id` is its present one; a step of the task above
+      description: Of other members, only those may ask that have the right `operate` and are not rented.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                boot_id: { type: string, description: without it the machine only checks that it could reboot }
+                allow_shutdown: { type: boolean }
+                shutdown_vms: { type: array, items: { type: string } }
+      responses:
+        "200":
+          description: The machine as it is now
+          content:
+            application/json:
+              schema: { type: object, required: [schema, boot_id, cordoned], properties: { schema: { type: integer, enum: [1] }, boot_id: { type: string }, cordoned: { type: boolean } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/journal:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    get:
+      operationId: node_journal
+      x-from: members
+      summary: The last lines that ppn-node has logged there; another machine answers only an own one with `operate`
+      parameters:
+        - { name: lines, in: query, schema: { type: integer, minimum: 1, maximum: 5000, default: 200 } }
+      responses:
+        "200":
+          description: The oldest first, and at most 1 MiB
+          content:
+            application/json:
+              schema: { type: object, required: [schema, lines], properties: { schema: { type: integer, enum: [1] }, lines: { type: array, items: { type: string } } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/checks:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    get:
+      operationId: node_checks
+      x-from: members
+      summary: What `ppn doctor` finds there; another machine answers only an own one with `operate`
+      responses:
+        "200":
+          description: Each finding has code, severity, text and fix
+          content:
+            application/json:
+              schema: { type: object, required: [schema, findings], properties: { schema: { type: integer, enum: [1] }, findings: { type: array, items: { type: object } } } }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/figures:
     get:
       operationId: figures
@@ -846,6 +921,28 @@ paths:
         content:
           application/json:
             schema: { type: object, required: [id], properties: { id: { $ref: '#/components/schemas/TaskId' }, grace_seconds: { type: integer, minimum: 0, maximum: 3600 } } }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/restore:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_restore
+      x-from: members
+      summary: Begins a task that takes the VM back to one of its backups; "snapshot" in its result keeps the state before
+      description: The node that is asked and the VM's node need the right `operate`, and may not be rented.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, backup]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                backup: { type: string, description: the whole id of a backup of this VM }
+                place: { type: string, description: "without it, the pool's only place" }
+                grace_seconds: { type: integer, minimum: 0, maximum: 3600 }
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
@@ -2735,7 +2832,7 @@ components:
         arch: { type: string }
         version: { type: string }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, restore-in-place, maintenance" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
         clear_swap: { type: boolean, description: "it has swap that is not encrypted, so it runs no encrypted VM" }

@@ -51,7 +51,7 @@ extern const struct cli_command cli_https;
 extern const struct cli_command cli_vpn;
 extern const struct cli_command cli_encryption, cli_unlock;
 extern const struct cli_command cli_kill;
-extern const struct cli_command cli_drain;
+extern const struct cli_command cli_drain, cli_reboot, cli_journal;
 extern const struct cli_command cli_takeover;
 extern const struct cli_command cli_what_if;
 extern const struct cli_command cli_top, cli_metrics;
@@ -109,8 +109,8 @@ const struct cli_command *const cli_commands[] = {
             cmd_rm, CLI_GROUP_EVERYDAY, "ppn rm web\n"),
     COMMAND("nodes", "", "Lists all nodes of the network", "", cmd_nodes, CLI_GROUP_EVERYDAY,
             "ppn nodes\n"),
-    COMMAND("doctor", "", "Looks for problems and says how to fix them", "", cmd_doctor,
-            CLI_GROUP_EVERYDAY, "ppn doctor\n"),
+    COMMAND("doctor", "[NODE]", "Looks for problems, here or on NODE, and says how to fix them", "",
+            cmd_doctor, CLI_GROUP_EVERYDAY, "ppn doctor\nppn doctor attic\n"),
     &cli_web,
 
     COMMAND("show", "VM", "Shows a VM with its addresses, and who reaches it", "", cmd_show,
@@ -264,6 +264,8 @@ const struct cli_command *const cli_commands[] = {
     COMMAND("uncordon", "NODE", "Lets a node take new VMs again", "", cmd_uncordon,
             CLI_GROUP_MACHINES, "ppn uncordon attic\n"),
     &cli_drain,
+    &cli_reboot,
+    &cli_journal,
     &cli_takeover,
     &cli_what_if,
     &cli_top,

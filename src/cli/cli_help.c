@@ -31,7 +31,7 @@ static const struct {
     {" purge prune ", "trash empty"},
     {" undelete ", "trash restore VM"},
     {" shutdown halt poweroff down ", "stop VM"},
-    {" reboot reload ", "restart VM"},
+    {" reload ", "restart VM"},
     {" transfer copy scp file push ", "cp FROM TO"},
     {" attach ", "console VM"},
     {" login enter connect sh bash ", "shell VM"},

@@ -2,9 +2,11 @@
 #include "move/drain.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/name.h"
 #include "move/moves.h"
+#include "move/reboot_host.h"
 #include "node/api/survey.h"
 #include "node/pool/flows.h"
 #include "node/pool/settings.h"
@@ -13,11 +15,17 @@
 #include "os/os_random.h"
 
 enum { POLL_MS = 500, PATIENCE_S = 60, TEXT_MAX = 255 };
+enum {
+    BOOT_POLL_S = 2,
+    BOOT_MINUTES = 30, /* Windows alone may take 15 to shut down */
+    SETTLE_S = 180     /* after a boot: to test KVM, get the keys, and start the VMs */
+};
 
-enum step { CORDON, MOVE, STEPS };
+enum step { CORDON, MOVE, CHECK, REBOOT, UNCORDON, RETURN, CORDON_AGAIN, WAIT, STEPS };
 
 /* The state has "node", "may_restart", "may_rent", the arrays "moved" and "left", and in the step "move" also
- * "vm" {"id", "name"} and the id of its "move". */
+ * "vm" {"id", "name"} and the id of its "move". A reboot adds "may_shut_down", the "host" as it was at
+ * first, the arrays "returned" and "away", and a failure if the machine refused. */
 struct drain {
     const struct node_flows *flows;
     struct node_task *task;
@@ -28,6 +36,9 @@ struct drain {
     struct ppn_instant patient_until; /* counted from the last news of that move */
     struct node_survey *survey;
     struct ppn_failure answer; /* the result of `survey` */
+    json_t *reply;             /* its body */
+    bool reboots;
+    bool going_down; /* the machine has accepted its reboot */
 };
 
 static const char *text_in(const json_t *object, const char *key)
@@ -55,13 +66,26 @@ static void close_drain(void *work)
     if (drain->survey != NULL)
         node_survey_cancel(drain->survey);
     json_decref(drain->state);
+    json_decref(drain->reply);
+}
+
+static void store(struct drain *drain, enum step step, const char *text)
+{
+    drain->begun = false;
+    node_task_step(drain->task, &(struct node_task_step){step, text, json_deep_copy(drain->state)});
+}
+
+static bool returns(const struct drain *drain)
+{
+    return node_task_row(drain->task) == RETURN;
 }
 
 static void end(struct drain *drain, const struct ppn_failure *failure, const char *message)
 {
-    json_t *result = json_pack("{ss* sO sO}", "message", message, "moved",
+    json_t *result = json_pack("{ss* sO sO sO*}", "message", message, "moved",
                                json_object_get(drain->state, "moved"), "left",
-                               json_object_get(drain->state, "left"));
+                               json_object_get(drain->state, "left"), "away",
+                               json_object_get(drain->state, "away"));
     node_task_end(drain->task, failure, result);
 }
 
@@ -90,18 +114,21 @@ static void end_with_summary(struct drain *drain)
     end(drain, left > 0 ? &failure : NULL, left > 0 ? NULL : message);
 }
 
-/* Schedules a retry if it may help. A VM is briefly not found while it passes between two lists. */
+/* Schedules a retry if it may help. A VM is briefly not found while it passes between two lists.
+ * A machine that has just booted may refuse a VM for any reason. */
 static bool waits(struct drain *drain, enum ppn_error error)
 {
     bool silent = error == PPN_ERROR_UNREACHABLE || error == PPN_ERROR_TIMEOUT ||
                   error == PPN_ERROR_CLOSED || error == PPN_ERROR_BUSY;
     bool patient = !node_task_waited(drain->task, ppn_seconds(PATIENCE_S)) ||
                    !ppn_due(drain->patient_until, os_now(drain->flows->pool->loop));
-    if (!(silent && drain->begun) && !(patient && (silent || error == PPN_ERROR_NOT_FOUND)))
+    bool passing = silent || error == PPN_ERROR_NOT_FOUND || returns(drain);
+    if (!(silent && drain->begun) && !(patient && passing))
         return false;
     if (!patient)
-        node_task_note(drain->task, "%s does not answer. The drain goes on when it is back.",
-                       node_task_subject(drain->task));
+        node_task_note(drain->task, "%s does not answer. The %s goes on when it is back.",
+                       returns(drain) ? "A machine" : node_task_subject(drain->task),
+                       node_task_kind_name(drain->task));
     node_task_repeat(drain->task, ppn_ms(POLL_MS));
     return true;
 }
@@ -131,6 +158,7 @@ static bool consider(void *context, const struct node_vm *vm)
     const json_t *state = choice->drain->state;
     if (ppn_node_id_equal(&vm->node, &choice->drain->node) &&
         vm->info.status.state != PPN_VM_TRASHED &&
+        (!choice->drain->reboots || node_reboot_interrupts(&vm->info)) &&
         !has_vm(json_object_get(state, "moved"), &vm->info.id) &&
         !has_vm(json_object_get(state, "left"), &vm->info.id) &&
         (!choice->found ||
@@ -141,28 +169,44 @@ static bool consider(void *context, const struct node_vm *vm)
     return true;
 }
 
-static void take_next(struct drain *drain)
+static void begin_move(struct drain *drain, enum step step, const char *vm, const char *name)
 {
-    struct choice choice = {.drain = drain};
-    char vm[PPN_UUID_TEXT], move[PPN_UUID_TEXT], text[TEXT_MAX + 1];
+    char move[PPN_UUID_TEXT], text[TEXT_MAX + 1];
     uint8_t random[10];
-    node_vm_each(drain->flows->directory, consider, &choice);
-    if (!choice.found) {
-        end_with_summary(drain);
-        return;
-    }
-    const char *name = choice.vm.info.config.name;
     os_random_bytes(random, sizeof(random));
     struct ppn_request_id id = ppn_request_id_make(os_clock_wall().unix_ms, random);
     ppn_request_id_text(&id, move);
-    ppn_request_id_text(&choice.vm.info.id, vm);
     (void)json_object_set_new(drain->state, "vm", json_pack("{ss ss}", "id", vm, "name", name));
     (void)json_object_set_new(drain->state, "move", json_string(move));
-    (void)snprintf(text, sizeof(text), "Moving %s", name);
-    drain->begun = false;
-    node_task_step(
-        drain->task,
-        &(struct node_task_step){.row = MOVE, .text = text, .state = json_deep_copy(drain->state)});
+    (void)snprintf(text, sizeof(text), "Moving %s%s", name, step == RETURN ? " back" : "");
+    store(drain, step, text);
+}
+
+static void take_next(struct drain *drain)
+{
+    struct choice choice = {.drain = drain};
+    char vm[PPN_UUID_TEXT];
+    node_vm_each(drain->flows->directory, consider, &choice);
+    ppn_request_id_text(&choice.vm.info.id, vm);
+    if (choice.found)
+        begin_move(drain, MOVE, vm, choice.vm.info.config.name);
+    else if (drain->reboots)
+        store(drain, REBOOT, NULL);
+    else
+        end_with_summary(drain);
+}
+
+static void return_next(struct drain *drain)
+{
+    size_t done = json_array_size(json_object_get(drain->state, "returned")) +
+                  json_array_size(json_object_get(drain->state, "away"));
+    const json_t *vm = json_array_get(json_object_get(drain->state, "moved"), done);
+    if (vm != NULL)
+        begin_move(drain, RETURN, text_in(vm, "id"), text_in(vm, "name"));
+    else if (json_is_true(json_object_get(json_object_get(drain->state, "host"), "cordoned")))
+        store(drain, CORDON_AGAIN, NULL);
+    else
+        store(drain, WAIT, NULL);
 }
 
 /* ---- one move ---- */
@@ -176,10 +220,14 @@ static void settle(struct drain *drain, bool moved, const char *outcome)
     char text[PPN_FAILURE_TEXT_MAX];
     (void)ppn_text_copy(text, sizeof(text), outcome);
     (void)json_object_set_new(vm, moved ? "to" : "why", json_string(text));
-    (void)json_array_append(json_object_get(drain->state, moved ? "moved" : "left"), vm);
+    const char *list = returns(drain) ? (moved ? "returned" : "away") : (moved ? "moved" : "left");
+    (void)json_array_append(json_object_get(drain->state, list), vm);
     node_task_note(drain->task, moved ? "%s moved to %s" : "%s stays: %s", text_in(vm, "name"),
                    text);
-    take_next(drain);
+    if (returns(drain))
+        return_next(drain);
+    else
+        take_next(drain);
 }
 
 static void follow(struct drain *drain, const json_t *move)
@@ -212,29 +260,21 @@ static void on_move(void *context, const struct node_move_answer *answer,
     else if (failure == NULL)
         follow(drain, answer->task);
     else if (node_vm_by_id(drain->flows->directory, &id, &vm) == PPN_OK &&
-             !ppn_node_id_equal(&vm.node, &drain->node))
+             ppn_node_id_equal(&vm.node, &drain->node) == returns(drain))
         settle(drain, true, node_member_name(drain->flows->pool, &vm.node, scratch));
     else if (!waits(drain, failure->code))
         settle(drain, false, failure->text);
 }
 
-static bool allows(const struct drain *drain, const char *consent)
-{
-    const json_t *allowed = json_object_get(drain->state, consent);
-    const json_t *id = json_object_get(json_object_get(drain->state, "vm"), "id");
-    for (size_t i = 0; i < json_array_size(allowed); i++) {
-        if (json_equal(json_array_get(allowed, i), id))
-            return true;
-    }
-    return json_is_true(allowed);
-}
-
 static void ask_for_move(void *work)
 {
     struct drain *drain = work;
-    struct move_params params = {.vm = id_in(json_object_get(drain->state, "vm"), "id"),
-                                 .may_restart = allows(drain, "may_restart"),
-                                 .may_rent = allows(drain, "may_rent")};
+    struct move_params params = {.vm = id_in(json_object_get(drain->state, "vm"), "id")};
+    params.may_restart =
+        node_consent_covers(json_object_get(drain->state, "may_restart"), &params.vm);
+    params.may_rent = node_consent_covers(json_object_get(drain->state, "may_rent"), &params.vm);
+    if (returns(drain))
+        params.target = drain->node;
     struct ppn_request_id id = id_in(drain->state, "move");
     struct ppn_failure failure;
     if (node_task_cancelling(drain->task)) {
@@ -253,6 +293,8 @@ static bool on_answer(void *context, const struct ppn_node_id *member, json_t *a
     struct drain *drain = context;
     const json_t *error = json_object_get(answer, "error");
     (void)member;
+    json_decref(drain->reply);
+    drain->reply = json_incref(answer);
     if (answer != NULL && error == NULL)
         drain->answer.code = PPN_OK;
     else if (answer != NULL)
@@ -260,7 +302,8 @@ static bool on_answer(void *context, const struct ppn_node_id *member, json_t *a
     return false;
 }
 
-static void post(struct drain *drain, const char *path, void (*done)(void *context))
+static void post(struct drain *drain, const char *path, const json_t *body,
+                 void (*done)(void *context))
 {
     const char *name = node_task_subject(drain->task);
     (void)ppn_fail(&drain->answer, PPN_ERROR_UNREACHABLE,
@@ -269,6 +312,7 @@ static void post(struct drain *drain, const char *path, void (*done)(void *conte
                                                                    .path = path,
                                                                    .query = "",
                                                                    .post = true,
+                                                                   .body = body,
                                                                    .only = drain->node,
                                                                    .context = drain,
                                                                    .answered = on_answer,
@@ -281,33 +325,41 @@ static void on_cordoned(void *context)
 {
     struct drain *drain = context;
     struct ppn_failure failure = drain->answer;
+    unsigned step = node_task_row(drain->task);
     drain->survey = NULL;
     if (node_task_cancelling(drain->task))
         node_task_repeat(drain->task, ppn_ms(0));
-    else if (failure.code == PPN_OK)
+    else if (failure.code == PPN_OK && step == CORDON)
         take_next(drain);
+    else if (failure.code == PPN_OK && step == UNCORDON)
+        return_next(drain);
+    else if (failure.code == PPN_OK)
+        store(drain, WAIT, NULL);
     else if (!waits(drain, failure.code))
         end(drain, &failure, NULL);
 }
 
-static void cordon(void *work)
+static void set_cordon(void *work)
 {
     struct drain *drain = work;
     struct node_pool *pool = drain->flows->pool;
+    bool cordoned = node_task_row(drain->task) != UNCORDON;
     char path[TEXT_MAX + 1];
     if (node_task_cancelling(drain->task)) {
         cancel_drain(drain);
         return;
     }
     if (!is_here(drain)) {
-        (void)snprintf(path, sizeof(path), "/v1/nodes/%s/cordon", text_in(drain->state, "node"));
-        post(drain, path, on_cordoned);
+        (void)snprintf(path, sizeof(path), "/v1/nodes/%s/%s", text_in(drain->state, "node"),
+                       cordoned ? "cordon" : "uncordon");
+        post(drain, path, NULL, on_cordoned);
         return;
     }
-    pool->settings.cordoned = true; /* stored before the next step, which uses the same store */
+    pool->settings.cordoned = cordoned; /* stored before the next step, which uses the same store */
     node_settings_save(pool, NULL, NULL);
     node_tell_self(pool);
-    take_next(drain);
+    drain->answer.code = PPN_OK;
+    on_cordoned(drain);
 }
 
 static void on_move_cancelled(void *context)
@@ -318,7 +370,8 @@ static void on_move_cancelled(void *context)
     drain->survey = NULL;
     (void)ppn_fail(
         &failure, PPN_ERROR_CANCELLED,
-        "the drain was cancelled%s. %s takes no new VMs until: ppn uncordon %s",
+        "the %s was cancelled%s. %s takes no new VMs until: ppn uncordon %s",
+        node_task_kind_name(drain->task),
         drain->answer.code != PPN_OK && drain->begun ? ", but a move goes on; see ppn tasks" : "",
         name, name);
     end(drain, &failure, NULL);
@@ -330,22 +383,157 @@ static void cancel_drain(void *work)
     struct ppn_request_id id = id_in(drain->state, "move");
     struct node_task *move = node_tasks_find(drain->flows->tasks, &id);
     char path[TEXT_MAX + 1];
+    if (node_task_row(drain->task) > MOVE) {
+        end(drain,
+            &(struct ppn_failure){PPN_ERROR_CANCELLED,
+                                  "the rest was cancelled; a reboot or a move that has begun goes "
+                                  "on. See ppn ps, and in ppn nodes whether it is still cordoned"},
+            NULL);
+        return;
+    }
     if (drain->asking || drain->survey != NULL)
         return; /* a cancellation waits for that answer, or it could overtake the move's start */
     if (!is_here(drain) && json_object_get(drain->state, "move") != NULL) {
         (void)snprintf(path, sizeof(path), "/v1/tasks/%s/cancel", text_in(drain->state, "move"));
-        post(drain, path, on_move_cancelled);
+        post(drain, path, NULL, on_move_cancelled);
         return;
     }
     drain->answer.code = move != NULL ? node_task_cancel(move, &drain->answer) : PPN_OK;
     on_move_cancelled(drain);
 }
 
+/* ---- the reboot ---- */
+
+/* The answer is that of node_reboot_host. */
+static void ask_host(struct drain *drain, const char *boot_id, void (*done)(void *context))
+{
+    json_t *consent = json_object_get(drain->state, "may_shut_down");
+    if (is_here(drain)) {
+        json_decref(drain->reply);
+        drain->reply = node_reboot_host(drain->flows, boot_id, consent, &drain->answer);
+        if (drain->reply != NULL)
+            drain->answer.code = PPN_OK;
+        done(drain);
+        return;
+    }
+    json_t *body = json_pack("{ss sO}", "boot_id", boot_id,
+                             json_is_array(consent) ? "shutdown_vms" : "allow_shutdown", consent);
+    post(drain, "/v1/host/reboot", body, done);
+    json_decref(body);
+}
+
+static void on_checked(void *context)
+{
+    struct drain *drain = context;
+    struct ppn_failure failure = drain->answer;
+    char boot_id[PPN_UUID_TEXT];
+    drain->survey = NULL;
+    if (failure.code != PPN_OK) {
+        if (!waits(drain, failure.code))
+            end(drain, &failure, NULL);
+        return;
+    }
+    (void)ppn_text_copy(boot_id, sizeof(boot_id), text_in(drain->reply, "boot_id"));
+    (void)json_object_set_new(drain->state, "host",
+                              json_pack("{ss sb}", "boot_id", boot_id, "cordoned",
+                                        json_is_true(json_object_get(drain->reply, "cordoned"))));
+    store(drain, CORDON, NULL);
+}
+
+static void check(void *work)
+{
+    ask_host(work, "", on_checked);
+}
+
+static const char *first_boot_id(const struct drain *drain)
+{
+    return text_in(json_object_get(drain->state, "host"), "boot_id");
+}
+
+static void on_reboot_asked(void *context)
+{
+    struct drain *drain = context;
+    const char *name = node_task_subject(drain->task);
+    enum ppn_error error = drain->answer.code;
+    struct ppn_failure failure;
+    drain->survey = NULL;
+    if (error == PPN_OK && strcmp(text_in(drain->reply, "boot_id"), first_boot_id(drain)) != 0) {
+        node_task_note(drain->task, "%s has rebooted.", name);
+        drain->patient_until = ppn_after(os_now(drain->flows->pool->loop), ppn_seconds(SETTLE_S));
+        store(drain, UNCORDON, NULL);
+    } else if (error != PPN_OK && error != PPN_ERROR_UNREACHABLE && !drain->going_down) {
+        (void)json_object_set_new(drain->state, "refused", json_string(drain->answer.text));
+        store(drain, UNCORDON, NULL);
+    } else if (node_task_waited(drain->task, ppn_seconds((int64_t)BOOT_MINUTES * 60))) {
+        (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT,
+                       "%s has not rebooted in %d minutes: look at its screen. The VMs that moved "
+                       "run on. It takes no new ones until: ppn uncordon %s",
+                       name, BOOT_MINUTES, name);
+        end(drain, &failure, NULL);
+    } else {
+        drain->going_down |= error == PPN_OK;
+        node_task_repeat(drain->task, ppn_seconds(BOOT_POLL_S));
+    }
+}
+
+static void reboot(void *work)
+{
+    struct drain *drain = work;
+    if (node_task_cancelling(drain->task))
+        cancel_drain(drain);
+    else
+        ask_host(drain, first_boot_id(drain), on_reboot_asked);
+}
+
+/* The name of a VM that stayed and should run, but does not; or NULL. */
+static const char *first_not_started(const struct drain *drain)
+{
+    const json_t *left = json_object_get(drain->state, "left");
+    struct node_vm vm;
+    for (size_t i = 0; i < json_array_size(left); i++) {
+        struct ppn_request_id id = id_in(json_array_get(left, i), "id");
+        if (node_vm_by_id(drain->flows->directory, &id, &vm) != PPN_OK ||
+            (vm.info.status.state != PPN_VM_RUNNING && vm.info.status.state != PPN_VM_STOPPED))
+            return text_in(json_array_get(left, i), "name");
+    }
+    return NULL;
+}
+
+static void wait_for_vms(void *work)
+{
+    struct drain *drain = work;
+    const char *name = node_task_subject(drain->task), *off = first_not_started(drain);
+    const json_t *away = json_array_get(json_object_get(drain->state, "away"), 0);
+    struct ppn_failure failure = {0};
+    char message[TEXT_MAX + 1];
+    if (text_in(drain->state, "refused")[0] != '\0') {
+        (void)ppn_fail(&failure, PPN_ERROR_REFUSED, "%s", text_in(drain->state, "refused"));
+    } else if (off != NULL && !node_task_waited(drain->task, ppn_seconds(SETTLE_S))) {
+        node_task_repeat(drain->task, ppn_ms(POLL_MS));
+        return;
+    } else if (off != NULL) {
+        (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT,
+                       "%s has rebooted, but %s does not run yet; see ppn show %s", name, off, off);
+    } else if (away != NULL) {
+        (void)ppn_fail(&failure, PPN_ERROR_REFUSED,
+                       "%s has rebooted, but not all VMs came back. Try: ppn move %s %s", name,
+                       text_in(away, "name"), name);
+    }
+    (void)snprintf(message, sizeof(message), "%s is back, with all its VMs.", name);
+    end(drain, failure.code != PPN_OK ? &failure : NULL, failure.code != PPN_OK ? NULL : message);
+}
+
 /* ---- the task ---- */
 
 static const struct node_step_row steps[STEPS] = {
-    [CORDON] = {"cordon", "Keeping new VMs away", .run = cordon},
+    [CORDON] = {"cordon", "Keeping new VMs away", .run = set_cordon},
     [MOVE] = {"move", .run = ask_for_move, .retry = true},
+    [CHECK] = {"check", "Asking the machine", .run = check},
+    [REBOOT] = {"reboot", "Rebooting", .run = reboot, .retry = true},
+    [UNCORDON] = {"uncordon", "Letting VMs in again", .run = set_cordon, .retry = true},
+    [RETURN] = {"return", .run = ask_for_move, .retry = true},
+    [CORDON_AGAIN] = {"cordon-again", "Keeping new VMs away", .run = set_cordon, .retry = true},
+    [WAIT] = {"wait", "Waiting for its VMs", .run = wait_for_vms, .retry = true},
 };
 
 static bool open_drain(void *work, struct node_task *task, void *flows)
@@ -353,10 +541,11 @@ static bool open_drain(void *work, struct node_task *task, void *flows)
     struct drain *drain = work;
     drain->flows = flows;
     drain->task = task;
+    drain->reboots = strcmp(node_task_kind_name(task), node_reboot_kind.name) == 0;
     drain->state = json_deep_copy(node_task_state(task));
     if (ppn_unhex(text_in(drain->state, "node"), drain->node.bytes, PPN_ID_SIZE) == PPN_OK)
         return true;
-    node_task_end(task, &(struct ppn_failure){PPN_ERROR_CORRUPT, "run ppn drain again"}, NULL);
+    node_task_end(task, &(struct ppn_failure){PPN_ERROR_CORRUPT, "run the command again"}, NULL);
     return false;
 }
 
@@ -365,15 +554,17 @@ static void fail(void *work, const struct ppn_failure *failure)
     end(work, failure, NULL);
 }
 
-const struct node_task_kind node_drain_kind = {.name = "drain",
-                                               .version = 1,
-                                               .steps = steps,
-                                               .step_count = STEPS,
-                                               .work_size = sizeof(struct drain),
-                                               .open_work = open_drain,
-                                               .on_failure = fail,
-                                               .on_cancel = cancel_drain,
-                                               .close_work = close_drain};
+#define KIND(word)                                                                                 \
+    {.name = (word),                                                                               \
+     .version = 1,                                                                                 \
+     .steps = steps,                                                                               \
+     .step_count = STEPS,                                                                          \
+     .work_size = sizeof(struct drain),                                                            \
+     .open_work = open_drain,                                                                      \
+     .on_failure = fail,                                                                           \
+     .on_cancel = cancel_drain,                                                                    \
+     .close_work = close_drain}
+const struct node_task_kind node_drain_kind = KIND("drain"), node_reboot_kind = KIND("reboot");
 
 struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json_t *may_restart,
                                             json_t *may_rent)
@@ -384,4 +575,13 @@ struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json
                                    .state = json_pack("{ss so so s[] s[]}", "node", id,
                                                       "may_restart", may_restart, "may_rent",
                                                       may_rent, "moved", "left")};
+}
+
+struct node_task_step node_reboot_first_step(const struct ppn_node_id *node, json_t *may_shut_down)
+{
+    struct node_task_step step = node_drain_first_step(node, json_false(), json_false());
+    (void)json_object_update_new(
+        step.state, json_pack("{so s[] s[]}", "may_shut_down", may_shut_down, "returned", "away"));
+    step.row = CHECK;
+    return step;
 }

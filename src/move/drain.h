@@ -12,14 +12,30 @@
  *   this daemon                    it asks for the same move again, and gets the same task
  *   the machine does not answer    it waits a minute, or without limit for a move that has begun
  *   it or the machine restarts     a target that still seems dead gets a minute
- *   a cancellation                 the present move is cancelled; the machine stays cordoned */
+ *   a cancellation                 the present move is cancelled; the machine stays cordoned
+ *
+ * A reboot is a drain with a way back. It moves only VMs that run, and only live and to machines
+ * that are not rented. Its node may be the machine itself: the task is then resumed after the boot.
+ *
+ *   check -> cordon -> move... -> reboot -> uncordon -> return... -> cordon again, if it was -> wait
+ *
+ * Invariants: one task reboots a machine at most once, since it names the boot that is to end. No VM
+ * is shut down without consent, which the machine itself checks (reboot_host.h).
+ *
+ *   the machine cannot reboot      it fails at "check", and nothing has changed
+ *   a VM stays, without consent    no reboot; the others return, and the task fails
+ *   the machine does not return    it fails after 30 minutes, and the VMs run on where they are
+ *   a VM cannot return             it runs on where it is, and the task fails at its end
+ *   a cancellation                 all stays where it is; a reboot that was asked for goes on */
 
 #include "node/tasks/tasks.h"
 
 /* The context of this kind of task is the struct node_flows. */
-extern const struct node_task_kind node_drain_kind;
+extern const struct node_task_kind node_drain_kind, node_reboot_kind;
 
 /* `may_restart` and `may_rent` say which VMs may be restarted, or go to a rented machine. Each is
  * true for all VMs, or an array of ids. This takes ownership of both. */
 struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json_t *may_restart,
                                             json_t *may_rent);
+/* Likewise: `may_shut_down` says which VMs may still run on the machine when it reboots. */
+struct node_task_step node_reboot_first_step(const struct ppn_node_id *node, json_t *may_shut_down);

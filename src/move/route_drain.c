@@ -3,8 +3,10 @@
 
 #include "base/name.h"
 #include "move/drain.h"
+#include "move/reboot_host.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
+#include "node/pool/shared_settings.h"
 
 /* What the asker allows: for all VMs, or for those listed. */
 struct consent {
@@ -14,7 +16,8 @@ struct consent {
 };
 
 struct arguments {
-    struct consent restart, rented;
+    struct consent restart, rented, shutdown;
+    char boot_id[PPN_UUID_TEXT];
 };
 
 static void read_list(struct api_fields *fields, const char *key, struct consent *consent)
@@ -54,7 +57,7 @@ static json_t *consent_json(const struct consent *consent)
 }
 
 static enum ppn_error check(const struct node_flows *flows, const struct node_member *member,
-                            struct ppn_failure *failure)
+                            uint32_t features, struct ppn_failure *failure)
 {
     const struct node_pool *pool = flows->pool;
     const char *name = member->name;
@@ -68,30 +71,37 @@ static enum ppn_error check(const struct node_flows *flows, const struct node_me
                         name);
     for (const struct node_task *task = NULL;
          (task = node_tasks_next(flows->tasks, task)) != NULL;) {
+        bool drains = strcmp(node_task_kind_name(task), node_drain_kind.name) == 0;
         if (!node_task_finished(task) && strcmp(node_task_subject(task), name) == 0 &&
-            strcmp(node_task_kind_name(task), node_drain_kind.name) == 0)
+            (drains || strcmp(node_task_kind_name(task), node_reboot_kind.name) == 0))
             return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                            "%s is being drained already: see ppn tasks wait %s", name, name);
+                            "%s is being %s already: see ppn tasks wait %s", name,
+                            drains ? "drained" : "rebooted", name);
     }
-    return node_check_features(pool, &member->id, PPN_FEATURE_MOVE, failure);
+    return node_check_features(pool, &member->id, features, failure);
+}
+
+/* Finds the machine that the path names. False: the request got an error. */
+static bool may_begin(const struct node_call *call, uint32_t features, struct node_member *member)
+{
+    struct ppn_failure failure;
+    struct api_who who;
+    if (api_who_parse(api_request_segment(call->request, 0), &who, &failure) == PPN_OK) {
+        if (!node_serve_member(call->flows, call->request, &who, member))
+            return false;
+        if (check(call->flows, member, features, &failure) == PPN_OK)
+            return true;
+    }
+    api_reply_failure(call->request, &failure);
+    return false;
 }
 
 static void run_drain(const struct node_call *call)
 {
     const struct arguments *arguments = call->arguments;
-    struct ppn_failure failure;
     struct node_member member;
-    struct api_who who;
-    if (api_who_parse(api_request_segment(call->request, 0), &who, &failure) != PPN_OK) {
-        api_reply_failure(call->request, &failure);
+    if (!may_begin(call, PPN_FEATURE_MOVE, &member))
         return;
-    }
-    if (!node_serve_member(call->flows, call->request, &who, &member))
-        return;
-    if (check(call->flows, &member, &failure) != PPN_OK) {
-        api_reply_failure(call->request, &failure);
-        return;
-    }
     node_serve_begin_task(
         call->flows, call->request,
         &(struct node_task_request){
@@ -110,3 +120,63 @@ const struct node_action node_action_drain = {.no_vm = true,
                                               .fields = drain_fields,
                                               .read = read_drain,
                                               .run = run_drain};
+
+static void read_shutdown(struct api_fields *fields, void *context)
+{
+    struct arguments *arguments = context;
+    api_field_bool(fields, "allow_shutdown", &arguments->shutdown.all);
+    read_list(fields, "shutdown_vms", &arguments->shutdown);
+}
+
+static void run_reboot(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    struct node_member member;
+    if (!may_begin(call, PPN_FEATURE_MAINTENANCE, &member))
+        return;
+    node_serve_begin_task(
+        call->flows, call->request,
+        &(struct node_task_request){
+            .id = call->task,
+            .kind = &node_reboot_kind,
+            .subject = member.name,
+            .asker = call->asker,
+            .step = node_reboot_first_step(&member.id, consent_json(&arguments->shutdown))});
+}
+
+const struct node_action node_action_reboot = {.no_vm = true,
+                                               .task = true,
+                                               .kind = &node_reboot_kind,
+                                               .arguments_size = sizeof(struct arguments),
+                                               .read = read_shutdown,
+                                               .run = run_reboot};
+
+static const struct api_field host_fields[] = {{API_TEXT(struct arguments, boot_id, "boot_id")},
+                                               API_FIELDS_END};
+
+static void run_host_reboot(const struct node_call *call)
+{
+    const struct arguments *arguments = call->arguments;
+    const struct node_pool *pool = call->flows->pool;
+    struct ppn_failure failure;
+    if (!api_request_asker(call->request).local && !node_shared_trusted(pool, &call->asker)) {
+        api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
+                        "only your own machines with the right `operate` may reboot %s; see ppn "
+                        "rights",
+                        pool->name);
+        return;
+    }
+    json_t *consent = consent_json(&arguments->shutdown);
+    json_t *answer = node_reboot_host(call->flows, arguments->boot_id, consent, &failure);
+    json_decref(consent);
+    if (answer != NULL)
+        api_reply_json(call->request, answer);
+    else
+        api_reply_failure(call->request, &failure);
+}
+
+const struct node_action node_action_host_reboot = {.no_vm = true,
+                                                    .arguments_size = sizeof(struct arguments),
+                                                    .fields = host_fields,
+                                                    .read = read_shutdown,
+                                                    .run = run_host_reboot};

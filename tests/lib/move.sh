@@ -17,3 +17,15 @@ all_see() { # NAME STATE WHERE
 leftovers() { find "$lab_folder"/nodes/*/state/{incoming,outgoing} -mindepth 1 2>/dev/null; }
 no_leftovers() { [ -z "$(leftovers)" ]; }
 boot_of() { counter_lines "$1" "$2" | tail -n 1 | cut -d ' ' -f 3 | grep .; } # FROM NAME: of its last write
+
+# A node asks for a reboot with a file beside its socket. These two stand in for ppn-reboot.path, which acts on it.
+may_reboot() { mkdir -p "$lab_folder/nodes/$1/reboot"; }
+reboots_when_asked() { # NODE
+    local folder=$lab_folder/nodes/$1
+    within 120 test -e "$folder/reboot/now" || fail "$1 is not asked to reboot: $(on "$1" ppn tasks)"
+    lab stop "$1"
+    lab off "$1"
+    rm "$folder/reboot/now"
+    cat /proc/sys/kernel/random/uuid >"$folder/boot_id"
+    lab start "$1"
+}

@@ -3,7 +3,8 @@
 # inside NODE CMD...: replaces this shell by CMD in the node's network namespace. wireguard-go and wg
 # meet at /run/wireguard/INTERFACE.sock, which network namespaces do not tell apart: each node has a
 # directory of its own mounted there, in a mount namespace that ends with the command. So it has a resolv.conf,
-# and, where its directory has a folder "net", that one in the place of /sys/class/net; likewise "class" for /sys/class.
+# and, where its directory has a folder "net", that one in the place of /sys/class/net; likewise "class" for /sys/class,
+# and a file "boot_id" for the kernel's.
 # The daemon finds the programs in the directory PPN_LAB_SBIN before those of the machine.
 inside() {
     local node=$1
@@ -14,6 +15,7 @@ inside() {
         'mount --bind "$1/wireguard" /run/wireguard && mount --bind "$1/resolv.conf" /etc/resolv.conf &&
          { [ -z "${PPN_LAB_SBIN-}" ] || mount --bind "$PPN_LAB_SBIN" /usr/local/sbin; } &&
          { [ ! -d "$1/net" ] || mount --bind "$1/net" /sys/class/net; } &&
+         { [ ! -f "$1/boot_id" ] || mount --bind "$1/boot_id" /proc/sys/kernel/random/boot_id; } &&
          { [ ! -d "$1/class" ] || mount --bind "$1/class" /sys/class; } && shift && exec "$@"' lab "$lab/nodes/$node" "$@"
 }
 

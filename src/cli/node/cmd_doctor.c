@@ -553,40 +553,60 @@ static void check_domains(struct doctor *doctor, const json_t *ports)
     }
 }
 
-int cmd_doctor(struct cli *cli, int argc, char **argv)
+static void check_here(struct doctor *doctor)
 {
-    static const struct option options[] = {CLI_COMMON_OPTIONS};
+    struct cli *cli = doctor->cli;
     struct api_client_failure failure;
     struct api_client_call call = {.method = API_GET, .target = "/v1/status"};
-    struct doctor doctor = {.cli = cli, .findings = json_array()};
     char *status_text = NULL, *nodes_text = NULL;
-    while (cli_getopt(cli, argc, argv, "h", options) != -1)
-        ;
-    if (!cli_arguments(cli, argc, 0, 0)) {
-        json_decref(doctor.findings);
-        return cli->exit;
-    }
     enum ppn_error error = api_client_do(cli_api(cli), &call, &status_text, &failure);
     call.target = "/v1/nodes";
     if (error == PPN_OK)
         error = api_client_do(cli_api(cli), &call, &nodes_text, &failure);
     if (error != PPN_OK) {
-        find(&doctor, PROBLEM, "daemon-unreachable", "", "%s", failure.failure.text);
+        find(doctor, PROBLEM, "daemon-unreachable", "", "%s", failure.failure.text);
     } else {
         json_t *status = json_loads(status_text, 0, NULL), *nodes = json_loads(nodes_text, 0, NULL);
-        check_daemon(&doctor, status, json_object_get(nodes, "nodes"));
-        ask(&doctor, "/v1/vms", check_vms);
-        ask(&doctor, "/v1/encryption", check_keys);
-        ask(&doctor, "/v1/ports", check_ports);
-        ask(&doctor, "/v1/ports", check_domains);
+        check_daemon(doctor, status, json_object_get(nodes, "nodes"));
+        ask(doctor, "/v1/vms", check_vms);
+        ask(doctor, "/v1/encryption", check_keys);
+        ask(doctor, "/v1/ports", check_ports);
+        ask(doctor, "/v1/ports", check_domains);
         json_decref(status);
         json_decref(nodes);
     }
     free(status_text);
     free(nodes_text);
-    check_programs(&doctor);
-    check_machine(&doctor);
-    if (cli->json) {
+    check_programs(doctor);
+    check_machine(doctor);
+}
+
+static int check_there(struct doctor *doctor, const char *node)
+{
+    char target[API_TARGET_MAX];
+    int code = CLI_OK;
+    if (!cli_target(target, sizeof(target), "nodes", node, "/checks"))
+        return cli_usage(doctor->cli, "give the name of a node");
+    json_t *answer = cli_call(doctor->cli, API_GET, target, NULL, NULL, &code);
+    show_findings(doctor, json_object_get(answer, "findings"));
+    json_decref(answer);
+    return code;
+}
+
+int cmd_doctor(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {CLI_COMMON_OPTIONS};
+    int code = CLI_OK;
+    while (cli_getopt(cli, argc, argv, "h", options) != -1)
+        ;
+    if (!cli_arguments(cli, argc, 0, 1))
+        return cli->exit;
+    struct doctor doctor = {.cli = cli, .findings = json_array()};
+    if (optind < argc)
+        code = check_there(&doctor, argv[optind]);
+    else
+        check_here(&doctor);
+    if (cli->json && code == CLI_OK) {
         json_t *all = json_pack("{s:i,s:O}", "schema", API_SCHEMA, "findings", doctor.findings);
         char *text = json_dumps(all, JSON_COMPACT);
         (void)puts(text != NULL ? text : "");
@@ -594,5 +614,5 @@ int cmd_doctor(struct cli *cli, int argc, char **argv)
         json_decref(all);
     }
     json_decref(doctor.findings);
-    return cli_finish(doctor.problems > 0 ? CLI_PROBLEMS : CLI_OK);
+    return cli_finish(doctor.problems > 0 ? CLI_PROBLEMS : code);
 }

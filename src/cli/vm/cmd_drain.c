@@ -6,8 +6,10 @@
 #include "cli/common/cli_task.h"
 #include "cli/vm/move_plan.h"
 
-/* What the drain of a node would do. */
+/* What the drain or the reboot of a node would do. */
 struct preview {
+    bool reboots;     /* only VMs that run are moved, and only live and not to a rented machine */
+    bool encrypted;   /* the node has such a VM */
     json_t *plans;    /* the plan of each move */
     json_t *left;     /* VMs that cannot move: {"id", "name", "why"} */
     json_t *restarts; /* ids of the VMs that need a restart */
@@ -27,6 +29,12 @@ static void plan_move(struct cli *cli, const json_t *vm, struct preview *preview
         api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK)
         answer = json_loads(text, 0, NULL);
     json_t *plan = json_object_get(answer, "plan");
+    if (preview->reboots && (cli_plan_is(plan, "restart") || cli_flag(plan, "to_rented"))) {
+        (void)ppn_fail(&failure.failure, PPN_ERROR_REFUSED, "%s",
+                       cli_flag(plan, "to_rented") ? "only a rented machine could take it"
+                                                   : cli_text(plan, "why"));
+        plan = NULL;
+    }
     cli_clean(failure.failure.text);
     if (plan == NULL)
         (void)json_array_append_new(preview->left,
@@ -68,6 +76,13 @@ static void find_images(struct cli *cli, const char *node, struct preview *previ
     json_decref(images);
 }
 
+static bool runs(const json_t *vm)
+{
+    const char *state = cli_text(vm, "state");
+    return strcmp(state, "starting") == 0 || strcmp(state, "running") == 0 ||
+           strcmp(state, "paused") == 0;
+}
+
 static int make_preview(struct cli *cli, const char *who, struct preview *preview)
 {
     struct api_client_failure failure = {0};
@@ -78,14 +93,19 @@ static int make_preview(struct cli *cli, const char *who, struct preview *previe
     const json_t *vms = json_object_get(answer, "vms");
     if (nodes != NULL && node == NULL) {
         (void)ppn_fail(&failure.failure, PPN_ERROR_NOT_FOUND,
-                       "no node is called %.64s; see ppn nodes", who);
+                       "no node is called %.64s; see ppn nodes%s", who,
+                       preview->reboots ? ". For a VM: ppn restart VM" : "");
         code = cli_failed(cli, &failure);
     }
     for (size_t i = 0; i < json_array_size(vms); i++) {
-        if (strcmp(cli_text(json_array_get(vms, i), "node_id"), cli_text(node, "id")) == 0)
-            plan_move(cli, json_array_get(vms, i), preview);
+        const json_t *vm = json_array_get(vms, i);
+        if (strcmp(cli_text(vm, "node_id"), cli_text(node, "id")) != 0)
+            continue;
+        preview->encrypted |= cli_flag(vm, "encrypted");
+        if (!preview->reboots || runs(vm))
+            plan_move(cli, vm, preview);
     }
-    if (answer != NULL)
+    if (answer != NULL && !preview->reboots)
         find_images(cli, cli_text(node, "name"), preview);
     json_decref(answer);
     json_decref(nodes);
@@ -98,7 +118,9 @@ static void print_preview(FILE *out, const struct preview *preview)
         cli_plan_print(out, json_array_get(preview->plans, i));
     for (size_t i = 0; i < json_array_size(preview->left); i++) {
         const json_t *vm = json_array_get(preview->left, i);
-        (void)fprintf(out, "%s cannot go: %s\n", cli_text(vm, "name"), cli_text(vm, "why"));
+        (void)fprintf(out, "%s cannot go%s: %s\n", cli_text(vm, "name"),
+                      preview->reboots ? ", so it is shut down and started again" : "",
+                      cli_text(vm, "why"));
     }
     for (size_t i = 0; i < json_array_size(preview->images); i++) {
         const char *name = json_string_value(json_array_get(preview->images, i));
@@ -129,23 +151,66 @@ static int begin(struct cli *cli, const struct cli_task *task, const char *targe
         NULL);
 }
 
+/* Without a helper, a machine that has booted opens no encrypted VM by itself. */
+static void warn_of_paper(struct cli *cli, const char *who)
+{
+    json_t *state = NULL;
+    char *text = NULL;
+    struct api_client_failure failure;
+    struct api_client_call call = {.method = API_GET, .target = "/v1/encryption"};
+    if (api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK)
+        state = json_loads(text, 0, NULL);
+    if (strcmp(cli_text(find_node(state, who), "opens"), "paper") == 0)
+        (void)fputs(
+            "No other machine can help it to open encrypted VMs. After the reboot they wait "
+            "for the paper.\n",
+            stderr);
+    json_decref(state);
+    free(text);
+}
+
+static int begin_reboot(struct cli *cli, const struct cli_task *task, const char *target,
+                        const struct preview *preview, bool shut_down)
+{
+    print_preview(stderr, preview);
+    int code = cli_confirm(cli, task->yes, "Reboot it?");
+    if (code != CLI_OK)
+        return code;
+    json_t *ids = json_array();
+    for (size_t i = 0; i < json_array_size(preview->left); i++)
+        (void)json_array_append(ids, json_object_get(json_array_get(preview->left, i), "id"));
+    return cli_task_run(cli, task, target,
+                        json_pack("{so sb}", "shutdown_vms", ids, "allow_shutdown", shut_down),
+                        NULL);
+}
+
 static int run(struct cli *cli, int argc, char **argv)
 {
-    enum { DRY_RUN = CLI_LONG };
-    static const struct option options[] = {{"dry-run", no_argument, NULL, DRY_RUN},
-                                            CLI_TASK_OPTIONS};
+    enum { DRY_RUN = CLI_LONG, SHUT_DOWN };
+    static const struct option all[] = {{"shut-down", no_argument, NULL, SHUT_DOWN},
+                                        {"dry-run", no_argument, NULL, DRY_RUN},
+                                        CLI_TASK_OPTIONS};
+    bool reboots = strcmp(cli->command->name, "reboot") == 0;
+    const struct option *options = reboots ? all : all + 1;
     struct cli_task task = {0};
     char target[API_TARGET_MAX];
-    bool dry_run = false;
-    for (int option; (option = cli_task_getopt(cli, &task, argc, argv, "", options)) != -1;)
+    bool dry_run = false, shut_down = false;
+    for (int option; (option = cli_task_getopt(cli, &task, argc, argv, "", options)) != -1;) {
         dry_run |= option == DRY_RUN;
+        shut_down |= option == SHUT_DOWN;
+    }
     if (!cli_arguments(cli, argc, 1, 1))
         return cli->exit;
-    if (!cli_target(target, sizeof(target), "nodes", argv[optind], "/drain"))
+    if (!cli_target(target, sizeof(target), "nodes", argv[optind], reboots ? "/reboot" : "/drain"))
         return cli_usage(cli, "give the name of a node");
-    struct preview preview = {json_array(), json_array(), json_array(), json_array(), json_array()};
+    struct preview preview = {reboots,      false,        json_array(), json_array(),
+                              json_array(), json_array(), json_array()};
     int code = make_preview(cli, argv[optind], &preview);
-    if (code == CLI_OK && !dry_run)
+    if (reboots && preview.encrypted)
+        warn_of_paper(cli, argv[optind]);
+    if (code == CLI_OK && !dry_run && reboots)
+        code = begin_reboot(cli, &task, target, &preview, shut_down);
+    else if (code == CLI_OK && !dry_run)
         code = begin(cli, &task, target, &preview);
     else if (code == CLI_OK && cli->json)
         cli_print_json(json_pack("{si sO sO}", "schema", API_SCHEMA, "plans", preview.plans, "left",
@@ -168,4 +233,16 @@ const struct cli_command cli_drain = {
     .run = run,
     .group = CLI_GROUP_MACHINES,
     .examples = "ppn drain attic --dry-run\nppn drain attic\n",
+    .complete = "/v1/nodes"};
+
+const struct cli_command cli_reboot = {
+    .name = "reboot",
+    .synopsis = "NODE [--dry-run] [--shut-down] [--yes] [--detach]",
+    .summary = "Reboots a machine; its VMs move away first, and come back",
+    .options =
+        "  --dry-run        only say which VMs would move, and which would be shut down\n"
+        "  --shut-down      reboot also if a planned move fails\n" CLI_YES_HELP CLI_DETACH_HELP,
+    .run = run,
+    .group = CLI_GROUP_MACHINES,
+    .examples = "ppn reboot attic --dry-run\nppn reboot attic\n",
     .complete = "/v1/nodes"};

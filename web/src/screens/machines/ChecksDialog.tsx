@@ -1,7 +1,8 @@
-import { command } from "../../api/client";
+import { command, path, request } from "../../api/client";
 import type { Finding } from "../../api/types";
 import { count } from "../../lib/format";
 import { useLoad } from "../../store/hooks";
+import { usePool } from "../../store/live";
 import { Dialog, ErrorNote, Icon, Loading, Note, Prose } from "../../ui";
 
 const LOOKS = { problem: ["bad", "warning"], hint: ["quiet", "info"], ok: ["good", "check"] } as const;
@@ -19,9 +20,10 @@ function Findings({ findings }: { findings: Finding[] }) {
   );
 }
 
-/** ppn doctor, which sees only the machine that serves the page, and the pool. */
+/** ppn doctor. Where the page is served, it also works while ppn-node does not answer. */
 export function ChecksDialog({ node, onClose }: { node: string; onClose: () => void }) {
-  const { data, error } = useLoad(node, (signal) => command<{ findings: Finding[] }>("doctor", {}, undefined, signal));
+  const here = usePool().status?.name === node;
+  const { data, error } = useLoad<{ findings: Finding[] }>(node, (signal) => (here ? command("doctor", {}, undefined, signal) : request("GET", path`/v1/nodes/${node}/checks`, undefined, signal)));
   const of = (severity: Finding["severity"]) => data?.findings.filter((finding) => finding.severity === severity) ?? [];
   return (
     <Dialog title={`Checks of ${node}`} wide onClose={onClose}>

@@ -6,13 +6,13 @@ import { useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { ErrorNote, FormDialog, Loading, Prose, TaskProgress, toast } from "../../ui";
 
-interface Outlook {
+export interface Outlook {
   vm: Vm;
   plan?: { to: string; way: "live" | "restart" | "stopped"; why: string | null; to_rented?: boolean; notes: string[] };
   problem?: string;
 }
 
-async function look(vms: Vm[], signal: AbortSignal): Promise<Outlook[]> {
+export async function look(vms: Vm[], signal: AbortSignal): Promise<Outlook[]> {
   const all: Outlook[] = [];
   for (const vm of vms) {
     const asked = request<Pick<Outlook, "plan">>("POST", path`/v1/vms/${vm.id}/move`, { dry_run: true }, signal);

@@ -16,10 +16,12 @@ import { Notes } from "../shared/Notes";
 import { VmTable } from "../vms/VmList";
 import { ChecksDialog } from "./ChecksDialog";
 import { DrainDialog } from "./DrainDialog";
+import { JournalDialog } from "./JournalDialog";
 import { Labels } from "./Labels";
 import { machineLine, Vitals } from "./MachineCard";
 import { usePaths } from "./PathMap";
 import { KIND_WORDS, kindOf, KINDS, roundTrip } from "./paths";
+import { RebootDialog } from "./RebootDialog";
 import { RevokeDialog } from "./RevokeDialog";
 import { TakeoverDialog } from "./TakeoverDialog";
 
@@ -116,7 +118,7 @@ function About({ machine, updates }: { machine: Machine; updates: Updates | unde
   );
 }
 
-const DIALOGS = { takeover: TakeoverDialog, drain: DrainDialog, revoke: RevokeDialog, checks: ChecksDialog };
+const DIALOGS = { takeover: TakeoverDialog, drain: DrainDialog, revoke: RevokeDialog, checks: ChecksDialog, journal: JournalDialog, reboot: RebootDialog };
 
 function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   const may = useMay();
@@ -131,9 +133,11 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   return (
     <>
       {may.operate && !up && hasVms && <Button kind="primary" onClick={() => setOpen("takeover")}>Take over its VMs</Button>}
-      {machine.self && <Button onClick={() => setOpen("checks")}>Run the checks</Button>}
+      {up && <Button onClick={() => setOpen("checks")}>Run the checks</Button>}
+      {may.own && up && <Button onClick={() => setOpen("journal")}>Read its log</Button>}
       {may.operate && up && <Button onClick={cordon}>{cordoned ? "Uncordon" : "Cordon"}</Button>}
       {may.operate && up && hasVms && <Button icon="move" onClick={() => setOpen("drain")}>Move its VMs away</Button>}
+      {may.own && up && <Button icon="restart" onClick={() => setOpen("reboot")}>Reboot</Button>}
       {may.own && !machine.self && <Button kind="quiet" onClick={() => setOpen("revoke")}>Revoke</Button>}
       {Open && <Open node={name} onClose={() => setOpen(undefined)} />}
     </>

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: ISC
+/* The journal and the checks of a machine, for somebody who has no shell there. That machine runs
+ * journalctl or ppn doctor, and answers only its own users and the owner's machines. */
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/api/action.h"
+#include "node/api/find.h"
+#include "node/api/remote.h"
+#include "node/pool/shared_settings.h"
+#include "os/os_child.h"
+#include "os/os_process.h"
+
+enum {
+    LINES_DEFAULT = 200,
+    LINES_MAX = 5000,
+    OUTPUT_MAX = 1024 * 1024,
+    RUNNING_MAX = 4,
+    TIMEOUT_S = 25 /* ppn waits for 30 */
+};
+
+struct job {
+    struct api_request *request;
+    struct os_child *child;
+};
+
+static unsigned running;
+
+/* False: the request was refused, or forwarded to the machine that it names. */
+static bool is_for_here(const struct node_flows *flows, struct api_request *request)
+{
+    const struct node_pool *pool = flows->pool;
+    struct api_asker asker = api_request_asker(request);
+    struct ppn_failure failure;
+    struct node_member member;
+    if (!node_serve_member(flows, request, api_request_arguments(request), &member))
+        return false;
+    bool here = ppn_node_id_equal(&member.id, &pool->identity.id);
+    if (!asker.local && (!here || !node_shared_trusted(pool, &asker.member)))
+        api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
+                        "only your own machines with the right `operate` may look into %s; see ppn "
+                        "rights",
+                        pool->name);
+    else if (here)
+        return true;
+    else if (node_check_features(pool, &member.id, PPN_FEATURE_MAINTENANCE, &failure) != PPN_OK)
+        api_reply_failure(request, &failure);
+    else
+        node_remote_forward(flows->remote, request, &member.id);
+    return false;
+}
+
+/* Returns the request, which is still to be answered unless its asker has gone. */
+static struct api_request *end_job(struct job *job)
+{
+    struct api_request *request = job->request;
+    api_request_watch(request, &(struct api_watch){.context = NULL});
+    running--;
+    free(job);
+    return request;
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct job *job = context;
+    (void)request;
+    os_child_kill(job->child);
+    running--;
+    free(job);
+}
+
+static void run_program(const struct node_flows *flows, struct api_request *request,
+                        const char *const *argv, os_child_exit_fn *on_exit)
+{
+    struct os_child_config config = {.argv = argv,
+                                     .output_max = OUTPUT_MAX,
+                                     .no_new_privileges = true,
+                                     .ends_with_us = true,
+                                     .timeout = ppn_seconds(TIMEOUT_S)};
+    struct ppn_failure failure = {PPN_ERROR_BUSY, "others are asking the same; try again"};
+    struct job *job = running < RUNNING_MAX ? calloc(1, sizeof(*job)) : NULL;
+    if (job == NULL ||
+        os_child_spawn(flows->pool->loop, &config, on_exit, job, &job->child, &failure) != PPN_OK) {
+        api_reply_failure(request, &failure);
+        free(job);
+        return;
+    }
+    running++;
+    job->request = request;
+    api_request_watch(request, &(struct api_watch){.context = job, .gone = on_gone});
+}
+
+/* ---- the journal ---- */
+
+/* A line that is no UTF-8 keeps only its ASCII. */
+static json_t *line_json(const char *text, size_t size)
+{
+    json_t *line = json_stringn(text, size);
+    char *copy = line == NULL ? strndup(text, size) : NULL;
+    for (char *c = copy; c != NULL && *c != '\0'; c++)
+        if ((unsigned char)*c > '~')
+            *c = '?';
+    if (copy != NULL)
+        line = json_string(copy);
+    free(copy);
+    return line;
+}
+
+/* The newest line comes first, so that too long an output loses the oldest. */
+static void on_journal(void *context, const struct os_child_result *result)
+{
+    struct api_request *request = end_job(context);
+    if (!os_child_ok(result)) {
+        api_reply_error(request, PPN_ERROR_IO, "that machine cannot read its journal: %s",
+                        result->text);
+        return;
+    }
+    json_t *lines = json_array();
+    const char *text = result->out.size > 0 ? (const char *)result->out.data : "";
+    for (const char *end = NULL; (end = strchr(text, '\n')) != NULL; text = end + 1)
+        (void)json_array_insert_new(lines, 0, line_json(text, (size_t)(end - text)));
+    api_reply_json(request, json_pack("{s:o}", "lines", lines));
+}
+
+static void serve_journal(void *context, struct api_request *request)
+{
+    const char *asked = api_request_parameter(request, "lines");
+    unsigned long count = LINES_DEFAULT;
+    char lines[sizeof("--lines=18446744073709551615")];
+    if (asked != NULL)
+        count = asked[strspn(asked, "0123456789")] == '\0' ? strtoul(asked, NULL, 10) : 0;
+    (void)snprintf(lines, sizeof(lines), "--lines=%lu", count);
+    if (count < 1 || count > LINES_MAX)
+        api_reply_error(request, PPN_ERROR_INVALID,
+                        "parameter \"lines\" must be a number from 1 to %d", LINES_MAX);
+    else if (is_for_here(context, request))
+        run_program(context, request,
+                    (const char *const[]){"journalctl", "--unit=ppn-node.service", lines,
+                                          "--reverse", "--output=short-iso", "--no-hostname",
+                                          "--quiet", NULL},
+                    on_journal);
+}
+
+const struct node_action node_action_node_journal = {
+    .direct = {.serve = serve_journal, .parse = api_parse_who, .size = sizeof(struct api_who)}};
+
+/* ---- the checks ---- */
+
+static void on_checked(void *context, const struct os_child_result *result)
+{
+    struct api_request *request = end_job(context);
+    json_t *answer = json_loadb((const char *)result->out.data, result->out.size, 0, NULL);
+    json_t *findings = json_object_get(answer, "findings");
+    if (json_is_array(findings))
+        api_reply_json(request, json_pack("{s:O}", "findings", findings));
+    else
+        api_reply_error(request, PPN_ERROR_IO, "that machine cannot run its checks: %s",
+                        result->text);
+    json_decref(answer);
+}
+
+static void serve_checks(void *context, struct api_request *request)
+{
+    const struct node_flows *flows = context;
+    char program[OS_PROGRAM_MAX];
+    os_process_program("ppn", program);
+    if (is_for_here(flows, request))
+        run_program(flows, request,
+                    (const char *const[]){program, "doctor", "--json", "--socket",
+                                          flows->pool->options.socket, NULL},
+                    on_checked);
+}
+
+const struct node_action node_action_node_checks = {
+    .direct = {.serve = serve_checks, .parse = api_parse_who, .size = sizeof(struct api_who)}};

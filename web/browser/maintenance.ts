@@ -1,0 +1,42 @@
+// A machine's checks, log and reboot, and a restore in place; tests/system/web/maintenance starts it.
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { assertAccessible, button, confirm, visit } from "./lab";
+
+const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
+
+async function shows(page: Page, name: string, text: string | RegExp): Promise<void> {
+  const folder = process.env.PPN_SCREENSHOTS;
+  await page.getByRole("dialog").getByText(text).waitFor();
+  await assertAccessible(page);
+  if (folder !== undefined) await page.screenshot({ path: join(folder, `${name}.png`) });
+}
+
+await visit("n1", async (here) => {
+  const page = await here.open(await here.link());
+  await here.step("the checks and the log of another machine", async () => {
+    await go(page, "Machines");
+    await page.getByRole("heading", { level: 3 }).getByRole("link", { name: "n2" }).click();
+    await button(page, "Run the checks").click();
+    await page.getByText(/checks passed/).click();
+    await shows(page, "checks", /member of .* as n2/);
+    await button(page, "Close").click();
+    await button(page, "Read its log").click();
+    await shows(page, "log", /<b>text<\/b> \?/);
+    await button(page, "Close").click();
+  });
+  await here.step("a reboot", async () => {
+    await button(page, "Reboot").click();
+    await page.getByText("Keeps running on n1, and comes back.").waitFor();
+    await shows(page, "reboot", "Is shut down and started again");
+    await confirm(page, "Reboot");
+  });
+  await here.step("a restore in place", async () => {
+    await go(page, "Backups");
+    await button(page, "Restore a VM").click();
+    await page.getByLabel("Restore in place").check();
+    await shows(page, "restore", "web keeps its name");
+    await confirm(page, "Restore");
+    await page.getByText("before-restore-1", { exact: true }).waitFor();
+  });
+});
