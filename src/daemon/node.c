@@ -311,6 +311,7 @@ static void look_around(void *context)
         node_join_client_stop(client);
     else if (others > 0 && node->pool.phase == NODE_MEMBER)
         node_join_client_ask(client);
+    node_vpn_changed(node->flows.vpn); /* a refusal may have come or gone */
     os_timer_after(&node->look_timer, ppn_seconds(REJOIN_AFTER_S));
 }
 

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/endpoint.h"
 #include "base/log.h"
+#include "node/membership/join_client.h"
 #include "node/mesh/mesh.h"
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
@@ -239,6 +240,12 @@ static bool is_standby(const struct node_pool *pool, const struct vpn_config *co
            node_lan_in(&config->lan, &server, &pool->profile);
 }
 
+/* A revoked machine does not get that entry of the log, so it still takes itself for the server. */
+static bool is_refused(const struct node_vpn *vpn)
+{
+    return node_join_client_refusal(vpn->flows->join_client)[0] != '\0';
+}
+
 static void on_claimed(void *context, const struct ppn_failure *failure)
 {
     struct node_vpn *vpn = context;
@@ -298,7 +305,8 @@ static void update(void *context)
     bool ready = on && vpn_link_is_up(vpn->link) && vpn->redirected && vpn->table != NULL &&
                  os_nft_table_stands(vpn->table);
     node_lan_begin(&vpn->held);
-    bool holds = ready && !is_standby(pool, &config) && node_lan_want(&vpn->held, &config.lan);
+    bool holds = ready && !is_standby(pool, &config) && !is_refused(vpn) &&
+                 node_lan_want(&vpn->held, &config.lan);
     node_lan_end(&vpn->held);
     vpn_link_admit(vpn->link, holds);
     sodium_memzero(&config, sizeof(config));

@@ -21,7 +21,8 @@
  *   the server dies or stops           a candidate answers; a device shakes hands anew after it has
  *                                      sent for 15 s without a reply
  *   it returns                         it finds the address taken, and becomes a standby
- *   it is revoked                      the same: the devices' addresses are in no member's block
+ *   it is revoked                      it gives the address up once a member has refused it. The
+ *                                      devices' addresses are in no member's block, and stay
  *   the mesh splits, but not the LAN   the server still answers ARP, and stays
  *   a laptop wakes in another network  it may take the address there, but no device comes
  *   both sides of a split have devices the later setting wins when they meet
