@@ -2191,6 +2191,105 @@ paths:
                   schema: { type: integer, enum: [1] }
                   name: { type: string }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/devices/{device}/block:
+    parameters:
+      - { name: device, in: path, required: true, schema: { type: string }, description: "Its whole id" }
+    post:
+      operationId: device_block
+      x-from: local
+      summary: Locks a lost device out for good, without an admin key
+      responses:
+        "200":
+          description: It is on the disk of this node, and spreads from there
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/passkey:
+    get:
+      operationId: passkey
+      x-from: local
+      summary: Whether the asking device, which has the right `owner`, has a passkey
+      responses:
+        "200":
+          description: Its state
+          content:
+            application/json:
+              schema: { type: object, required: [schema, exists, may_add], properties: { schema: { type: integer, enum: [1] }, exists: { type: boolean }, may_add: { type: boolean } } }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: passkey_add
+      x-from: members
+      summary: Gives the asking device its passkey, once, within a day of its right
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, public_key]
+              properties:
+                id: { type: string, description: the credential's id in hex }
+                public_key: { type: string, description: a SubjectPublicKeyInfo in hex }
+                device: { type: string, description: "its id; set by the member that passes the request on" }
+      responses:
+        "200":
+          description: The admin key has signed it
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/passkey/nonces:
+    post:
+      operationId: passkey_nonce
+      x-from: members
+      summary: Begins the approval of a request (docs/internals/passkeys.md)
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [method, target]
+              properties:
+                method: { type: string }
+                target: { type: string }
+                device: { type: string, description: "its id; set by the member that passes the request on" }
+      responses:
+        "200":
+          description: A nonce for three minutes, and the id of the passkey
+          content:
+            application/json:
+              schema: { type: object, required: [schema, nonce, id], properties: { schema: { type: integer, enum: [1] }, nonce: { type: string }, id: { type: string } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/passkey/approvals:
+    post:
+      operationId: passkey_approval
+      x-from: members
+      summary: Carries out a request that the device's passkey has signed
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [method, target, nonce, authenticator_data, client_data, signature]
+              properties:
+                method: { type: string }
+                target: { type: string }
+                body: { type: string }
+                nonce: { type: string }
+                authenticator_data: { type: string, description: in hex }
+                client_data: { type: string, description: in hex }
+                signature: { type: string, description: in hex }
+                device: { type: string, description: "its id; set by the member that passes the request on" }
+      responses:
+        "200":
+          description: The answer to that request. A GET is not carried out, but may then be sent by itself
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/devices:
     get:
       operationId: devices
@@ -2220,7 +2319,8 @@ paths:
                         ipv4: { type: string }
                         ipv6: { type: string }
                         live: { type: boolean, description: its entry in the log is in force }
-                        may: { type: string, enum: [nothing, look, operate] }
+                        may: { type: string, enum: [nothing, look, operate, owner] }
+                        blocked: { type: boolean, description: every machine treats it as removed }
                         person: { type: string, description: "the id of its person; without one it reaches all VMs" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/people:

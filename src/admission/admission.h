@@ -265,10 +265,11 @@ bool admission_invite_at(const struct admission *log, uint32_t index,
 enum admission_may {
     ADMISSION_MAY_NOTHING = 0,
     ADMISSION_MAY_LOOK = PPN_RIGHT_HOST,
-    ADMISSION_MAY_OPERATE = PPN_RIGHT_HOST | PPN_RIGHT_OPERATE
+    ADMISSION_MAY_OPERATE = PPN_RIGHT_HOST | PPN_RIGHT_OPERATE,
+    ADMISSION_MAY_OWNER = ADMISSION_MAY_OPERATE | PPN_RIGHT_RELAY /* 0.3.0 reads it as OPERATE */
 };
 
-/* "nothing", "look", "operate". */
+/* "nothing", "look", "operate", "owner". */
 const char *admission_may_name(enum admission_may may);
 /* What these bits of a RIGHTS entry give to a device. */
 enum admission_may admission_may_of(uint32_t rights);

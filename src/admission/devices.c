@@ -47,13 +47,16 @@ void admission_devices_all(struct admission *log)
 
 const char *admission_may_name(enum admission_may may)
 {
-    return may == ADMISSION_MAY_OPERATE ? "operate"
-           : may == ADMISSION_MAY_LOOK  ? "look"
-                                        : "nothing";
+    return may == ADMISSION_MAY_OWNER     ? "owner"
+           : may == ADMISSION_MAY_OPERATE ? "operate"
+           : may == ADMISSION_MAY_LOOK    ? "look"
+                                          : "nothing";
 }
 
 enum admission_may admission_may_of(uint32_t rights)
 {
+    if ((rights & ADMISSION_MAY_OWNER) == ADMISSION_MAY_OWNER)
+        return ADMISSION_MAY_OWNER;
     if ((rights & ADMISSION_MAY_OPERATE) == ADMISSION_MAY_OPERATE)
         return ADMISSION_MAY_OPERATE;
     return (rights & ADMISSION_MAY_LOOK) != 0 ? ADMISSION_MAY_LOOK : ADMISSION_MAY_NOTHING;
@@ -103,7 +106,7 @@ uint32_t admission_device_demotions(const struct admission *log, const struct pp
              at = log->items[at - 1].next_of_subject) {
             const struct admission_item *item = &log->items[at - 1];
             count += sets_right(item) &&
-                     admission_may_of(log->facts[item->facts - 1].rights) != ADMISSION_MAY_OPERATE;
+                     admission_may_of(log->facts[item->facts - 1].rights) < ADMISSION_MAY_OPERATE;
         }
     }
     return count;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "admission/passkeys.h"
 #include "admission/state.h"
 #include "base/assert.h"
 
@@ -76,6 +77,15 @@ static void describe_rights(const struct admission *log, const struct admission_
                  log->facts[log->items[index].facts - 1].name,
                  admission_may_name(admission_may_of(act->rights)));
         return;
+    }
+    for (uint32_t i = 0; i < log->device_count; i++) {
+        const struct admission_item *device = &log->items[log->devices[i]];
+        struct ppn_node_id id = admission_key_node(&log->identities[device->subject].key);
+        if (admission_passkey_is_of(&act->node, &id)) {
+            snprintf(text, 320, "adds the passkey of the device %s",
+                     log->facts[device->facts - 1].name);
+            return;
+        }
     }
     key_words(log, &node, who);
     snprintf(text, 320, "sets the rights of %s: %s", who, ppn_rights_text(act->rights, rights));

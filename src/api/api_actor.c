@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "os/os_file.h"
 
@@ -61,22 +62,25 @@ static void name_user(uid_t uid, char who[static API_ACTOR_WHO_MAX + 1])
 
 struct api_actor api_actor_of_socket(int fd, const char *header, bool for_devices)
 {
-    static const char device[] = "device:", hers[] = "person:", web[] = "web:";
+    static const char device[] = "device:", hers[] = "person:", owners[] = "owner:", web[] = "web:";
     struct api_actor actor = {.via = ""};
     struct ucred peer;
     socklen_t size = sizeof(peer);
     if (header == NULL)
         header = "";
-    if (for_devices) {
+    bool owner = strncmp(header, owners, strlen(owners)) == 0;
+    bool known = getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0;
+    if (for_devices || (owner && known && peer.uid == geteuid())) {
         bool personal = strncmp(header, hers, strlen(hers)) == 0;
-        bool named = (personal || strncmp(header, device, strlen(device)) == 0) &&
+        bool named = (personal || owner || strncmp(header, device, strlen(device)) == 0) &&
                      api_actor_read("device", strchr(header, ':') + 1, &actor);
         if (!named)
             actor = (struct api_actor){.via = "device", .who = "ppn-web"};
         actor.personal = personal;
+        actor.owner = owner;
         return actor;
     }
-    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
+    if (!known)
         return actor;
     (void)ppn_text_copy(actor.via, sizeof(actor.via),
                         strncmp(header, web, strlen(web)) == 0 ? "web" : "cli");

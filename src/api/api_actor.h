@@ -3,7 +3,8 @@
 
 /* Identifies the user of a local request, for the history: "cli:anna", "web:anna", "device:phone".
  * The kernel names the user. The header PPN-Actor only says that the user came through the web
- * page. It may name a device only on the socket that is reserved for the devices' ppn-web. */
+ * page. It may name a device only on the socket that is reserved for the devices' ppn-web, or in a
+ * command that ppn-node itself runs for one (passkey/approved.h). */
 
 #include <stdbool.h>
 
@@ -17,6 +18,7 @@ struct api_actor {
     char via[API_ACTOR_VIA_MAX + 1]; /* "cli", "web" or "device"; "": nobody is known */
     char who[API_ACTOR_WHO_MAX + 1];
     bool personal; /* a person's device, which the header names as "person:NAME"; not stored */
+    bool owner;    /* likewise "owner:NAME": a device that makes use of the right `owner` */
 };
 
 /* `header` may be NULL. Behind sudo the user is the one who logged in, where the kernel knows it. */

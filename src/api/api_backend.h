@@ -32,6 +32,9 @@ struct api_backend {
     const struct api_handler *(*handler)(const struct api_route *route);
     /* Whether a person's device may make this request, whose route is open to people. NULL: no. */
     bool (*allows_person)(void *context, const struct api_request *request);
+    /* On the devices' socket: judges a request that uses the right `owner`. NULL: it is refused. */
+    enum ppn_error (*check_owner)(void *context, const struct api_request *request,
+                                  struct ppn_failure *failure);
 
     /* May be NULL. Called before the handler of a request. If it returns a note, `ended` gets that
      * once: at the end of the answer, at an upgrade, or when the asker leaves. */

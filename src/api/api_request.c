@@ -163,7 +163,11 @@ static enum ppn_error check_socket(const struct api_request *request, struct ppn
         return ppn_fail(
             failure, PPN_ERROR_UNSUPPORTED,
             "an admin from outside can only read, and send signed entries; do this on a member");
-    if (request->backend->socket == API_SOCKET_DEVICES && request->route->no_devices)
+    bool as_owner = request->question.asker.actor.owner;
+    if (request->backend->socket == API_SOCKET_DEVICES && as_owner &&
+        request->backend->check_owner != NULL)
+        return request->backend->check_owner(request->backend->context, request, failure);
+    if (request->backend->socket == API_SOCKET_DEVICES && (as_owner || request->route->no_devices))
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                         "a device cannot do that; use ppn or ppn web on a machine of the pool");
     if (request->question.asker.actor.personal &&

@@ -17,7 +17,7 @@ enum api_scope {
     API_SCOPE_OPERATORS /* only machines with the right `operate`, be it this one or another */
 };
 
-/* The right that ppn-web demands of a browser. */
+/* The right that ppn-web demands of a browser. OWNER on a device also takes its passkey. */
 enum api_page_right { API_PAGE_OWNER, API_PAGE_OPERATE, API_PAGE_LOOK };
 
 /* How a route takes its body and may answer. */
@@ -35,6 +35,8 @@ struct api_route {
 
     bool admins;            /* open to an admin from outside the pool */
     bool no_devices;        /* closed to the devices' ppn-web, in case that is compromised */
+    bool no_passkey;        /* a device with the right `owner` needs no passkey for it */
+    bool admin_key;         /* for a device, the machine with the admin key carries it out */
     bool people;            /* open to a person's device; a star must be a VM that she operates */
     const char *page_query; /* `page` holds only for exactly this query; others are the owner's */
 

@@ -203,15 +203,17 @@ const struct cli_command *const cli_commands[] = {
     COMMAND("unpublish", "VM PORT[/udp] | VM DOMAIN", "Stops publishing a port or a domain", "",
             cmd_unpublish, CLI_GROUP_REACH, "ppn unpublish web 8080\n"),
     COMMAND(
-        "device", "add NAME [OPTION]... | may NAME RIGHT | unlock NAME | rm NAME [--key FILE]...",
+        "device", "add NAME [OPTION]... | may NAME RIGHT | unlock|block|rm NAME [--key FILE]...",
         "Lets a phone or laptop reach VMs with the WireGuard app, or removes it",
         "  add NAME         shows a code for the app to scan\n"
-        "  may NAME RIGHT   sets what it may do on http://pool.ppn: look, operate or nothing\n"
+        "  may NAME RIGHT   sets what it may do on http://pool.ppn: look, operate or nothing;\n"
+        "                   owner: also machines, people and keys, with a passkey\n"
         "  unlock NAME      with encryption on: lets it operate; run this on a machine at home\n"
+        "  block NAME       locks a lost device out for good; this needs no admin key\n"
         "  rm NAME          removes the device permanently\n"
         "  --yes            with unlock: do not ask\n"
         "  --for PERSON     with add: it reaches only the VMs of that person (default: all VMs)\n"
-        "  --may RIGHT      with add: look or operate (default: nothing)\n"
+        "  --may RIGHT      with add: look, operate or owner (default: nothing)\n"
         "  --via NODE       it connects to NODE (default: this machine, or another one of yours,\n"
         "                   that is reached from the internet)\n"
         "  --file FILE      write the settings for wg-quick to FILE instead\n"

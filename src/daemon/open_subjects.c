@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: ISC
+#include <stdlib.h>
+
 #include "backup/backup.h"
 #include "backup/restore.h"
 #include "backup/schedule.h"
 #include "clone/clone.h"
 #include "daemon/api/action_table.h"
+#include "daemon/api/device_blocks.h"
 #include "daemon/api/events.h"
 #include "daemon/api/history.h"
 #include "daemon/node.h"
@@ -15,6 +18,7 @@
 #include "node/tasks/tasks.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/spawn_origin.h"
+#include "passkey/passkey.h"
 #include "people/reach.h"
 #include "replica/replica_link.h"
 #include "replica/replicas.h"
@@ -128,6 +132,19 @@ static enum ppn_error open_takeovers(struct node *node, struct ppn_failure *fail
     return flows->takeovers ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
+static void on_blocked(void *context)
+{
+    node_notify_members(context, NULL, 0, NULL, 0);
+}
+
+static enum ppn_error open_devices(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    flows->device_blocks = node_device_blocks_open(flows, on_blocked, node);
+    flows->passkeys = flows->device_blocks != NULL ? passkeys_new() : NULL;
+    return flows->passkeys ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
 static enum ppn_error open_people(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
@@ -157,9 +174,9 @@ typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* The subjects, in the order of opening. Each registers its kinds of tasks. */
 static open_fn *const openers[] = {
-    open_growth, open_replicas, open_moves_and_clones, open_takeovers, open_backups,
-    open_alerts, open_metrics,  open_people,           open_https,     open_vpn,
-    NULL,
+    open_growth,  open_replicas, open_moves_and_clones, open_takeovers,
+    open_backups, open_alerts,   open_metrics,          open_people,
+    open_https,   open_vpn,      open_devices,          NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -184,6 +201,10 @@ void node_close_subjects(struct node *node)
     node->flows.https = NULL;
     people_reach_close(node->flows.people);
     node->flows.people = NULL;
+    node_device_blocks_close(node->flows.device_blocks);
+    node->flows.device_blocks = NULL;
+    free(node->flows.passkeys);
+    node->flows.passkeys = NULL;
     node_reports_close(node->flows.reports);
     node->flows.reports = NULL;
     node_alerts_close(node->flows.alerts);

@@ -114,9 +114,10 @@ static const char *fault(enum kind kind, const json_t *value)
         return strcmp(text, "uefi") == 0 || strcmp(text, "bios") == 0 ? NULL : "uefi or bios";
     case RIGHT:
         return strcmp(text, "look") == 0 || strcmp(text, "operate") == 0 ||
-                       strcmp(text, "none") == 0 || strcmp(text, "nothing") == 0
+                       strcmp(text, "owner") == 0 || strcmp(text, "none") == 0 ||
+                       strcmp(text, "nothing") == 0
                    ? NULL
-                   : "nothing, look or operate";
+                   : "nothing, look, operate or owner";
     case FLAG:
         return json_is_true(value) ? NULL : "true or false";
     }

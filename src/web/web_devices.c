@@ -26,7 +26,7 @@ static bool read_device(const json_t *row, struct web_visitor *device)
 {
     const json_t *addresses = json_object_get(row, "addresses");
     *device = (struct web_visitor){0};
-    for (enum web_right right = WEB_RIGHT_PERSON; right <= WEB_RIGHT_OPERATE; right++) {
+    for (enum web_right right = WEB_RIGHT_PERSON; right <= WEB_RIGHT_OWNER; right++) {
         if (strcmp(text_of(row, "right"), web_right_name(right)) == 0)
             device->right = right;
     }

@@ -123,7 +123,9 @@ static void begin(struct web_exchange *exchange, const char *method)
     if (exchange->verdict.handler == WEB_HANDLER_NONE)
         return;
     const struct web_visitor *visitor = &web_gate_account(gate, request.source)->visitor;
-    const char *kind = visitor->right == WEB_RIGHT_PERSON ? "person" : "device";
+    const char *kind = exchange->verdict.as_owner           ? "owner"
+                       : visitor->right == WEB_RIGHT_PERSON ? "person"
+                                                            : "device";
     (void)snprintf(exchange->actor, sizeof(exchange->actor), "%s:%s",
                    gate->for_owner ? "web" : kind, visitor->name);
     check_limits(exchange);

@@ -53,9 +53,9 @@ static json_t *secret_json(const struct web_secret *secret)
 static json_t *describe(const struct web_server *server, const struct web_account *account,
                         json_t *token)
 {
-    return json_pack("{s:i, s:o*, s:s, s:s, s:s}", "schema", 1, "token", token, "right",
+    return json_pack("{s:i, s:o*, s:s, s:s, s:s, s:b}", "schema", 1, "token", token, "right",
                      web_right_name(account->visitor.right), "who", account->visitor.name, "node",
-                     server->node);
+                     server->node, "device", !server->gate.for_owner);
 }
 
 static enum MHD_Result sign_in(struct web_exchange *exchange, struct web_account *account)

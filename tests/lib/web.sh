@@ -20,9 +20,9 @@ ip netns add "$desk" && ip -n "$desk" link set lo up || fail "no namespace"
 : >"$work/resolv.conf"
 
 # Makes the namespace a device of n1, as wg-quick would.
-desk_is_device() { # NAME RIGHT
+desk_is_device() { # NAME RIGHT [OPTION...]
     local card=desk$$ item
-    on n1 ppn device add "$1" --may "$2" --file "$work/device.conf" >/dev/null || fail "device add"
+    on n1 ppn device add "$1" --may "$2" "${@:3}" --file "$work/device.conf" >/dev/null || fail "device add"
     ip -n "ppn-$LAB-switch" link add desk type veth peer name eth0 netns "$desk" &&
         ip -n "ppn-$LAB-switch" link set desk master lan up &&
         ip -n "$desk" address add 10.99.9.1/16 dev eth0 && ip -n "$desk" link set eth0 up || fail "no network card"

@@ -205,7 +205,7 @@ export const phone: Part = async (page, here) => {
   assert.equal(await operates.evaluate(() => isSecureContext), false);
   for (const route of ["settings/devices", "backups"]) {
     await go(operates, route);
-    await sees(operates, "A device may not do that.");
+    await sees(operates, "use the owner’s device");
     assert.equal(await operates.getByRole("button", { name: /^(Add|Print|Forget|Remove)/ }).count(), 0);
   }
   await go(operates, "vms/web");

@@ -277,6 +277,9 @@ static void tell_right(struct cli *cli, const struct admission *log,
     page_text(cli, log, page);
     if (!cli->json && may == ADMISSION_MAY_NOTHING)
         (void)printf("%s may not open the page\n", device->name);
+    else if (!cli->json && may == ADMISSION_MAY_OWNER)
+        (void)printf("%s is the owner's%s: open %s there within a day, and make its passkey\n",
+                     device->name, locked ? " once it is unlocked" : "", page);
     else if (!cli->json)
         (void)printf("%s may %s%s: open %s there\n", device->name, admission_may_name(may),
                      locked ? " once it is unlocked" : "", page);
@@ -313,7 +316,7 @@ static int sign_right(struct cli *cli, struct cli_admin *admin,
     memcpy(entry.as.rights.node.bytes, found->id.bytes, sizeof(found->id.bytes));
     ppn_hex(found->id.bytes, sizeof(found->id.bytes), id);
     int code = cli_admin_sign(cli, admin, &entry);
-    if (code == CLI_OK && may == ADMISSION_MAY_OPERATE)
+    if (code == CLI_OK && may >= ADMISSION_MAY_OPERATE)
         *locked = !cli_device_unlock_or_warn(cli, id, found->device.name);
     return code;
 }
@@ -483,7 +486,7 @@ static int add(struct cli *cli, const struct asked *asked)
     return code;
 }
 
-/* ---- may, unlock, rm ---- */
+/* ---- may, unlock, block, rm ---- */
 
 static int named_device(const struct admission *log, const char *who,
                         struct admission_device_state *found)
@@ -533,6 +536,27 @@ static int unlock(struct cli *cli, const struct asked *asked)
     return code;
 }
 
+static int block(struct cli *cli, const struct asked *asked)
+{
+    struct admission_device_state found;
+    struct cli_admin admin;
+    char id[PPN_HEX_MAX], target[API_TARGET_MAX];
+    int code = cli_admin_open_log(cli, &admin);
+    if (code == CLI_OK)
+        code = named_device(admin.log, asked->name, &found);
+    cli_admin_close(&admin);
+    if (code != CLI_OK)
+        return code;
+    ppn_hex(found.id.bytes, sizeof(found.id.bytes), id);
+    (void)snprintf(target, sizeof(target), "/v1/devices/%s/block", id);
+    code = cli_simple(cli, API_POST, target, NULL, NULL);
+    if (code == CLI_OK && !cli->json)
+        (void)printf("%s is blocked on each machine that hears this one. Remove it too, where the "
+                     "admin key is: ppn device rm %s\n",
+                     found.device.name, found.device.name);
+    return code;
+}
+
 static int set_right(struct cli *cli, const struct asked *asked)
 {
     struct admission_device_state found;
@@ -563,7 +587,7 @@ static int set_right(struct cli *cli, const struct asked *asked)
 static bool parse_right(const char *word, enum admission_may *may)
 {
     static const enum admission_may all[] = {ADMISSION_MAY_NOTHING, ADMISSION_MAY_LOOK,
-                                             ADMISSION_MAY_OPERATE};
+                                             ADMISSION_MAY_OPERATE, ADMISSION_MAY_OWNER};
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
         *may = all[i];
         if (strcmp(word, admission_may_name(*may)) == 0)
@@ -624,7 +648,7 @@ int cmd_device(struct cli *cli, int argc, char **argv)
     if (sets)
         right = optind + 2 < argc ? argv[optind + 2] : "";
     if (right != NULL && !parse_right(right, &asked.may))
-        return cli_usage(cli, "a device may look, operate or nothing");
+        return cli_usage(cli, "a device may look, operate or nothing, or has the right owner");
     if (sets)
         return cli_finish(set_right(cli, &asked));
     if (strcmp(argv[optind], "add") == 0)
@@ -633,7 +657,9 @@ int cmd_device(struct cli *cli, int argc, char **argv)
         return cli_finish(take_away(cli, &asked));
     if (strcmp(argv[optind], "unlock") == 0)
         return cli_finish(unlock(cli, &asked));
-    return cli_usage(cli, "add, may, unlock or rm, not \"%s\"", argv[optind]);
+    if (strcmp(argv[optind], "block") == 0)
+        return cli_finish(block(cli, &asked));
+    return cli_usage(cli, "add, may, unlock, block or rm, not \"%s\"", argv[optind]);
 }
 
 /* ---- ppn devices ---- */
@@ -687,6 +713,18 @@ static void show(const struct admission *log, const json_t *people, struct shown
         show_person(people, shown);
 }
 
+/* Only the node knows of blocks, which are not in the log. */
+static void show_block(const json_t *known, struct shown *shown)
+{
+    for (size_t i = 0; i < json_array_size(known); i++) {
+        const json_t *device = json_array_get(known, i);
+        if (cli_flag(device, "blocked") && strcmp(cli_text(device, "id"), shown->id) == 0) {
+            (void)snprintf(shown->text, sizeof(shown->text), "blocked: remove the device");
+            shown->state.live = false;
+        }
+    }
+}
+
 static void print_devices(struct cli *cli, const struct admission *log)
 {
     static const char *const heads[] = {"NAME", "VIA", "IPV4", "IPV6", "ID", "MAY", "STATE"};
@@ -694,11 +732,13 @@ static void print_devices(struct cli *cli, const struct admission *log)
     struct cli_table table;
     bool tied = false;
     json_t *list = json_array(), *people = cli_fetch_list(cli, "/v1/people");
+    json_t *known = cli_fetch_list(cli, "/v1/devices");
     cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
     for (uint32_t i = 0; admission_device_at(log, i, &shown.state); i++) {
         if (shown.state.revoked)
             continue;
         show(log, people, &shown);
+        show_block(known, &shown);
         (void)json_array_append_new(
             list, json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:s, s:s, s:s*, s:b}", "name",
                             shown.state.device.name, "id", shown.id, "node", shown.node, "ipv4",
@@ -715,6 +755,7 @@ static void print_devices(struct cli *cli, const struct admission *log)
         cli_cell(&table, shown.state.live ? CLI_GREEN : CLI_YELLOW, "%s", shown.text);
     }
     json_decref(people);
+    json_decref(known);
     if (cli->json) {
         free(table.cells);
         cli_print_json(json_pack("{s:i, s:o}", "schema", 1, "devices", list));

@@ -55,6 +55,7 @@ void cli_devices_unlock_or_warn(struct cli *cli)
     for (size_t i = 0; i < json_array_size(devices); i++) {
         const json_t *device = json_array_get(devices, i);
         if (cli_flag(device, "live") && (strcmp(cli_text(device, "may"), "operate") == 0 ||
+                                         strcmp(cli_text(device, "may"), "owner") == 0 ||
                                          cli_text(device, "person")[0] != '\0'))
             (void)cli_device_unlock_or_warn(cli, cli_text(device, "id"), cli_text(device, "name"));
     }

@@ -33,13 +33,15 @@ static json_t *device_json(const struct node_pool *pool, const struct admission_
         admission_member_by_id(log, vpn ? &pool->vpn_server : &state->device.node);
     uint8_t ipv4[16], ipv6[16];
     char id[PPN_HEX_MAX];
+    struct ppn_node_id device;
+    memcpy(device.bytes, state->id.bytes, sizeof(device.bytes));
     ppn_hex(state->id.bytes, sizeof(state->id.bytes), id);
     admission_device_addresses(log, &state->device, ipv4, ipv6);
-    return json_pack("{ss ss ss so so sb ss so* sb}", "name", state->device.name, "id", id, "node",
-                     member != NULL ? member->name : "", "ipv4", address_json(ipv4), "ipv6",
+    return json_pack("{ss ss ss so so sb ss so* sb sb}", "name", state->device.name, "id", id,
+                     "node", member != NULL ? member->name : "", "ipv4", address_json(ipv4), "ipv6",
                      address_json(ipv6), "live", state->live, "may", admission_may_name(state->may),
-                     "person", state->person != 0 ? people_id_json(state->person) : NULL,
-                     "vpn", vpn);
+                     "person", state->person != 0 ? people_id_json(state->person) : NULL, "vpn",
+                     vpn, "blocked", node_device_is_blocked(pool, &device));
 }
 
 static json_t *page_json(const struct node_flows *flows)
@@ -177,7 +179,8 @@ static void run_unlock(const struct node_call *call)
     const struct node_pool *pool = call->flows->pool;
     struct ppn_failure failure;
     struct node_device device;
-    if (strcmp(api_request_asker(call->request).actor.via, "device") == 0)
+    const struct api_actor actor = api_request_asker(call->request).actor;
+    if (strcmp(actor.via, "device") == 0 && !actor.owner)
         api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
                         "a device cannot unlock one; run the command on a machine");
     else if (find_unlockable(call, &device, &failure) != PPN_OK ||

@@ -17,7 +17,7 @@ static bool allows(const struct node_call *call, bool with_phrase)
 {
     const struct node_pool *pool = call->flows->pool;
     struct api_asker asker = api_request_asker(call->request);
-    bool by_page = strcmp(asker.actor.via, "web") == 0;
+    bool by_page = strcmp(asker.actor.via, "web") == 0 || asker.actor.owner;
     const char *why = NULL;
     if (strcmp(asker.actor.via, "cli") != 0 && !by_page)
         why = "a phone or laptop without PPN may not do that; run the command on a machine";

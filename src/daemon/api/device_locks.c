@@ -39,7 +39,7 @@ static struct ppn_slice value_of(const struct node_pool *pool, const struct node
 
 bool node_device_has_lock(const struct node_device *device)
 {
-    return device->may == ADMISSION_MAY_OPERATE || device->person != 0;
+    return device->may >= ADMISSION_MAY_OPERATE || device->person != 0;
 }
 
 bool node_device_locked(const struct node_flows *flows, const struct node_device *device)

@@ -23,6 +23,7 @@
 #include "os/os_address.h"
 #include "os/os_process.h"
 #include "os/os_supervisor.h"
+#include "passkey/passkey.h"
 #include "people/people.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
@@ -244,6 +245,21 @@ static void on_https(void *context)
         send_table(page);
 }
 
+/* What this refuses with SIGNATURE, the page sends again as an approval. */
+static enum ppn_error check_owner(void *context, const struct api_request *request,
+                                  struct ppn_failure *failure)
+{
+    const struct node_flows *flows = context;
+    const struct api_route *route = api_request_route(request);
+    struct node_device device;
+    if (!passkey_asker(flows, request, &device) || node_device_locked(flows, &device) ||
+        route->shape == API_SHAPE_CONSOLE)
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "this device may not do that");
+    if (route->no_passkey || (route->method == API_GET && passkey_may_read(flows, &device)))
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_SIGNATURE, "this needs the passkey of this device");
+}
+
 struct node_page *node_page_open(const struct node_flows *flows)
 {
     struct node_page *page = calloc(1, sizeof(*page));
@@ -260,6 +276,7 @@ struct node_page *node_page_open(const struct node_flows *flows)
     page->backend = *flows->backend;
     page->backend.socket = API_SOCKET_DEVICES;
     page->backend.allows_person = node_allows_person;
+    page->backend.check_owner = check_owner;
     page->people = (struct node_shared_watch){.changed = on_settings, .context = page};
     node_shared_watch(flows->shared, &page->people);
     os_timer_init(&page->unlocks, flows->pool->loop, on_settings, page);

@@ -56,6 +56,8 @@ struct node_flows {
     struct node_replicas *replicas;
     struct node_alerts *alerts;
     struct node_reports *reports;
+    struct node_device_blocks *device_blocks;
+    struct node_passkeys *passkeys;
     struct node_https *https;
     struct node_vpn *vpn;
 

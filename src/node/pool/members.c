@@ -194,6 +194,15 @@ const char *node_alone(const struct node_pool *pool)
            "and keep its VMs: sudo ppn-node --rejoin";
 }
 
+bool node_device_is_blocked(const struct node_pool *pool, const struct ppn_node_id *device)
+{
+    for (uint32_t i = 0; i < pool->blocked_device_count; i++) {
+        if (ppn_node_id_equal(&pool->blocked_devices[i], device))
+            return true;
+    }
+    return false;
+}
+
 bool node_device_next(const struct node_pool *pool, uint32_t *cursor, struct node_device *device)
 {
     struct admission_device_state state;
@@ -211,7 +220,7 @@ bool node_device_next(const struct node_pool *pool, uint32_t *cursor, struct nod
         memcpy(device->wg_key, state.device.wg_key, sizeof(device->wg_key));
         admission_device_addresses(pool->log, &state.device, device->guests4, device->guests6);
         /* A device has no addresses if another machine replaced its member. */
-        if (!ppn_address_is_zero(device->guests6))
+        if (!ppn_address_is_zero(device->guests6) && !node_device_is_blocked(pool, &device->id))
             return true;
     }
     return false;

@@ -77,6 +77,8 @@ struct node_pool {
     bool log_latest;              /* node_log_latest */
     struct admission_loan *loans; /* loans.h */
     uint32_t loan_count;
+    const struct ppn_node_id *blocked_devices; /* by daemon/api/device_blocks.c */
+    uint32_t blocked_device_count;
     const struct ownership_table *owners;       /* owners.h; by node/vms/ownership.c */
     const struct gossip *gossip;                /* who is alive; NULL while there is no mesh */
     struct ppn_node_id vpn_server;              /* by vpn/vpn.c; zero: no member is that */
@@ -171,7 +173,8 @@ struct node_device {
 bool node_device_sees_page(const struct node_pool *pool, const struct node_device *device);
 /* Where devices find the page: the first address of the range for VMs, as for their DNS. */
 void node_page_address(const struct node_pool *pool, uint8_t address[static 16]);
-/* Iterates over the valid devices that have addresses, like node_member_next. */
+bool node_device_is_blocked(const struct node_pool *pool, const struct ppn_node_id *device);
+/* Iterates over the valid devices that have addresses and are not blocked, like node_member_next. */
 bool node_device_next(const struct node_pool *pool, uint32_t *cursor, struct node_device *device);
 /* One of those, by its whole id in hex. */
 bool node_device_by_id(const struct node_pool *pool, const char *id, struct node_device *device);

@@ -86,7 +86,7 @@ static bool same_visitor(const struct web_visitor *a, const struct web_visitor *
 static void add_device(struct web_gate *gate, const struct web_visitor *device)
 {
     struct web_account *unused = NULL;
-    PPN_ASSERT(device->right >= WEB_RIGHT_PERSON && device->right <= WEB_RIGHT_OPERATE);
+    PPN_ASSERT(device->right >= WEB_RIGHT_PERSON && device->right <= WEB_RIGHT_OWNER);
     for (uint32_t i = 0; i < WEB_DEVICES_MAX; i++) {
         if (gate->accounts[i].serial == 0)
             unused = &gate->accounts[i];
@@ -207,7 +207,7 @@ static struct web_verdict refuse_right(const struct web_visitor *device, enum we
         return refuse(403, PPN_ERROR_UNAUTHORIZED, "This device has only the VMs of its person.");
     if (needed == WEB_RIGHT_OWNER)
         return refuse(403, PPN_ERROR_UNAUTHORIZED,
-                      "No device may do this. Run \"ppn web\" on a machine of the pool.");
+                      "Only the owner's device may do this, or \"ppn web\" on a machine.");
     (void)ppn_fail(
         &verdict.failure, PPN_ERROR_UNAUTHORIZED,
         "This device may only look. The owner can change that: ppn device may %s operate",
@@ -253,5 +253,11 @@ struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_reque
         !(account->visitor.right == WEB_RIGHT_PERSON &&
           web_route_for_people(request->method, request->target)))
         return refuse_right(&account->visitor, route.right);
-    return (struct web_verdict){.handler = route.handler, .status = 200};
+    bool as_owner = !gate->for_owner && route.right == WEB_RIGHT_OWNER;
+    if (as_owner && !request->tls)
+        return refuse(403, PPN_ERROR_UNAUTHORIZED, "This needs HTTPS. Open https://pool.ppn.");
+    /* ppn-node judges the routes of the API, and runs an approved command itself. */
+    if (as_owner && route.handler != WEB_HANDLER_API)
+        return refuse(403, PPN_ERROR_SIGNATURE, "This needs the passkey of this device.");
+    return (struct web_verdict){.handler = route.handler, .status = 200, .as_owner = as_owner};
 }

@@ -80,6 +80,7 @@ struct web_verdict {
     enum web_handler handler; /* WEB_HANDLER_NONE: refused, with `status` and `failure` */
     unsigned status;
     struct ppn_failure failure;
+    bool as_owner; /* a device makes use of the right `owner` */
 };
 
 void web_gate_set_owner(struct web_gate *gate, const char *name);

@@ -276,7 +276,7 @@ enum admission_may model_device_may(const struct model *m, const struct model_fo
                                     uint32_t device)
 {
     uint64_t words = 0, known = 0;
-    bool look = true, operate = true;
+    bool look = true, operate = true, own = true;
     for (uint32_t i = 0; i < m->count; i++) {
         const struct admission_entry *e = &m->entries[i].entry;
         if (e->kind == ADMISSION_RIGHTS && fold->live[i] &&
@@ -290,8 +290,9 @@ enum admission_may model_device_may(const struct model *m, const struct model_fo
             continue;
         look = look && (m->entries[i].entry.as.rights.rights & PPN_RIGHT_HOST) != 0;
         operate = operate && (m->entries[i].entry.as.rights.rights & PPN_RIGHT_OPERATE) != 0;
+        own = own && (m->entries[i].entry.as.rights.rights & PPN_RIGHT_RELAY) != 0;
     }
     if (!fold->live[device] || words == 0 || !look)
         return ADMISSION_MAY_NOTHING;
-    return operate ? ADMISSION_MAY_OPERATE : ADMISSION_MAY_LOOK;
+    return !operate ? ADMISSION_MAY_LOOK : own ? ADMISSION_MAY_OWNER : ADMISSION_MAY_OPERATE;
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "admission/demotions.h"
+#include "admission/passkeys.h"
 #include "base/endpoint.h"
 #include "fixture.h"
 
@@ -181,6 +182,34 @@ Test(devices, its_right_is_the_last_one_given_and_changes_no_member)
     struct admission_key key = subject(&made);
     revoke(&f, &f.founder, &key);
     cr_expect_eq(state(&f, &made.id).may, ADMISSION_MAY_NOTHING);
+    fixture_free(&f);
+}
+
+Test(devices, a_passkey_counts_only_if_it_knows_every_right_of_its_device)
+{
+    struct fixture f = fixture_new();
+    struct admission_keypair *by = &f.founder;
+    struct ppn_node_id id, other = {{1}};
+    admit(&f, by, 10, "home");
+    struct admission_made device = add(&f, by, 77, ADMISSION_DEVICE_LAST);
+    accept(&f, &device);
+    memcpy(id.bytes, device.id.bytes, sizeof(id.bytes));
+    for (int round = 0; round < 2; round++) {
+        struct admission_made given = right(&f, &device, ADMISSION_MAY_OWNER);
+        accept(&f, &given);
+        cr_expect_eq(state(&f, &device.id).may, ADMISSION_MAY_OWNER);
+        cr_expect_not(admission_passkey_of(f.log, &id).exists);
+        struct admission_entry entry = {
+            .kind = ADMISSION_RIGHTS,
+            .as.rights.node = admission_passkey_mark(&id, ppn_slice(round ? "b" : "a", 1))};
+        struct admission_made named = make_by(&f, &by, 1, entry);
+        accept(&f, &named);
+        struct admission_passkey passkey = admission_passkey_of(f.log, &id);
+        cr_expect(passkey.exists && ppn_node_id_equal(&passkey.mark, &entry.as.rights.node));
+        cr_expect_not(admission_passkey_of(f.log, &other).exists);
+        cr_expect_eq(state(&f, &device.id).may, ADMISSION_MAY_OWNER);
+    }
+    cr_expect_eq(admission_device_demotions(f.log, &device.id), 0);
     fixture_free(&f);
 }
 

@@ -391,7 +391,7 @@ class Devices(Case):
               self.phone.ask("GET", "/v1/events?all=1") as stays):
             self.assertEqual([message(console)[1], events.read(5), stays.read(5)], [b"hello"] * 3)
             self.assertEqual(Daemon.seen[0][1]["PPN-Actor"], "device:d3")
-            self.tell("look", "owner")
+            self.tell("look", "admin")
             self.assertRaises((EOFError, ConnectionError), message, console)
             self.assertRaises((http.client.IncompleteRead, ConnectionError), events.read)
             until(lambda: len(Daemon.ended) == 2)

@@ -218,6 +218,24 @@ Test(gate, a_device_has_its_right_only_at_its_address_and_until_it_changes)
     cr_expect_eq(ask("GET", "/", 0), 403);
 }
 
+Test(gate, the_owners_device_needs_tls_and_runs_no_command_of_the_owner_here)
+{
+    const struct web_visitor phone = {"phone", "1", WEB_RIGHT_OWNER, {{1}}};
+    char header[64] = "Bearer ";
+    struct web_request request = {"POST", "/v1/invites", "here:1", "https://here:1",
+                                  header, {1},           true};
+    web_gate_add_host(&gate, "here:1");
+    web_gate_set_devices(&gate, &phone, 1);
+    source[0] = 1;
+    cr_assert(sign_in(0, false, 11));
+    ppn_hex(secret(11).bytes, WEB_SECRET_SIZE, header + strlen(header));
+    cr_expect_eq(ask("POST", "/v1/vms/a/stop", 11), 200);
+    cr_expect_eq(ask("POST", "/v1/invites", 11), 403);
+    cr_expect(web_gate_decide(&gate, &request, now).as_owner);
+    request.target = "/web/commands/image-download";
+    cr_expect_eq(web_gate_decide(&gate, &request, now).failure.code, PPN_ERROR_SIGNATURE);
+}
+
 /* ---- answers ---- */
 
 static enum web_reply_state read_reply(const char *answer, size_t size, size_t piece, char *body)

@@ -1,6 +1,7 @@
 // Requests to ppn-web, which passes those below /v1 to the daemon. Every failure is an ApiError.
 import { newId } from "../lib/id";
 import { LineReader } from "./lines";
+import { sign } from "./passkey";
 import type { Failure, Task } from "./types";
 
 export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
@@ -57,8 +58,7 @@ function refusal(status: number, text: string): ApiError {
   }
 }
 
-/** The answer as it comes, for bodies that are no JSON. */
-export async function send(method: Method, url: string, body?: object, signal?: AbortSignal): Promise<Response> {
+async function ask(method: Method, url: string, body?: object, signal?: AbortSignal): Promise<Response> {
   const headers: Record<string, string> = token === "" ? {} : { Authorization: `Bearer ${token}` };
   if (body !== undefined) headers["Content-Type"] = "application/json";
   const response = await fetch(url, { method, headers, body: JSON.stringify(body), signal, cache: "no-store" }).catch(() => {
@@ -66,6 +66,28 @@ export async function send(method: Method, url: string, body?: object, signal?: 
   });
   if (!response.ok) throw refusal(response.status, await response.text().catch(() => ""));
   return response;
+}
+
+let lastApproval: Promise<unknown> = Promise.resolve();
+
+/** Has the request signed by the passkey. The answer is that of the request; a GET is only allowed by it. */
+async function approve(method: Method, target: string, body?: object, signal?: AbortSignal): Promise<Response> {
+  const { nonce, id } = await request<{ nonce: string; id: string }>("POST", "/v1/passkey/nonces", { method, target }, signal);
+  const asked = { nonce, method, target, body: body === undefined ? "" : JSON.stringify(body) };
+  return ask("POST", "/v1/passkey/approvals", { ...asked, ...(await sign(id, asked, signal)) }, signal);
+}
+
+/** The answer as it comes, for bodies that are no JSON. It asks for the passkey if the route needs that. */
+export function send(method: Method, url: string, body?: object, signal?: AbortSignal): Promise<Response> {
+  const plain = () => ask(method, url, body, signal);
+  const ifUnsigned = (next: () => Promise<Response>) => (thrown: unknown) => {
+    if (toError(thrown).code !== "signature" || location.protocol !== "https:" || url.startsWith("/v1/passkey")) throw thrown;
+    return next();
+  };
+  // An approval that came while this one waited for its turn covers every GET.
+  const signed = method === "GET" ? () => plain().catch(ifUnsigned(() => approve(method, url, body, signal).then(plain))) : () => approve(method, url, body, signal);
+  // A device has one nonce, and a browser one prompt.
+  return plain().catch(ifUnsigned(() => (lastApproval = lastApproval.then(signed, signed))));
 }
 
 export async function request<T = unknown>(method: Method, url: string, body?: object, signal?: AbortSignal): Promise<T> {

@@ -11,6 +11,8 @@ export interface Session {
   right: Right;
   who: string;
   node: string;
+  /** False for ppn web on a machine. */
+  device?: boolean;
 }
 
 export interface Alarm {

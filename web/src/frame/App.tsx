@@ -9,6 +9,7 @@ import { login, useSession } from "../store/session";
 import { Badge, ErrorNote, Icon, type IconName, Loading, Page } from "../ui";
 import { Toasts } from "../ui/Toasts";
 import { Door, Refused } from "./Door";
+import { PasskeyNote } from "./PasskeyNote";
 import { Screen } from "./screens";
 
 const PLACES: [first: string, text: string, icon: IconName][] = [
@@ -117,6 +118,7 @@ function Frame() {
       <Sidebar first={first} />
       <main ref={main} tabIndex={-1} aria-label={name}>
         <StaleBanner />
+        <PasskeyNote />
         <div class={state === "stale" ? "stale" : undefined}><Guarded key={place} route={route} /></div>
         <Toasts />
       </main>

@@ -18,10 +18,10 @@ export function useSession(): Session {
   return current.state === "in" ? current.session : { right: "look", who: "", node: "" };
 }
 
-/** operate: all about VMs, images, backups, takeover and alerts. own: also members, devices and keys. */
+/** operate: all about VMs, images, backups, takeover and alerts. own: also members, devices and keys; a passkey needs HTTPS. */
 export function useMay(): { operate: boolean; own: boolean } {
-  const { right } = useSession();
-  return { operate: right === "operate" || right === "owner", own: right === "owner" };
+  const { right, device } = useSession();
+  return { operate: right === "operate" || right === "owner", own: right === "owner" && (!device || location.protocol === "https:") };
 }
 
 async function resume(): Promise<Session | null> {

@@ -1,6 +1,6 @@
 import { request } from "../../api/client";
 import { capital, dateTime } from "../../lib/format";
-import { useMay } from "../../store/session";
+import { useMay, useSession } from "../../store/session";
 import { Button, Card, Facts, FormDialog, Note, Prose, Select, TextField } from "../../ui";
 import { useForm } from "../shared/hooks";
 import { Opens } from "../shared/Opens";
@@ -20,7 +20,7 @@ function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => 
   const { place = places[0]?.location ?? "", every = "day", at = "03:00", keep = "7d,4w,12m", prove_every = "week", other_place = "", second_place = "" } = schedule ?? {};
   const { form, set, bind } = useForm({ place, other_place, second_place, every, at, prove_every, keep: readKeep(keep) });
   const fewer = schedule !== undefined && keepsLess(readKeep(keep), form.keep);
-  const { own } = useMay();
+  const atOnce = !useSession().device;
   const others = otherDisks(places, form.place).map(({ location }) => [location, location] as const);
   const other = others.some(([location]) => location === form.other_place) ? form.other_place : "";
   const seconds = places.filter(({ location }) => location !== form.place && location !== other).map(({ location }) => [location, location] as const);
@@ -34,7 +34,7 @@ function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => 
     set("keep")(keepFor(chosen, form.keep));
   };
   return (
-    <FormDialog title="Schedule of backups" action={fewer && own ? "Save and delete older backups" : "Save"} danger={fewer} onClose={onClose} onSubmit={save}>
+    <FormDialog title="Schedule of backups" action={fewer && atOnce ? "Save and delete older backups" : "Save"} danger={fewer} onClose={onClose} onSubmit={save}>
       <Select label="Place" value={form.place} options={places.map(({ location }) => [location, location])} onChange={set("place")} />
       {others.length > 0 && <Select label="Second disk, used in turns" value={other} options={[["", "None"], ...others]} onChange={set("other_place")} />}
       {seconds.length > 0 && <Select label="Second place, which gets every backup too" value={second} options={[["", "None"], ...seconds]} onChange={set("second_place")} />}
@@ -51,7 +51,7 @@ function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => 
         ))}
       </fieldset>
       <p class="hint">Every backup stays for 48 hours. After that, others in that place are deleted, also those made by hand, except a VM’s newest and its last proven one. With no number, all are kept.</p>
-      {fewer && <Note tone="warn">This keeps fewer than now. The backups that no longer fit are deleted for good{own ? "" : ", after seven days. Until then this can be cancelled"}.</Note>}
+      {fewer && <Note tone="warn">This keeps fewer than now. The backups that no longer fit are deleted for good{atOnce ? "" : ", after seven days. Until then this can be cancelled"}.</Note>}
     </FormDialog>
   );
 }

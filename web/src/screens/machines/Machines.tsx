@@ -43,7 +43,7 @@ function Joins() {
               </li>
             ))}
           </ul>
-          {!own && <p class="hint">To admit a machine, open this page with <code>ppn web</code> on the one that has the admin key.</p>}
+          {!own && <p class="hint">To admit a machine, use the owner’s device, or open this page with <code>ppn web</code> on the one that has the admin key.</p>}
         </Card>
       )}
       {open && <Open join={open.join} onClose={() => setOpen(undefined)} />}

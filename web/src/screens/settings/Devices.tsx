@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { command } from "../../api/client";
+import { command, path, request, toError } from "../../api/client";
 import { useGet, useTick } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
@@ -11,7 +11,7 @@ import { OwnerOnly } from "../shared/OwnerOnly";
 import { People, type Person } from "./People";
 import { Vpn, type VpnState } from "./Vpn";
 
-type May = "nothing" | "look" | "operate";
+type May = "nothing" | "look" | "operate" | "owner";
 
 interface Device {
   id: string;
@@ -19,6 +19,7 @@ interface Device {
   node: string;
   ipv4: string;
   live: boolean;
+  blocked?: boolean;
   may: May;
   person?: string;
   vpn?: boolean;
@@ -35,8 +36,9 @@ const RIGHTS = [
   { value: "nothing", title: "Reach VMs", text: "It cannot open this page" },
   { value: "look", title: "Look", text: "It also sees this page" },
   { value: "operate", title: "Operate", text: "It also changes and removes VMs" },
+  { value: "owner", title: "Owner", text: "With a passkey, it may do everything" },
 ] as const;
-const MAY = { nothing: "Reaches VMs", look: "Reaches VMs, and may look at this page", operate: "Reaches VMs, and may operate them from this page" };
+const MAY = { nothing: "Reaches VMs", look: "Reaches VMs, and may look at this page", operate: "Reaches VMs, and may operate them from this page", owner: "Is the owner’s, and may do everything" };
 /** wg-quick takes the name of the file for the interface. */
 const INTERFACE_NAME_MAX = 15;
 /** No event tells of a change of people, or of the VPN. */
@@ -47,6 +49,7 @@ function Right({ value, onChange }: { value: May; onChange: (may: May) => void }
     <>
       <Choices label="What it may do" value={value} options={RIGHTS} onChange={onChange} />
       {value === "operate" && <Note tone="warn">Whoever holds the device then has the consoles of all VMs, with no password for this page. Machines, devices and keys stay yours alone.</Note>}
+      {value === "owner" && <Note tone="warn">Open this page on it within a day, and make its passkey. Until then, whoever holds it can. An earlier passkey of it ends.</Note>}
     </>
   );
 }
@@ -111,13 +114,18 @@ function ChangeRight({ device, onClose }: { device: Device; onClose: () => void 
   );
 }
 
-function Row({ device, vpn, people }: { device: Device; vpn: boolean; people: Person[] | undefined }) {
+function Row({ device, vpn, people, reload }: { device: Device; vpn: boolean; people: Person[] | undefined; reload: () => void }) {
   const person = people?.find(({ id }) => id === device.person);
   const orphaned = device.person !== undefined && people !== undefined && person === undefined;
-  const works = device.live && (device.vpn === true || device.node !== "") && !orphaned;
+  const works = device.live && (device.vpn === true || device.node !== "") && !orphaned && !device.blocked;
   const may = device.person === undefined ? MAY[device.may] : `Reaches the VMs of ${person?.name ?? "its person"}`;
+  // A lost device must go at once, also while the machine with the admin key is off.
+  const removeOrBlock = () => command("device-remove", { name: device.id }).catch((thrown: unknown) => {
+    if (device.blocked || !["unreachable", "refused"].includes(toError(thrown).code)) throw thrown;
+    return request("POST", path`/v1/devices/${device.id}/block`).then(reload);
+  });
   const remove = (close: () => void) => (
-    <FormDialog title={`Remove ${device.name}`} action="Remove" danger onClose={close} onSubmit={() => command("device-remove", { name: device.id })}>
+    <FormDialog title={`Remove ${device.name}`} action="Remove" danger onClose={close} onSubmit={removeOrBlock}>
       <p>It loses its connection to the pool, and its key never works again. You can add the device anew, with a new code.</p>
     </FormDialog>
   );
@@ -125,13 +133,13 @@ function Row({ device, vpn, people }: { device: Device; vpn: boolean; people: Pe
     <li>
       <div>
         <strong>{device.name}</strong>
-        <span class="hint">{works ? `${may}. Through ${device.vpn ? "the VPN" : device.node}, as ${device.ipv4}` : orphaned ? "Its person is gone. Remove it." : "Remove it, and add it again."}</span>
+        <span class="hint">{works ? `${may}. Through ${device.vpn ? "the VPN" : device.node}, as ${device.ipv4}` : device.blocked ? "It reaches nothing. Remove it again when the machine with the admin key runs." : orphaned ? "Its person is gone. Remove it." : "Remove it, and add it again."}</span>
         {works && vpn && !device.vpn && <span class="hint">It stops when {device.node} is off. To use the VPN, remove it and add it again.</span>}
       </div>
-      {!works && <Badge tone="warn" word="Does not work" />}
+      {!works && <Badge tone="warn" word={device.blocked ? "Blocked" : "Does not work"} />}
       {useMay().own && (
         <div class="row">
-          {device.person === undefined && <Opens small label={`Change the right of ${device.name}`} dialog={(close) => <ChangeRight device={device} onClose={close} />}>Change the right</Opens>}
+          {device.person === undefined && !device.blocked && <Opens small label={`Change the right of ${device.name}`} dialog={(close) => <ChangeRight device={device} onClose={close} />}>Change the right</Opens>}
           <Opens small kind="quiet" icon="trash" label={`Remove ${device.name}`} dialog={remove} />
         </div>
       )}
@@ -141,7 +149,7 @@ function Row({ device, vpn, people }: { device: Device; vpn: boolean; people: Pe
 
 export function Devices() {
   const entries = usePool().seen["log-entry"];
-  const { data, error } = useGet<{ page: string; devices: Device[] }>("/v1/devices", [entries]);
+  const { data, error, reload } = useGet<{ page: string; devices: Device[] }>("/v1/devices", [entries]);
   const people = useGet<{ people: Person[] }>("/v1/people", [entries, useTick(PEOPLE_POLL_MS)]);
   const vpn = useGet<VpnState>("/v1/vpn", [entries, useTick(PEOPLE_POLL_MS)]);
   const hasVpn = vpn.data?.address !== undefined;
@@ -156,7 +164,7 @@ export function Devices() {
         <ErrorNote error={error} />
         {!data && !error && <Loading />}
         {data?.devices.length === 0 && <Empty icon="phone" title="No device yet">With the WireGuard app, a phone or a Windows PC reaches your VMs and this page from anywhere.</Empty>}
-        {devices.length > 0 && <ul class="rows">{devices.map((device) => <Row key={device.id} device={device} vpn={hasVpn} people={people.data?.people} />)}</ul>}
+        {devices.length > 0 && <ul class="rows">{devices.map((device) => <Row key={device.id} device={device} vpn={hasVpn} people={people.data?.people} reload={reload} />)}</ul>}
         <OwnerOnly what="add or remove a device or a person, or to change their rights" />
         {shown && <Code added={shown.added} page={shown.seesPage ? data?.page : undefined} onClose={() => setShown(undefined)} />}
       </Card>

@@ -54,7 +54,7 @@ export function Encryption() {
       {!data && !error && <Loading />}
       {data && (
         <Empty icon="lock" title="Whoever takes a machine can read its VMs">
-          To change that, run <code>ppn encryption on</code> on a machine of your own. It asks for the words on your paper. Never type them into a browser.
+          The key comes from the words on your paper, and they must never be typed into a browser. So make it once on a machine of your own, with <code>ppn encryption on</code>. All the rest is done here.
         </Empty>
       )}
     </Card>

@@ -4,7 +4,7 @@ import { command, path, request } from "../../api/client";
 import type { Loaded } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
-import { Card, ErrorNote, FormDialog, Note, Select, TextField } from "../../ui";
+import { Card, ErrorNote, FormDialog, Note, Select, TextField, toast } from "../../ui";
 import { Opens } from "../shared/Opens";
 
 export interface Person {
@@ -40,8 +40,13 @@ function Edit({ person, onSaved, onClose }: { person?: Person; onSaved: () => vo
 
 function Row({ person, reload, addDevice }: { person: Person; reload: () => void; addDevice: ComponentChildren }) {
   const vms = person.vms.map((vm) => (vm.operate ? `${vm.name} (operates)` : vm.name)).join(", ");
+  // Without the admin key's machine she is removed too, but the entries of her devices stay.
+  const removeHer = () => command("person-remove", { id: person.id }).catch(async (thrown: unknown) => {
+    if ((await request<{ people: Person[] }>("GET", "/v1/people")).people.some(({ id }) => id === person.id)) throw thrown;
+    toast(`${person.name} is removed, and reaches nothing. The devices can be taken off the list when the machine with the admin key runs.`);
+  }).finally(reload);
   const remove = (close: () => void) => (
-    <FormDialog title={`Remove ${person.name}`} action="Remove" danger onClose={close} onSubmit={() => command("person-remove", { id: person.id }).finally(reload)}>
+    <FormDialog title={`Remove ${person.name}`} action="Remove" danger onClose={close} onSubmit={removeHer}>
       <p>All connections of this person end at once, and the devices never work again. The VMs stay as they are.</p>
     </FormDialog>
   );

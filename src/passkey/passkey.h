@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The passkeys of devices with the right `owner`. docs/internals/passkeys.md has the states, the
+ * invariants and the failures. */
+
+#include "node/api/action.h"
+#include "os/os_child.h"
+
+enum {
+    PASSKEY_DEVICES_MAX = 16, /* that have a nonce or may read; a further one evicts the oldest */
+    PASSKEY_NONCE_TEXT = 2 * 32 + 1,
+    PASSKEY_NONCE_SECONDS = 180,
+    PASSKEY_READING_SECONDS = 300,
+    PASSKEY_ADDING_HOURS = 24
+};
+
+/* The shared setting with {"id","public_key"}; the passkey's mark follows, in hex. */
+#define PASSKEY_PREFIX "passkey/"
+
+struct node_passkeys;
+
+/* NULL: out of memory. Free it with free(). */
+struct node_passkeys *passkeys_new(void);
+
+/* Finds the device with the right `owner` that asks this node for its page. */
+bool passkey_asker(const struct node_flows *flows, const struct api_request *request,
+                   struct node_device *device);
+/* The same for a request that a member may have passed on, with the device's id in the field
+ * "device". False: the request was answered with an error. */
+bool passkey_caller(const struct node_call *call, struct node_device *device);
+
+/* The device's setting, if the log vouches for it. NULL: *failure says how to get a passkey. */
+const json_t *passkey_of(const struct node_flows *flows, const struct node_device *device,
+                         struct ppn_failure *failure);
+
+/* A device has one nonce. Taking it uses it up, also if the text is wrong. */
+void passkey_new_nonce(const struct node_flows *flows, const struct node_device *device,
+                       char nonce[static PASSKEY_NONCE_TEXT]);
+bool passkey_take_nonce(const struct node_flows *flows, const struct node_device *device,
+                        const char *nonce);
+
+/* One approval covers all GET requests of the device for PASSKEY_READING_SECONDS. */
+void passkey_let_read(const struct node_flows *flows, const struct node_device *device);
+bool passkey_may_read(const struct node_flows *flows, const struct node_device *device);
+
+/* Passes the call on to the member that has the admin key, or refuses it if `required` and no such
+ * member is alive. False: this node must answer the call. */
+bool passkey_pass_on(const struct node_call *call, const struct node_device *device, bool required);
+
+/* Runs ppn-passkey; `what` is "key" or "assertion". passkey_checked reads its result. */
+enum ppn_error passkey_check(const struct node_flows *flows, const char *what, const json_t *order,
+                             os_child_exit_fn *on_exit, void *context, struct os_child **child,
+                             struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error passkey_checked(const struct os_child_result *result,
+                               struct ppn_failure *failure) PPN_CHECK;

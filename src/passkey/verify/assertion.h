@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Checks what a browser's WebAuthn gives to the page. Bytes are in hex, and any value may be
+ * hostile. Each function returns NULL, or what is wrong as the end of a sentence. */
+
+#include <jansson.h>
+
+/* `order` has "public_key": a SubjectPublicKeyInfo of P-256 or of RSA with 2048 bits. */
+const char *passkey_check_key(const json_t *order);
+
+/* `order` also has "authenticator_data", "client_data", "signature", and the texts "nonce",
+ * "method", "target" and "body". The challenge must be the SHA-256 of the lines "ppn-approval-1"
+ * and those four, the page https://pool.ppn, and the user both present and verified. */
+const char *passkey_check_assertion(const json_t *order);

@@ -1,0 +1,1 @@
+ppn_fuzz(passkey_assertion SOURCES passkey_assertion.c LINK ppn_passkey_verify)

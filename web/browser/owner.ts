@@ -1,0 +1,78 @@
+// tests/system/web/owner browser: the owner's phone makes a passkey and manages the pool. n3 asks to join.
+import assert from "node:assert/strict";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { SIZES } from "./chromium";
+import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab";
+import { addAuthenticator } from "./passkey";
+
+const [labTool = "", folder = ""] = process.argv.slice(2);
+const store = join(folder, ".pki", "nssdb"); // where Chromium keeps what its user has imported
+const show = (page: Page, screen: string) => page.goto(`https://pool.ppn/#/${screen}`);
+
+async function check(page: Page, name: string): Promise<void> {
+  await assertAccessible(page);
+  if (process.env.PPN_SCREENSHOTS) await page.screenshot({ path: join(process.env.PPN_SCREENSHOTS, `${name}.png`) });
+}
+
+async function addDevice(page: Page, name: string, opener: string): Promise<void> {
+  await button(page, opener).click();
+  await page.getByRole("dialog").getByLabel("Name").fill(name);
+  await check(page, `owner-add-${name}`);
+  await confirm(page, "Add the device");
+  await page.getByRole("img", { name: `QR code for ${name}` }).waitFor();
+  await confirm(page, "Done");
+}
+
+process.env.HOME = folder;
+mkdirSync(store, { recursive: true });
+await run("certutil", "-N", "-d", `sql:${store}`, "--empty-password");
+await run("certutil", "-A", "-d", `sql:${store}`, "-n", "ppn", "-t", "C,,", "-i", join(folder, "root.crt"));
+
+await visit("n2", async (here) => {
+  const page = await here.open("http://pool.ppn/", { viewport: SIZES.phone });
+  const unlocks = await addAuthenticator(page);
+  await here.step("plain HTTP leads to HTTPS, and that to the passkey", async () => {
+    await page.getByRole("link", { name: "https://pool.ppn" }).click();
+    await button(page, "Make the passkey").waitFor();
+    await check(page, "owner-passkey");
+    await button(page, "Make the passkey").click();
+    await button(page, "Make the passkey").waitFor({ state: "detached" });
+  });
+  await here.step("only an unlocked passkey admits a machine", async () => {
+    await show(page, "machines");
+    await button(page, "Admit n3").click();
+    await unlocks(false);
+    await button(page, "The words match: admit").click();
+    await page.getByRole("dialog").getByText("The passkey gave no answer").waitFor();
+    assert.doesNotMatch(await ppn("n1", "nodes"), /n3/);
+    await check(page, "owner-refused");
+    await unlocks(true);
+    await button(page, "The words match: admit").click();
+    await page.getByText("3 of 3 machines up").waitFor();
+  });
+  await here.step("a person, devices, and the switch of encryption", async () => {
+    await show(page, "settings/devices");
+    await button(page, "Add a person").click();
+    await page.getByRole("dialog").getByLabel("Name").fill("Änna");
+    await confirm(page, "Add the person");
+    await addDevice(page, "tablet", "Add a device");
+    await addDevice(page, "hers", "Add a device for Änna");
+    await show(page, "settings/encryption");
+    await button(page, "Encrypt new VMs").click();
+    await button(page, "Stop encrypting new VMs").waitFor();
+  });
+  await here.step("without the first machine, it blocks a device and removes the person", async () => {
+    await run(labTool, "off", "n1");
+    await until("n2 misses n1", async () => /n1 .*(dead|unreachable)/.test(await ppn("n2", "nodes")));
+    await show(page, "settings/devices");
+    await button(page, "Remove tablet").click();
+    await confirm(page, "Remove");
+    await page.getByText("Blocked", { exact: true }).waitFor();
+    await button(page, "Remove Änna").click();
+    await confirm(page, "Remove");
+    await page.getByText("Its person is gone").waitFor();
+    await check(page, "owner-devices");
+  });
+});

@@ -1,0 +1,44 @@
+// The browser's side of WebAuthn. ppn-node takes all bytes in hex.
+
+const ES256 = -7;
+const RS256 = -257;
+/** Less than the life of a nonce. */
+const TIMEOUT_MS = 150_000;
+
+const hex = (bytes: ArrayBuffer) => [...new Uint8Array(bytes)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+const unhex = (text: string) => Uint8Array.from(text.match(/../g) ?? [], (pair) => parseInt(pair, 16));
+const random = () => crypto.getRandomValues(new Uint8Array(16));
+
+/** Browsers hide why a prompt has failed. */
+async function answerOf<T>(prompt: Promise<Credential | null>): Promise<{ rawId: ArrayBuffer; response: T }> {
+  const credential = await prompt.catch(() => null);
+  if (credential === null) throw new Error("The passkey gave no answer, so nothing was changed. Try again, and unlock it when the device asks.");
+  return credential as unknown as { rawId: ArrayBuffer; response: T };
+}
+
+/** Makes a passkey, and gives the body of POST /v1/passkey. */
+export async function create(pool: string, device: string): Promise<object> {
+  const name = `${device} in ${pool}`;
+  const { rawId, response } = await answerOf<AuthenticatorAttestationResponse>(navigator.credentials.create({
+    publicKey: {
+      rp: { name: "PPN" },
+      // All pools are pool.ppn, and a passkey with the id of an older one would replace that.
+      user: { id: random(), name, displayName: name },
+      challenge: random(),
+      pubKeyCredParams: [ES256, RS256].map((alg) => ({ type: "public-key", alg })),
+      authenticatorSelection: { residentKey: "preferred", userVerification: "required" },
+      timeout: TIMEOUT_MS,
+    },
+  }));
+  return { id: hex(rawId), public_key: hex(response.getPublicKey() ?? new ArrayBuffer(0)) };
+}
+
+/** The challenge is a hash of the request, so no machine on the way can use the signature for another. */
+export async function sign(id: string, { nonce, method, target, body }: Record<"nonce" | "method" | "target" | "body", string>, signal?: AbortSignal): Promise<object> {
+  const challenge = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(["ppn-approval-1", nonce, method, target, body].join("\n")));
+  const { response } = await answerOf<AuthenticatorAssertionResponse>(navigator.credentials.get({
+    publicKey: { challenge, allowCredentials: [{ type: "public-key", id: unhex(id) }], userVerification: "required", timeout: TIMEOUT_MS },
+    signal,
+  }));
+  return { authenticator_data: hex(response.authenticatorData), client_data: hex(response.clientDataJSON), signature: hex(response.signature) };
+}
