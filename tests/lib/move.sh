@@ -23,8 +23,7 @@ may_reboot() { mkdir -p "$lab_folder/nodes/$1/reboot"; }
 reboots_when_asked() { # NODE
     local folder=$lab_folder/nodes/$1
     within 120 test -e "$folder/reboot/now" || fail "$1 is not asked to reboot: $(on "$1" ppn tasks)"
-    lab stop "$1"
-    lab off "$1"
+    lab off "$1" || fail "$1 does not go off"
     rm "$folder/reboot/now"
     cat /proc/sys/kernel/random/uuid >"$folder/boot_id"
     lab start "$1"
