@@ -894,6 +894,31 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/snapshots/{snapshot}/files:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+      - { $ref: '#/components/parameters/snapshot' }
+      - { $ref: '#/components/parameters/path' }
+    get:
+      operationId: vm_snapshot_files
+      x-from: members
+      summary: Lists a folder in the snapshot; the first request may take minutes
+      responses:
+        "200": { $ref: '#/components/responses/GuestFiles' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/snapshots/{snapshot}/download:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+      - { $ref: '#/components/parameters/snapshot' }
+      - { $ref: '#/components/parameters/path' }
+      - { $ref: '#/components/parameters/zip' }
+    get:
+      operationId: vm_snapshot_download
+      x-from: members
+      summary: Downloads a file or a folder from the snapshot
+      responses:
+        "200": { $ref: '#/components/responses/GuestDownload' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/snapshots/{snapshot}/remove:
     parameters:
       - { $ref: '#/components/parameters/vm' }
@@ -1094,6 +1119,31 @@ paths:
                 place: { type: string, description: "the key or location of a known place; without it, the only one" }
       responses:
         "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/backups/{backup}/files:
+    parameters:
+      - { $ref: '#/components/parameters/backup' }
+      - { $ref: '#/components/parameters/place' }
+      - { $ref: '#/components/parameters/path' }
+    get:
+      operationId: backup_files
+      x-from: members
+      summary: Lists a folder in the backup; the first request may take minutes
+      responses:
+        "200": { $ref: '#/components/responses/GuestFiles' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/backups/{backup}/download:
+    parameters:
+      - { $ref: '#/components/parameters/backup' }
+      - { $ref: '#/components/parameters/place' }
+      - { $ref: '#/components/parameters/path' }
+      - { $ref: '#/components/parameters/zip' }
+    get:
+      operationId: backup_download
+      x-from: members
+      summary: Downloads a file or a folder from the backup
+      responses:
+        "200": { $ref: '#/components/responses/GuestDownload' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/backup-places:
     get:
@@ -2619,9 +2669,27 @@ components:
         description: "name, fingerprint xxxx-xxxx-xxxx-xxxx, or id (64 hexadecimal digits)" }
     vm: { name: vm, in: path, required: true, schema: { type: string }, description: name or id }
     snapshot: { name: snapshot, in: path, required: true, schema: { type: string }, description: name }
+    backup: { name: backup, in: path, required: true, schema: { type: string }, description: the whole id }
+    place: { name: place, in: query, schema: { type: string }, description: "its key; without it, the only place" }
+    path: { name: path, in: query, schema: { type: string, default: / }, description: "in the guest, of names as a listing has them" }
+    zip: { name: zip, in: query, schema: { type: boolean }, description: a folder comes as a ZIP file instead of a tar archive }
     image: { name: image, in: path, required: true, schema: { type: string }, description: name }
     minutes: { name: minutes, in: query, schema: { type: integer, minimum: 1, maximum: 1440, default: 1440 } }
   responses:
+    GuestFiles:
+      description: |
+        What the path leads to, with "name", "type" (folder, file, link, other or damaged), "size_bytes", "modified_unix_ms"
+        and "mode". A folder also has "files", each with those fields and a link with "target", and "omitted", the number
+        of entries beyond 10,000. In a name, U+EF00 + N stands for the byte N if that is a control character or no UTF-8.
+        A damaged file system is the error "corrupt".
+      content:
+        application/json:
+          schema: { type: object, required: [schema, name, type] }
+    GuestDownload:
+      description: The file, or an archive of what is in the folder. After a failure on the way, the connection is cut.
+      content:
+        application/octet-stream:
+          schema: { type: string, format: binary }
     Person:
       description: The change is on the disk of this node
       content:

@@ -26,6 +26,7 @@ struct api_query {
     uint32_t count;
     char keys[API_QUERY_MAX][API_SEGMENT_MAX + 1];
     char values[API_QUERY_MAX][API_SEGMENT_MAX + 1];
+    char path[API_TARGET_MAX]; /* the value of "path", which alone may be longer */
 };
 
 /* The input of a handler's parser. argument: the path segment that matched "*". */

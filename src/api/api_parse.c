@@ -14,7 +14,7 @@ static const char *api_query_get(const struct api_query *query, const char *key)
 {
     for (uint32_t i = 0; i < query->count; i++) {
         if (strcmp(query->keys[i], key) == 0)
-            return query->values[i];
+            return strcmp(key, "path") == 0 ? query->path : query->values[i];
     }
     return NULL;
 }

@@ -15,7 +15,7 @@ static int hex_digit(char c)
 }
 
 /* Undoes %XX; false for bad ones, for what decodes to a control character, and when too long. */
-static bool decode(const char *from, size_t size, char to[static API_SEGMENT_MAX + 1])
+static bool decode(const char *from, size_t size, char *to, size_t most)
 {
     size_t used = 0;
     for (size_t i = 0; i < size; i++) {
@@ -29,7 +29,7 @@ static bool decode(const char *from, size_t size, char to[static API_SEGMENT_MAX
             c = (char)(high * 16 + low);
             i += 2;
         }
-        if (used == API_SEGMENT_MAX || (unsigned char)c < ' ' || c == 0x7f)
+        if (used == most || (unsigned char)c < ' ' || c == 0x7f)
             return false;
         to[used++] = c;
     }
@@ -59,8 +59,12 @@ static enum ppn_error parse_query(const struct api_route *route, const char *tex
         while (key < size && text[key] != '=')
             key++;
         size_t value = key < size ? key + 1 : size;
-        if (query->count == API_QUERY_MAX || !decode(text, key, query->keys[query->count]) ||
-            !decode(text + value, size - value, query->values[query->count]))
+        if (query->count == API_QUERY_MAX ||
+            !decode(text, key, query->keys[query->count], API_SEGMENT_MAX) ||
+            !(strcmp(query->keys[query->count], "path") == 0
+                  ? decode(text + value, size - value, query->path, sizeof(query->path) - 1)
+                  : decode(text + value, size - value, query->values[query->count],
+                           API_SEGMENT_MAX)))
             return ppn_fail(failure, PPN_ERROR_INVALID, "the query after '?' is malformed");
         if (!query_known(route, query->keys[query->count]))
             return ppn_fail(failure, PPN_ERROR_INVALID, "parameter \"%s\" is not known here",
@@ -122,7 +126,7 @@ static bool decode_stars(const char *pattern, const struct path *path,
         if (*c != '*')
             continue;
         PPN_ASSERT(star < API_STARS_MAX);
-        if (!decode(path->segments[segment], path->sizes[segment], stars[star++]))
+        if (!decode(path->segments[segment], path->sizes[segment], stars[star++], API_SEGMENT_MAX))
             return false;
     }
     return true;

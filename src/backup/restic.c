@@ -289,7 +289,8 @@ struct node_restic *node_restic_order(struct node_restics *restics,
                              .request = *request,
                              .order = order,
                              .light = (strcmp(verb, "list") == 0 || strcmp(verb, "prepare") == 0 ||
-                                       strcmp(verb, "describe") == 0) &&
+                                       strcmp(verb, "describe") == 0 ||
+                                       strcmp(verb, "serve") == 0) &&
                                       json_object_get(order, "in_turn") == NULL,
                              .progress = -1,
                              .stream = -1};

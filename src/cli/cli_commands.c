@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
+#include "cli/backup/cli_files.h"
 #include "cli/common/cli.h"
 #include "cli/setup/setup.h"
 
@@ -58,7 +59,7 @@ extern const struct cli_command cli_top, cli_metrics;
 extern const struct cli_command cli_move;
 extern const struct cli_command cli_protect, cli_copies;
 extern const struct cli_command cli_clone, cli_export, cli_import, cli_decrypt;
-extern const struct cli_command cli_backup, cli_backups, cli_restore, cli_prove, cli_usb;
+extern const struct cli_command cli_backup, cli_backups, cli_restore, cli_files, cli_prove, cli_usb;
 extern const struct cli_command cli_thaw;
 extern const struct cli_command cli_restart;
 extern const struct cli_command cli_start;
@@ -94,10 +95,12 @@ const struct cli_command *const cli_commands[] = {
             "ppn ssh web\n"
             "ppn ssh ppn@web.ppn uptime\n"
             "ppn ssh -L 8080:localhost:80 web\n"),
-    COMMAND("cp", "[-r] FROM... TO", "Copies files to or from a VM, written VM:PATH",
-            "  -r               whole folders\n", cmd_cp, CLI_GROUP_EVERYDAY,
+    COMMAND("cp", "[-r] FROM... TO [--at WHEN] [--from PLACE] [--snapshot NAME]",
+            "Copies files to or from a VM, written VM:PATH, or out of a backup or snapshot",
+            "  -r               whole folders\n" CLI_FILES_HELP, cmd_cp, CLI_GROUP_EVERYDAY,
             "ppn cp report.pdf web:\n"
-            "ppn cp -r web:/var/www .\n"),
+            "ppn cp -r web:/var/www .\n"
+            "ppn cp web:/etc/fstab . --at 2026-01-31\n"),
     &cli_stop,
     &cli_start,
     &cli_restart,
@@ -155,6 +158,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_backups,
     &cli_usb,
     &cli_restore,
+    &cli_files,
     &cli_prove,
     &cli_tasks,
     &cli_history,

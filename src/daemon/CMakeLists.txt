@@ -1,6 +1,6 @@
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(daemon_api SOURCES ${sources}
-    LINK ppn_backup ppn_change ppn_https ppn_monitor ppn_move ppn_passkey ppn_people ppn_vpn ppn_node_mesh)
+    LINK ppn_backup ppn_change ppn_files ppn_https ppn_monitor ppn_move ppn_passkey ppn_people ppn_vpn ppn_node_mesh)
 ppn_starts_helpers(api/page.c)
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
@@ -9,6 +9,6 @@ ppn_library(node SOURCES ${sources}
 
 add_executable(ppn-node main.c)
 target_link_libraries(ppn-node PRIVATE ppn_node)
-add_dependencies(ppn-node ppn-alert ppn-certify ppn-passkey ppn-fence ppn-confine ppn-freeze ppn-backup ppn-sums ppn-flatten ppn-stream)
+add_dependencies(ppn-node ppn-alert ppn-certify ppn-passkey ppn-fence ppn-files ppn-confine ppn-freeze ppn-backup ppn-sums ppn-flatten ppn-stream)
 set_target_properties(ppn-node PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-node RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})

@@ -11,6 +11,7 @@
 #include "daemon/api/history.h"
 #include "daemon/node.h"
 #include "failover/takeover.h"
+#include "files/files.h"
 #include "https/https.h"
 #include "monitor/alerts.h"
 #include "monitor/reports.h"
@@ -102,7 +103,8 @@ static enum ppn_error open_backups(struct node *node, struct ppn_failure *failur
     if (flows->backups != NULL)
         flows->schedule = node_schedule_open(flows->backups, flows->shared,
                                              (struct retention_history){write_history, node});
-    if (flows->schedule == NULL)
+    flows->files = node_files_open(flows);
+    if (flows->schedule == NULL || flows->files == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     node_restore_register(flows->backups, flows->clones);
     return PPN_OK;
@@ -211,6 +213,8 @@ void node_close_subjects(struct node *node)
     node->flows.alerts = NULL;
     vm_growth_close(node->flows.growth);
     node->flows.growth = NULL;
+    node_files_close(node->flows.files);
+    node->flows.files = NULL;
     node_tasks_close(node->flows.tasks);
     node->flows.tasks = NULL;
     node_schedule_close(node->flows.schedule);

@@ -27,13 +27,14 @@ pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(NBD REQUIRED IMPORTED_TARGET libnbd)
 ppn_library(vm_chain SOURCES disk/vm_chain.c disk/vm_chain_files.c
     LINK ppn_os ppn_base PkgConfig::ZLIB PkgConfig::ZSTD)
-ppn_library(vm_stream SOURCES stream/vm_stream.c stream/vm_stream_file.c LINK ppn_image_core ppn_os PkgConfig::ZSTD)
+ppn_library(vm_stream SOURCES stream/vm_nbd_server.c stream/vm_stream.c stream/vm_stream_file.c
+    LINK ppn_image_core ppn_os PkgConfig::ZSTD)
 ppn_library(vm_confined SOURCES job/vm_helper_child.c ../unpack/confine.c LINK PkgConfig::SECCOMP)
 
 add_executable(ppn-sums increment/vm_sums_main.c increment/vm_checksums.c)
 target_link_libraries(ppn-sums PRIVATE ppn_vm_confined ppn_vm_chain ppn_vm_stream ppn_os_sha256 PkgConfig::SODIUM)
 add_executable(ppn-flatten disk/vm_flatten_main.c)
-target_link_libraries(ppn-flatten PRIVATE ppn_vm_confined ppn_vm_chain ppn_image_core ppn_os_sha256 PkgConfig::SODIUM)
+target_link_libraries(ppn-flatten PRIVATE ppn_vm_confined ppn_vm_chain ppn_vm_stream ppn_os_sha256 PkgConfig::SODIUM)
 add_executable(ppn-stream stream/vm_stream_main.c stream/vm_stream_export.c)
 target_link_libraries(ppn-stream PRIVATE ppn_vm_confined ppn_vm_stream PkgConfig::NBD)
 set_target_properties(ppn-sums ppn-flatten ppn-stream PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

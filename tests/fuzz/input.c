@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: ISC
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "fuzz.h"
 #include "input/address.h"
 #include "input/certificate.h"
+#include "input/file_name.h"
 #include "input/invite.h"
 #include "input/name.h"
 #include "input/secret.h"
@@ -70,6 +72,15 @@ static void read_secret(struct ppn_slice file)
     PPN_ASSERT(!input_secret_trim(line));
 }
 
+static void read_file_name(struct ppn_slice bytes)
+{
+    char name[256], text[sizeof(name) * INPUT_FILE_NAME_GROWTH], again[sizeof(name)];
+    (void)snprintf(name, sizeof(name), "%.*s", (int)bytes.size, (const char *)bytes.data);
+    PPN_ASSERT(input_file_name_escape(name, text, sizeof(text)));
+    PPN_ASSERT(input_utf8_size(input_string(text)) == strlen(text));
+    PPN_ASSERT(input_file_name_unescape(text, again, sizeof(again)) && strcmp(name, again) == 0);
+}
+
 /* Each input goes to all the readers that need no library. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -82,6 +93,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     PPN_ASSERT(!text.overflow);
     read_keys(ppn_written(&text));
     read_secret(file);
+    read_file_name(file);
     if (input_invite(ppn_written(&text), ends_in_z, invite, &line, NULL) == PPN_OK)
         PPN_ASSERT(input_begins(input_string(invite), "ppn1-") && line > 0);
     free(text.data);

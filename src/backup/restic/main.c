@@ -83,6 +83,7 @@ static const struct {
              {"store", restic_job_store, true},
              {"fetch", restic_job_fetch, true},
              {"dump", restic_job_dump, true},
+             {"serve", restic_job_serve, false},
              {"unpack", restic_job_unpack, false}};
 
 static enum ppn_error obey(struct restic_job *job)

@@ -185,19 +185,11 @@ static enum ppn_error restore_pieces(struct restic_job *job)
     return error;
 }
 
-/* The chmod is needed because restic may restore a piece with a placeholder's unreadable mode. */
 static size_t read_and_delete(struct fetch *fetch, uint32_t number)
 {
     char path[RESTIC_PIECE_PATH];
     restic_piece_path(number, &fetch->pieces.checksums[number], path);
-    int fd =
-        chmod(path, 0400) == 0 ? open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
-    if (fd < 0)
-        return 0;
-    ssize_t size = read(fd, fetch->bytes, sizeof(fetch->bytes));
-    close(fd);
-    (void)unlink(path);
-    return size > 0 ? (size_t)size : 0;
+    return restic_piece_take(path, fetch->bytes);
 }
 
 static enum ppn_error fill_from_server(struct fetch *fetch)

@@ -22,6 +22,8 @@
  *   fetch      snapshot; disk, uefi-vars.fd, tpm.state:      manifest; true for each firmware file
  *              files to make                                 that it has
  *   dump       snapshot; it is written to the stream
+ *   serve      backup: a snapshot; sums and disk_bytes of
+ *              its manifest. The stream gets the disk by NBD
  *   unpack     as fetch, but from a stream that `dump`       as fetch
  *              writes; it does not open the repository
  *
@@ -73,6 +75,7 @@ enum ppn_error restic_job_store(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_describe(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_fetch(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_dump(struct restic_job *job) PPN_CHECK;
+enum ppn_error restic_job_serve(struct restic_job *job) PPN_CHECK;
 enum ppn_error restic_job_unpack(struct restic_job *job) PPN_CHECK;
 
 /* Returns to WORK/KEY and deletes its folder "scratch". The next job deletes any leftovers. */

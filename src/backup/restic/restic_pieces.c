@@ -205,3 +205,30 @@ int restic_tree_sync(const struct restic_pieces *pieces)
     }
     return error;
 }
+
+void restic_pieces_add_listed(struct restic_pieces *pieces, const char *listing)
+{
+    for (const char *line = listing; line != NULL && *line != '\0';) {
+        char path[RESTIC_PIECE_PATH + 1];
+        size_t length = strcspn(line, "\n");
+        struct vm_checksum sum;
+        uint32_t number;
+        (void)snprintf(path, sizeof(path), "%.*s", (int)length, line);
+        if (path[0] == '/' && restic_piece_parse(path + 1, &number, &sum))
+            restic_pieces_set(pieces, number, &sum);
+        line += length + (line[length] == '\n');
+    }
+}
+
+/* The chmod is needed because restic may restore a piece with a placeholder's unreadable mode. */
+size_t restic_piece_take(const char *path, uint8_t bytes[static RESTIC_PIECE_BYTES + 1])
+{
+    int fd =
+        chmod(path, 0400) == 0 ? open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
+    if (fd < 0)
+        return 0;
+    ssize_t size = read(fd, bytes, RESTIC_PIECE_BYTES + 1);
+    close(fd);
+    (void)unlink(path);
+    return size > 0 ? (size_t)size : 0;
+}

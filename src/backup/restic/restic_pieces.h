@@ -39,6 +39,8 @@ struct restic_pieces {
 
 void restic_pieces_set(struct restic_pieces *pieces, uint32_t number,
                        const struct vm_checksum *sum);
+/* Adds the pieces that the output of `restic ls` names. `listing` may be NULL. */
+void restic_pieces_add_listed(struct restic_pieces *pieces, const char *listing);
 /* Drops the pieces of the disk from `end` on. */
 void restic_pieces_cut(struct restic_pieces *pieces, uint32_t end);
 /* Advances *number to the next piece that exists; false at the end. Firmware state comes last. */
@@ -65,3 +67,5 @@ int restic_tree_read(struct restic_pieces *pieces);
 int restic_tree_sync(const struct restic_pieces *pieces);
 /* Replaces the piece's file. With bytes NULL it writes a placeholder. */
 int restic_tree_put(uint32_t number, const struct vm_checksum *sum, const uint8_t *bytes);
+/* Reads and deletes a piece that restic has restored. Returns its size, or 0 if it is missing. */
+size_t restic_piece_take(const char *path, uint8_t bytes[static RESTIC_PIECE_BYTES + 1]);

@@ -111,16 +111,7 @@ static enum ppn_error list_pieces(struct store *store, const struct restic_snaps
     enum ppn_error error = run_in_tree(store, arguments, &result);
     if (error != PPN_OK)
         return error;
-    for (const char *line = (const char *)result.out.data; line != NULL && *line != '\0';) {
-        char path[RESTIC_PIECE_PATH + 1];
-        size_t length = strcspn(line, "\n");
-        struct vm_checksum sum;
-        uint32_t number;
-        (void)snprintf(path, sizeof(path), "%.*s", (int)length, line);
-        if (path[0] == '/' && restic_piece_parse(path + 1, &number, &sum))
-            restic_pieces_set(&store->pieces, number, &sum);
-        line += length + (line[length] == '\n');
-    }
+    restic_pieces_add_listed(&store->pieces, (const char *)result.out.data);
     os_child_result_free(&result);
     return has_pieces_of(store, parent) ? PPN_OK : PPN_ERROR_CORRUPT;
 }

@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "backup/core/backup_keep.h"
+#include "cli/backup/cli_files.h"
 #include "cli/backup/cli_schedule.h"
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_publish.h"
@@ -11,6 +12,8 @@
 
 enum { ID_MIN = 8 }; /* digits of a backup's id, as `ppn backups` shows them */
 #define RETIRED_MS (INT64_C(1000) * BACKUP_WEEK_S)
+#define AT_RULE                                                                                    \
+    "--at takes 2026-01-31, \"2026-01-31 14:00\", or the id of a backup; see ppn backups"
 
 struct restore {
     struct cli *cli;
@@ -75,8 +78,7 @@ static int read_options(struct restore *restore, int argc, char **argv)
         else if (letter != AT)
             code = cli_field_take(cli, letter, restore->body);
         else if (!read_at(restore, optarg))
-            code = cli_usage(cli, "--at takes 2026-01-31, \"2026-01-31 14:00\", or the id of a "
-                                  "backup; see ppn backups");
+            code = cli_usage(cli, AT_RULE);
     }
     restore->repo.yes = restore->task.yes;
     if (code != CLI_OK)
@@ -267,18 +269,25 @@ static int restore_all(const struct restore *restore)
     return last_ms >= 0 ? code : none_found(restore, "any VM");
 }
 
-static int restore_from_repository(struct restore *restore, const char *vm)
+/* Sets restore->backups and restore->vms, which live as long as the result. NULL: see *code. */
+static json_t *fetch_lists(struct restore *restore, int *code)
 {
     struct cli *cli = restore->cli;
     char key[RESTIC_REPOSITORY_KEY_TEXT], target[64];
-    int code = CLI_OK;
     restic_repository_key(restore->location, key);
     (void)snprintf(target, sizeof(target), "/v1/backups?place=%s", key);
     api_client_timeout(cli_api(cli), CLI_REPOSITORY_TIMEOUT_S);
-    json_t *listed = cli_call(cli, API_GET, target, NULL, NULL, &code);
-    json_t *pool = listed != NULL ? cli_call(cli, API_GET, "/v1/vms", NULL, NULL, &code) : NULL;
+    json_t *listed = cli_call(cli, API_GET, target, NULL, NULL, code);
+    json_t *pool = listed != NULL ? cli_call(cli, API_GET, "/v1/vms", NULL, NULL, code) : NULL;
     restore->backups = json_object_get(listed, "backups");
     restore->vms = json_object_get(pool, "vms");
+    return json_pack("[o, o]", listed, pool);
+}
+
+static int restore_from_repository(struct restore *restore, const char *vm)
+{
+    int code = CLI_FAILED;
+    json_t *pool = fetch_lists(restore, &code);
     if (pool != NULL && restore->all)
         code = restore_all(restore);
     else if (pool != NULL && restore->in_place)
@@ -287,7 +296,6 @@ static int restore_from_repository(struct restore *restore, const char *vm)
         code = restore_one(restore, choose(restore, vm), false);
     else if (pool != NULL)
         code = none_found(restore, vm);
-    json_decref(listed);
     json_decref(pool);
     return code;
 }
@@ -323,3 +331,26 @@ const struct cli_command cli_restore = {
     .examples = "ppn restore web\nppn restore web --at 2026-01-31 --name web-january\n"
                 "ppn restore web --in-place\nppn restore --all --from /media/usb/ppn\n",
     .complete = "/v1/vms"};
+
+int cli_restore_choose(struct cli *cli, const char *vm, const char *place, const char *at,
+                       char key[static RESTIC_REPOSITORY_KEY_TEXT], char id[static RESTIC_ID_TEXT])
+{
+    struct restore restore = {.cli = cli, .repo.text = place, .id = "", .until_ms = INT64_MAX};
+    char when[CLI_TEXT_MAX];
+    if (at != NULL && !read_at(&restore, at))
+        return cli_usage(cli, AT_RULE);
+    int code = cli_repository_resolve(cli, &restore.repo, restore.location);
+    json_t *lists = code == CLI_OK ? fetch_lists(&restore, &code) : NULL;
+    const json_t *backup = lists != NULL ? choose(&restore, vm) : NULL;
+    if (backup != NULL) {
+        cli_when_text(time_of(backup), when);
+        (void)fprintf(stderr, "%s as it was %s (backup %.8s)\n", cli_text(backup, "name"), when,
+                      cli_text(backup, "id"));
+        restic_repository_key(restore.location, key);
+        (void)ppn_text_copy(id, RESTIC_ID_TEXT, cli_text(backup, "id"));
+    } else if (lists != NULL) {
+        code = none_found(&restore, vm);
+    }
+    json_decref(lists);
+    return code;
+}

@@ -48,3 +48,6 @@ bool cli_ssh_own_program(const struct cli *cli, char program[static PATH_MAX]);
 
 /* Prints the path with the cause in errno, and returns CLI_FAILED. */
 int cli_ssh_error(const struct cli *cli, const char *path);
+
+/* `ppn cp` by scp, after its options have been read. */
+int cli_ssh_copy(struct cli *cli, bool recursive, int argc, char **argv);

@@ -130,14 +130,12 @@ int cmd_exec(struct cli *cli, int argc, char **argv)
     return code;
 }
 
-int cmd_cp(struct cli *cli, int argc, char **argv)
+int cli_ssh_copy(struct cli *cli, bool recursive, int argc, char **argv)
 {
     char *words[CLI_SSH_WORDS_MAX], vm[CLI_SSH_VM_MAX] = "", named[CLI_SSH_VM_MAX];
     int count = 0;
-    int letter;
-    while ((letter = cli_getopt(cli, argc, argv, "hr", plain_options)) != -1)
-        if (letter == 'r' && count == 0)
-            words[count++] = "-r";
+    if (recursive)
+        words[count++] = "-r";
     if (!cli_arguments(cli, argc, 2, CLI_SSH_WORDS_MAX - 2))
         return cli->exit;
     words[count++] = "--";

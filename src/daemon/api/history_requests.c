@@ -28,7 +28,7 @@ struct note {
     struct history_entry entry;
     struct ppn_node_id asker;
     const char *pattern;
-    bool is_session;    /* it opens a console or a login */
+    bool is_session;    /* it opens a console or a login, or downloads a file */
     uint32_t log_count; /* entries in the log when the request began */
     struct os_timer slow;
     /* Set while the user's name is being reported to the node that runs the request's task. */
@@ -90,10 +90,10 @@ static const char *action_of(const struct api_request *request)
 {
     const struct api_route *route = api_request_route(request);
     const char *pattern = route->pattern, *slash = strrchr(pattern, '/');
-    if (route->no_history || (route->method == API_GET && !api_request_is_stream(request)))
-        return NULL;
     if (route->history != NULL)
         return route->history;
+    if (route->no_history || (route->method == API_GET && !api_request_is_stream(request)))
+        return NULL;
     return slash != NULL && slash[1] != '*' ? slash + 1 : pattern;
 }
 
@@ -156,7 +156,7 @@ void *node_requests_began(void *context, const struct api_request *request)
     json_decref(body);
     if (note == NULL)
         return NULL;
-    note->is_session = api_request_is_stream(request) || strcmp(action, "ssh") == 0;
+    note->is_session = api_request_method(request) == API_GET || strcmp(action, "ssh") == 0;
     note->log_count = admission_entry_count(flows->pool->log);
     os_timer_init(&note->slow, flows->pool->loop, on_slow, note);
     /* Only requests that start no task are written early, or the task would get a second entry. */

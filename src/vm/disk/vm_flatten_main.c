@@ -18,6 +18,7 @@
 #include "vm/disk/vm_chain.h"
 #include "vm/disk/vm_flatten_protocol.h"
 #include "vm/job/vm_helper_child.h"
+#include "vm/stream/vm_nbd_server.h"
 
 enum { CLUSTER_BITS = 16, CLUSTER = 1 << CLUSTER_BITS, L2_ENTRIES = CLUSTER / 8 };
 enum { REFCOUNTS = CLUSTER / 2 }; /* in one block */
@@ -146,7 +147,7 @@ static void emit(void)
 {
     if (position + CLUSTER == answer.size_bytes)
         (void)open_snapshot();
-    if (request.sends) {
+    if (request.verb == VM_FLATTEN_SEND) {
         send_cluster();
     } else {
         os_sha256_add(&sha, ppn_slice(cluster, CLUSTER));
@@ -224,6 +225,17 @@ static void emit_file(void)
     }
 }
 
+/* As in emit, the data is right if the snapshot is still there afterwards. */
+static bool serve_read(void *context, uint64_t offset, uint8_t *bytes, size_t size)
+{
+    bool whole = vm_chain_read(chain, 0, offset, bytes, size);
+    (void)context;
+    (void)open_snapshot();
+    if (!whole)
+        finish(PPN_ERROR_IO, "the disk is damaged, or cannot be read");
+    return true;
+}
+
 int main(int argc, char **argv)
 {
     (void)argv;
@@ -232,7 +244,11 @@ int main(int argc, char **argv)
     os_sha256_begin(&sha);
     unpack_confine();
     map = (struct vm_flatten_map){.protocol = VM_FLATTEN_PROTOCOL, .disk_bytes = open_snapshot()};
-    if (request.sends) {
+    if (request.verb == VM_FLATTEN_SERVE) {
+        vm_nbd_serve(VM_FLATTEN_FD_SOCKET, vm_chain_disk_bytes(chain), serve_read, NULL);
+        finish(PPN_OK, "");
+    }
+    if (request.verb == VM_FLATTEN_SEND) {
         read_map();
         emit_file();
         finish(PPN_OK, "");

@@ -9,9 +9,15 @@
 enum { VM_FLATTEN_PROTOCOL = 1 };
 enum { VM_FLATTEN_FD_MAP = 3, VM_FLATTEN_FD_SOCKET, VM_FLATTEN_FD_DISK, VM_FLATTEN_FD_BASE };
 
+enum vm_flatten_verb {
+    VM_FLATTEN_MEASURE, /* it writes the map, and measures the file */
+    VM_FLATTEN_SEND,
+    VM_FLATTEN_SERVE /* it serves the snapshot by NBD, and needs no map */
+};
+
 struct vm_flatten_request {
     uint32_t protocol;
-    uint32_t sends; /* 0: it writes the map, and measures the file */
+    uint32_t verb;
     uint32_t layer_count, formats[2];
     uint64_t offset; /* of the first byte to send */
     char tag[VM_SNAPSHOT_TAG];

@@ -93,7 +93,7 @@ enum ppn_error vm_flatten_open(struct vm_host *host, const struct ppn_request_id
     *flat = (struct vm_flatten){.loop = host->loop, .map = -1, .disk = -1, .base = -1};
     /* A new file, because the program of the last daemon may still write to the old one. */
     enum ppn_error error = create ? os_file_remove(map, failure) : PPN_OK;
-    if (!error)
+    if (!error && map)
         error = open_path(map, create ? O_RDWR | O_CREAT | O_EXCL : O_RDONLY, &flat->map, failure);
     if (!error)
         error = open_layers(flat, instance, found, failure);
@@ -146,8 +146,8 @@ static void on_end(void *context, const void *bytes, const struct ppn_failure *f
                cause.code ? &cause : NULL);
 }
 
-enum ppn_error vm_flatten_send(struct vm_flatten *flat, int socket, uint64_t offset,
-                               vm_flatten_fn *done, void *context, struct ppn_failure *failure)
+static enum ppn_error run(struct vm_flatten *flat, enum vm_flatten_verb verb, int socket,
+                          vm_flatten_fn *done, void *context, struct ppn_failure *failure)
 {
     const struct os_child_fd fds[] = {{flat->map, VM_FLATTEN_FD_MAP},
                                       {socket, VM_FLATTEN_FD_SOCKET},
@@ -162,8 +162,7 @@ enum ppn_error vm_flatten_send(struct vm_flatten *flat, int socket, uint64_t off
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
         if (fds[i].fd >= 0)
             child.fds[child.fd_count++] = fds[i];
-    flat->request.sends = socket >= 0;
-    flat->request.offset = offset;
+    flat->request.verb = verb;
     flat->done = done;
     flat->context = context;
     return vm_helper_run(&config, &child, &flat->helper, failure);
@@ -172,7 +171,21 @@ enum ppn_error vm_flatten_send(struct vm_flatten *flat, int socket, uint64_t off
 enum ppn_error vm_flatten_measure(struct vm_flatten *flat, vm_flatten_fn *done, void *context,
                                   struct ppn_failure *failure)
 {
-    return vm_flatten_send(flat, -1, 0, done, context, failure);
+    flat->request.offset = 0;
+    return run(flat, VM_FLATTEN_MEASURE, -1, done, context, failure);
+}
+
+enum ppn_error vm_flatten_send(struct vm_flatten *flat, int socket, uint64_t offset,
+                               vm_flatten_fn *done, void *context, struct ppn_failure *failure)
+{
+    flat->request.offset = offset;
+    return run(flat, VM_FLATTEN_SEND, socket, done, context, failure);
+}
+
+enum ppn_error vm_flatten_serve(struct vm_flatten *flat, int socket, vm_flatten_fn *done,
+                                void *context, struct ppn_failure *failure)
+{
+    return run(flat, VM_FLATTEN_SERVE, socket, done, context, failure);
 }
 
 void vm_flatten_progress(const struct vm_flatten *flat, uint64_t *done_bytes, uint64_t *total_bytes)

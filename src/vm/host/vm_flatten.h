@@ -22,20 +22,24 @@ struct vm_flatten_result {
 typedef void vm_flatten_fn(void *context, const struct vm_flatten_result *result,
                            const struct ppn_failure *failure);
 
-/* `map` is a path; with `create` it is made anew, and vm_flatten_measure must fill it. */
+/* `map` is a path; with `create` it is made anew, and vm_flatten_measure must fill it. It is NULL
+ * for vm_flatten_serve. */
 enum ppn_error vm_flatten_open(struct vm_host *host, const struct ppn_request_id *vm,
                                const struct ppn_request_id *snapshot, const char *map, bool create,
                                struct vm_flatten **flat, struct ppn_failure *failure) PPN_CHECK;
 /* NULL is allowed. */
 void vm_flatten_close(struct vm_flatten *flat);
 
-/* One of these two runs at a time. After an error `done` is not called. */
+/* One of these three runs at a time. After an error `done` is not called. */
 enum ppn_error vm_flatten_measure(struct vm_flatten *flat, vm_flatten_fn *done, void *context,
                                   struct ppn_failure *failure) PPN_CHECK;
 /* `socket` is non-blocking, and stays the caller's. */
 enum ppn_error vm_flatten_send(struct vm_flatten *flat, int socket, uint64_t offset,
                                vm_flatten_fn *done, void *context,
                                struct ppn_failure *failure) PPN_CHECK;
+/* Serves the snapshot by NBD, as the guest saw its disk. `socket` blocks, and stays the caller's. */
+enum ppn_error vm_flatten_serve(struct vm_flatten *flat, int socket, vm_flatten_fn *done,
+                                void *context, struct ppn_failure *failure) PPN_CHECK;
 /* Ends what runs; `done` is not called. NULL is allowed. */
 void vm_flatten_stop(struct vm_flatten *flat);
 /* How far the measuring is. The total is 0 while it is unknown. */

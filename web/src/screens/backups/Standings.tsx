@@ -10,6 +10,7 @@ import { Badge, Button, Card, FormDialog, Prose, Search, Select, TaskProgress, t
 import { useTask } from "../shared/hooks";
 import { Opens } from "../shared/Opens";
 import type { Place, Schedule } from "./plan";
+import { BackupFiles } from "./BackupFiles";
 import { Restore } from "./Restore";
 
 /** The last backup and proof of a VM. A time of 0 means never. */
@@ -60,11 +61,13 @@ function Actions({ vm, ...setting }: Setting & { vm: Standing }) {
       <p>The schedule no longer backs it up. The backups that it has are kept.</p>
     </FormDialog>
   );
+  const { own } = useMay();
   const none = vm.backup_unix_ms === 0;
   return (
     <div class="row">
       <Opens small label={`Back up ${vm.name} now`} dialog={(close) => <Begin work="backups" vm={vm} {...setting} onClose={close} />}>Back up</Opens>
       <Opens small disabled={none} label={`Prove ${vm.name}`} dialog={(close) => <Begin work="proofs" vm={vm} {...setting} onClose={close} />}>Prove</Opens>
+      {own && <Opens small disabled={none} label={`Files of ${vm.name}`} dialog={(close) => <BackupFiles places={setting.places} first={setting.schedule?.present_place ?? setting.schedule?.place} vm={vm} onClose={close} />}>Files</Opens>}
       <Opens small disabled={none} label={`Restore ${vm.name}`} dialog={(close) => <Restore places={setting.places} first={setting.schedule?.present_place ?? setting.schedule?.place} vm={vm.id} onClose={close} />}>Restore</Opens>
       {setting.schedule && vm.no_backup && <Button small kind="quiet" label={`Take in ${vm.name}`} onClick={leaveOut}>Take in</Button>}
       {setting.schedule && !vm.no_backup && <Opens small kind="quiet" label={`Leave out ${vm.name}`} dialog={confirm}>Leave out</Opens>}

@@ -6,7 +6,8 @@ import { hasCopy } from "../../lib/states";
 import { useGet } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
-import { Card, ErrorNote, FormDialog, Loading, TaskProgress, TextField, toast } from "../../ui";
+import { Card, Dialog, ErrorNote, FormDialog, Loading, TaskProgress, TextField, toast } from "../../ui";
+import { Files } from "../shared/Files";
 import { useTask } from "../shared/hooks";
 import { checkedName, freeName } from "../shared/names";
 import { Opens } from "../shared/Opens";
@@ -55,6 +56,14 @@ function Revert({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
   );
 }
 
+function Browse({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
+  return (
+    <Dialog title={`Files of ${snapshot.name}`} wide onClose={onClose}>
+      <Files route={path`/v1/vms/${vm.id}/snapshots/${snapshot.name}`} top={vm.name} />
+    </Dialog>
+  );
+}
+
 function Remove({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
   const { task, run } = useTask();
   return (
@@ -67,7 +76,7 @@ function Remove({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
 
 export function Snapshots({ vm }: { vm: Vm }) {
   const { data, error } = useSnapshots(vm);
-  const { operate } = useMay();
+  const { operate, own } = useMay();
   const disabled = Boolean(vm.task);
   const take = <Opens small icon="plus" disabled={disabled} dialog={(close) => <Take vm={vm} taken={data?.snapshots ?? []} onClose={close} />}>Take snapshot</Opens>;
   return (
@@ -82,6 +91,7 @@ export function Snapshots({ vm }: { vm: Vm }) {
               <div><strong>{snapshot.name}</strong><span class="hint">{dateTime(snapshot.created_unix_ms)}, {TAKEN[snapshot.guest]}{hasCopy(vm) && (snapshot.copied ? "; also in the copy" : "; not in the copy yet")}</span></div>
               {operate && (
                 <div class="row">
+                  {own && <Opens small disabled={disabled} label={`Files of ${snapshot.name}`} dialog={(close) => <Browse vm={vm} snapshot={snapshot} onClose={close} />}>Files</Opens>}
                   <Opens small disabled={disabled} label={`Revert to ${snapshot.name}`} dialog={(close) => <Revert vm={vm} snapshot={snapshot} onClose={close} />}>Revert</Opens>
                   <Opens small kind="quiet" icon="trash" disabled={disabled} label={`Remove ${snapshot.name}`} dialog={(close) => <Remove vm={vm} snapshot={snapshot} onClose={close} />} />
                 </div>

@@ -1,0 +1,347 @@
+// SPDX-License-Identifier: ISC
+/* ppn files and ppn cp. Without a backup or a snapshot, cp copies by SSH. With one, a copy appears
+ * under its name only when it is whole. */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/capability.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "cli/backup/cli_files.h"
+#include "cli/common/cli_print.h"
+#include "cli/common/cli_request.h"
+#include "cli/vm/cli_ssh.h"
+#include "input/file_name.h"
+#include "os/os_file.h"
+
+enum { TEXT_MAX = PATH_MAX * INPUT_FILE_NAME_GROWTH, PERMISSIONS = 0777 };
+#define TOO_LONG "the path is too long; copy a folder above it"
+
+struct source {
+    struct cli *cli;
+    const char *at, *place, *snapshot;
+    bool recursive;
+    char vm[CLI_SSH_VM_MAX];
+    char route[API_TARGET_MAX / 2];       /* without the last word; "" until the disk is chosen */
+    char key[RESTIC_REPOSITORY_KEY_TEXT]; /* of a backup's place */
+    char path[API_TARGET_MAX];            /* percent-encoded */
+    struct cli_progress progress;
+    int fd;         /* takes the download */
+    int error;      /* of writing to it */
+    uint64_t bytes; /* that have come */
+    uint64_t total; /* 0: unknown */
+};
+
+static void read_options(struct source *source, int argc, char **argv, const char *letters)
+{
+    enum { AT = CLI_LONG, FROM, SNAPSHOT };
+    static const struct option options[] = {{"at", required_argument, NULL, AT},
+                                            {"from", required_argument, NULL, FROM},
+                                            {"snapshot", required_argument, NULL, SNAPSHOT},
+                                            CLI_COMMON_OPTIONS};
+    for (int letter; (letter = cli_getopt(source->cli, argc, argv, letters, options)) != -1;) {
+        source->at = letter == AT ? optarg : source->at;
+        source->place = letter == FROM ? optarg : source->place;
+        source->snapshot = letter == SNAPSHOT ? optarg : source->snapshot;
+        source->recursive |= letter == 'r';
+    }
+}
+
+static int choose_disk(struct source *source)
+{
+    char snapshot[API_TARGET_MAX / 4], id[RESTIC_ID_TEXT] = "";
+    source->progress.cli = source->cli;
+    if (source->snapshot == NULL) {
+        int code =
+            cli_restore_choose(source->cli, source->vm, source->place, source->at, source->key, id);
+        (void)cli_target(source->route, sizeof(source->route), "backups", id, "");
+        return code;
+    }
+    if (source->at != NULL || source->place != NULL)
+        return cli_usage(source->cli, "--snapshot goes with neither --at nor --from");
+    if (source->snapshot[0] == '\0' ||
+        !cli_target(snapshot, sizeof(snapshot), "snapshots", source->snapshot, "") ||
+        !cli_target(source->route, sizeof(source->route), "vms", source->vm,
+                    snapshot + strlen("/v1")))
+        return cli_usage(source->cli, "that is no name of a snapshot");
+    return CLI_OK;
+}
+
+/* Takes VM:PATH. The first one chooses the disk. */
+static int take_path(struct source *source, const char *argument)
+{
+    char vm[CLI_SSH_VM_MAX], text[TEXT_MAX], name[PATH_MAX], encoded[API_TARGET_MAX];
+    size_t size = strcspn(argument, ":/");
+    if (argument[size] != ':' || !cli_ssh_vm_name(argument, size, vm))
+        return cli_usage(source->cli, "\"%.80s\" names no VM; write VM:/PATH", argument);
+    if (source->route[0] != '\0' && strcmp(vm, source->vm) != 0)
+        return cli_usage(source->cli, "one VM at a time");
+    /* A name may be typed with its own bytes, or as a listing shows it. */
+    if (!input_file_name_unescape(argument + size + 1, name, sizeof(name)) ||
+        !input_file_name_escape(name, text, sizeof(text)) ||
+        !cli_target(encoded, sizeof(encoded), "", text, ""))
+        return cli_usage(source->cli, TOO_LONG);
+    (void)ppn_text_copy(source->path, sizeof(source->path), encoded + strlen("/v1//"));
+    memcpy(source->vm, vm, sizeof(vm));
+    return source->route[0] == '\0' ? choose_disk(source) : CLI_OK;
+}
+
+static void on_tick(void *context)
+{
+    struct source *source = context;
+    if (source->bytes > 0)
+        cli_progress_bytes(&source->progress, source->bytes, source->total, "copying");
+    else if (source->cli->progress)
+        cli_progress_show(&source->progress, -1, "reading the disk");
+}
+
+static bool on_bytes(void *context, struct ppn_slice bytes)
+{
+    struct source *source = context;
+    for (size_t done = 0; done < bytes.size && source->error == 0;) {
+        ssize_t written = write(source->fd, bytes.data + done, bytes.size - done);
+        if (written < 0)
+            source->error = errno;
+        else
+            done += (size_t)written;
+    }
+    source->bytes += bytes.size;
+    return source->error == 0;
+}
+
+/* Lists into *text, or without `text` downloads into source->fd. */
+static int ask(struct source *source, char **text)
+{
+    char target[API_TARGET_MAX];
+    struct api_client_failure failure;
+    struct api_client_call call = {.method = API_GET,
+                                   .target = target,
+                                   .context = source,
+                                   .on_tick = on_tick,
+                                   .on_bytes = text == NULL ? on_bytes : NULL};
+    if (snprintf(target, sizeof(target), "%s/%s?path=%s%s%s", source->route,
+                 text != NULL ? "files" : "download", source->path,
+                 source->snapshot == NULL ? "&place=" : "", source->key) >= (int)sizeof(target))
+        return cli_usage(source->cli, TOO_LONG);
+    source->bytes = 0;
+    api_client_timeout(cli_api(source->cli), 0);
+    enum ppn_error error = cli_request(source->cli, &call, text, &failure);
+    cli_progress_clear(&source->progress);
+    if (error == PPN_OK)
+        return CLI_OK;
+    if (source->error != 0)
+        (void)ppn_fail(&failure.failure, PPN_ERROR_IO, "the copy cannot be written: %s",
+                       strerror(source->error));
+    else if (source->bytes > 0)
+        (void)ppn_fail(&failure.failure, PPN_ERROR_IO,
+                       "the copy broke off, and nothing was kept. If that happens again, a file is "
+                       "damaged: copy fewer files, or try another backup or snapshot");
+    return cli_failed(source->cli, &failure);
+}
+
+/* ---- ppn files ---- */
+
+static void print_entry(const json_t *entry)
+{
+    char size[CLI_TEXT_MAX] = "-", when[CLI_TEXT_MAX] = "-", line[2 * TEXT_MAX];
+    const char *type = cli_text(entry, "type"), *target = cli_text(entry, "target");
+    time_t modified = (time_t)(cli_number(entry, "modified_unix_ms", 0) / 1000);
+    struct tm date;
+    if (strcmp(type, "file") == 0)
+        cli_size_text((uint64_t)cli_number(entry, "size_bytes", 0), size);
+    if (modified != 0 && localtime_r(&modified, &date) != NULL)
+        (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M", &date);
+    (void)snprintf(line, sizeof(line), "%-7s  %5s  %-16s  %s%s%s", type, size, when,
+                   cli_text(entry, "name"), target[0] != '\0' ? " -> " : "", target);
+    cli_clean(line);
+    (void)puts(line);
+}
+
+static void print_listing(const struct cli *cli, const json_t *listed)
+{
+    const json_t *files = json_object_get(listed, "files");
+    (void)printf("%sTYPE      SIZE  CHANGED           NAME%s\n", cli_colour(cli, CLI_BOLD),
+                 cli_colour(cli, CLI_PLAIN));
+    if (files == NULL)
+        print_entry(listed);
+    for (size_t i = 0; i < json_array_size(files); i++)
+        print_entry(json_array_get(files, i));
+    if (cli_number(listed, "omitted", 0) > 0)
+        (void)fprintf(stderr, "%lld more are not listed. ppn cp copies them all the same.\n",
+                      (long long)cli_number(listed, "omitted", 0));
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    struct source source = {.cli = cli};
+    char *text = NULL;
+    read_options(&source, argc, argv, "h");
+    if (!cli_arguments(cli, argc, 1, 1))
+        return cli->exit;
+    int code = take_path(&source, argv[optind]);
+    if (code == CLI_OK)
+        code = ask(&source, &text);
+    json_t *listed = code == CLI_OK ? json_loads(text, 0, NULL) : NULL;
+    if (listed != NULL && cli->json)
+        cli_print_json(json_incref(listed));
+    else if (listed != NULL)
+        print_listing(cli, listed);
+    else if (code == CLI_OK)
+        code = cli_admin_failed(cli, PPN_ERROR_IO,
+                                &(struct ppn_failure){.text = "the listing is not valid JSON"});
+    json_decref(listed);
+    free(text);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_files = {
+    .name = "files",
+    .synopsis = "VM:/PATH [--at WHEN] [--from PLACE] [--snapshot NAME]",
+    .summary = "Lists a folder in a backup or a snapshot; without options, in the last backup",
+    .options = CLI_FILES_HELP,
+    .run = run,
+    .group = CLI_GROUP_VMS,
+    .examples = "ppn files web:/var/www --at 2026-01-31\n"
+                "ppn files web:/etc --snapshot before-upgrade\n"};
+
+/* ---- ppn cp ---- */
+
+static int refuse(const struct source *source, const char *path, const char *why)
+{
+    struct ppn_failure failure;
+    (void)ppn_fail(&failure, PPN_ERROR_IO, "%.150s: %s", path, why);
+    return cli_admin_failed(source->cli, failure.code, &failure);
+}
+
+/* Another machine made the archive. In an empty folder tar lets no link lead out of it, and without
+ * the capability it makes no device. */
+static _Noreturn void become_tar(int input, const char *folder)
+{
+    (void)prctl(PR_CAPBSET_DROP, CAP_MKNOD, 0, 0, 0);
+    if (dup2(input, STDIN_FILENO) >= 0 && chdir(folder) == 0)
+        execlp("tar", "tar", "--extract", "--file=-", "--no-same-owner", "--no-same-permissions",
+               "--warning=no-timestamp", NULL);
+    perror("tar");
+    _exit(1);
+}
+
+static int fetch_folder(struct source *source, const char *path)
+{
+    int ends[2], status = 0;
+    if (mkdir(path, 0700) != 0 || pipe2(ends, O_CLOEXEC) != 0)
+        return refuse(source, path, strerror(errno));
+    (void)signal(SIGPIPE, SIG_IGN);
+    pid_t tar = fork();
+    if (tar == 0)
+        become_tar(ends[0], path);
+    close(ends[0]);
+    source->fd = ends[1];
+    int code = tar > 0 ? ask(source, NULL) : refuse(source, "tar", "it cannot be started");
+    close(ends[1]);
+    if (tar > 0 && (waitpid(tar, &status, 0) != tar || status != 0) && code == CLI_OK)
+        code = refuse(source, "tar", "it could not write all files, so nothing was kept");
+    return code;
+}
+
+static int fetch_file(struct source *source, const char *path)
+{
+    source->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (source->fd < 0)
+        return refuse(source, path, strerror(errno));
+    int code = ask(source, NULL);
+    if (code == CLI_OK && fsync(source->fd) != 0)
+        code = refuse(source, path, strerror(errno));
+    close(source->fd);
+    return code;
+}
+
+/* Fetches into a new folder beside `to`, and then renames. */
+static int fetch(struct source *source, const json_t *listed, bool folder, const char *to)
+{
+    char work[PATH_MAX + sizeof(".ppn-XXXXXX")], path[sizeof(work) + sizeof("/copy")];
+    const char *slash = strrchr(to, '/');
+    const struct timespec times[] = {{.tv_nsec = UTIME_NOW},
+                                     {.tv_sec = cli_number(listed, "modified_unix_ms", 0) / 1000}};
+    mode_t mask = umask(0);
+    (void)umask(mask);
+    (void)snprintf(work, sizeof(work), "%.*s.ppn-XXXXXX", slash ? (int)(slash + 1 - to) : 0, to);
+    if (mkdtemp(work) == NULL)
+        return refuse(source, to, strerror(errno));
+    (void)snprintf(path, sizeof(path), "%s/copy", work);
+    source->total = (uint64_t)cli_number(listed, "size_bytes", 0);
+    int code = folder ? fetch_folder(source, path) : fetch_file(source, path);
+    if (code == CLI_OK && rename(path, to) != 0)
+        code = refuse(source, to, strerror(errno));
+    if (code == CLI_OK) {
+        (void)chmod(to, (mode_t)cli_number(listed, "mode", 0) & PERMISSIONS & ~mask);
+        (void)utimensat(AT_FDCWD, to, times, 0);
+    }
+    enum ppn_error left = os_delete(work, NULL);
+    (void)left;
+    return code;
+}
+
+static bool is_folder(const char *path)
+{
+    struct stat about;
+    return stat(path, &about) == 0 && S_ISDIR(about.st_mode);
+}
+
+/* As cp does, it copies into `to` if that is a folder. The name is the typed one, never the answer's. */
+static int copy(struct source *source, const char *from, const json_t *listed, const char *to)
+{
+    char path[PATH_MAX], typed[PATH_MAX] = "";
+    struct stat about;
+    bool folder = strcmp(cli_text(listed, "type"), "folder") == 0;
+    (void)input_file_name_unescape(strchr(from, ':') + 1, typed, sizeof(typed));
+    for (size_t size = strlen(typed); size > 0 && typed[size - 1] == '/';)
+        typed[--size] = '\0';
+    const char *name = strrchr(typed, '/') != NULL ? strrchr(typed, '/') + 1 : typed;
+    if (snprintf(path, sizeof(path), "%s%s%s", to, is_folder(to) ? "/" : "",
+                 is_folder(to) ? name : "") >= (int)sizeof(path))
+        return refuse(source, to, strerror(ENAMETOOLONG));
+    for (size_t size = strlen(path); folder && size > 1 && path[size - 1] == '/';)
+        path[--size] = '\0';
+    if (folder && !source->recursive)
+        return refuse(source, from, "it is a folder; add -r");
+    if (lstat(path, &about) == 0 && (folder || !S_ISREG(about.st_mode)))
+        return refuse(source, path, "it exists already; choose another name for the copy");
+    return fetch(source, listed, folder, path);
+}
+
+int cmd_cp(struct cli *cli, int argc, char **argv)
+{
+    struct source source = {.cli = cli};
+    read_options(&source, argc, argv, "hr");
+    if (source.at == NULL && source.place == NULL && source.snapshot == NULL)
+        return cli_ssh_copy(cli, source.recursive, argc, argv);
+    if (!cli_arguments(cli, argc, 2, argc))
+        return cli->exit;
+    const char *to = argv[argc - 1];
+    if (to[strcspn(to, ":/")] == ':')
+        return cli_usage(cli, "a backup or snapshot is copied to this machine: copy it here first, "
+                              "or write ./ before a local file");
+    if (argc - optind > 2 && !is_folder(to))
+        return cli_usage(cli, "several files need a folder to go into");
+    int code = CLI_OK;
+    for (int i = optind; i < argc - 1 && code == CLI_OK; i++) {
+        char *text = NULL;
+        code = take_path(&source, argv[i]);
+        if (code == CLI_OK)
+            code = ask(&source, &text);
+        json_t *listed = code == CLI_OK ? json_loads(text, 0, NULL) : NULL;
+        if (code == CLI_OK)
+            code = copy(&source, argv[i], listed, to);
+        json_decref(listed);
+        free(text);
+    }
+    return code;
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Answers requests for the files in a backup or a snapshot (docs/internals/files.md). A node has one
+ * *reader*, a ppn-files with one disk, because each needs a QEMU. Requests are served in their order.
+ *
+ *   closed --> describing (a backup only) --> unlocking --> open --> closed
+ *
+ * It closes for a request about another disk, after FILES_IDLE_S without one, and after a failure.
+ *
+ * Invariants:
+ * 1. Nothing is written to the backup or the snapshot, and nothing is stored.
+ * 2. Each request for an encrypted disk is checked, also if the reader has the disk open.
+ * 3. An answer that lacks a byte is cut, and never ends as if it were whole.
+ *
+ *   what fails                          then
+ *   a path, or a guest's file system    that request fails, and the reader stays
+ *   the place, the snapshot, the key    that request fails with the cause, and the reader closes
+ *   ppn-files or its QEMU               the same; the next request starts another
+ *   no byte moves for FILES_PATIENCE_S  the same
+ *   the asker leaves during a download  the reader closes, which is the only way to stop it
+ *   a task holds the snapshot's VM      the reader closes once it is idle, and lets go of the disk
+ *   the daemon                          all programs end with it */
+
+#include "api/api_request.h"
+#include "backup/restic/restic_snapshot.h"
+#include "files/reader/files_protocol.h"
+#include "node/pool/flows.h"
+
+enum { FILES_WAITING_MAX = 16, FILES_IDLE_S = 5 * 60, FILES_PATIENCE_S = 15 * 60 };
+
+struct node_files_order {
+    struct ppn_node_id asker; /* the caller has checked that it may read this disk */
+    struct files_request request;
+    /* Either a backup that this node can open, or a snapshot of a VM of this node. */
+    char place[RESTIC_LOCATION_MAX + 1], backup[RESTIC_ID_TEXT];
+    struct ppn_request_id vm, snapshot;
+};
+
+/* Answers `request`, now or later. */
+void node_files_serve(struct node_files *files, struct api_request *request,
+                      const struct node_files_order *order);
+
+/* `flows` must stay valid. NULL: out of memory. */
+struct node_files *node_files_open(const struct node_flows *flows);
+/* Call it before the backups and the tasks close. NULL is allowed. */
+void node_files_close(struct node_files *files);

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: ISC
+#include "files/files_child.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "files/reader/files_protocol.h"
+#include "os/os_file.h"
+#include "os/os_process.h"
+#include "vm/secret/vm_handover.h"
+
+enum { NOBODY = 65534, VARIABLES_MAX = 16 };
+enum { OOM_SCORE = 900 }; /* the kernel kills the reader before any guest */
+
+/* The variables of libguestfs and supermin let an administrator choose the reader's kernel. */
+static void fill_environment(bool kvm, const char *list[static VARIABLES_MAX])
+{
+    static const char *const kept[] = {"PATH=", "LIBGUESTFS_", "SUPERMIN_"};
+    size_t count = 0;
+    if (!kvm)
+        list[count++] = "LIBGUESTFS_BACKEND_SETTINGS=force_tcg";
+    for (char **one = environ; *one != NULL && count < VARIABLES_MAX - 1; one++) {
+        for (size_t i = 0; i < sizeof(kept) / sizeof(kept[0]); i++) {
+            if (strncmp(*one, kept[i], strlen(kept[i])) == 0)
+                list[count++] = *one;
+        }
+    }
+    list[count] = NULL;
+}
+
+static void choose_user(bool kvm, struct os_child_config *config)
+{
+    const struct passwd *account = getpwnam("ppn-files");
+    struct stat device;
+    config->set_user = config->drop_bounding_set = os_process_is_root();
+    config->uid = !config->set_user ? getuid() : account != NULL ? account->pw_uid : NOBODY;
+    config->gid = account != NULL ? account->pw_gid : NOBODY;
+    if (kvm && stat("/dev/kvm", &device) == 0 && device.st_gid != 0)
+        config->groups[config->group_count++] = device.st_gid;
+}
+
+/* Adds the child's end to `config`, and returns ours, or -1. */
+static int add_socket(struct os_child_config *config, int type, int child_fd)
+{
+    int pair[2];
+    if (socketpair(AF_UNIX, type | SOCK_CLOEXEC, 0, pair) != 0)
+        return -1;
+    config->fds[config->fd_count++] = (struct os_child_fd){pair[1], child_fd};
+    return pair[0];
+}
+
+static enum ppn_error prepare(struct files_child *child, const struct vm_key *key,
+                              struct os_child_config *config, struct ppn_failure *failure)
+{
+    int passphrase;
+    (void)ppn_text_copy(child->folder, sizeof(child->folder), FILES_CHILD_FOLDER);
+    if (mkdtemp(child->folder) == NULL)
+        child->folder[0] = '\0';
+    else if (chown(child->folder, config->uid, (gid_t)-1) == 0)
+        child->requests = add_socket(config, SOCK_SEQPACKET, FILES_FD_REQUESTS);
+    if (child->requests >= 0)
+        child->disk = add_socket(config, SOCK_STREAM, FILES_FD_DISK);
+    if (child->disk < 0)
+        return ppn_fail(failure, os_errno(errno), "the reader of files cannot start: %s",
+                        strerror(errno));
+    if (key == NULL)
+        return PPN_OK;
+    if (vm_handover_key(key, VM_KEY_LUKS, config->set_user ? config->uid : 0, &passphrase,
+                        failure) != PPN_OK)
+        return failure->code;
+    config->fds[config->fd_count++] = (struct os_child_fd){passphrase, FILES_FD_KEY};
+    return PPN_OK;
+}
+
+enum ppn_error files_child_start(struct files_child *child, const struct node_pool *pool,
+                                 const struct vm_key *key, os_child_exit_fn *on_exit, void *context,
+                                 struct ppn_failure *failure)
+{
+    char program[OS_PROGRAM_MAX];
+    const char *environment[VARIABLES_MAX];
+    const char *const argv[] = {program, child->folder, key != NULL ? "encrypted" : "plain", NULL};
+    bool kvm = pool->profile.isolation_max >= PPN_ISOLATION_KVM;
+    struct os_child_config config = {.argv = argv,
+                                     .environment = environment,
+                                     .no_new_privileges = true,
+                                     .ends_with_us = true,
+                                     .oom_score_adj = OOM_SCORE};
+    os_process_helper("ppn-files", PPN_HELPERS_FROM_SBIN, program);
+    if (!os_file_exists(program))
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "ppn-files is missing; install PPN again");
+    fill_environment(kvm, environment);
+    choose_user(kvm, &config);
+    enum ppn_error error = prepare(child, key, &config, failure);
+    if (error == PPN_OK)
+        error = os_child_spawn(pool->loop, &config, on_exit, context, &child->process, failure);
+    for (uint32_t i = 0; i < config.fd_count; i++)
+        close(config.fds[i].fd);
+    return error;
+}
+
+void files_child_explain(const struct node_pool *pool, const struct os_child_result *result,
+                         struct ppn_failure *failure)
+{
+    const char *words = result->err.size > 0 ? (const char *)result->err.data : result->text;
+    (void)ppn_fail(failure, PPN_ERROR_IO, "the reader of files failed on %s: %.*s", pool->name,
+                   (int)strcspn(words, "\n"), words);
+}
+
+void files_child_end(struct files_child *child)
+{
+    os_child_kill(child->process);
+    if (child->requests >= 0)
+        close(child->requests);
+    if (child->disk >= 0)
+        close(child->disk);
+    enum ppn_error left = child->folder[0] != '\0' ? os_delete(child->folder, NULL) : PPN_OK;
+    (void)left;
+    *child = FILES_CHILD_NONE;
+}

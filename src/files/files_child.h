@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Starts and ends ppn-files (files/reader/files_protocol.h), as the user ppn-files or else as nobody. */
+
+#include "keys/vm_key.h"
+#include "node/pool/pool.h"
+#include "os/os_child.h"
+
+#define FILES_CHILD_FOLDER "/dev/shm/ppn-files-XXXXXX"
+
+struct files_child {
+    struct os_child *process; /* the owner clears it when the process has ended */
+    int requests, disk;       /* this side of its sockets; `disk` blocks */
+    char folder[sizeof(FILES_CHILD_FOLDER)];
+};
+
+#define FILES_CHILD_NONE ((struct files_child){.requests = -1, .disk = -1})
+
+/* `key` is NULL for a plain disk. Call files_child_end also after a failure. */
+enum ppn_error files_child_start(struct files_child *child, const struct node_pool *pool,
+                                 const struct vm_key *key, os_child_exit_fn *on_exit, void *context,
+                                 struct ppn_failure *failure) PPN_CHECK;
+/* Tells why the program has ended. */
+void files_child_explain(const struct node_pool *pool, const struct os_child_result *result,
+                         struct ppn_failure *failure);
+void files_child_end(struct files_child *child);

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: ISC
+/* qemu-nbd stands between the disk and libguestfs. It decrypts, and it accepts the several
+ * connections that libguestfs makes. */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <seccomp.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "files/reader/files_guest.h"
+#include "os/os_file.h"
+
+enum { MEMORY_MIB = 512, LISTEN_FD = 3, BACKLOG = 4 };
+
+#define SOURCE "{\"driver\":\"nbd\",\"server\":{\"type\":\"fd\",\"str\":\"4\"}}"
+_Static_assert(FILES_FD_DISK == 4 && FILES_FD_KEY == 5, "the arguments of qemu-nbd name them");
+
+static _Noreturn void give_up(const char *what, const char *why)
+{
+    (void)fprintf(stderr, "%s: %s\n", what, why);
+    _exit(1);
+}
+
+/* From now on this process and its children get no socket of another family. */
+static void allow_only_sockets_of(int family)
+{
+    scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
+    if (filter == NULL ||
+        seccomp_rule_add(filter, SCMP_ACT_ERRNO(EAFNOSUPPORT), SCMP_SYS(socket), 1,
+                         SCMP_A0(SCMP_CMP_NE, (scmp_datum_t)family, 0)) != 0 ||
+        seccomp_rule_add(filter, SCMP_ACT_ERRNO(ENOSYS), SCMP_SYS(io_uring_setup), 0) != 0 ||
+        seccomp_load(filter) != 0)
+        give_up("seccomp", "this kernel allows no filter");
+    seccomp_release(filter);
+}
+
+/* It gets its socket as from systemd, so the socket is ready before qemu-nbd is. */
+static _Noreturn void become_qemu_nbd(int listener, bool encrypted)
+{
+    char pid[sizeof("-2147483648")];
+    (void)snprintf(pid, sizeof(pid), "%d", (int)getpid());
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || dup2(listener, LISTEN_FD) < 0 ||
+        setenv("LISTEN_FDS", "1", 1) != 0 || setenv("LISTEN_PID", pid, 1) != 0)
+        give_up("qemu-nbd", strerror(errno));
+    allow_only_sockets_of(AF_UNSPEC);
+    if (encrypted)
+        execlp("qemu-nbd", "qemu-nbd", "--read-only", "--persistent", "--shared=4",
+               "--object=secret,id=key,file=/dev/fd/5",
+               "json:{\"driver\":\"qcow2\",\"backing\":null,\"file\":"
+               "{\"driver\":\"luks\",\"key-secret\":\"key\",\"file\":" SOURCE "}}",
+               NULL);
+    else
+        execlp("qemu-nbd", "qemu-nbd", "--read-only", "--persistent", "--shared=4",
+               "json:{\"driver\":\"raw\",\"file\":" SOURCE "}", NULL);
+    give_up("qemu-nbd", strerror(errno));
+}
+
+static void start_qemu_nbd(const char *path, bool encrypted)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
+    if (listener < 0 || bind(listener, (struct sockaddr *)&address, sizeof(address)) != 0 ||
+        listen(listener, BACKLOG) != 0)
+        give_up(path, strerror(errno));
+    pid_t pid = fork();
+    if (pid < 0)
+        give_up("qemu-nbd", strerror(errno));
+    if (pid == 0)
+        become_qemu_nbd(listener, encrypted);
+    close(listener);
+    close(FILES_FD_DISK);
+    if (encrypted)
+        close(FILES_FD_KEY);
+}
+
+guestfs_h *files_launch(const char *folder, bool encrypted)
+{
+    char server[sizeof(((struct sockaddr_un *)NULL)->sun_path)];
+    (void)snprintf(server, sizeof(server), "unix:%s/disk", folder);
+    (void)fcntl(FILES_FD_REQUESTS, F_SETFD, FD_CLOEXEC);
+    allow_only_sockets_of(AF_UNIX);
+    start_qemu_nbd(strchr(server, ':') + 1, encrypted);
+    /* The replay of a journal writes the guest's data into an overlay, which must reach no disk. */
+    guestfs_h *g = setenv("XDG_RUNTIME_DIR", folder, 1) == 0
+                       ? guestfs_create_flags(GUESTFS_CREATE_NO_CLOSE_ON_EXIT)
+                       : NULL;
+    if (g == NULL)
+        give_up("libguestfs", strerror(errno));
+    guestfs_set_error_handler(g, NULL, NULL);
+    if (guestfs_set_tmpdir(g, folder) != 0 || guestfs_set_backend(g, "direct") != 0 ||
+        guestfs_set_memsize(g, MEMORY_MIB) != 0 ||
+        guestfs_config(g, "-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny") != 0 ||
+        guestfs_add_drive_opts(g, "", GUESTFS_ADD_DRIVE_OPTS_READONLY, 1,
+                               GUESTFS_ADD_DRIVE_OPTS_FORMAT, "raw",
+                               GUESTFS_ADD_DRIVE_OPTS_PROTOCOL, "nbd",
+                               GUESTFS_ADD_DRIVE_OPTS_SERVER, (char *[]){server, NULL}, -1) != 0 ||
+        guestfs_launch(g) != 0)
+        give_up("libguestfs", guestfs_last_error(g));
+    /* Nobody can connect to the disk from now on, and a kill leaves nothing behind. */
+    enum ppn_error left = os_delete(folder, NULL);
+    (void)left;
+    return g;
+}

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: ISC
+/* A backup is read where restic can run for its place, and a snapshot on its VM's node. */
+
+#include <string.h>
+
+#include "backup/repository.h"
+#include "files/files.h"
+#include "input/file_name.h"
+#include "node/api/action.h"
+#include "node/api/remote.h"
+#include "vm/host/vm_snapshot.h"
+
+/* A route's last word says whether it lists or downloads. */
+static void serve(const struct node_call *call, struct node_files_order *order)
+{
+    const char *path = api_request_parameter(call->request, "path");
+    const char *zip = api_request_parameter(call->request, "zip");
+    bool lists = strcmp(strrchr(api_request_route(call->request)->pattern, '/'), "/files") == 0;
+    _Static_assert((int)API_TARGET_MAX < FILES_PATH_MAX, "each path fits");
+    (void)input_file_name_unescape(path != NULL ? path : "", order->request.path, FILES_PATH_MAX);
+    order->request.verb = lists                                     ? FILES_LIST
+                          : zip != NULL && strcmp(zip, "true") == 0 ? FILES_DOWNLOAD_ZIP
+                                                                    : FILES_DOWNLOAD_TAR;
+    order->asker = call->asker;
+    node_files_serve(call->flows->files, call->request, order);
+}
+
+static void run_snapshot(const struct node_call *call)
+{
+    static struct vm_snapshots list;
+    const char *name = api_request_segment(call->request, 1);
+    struct ppn_failure failure;
+    if (vm_host_snapshots(call->flows->host, &call->vm.info.id, &list, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    const struct vm_snapshot *snapshot = vm_snapshots_by_name(&list, name);
+    if (snapshot == NULL || snapshot->state != VM_SNAPSHOT_READY) {
+        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
+                        "%s has no snapshot of that name; see ppn snapshots %s",
+                        call->vm.info.config.name, call->vm.info.config.name);
+        return;
+    }
+    serve(call, &(struct node_files_order){.vm = call->vm.info.id, .snapshot = snapshot->id});
+}
+
+const struct node_action node_action_snapshot_files = {.run = run_snapshot};
+const struct node_action node_action_snapshot_download = {.run = run_snapshot};
+
+static void run_backup(const struct node_call *call)
+{
+    const char *backup = api_request_segment(call->request, 0);
+    const char *place = api_request_parameter(call->request, "place");
+    const struct node_pool *pool = call->flows->pool;
+    struct ppn_node_id runner = pool->identity.id;
+    struct node_files_order order = {0};
+    struct restic_repository repo;
+    struct ppn_failure failure;
+    enum ppn_error error = node_repository_check_asker(pool, &call->asker, &failure);
+    if (error == PPN_OK && (strspn(backup, "0123456789abcdef") != RESTIC_ID_TEXT - 1 ||
+                            !ppn_text_copy(order.backup, sizeof(order.backup), backup)))
+        error = ppn_fail(&failure, PPN_ERROR_INVALID, "that is not the whole id of a backup");
+    if (error == PPN_OK)
+        error =
+            node_repository_find(call->flows->backups, place != NULL ? place : "", &repo, &failure);
+    if (error == PPN_OK)
+        error = api_request_asker(call->request).local
+                    ? node_repository_runner(pool, &repo, NULL, &runner, &failure)
+                    : node_repository_check_runner(pool, &repo, &runner, &failure);
+    if (error != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+    } else if (!ppn_node_id_equal(&runner, &pool->identity.id)) {
+        node_remote_forward(call->flows->remote, call->request, &runner);
+    } else {
+        (void)ppn_text_copy(order.place, sizeof(order.place), repo.location.text);
+        serve(call, &order);
+    }
+}
+
+const struct node_action node_action_backup_files = {.no_vm = true, .run = run_backup};
+const struct node_action node_action_backup_download = {.no_vm = true, .run = run_backup};

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Serves a disk read-only to one NBD client, with the oldstyle handshake, which has no options. The
+ * servers of QEMU and nbdkit would need a plugin for a disk that is no file. It blocks, and uses
+ * only system calls that a confined program may make. */
+
+#include "base/slice.h"
+
+enum { VM_NBD_READ_MAX = 32 * 1024 * 1024 }; /* the most that the protocol lets a client ask for */
+
+/* The range lies within the disk. */
+typedef bool vm_nbd_read_fn(void *context, uint64_t offset, uint8_t *bytes, size_t size);
+
+/* Returns when the client leaves or breaks the protocol, or when a read fails. That read gets no
+ * answer, so that the caller can tell the cause before the client tells of an I/O error. */
+void vm_nbd_serve(int socket, uint64_t disk_bytes, vm_nbd_read_fn *read_disk, void *context);
