@@ -2479,7 +2479,7 @@ paths:
                   address: { type: string, description: the floating one in the office }
                   endpoint: { type: string, description: "HOST:PORT in the settings of new devices" }
                   router: { type: string, description: "what the router must forward; empty: devices come through none" }
-                  reached: { type: boolean, description: a device has connected at this address }
+                  reached: { type: boolean, description: "a device outside the office has come through the router, or none needs to" }
         default: { $ref: '#/components/responses/Failure' }
     post:
       operationId: vpn_change

@@ -397,7 +397,7 @@ static void judge_vpn(struct loss *c)
         struct what_if_effect *e = add(c, WHAT_IF_VPN, true);
         say(e->text, "phones and laptops may not connect, because none has come through your "
                      "router to the VPN yet");
-        say(e->fix, "in your router, %s. Then switch on the tunnel of a device",
+        say(e->fix, "in your router, %s. Then connect a device from outside the office",
             c->pool->vpn_router);
     }
 }

@@ -71,7 +71,7 @@ static void listen_to_peers(struct vpn_link *link, const struct wg_event *event)
             link->rx_bytes += event->observed.peers[i].rx_bytes;
     }
     if (link->rx_bytes > before)
-        link->hooks.heard(link->hooks.context);
+        link->hooks.heard(link->hooks.context, event->observed.peers, event->observed.count);
 }
 
 static void on_event(void *context, const struct wg_event *event)

@@ -15,8 +15,8 @@ struct vpn_link_hooks {
     void *context;
     /* The interface is new. With `failure`: it could not be made, and the link is of no use. */
     void (*made)(void *context, const struct ppn_failure *failure);
-    /* A device has sent something that only it can have sent. */
-    os_fn *heard;
+    /* One of these peers has sent something that only it can have sent. */
+    void (*heard)(void *context, const struct wg_observed *peers, size_t count);
 };
 
 enum ppn_error vpn_link_open(const struct node_pool *pool, const uint8_t key[static WG_KEY_SIZE],

@@ -95,20 +95,21 @@ struct ppn_node_id vpn_server_read(const struct node_flows *flows)
     return node;
 }
 
-json_t *vpn_server_json(const struct ppn_node_id *node, const struct vpn_config *config)
+json_t *vpn_server_json(const struct ppn_node_id *node, const struct vpn_config *config,
+                        bool reached)
 {
-    char id[PPN_HEX_MAX], address[OS_ENDPOINT_TEXT];
+    char id[PPN_HEX_MAX], router[VPN_ROUTER_TEXT];
     ppn_hex(node->bytes, sizeof(node->bytes), id);
-    os_address_text(config->lan.address, address);
-    return json_pack("{ss ss}", "node", id, "address", address);
+    vpn_router_text(config, router);
+    return json_pack("{ss ss}", "node", id, "router", reached ? router : "");
 }
 
 bool vpn_was_reached(const struct node_flows *flows, const struct vpn_config *config)
 {
     const json_t *value = node_shared_get(flows->shared, VPN_SERVER_SETTING);
-    char address[OS_ENDPOINT_TEXT];
-    os_address_text(config->lan.address, address);
-    return strcmp(text_of(value, "address"), address) == 0;
+    char router[VPN_ROUTER_TEXT];
+    vpn_router_text(config, router);
+    return strcmp(text_of(value, "router"), router) == 0;
 }
 
 /* ---- members and devices ---- */

@@ -4,7 +4,7 @@
 /* What the members share about the VPN:
  *
  *   vpn/config   private   {"key", "address", "bits", "host", "port"}
- *   vpn/server   for all   {"node", "address"}: who serves, and where a device reached it */
+ *   vpn/server   for all   {"node", "router"}: who serves, and a setting of the router that worked */
 
 #include <jansson.h>
 
@@ -42,8 +42,10 @@ void vpn_router_text(const struct vpn_config *config, char text[static VPN_ROUTE
 
 /* Zero: no trusted member is named. */
 struct ppn_node_id vpn_server_read(const struct node_flows *flows);
-json_t *vpn_server_json(const struct ppn_node_id *node, const struct vpn_config *config);
-/* Whether a device has ever connected at the present address. */
+/* `reached` is what vpn_was_reached will say. */
+json_t *vpn_server_json(const struct ppn_node_id *node, const struct vpn_config *config,
+                        bool reached);
+/* Whether a device outside the office has come through the router, as that must be set now. */
 bool vpn_was_reached(const struct node_flows *flows, const struct vpn_config *config);
 
 /* Whether the member runs a release without the VPN, which came together with people. */

@@ -212,7 +212,7 @@ static void on_made(void *context, const struct ppn_failure *failure)
     node_vpn_mesh(vpn);
 }
 
-static void on_heard(void *context);
+static void on_heard(void *context, const struct wg_observed *peers, size_t count);
 
 static void keep_link(struct node_vpn *vpn, const struct vpn_config *config)
 {
@@ -254,14 +254,15 @@ static void on_claimed(void *context, const struct ppn_failure *failure)
         ppn_log(PPN_LOG_WARN, "vpn", "text=\"it cannot become the server: %s\"", failure->text);
 }
 
-static void claim(struct node_vpn *vpn, const struct vpn_config *config)
+static void claim(struct node_vpn *vpn, const struct vpn_config *config, bool from_outside)
 {
     const struct node_flows *flows = vpn->flows;
     struct ppn_failure failure;
-    if (vpn->claiming || (vpn->rules.serves && vpn_was_reached(flows, config)) ||
+    bool reached = vpn_was_reached(flows, config);
+    if (vpn->claiming || (vpn->rules.serves && (reached || !from_outside)) ||
         node_lan_is_taken(&vpn->held, config->lan.address))
         return;
-    json_t *value = vpn_server_json(&flows->pool->identity.id, config);
+    json_t *value = vpn_server_json(&flows->pool->identity.id, config, reached || from_outside);
     vpn->claiming = value != NULL;
     if (value != NULL && node_shared_set(flows->shared, VPN_SERVER_SETTING, value, NODE_SHARED_ALL,
                                          on_claimed, vpn, &failure) != PPN_OK)
@@ -269,12 +270,17 @@ static void claim(struct node_vpn *vpn, const struct vpn_config *config)
     json_decref(value);
 }
 
-static void on_heard(void *context)
+static void on_heard(void *context, const struct wg_observed *peers, size_t count)
 {
     struct node_vpn *vpn = context;
     struct vpn_config config;
-    if (vpn->held.count > 0 && vpn_config_read(vpn->flows, &config))
-        claim(vpn, &config);
+    bool from_outside = false;
+    if (vpn->held.count == 0 || !vpn_config_read(vpn->flows, &config))
+        return;
+    for (size_t i = 0; i < count; i++)
+        from_outside |=
+            peers[i].has_handshake && !node_lan_has(&config.lan, peers[i].endpoint.address);
+    claim(vpn, &config, from_outside);
     sodium_memzero(&config, sizeof(config));
 }
 

@@ -47,7 +47,7 @@ export function Vpn({ state, onChange }: { state: VpnState; onChange: () => void
         ["Machines", machines.map((name) => (name === state.node ? `${name} (serves now)` : name)).join(", ")],
         ["Your router", router ? `${capital(router)}. Give that address to nobody else.` : `Give ${address} to nobody else.`],
       ]} />
-      {router && !state.reached && <Note tone="warn">No device has come through your router yet. Check its setting.</Note>}
+      {router && !state.reached && <Note tone="warn">No device has come through your router yet. Set it, and try a phone on mobile data.</Note>}
       {machines.length < 2 && <Note tone="warn">It takes a second machine of your own in that network to survive a failure.</Note>}
     </Card>
   );
