@@ -253,7 +253,8 @@ struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_reque
         !(account->visitor.right == WEB_RIGHT_PERSON &&
           web_route_for_people(request->method, request->target)))
         return refuse_right(&account->visitor, route.right);
-    bool as_owner = !gate->for_owner && route.right == WEB_RIGHT_OWNER;
+    bool as_owner = !gate->for_owner && route.right == WEB_RIGHT_OWNER &&
+                    account->visitor.right != WEB_RIGHT_PERSON;
     if (as_owner && !request->tls)
         return refuse(403, PPN_ERROR_UNAUTHORIZED, "This needs HTTPS. Open https://pool.ppn.");
     /* ppn-node judges the routes of the API, and runs an approved command itself. */
