@@ -236,6 +236,17 @@ Test(gate, the_owners_device_needs_tls_and_runs_no_command_of_the_owner_here)
     cr_expect_eq(web_gate_decide(&gate, &request, now).failure.code, PPN_ERROR_SIGNATURE);
 }
 
+Test(gate, a_person_needs_no_passkey_for_a_row_that_is_also_the_owners)
+{
+    const struct web_visitor hers = {"hers", "1", WEB_RIGHT_PERSON, {{1}}};
+    web_gate_add_host(&gate, "here:1");
+    web_gate_set_devices(&gate, &hers, 1);
+    source[0] = 1;
+    cr_assert(sign_in(0, false, 11));
+    cr_expect_eq(ask("GET", "/v1/me", 11), 200);
+    cr_expect_eq(ask("POST", "/v1/passkey", 11), 403);
+}
+
 /* ---- answers ---- */
 
 static enum web_reply_state read_reply(const char *answer, size_t size, size_t piece, char *body)
