@@ -70,8 +70,9 @@ static const struct command {
     {"backup-sftp",
      "backup",
      {0},
-     {{"place", SFTP, "--to", true},
-      {"every", TEXT, "--every", true},
+     {{"place", SFTP, "--to", false},
+      {"second", SFTP, "--also", false},
+      {"every", TEXT, "--every", false},
       {"yes", FLAG, "--yes", false}}},
 };
 

@@ -320,6 +320,8 @@ Test(arguments, a_field_stays_a_value)
         {"device-add", "{'name':'a','file':'/f'}", "invalid"},
         {"device-add", "{'name':'a','endpoint':'h\\nMTU = 9'}", "invalid"},
         {"device-add", "{'name':'a','via':7}", "invalid"},
+        {"backup-sftp", "{'second':'/etc'}", "invalid"},
+        {"backup-sftp", "{'second':'sftp:a@b:c'}", "ppn|backup|--json|--also=sftp:a@b:c|--"},
         {"backup-sftp", "{'place':'/etc','every':'day'}", "invalid"},
         {"doctor", "[]", "invalid"},
         {"setup", "{}", "not_found"}};

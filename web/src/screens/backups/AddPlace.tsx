@@ -10,7 +10,7 @@ import { UsbChoice, useUsbChoice } from "./UsbChoice";
 
 const KINDS = [
   { value: "usb", title: "USB disk", text: "at any machine" },
-  { value: "smb", title: "NAS", text: "or a Windows share" },
+  { value: "smb", title: "NAS", text: "a Windows share" },
   { value: "sftp", title: "SSH server", text: "by SFTP" },
   { value: "s3", title: "S3", text: "at a provider" },
   { value: "folder", title: "Mounted disk", text: "by its path" },
@@ -45,7 +45,7 @@ function Where({ fields: { form, set, bind } }: { fields: Fields }) {
   if (form.kind === "smb")
     return (
       <>
-        <TextField label="Share" required placeholder={"\\\\nas\\backup"} hint="As in Windows Explorer. If the name is not found, use the address of the NAS." {...bind("share")} />
+        <TextField label="Share" required placeholder={"\\\\nas\\backup"} hint="As in Windows Explorer. An address may stand for the name." {...bind("share")} />
         <div class="fields">
           <TextField label="User" required {...bind("user")} />
           <TextField label="Password of that user" type="password" {...bind("userPassword")} />
@@ -92,8 +92,9 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
   const question = form.kind === "sftp" && asked?.account === form.account ? asked.question : undefined;
   const addServer = async () => {
     const before = await listPlaces();
+    const server = `sftp:${form.account.trim().replace(/^sftp:/, "")}`;
     try {
-      await command("backup-sftp", { place: `sftp:${form.account.trim().replace(/^sftp:/, "")}`, every: "day", yes: question !== undefined });
+      await command("backup-sftp", { ...(form.also ? { second: server } : { place: server, every: "day" }), yes: question !== undefined });
     } catch (thrown) {
       if (toError(thrown).code !== "confirm") throw thrown;
       setAsked({ account: form.account, question: toError(thrown).message });
@@ -104,7 +105,7 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
     return undefined;
   };
   const addOther = async (disk?: string) => {
-    const { place, created } = await request<{ place: Place; created: boolean }>("POST", "/v1/backup-places", placeBody(form, disk));
+    const { place, created } = await request<{ place: Place; created: boolean }>("POST", "/v1/backup-places", placeBody(erases ? { ...form, password: "" } : form, disk));
     await untilKnown(place);
     if (created) onCreated(place);
     // A repository that exists already may hold what a fire left, and a schedule would thin that out unasked.
@@ -116,12 +117,12 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
   return (
     <FormDialog title="Add a place for backups" action={question ? "Yes, go on" : erases ? "Erase and add the place" : "Add the place"} danger={erases} disabled={form.kind === "usb" && !usb.ready}
       onClose={onClose} onSubmit={() => add().catch(throwWithoutFlags).finally(onChange)}>
-      <Choices label="Kind" value={form.kind} options={KINDS} onChange={set("kind")} />
+      <div class="place-kinds"><Choices label="Kind" value={form.kind} options={KINDS} onChange={set("kind")} /></div>
       {form.kind === "usb" ? <UsbChoice choice={usb} /> : <Where fields={fields} />}
-      {form.kind === "sftp" && <p class="hint">All VMs are then backed up there every night{scheduled && ", in place of the present schedule"}.</p>}
+      {form.kind === "sftp" && <p class="hint">All VMs are then backed up there every night{scheduled && !form.also && ", in place of the present schedule"}.</p>}
       {form.kind !== "sftp" && !erases && <TextField label="Password from the printed page" type="password" hint="Only if the place has backups already." {...bind("password")} />}
       {form.kind !== "sftp" && !scheduled && !form.password && <Checkbox label="Back up all VMs now, and then every night" checked={form.nightly} onChange={set("nightly")} />}
-      {form.kind !== "sftp" && scheduled && !schedule.second_place && !form.password && <Checkbox label="Make it the second place of the schedule" hint="It then gets every backup too. Best is a place in another building." checked={form.also} onChange={set("also")} />}
+      {scheduled && !schedule.second_place && !form.password && <Checkbox label="Make it the second place of the schedule" hint="It then gets every backup too. Best is a place in another building." checked={form.also} onChange={set("also")} />}
       <div role="status">{question && <Note tone="warn">{question}</Note>}</div>
     </FormDialog>
   );
