@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <stdlib.h>
+#include <string.h>
 
+#include "admission/admission.h"
 #include "move/moves.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
@@ -98,6 +100,25 @@ static bool find(const struct node_call *call, struct node_vm *vm)
     return true;
 }
 
+/* The provider of a rented machine can read the VM. A plan, or a move at home, needs no passkey. */
+static bool lacks_passkey(const struct node_call *call, const struct node_vm *vm)
+{
+    const struct node_pool *pool = call->flows->pool;
+    const struct arguments *arguments = call->arguments;
+    const struct api_actor actor = api_request_asker(call->request).actor;
+    const struct ppn_node_id *target = &arguments->params.target;
+    struct node_device device;
+    bool rents = ppn_node_id_is_zero(target) ? arguments->params.may_rent
+                                             : node_move_rents(pool, &vm->node, target);
+    if (arguments->dry_run || !rents || actor.owner || strcmp(actor.via, "device") != 0)
+        return false;
+    for (uint32_t cursor = 0; node_device_next(pool, &cursor, &device);) {
+        if (device.may == ADMISSION_MAY_OWNER && strcmp(device.name, actor.who) == 0)
+            return true;
+    }
+    return false;
+}
+
 static void run_move(const struct node_call *call)
 {
     const struct arguments *arguments = call->arguments;
@@ -106,6 +127,11 @@ static void run_move(const struct node_call *call)
     struct node_vm vm;
     if (!find(call, &vm))
         return;
+    if (lacks_passkey(call, &vm)) {
+        api_reply_error(call->request, PPN_ERROR_SIGNATURE,
+                        "this needs the passkey of this device, at https://pool.ppn");
+        return;
+    }
     struct waiter *waiter = malloc(sizeof(*waiter));
     if (waiter == NULL ||
         (arguments->dry_run ? node_move_plan(moves, &arguments->params, on_answer, waiter, &failure)

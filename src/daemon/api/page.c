@@ -253,7 +253,7 @@ static enum ppn_error check_owner(void *context, const struct api_request *reque
     const struct api_route *route = api_request_route(request);
     struct node_device device;
     if (!passkey_asker(flows, request, &device) || node_device_locked(flows, &device) ||
-        route->shape == API_SHAPE_CONSOLE)
+        (route->shape == API_SHAPE_CONSOLE && route->no_devices))
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "this device may not do that");
     if (route->no_passkey || (route->method == API_GET && passkey_may_read(flows, &device)))
         return PPN_OK;

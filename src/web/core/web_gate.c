@@ -253,12 +253,12 @@ struct web_verdict web_gate_decide(struct web_gate *gate, const struct web_reque
         !(account->visitor.right == WEB_RIGHT_PERSON &&
           web_route_for_people(request->method, request->target)))
         return refuse_right(&account->visitor, route.right);
-    bool as_owner = !gate->for_owner && route.right == WEB_RIGHT_OWNER &&
-                    account->visitor.right != WEB_RIGHT_PERSON;
+    bool as_owner = !gate->for_owner && account->visitor.right == WEB_RIGHT_OWNER &&
+                    (route.right == WEB_RIGHT_OWNER || route.passkey);
     if (as_owner && !request->tls)
         return refuse(403, PPN_ERROR_UNAUTHORIZED, "This needs HTTPS. Open https://pool.ppn.");
-    /* ppn-node judges the routes of the API, and runs an approved command itself. */
-    if (as_owner && route.handler != WEB_HANDLER_API)
+    /* ppn-node judges consoles and the routes of the API, and runs an approved command itself. */
+    if (as_owner && route.handler != WEB_HANDLER_API && route.handler != WEB_HANDLER_CONSOLE)
         return refuse(403, PPN_ERROR_SIGNATURE, "This needs the passkey of this device.");
     return (struct web_verdict){.handler = route.handler, .status = 200, .as_owner = as_owner};
 }

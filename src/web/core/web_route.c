@@ -107,7 +107,7 @@ static const struct api_route *api_row(const char *method, const char *target)
 }
 
 /* A route without a row is the owner's alone. */
-static enum web_right api_right(const char *method, const char *target)
+static struct web_route api_route_of(const char *method, const char *target)
 {
     static const enum web_right rights[] = {
         [API_PAGE_OWNER] = OWNER, [API_PAGE_OPERATE] = OPERATE, [API_PAGE_LOOK] = LOOK};
@@ -115,8 +115,9 @@ static enum web_right api_right(const char *method, const char *target)
     const char *query = strchr(target, '?');
     if (route == NULL ||
         (route->page_query != NULL && (query == NULL || strcmp(query + 1, route->page_query) != 0)))
-        return OWNER;
-    return rights[route->page];
+        return (struct web_route){WEB_HANDLER_API, OWNER, true};
+    return (struct web_route){WEB_HANDLER_API, rights[route->page],
+                              route->page != API_PAGE_LOOK && !route->no_passkey};
 }
 
 struct web_route web_route_find(const char *method, const char *target)
@@ -124,18 +125,20 @@ struct web_route web_route_find(const char *method, const char *target)
     if (strncmp(target, "/v1/", 4) == 0) {
         enum api_method parsed;
         if (api_method_parse(method, &parsed) != PPN_OK)
-            return (struct web_route){WEB_HANDLER_NONE, OWNER};
-        return (struct web_route){WEB_HANDLER_API, api_right(method, target)};
+            return (struct web_route){WEB_HANDLER_NONE, OWNER, true};
+        return api_route_of(method, target);
     }
     for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
         if (strcmp(own[i].method, method) == 0 && matches(own[i].pattern, target))
-            return (struct web_route){own[i].handler, own[i].right};
+            return (struct web_route){own[i].handler, own[i].right,
+                                      own[i].right == OWNER ||
+                                          own[i].handler == WEB_HANDLER_CONSOLE};
     }
     bool reads = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
     bool plain = strspn(target, ALPHANUMERIC "/-._") == strcspn(target, "?");
     if (reads && plain && strncmp(target, "/web/", 5) != 0)
-        return (struct web_route){WEB_HANDLER_FILE, WEB_RIGHT_NONE};
-    return (struct web_route){WEB_HANDLER_NONE, OWNER};
+        return (struct web_route){WEB_HANDLER_FILE, WEB_RIGHT_NONE, false};
+    return (struct web_route){WEB_HANDLER_NONE, OWNER, true};
 }
 
 bool web_route_for_people(const char *method, const char *target)

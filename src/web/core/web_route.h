@@ -35,6 +35,7 @@ enum web_handler {
 struct web_route {
     enum web_handler handler;
     enum web_right right;
+    bool passkey; /* the owner's device uses it only with its passkey */
 };
 
 /* "none", "person", "look", "operate" or "owner". */

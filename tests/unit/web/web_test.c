@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "api/api_route.h"
 #include "base/endpoint.h"
 #include "base/id.h"
 #include "web/core/web_gate.h"
@@ -232,6 +233,8 @@ Test(gate, the_owners_device_needs_tls_and_runs_no_command_of_the_owner_here)
     cr_expect_eq(ask("POST", "/v1/vms/a/stop", 11), 200);
     cr_expect_eq(ask("POST", "/v1/invites", 11), 403);
     cr_expect(web_gate_decide(&gate, &request, now).as_owner);
+    request.target = "/v1/vms/a/snapshots/b/revert";
+    cr_expect(web_gate_decide(&gate, &request, now).as_owner);
     request.target = "/web/commands/image-download";
     cr_expect_eq(web_gate_decide(&gate, &request, now).failure.code, PPN_ERROR_SIGNATURE);
 }
@@ -245,6 +248,28 @@ Test(gate, a_person_needs_no_passkey_for_a_row_that_is_also_the_owners)
     cr_assert(sign_in(0, false, 11));
     cr_expect_eq(ask("GET", "/v1/me", 11), 200);
     cr_expect_eq(ask("POST", "/v1/passkey", 11), 403);
+}
+
+/* A route that is added here must neither destroy nor show what is in a VM. */
+Test(route, only_these_changes_need_no_passkey)
+{
+    static const char expected[] =
+        "backups proofs vms/*/stop vms/*/start vms/*/restart vms/*/snapshots vms/*/encrypt "
+        "vms/*/notes nodes/*/notes vms/*/keyboard nodes/*/cordon nodes/*/uncordon vms images/* "
+        "images/*/fetch nodes/*/takeover https/on alerts/*/test vms/*/move passkey passkey "
+        "passkey/nonces passkey/approvals vms/*/copy vpn/on ";
+    char target[WEB_TARGET_MAX], free[WEB_TARGET_MAX] = "";
+    size_t count;
+    const struct api_route *routes = api_routes(&count);
+    for (const struct api_route *row = routes; row < routes + count; row++) {
+        (void)snprintf(target, sizeof(target), "/v1/%s", row->pattern);
+        struct web_route route = web_route_find(api_method_name(row->method), target);
+        if (route.right > WEB_RIGHT_LOOK && !route.passkey)
+            (void)snprintf(free + strlen(free), sizeof(free) - strlen(free), "%s ", row->pattern);
+    }
+    cr_expect_str_eq(free, expected);
+    cr_expect(web_route_find("GET", "/web/vms/a/screen").passkey);
+    cr_expect_eq(web_route_find("POST", "/v1/vms/a/password").right, WEB_RIGHT_OWNER);
 }
 
 /* ---- answers ---- */

@@ -24,7 +24,7 @@ export function PasskeyNote() {
         {!own && <>To manage machines, people and keys from this device, <a href={href("settings", "https")}>set up HTTPS</a> and open <a href="https://pool.ppn/">https://pool.ppn</a>.</>}
         {data?.may_add === true && (
           <div class="stack">
-            <p>This device needs a passkey. It then asks for your fingerprint, face or PIN before it changes machines, people or keys.</p>
+            <p>This device needs a passkey. It then asks for your fingerprint, face or PIN before it changes machines, people or keys, or can destroy or show data.</p>
             <div><Button small kind="primary" onClick={make}>Make the passkey</Button></div>
           </div>
         )}

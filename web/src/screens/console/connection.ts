@@ -1,5 +1,6 @@
 // Keeps a console connected: its stream ends whenever the VM restarts or moves, or ppn-node restarts.
-import { socketUrl, toError } from "../../api/client";
+import { send, socketUrl, toError } from "../../api/client";
+import { login } from "../../store/session";
 import type { Display } from "./display";
 
 export interface Connection {
@@ -14,8 +15,16 @@ const PAUSE_MAX_MS = 15_000;
 /** A refusal comes as the end of an open socket, so a socket counts as good only after a while. */
 const STEADY_MS = 3000;
 
+/** A WebSocket cannot ask for the passkey. So the owner's device first reads the VM's log, whose approval covers consoles too. */
+async function allow(url: string, signal: AbortSignal): Promise<void> {
+  const current = login.value;
+  if (current.state !== "in" || current.session.right !== "owner" || !current.session.device) return;
+  await (await send("GET", url.replace(/^\/web(.*)\/\w+$/, "/v1$1/logs?tail=1"), undefined, signal)).arrayBuffer();
+}
+
 /** Gives the reason for a refusal. */
 async function connectOnce(url: string, display: Display, onOpen: () => void, signal: AbortSignal): Promise<string | undefined> {
+  await allow(url, signal);
   const address = await socketUrl(url);
   if (signal.aborted) return undefined;
   const socket = new WebSocket(address);
@@ -34,11 +43,14 @@ export async function stayConnected(url: string, display: Display, onChange: (co
   };
   for (let pause = PAUSE_MIN_MS; !signal.aborted; pause = Math.min(2 * pause, PAUSE_MAX_MS)) {
     const began = performance.now();
+    let declined = false as boolean; // Who has closed the passkey's prompt does not want another.
     const problem = await connectOnce(url, display, () => tell({ open: true }), signal).catch((thrown: unknown) => {
       const { code, message } = toError(thrown);
+      declined = code === "page";
       return code === "offline" ? undefined : message;
     });
     tell({ open: false, problem });
+    if (declined) return;
     if (performance.now() - began > STEADY_MS) pause = PAUSE_MIN_MS;
     await new Promise((resolve) => setTimeout(resolve, pause));
   }

@@ -71,7 +71,7 @@ function Published({ vm, port, onDone }: { vm: Vm; port: Port; onDone: () => voi
 
 export function Address({ vm }: { vm: Vm }) {
   const { data, error, reload } = useGet<{ ports: Port[] }>("/v1/ports", [usePool().seen.history, vm.state, vm.node, useTick(15_000)]);
-  const { operate } = useMay();
+  const { operate, own } = useMay();
   const ports = data?.ports.filter((port) => port.vm_id === vm.id) ?? [];
   if (!vm.ipv4 && !vm.ipv6) return <Card title="Address"><p class="muted">It has no network.</p></Card>;
   const publish = <Opens small icon="globe" dialog={(close) => <Publish vm={vm} onDone={reload} onClose={close} />}>Publish</Opens>;
@@ -85,7 +85,7 @@ export function Address({ vm }: { vm: Vm }) {
         ["IPv4", vm.ipv4 && <Copy text={vm.ipv4} what="the IPv4 address" />],
         ["IPv6", !ownAccounts && vm.ipv6 && <Copy text={vm.ipv6} what="the IPv6 address" />],
         ["Log in", ownAccounts ? "With an account of its own system" : <Copy text={`ppn ssh ${named ? vm.name : vm.id}`} what="the command" />],
-        ["User", !ownAccounts && <div class="row">{vm.user}{operate && vm.state === "running" && password}</div>],
+        ["User", !ownAccounts && <div class="row">{vm.user}{own && vm.state === "running" && password}</div>],
       ]} />
       <ErrorNote error={error} />
       {ports.length > 0 && <><h3>Published</h3><ul class="rows">{ports.map((port) => <Published key={`${port.domain}:${port.port}/${port.protocol}`} vm={vm} port={port} onDone={reload} />)}</ul></>}
