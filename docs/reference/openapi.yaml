@@ -1900,6 +1900,24 @@ paths:
             application/octet-stream:
               schema: { type: string, format: binary }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/admin-key:
+    post:
+      operationId: admin_key
+      x-from: local
+      summary: Makes this node's admin key, unless it has one
+      description: The key has no power until the log names it. Refused on a node that is rented or may not operate.
+      responses:
+        "200":
+          description: The key
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, key]
+                properties:
+                  schema: { type: integer }
+                  key: { type: string, description: its public half in hex }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/log/latest:
     post:
       operationId: log_latest

@@ -393,16 +393,18 @@ const struct cli_command *const cli_commands[] = {
             cmd_authority, CLI_GROUP_KEYS, "ppn authority show vault\n"),
     COMMAND(
         "recover",
-        "--root KEY... [--recovery FILE]... [--next KEY]... "
+        "[--here] [--root KEY]... [--recovery FILE]... [--next KEY]... "
         "[--trust-until KEY:NUMBER]...",
         "Sets new root keys when the old ones are lost or stolen",
         "  --recovery FILE  a recovery key that the network was founded with (default: paper,\n"
         "                   you type its words)\n"
+        "  --here           this machine gets the new root key, as the first one had the old\n"
         "  --root KEY       the public half of a new root key\n"
         "  --next KEY       the public half of a new recovery key (default: keep the old ones)\n"
         "  --trust-until KEY:NUMBER\n"
         "                   the entries of that root key after NUMBER become invalid\n",
-        cmd_recover, CLI_GROUP_KEYS, "ppn recover --root \"$(ppn key show new.key)\"\n"),
+        cmd_recover, CLI_GROUP_KEYS,
+        "ppn recover --here\nppn recover --root \"$(ppn key show new.key)\"\n"),
 
     NULL};
 

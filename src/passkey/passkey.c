@@ -183,7 +183,8 @@ bool passkey_pass_on(const struct node_call *call, const struct node_device *dev
         if (required)
             api_reply_error(call->request, PPN_ERROR_UNREACHABLE,
                             "this needs the admin key, and no machine that runs has it. Switch on "
-                            "the one that has, usually the first");
+                            "the one that has, usually the first. If that is gone for good, take "
+                            "your paper to another machine, and run there: ppn recover --here");
         return required;
     }
     ppn_hex(device->id.bytes, sizeof(device->id.bytes), id);

@@ -197,7 +197,8 @@ start_network() { # COUNT ADMIT
     local i
     # VMs have addresses of the same range in every lab. With an empty PPN_LAB_GUEST_RANGE, n1 chooses as on a real machine.
     local range=${PPN_LAB_GUEST_RANGE-198.18.0.0/15}
-    node_launch n1 --found "$name" ${range:+--guest-range "$range"}
+    node_launch n1 --found "$name" ${range:+--guest-range "$range"} \
+        ${PPN_LAB_RECOVERY_KEY:+--recovery-key "$PPN_LAB_RECOVERY_KEY"}
     node_ready n1 || exit 1
     for ((i = 2; i <= $1; i++)); do
         node_launch "n$i" --seed "$(seed_for "n$i")"

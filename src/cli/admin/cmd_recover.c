@@ -13,13 +13,14 @@
  * holds their hashes. They name new root keys. The old root keys become void, and so do their
  * entries that nobody had seen. No check is ever switched off. */
 
-enum { OPTION_RECOVERY = CLI_LONG, OPTION_ROOT, OPTION_NEXT, OPTION_TRUST_UNTIL };
+enum { OPTION_RECOVERY = CLI_LONG, OPTION_ROOT, OPTION_NEXT, OPTION_TRUST_UNTIL, OPTION_HERE };
 
 struct recovering {
     struct cli_keys drawer;
     struct admission_recover recover;
     struct admission_key next[ADMISSION_RECOVERY_MAX];
     uint32_t next_count;
+    bool here;
 };
 
 static int compare_keys(const void *a, const void *b)
@@ -58,6 +59,10 @@ static int trust_until_option(struct cli *cli, struct admission_recover *recover
 static int option(struct cli *cli, struct recovering *asked, int letter)
 {
     struct admission_recover *recover = &asked->recover;
+    if (letter == OPTION_HERE) {
+        asked->here = true;
+        return CLI_OK;
+    }
     if (letter == OPTION_TRUST_UNTIL)
         return trust_until_option(cli, recover, optarg);
     if (letter == OPTION_RECOVERY)
@@ -139,6 +144,28 @@ static int open_drawer(struct cli *cli, const struct cli_keys *keys, struct cli_
     return CLI_OK;
 }
 
+/* Makes the node's own admin key a root key. The owner's devices can use no other. */
+static int add_own_key(struct cli *cli, const struct admission *log,
+                       struct admission_recover *recover)
+{
+    if (recover->root_count == ADMISSION_ROOTS_MAX)
+        return cli_usage(cli, "at most %d keys", ADMISSION_ROOTS_MAX);
+    int code = CLI_OK;
+    struct admission_key *key = &recover->roots[recover->root_count++];
+    json_t *answer = cli_call(cli, API_POST, "/v1/admin-key", json_object(), NULL, &code);
+    if (answer == NULL)
+        return code;
+    bool parsed = cli_parse_key(cli_text(answer, "key"), key);
+    json_decref(answer);
+    const struct admission_admin *known = admission_admin_by_key(log, key);
+    if (parsed && (known == NULL || known->live))
+        return CLI_OK;
+    (void)fputs("ppn recover: the admin key of this machine was removed, and never counts again. "
+                "Use another machine, or --root\n",
+                stderr);
+    return CLI_REFUSED;
+}
+
 /* The next recovery keys: those named, or the same again, which the log knows by hash alone. */
 static void fill(struct recovering *asked, const struct cli_admin *admin)
 {
@@ -175,6 +202,7 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
     static const struct option options[] = {
         {"recovery", required_argument, NULL, OPTION_RECOVERY},
         {"root", required_argument, NULL, OPTION_ROOT},
+        {"here", no_argument, NULL, OPTION_HERE},
         {"next", required_argument, NULL, OPTION_NEXT},
         {"trust-until", required_argument, NULL, OPTION_TRUST_UNTIL},
         {"cut", required_argument, NULL, OPTION_TRUST_UNTIL}, /* its name in 0.1.0 */
@@ -186,14 +214,17 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
         code = option(cli, &asked, letter);
     if (code != CLI_OK || !cli_arguments(cli, argc, 0, 0))
         return code != CLI_OK ? code : cli->exit;
-    if (asked.recover.root_count == 0)
-        return cli_usage(cli, "name the new root key: ppn key new FILE prints it");
+    if (asked.recover.root_count == 0 && !asked.here)
+        return cli_usage(cli, "name the new root key: --here makes it on this machine, and ppn key "
+                              "new FILE prints one for --root");
     bool replaces_paper = asked.next_count > 0;
     if (asked.drawer.count == 0)
         (void)cli_keys_add(cli, &asked.drawer, "paper");
     code = cli_admin_open_log(cli, &admin);
     if (code == CLI_OK)
         code = open_drawer(cli, &asked.drawer, &admin);
+    if (code == CLI_OK && asked.here)
+        code = add_own_key(cli, admin.log, &asked.recover);
     if (code == CLI_OK) {
         fill(&asked, &admin);
         struct admission_entry entry = {.kind = ADMISSION_RECOVER, .as.recover = asked.recover};

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: ISC
+
+/* POST /v1/admin-key: makes this node's admin key if it has none, and gives its public half. The
+ * key has no power until the log names it, as after `ppn recover --here`. */
+
+#include <string.h>
+
+#include "node/api/action.h"
+#include "node/pool/shared_settings.h"
+#include "os/os_worker.h"
+
+/* There is only one, because two jobs would write two keys into one file. */
+static struct making {
+    struct node_pool *pool; /* NULL: no job runs */
+    struct api_request *request;
+    struct node_identity identity;
+    struct ppn_failure failure;
+    enum ppn_error error;
+} making;
+
+static void reply(struct api_request *request, const struct node_identity *identity)
+{
+    char key[PPN_HEX_MAX];
+    ppn_hex(identity->admin_id.bytes, sizeof(identity->admin_id.bytes), key);
+    api_reply_json(request, json_pack("{ss}", "key", key));
+}
+
+static void write_key(void *context)
+{
+    struct making *job = context;
+    job->error = node_identity_found(job->pool->options.state_dir, &job->identity, &job->failure);
+}
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct making *job = context;
+    (void)request;
+    job->request = NULL;
+}
+
+static void on_written(void *context, bool cancelled)
+{
+    struct making *job = context;
+    struct node_identity *identity = &job->pool->identity;
+    if (cancelled)
+        job->error =
+            ppn_fail(&job->failure, PPN_ERROR_BUSY, "the daemon is busy or stops; try again");
+    if (job->error == PPN_OK) {
+        identity->admin_id = job->identity.admin_id;
+        memcpy(identity->admin_secret, job->identity.admin_secret, NODE_SECRET_SIZE);
+        identity->has_admin = true;
+    }
+    if (job->request != NULL && job->error == PPN_OK)
+        reply(job->request, identity);
+    else if (job->request != NULL)
+        api_reply_failure(job->request, &job->failure);
+    node_identity_wipe(&job->identity);
+    job->pool = NULL;
+}
+
+static void make(const struct node_call *call)
+{
+    struct node_pool *pool = call->flows->pool;
+    if (!node_shared_trusted(pool, &pool->identity.id)) {
+        api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
+                        "%s is rented or may not operate, so it must not hold an admin key; use a "
+                        "machine of your own",
+                        pool->name);
+    } else if (pool->identity.has_admin) {
+        reply(call->request, &pool->identity);
+    } else if (making.pool != NULL) {
+        api_reply_error(call->request, PPN_ERROR_BUSY, "the key is being made; try again");
+    } else {
+        making = (struct making){.pool = pool, .request = call->request};
+        api_request_watch(call->request, &(struct api_watch){.context = &making, .gone = on_gone});
+        if (os_worker_submit(pool->worker, write_key, on_written, &making) != PPN_OK)
+            on_written(&making, true);
+    }
+}
+
+const struct node_action node_action_admin_key = {.no_vm = true, .run = make};
