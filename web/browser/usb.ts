@@ -1,7 +1,7 @@
 // A USB disk and a share become places, with no terminal; tests/system/web/usb starts it.
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import type { Page } from "playwright-core";
+import type { Locator, Page } from "playwright-core";
 import { assertAccessible, button, confirm, ppn, run, visit } from "./lab";
 
 const [plug = "", nas = ""] = process.argv.slice(2);
@@ -10,6 +10,13 @@ async function look(page: Page, name: string): Promise<void> {
   await assertAccessible(page);
   const folder = process.env.PPN_SCREENSHOTS;
   if (folder !== undefined) await page.screenshot({ path: join(folder, `${name}.png`) });
+}
+
+async function fillShare(dialog: Locator): Promise<void> {
+  await dialog.getByRole("radio", { name: /^NAS/ }).check();
+  await dialog.getByLabel("Share", { exact: true }).fill(`\\\\${nas}\\backup`);
+  await dialog.getByLabel("User", { exact: true }).fill("anna");
+  await dialog.getByLabel("Password of that user").fill("secret");
 }
 
 void visit("n1", async (current) => {
@@ -36,15 +43,19 @@ void visit("n1", async (current) => {
   await current.step("a share is the second place", async () => {
     await button(page, "Add a place").click();
     await dialog.getByText("is a place for backups already").waitFor();
-    await dialog.getByRole("radio", { name: /^NAS/ }).check();
-    await dialog.getByLabel("Share", { exact: true }).fill(`\\\\${nas}\\backup`);
-    await dialog.getByLabel("User", { exact: true }).fill("anna");
-    await dialog.getByLabel("Password of that user").fill("secret");
+    await fillShare(dialog);
     await dialog.getByLabel("Make it the second place").check();
     await look(page, "usb-share");
     await confirm(page, "Add the place");
     await button(page, "Done").click();
     await page.getByText(/^Second place: (?!not yet)/).waitFor();
     await look(page, "usb-both");
+  });
+
+  await current.step("a place that has backups changes no schedule, and the page says so", async () => {
+    await button(page, "Add a place").click();
+    await fillShare(dialog);
+    await confirm(page, "Add the place");
+    await page.getByText("the schedule stays as it is").waitFor();
   });
 });

@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { command, request, toError } from "../../api/client";
 import { usePool } from "../../store/live";
 import { useSession } from "../../store/session";
-import { Checkbox, Choices, FormDialog, Note, Select, TextField } from "../../ui";
+import { Checkbox, Choices, FormDialog, Note, Select, TextField, toast } from "../../ui";
 import { throwWithoutFlags } from "../shared/flags";
 import { machineOptions, useForm } from "../shared/hooks";
 import type { Place, Schedule } from "./plan";
@@ -108,6 +108,7 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
     const { place, created } = await request<{ place: Place; created: boolean }>("POST", "/v1/backup-places", placeBody(erases ? { ...form, password: "" } : form, disk));
     await untilKnown(place);
     if (created) onCreated(place);
+    else toast({ warning: "This place has backups already, so the schedule stays as it is. To back up there, choose it in the schedule." });
     // A repository that exists already may hold what a fire left, and a schedule would thin that out unasked.
     if (form.nightly && !scheduled && created) await request("POST", "/v1/backup-schedule", { place: place.location });
     if (form.also && scheduled && created) await request("POST", "/v1/backup-schedule", { second_place: place.location });
