@@ -97,6 +97,15 @@ test("the moment after a move, before the new copy begins, asks for no command",
   assert.deepEqual(of(pool).map(({ title }) => title), ["A first copy is on its way"]);
 });
 
+test("no copy is on its way while the only other machines are dead", () => {
+  const pool = poolOf("three", (scene) => {
+    scene.vms = scene.vms.filter((vm) => vm.node === "office");
+    for (const machine of scene.machines.filter(({ name }) => name !== "office")) machine.state = "dead";
+    scene.whatIf = { safe: false, node: "office", sentence: "If office fails, web would be gone.", fix: "wait for its first copy: ppn protect web", nodes: [] };
+  });
+  assert.deepEqual(of(pool).map(({ title }) => title).filter((title) => !title.endsWith(" is down")), []);
+});
+
 test("a pool without usable KVM is not called ready", () => {
   const pool = poolOf("empty", ({ machines }) => machines.forEach((machine) => (machine.kvm = "runs")));
   assert.deepEqual([verdict(pool).tone, of(pool)[0]?.key], ["warn", "kvm"]);

@@ -157,8 +157,9 @@ function safetyTodos(pool: Pool): Todo[] {
     const waits = fix.startsWith("wait for") || pool.vms.some((vm) => fix === `ppn protect ${vm.name}` && (vm.copy ?? "off") !== "off");
     const see = { text: "It needs nothing from you.", button: `See ${machine.name}`, act: open("machines", machine.name) };
     const step = remedy(pool, effect ?? { blocks: true, text: pool.whatIf?.sentence ?? "", fix });
-    if (waits) todos.push({ key: "what-if", tone: "busy", title: "A first copy is on its way", ...see });
-    else if (step) todos.push({ key: "what-if", tone: "warn", title: `Prepare for a failure of ${machine.name}`, ...step });
+    const hasTarget = pool.machines.some((other) => other !== machine && !isDown(other));
+    if (waits && hasTarget) todos.push({ key: "what-if", tone: "busy", title: "A first copy is on its way", ...see });
+    else if (!waits && step) todos.push({ key: "what-if", tone: "warn", title: `Prepare for a failure of ${machine.name}`, ...step });
   }
   return todos;
 }
