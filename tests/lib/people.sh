@@ -9,8 +9,11 @@ setting_of() { sed -n "s/^$2 = //p" "$lab_folder/$1.conf" | tr -s ', ' '\n'; } #
 
 # Makes the machine a device, as wg-quick would. Sets $page to the address of the page and of DNS.
 becomes_device() { # MACHINE NAME OPTION...
-    local item
     does device add "${@:2}" --file "$lab_folder/$1.conf"
+    connects "$1"
+}
+connects() { # MACHINE: with the settings in $lab_folder/MACHINE.conf
+    local item
     lab plug "$1" >/dev/null && on "$1" wireguard-go "dev$$$1" >/dev/null 2>&1 || fail "no tunnel on $1"
     grep -v '^Address\|^DNS' "$lab_folder/$1.conf" | on "$1" wg setconf "dev$$$1" /dev/stdin || fail "wg setconf"
     at "$1" ip link set "dev$$$1" mtu 1420 up

@@ -1,10 +1,11 @@
 // For tests of the page against a real lab. The script that starts them has made the lab (tests/lib/web.sh).
 import axe from "axe-core";
 import assert from "node:assert/strict";
-import { execFile, spawn } from "node:child_process";
+import { type ChildProcessByStdio, execFile, spawn } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import type { Readable, Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { type Browser, type BrowserContextOptions, errors, type Locator, type Page } from "playwright-core";
@@ -53,22 +54,19 @@ export async function assertAccessible(page: Page): Promise<void> {
   assert.deepEqual(serious.flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary ?? ""}`)), [], `axe on ${page.url()}`);
 }
 
-/** One browser, and one `ppn web`. */
+/** One browser, and from the first link on one `ppn web`. */
 export class Visit {
   /** Errors of scripts, violations of the policy, and requests to other origins. */
   readonly faults: string[] = [];
-  private readonly server;
-  private readonly links: AsyncIterator<string, undefined>;
-  private hasLink = true;
+  private server?: ChildProcessByStdio<Writable, Readable, null>;
+  private links?: AsyncIterator<string, undefined>;
 
-  constructor(readonly browser: Browser, node: string) {
-    this.server = spawn(join(bin, "ppn"), ["web", "--no-open", "--json"], { env: environment(node), stdio: ["pipe", "pipe", "inherit"] });
-    this.links = createInterface(this.server.stdout)[Symbol.asyncIterator]();
-  }
+  constructor(readonly browser: Browser, private readonly node: string) {}
 
   async link(): Promise<string> {
-    if (!this.hasLink) this.server.stdin.write("\n");
-    this.hasLink = false;
+    this.server?.stdin.write("\n");
+    this.server ??= spawn(join(bin, "ppn"), ["web", "--no-open", "--json"], { env: environment(this.node), stdio: ["pipe", "pipe", "inherit"] });
+    this.links ??= createInterface(this.server.stdout)[Symbol.asyncIterator]();
     const { value } = await this.links.next();
     assert.ok(value, "ppn web has ended");
     return (JSON.parse(value) as { url: string }).url;
@@ -106,7 +104,7 @@ export class Visit {
   }
 
   async close(): Promise<void> {
-    this.server.kill();
+    this.server?.kill();
     await this.browser.close();
   }
 }

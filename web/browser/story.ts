@@ -11,15 +11,14 @@ import type { Vm } from "../src/api/types";
 import { SIZES } from "./chromium";
 import { assertAccessible, button, confirm, ppn, run, until, type Visit, visit } from "./lab";
 import { person } from "./person";
+import { go, newVm, terminal, type } from "./steps";
 
 const [labTool = "", folder = ""] = process.argv.slice(2);
 /** A label has no spaces, quotes or equals signs. */
 const MARKUP = "<img/src><b>bold</b>&amp;";
 
-const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
 const heading = (page: Page, name: string | RegExp) => page.getByRole("heading", { level: 1, name }).waitFor();
 const vm = async () => (JSON.parse(await ppn("n1", "ls", "--json")) as { vms: Vm[] }).vms[0];
-const terminal = (page: Page) => page.getByRole("region", { name: "Console" });
 
 async function assertNoMarkup(page: Page): Promise<void> {
   assert.equal(await page.locator("main img, main b, main script").count(), 0);
@@ -38,24 +37,6 @@ async function openVm(page: Page): Promise<void> {
   await page.getByRole("link", { name: "web" }).first().click();
 }
 
-let commands = 0;
-
-/** Runs a command at the serial console, as soon as the guest has a shell. */
-async function type(page: Page, command: string): Promise<void> {
-  // A booting guest loses parts of a line, so the probe has no quote or bracket that could stay open.
-  const [probe, mark] = [++commands, ++commands];
-  await terminal(page).getByText("Connected", { exact: true }).waitFor();
-  await button(page, "Keyboard").click();
-  await until("the guest has a shell", async () => {
-    await page.keyboard.insertText(`expr 7700000 + ${probe}`);
-    await page.keyboard.press("Enter");
-    return terminal(page).getByText(`${7700000 + probe}`).first().waitFor({ timeout: 2000 }).then(() => true, () => false);
-  });
-  await page.keyboard.insertText(`${command}; `);
-  await page.keyboard.type(`expr 7700000 + ${mark}\n`);
-  await terminal(page).getByText(`${7700000 + mark}`).waitFor();
-}
-
 async function admit(page: Page): Promise<void> {
   const { words } = JSON.parse(await ppn("n2", "status", "--json")) as { words: string };
   await go(page, "Machines");
@@ -69,22 +50,7 @@ async function admit(page: Page): Promise<void> {
 
 async function firstVm(page: Page): Promise<void> {
   await ppn("n1", "cordon", "n1"); // so that the consoles pass through another machine
-  await go(page, "Home");
-  await page.getByRole("link", { name: "New VM" }).click();
-  await button(page, "Add a disk or an ISO").click();
-  await page.getByRole("dialog").getByLabel("File", { exact: true }).setInputFiles(join(process.env.PPN_IMAGES ?? "", "tiny.qcow2"));
-  await confirm(page, "Upload");
-  await page.getByRole("radio", { name: "tiny" }).check();
-  await page.getByRole("radio", { name: "Own size" }).check();
-  await page.getByRole("spinbutton", { name: "CPUs" }).fill("1");
-  await page.getByRole("spinbutton", { name: "Memory (GiB)" }).fill("0.1875");
-  await page.getByRole("spinbutton", { name: "Disk (GiB)" }).fill("0.125");
-  await page.getByLabel("Name", { exact: true }).fill("web");
-  await page.getByLabel("Allow emulation").check();
-  await page.getByText("It goes to n2.").waitFor();
-  await assertAccessible(page);
-  await button(page, "Create VM").click();
-  await heading(page, /^web/);
+  await newVm(page, "web", "n2");
   await ppn("n1", "uncordon", "n1");
 }
 

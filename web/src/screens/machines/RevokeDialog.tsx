@@ -25,6 +25,7 @@ export function RevokeDialog({ node, onClose }: { node: string; onClose: () => v
       {own && <Note tone="warn">{own} will leave the pool with it. {up ? "If the machine is in your hands, move its VMs away first." : "Copies stay, and you can take them over afterwards."}</Note>}
       {own && up && <Select label="Its VMs" value={vms} onChange={setVms} options={[["stop", "Shut them down first"], ["keep", "Leave them running there"]]} />}
       <Checkbox label="Keep the ports that were published from it" hint="Not for a stolen machine: the thief may have published some." checked={keepPorts} onChange={setKeepPorts} />
+      {!machine?.rights?.includes("rented") && <p class="hint">If it was stolen, the thief also has the keys of HTTPS, the VPN, backups and alerts. The manual says how to replace them, under “A machine was stolen”.</p>}
       <TextField label={`Type ${node} to confirm`} value={typed} onInput={setTyped} />
     </FormDialog>
   );

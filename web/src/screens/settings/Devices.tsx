@@ -2,7 +2,7 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { command, path, request, toError } from "../../api/client";
 import { useGet, useTick } from "../../store/hooks";
 import { usePool } from "../../store/live";
-import { useMay } from "../../store/session";
+import { useMay, useSession } from "../../store/session";
 import { Badge, Button, Card, Choices, Dialog, Empty, ErrorNote, FormDialog, Loading, Note, Select, TextField } from "../../ui";
 import { machineOptions, useForm } from "../shared/hooks";
 import { checkedName, freeName, nameLike } from "../shared/names";
@@ -101,20 +101,24 @@ function Code({ added: { name, config, qr, locked }, page, onClose }: { added: A
   );
 }
 
-function ChangeRight({ device, onClose }: { device: Device; onClose: () => void }) {
+const LAST_OWNER = <Note tone="warn">This is your only device with the right Owner, and without it you would need a terminal. First add another, and make its passkey.</Note>;
+
+function ChangeRight({ device, last, onClose }: { device: Device; last: boolean; onClose: () => void }) {
   const [may, setMay] = useState(device.may);
   const save = async () => {
     const { locked } = await command<{ locked: boolean }>("device-right", { name: device.id, right: may === "nothing" ? "none" : may });
     if (locked) throw new Error(`The right is saved, but ${stillLocked(device.name)}`);
   };
   return (
-    <FormDialog title={`Right of ${device.name}`} action="Save" onClose={onClose} onSubmit={save}>
+    <FormDialog title={`Right of ${device.name}`} action="Save" disabled={last && may !== "owner"} onClose={onClose} onSubmit={save}>
       <Right value={may} onChange={setMay} />
+      {last && may !== "owner" && LAST_OWNER}
     </FormDialog>
   );
 }
 
-function Row({ device, vpn, people, reload }: { device: Device; vpn: boolean; people: Person[] | undefined; reload: () => void }) {
+/** `last`: the page is open on this device, and no other one is the owner's. */
+function Row({ device, last, vpn, people, reload }: { device: Device; last: boolean; vpn: boolean; people: Person[] | undefined; reload: () => void }) {
   const person = people?.find(({ id }) => id === device.person);
   const orphaned = device.person !== undefined && people !== undefined && person === undefined;
   const works = device.live && (device.vpn === true || device.node !== "") && !orphaned && !device.blocked;
@@ -125,8 +129,8 @@ function Row({ device, vpn, people, reload }: { device: Device; vpn: boolean; pe
     return request("POST", path`/v1/devices/${device.id}/block`).then(reload);
   });
   const remove = (close: () => void) => (
-    <FormDialog title={`Remove ${device.name}`} action="Remove" danger onClose={close} onSubmit={removeOrBlock}>
-      <p>It loses its connection to the pool, and its key never works again. You can add the device anew, with a new code.</p>
+    <FormDialog title={`Remove ${device.name}`} action="Remove" danger disabled={last} onClose={close} onSubmit={removeOrBlock}>
+      {last ? LAST_OWNER : <p>It loses its connection to the pool, and its key never works again. You can add the device anew, with a new code.</p>}
     </FormDialog>
   );
   return (
@@ -134,12 +138,12 @@ function Row({ device, vpn, people, reload }: { device: Device; vpn: boolean; pe
       <div>
         <strong>{device.name}</strong>
         <span class="hint">{works ? `${may}. Through ${device.vpn ? "the VPN" : device.node}, as ${device.ipv4}` : device.blocked ? "It reaches nothing. Remove it again when the machine with the admin key runs." : orphaned ? "Its person is gone. Remove it." : "Remove it, and add it again."}</span>
-        {works && vpn && !device.vpn && <span class="hint">It stops when {device.node} is off. To use the VPN, remove it and add it again.</span>}
+        {works && vpn && !device.vpn && <span class="hint">It stops when {device.node} is off. To use the VPN, add it again under a new name, and then remove this one.</span>}
       </div>
       {!works && <Badge tone="warn" word={device.blocked ? "Blocked" : "Does not work"} />}
       {useMay().own && (
         <div class="row">
-          {device.person === undefined && !device.blocked && <Opens small label={`Change the right of ${device.name}`} dialog={(close) => <ChangeRight device={device} onClose={close} />}>Change the right</Opens>}
+          {device.person === undefined && !device.blocked && <Opens small label={`Change the right of ${device.name}`} dialog={(close) => <ChangeRight device={device} last={last} onClose={close} />}>Change the right</Opens>}
           <Opens small kind="quiet" icon="trash" label={`Remove ${device.name}`} dialog={remove} />
         </div>
       )}
@@ -155,6 +159,8 @@ export function Devices() {
   const hasVpn = vpn.data?.address !== undefined;
   const [shown, setShown] = useState<{ added: Added; seesPage: boolean }>();
   const devices = data?.devices ?? [];
+  const session = useSession();
+  const isLast = ({ name }: Device) => Boolean(session.device) && name === session.who && !devices.some((other) => other.name !== name && other.may === "owner" && other.live && !other.blocked);
   const add = (person?: Person) => (
     <Opens small icon="plus" label={person && `Add a device for ${person.name}`} dialog={(close) => <Add devices={devices} vpn={hasVpn} person={person} onAdded={(added, seesPage) => setShown({ added, seesPage })} onClose={close} />}>Add a device</Opens>
   );
@@ -164,7 +170,7 @@ export function Devices() {
         <ErrorNote error={error} />
         {!data && !error && <Loading />}
         {data?.devices.length === 0 && <Empty icon="phone" title="No device yet">With the WireGuard app, a phone or a Windows PC reaches your VMs and this page from anywhere.</Empty>}
-        {devices.length > 0 && <ul class="rows">{devices.map((device) => <Row key={device.id} device={device} vpn={hasVpn} people={people.data?.people} reload={reload} />)}</ul>}
+        {devices.length > 0 && <ul class="rows">{devices.map((device) => <Row key={device.id} device={device} last={isLast(device)} vpn={hasVpn} people={people.data?.people} reload={reload} />)}</ul>}
         <OwnerOnly what="add or remove a device or a person, or to change their rights" />
         {shown && <Code added={shown.added} page={shown.seesPage ? data?.page : undefined} onClose={() => setShown(undefined)} />}
       </Card>

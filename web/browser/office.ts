@@ -1,0 +1,174 @@
+// An office without a terminal; tests/system/web/office starts it. The browser is on the owner's device, n2 asks to join,
+// and n3 is the employee's laptop. This file runs no command of ppn.
+import assert from "node:assert/strict";
+import { mkdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Download, Locator, Page } from "playwright-core";
+import { SIZES } from "./chromium";
+import { assertAccessible, button, confirm, run, until, visit } from "./lab";
+import { addAuthenticator } from "./passkey";
+import { go, newVm, terminal, type } from "./steps";
+
+const [labTool = "", plug = "", folder = ""] = process.argv.slice(2);
+const lab = process.env.PPN_LAB_NAME ?? "";
+const store = join(folder, ".pki", "nssdb"); // where Chromium keeps what its user has imported
+const works = (work: Promise<unknown>) => work.then(() => true, () => false);
+const sheReaches = (address: string) => works(run("ip", "netns", "exec", `ppn-${lab}-n3`, "ping", "-c", "2", "-W", "2", address));
+
+async function look(page: Page, name: string): Promise<void> {
+  await assertAccessible(page);
+  if (process.env.PPN_SCREENSHOTS) await page.screenshot({ path: join(process.env.PPN_SCREENSHOTS, `office-${name}.png`) });
+}
+
+async function download(link: Locator): Promise<Download> {
+  return (await Promise.all([link.page().waitForEvent("download"), link.click()]))[0];
+}
+
+async function devices(page: Page): Promise<void> {
+  await go(page, "Settings");
+  await page.getByRole("navigation", { name: "Settings" }).getByRole("link", { name: "Devices" }).click();
+}
+
+async function inGuest(page: Page, command: string): Promise<void> {
+  await go(page, "VMs");
+  await page.getByRole("link", { name: "files" }).first().click();
+  await button(page, "Serial console").click();
+  await type(page, command);
+}
+
+async function admit(page: Page): Promise<void> {
+  await go(page, "Home");
+  await button(page, "Compare the words").click();
+  await look(page, "admit");
+  await confirm(page, "The words match: admit");
+  await page.getByText("2 machines up").waitFor();
+}
+
+/** Gives the address of her VM. */
+async function addPerson(page: Page): Promise<string> {
+  await devices(page);
+  await button(page, "Add a person").click();
+  await page.getByRole("dialog").getByLabel("Name").fill("Anna");
+  await page.getByRole("dialog").getByLabel("files").selectOption("use");
+  await confirm(page, "Add the person");
+  await button(page, "Add a device for Anna").click();
+  await confirm(page, "Add the device");
+  await (await download(page.getByRole("link", { name: "Save the file" }))).saveAs(`/run/ppn-lab/${lab}/n3.conf`);
+  await confirm(page, "Done");
+  await look(page, "people");
+  const address = (await run("getent", "ahostsv4", "files.ppn")).split(" ")[0] ?? "";
+  await until("she reaches her VM", () => sheReaches(address));
+  return address;
+}
+
+async function backUp(page: Page): Promise<void> {
+  await inGuest(page, "echo 4200 euros >/disk/offer.txt; sync");
+  await go(page, "Backups");
+  await button(page, "Add a place").click();
+  await run(plug, "n2", "Elements");
+  await page.getByLabel("Erase this disk").check();
+  await look(page, "disk");
+  await confirm(page, "Erase and add the place");
+  await confirm(page, "Done");
+  await page.getByText(/^Backed up/).waitFor();
+  await look(page, "backups");
+}
+
+async function fetchFile(page: Page, picture: string): Promise<void> {
+  await go(page, "Backups");
+  await button(page, "Files of files").click();
+  await button(page, "@sda1").click();
+  const file = await download(button(page, "Download offer.txt"));
+  assert.equal(readFileSync(await file.path(), "utf8"), "4200 euros\n");
+  await look(page, picture);
+  await page.keyboard.press("Escape");
+}
+
+/** The tab stays open all the time, and the device gets no new setting. */
+async function takeOver(page: Page): Promise<void> {
+  await go(page, "Home");
+  await page.getByRole("heading", { name: "You can lose any one machine" }).waitFor();
+  await look(page, "home");
+  await page.setViewportSize(SIZES.phone);
+  await run(labTool, "off", "n1");
+  await button(page, "Take over").waitFor();
+  await look(page, "lost");
+  await button(page, "Take over").click();
+  await page.getByText("files will run on n2").waitFor();
+  await look(page, "takeover");
+  await confirm(page, "Take over 1 VM");
+  await page.getByText("1 VM running").waitFor();
+  await look(page, "afterwards");
+}
+
+process.env.HOME = folder;
+mkdirSync(store, { recursive: true });
+await run("certutil", "-N", "-d", `sql:${store}`, "--empty-password");
+
+await visit("n1", (here) => here.step("the page leads to HTTPS, and the owner trusts the root", async () => {
+  await until("the tunnel works", () => works(run("curl", "-sfm", "5", "http://pool.ppn/")));
+  const page = await here.open("http://pool.ppn/");
+  await look(page, "first");
+  await page.getByRole("link", { name: "set up HTTPS" }).click();
+  await button(page, "Switch HTTPS on").click();
+  const root = await (await download(page.getByRole("link", { name: "get the root certificate" }))).path();
+  await run("certutil", "-A", "-d", `sql:${store}`, "-n", "ppn", "-t", "C,,", "-i", root);
+  await until("HTTPS answers", () => works(run("curl", "-sfm", "5", "--cacert", root, "https://pool.ppn/")));
+}));
+
+// Chromium reads its roots when it starts.
+if (!process.exitCode) await visit("n1", async (here) => {
+  const page = await here.open("https://pool.ppn/");
+  let hers = "";
+  await addAuthenticator(page);
+  await here.step("a passkey", async () => {
+    await button(page, "Make the passkey").click();
+    await button(page, "Make the passkey").waitFor({ state: "detached" });
+  });
+  await here.step("the owner cannot lock himself out", async () => {
+    await devices(page);
+    await button(page, "Remove phone").click();
+    assert.ok(await button(page.getByRole("dialog"), "Remove").isDisabled());
+    await look(page, "last-device");
+    await confirm(page, "Cancel");
+    await button(page, "Change the right of phone").click();
+    await page.getByRole("radio", { name: "Look" }).check();
+    assert.ok(await button(page, "Save").isDisabled());
+    await confirm(page, "Cancel");
+  });
+  await here.step("the first VM", () => newVm(page, "files", "n1"));
+  await here.step("a machine is admitted", () => admit(page));
+  await here.step("a person and her laptop", async () => {
+    hers = await addPerson(page);
+  });
+  await here.step("a disk is plugged in, and gets a backup", () => backUp(page));
+  await here.step("a file is deleted, and fetched", async () => {
+    await inGuest(page, "rm /disk/offer.txt; sync; cat /disk/offer.txt");
+    await terminal(page).getByText("No such file").first().waitFor();
+    await fetchFile(page, "file");
+  });
+  await here.step("the first machine dies, and the phone takes over", async () => {
+    await takeOver(page);
+    await until("she reaches her VM again", () => sheReaches(hers));
+  });
+  await here.step("the person is removed", async () => {
+    await devices(page);
+    await button(page, "Remove Anna").click();
+    await confirm(page, "Remove");
+    await page.getByText("Its person is gone").waitFor();
+    assert.equal(await sheReaches(hers), false);
+    await run("ping", "-c", "1", "-w", "30", hers);
+    await look(page, "removed");
+  });
+  await here.step("files come back without the first machine, and the page says what needs the paper", async () => {
+    await fetchFile(page, "file-phone");
+    await go(page, "Home");
+    await page.getByRole("link", { name: "See n1" }).click();
+    await button(page, "Revoke").click();
+    await page.getByText("If it was stolen").waitFor();
+    await page.getByLabel("Type n1 to confirm").fill("n1");
+    await button(page.getByRole("dialog"), "Revoke").click();
+    await page.getByRole("alert").getByText("ppn recover --here").waitFor();
+    await look(page, "revoke");
+  });
+});

@@ -1,0 +1,45 @@
+// What an owner does in more than one story.
+import { join } from "node:path";
+import type { Page } from "playwright-core";
+import { assertAccessible, button, confirm, until } from "./lab";
+
+export const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
+export const terminal = (page: Page) => page.getByRole("region", { name: "Console" });
+
+let commands = 0;
+
+/** Runs a command at the serial console, as soon as the guest has a shell. */
+export async function type(page: Page, command: string): Promise<void> {
+  // A booting guest loses parts of a line, so the probe has no quote or bracket that could stay open.
+  const [probe, mark] = [++commands, ++commands];
+  await terminal(page).getByText("Connected", { exact: true }).waitFor();
+  await button(page, "Keyboard").click();
+  await until("the guest has a shell", async () => {
+    await page.keyboard.insertText(`expr 7700000 + ${probe}`);
+    await page.keyboard.press("Enter");
+    return terminal(page).getByText(`${7700000 + probe}`).first().waitFor({ timeout: 2000 }).then(() => true, () => false);
+  });
+  await page.keyboard.insertText(`${command}; `);
+  await page.keyboard.type(`expr 7700000 + ${mark}\n`);
+  await terminal(page).getByText(`${7700000 + mark}`).waitFor();
+}
+
+/** Uploads the tiny image, and makes the pool's first VM of it. */
+export async function newVm(page: Page, name: string, node: string): Promise<void> {
+  await go(page, "Home");
+  await page.getByRole("link", { name: "New VM" }).click();
+  await button(page, "Add a disk or an ISO").click();
+  await page.getByRole("dialog").getByLabel("File", { exact: true }).setInputFiles(join(process.env.PPN_IMAGES ?? "", "tiny.qcow2"));
+  await confirm(page, "Upload");
+  await page.getByRole("radio", { name: "tiny" }).check();
+  await page.getByRole("radio", { name: "Own size" }).check();
+  await page.getByRole("spinbutton", { name: "CPUs" }).fill("1");
+  await page.getByRole("spinbutton", { name: "Memory (GiB)" }).fill("0.1875");
+  await page.getByRole("spinbutton", { name: "Disk (GiB)" }).fill("0.125");
+  await page.getByLabel("Name", { exact: true }).fill(name);
+  await page.getByLabel("Allow emulation").check();
+  await page.getByText(`It goes to ${node}.`).waitFor();
+  await assertAccessible(page);
+  await button(page, "Create VM").click();
+  await page.getByRole("heading", { level: 1, name: new RegExp(`^${name}`) }).waitFor();
+}
