@@ -52,6 +52,18 @@ await visit("n2", async (here) => {
     await button(page, "The words match: admit").click();
     await page.getByText("3 of 3 machines up").waitFor();
   });
+  await here.step("a console opens only with the passkey", async () => {
+    await show(page, "vms/books");
+    await unlocks(false);
+    await button(page, "Screen").click();
+    await page.getByText("The passkey gave no answer").waitFor();
+    await button(page, "Close the console").click();
+    await unlocks(true);
+    await button(page, "Screen").click();
+    await page.getByText("Connected", { exact: true }).waitFor();
+    await page.locator(".glass canvas[width='720']").waitFor();
+    await check(page, "owner-console");
+  });
   await here.step("a person, devices, and the switch of encryption", async () => {
     await show(page, "settings/devices");
     await button(page, "Add a person").click();
