@@ -10,8 +10,8 @@ disk_packages() { # SUITE
     local t64=t64
     [ "$1" != bookworm ] || t64=
     echo linux-image-amd64 systemd-sysv udev dbus apparmor systemd-resolved openssh-server e2fsprogs iputils-ping \
-        libsodium23 liblmdb0 libjansson4 libyaml-0-2 libqrencode4 libexpat1 libwslay1 libnbd0 \
-        {libev4,libmicrohttpd12,libarchive13}"$t64"
+        libsodium23 liblmdb0 libjansson4 libyaml-0-2 libqrencode4 libexpat1 libwslay1 libnbd0 libfido2-1 \
+        {libev4,libmicrohttpd12,libarchive13,libguestfs0}"$t64"
     awk '$1 == "run" {print $2}' "$root/tools/packages"
 }
 
@@ -67,7 +67,7 @@ disk_trim() { # TREE
     done
     for name in modprobe@{configfs,dm_mod,drm,efi_pstore,fuse,loop}.service dev-{hugepages,mqueue}.mount \
         sys-{kernel-{config,debug,tracing},fs-fuse-connections}.mount proc-sys-fs-binfmt_misc.automount \
-        systemd-{binfmt,update-utmp,update-utmp-runlevel}.service; do
+        systemd-{binfmt,update-utmp,update-utmp-runlevel}.service {blk-availability,ldmtool,lvm2-monitor}.service; do
         ln -s /dev/null "$units/$name" || return
     done
     for name in journald logind networkd resolved udevd; do # their seccomp filters are compiled at each start
