@@ -49,7 +49,7 @@ static const struct rule arguments[] = {
     {NULL, NULL}};
 
 static const struct rule values[] = {
-    {"|--may|", "look operate nothing"},
+    {"|--may|", "look operate owner nothing"},
     {"|--node|--on|--via|--replaces|", "/v1/nodes"},
     {"|--to-vm|--operate|", "/v1/vms"},
     {"|--for|", "/v1/people"},

@@ -52,7 +52,7 @@ static int run(struct cli *cli, int argc, char **argv)
     struct cli_repository repo = {.create = true};
     struct cli_task task = {0};
     struct cli_schedule schedule = {0};
-    for (int option; (option = cli_task_getopt(cli, &task, argc, argv, "", options)) != -1;) {
+    for (int option; (option = cli_task_getopt(cli, &task, argc, argv, "h", options)) != -1;) {
         if (option == TO)
             repo.text = optarg;
         else if (option == SYSTEM_DISK)

@@ -155,7 +155,7 @@ static int run(struct cli *cli, int argc, char **argv)
     struct cli_repository repo = {0};
     const char *forgotten = NULL;
     bool pages = false;
-    for (int option; (option = cli_getopt(cli, argc, argv, "", options)) != -1;) {
+    for (int option; (option = cli_getopt(cli, argc, argv, "h", options)) != -1;) {
         if (option == FROM)
             repo.text = optarg;
         else if (option == PAGE)

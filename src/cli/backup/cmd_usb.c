@@ -137,7 +137,7 @@ static int run(struct cli *cli, int argc, char **argv)
     const char *id = NULL;
     bool yes = false;
     int code = CLI_OK;
-    for (int option; (option = cli_getopt(cli, argc, argv, "", options)) != -1;) {
+    for (int option; (option = cli_getopt(cli, argc, argv, "h", options)) != -1;) {
         id = option == FORMAT ? optarg : id;
         yes |= option == CLI_OPTION_YES;
     }

@@ -36,7 +36,7 @@ static int run(struct cli *cli, int argc, char **argv)
     struct wish wish = {0};
     char target[API_TARGET_MAX];
     int code = CLI_OK;
-    for (int option; (option = cli_task_getopt(cli, &wish.task, argc, argv, "", options)) != -1;) {
+    for (int option; (option = cli_task_getopt(cli, &wish.task, argc, argv, "h", options)) != -1;) {
         wish.dry_run |= option == DRY_RUN;
         wish.restart |= option == RESTART;
     }

@@ -240,7 +240,7 @@ static int run(struct cli *cli, int argc, char **argv)
     struct cli_task task = {0};
     char target[API_TARGET_MAX];
     bool dry_run = false, stopped = false;
-    for (int option; (option = cli_task_getopt(cli, &task, argc, argv, "", options)) != -1;) {
+    for (int option; (option = cli_task_getopt(cli, &task, argc, argv, "h", options)) != -1;) {
         dry_run |= option == DRY_RUN;
         stopped |= option == STOPPED;
     }

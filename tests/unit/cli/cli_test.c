@@ -232,6 +232,7 @@ Test(command, every_command_has_help)
         const struct cli_command *command = cli_commands[at];
         cr_expect_eq(PPN(command->name, "--help"), CLI_OK, "%s", command->name);
         cr_expect_not_null(strstr(out_text, command->summary), "%s", command->name);
+        cr_expect_eq(PPN(command->name, "-h"), CLI_OK, "%s -h", command->name);
     }
 }
 

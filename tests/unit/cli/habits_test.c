@@ -181,6 +181,7 @@ Test(habits, completion_knows_what_may_stand_at_each_place)
     COMPLETES("n9\n", "admit", "");
     COMPLETES("--node=n2\n", "run", "a", "--node=n2");
     COMPLETES("--memory\n", "run", "--mem");
+    COMPLETES("owner\n", "device", "add", "phone", "--may", "ow");
     COMPLETES("", "run", "-m", "");
     COMPLETES("", "invite", "--rene"); /* only a sentence of its help has --renew */
     COMPLETES("", "--socket", "/nonexistent", "stop", "");
