@@ -31,9 +31,9 @@ static const struct words {
     {"move-to-copy", "use its copy of a VM that moves to it"},
     {"copy-snapshots", "keep snapshots in a copy"},
     {"people", "serve the devices of people"},
-    {"https", "serve the page by HTTPS"},
-    [29] = {"restore-in-place", "restore a backup into an existing VM"},
-    [30] = {"maintenance", "show its journal or its checks, or be rebooted"},
+    {"https", "serve the page by HTTPS, check a passkey or block a device"},
+    [29] = {"restore-in-place", "restore in place, or read files in backups and snapshots"},
+    [30] = {"maintenance", "show its journal or checks, reboot, or set a guest's password"},
 };
 
 static const struct words *words_of(uint32_t features)

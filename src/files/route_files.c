@@ -44,8 +44,10 @@ static void run_snapshot(const struct node_call *call)
     serve(call, &(struct node_files_order){.vm = call->vm.info.id, .snapshot = snapshot->id});
 }
 
-const struct node_action node_action_snapshot_files = {.run = run_snapshot};
-const struct node_action node_action_snapshot_download = {.run = run_snapshot};
+const struct node_action node_action_snapshot_files = {.feature = PPN_FEATURE_RESTORE_IN_PLACE,
+                                                       .run = run_snapshot};
+const struct node_action node_action_snapshot_download = {.feature = PPN_FEATURE_RESTORE_IN_PLACE,
+                                                          .run = run_snapshot};
 
 static void run_backup(const struct node_call *call)
 {
@@ -67,6 +69,8 @@ static void run_backup(const struct node_call *call)
         error = api_request_asker(call->request).local
                     ? node_repository_runner(pool, &repo, NULL, &runner, &failure)
                     : node_repository_check_runner(pool, &repo, &runner, &failure);
+    if (error == PPN_OK)
+        error = node_check_features(pool, &runner, PPN_FEATURE_RESTORE_IN_PLACE, &failure);
     if (error != PPN_OK) {
         api_reply_failure(call->request, &failure);
     } else if (!ppn_node_id_equal(&runner, &pool->identity.id)) {

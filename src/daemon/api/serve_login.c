@@ -200,27 +200,9 @@ static void set_password(const struct node_call *call)
     sodium_memzero(&guest, sizeof(guest));
 }
 
-/* An older node refuses the route by itself, so it has no feature of its own. One of the same
- * release serves to name the cause. */
-static void check_version(struct node_call *call)
-{
-    struct ppn_failure failure;
-    enum ppn_error error = node_check_features(call->flows->pool, &call->vm.node,
-                                               PPN_FEATURE_BACKUP_REPOSITORIES, &failure);
-    if (error == PPN_ERROR_UNSUPPORTED)
-        (void)ppn_fail(&failure, error,
-                       "the machine of %s runs an older version of PPN, so it cannot set a "
-                       "password: upgrade it",
-                       call->vm.info.config.name);
-    if (error == PPN_OK)
-        node_call_proceed(call);
-    else
-        node_call_fail(call, &failure);
-}
-
 const struct node_action node_action_vm_password = {.arguments_size = sizeof(struct password),
                                                     .read = read_password,
-                                                    .prepare = check_version,
+                                                    .feature = PPN_FEATURE_MAINTENANCE,
                                                     .run = set_password};
 
 /* ---- the connection ---- */
