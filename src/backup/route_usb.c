@@ -146,14 +146,9 @@ static void run_format(const struct node_call *call)
     struct node_usb *usb = flows->backups->usb;
     struct ppn_failure failure;
     struct node_member member;
-    struct api_who who;
     if (!is_trusted(call))
         return;
-    if (api_who_parse(api_request_segment(call->request, 0), &who, &failure) != PPN_OK) {
-        api_reply_failure(call->request, &failure);
-        return;
-    }
-    if (!node_serve_member(flows, call->request, &who, &member))
+    if (!node_serve_path_member(flows, call->request, &member))
         return;
     if (!ppn_node_id_equal(&member.id, &flows->pool->identity.id)) {
         if (api_request_asker(call->request).local)

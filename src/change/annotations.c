@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/api/find.h"
+#include "node/api/set_shared.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
 
@@ -64,17 +65,8 @@ static bool choose_name(const struct node_flows *flows, const char *id,
     return oldest.name != NULL && ppn_text_copy(name, NODE_SHARED_NAME_MAX + 1, oldest.name);
 }
 
-static void answer(void *context, const struct ppn_failure *failure)
-{
-    if (failure != NULL)
-        api_reply_failure(context, failure);
-    else
-        api_reply_done(context, NULL);
-}
-
 void node_annotate(const struct node_call *call, const char *id, const char *key, const char *text)
 {
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
     struct node_shared_entry old = find(call->flows->shared, id);
     char name[NODE_SHARED_NAME_MAX + 1];
     if (old.name != NULL) {
@@ -88,13 +80,11 @@ void node_annotate(const struct node_call *call, const char *id, const char *key
     }
     json_t *value = old.name != NULL ? json_deep_copy(old.value) : json_pack("{s:s}", "of", id);
     (void)json_object_del(value, key);
-    /* Without a watch the request lives until it is answered. */
-    api_request_watch(call->request, &(struct api_watch){.context = NULL});
     if (value == NULL ||
-        (text[0] != '\0' && json_object_set_new(value, key, json_string(text)) != 0) ||
-        node_shared_set(call->flows->shared, name, value, NODE_SHARED_PRIVATE, answer,
-                        call->request, &failure) != PPN_OK)
-        api_reply_failure(call->request, &failure);
+        (text[0] != '\0' && json_object_set_new(value, key, json_string(text)) != 0))
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+    else
+        node_serve_set_shared(call->flows->shared, call->request, name, value, NODE_SHARED_PRIVATE);
     json_decref(value);
 }
 

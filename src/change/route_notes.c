@@ -12,17 +12,11 @@ enum { NOTES_MAX = 8192 }; /* bytes of UTF-8 */
 /* False: the request got an error. */
 static bool find_id(const struct node_call *call, char id[static PPN_HEX_MAX])
 {
-    struct ppn_failure failure;
     struct node_member member;
-    struct api_who who;
     struct node_vm vm;
     if (strcmp(api_request_route(call->request)->pattern, "vms/*/notes") == 0)
         return node_annotated_vm(call, &vm, id);
-    if (api_who_parse(api_request_segment(call->request, 0), &who, &failure) != PPN_OK) {
-        api_reply_failure(call->request, &failure);
-        return false;
-    }
-    if (!node_serve_member(call->flows, call->request, &who, &member))
+    if (!node_serve_path_member(call->flows, call->request, &member))
         return false;
     ppn_hex(member.id.bytes, sizeof(member.id.bytes), id);
     return true;

@@ -296,15 +296,9 @@ static json_t *node_json(struct survey *s, uint32_t node)
 
 static void run_node(const struct node_call *call)
 {
-    struct ppn_failure failure;
     struct node_member member;
-    struct api_who who;
     struct survey s;
-    if (api_who_parse(api_request_segment(call->request, 0), &who, &failure) != PPN_OK) {
-        api_reply_failure(call->request, &failure);
-        return;
-    }
-    if (!node_serve_member(call->flows, call->request, &who, &member))
+    if (!node_serve_path_member(call->flows, call->request, &member))
         return;
     json_t *answer = survey(call->flows, &s) ? node_json(&s, index_of(&s, &member.id)) : NULL;
     const char *blind = answer != NULL ? blindness(&s) : NULL;

@@ -7,6 +7,7 @@
 #include "admission/admission.h"
 #include "https/authority.h"
 #include "node/api/action.h"
+#include "node/api/set_shared.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
 #include "os/os_address.h"
@@ -37,24 +38,6 @@ static void show(const struct node_call *call)
 
 const struct node_action node_action_https = {.no_vm = true, .run = show};
 
-static void answer(void *context, const struct ppn_failure *failure)
-{
-    if (failure != NULL)
-        api_reply_failure(context, failure);
-    else
-        api_reply_done(context, NULL);
-}
-
-static void set(const struct node_flows *flows, struct api_request *request, const char *name,
-                const json_t *value, enum node_shared_audience audience)
-{
-    struct ppn_failure failure;
-    /* Without a watch the request lives until it is answered. */
-    api_request_watch(request, &(struct api_watch){.context = NULL});
-    if (node_shared_set(flows->shared, name, value, audience, answer, request, &failure) != PPN_OK)
-        api_reply_failure(request, &failure);
-}
-
 /* ---- a new root ---- */
 
 struct making {
@@ -74,8 +57,8 @@ static void on_made(void *context, const struct os_child_result *result)
     else if (!making->replaces && https_is_on(making->flows))
         api_reply_done(making->request, NULL);
     else
-        set(making->flows, making->request, HTTPS_AUTHORITY_SETTING, authority,
-            NODE_SHARED_PRIVATE);
+        node_serve_set_shared(making->flows->shared, making->request, HTTPS_AUTHORITY_SETTING,
+                              authority, NODE_SHARED_PRIVATE);
     json_decref(authority);
     free(making);
 }
@@ -172,7 +155,8 @@ static void change(const struct node_call *call)
     if (value == NULL || (!settings->http && check_devices(call->flows, &failure) != PPN_OK))
         api_reply_failure(call->request, &failure);
     else
-        set(call->flows, call->request, HTTPS_PAGE_SETTING, value, NODE_SHARED_ALL);
+        node_serve_set_shared(call->flows->shared, call->request, HTTPS_PAGE_SETTING, value,
+                              NODE_SHARED_ALL);
     json_decref(value);
 }
 

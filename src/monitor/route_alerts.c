@@ -7,6 +7,7 @@
 #include "node/api/action.h"
 #include "node/api/find.h"
 #include "node/api/remote.h"
+#include "node/api/set_shared.h"
 
 enum { SETTING_TEXT = sizeof(NODE_ALERTS_PREFIX) + PPN_NAME_MAX };
 
@@ -89,25 +90,6 @@ static bool find(const struct node_call *call, char setting[static SETTING_TEXT]
     return true;
 }
 
-static void answer(void *context, const struct ppn_failure *failure)
-{
-    if (failure != NULL)
-        api_reply_failure(context, failure);
-    else
-        api_reply_done(context, NULL);
-}
-
-static void set(const struct node_call *call, const char *setting, const json_t *value,
-                enum node_shared_audience audience)
-{
-    struct ppn_failure failure;
-    /* Without a watch the request lives until it is answered. */
-    api_request_watch(call->request, &(struct api_watch){.context = NULL});
-    if (node_shared_set(call->flows->shared, setting, value, audience, answer, call->request,
-                        &failure) != PPN_OK)
-        api_reply_failure(call->request, &failure);
-}
-
 static void read_add(struct api_fields *fields, void *arguments)
 {
     struct ppn_failure failure;
@@ -137,8 +119,9 @@ static void add(const struct node_call *call)
                         "a pool has at most %d channels; remove one first",
                         NODE_ALERT_CHANNELS_MAX);
     else
-        set(call, setting, json_object_get(call->body, "channel"),
-            *private ? NODE_SHARED_PRIVATE : NODE_SHARED_ALL);
+        node_serve_set_shared(call->flows->shared, call->request, setting,
+                              json_object_get(call->body, "channel"),
+                              *private ? NODE_SHARED_PRIVATE : NODE_SHARED_ALL);
 }
 
 const struct node_action node_action_alert_add = {
@@ -159,7 +142,7 @@ static void remove_channel(const struct node_call *call)
 {
     char setting[SETTING_TEXT];
     if (find_existing(call, setting))
-        set(call, setting, NULL, NODE_SHARED_ALL);
+        node_serve_set_shared(call->flows->shared, call->request, setting, NULL, NODE_SHARED_ALL);
 }
 
 const struct node_action node_action_alert_remove = {.no_vm = true, .run = remove_channel};
@@ -203,7 +186,7 @@ static void test(const struct node_call *call)
                         "%s does not send through %s: that channel is private, or of a later "
                         "version",
                         call->flows->pool->name, name);
-    else if (node_channel_test(channel, answer, call->request, &failure) != PPN_OK)
+    else if (node_channel_test(channel, node_serve_done, call->request, &failure) != PPN_OK)
         api_reply_failure(call->request, &failure);
 }
 

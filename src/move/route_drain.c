@@ -85,13 +85,10 @@ static enum ppn_error check(const struct node_flows *flows, const struct node_me
 static bool may_begin(const struct node_call *call, uint32_t features, struct node_member *member)
 {
     struct ppn_failure failure;
-    struct api_who who;
-    if (api_who_parse(api_request_segment(call->request, 0), &who, &failure) == PPN_OK) {
-        if (!node_serve_member(call->flows, call->request, &who, member))
-            return false;
-        if (check(call->flows, member, features, &failure) == PPN_OK)
-            return true;
-    }
+    if (!node_serve_path_member(call->flows, call->request, member))
+        return false;
+    if (check(call->flows, member, features, &failure) == PPN_OK)
+        return true;
     api_reply_failure(call->request, &failure);
     return false;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "admission/passkeys.h"
+#include "node/api/set_shared.h"
 #include "node/membership/log.h"
 #include "node/membership/time.h"
 #include "node/pool/shared_settings.h"
@@ -76,14 +77,6 @@ static struct api_request *finish(struct adding *adding)
     return request;
 }
 
-static void answer(void *context, const struct ppn_failure *failure)
-{
-    if (failure != NULL)
-        api_reply_failure(context, failure);
-    else
-        api_reply_done(context, NULL);
-}
-
 static enum ppn_error sign(const struct adding *adding, struct admission_made *made,
                            struct ppn_failure *failure)
 {
@@ -109,9 +102,9 @@ static void on_stored(void *context, const struct ppn_failure *failure)
     struct node_log *log = adding->flows->log;
     struct ppn_failure why;
     if (failure == NULL && sign(adding, &made, &why) == PPN_OK)
-        node_log_submit(log, admission_made_slice(&made), answer, finish(adding));
+        node_log_submit(log, admission_made_slice(&made), node_serve_done, finish(adding));
     else
-        answer(finish(adding), failure != NULL ? failure : &why);
+        node_serve_done(finish(adding), failure != NULL ? failure : &why);
 }
 
 static void on_checked(void *context, const struct os_child_result *result)
@@ -124,7 +117,7 @@ static void on_checked(void *context, const struct os_child_result *result)
     if (passkey_checked(result, &failure) != PPN_OK ||
         node_shared_set(adding->flows->shared, name, adding->setting, NODE_SHARED_ALL, on_stored,
                         adding, &failure) != PPN_OK)
-        answer(finish(adding), &failure);
+        node_serve_done(finish(adding), &failure);
 }
 
 static void begin(const struct node_call *call, const struct node_device *device)
@@ -146,7 +139,7 @@ static void begin(const struct node_call *call, const struct node_device *device
     api_request_watch(call->request, &(struct api_watch){.context = adding, .gone = on_gone});
     if (passkey_check(call->flows, "key", adding->setting, on_checked, adding, &adding->child,
                       &failure) != PPN_OK)
-        answer(finish(adding), &failure);
+        node_serve_done(finish(adding), &failure);
 }
 
 static void add(const struct node_call *call)

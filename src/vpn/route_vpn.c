@@ -8,6 +8,7 @@
 
 #include "base/endpoint.h"
 #include "node/api/action.h"
+#include "node/api/set_shared.h"
 #include "node/pool/shared_settings.h"
 #include "node/reach/lan_address.h"
 #include "vpn/settings.h"
@@ -51,26 +52,6 @@ static void show(const struct node_call *call)
 }
 
 const struct node_action node_action_vpn = {.no_vm = true, .run = show};
-
-/* ---- storing ---- */
-
-static void answer(void *context, const struct ppn_failure *failure)
-{
-    if (failure != NULL)
-        api_reply_failure(context, failure);
-    else
-        api_reply_done(context, NULL);
-}
-
-static void store(const struct node_flows *flows, struct api_request *request, const json_t *value)
-{
-    struct ppn_failure failure;
-    /* Without a watch the request lives until it is answered. */
-    api_request_watch(request, &(struct api_watch){.context = NULL});
-    if (node_shared_set(flows->shared, VPN_CONFIG_SETTING, value, NODE_SHARED_PRIVATE, answer,
-                        request, &failure) != PPN_OK)
-        api_reply_failure(request, &failure);
-}
 
 /* ---- on, and changes ---- */
 
@@ -157,7 +138,8 @@ static void finish(struct setup *setup, const struct node_lan *found)
     json_t *value =
         configure(setup, found, &config, &failure) == PPN_OK ? vpn_config_json(&config) : NULL;
     if (value != NULL)
-        store(setup->flows, setup->request, value);
+        node_serve_set_shared(setup->flows->shared, setup->request, VPN_CONFIG_SETTING, value,
+                              NODE_SHARED_PRIVATE);
     else
         api_reply_failure(setup->request, &failure);
     sodium_memzero(&config, sizeof(config));
@@ -255,7 +237,8 @@ static void switch_off(const struct node_call *call)
                         "devices use the VPN, and would never connect again. First remove them: "
                         "see ppn devices");
     else
-        store(call->flows, call->request, NULL);
+        node_serve_set_shared(call->flows->shared, call->request, VPN_CONFIG_SETTING, NULL,
+                              NODE_SHARED_PRIVATE);
 }
 
 const struct node_action node_action_vpn_off = {.no_vm = true, .run = switch_off};

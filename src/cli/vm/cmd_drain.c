@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/vm/move_plan.h"
@@ -154,19 +155,13 @@ static int begin(struct cli *cli, const struct cli_task *task, const char *targe
 /* Without a helper, a machine that has booted opens no encrypted VM by itself. */
 static void warn_of_paper(struct cli *cli, const char *who)
 {
-    json_t *state = NULL;
-    char *text = NULL;
-    struct api_client_failure failure;
-    struct api_client_call call = {.method = API_GET, .target = "/v1/encryption"};
-    if (api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK)
-        state = json_loads(text, 0, NULL);
+    json_t *state = cli_encryption_state(cli);
     if (strcmp(cli_text(find_node(state, who), "opens"), "paper") == 0)
         (void)fputs(
             "No other machine can help it to open encrypted VMs. After the reboot they wait "
             "for the paper.\n",
             stderr);
     json_decref(state);
-    free(text);
 }
 
 static int begin_reboot(struct cli *cli, const struct cli_task *task, const char *target,

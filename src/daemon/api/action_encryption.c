@@ -215,12 +215,7 @@ static void run_unlock(const struct node_call *call)
 {
     struct ppn_failure failure;
     struct node_member member;
-    struct api_who who;
-    if (api_who_parse(api_request_segment(call->request, 0), &who, &failure) != PPN_OK) {
-        api_reply_failure(call->request, &failure);
-        return;
-    }
-    if (!node_serve_member(call->flows, call->request, &who, &member))
+    if (!node_serve_path_member(call->flows, call->request, &member))
         return;
     struct pending *pending = begin(call, NULL);
     if (pending != NULL &&

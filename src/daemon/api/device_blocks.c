@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/api/action.h"
+#include "node/api/set_shared.h"
 #include "node/pool/shared_settings.h"
 
 #define PREFIX "blocked-device/"
@@ -71,14 +72,6 @@ void node_device_blocks_close(struct node_device_blocks *blocks)
 
 /* ---- POST /v1/devices/ID/block ---- */
 
-static void answer(void *context, const struct ppn_failure *failure)
-{
-    if (failure != NULL)
-        api_reply_failure(context, failure);
-    else
-        api_reply_done(context, NULL);
-}
-
 static void block(const struct node_call *call)
 {
     const struct node_pool *pool = call->flows->pool;
@@ -98,15 +91,12 @@ static void block(const struct node_call *call)
     }
     ppn_hex(device.id.bytes, sizeof(device.id.bytes), name + strlen(name));
     json_t *value = json_object();
-    /* Without a watch the request lives until it is answered. */
-    api_request_watch(call->request, &(struct api_watch){.context = NULL});
-    /* Blocks came in the same release as HTTPS. A machine that is off hears of it later. */
-    if (value == NULL ||
-        node_check_features(pool, &device.node, PPN_FEATURE_HTTPS, &failure) ==
-            PPN_ERROR_UNSUPPORTED ||
-        node_shared_set(call->flows->shared, name, value, NODE_SHARED_ALL, answer, call->request,
-                        &failure) != PPN_OK)
+    /* A machine that is off is no obstacle, because it hears of the block later. */
+    if (value == NULL || node_check_features(pool, &device.node, PPN_FEATURE_HTTPS, &failure) ==
+                             PPN_ERROR_UNSUPPORTED)
         api_reply_failure(call->request, &failure);
+    else
+        node_serve_set_shared(call->flows->shared, call->request, name, value, NODE_SHARED_ALL);
     json_decref(value);
 }
 

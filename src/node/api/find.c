@@ -135,3 +135,14 @@ bool node_serve_member(const struct node_flows *flows, struct api_request *reque
     }
     return true;
 }
+
+bool node_serve_path_member(const struct node_flows *flows, struct api_request *request,
+                            struct node_member *member)
+{
+    struct ppn_failure failure;
+    struct api_who who;
+    if (api_who_parse(api_request_segment(request, 0), &who, &failure) == PPN_OK)
+        return node_serve_member(flows, request, &who, member);
+    api_reply_failure(request, &failure);
+    return false;
+}

@@ -25,3 +25,6 @@ bool node_serve_which(const struct node_flows *flows, struct api_request *reques
 /* Finds the member that the request names. False: the request got an error. */
 bool node_serve_member(const struct node_flows *flows, struct api_request *request,
                        const struct api_who *who, struct node_member *member);
+/* The same for the member that the first star of the path names. */
+bool node_serve_path_member(const struct node_flows *flows, struct api_request *request,
+                            struct node_member *member);
