@@ -156,7 +156,7 @@ uint64_t admission_device_person(const struct admission *log, struct admission_d
 }
 
 /* The fold compares the whole `node`, so it misses that a person's device has the address of
- * another device. A device of nobody keeps the address, because older releases trust it there. */
+ * another device. One without a person keeps the address, because older releases trust it there. */
 static bool is_displaced(const struct admission *log, const struct admission_item *device)
 {
     const struct admission_place *place = &log->facts[device->facts - 1].place;

@@ -62,7 +62,8 @@ static void name_user(uid_t uid, char who[static API_ACTOR_WHO_MAX + 1])
 
 struct api_actor api_actor_of_socket(int fd, const char *header, bool for_devices)
 {
-    static const char device[] = "device:", hers[] = "person:", owners[] = "owner:", web[] = "web:";
+    static const char device[] = "device:", people[] = "person:", owners[] = "owner:",
+                      web[] = "web:";
     struct api_actor actor = {.via = ""};
     struct ucred peer;
     socklen_t size = sizeof(peer);
@@ -71,7 +72,7 @@ struct api_actor api_actor_of_socket(int fd, const char *header, bool for_device
     bool owner = strncmp(header, owners, strlen(owners)) == 0;
     bool known = getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0;
     if (for_devices || (owner && known && peer.uid == geteuid())) {
-        bool personal = strncmp(header, hers, strlen(hers)) == 0;
+        bool personal = strncmp(header, people, strlen(people)) == 0;
         bool named = (personal || owner || strncmp(header, device, strlen(device)) == 0) &&
                      api_actor_read("device", strchr(header, ':') + 1, &actor);
         if (!named)

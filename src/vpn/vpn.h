@@ -27,8 +27,8 @@
  *   a laptop wakes in another network  it may take the address there, but no device comes
  *   both sides of a split have devices the later setting wins when they meet
  *   a candidate's disk is full         it tries again with each packet of a device
- *   a member runs 0.3.0                it knows no such device. The server masquerades devices of
- *                                      nobody, so they reach its VMs; those of people do not */
+ *   a member runs 0.3.0                it knows no such device. The server masquerades the devices
+ *                                      that are no person's, so only those reach its VMs */
 
 #include "os/os_loop.h"
 

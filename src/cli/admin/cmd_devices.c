@@ -648,7 +648,7 @@ int cmd_device(struct cli *cli, int argc, char **argv)
     if (sets)
         right = optind + 2 < argc ? argv[optind + 2] : "";
     if (right != NULL && !parse_right(right, &asked.may))
-        return cli_usage(cli, "a device may look, operate or nothing, or has the right owner");
+        return cli_usage(cli, "the right of a device is nothing, look, operate or owner");
     if (sets)
         return cli_finish(set_right(cli, &asked));
     if (strcmp(argv[optind], "add") == 0)

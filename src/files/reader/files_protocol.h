@@ -31,6 +31,6 @@ struct files_request {
     char path[FILES_PATH_MAX]; /* as the guest spells it */
 };
 
-/* An answer is a row of packets. The first byte of each is FILES_DATA, or in the last one an enum
+/* An answer is a series of packets. The first byte of each is FILES_DATA, or in the last one an enum
  * ppn_error, which the text of the failure follows. */
 enum { FILES_DATA = 0xff };
