@@ -284,16 +284,15 @@ struct node_restic *node_restic_order(struct node_restics *restics,
         free(job);
         return NULL;
     }
-    *job =
-        (struct node_restic){.restics = restics,
-                             .request = *request,
-                             .order = order,
-                             .light = (strcmp(verb, "list") == 0 || strcmp(verb, "prepare") == 0 ||
-                                       strcmp(verb, "describe") == 0 ||
-                                       strcmp(verb, "serve") == 0) &&
-                                      json_object_get(order, "in_turn") == NULL,
-                             .progress = -1,
-                             .stream = -1};
+    *job = (struct node_restic){.restics = restics,
+                                .request = *request,
+                                .order = order,
+                                .light =
+                                    (strcmp(verb, "list") == 0 || strcmp(verb, "prepare") == 0 ||
+                                     strcmp(verb, "describe") == 0 || strcmp(verb, "serve") == 0) &&
+                                    json_object_get(order, "in_turn") == NULL,
+                                .progress = -1,
+                                .stream = -1};
     job->request.repo = NULL;
     os_timer_init(&job->progress_timer, restics->pool->loop, report_progress, job);
     TAILQ_INSERT_TAIL(&restics->jobs, job, link);

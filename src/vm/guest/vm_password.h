@@ -9,7 +9,7 @@
 #include "vm/guest/vm_login.h"
 #include "vm/net/vm_address.h"
 
-enum { VM_PASSWORD_S = 50 }; /* less than the page's server lets a request be silent */
+enum { VM_PASSWORD_S = 50 }; /* for the login and chpasswd together */
 
 struct vm_password {
     const uint8_t *login_secret;

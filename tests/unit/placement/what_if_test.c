@@ -19,7 +19,8 @@ static void three_machines(void)
 {
     for (int i = 0; i < NODES; i++)
         (void)pool_add(&machines, 4 * GIB, 2);
-    view = (struct what_if_pool){machines.nodes, duties, NODES, vms, 0, false, NOW_MS, .vpn_on = false};
+    view = (struct what_if_pool){machines.nodes, duties, NODES,          vms, 0,
+                                 false,          NOW_MS, .vpn_on = false};
 }
 
 TestSuite(what_if, .init = three_machines);
