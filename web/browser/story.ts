@@ -88,6 +88,27 @@ async function consoles(page: Page): Promise<void> {
   await terminal(page).getByText("typed-on-screen-z_Q:").last().waitFor();
 }
 
+/** The tiny guest lacks chpasswd, so a script takes the hash. */
+async function password(page: Page): Promise<void> {
+  await type(page, "echo 'cat >/tmp/shadow' >/bin/chpasswd; chmod +x /bin/chpasswd");
+  await button(page, "Set password").click();
+  await page.getByLabel("New password").fill("Grüße a'b");
+  await confirm(page, "Set password");
+  const [, , salt = "", hash = ""] = (await ppn("n1", "ssh", "web", "cat /tmp/shadow")).split("$");
+  assert.equal(await run("openssl", "passwd", "-6", "-salt", salt, "Grüße a'b"), `$6$${salt}$${hash}`);
+}
+
+async function advice(page: Page): Promise<void> {
+  await go(page, "Backups");
+  await button(page, "Add a place").click();
+  await page.getByRole("radio", { name: /^Mounted disk/ }).check();
+  await page.getByLabel("Folder", { exact: true }).fill("n9:/media/usb");
+  await button(page, "Add the place").click();
+  await page.getByRole("dialog").getByRole("link", { name: "See machines" }).click();
+  await heading(page, "Machines");
+  assert.equal(await page.getByRole("dialog").count(), 0);
+}
+
 /** The guest stays off afterwards. Its disk shows after the takeover what the revert did. */
 async function snapshot(page: Page): Promise<void> {
   await openVm(page);
@@ -222,6 +243,8 @@ await visit("n1", async (here) => {
   await here.step("a machine is admitted by its six words", () => admit(page));
   await here.step("the first VM, from an upload", () => firstVm(page));
   await here.step("typing in both consoles", () => consoles(page));
+  await here.step("a password is set later", () => password(page));
+  await here.step("advice is a button", () => advice(page));
   await here.step("another site is refused", () => foreignOrigin(here, page));
   await here.step("the other screens, and markup in a label and in notes", () => otherScreens(page));
   await here.step("a device gets its code", () => addDevice(page));
