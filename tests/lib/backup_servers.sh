@@ -60,19 +60,3 @@ start_s3() {
     serve 9443 "$root/tests/lib/s3_server.py" "$server" 9443 "$work/s3" "$(cat "$work/secret")" "$work/s3.pem" "$work/s3.key"
 }
 s3_refuses() { echo "$*" >"$work/s3/fault"; } # PATTERN STATUS CODE MESSAGE
-
-# The shares "backup", which is FOLDER, and "archive", which is the same but read-only. The user is anna.
-start_smbd() { # FOLDER PASSWORD
-    local own=$work/samba key
-    mkdir -p "$own"
-    install -d -o 1234 "$1"
-    { cat /etc/passwd && echo "anna:*:1234:1234::/:/bin/false"; } >"$own/passwd"
-    {
-        printf '%s\n' '[global]' 'smb ports = 445' 'disable netbios = yes' 'load printers = no' "log file = $own/log"
-        for key in 'private dir' {lock,state,cache,pid}' directory'; do echo "$key = $own"; done
-        printf '%s\n' "ncalrpc dir = $own/rpc" '[backup]' "path = $1" 'read only = no' '[archive]' "path = $1"
-    } >"$own/smb.conf"
-    # shellcheck disable=SC2016 # for the inner shell
-    serve 445 unshare -m sh -c 'mount --bind "$1/passwd" /etc/passwd &&
-        printf "%s\n" "$2" "$2" | smbpasswd -c "$1/smb.conf" -s -a anna && exec smbd -F -s "$1/smb.conf"' - "$own" "$2"
-}
