@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admission/admission.h"
 #include "base/log.h"
 #include "https/authority.h"
 #include "https/guests.h"
@@ -103,7 +104,8 @@ static void check(void *context)
     if (!https_is_on(https->flows))
         return;
     os_timer_after(&https->check, ppn_seconds(CHECK_S));
-    if (os_process_is_root() && pool->options.mesh != NODE_MESH_PLAIN)
+    if (os_process_is_root() && pool->options.mesh != NODE_MESH_PLAIN &&
+        admission_founded(pool->log))
         (void)!https_guests_listen(&https->guests, &failure);
     note(https, &https->listening, &failure);
     if (authority != NULL) {

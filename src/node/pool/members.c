@@ -247,6 +247,9 @@ bool node_device_sees_page(const struct node_pool *pool, const struct node_devic
 void node_page_address(const struct node_pool *pool, uint8_t address[static 16])
 {
     uint8_t bits, network6[16];
+    memset(address, 0, 16);
+    if (!admission_founded(pool->log)) /* a machine that waits to be admitted has no page */
+        return;
     node_guest_ranges(pool, address, &bits, network6);
     address[15] = 1;
 }
