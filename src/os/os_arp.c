@@ -48,7 +48,8 @@ static struct os_arp *holds;
 static bool is_held_here(const struct os_arp *probe)
 {
     const struct os_arp *hold = holds;
-    while (hold && memcmp(hold->address, probe->address, sizeof(hold->address)) != 0)
+    while (hold && (hold->interface != probe->interface ||
+                    memcmp(hold->address, probe->address, sizeof(hold->address)) != 0))
         hold = hold->next_hold;
     return hold != NULL;
 }

@@ -276,6 +276,13 @@ Test(net, an_address_that_another_machine_has_is_left_to_it)
     while (!is_answered(&rig, address))
         ;
     cr_expect_not(os_arp_is_taken(held));
+    struct os_arp *probe;
+    int taken = -1;
+    cr_assert_eq(os_arp_probe(rig.loop, "w0", address, on_asked, &taken, &probe, &failure), PPN_OK);
+    while (taken < 0)
+        os_loop_turn(rig.loop);
+    os_arp_close(probe);
+    cr_expect_eq(taken, 1, "this machine holds it");
     ip(&rig, "address add 192.168.7.200/24 dev w1");
     ip(&rig, "neighbour add 192.168.7.9 dev w1 nud probe lladdr 02:00:00:00:00:09"); /* it speaks */
     while (is_answered(&rig, address))
