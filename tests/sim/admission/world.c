@@ -110,7 +110,8 @@ static void make_keys(struct world *w)
 {
     w->model.key_count = KEYS;
     for (uint32_t i = 0; i < KEYS; i++) {
-        memset(w->model.keys[i].bytes, 0, ADMISSION_KEY_SIZE);
+        /* No zeros: in the middle of a device's `node` they would make it a person's device. */
+        memset(w->model.keys[i].bytes, 1, ADMISSION_KEY_SIZE);
         uint64_t spread = (i + 1) * 0x9e3779b97f4a7c15u;
         memcpy(w->model.keys[i].bytes, &spread, sizeof spread);
         w->model.keys[i].bytes[31] = (uint8_t)(i + 1);
