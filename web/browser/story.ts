@@ -104,7 +104,7 @@ async function advice(page: Page): Promise<void> {
   await page.getByRole("radio", { name: /^Mounted disk/ }).check();
   await page.getByLabel("Folder", { exact: true }).fill("n9:/media/usb");
   await button(page, "Add the place").click();
-  await page.getByRole("dialog").getByRole("link", { name: "See machines" }).click();
+  await page.getByRole("dialog").getByRole("link", { name: "Machines" }).click();
   await heading(page, "Machines");
   assert.equal(await page.getByRole("dialog").count(), 0);
 }

@@ -6,53 +6,100 @@ export interface Way {
   href: string;
 }
 
-const LISTS = new Map<string, [button: string, ...route: string[]]>([
-  ["ps", ["See VMs", "vms"]],
-  ["ls", ["See VMs", "vms"]],
-  ["nodes", ["See machines", "machines"]],
-  ["joins", ["See machines", "machines"]],
-  ["tasks", ["See activity", "activity"]],
-  ["history", ["See activity", "activity"]],
-  ["backups", ["See backups", "backups"]],
-  ["trash", ["See the trash", "settings", "trash"]],
-  ["image ls", ["See images", "settings", "images"]],
-  ["encryption", ["See encryption", "settings", "encryption"]],
-]);
+/** The commands for which the name of a screen stands: that name, and the route. */
+const PLACES: [commands: string, place: string, ...route: string[]][] = [
+  ["status", "Home"],
+  ["ps|ls|show|snapshots", "VMs", "vms"],
+  ["nodes|joins|why|rights", "Machines", "machines"],
+  ["doctor", "Checks", "machines"],
+  ["tasks|tasks wait|history", "Activity", "activity"],
+  ["log", "Signed log", "activity", "log"],
+  ["backups|backup --off|backup --keep", "Backups", "backups"],
+  ["trash|trash restore|trash empty", "Trash", "settings", "trash"],
+  ["image ls|image rm", "Images", "settings", "images"],
+  ["devices|device add|device rm|device may|people|person change", "Devices", "settings", "devices"],
+  ["alerts", "Alerts", "settings", "alerts"],
+  ["encryption", "Encryption", "settings", "encryption"],
+];
 
-/** The commands that take one name: its screen, and what to do there. */
-const NAMED = new Map<string, [screen: string, purpose: string]>([
-  ["show", ["vms", ""]],
-  ["snapshots", ["vms", ""]],
-  ["logs", ["vms", " to see its console"]],
-  ["console", ["vms", " to use its console"]],
-  ["start", ["vms", " to start it"]],
-  ["stop", ["vms", " to shut it down"]],
-  ["restart", ["vms", " to restart it"]],
-  ["move", ["vms", " to move it"]],
-  ["protect", ["vms", " to see to its copy"]],
-  ["why", ["machines", ""]],
-  ["uncordon", ["machines", " to let it take VMs"]],
-]);
+/** The commands that do something: what the page calls that, and the route. A name is appended to "vms" and "machines" alone. */
+const ACTIONS: typeof PLACES = [
+  ["run|image pull", "New VM", "new"],
+  ["start", "Start", "vms"],
+  ["stop", "Stop", "vms"],
+  ["restart", "Restart", "vms"],
+  ["logs|console", "Console", "vms"],
+  ["move", "Move", "vms"],
+  ["protect", "Protect", "vms"],
+  ["rename", "Rename", "vms"],
+  ["change", "Change", "vms"],
+  ["clone", "Clone", "vms"],
+  ["eject", "Eject", "vms"],
+  ["encrypt", "Encrypt", "vms"],
+  ["publish", "Publish", "vms"],
+  ["unpublish", "Unpublish", "vms"],
+  ["rm", "Remove", "vms"],
+  ["takeover", "Take over", "machines"],
+  ["drain", "Move VMs off", "machines"],
+  ["uncordon", "Uncordon", "machines"],
+  ["reboot", "Reboot", "machines"],
+  ["revoke", "Revoke", "machines"],
+  ["enroll|invite|admit", "Add a machine", "machines", ""],
+  ["tasks cancel", "Cancel the task", "activity"],
+  ["backup", "Back up", "backups"],
+  ["backup --new-keys", "Add the place again", "backups"],
+  ["prove", "Prove", "backups"],
+  ["restore", "Restore", "backups"],
+  ["image add", "Add an image", "settings", "images"],
+  ["vpn on", "Set up the VPN", "settings", "devices"],
+  ["https on|https new-root", "HTTPS", "settings", "https"],
+  ["alerts test", "Test the channel", "settings", "alerts"],
+  ["unlock", "Unlock a machine", "settings", "encryption"],
+];
 
-/** Only a command that is a whole clause, and has no options, can be replaced without harm to its sentence. */
-const CLAUSE = /(^|[:;.] )(?:[Ss]ee |use: )?`?[Pp]pn ([a-z]+)(?: ([a-z0-9][a-z0-9-]*))?`?(?=$|;|\.(?: |$))/g;
+/** The options for which those screens have a field. A command with any other stays a command. */
+const OPTIONS = /^--(allow-rented|domain|forget|help|iso|keep|lost|name|new-keys|no-node|node|off|on|shut-down|stopped|windows)$/;
 
-function wayOf(verb: string, name: string | undefined): Way | undefined {
-  const [button, ...route] = LISTS.get(name === undefined ? verb : `${verb} ${name}`) ?? [];
-  if (button !== undefined) return { button, href: href(...route) };
-  const [screen, purpose = ""] = NAMED.get(verb) ?? [];
-  return screen === undefined || name === undefined ? undefined : { button: `Open ${name}${purpose}`, href: href(screen, name) };
+/** Only its words tell where a command ends and its sentence goes on. A test finds those that are missing here. */
+const ENDS = "afterwards|and|brings|gives|has|in|lists|on|or|printed|prints|says|shows|still|takes|them|there|tries|waits|when|whether|while|with(?! --)|works";
+const WORD = `(?!(?:${ENDS})(?![\\w-]))[\\w-]+(?:[.:/@=,][\\w-]+)*`;
+const COMMAND = new RegExp(`(\\b[Ss]ee |\\b[Rr]un(?=:? ))?(:? )?(["\`]?)\\b(?:[Ss]udo )?[Pp]pn (?:help )?((?:encryption|https|vpn) on\\b|${WORD})((?: ${WORD})*)\\3`, "g");
+
+/** The page cannot choose the machine on which a command is given, and on another one it may hit another VM. */
+const AT_ONE_MACHINE = /Here, ppn |ppn [a-z ]+"? (here|on its machine|on that machine)\b/;
+
+/** What stands before the end of a name such as web.ppn, before a command that is only told of, and before an enroll that adds no machine. */
+const NO_ADVICE = /([./-]|\b(its|ran|upgrade that machine:) `?)$/;
+
+const rowOf = (command: string) => [...PLACES, ...ACTIONS].find(([commands]) => commands.split("|").includes(command));
+
+function wayOf(verb: string, words: string[], openVm: string | undefined): Way | undefined {
+  const options = words.filter((word) => word.startsWith("-"));
+  const row = [...words.slice(0, 1), ...options].map((word) => rowOf(`${verb} ${word}`)).find(Boolean) ?? rowOf(verb);
+  const changes = verb === "encryption" ? words.length > 0 : verb === "rights" && words.length > 1;
+  if (row === undefined || changes || !options.every((option) => OPTIONS.test(option))) return undefined;
+  const [, label, ...route] = row;
+  const shows = PLACES.includes(row);
+  const takesName = ["vms", "machines"].includes(route.join("/"));
+  const [name, second] = words.filter((word, at) => takesName && /^[a-z0-9][a-z0-9-]*$/.test(word) && !/^--(?!lost)/.test(words[at - 1] ?? ""));
+  if (name === undefined) return { button: label, href: href(...route.filter(Boolean), ...(route[0] === "vms" && !shows && openVm ? [openVm] : [])) };
+  const button = shows ? `Open ${name}` : label === "Console" ? `Console of ${name}` : `${label} ${name}`;
+  return { button: verb === "move" && second ? `${button} to ${second}` : button, href: href(...route, name) };
 }
 
-/** The text in pieces, with a way in place of each command that has one. */
-export function withWays(text: string): (string | Way)[] {
+/** The text in pieces, with a way in place of each command that has one. A command that names no VM is about `openVm`. */
+export function withWays(text: string, openVm?: string): (string | Way)[] {
   const parts: (string | Way)[] = [];
   let done = 0;
-  for (const { 0: whole, 1: before = "", 2: verb = "", 3: name, index } of text.matchAll(CLAUSE)) {
-    const way = wayOf(verb, name);
-    if (way === undefined) continue;
-    parts.push(text.slice(done, index) + before, way);
+  for (const { 0: whole, 1: lead = "", 2: gap = "", 3: quote = "", 4: verb = "", 5: words = "", index } of AT_ONE_MACHINE.test(text) ? [] : text.matchAll(COMMAND)) {
+    const way = wayOf(verb, words.split(" ").slice(1), openVm);
+    if (way === undefined || NO_ADVICE.test(text.slice(0, index) + lead + gap + quote)) continue;
+    const said = lead.replace("Run", "Use").replace("run", "use").replace(/see /i, (see) => (way.button.startsWith("Open ") ? "" : see));
+    parts.push(text.slice(done, index) + said + gap, way);
     done = index + whole.length;
   }
   return [...parts, text.slice(done).replace(/^\.$/, "")].filter((part) => part !== "");
 }
+
+/** Whether the text still sends its reader to a terminal. */
+export const needsTerminal = (text: string): boolean => withWays(text).some((part) => typeof part === "string" && /\b(sudo|ppn) [a-z]|ppn-node --/.test(part));

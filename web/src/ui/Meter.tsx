@@ -1,6 +1,7 @@
 import type { Task } from "../api/types";
 import { bytes } from "../lib/format";
 import type { Shown, Tone } from "../lib/states";
+import { Prose } from "./Note";
 
 export function Badge({ tone, word }: Shown) {
   return <span class={`badge ${tone}`}>{word}</span>;
@@ -25,7 +26,7 @@ export function Progress({ label, done = 0, total = 0, text }: { label: string; 
   const full = total > 0 ? Math.round(share(done, total)) : undefined;
   return (
     <div class="meter">
-      <span>{label}</span>
+      <span><Prose text={label} /></span>
       <span>{text ?? (full === undefined ? "" : `${full}%`)}</span>
       <div class={`bar busy${full === undefined ? " endless" : ""}`} role="progressbar" aria-label={label} aria-valuenow={full}>
         <div style={{ width: `${full ?? 30}%` }} />

@@ -2,6 +2,7 @@ import type { ComponentChildren } from "preact";
 import type { Failure } from "../api/types";
 import { withWays } from "../lib/advice";
 import { causeAndStep, nextStep } from "../lib/format";
+import { parseRoute } from "../lib/route";
 import type { Tone } from "../lib/states";
 import { Icon } from "./Icon";
 
@@ -12,7 +13,8 @@ const closeDialog = ({ currentTarget }: { currentTarget: HTMLElement }) => curre
 
 /** A sentence of the daemon. Its commands become buttons where the page can do the same, and code between backticks. */
 export function Prose({ text }: { text: string }) {
-  return <>{withWays(text).map((part) => (typeof part === "string" ? withCode(part) : <a class="button plain small" href={part.href} onClick={closeDialog}>{part.button}</a>))}</>;
+  const [screen, name] = parseRoute(location.hash);
+  return <>{withWays(text, screen === "vms" ? name : undefined).map((part) => (typeof part === "string" ? withCode(part) : <a class="button plain small" href={part.href} onClick={closeDialog}>{part.button}</a>))}</>;
 }
 
 export function Note({ tone = "quiet", children }: { tone?: Tone; children: ComponentChildren }) {

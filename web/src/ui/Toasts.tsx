@@ -1,7 +1,7 @@
 import type { Failure } from "../api/types";
 import { Cell, useCell } from "../lib/cell";
 import { Icon } from "./Icon";
-import { ErrorNote, Note } from "./Note";
+import { ErrorNote, Note, Prose } from "./Note";
 
 const TOASTS_MAX = 3;
 const SUCCESS_MS = 5000;
@@ -27,7 +27,7 @@ export function Toasts() {
     <div class="toasts" aria-live="polite">
       {useCell(toasts).map(({ id, what }) => (
         <div class="toast" key={id}>
-          {typeof what === "string" ? <p class="note good"><Icon name="check" />{what}</p> : "warning" in what ? <Note tone="warn">{what.warning}</Note> : <ErrorNote error={what} />}
+          {typeof what === "string" ? <p class="note good"><Icon name="check" /><span><Prose text={what} /></span></p> : "warning" in what ? <Note tone="warn"><Prose text={what.warning} /></Note> : <ErrorNote error={what} />}
           <button type="button" class="button quiet small" aria-label="Close the message" onClick={() => dismiss(id)}>
             <Icon name="close" />
           </button>

@@ -1,6 +1,7 @@
 // The button and the dialog for something that the owner should do.
 import { path, request } from "../../api/client";
 import type { Vm } from "../../api/types";
+import { needsTerminal } from "../../lib/advice";
 import { capital } from "../../lib/format";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
@@ -43,7 +44,7 @@ export function ActDialog({ act, onClose }: { act: Act | undefined; onClose: () 
         <Dialog title="How to fix it" onClose={onClose}>
           <p>{capital(act.alarm.text)}.</p>
           <p class="note quiet"><Prose text={act.alarm.fix} /></p>
-          <p class="hint">This needs a terminal. “This machine” is {node}.</p>
+          <p class="hint">{needsTerminal(act.alarm.fix) && "This needs a terminal. "}“This machine” is {node}.</p>
         </Dialog>
       );
     default:
