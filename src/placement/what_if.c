@@ -414,10 +414,10 @@ static void judge_duties(struct loss *c)
             duties->tunnels == 1 ? "phone or laptop" : "phones or laptops",
             duties->tunnels == 1 ? "its" : "their");
         say(e->fix, "%s",
-            c->pool->vpn_on
-                ? "remove each, and add it again, so that it uses the VPN: see ppn devices"
-                : "switch the VPN on, set your router as it says, and add the devices "
-                  "again: ppn vpn on");
+            c->pool->vpn_on ? "add each again under a new name, so that it uses the VPN, and then "
+                              "remove the old one: see ppn devices"
+                            : "switch the VPN on, set your router as it says, and add the devices "
+                              "again: ppn vpn on");
     }
     judge_vpn(c);
     if (duties->ports > 0) {

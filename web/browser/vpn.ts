@@ -6,7 +6,7 @@ await visit("n1", (here) => here.step("the VPN is set up on the page", async () 
   await page.getByRole("link", { name: "Settings" }).click();
   await page.getByRole("link", { name: "Devices", exact: true }).click();
   await button(page, "Switch the VPN on").click();
-  await page.getByText("To use the VPN, remove it and add it again.").waitFor();
+  await page.getByText("To use the VPN, add it again under a new name").waitFor();
   await button(page, "Change the public address").click();
   await page.getByLabel("Public name or address").fill("office.test");
   await confirm(page, "Save");

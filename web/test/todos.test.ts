@@ -124,7 +124,7 @@ test("advice becomes a button, and its command is shown only where a terminal is
   const pool = poolOf("three");
   const { id } = named(pool.vms, "web");
   const cases: [Partial<Effect>, string, string][] = [
-    [{ kind: "tunnels", fix: "remove each, and add it again: see ppn devices" }, "Remove each, and add it again.", "See devices"],
+    [{ kind: "tunnels", fix: "add each again, then remove the old one: see ppn devices" }, "Add each again, then remove the old one.", "See devices"],
     [{ kind: "tunnels", fix: "switch the VPN on: ppn vpn on" }, "Switch the VPN on.", "Set up the VPN"],
     [{ kind: "vpn", fix: "in your router, forward UDP port 51819" }, "In your router, forward UDP port 51819.", "Set up the VPN"],
     [{ id, fix: "add a second machine of your own: sudo ppn enroll USER@HOST" }, "Add a second machine of your own.", "Add a machine"],

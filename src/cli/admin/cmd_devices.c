@@ -768,7 +768,8 @@ static void print_devices(struct cli *cli, const struct admission *log)
     (void)fflush(stdout);
     if (tied && admission_member_count(log) > 1)
         (void)fprintf(stderr, "A device with a machine under VIA stops when that is off. To change "
-                              "that: ppn vpn on, then remove the device and add it again\n");
+                              "that: ppn vpn on, add it again under a new name, and then remove the "
+                              "old one\n");
 }
 
 int cmd_devices(struct cli *cli, int argc, char **argv)

@@ -207,7 +207,7 @@ Test(what_if, the_vpn_needs_a_second_machine_and_the_router)
     cr_assert(strstr(expect(0, WHAT_IF_VPN, true)->fix, "in your router, forward a port"));
     view.vpn_router = NULL;
     duties[0].tunnels = 1;
-    cr_assert(strstr(expect(0, WHAT_IF_TUNNELS, false)->fix, "add it again"));
+    cr_assert(strstr(expect(0, WHAT_IF_TUNNELS, false)->fix, "then remove the old one"));
 }
 
 Test(what_if, a_members_note_stays_plain_text)
