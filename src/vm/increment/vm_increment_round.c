@@ -371,8 +371,9 @@ static void start_job(struct vm_script *script)
     key.point = &session->increment.point;
     vm_bitmap_name(&key, session->contents, name);
     const char *source = session->source[0] ? session->source : NULL;
-    /* The guest's writes to blocks that the job would not copy need no copy before them either. */
-    const char *selection = session->request.filled_bytes > 0 ? NULL : source;
+    /* A stream's job must copy nothing by itself, and QEMU has no such job with a bitmap. One that
+     * is slowed down instead can miss the request to pause, and then QEMU hangs with its guest. */
+    const char *selection = streams(session) ? NULL : source;
     const char *all = streams(session)                             ? "none"
                       : session->request.kind == VM_INCREMENT_FLAT ? "full"
                                                                    : "top";
@@ -386,7 +387,6 @@ static void start_job(struct vm_script *script)
                                               .bitmap = selection,
                                               .bitmap_mode = selection ? "never" : NULL,
                                               .workers = JOB_WORKERS,
-                                              .fleecing = streams(session),
                                               .next_bitmap = name,
                                               .granularity = granularity,
                                               .copied_bitmap = streams(session) ? source : NULL,

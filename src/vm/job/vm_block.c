@@ -9,8 +9,6 @@
  * below its LUKS node. So the disk gets this node as a second parent for that moment. */
 #define HANDLE_NODE "snapshots"
 
-enum { FLEECING_CHUNK = 64 * 1024 }; /* the least that a backup job copies */
-
 /* ---- the guest's disk ---- */
 
 void vm_block_flush_disk(struct vm_script *script)
@@ -223,13 +221,6 @@ void vm_block_backup(struct vm_script *script, const struct vm_block_backup *bac
                   backup->device, "target", backup->target, "sync", backup->sync, "bitmap",
                   backup->bitmap, "bitmap-mode", backup->bitmap_mode, "auto-dismiss", false,
                   "x-perf", "max-workers", backup->workers);
-    /* QEMU has no job that waits with a bitmap, so this one is slowed to a byte a second. After an
-     * error it pauses: if it ended, its target would silently show the guest's later writes. */
-    if (backup->fleecing)
-        (void)json_object_update_new(job, json_pack("{s:i, s:s, s:s, s:{s:i, s:i}}", "speed", 1,
-                                                    "on-source-error", "stop", "on-target-error",
-                                                    "stop", "x-perf", "max-workers", 1, "max-chunk",
-                                                    FLEECING_CHUNK));
     if (!backup->next_bitmap) {
         vm_script_command(script, "blockdev-backup", job);
         return;

@@ -67,8 +67,6 @@ struct vm_block_backup {
     const char *job, *device, *target, *sync;
     const char *bitmap, *bitmap_mode; /* or NULL */
     int workers;
-    /* The job then copies little but what the guest is about to overwrite, and never fails. */
-    bool fleecing;
     /* If set, a persistent bitmap of this name begins on the device at the same moment. */
     const char *next_bitmap;
     uint32_t granularity;

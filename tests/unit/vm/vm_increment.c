@@ -191,11 +191,22 @@ static void guest_writes_noise(const char *range)
     CHECK(unlink(noise + 3) == 0);
 }
 
+/* QEMU can hang when it pauses a backup job that has a speed limit. */
+static bool has_job_without_limit(void)
+{
+    json_t *jobs = qmp("query-block-jobs", NULL);
+    const json_t *speed = json_object_get(json_array_get(jobs, 0), "speed");
+    bool has = json_is_integer(speed) && json_integer_value(speed) == 0;
+    json_decref(jobs);
+    return has;
+}
+
 static void keeps_its_point_while_it_is_read(void)
 {
     guest_writes_noise("1002M 8M");
     guest_io("write -q -P 1 1012M 4M");
     sink_ask_for_ever(&copy, "write -q -P 1 1016M 4k");
+    CHECK(has_job_without_limit());
     guest_io("write -q -P 2 1012M 1M");
     backup.stalls = true;
     sink_ask(&backup, VM_INCREMENT_CHANGES);
