@@ -156,7 +156,7 @@ export const cancel: Part = async (page) => {
   await button(page, "Cancel the restart").click();
   await vmIs("web", { task: undefined });
   await page.getByRole("alert").filter({ hasText: /cancel/i }).waitFor();
-  await button(page, "Close the message").click();
+  await button(page.locator(".toast").filter({ has: page.getByRole("alert") }), "Close the message").click();
 };
 
 export const snapshots: Part = async (page) => {
