@@ -90,6 +90,8 @@ struct ppn_profile {
     uint32_t features;             /* PPN_FEATURE_*; a newer node sets further bits */
     uint8_t vcpus_per_cpu;         /* that VMs may have together; 0: PPN_VCPUS_PER_CPU */
     enum ppn_cpu_type cpu_type;    /* the newest generation that it can give; DEFAULT: none */
+    struct ppn_image_tag os_release; /* the release of PPN OS that it runs; zero: it runs Debian */
+    uint32_t os_packages_day;        /* when that release got Debian's packages, in days since 1970 */
 };
 
 enum { PPN_VCPUS_PER_CPU = 4, PPN_VCPUS_PER_CPU_MAX = 128 }; /* most VMs are idle */

@@ -32,6 +32,8 @@ static const struct words {
     {"copy-snapshots", "keep snapshots in a copy"},
     {"people", "serve the devices of people"},
     {"https", "serve the page by HTTPS, check a passkey or block a device"},
+    {"os-releases", "take part in an upgrade of PPN OS"},
+    {"state-keys", "help a locked machine to open its disk"},
     [29] = {"restore-in-place", "restore in place, or read files in backups and snapshots"},
     [30] = {"maintenance", "show its journal or checks, reboot, or set a guest's password"},
 };
