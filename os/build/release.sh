@@ -1,0 +1,91 @@
+# shellcheck shell=bash
+# Sourced by tools/os-image: the files that boot a root, the release that has them all, and the ESP of the image.
+# shellcheck disable=SC2154 # tools/os-image sets $os, $debian, $deb, $more_options and $work
+
+options="console=ttyS0 console=tty0 quiet loglevel=3 consoleblank=300 gpt panic=5 oops=panic nmi_watchdog=panic"
+options+=" lockdown=confidentiality nohibernate systemd.import_credentials=no"
+# All that can have a disk to boot from, in a laptop, a server or a cloud.
+disk_drivers='drivers/(ata|nvme/host|usb/(host|storage)|mmc|misc/cardreader|virtio|message/fusion|pci/controller)/'
+disk_drivers+='|/(sd_mod|virtio_(blk|scsi)|xen-blkfront|hv_storvsc|vmw_pvscsi|megaraid_sas|mpt3sas|hpsa|smartpqi|aacraid)\.ko'
+disk_drivers+='|/(dm-verity|erofs|efivarfs|softdog|crc32c_generic)\.ko'
+
+in_root() { chroot "$work/root" "$@"; }
+archive() { (cd "$1" && find . | LC_ALL=C sort | cpio --quiet -o -H newc); } # FOLDER
+
+copy_program() { # PATH FOLDER
+    local file
+    for file in "$1" $(in_root ldd "$1" | grep -o '/[^ ]*'); do
+        in_root cat "$file" | install -D /dev/stdin "$2$file"
+    done
+}
+
+# The kernel takes microcode only from an archive that is not compressed and comes first.
+make_initrd() {
+    local tree=$work/initrd microcode=$work/microcode/kernel/x86/microcode version name
+    version=$(ls "$work/root/usr/lib/modules")
+    mkdir -p "$tree"/{usr/{bin,lib,lib64},dev,proc,sys,run,new} "$microcode"
+    ln -s usr/{bin,lib,lib64} "$tree"
+    install "$os/initrd/init" "$tree"
+    install "$debian/parts/usr/bin/busybox" "$tree/usr/bin"
+    for name in $("$tree/usr/bin/busybox" --list); do [ "$name" = busybox ] || ln -s busybox "$tree/usr/bin/$name"; done
+    copy_program /usr/sbin/veritysetup "$tree"
+    copy_program /usr/sbin/findfs "$tree"
+    (
+        cd "$work/root" || exit
+        awk -F '[: ]+' -v wanted="${disk_drivers//\\/\\\\}" '$1 ~ wanted { for (i = 1; i <= NF; i++) if ($i) print $i }' \
+            "usr/lib/modules/$version/modules.dep" | sort -u | sed "s|^|usr/lib/modules/$version/|" |
+            xargs cp --parents -t "$tree" "usr/lib/modules/$version"/modules.{order,builtin,builtin.modinfo}
+    )
+    depmod -b "$tree" "$version"
+    cat "$debian"/parts/usr/lib/firmware/intel-ucode/* >"$microcode/GenuineIntel.bin"
+    cat "$debian"/parts/usr/lib/firmware/amd-ucode/*.bin >"$microcode/AuthenticAMD.bin"
+    { archive "$work/microcode" && archive "$tree" | zstd -q -6; } >"$work/initrd.img"
+}
+
+# The hash by which the firmware measures a program.
+pe_digest() { # FILE
+    in_root /usr/lib/systemd/systemd-pcrlock lock-pe <"$1" | jq -er '.records[0].digests[] | select(.hashAlg == "sha256").digest'
+}
+
+# Leaves the release in $work/ppn-os.release, and the manifest with the release's hash in $work/release.
+make_release() {
+    local offset name line
+    offset=$(stat -c %s "$work/root.img")
+    veritysetup format --hash-offset="$offset" --root-hash-file="$work/hash" "$work/root.img" "$work/root.img"
+    line="$options ${more_options:+$more_options }ppn.root=$(<"$work/hash") ppn.offset=$offset"
+    cp "$work"/root/boot/vmlinuz-* "$work/vmlinuz"
+    /usr/bin/python3 "$debian/parts/usr/bin/ukify" build --linux="$work/vmlinuz" --initrd="$work/initrd.img" \
+        --cmdline="$line" --os-release=$'ID=ppn\nPRETTY_NAME="PPN OS"' --uname="$(ls "$work/root/usr/lib/modules")" \
+        --stub="$debian/parts/usr/lib/systemd/boot/efi/linuxx64.efi.stub" --output="$work/uki.efi"
+    {
+        printf '%s\n' format=1 "version=$(dpkg-deb --field "$deb" Version)" "built=$(date +%s)" \
+            "packages=$(<"$debian/fetched")" "root=$(<"$work/hash")" "offset=$offset" \
+            "bytes=$(stat -c %s "$work/root.img")" "options=$line"
+        for name in vmlinuz initrd.img uki.efi; do echo "${name%.*}=$(sha256sum <"$work/$name" | cut -c 1-64)"; done
+        printf kernel_pe= && pe_digest "$work/vmlinuz"
+        printf uki_pe= && pe_digest "$work/uki.efi"
+    } >"$work/release"
+    tar -c --format=ustar --numeric-owner --mode=644 -C "$work" -f "$work/ppn-os.release" \
+        release vmlinuz initrd.img uki.efi root.img
+    echo "sha256=$(openssl dgst -sha256 -r "$work/ppn-os.release" | cut -c 1-64)" >>"$work/release"
+}
+
+put_sector() { # FILE OFFSET SECTOR: as GRUB's code reads it, in two bytes, the low one first
+    printf '%b' "$(printf '\\x%02x' $(($3 & 255)) $(($3 >> 8)))" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
+}
+
+# Debian's shim starts grubx64.efi, so systemd-boot gets that name. GRUB is patched as grub-install would do it.
+make_esp() {
+    local tree=$work/esp parts=$debian/parts/usr/lib sector=$((start_mib[bios] << 11))
+    mkdir -p "$tree"/{EFI/BOOT,ppn/a}
+    cp "$parts/shim/shimx64.efi.signed" "$tree/EFI/BOOT/BOOTX64.EFI"
+    cp "$parts/shim/mmx64.efi.signed" "$tree/EFI/BOOT/mmx64.efi"
+    cp "$parts/systemd/boot/efi/systemd-bootx64.efi.signed" "$tree/EFI/BOOT/grubx64.efi"
+    cp "$work"/{release,vmlinuz,initrd.img,uki.efi} "$tree/ppn/a"
+    cp "$os/grub.cfg" "$parts/grub/i386-pc/boot.img" "$tree/ppn"
+    cp -al "$parts/grub/i386-pc" "$work/root/tmp"
+    in_root grub-mkimage -O i386-pc -d /tmp/i386-pc -p "(,gpt${number[esp]})/ppn" biosdisk part_gpt fat normal linux \
+        boot configfile loadenv probe test search echo sleep reboot vbe >"$tree/ppn/core.img"
+    put_sector "$tree/ppn/boot.img" $((0x5c)) $sector
+    put_sector "$tree/ppn/core.img" $((0x1f4)) $((sector + 1))
+}

@@ -1,0 +1,47 @@
+# shellcheck shell=bash
+# Sourced by tools/os-image: the root file system, from Debian's part, PPN's package and os/root.
+# shellcheck disable=SC2154 # tools/os-image sets $os, $debian, $deb, $added and $work
+
+# These units offer a login, write to /etc, do what /usr/lib/ppn-os does, or have nothing to do on a node.
+masked=({getty,serial-getty,autovt}@.service {debug-shell,emergency,rescue,console-getty,getty-static}.service
+    {sleep,suspend,hibernate,hybrid-sleep,getty}.target ppn-updates.timer
+    systemd-{firstboot,sysusers,remount-fs,update-done,hwdb-update,journal-catalog-update,machine-id-commit}.service
+    systemd-{tpm2-setup,tpm2-setup-early,pcrmachine,pcrphase,pcrphase-sysinit,boot-random-seed,binfmt}.service
+    systemd-{pstore,network-generator,user-sessions,networkd-persistent-storage}.service ldconfig.service
+    {dev-hugepages,dev-mqueue,sys-kernel-debug,sys-kernel-tracing,sys-kernel-config,sys-fs-fuse-connections}.mount
+    proc-sys-fs-binfmt_misc.automount modprobe@{configfs,drm,efi_pstore,fuse}.service)
+enabled=(ppn-node systemd-{networkd,resolved,timesyncd} ppn-os-{setup,screen,protect.timer,slot.socket})
+
+# The files of $debian are linked and not copied, so none may be written in place.
+add_files() { tar -x --unlink-first --keep-directory-symlink --no-same-owner -C "$1"; } # ROOT
+add_folder() { (cd "$2" && find . ! -type d -print0 | tar -c --null -T - --mode=go=u-w) | add_files "$1"; } # ROOT FOLDER
+
+# Debian's packages have enabled their services and timers: apt's, LVM's, haproxy. A node runs only what is named here.
+choose_units() { # ROOT
+    rm -rf "$1"/etc/systemd/system/* "$1"/usr/lib/systemd/system-generators/* "$1"/etc/{init.d,rc?.d,modules-load.d/*}
+    rm -f "$1"/usr/lib/udev/rules.d/*{lvm,md-,mdadm,btrfs}*
+    chroot "$1" systemd-sysusers
+    chroot "$1" systemctl --quiet enable "${enabled[@]}"
+    chroot "$1" systemctl --quiet disable systemd-networkd-wait-online
+    chroot "$1" systemctl --quiet mask "${masked[@]}"
+}
+
+make_root() {
+    local root=$work/root
+    cp -al "$debian/root" "$root"
+    rm -r "${root:?}/etc"
+    cp -a "$debian/root/etc" "$root"
+    dpkg-deb --fsys-tarfile "$deb" | tar -x --keep-directory-symlink --no-overwrite-dir -C "$root"
+    add_folder "$root" "$os/root"
+    choose_units "$root"
+    [ -z "$added" ] || add_folder "$root" "$added"
+
+    mv "$root/var/lib/dpkg" "$root/usr/lib/ppn-os/dpkg"
+    rm -rf "$root"/{var,tmp,run,dev}/* "$root"/etc/{apt,hostname,resolv.conf,fstab} "$root"/usr/lib/apt \
+        "$root"/usr/bin/{apt,apt-*,su,login} "$root"/usr/sbin/{agetty,getty,sulogin}
+    mkdir -p "$root/etc/ppn"
+    : >"$root/etc/machine-id"
+    printf '127.0.0.1 localhost\n::1 localhost\n' >"$root/etc/hosts"
+    ln -s ../run/systemd/resolve/stub-resolv.conf "$root/etc/resolv.conf"
+    mkfs.erofs --quiet -zlz4 "$work/root.img" "$root"
+}

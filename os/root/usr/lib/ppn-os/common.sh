@@ -1,0 +1,50 @@
+# shellcheck shell=bash
+# What all programs of PPN OS share. docs/internals/os.md describes the disk, the boot and the files in $run.
+# shellcheck disable=SC2034 # for those that source this
+export PATH=/usr/sbin:/usr/bin:/usr/lib/systemd LC_ALL=C.UTF-8 MTOOLS_SKIP_CHECK=1
+lib=${BASH_SOURCE[0]%/*}
+run=/run/ppn-os
+data=/var/lib/ppn-os
+esp=$run/esp
+
+# The number of each partition, and where it starts. The last one takes the rest of the disk.
+declare -A number=([setup]=1 [bios]=2 [esp]=3 [a]=4 [b]=5 [state]=6)
+declare -A start_mib=([setup]=1 [bios]=17 [esp]=18 [a]=338 [b]=1874 [state]=3410)
+slot_mib=1536 disk_min_mib=7000
+
+fail() {
+    echo "$*" >&2
+    exit 1
+}
+# For the screen, which shows it until the next boot.
+notice() { echo "$*" | tee -a "$run/notices" >&2; }
+fact() { cat "$run/$1"; } # disk, slot, root or mode
+value() { sed -n "s/^$1=//p" "$2"; } # KEY FILE
+
+partition() { # DISK NAME
+    if [[ $1 = *[0-9] ]]; then echo "$1p${number[$2]}"; else echo "$1${number[$2]}"; fi
+}
+own_partition() { partition "$(fact disk)" "$1"; } # NAME
+
+# A FAT has no journal, so it is mounted only while it is needed, and checked before it is written.
+with_fat() { # ro|rw DEVICE FOLDER COMMAND...
+    local status=0
+    mkdir -p "$3"
+    [ "$1" = ro ] || fsck.vfat -a "$2" >/dev/null 2>&1 || true
+    mount -t vfat -o "$1,nosuid,nodev,noexec,umask=077" "$2" "$3" || return
+    "${@:4}" || status=$?
+    umount "$3" || status=1
+    return $status
+}
+with_esp() { with_fat "$1" "$(own_partition esp)" "$esp" "${@:2}"; } # ro|rw COMMAND...
+
+# Replaces FILE with standard input. After a power cut it is the old or the new one.
+replace() { cat >"$1.new" && sync "$1.new" && mv "$1.new" "$1" && sync "${1%/*}"; } # FILE
+
+# Only one program at a time changes the boot entries or the state's keys.
+lock() { exec 9>"$run/lock" && flock 9; }
+
+is_uefi() { [ -d /sys/firmware/efi ]; }
+efi_variable() { echo /sys/firmware/efi/efivars/"$1"-*; } # NAME: its file
+secure_boot() { [[ $(od -An -tu1 -j4 "$(efi_variable SecureBoot)" 2>/dev/null) = *1 ]]; }
+has_pool() { [ -e /etc/ppn/ppn-node.conf ]; }

@@ -1,0 +1,63 @@
+# shellcheck shell=bash
+# Writes PPN OS onto a disk or into a file. It mounts nothing, so tools/os-image uses it too. Callers set -e.
+# shellcheck disable=SC2154 # common.sh has the layout
+
+size_mib() { # DISK
+    if [ -b "$1" ]; then echo $(($(blockdev --getsize64 "$1") >> 20)); else echo $(($(stat -c %s "$1") >> 20)); fi
+}
+write_at() { dd of="$1" bs=4M iflag=fullblock oflag=seek_bytes seek=$(($2 << 20)) conv=notrunc,fsync status=none; }
+zero_at() { head -c "$3M" /dev/zero | write_at "$1" "$2"; } # DISK MIB COUNT-MIB
+
+# An image ends with slot a. The state is named ppn-new until it is made, and only under that name is it ever formatted.
+write_table() { # DISK [MIB-OF-IMAGE-SLOT]
+    {
+        echo 'label: gpt'
+        echo "start=${start_mib[setup]}MiB, size=16MiB, type=EBD0A0A2-B9E5-4433-87C0-68B6B72699C7, name=ppn-setup"
+        echo "start=${start_mib[bios]}MiB, size=1MiB, type=21686148-6449-6E6F-744E-656564454649, name=ppn-bios"
+        echo "start=${start_mib[esp]}MiB, size=320MiB, type=uefi, name=ppn-esp"
+        echo "start=${start_mib[a]}MiB, size=${2:-$slot_mib}MiB, type=linux, name=ppn-a"
+        [ -n "${2-}" ] || echo "start=${start_mib[b]}MiB, size=${slot_mib}MiB, type=linux, name=ppn-b"
+        [ -n "${2-}" ] || echo "start=${start_mib[state]}MiB, type=linux, name=ppn-new"
+    } | sfdisk --quiet --force --no-reread --no-tell-kernel --wipe never --wipe-partitions never "$1"
+}
+
+make_fat() { # DISK NAME MIB LABEL FOLDER
+    local image=$1@@${start_mib[$2]}M files=("$5"/*) fat32=()
+    [ "$3" -lt 64 ] || fat32=(-F)
+    mformat -i "$image" "${fat32[@]}" -T $(($3 << 11)) -h 64 -s 32 -v "$4" ::
+    [ ! -e "${files[0]}" ] || mcopy -i "$image" -s -Q "${files[@]}" ::
+}
+
+verify_root() { # DEVICE MANIFEST
+    [ ! -b "$1" ] || blockdev --flushbufs "$1" # or only the cache would be read
+    veritysetup verify --hash-offset="$(value offset "$2")" "$1" "$1" "$(value root "$2")" >&2
+}
+
+# Writes the ESP and slot a, and leaves the table, the settings and the state alone.
+write_system() { # DISK FOLDER-OF-ESP ROOT plain|uki
+    local tree manifest=$2/ppn/a/release
+    tree=$(mktemp -d)
+    cp -rs "$2/EFI" "$tree"
+    mkdir -p "$tree/ppn/a"
+    ln -s "$2"/ppn/{grub.cfg,boot.img,core.img} "$tree/ppn"
+    ln -s "$2"/ppn/a/{release,vmlinuz,initrd.img,uki.efi} "$tree/ppn/a"
+    write_entry "$tree" a "$4" "$manifest"
+    set_default "$tree" a
+    head -c "$(value bytes "$manifest")" "$3" | write_at "$1" "${start_mib[a]}"
+    write_at "$1" "${start_mib[bios]}" <"$2/ppn/core.img"
+    make_fat "$1" esp 320 PPN-BOOT "$tree"
+    rm -r "$tree"
+    sync "$1"
+}
+
+# This comes last: until then a BIOS skips the disk, as UEFI does until there is a table.
+write_boot_sector() { head -c 440 "$2/ppn/boot.img" | write_at "$1" 0; } # DISK FOLDER-OF-ESP
+
+# Removes both tables, and the keys of an earlier state. Other old data stay on a disk that cannot discard.
+clear_disk() { # DISK
+    zero_at "$1" 0 "${start_mib[esp]}"
+    zero_at "$1" $(($(size_mib "$1") - 1)) 1
+    wipefs --quiet --all --force "$1"
+    blkdiscard --force "$1" 2>/dev/null || true
+    zero_at "$1" "${start_mib[state]}" 16
+}

@@ -1,0 +1,32 @@
+# Turns the JSON of lsblk into one line for each disk but $own: path, serial, state, and a description, between tabs.
+# The state is "ppn" for a PPN OS that has been started, "usable", or else why PPN OS cannot use the disk.
+def text: (. // "") | gsub("[^ -~]"; "?") | gsub("^ +| +$"; "");
+def gb: if . < 1e9 then "\(. / 1e6 | round) MB" else "\(. / 1e9 | round) GB" end;
+def kind:
+    if .fstype == "BitLocker" then "Windows, encrypted"
+    elif .fstype == "ntfs" then "Windows"
+    elif .fstype == "apfs" or .fstype == "hfsplus" then "macOS"
+    elif .fstype == "crypto_LUKS" then "Linux, encrypted"
+    elif .fstype == "vfat" or .fstype == "exfat" then "files"
+    elif .fstype | IN("ext2", "ext3", "ext4", "xfs", "btrfs", "LVM2_member", "linux_raid_member", "swap") then "Linux"
+    elif .fstype then .fstype | text
+    else "unknown data" end;
+def part: kind + (if .label then " \"\(.label | text)\"" else "" end) + " (\(.size | gb))";
+
+.blockdevices[] | select(.path != $own and .size > 0)
+| [.children[]?.partlabel] as $names
+| ($names == ["ppn-setup", "ppn-bios", "ppn-esp", "ppn-a", "ppn-b", "ppn-state"]) as $ppn
+| (if .children then .children else [select(.fstype)] end) as $parts
+| [.path, (.serial | text | if . == "" then "-" else . end),
+   (if .ro then "it is write-protected"
+    elif [.. | .mountpoint? | strings] != [] then "it is in use"
+    elif $ppn then "ppn"
+    elif .["log-sec"] != 512 then "its sectors are not of 512 bytes"
+    elif .size < $least then "it is smaller than 8 GB"
+    else "usable" end),
+   "\(.model | text | if . == "" then "Disk" else . end), \(.size | gb)\(if .tran == "usb" then ", USB" else "" end): "
+   + (if $ppn then "PPN OS, with its keys and VMs"
+      elif $names | index("ppn-esp") then "PPN OS, never started"
+      elif $parts == [] then "no partition or file system found"
+      else $parts | sort_by(-.size) | map(part) | join(", ") end)]
+| join("\t")

@@ -1,0 +1,49 @@
+# shellcheck shell=bash
+# The entries of systemd-boot and GRUB, in a folder that is or becomes the ESP. A slot boots in one of three ways:
+#   plain    Debian's signed kernel, with the initrd beside it. This works on every machine.
+#   uki      kernel, initrd and command line in one file, which the firmware measures as a whole. Secure Boot is off.
+#   signed   the same file, signed with this machine's own key, which the owner has enrolled in shim
+
+write_entry() { # ESP SLOT plain|uki|signed MANIFEST
+    local options
+    options=$(value options "$4")
+    mkdir -p "$1/loader/entries"
+    # shellcheck disable=SC2016 # GRUB's variable
+    printf 'linux /ppn/%s/vmlinuz %s ppn.slot=%s ppn.esp=$esp\ninitrd /ppn/%s/initrd.img\nboot\n' \
+        "$2" "$options" "$2" "$2" | replace "$1/ppn/$2/grub.cfg" || return
+    {
+        echo "title PPN OS $(value version "$4")"
+        if [ "$3" = plain ]; then
+            printf 'linux /ppn/%s/vmlinuz\ninitrd /ppn/%s/initrd.img\noptions %s\n' "$2" "$2" "$options"
+        else
+            echo "efi /ppn/$2/$3.efi"
+        fi
+    } | replace "$1/loader/entries/$2.conf"
+}
+
+# Both files keep their size and change in their first sector alone, so a power cut leaves the old or the new one.
+overwrite() { dd of="$1" iflag=fullblock bs=1024 conv=notrunc,fsync status=none; } # FILE
+
+write_grub_environment() { # ESP KEY=VALUE...
+    local text
+    printf -v text '%s\n' '# GRUB Environment Block' "${@:2}"
+    { printf %s "$text" && head -c $((1024 - ${#text})) /dev/zero | tr '\0' '#'; } | overwrite "$1/ppn/grubenv"
+}
+
+set_default() { # ESP SLOT
+    write_grub_environment "$1" "slot=$2" &&
+        printf 'default %s.conf\ntimeout 0\neditor no\n' "$2" | overwrite "$1/loader/loader.conf"
+}
+
+default_slot() { # ESP
+    if is_uefi; then sed -n 's/^default \(.\).*/\1/p' "$1/loader/loader.conf"; else value slot "$1/ppn/grubenv"; fi
+}
+
+# The loader forgets this before it starts the slot, so whatever goes wrong, the next boot is of the default.
+boot_once() { # ESP DEFAULT-SLOT [SLOT]: without SLOT, an earlier wish is withdrawn
+    if is_uefi; then
+        bootctl set-oneshot "${3:+$3.conf}"
+    else
+        write_grub_environment "$1" "slot=$2" "once=${3-}"
+    fi
+}

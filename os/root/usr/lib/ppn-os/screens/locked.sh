@@ -1,0 +1,32 @@
+# shellcheck shell=bash
+# The screen of a machine whose TPM keeps the state's key. It asks the pool all the time, so the owner need not come.
+# shellcheck disable=SC2154 # common.sh sets $lib and $run
+
+locked_begin() {
+    "$lib/state" wrapped >"$run/wrapped" || return 0
+    (trap '' INT && until open_with ask >"$run/asking" 2>&1; do sleep 10; done) </dev/null &
+}
+
+open_with() { # ask|paper
+    local key
+    key=$(ppn state-key "$1" "$run/wrapped") && "$lib/state" recover <<<"$key" || return
+    echo "The disk is open again. The machine restarts."
+    [ "$1" = ask ] || pause
+    systemctl reboot
+}
+type_paper() {
+    title "Open the disk with the paper"
+    open_with paper || pause
+}
+
+locked_page() {
+    refresh_s=3
+    paragraph "This machine's disk is locked, because the machine does not start as it did before. Its VMs are whole."
+    paragraph "A firmware update, a cleared TPM, a repair or another laptop cause that, and so may a device that is" \
+        "plugged in. If you know of no reason, somebody may have changed the system: repair it with a stick first."
+    echo
+    row network "$(addresses)"
+    echo
+    tail -n 8 "$run/asking" 2>/dev/null | printable | fold -s -w 78
+    offer p "Open it with the paper" type_paper
+}

@@ -1,0 +1,76 @@
+# shellcheck shell=bash
+# What every screen offers: the keyboard, logs, a report, and the power.
+# shellcheck disable=SC2154 # common.sh sets $run, and `ask` sets $answer
+
+# A stick keeps its secrets until it has installed, and a file with a mistake is left for the owner to mend.
+remember() { [ -z "${settings_ok-}" ] || keep_only "${!setting[@]}"; }
+
+choose_keyboard() {
+    title Keyboard
+    paragraph "Layouts: $(keyboards)"
+    echo
+    while ask "Which one? [${setting[keyboard]:-us}]"; do
+        answer=${answer:-${setting[keyboard]:-us}}
+        set_keyboard "${answer,,}" || continue
+        setting[keyboard]=${answer,,}
+        remember
+        return
+    done
+}
+
+show_logs() {
+    local rows columns pages=1
+    read -r rows columns < <(stty size)
+    while true; do
+        printf '\e[H\e[J'
+        journalctl --quiet --no-pager --no-hostname --priority info --lines $((pages * (rows - 2))) |
+            head -n $((rows - 2)) | printable | cut -c "1-$columns"
+        ask "Space: earlier lines. Enter: back." -sn 1 && [ "$answer" = ' ' ] || return 0
+        pages=$((pages + 1))
+    done
+}
+
+print_report() {
+    local command
+    for command in "cat $run/release $run/mode $run/notices $run/protection $run/state.log" 'ppn status' 'ppn nodes' \
+        'ppn doctor' 'systemctl --failed' 'ip address' 'ip route' 'lsblk -o +MODEL,FSTYPE' 'free -m' \
+        'cat /sys/class/dmi/id/sys_vendor /sys/class/dmi/id/product_name /sys/class/dmi/id/bios_version' \
+        'journalctl --no-pager --lines 5000'; do
+        printf '\n==== %s\n' "$command"
+        # shellcheck disable=SC2086 # the words of the command
+        timeout 120 $command 2>&1 </dev/null
+    done
+}
+
+# Runs COMMAND with a file on a USB stick as its last argument. The stick may be the one that this machine runs from.
+onto_stick() { # FILE-NAME COMMAND...
+    local device status=0 folder=$run/stick
+    until device=$(lsblk --json --tree --output PATH,TRAN,FSTYPE,PARTLABEL,MOUNTPOINT | jq -er 'first(.blockdevices[]
+        | select(.tran == "usb") | ., .children[]?
+        | select((.fstype | IN("vfat", "exfat")) and .partlabel != "ppn-esp" and .mountpoint == null)).path'); do
+        ask "Plug in a USB stick with FAT or exFAT, and press Enter. Ctrl-C goes back." || return
+        udevadm settle
+    done
+    mkdir -p "$folder"
+    mount -t vfat,exfat -o nosuid,nodev,noexec "$device" "$folder" || return
+    "${@:2}" "$folder/$1" || status=1
+    umount "$folder" || status=1
+    [ $status != 0 ] || paragraph "The stick now has $1, and can be removed."
+    return $status
+}
+
+write_report() { print_report | printable | sed 's/$/\r/' >"$1"; } # FILE
+save_report() {
+    title "Save a report"
+    paragraph "It has this machine's status and logs, with names and addresses, but no keys."
+    onto_stick "ppn-report-$(date +%Y%m%d-%H%M%S).txt" write_report
+    pause
+}
+
+switch_off() {
+    title "Restart or switch off"
+    paragraph "VMs on this machine are shut down first. \"Reboot\" in the page moves them away instead."
+    echo
+    ask "r: restart. o: switch off. Enter: back." -n 1 || return
+    case $answer in r) systemctl reboot ;; o) systemctl poweroff ;; esac
+}

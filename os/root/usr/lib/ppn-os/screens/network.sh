@@ -1,0 +1,82 @@
+# shellcheck shell=bash
+# Wi-Fi, and a fixed address.
+# shellcheck disable=SC2154 # `ask` sets $answer
+
+addresses() {
+    ip -brief address show scope global | awk '$1 !~ /^ppn/ { sub(/\/.*/, "", $3); list = list " " $3 }
+        END { print list ~ /[0-9]/ ? substr(list, 2) : "none: plug in a cable, or press n for Wi-Fi" }'
+}
+
+iwd() { busctl --json=short --timeout=60 call net.connman.iwd "$@"; }
+iwd_objects() { iwd / org.freedesktop.DBus.ObjectManager GetManagedObjects | jq '.data[0] | to_entries[]'; }
+
+# One line of JSON for each network that needs at most a password.
+nearby_networks() {
+    iwd_objects | jq -c '.key as $path | .value["net.connman.iwd.Network"] | select(. and (.Type.data | IN("psk", "open")))
+        | {$path, name: .Name.data, open: (.Type.data == "open")}'
+}
+
+choose_wifi() {
+    local station networks network name password='' file
+    station=$(iwd_objects 2>/dev/null | jq -r 'select(.value["net.connman.iwd.Station"]).key' | head -n 1)
+    [ -n "$station" ] || { paragraph "This machine has no Wi-Fi that Linux can drive, or it is switched off. Use a cable." && return; }
+    echo "Looking for networks"
+    iwd "$station" net.connman.iwd.Station Scan >/dev/null 2>&1
+    while [ "$(busctl get-property net.connman.iwd "$station" net.connman.iwd.Station Scanning)" = 'b true' ]; do sleep 1; done
+    mapfile -t networks < <(nearby_networks)
+    [ ${#networks[@]} -gt 0 ] || { paragraph "No network is near." && return; }
+    printf '%s\n' "${networks[@]}" | jq -r '.name | gsub("\n"; " ")' | printable | nl -b a -w 3 -s '  '
+    ask "Which number?" && [[ $answer =~ ^[1-9][0-9]?$ ]] && network=${networks[answer - 1]-} && [ -n "$network" ] || return
+    name=$(jq -r .name <<<"$network")
+    while ! jq -e .open <<<"$network" >/dev/null && ((${#password} < 8 || ${#password} > 64)); do
+        ask "Its password (8 to 63 characters):" -s || return
+        password=$answer
+        echo
+    done
+    file=$(wifi_file "$name" "$password")
+    [ ! -e "$file" ] || cp "$file" "$file.old"
+    add_wifi "$name" "$password"
+    if wifi_connects "$(jq -r .path <<<"$network")"; then
+        rm -f "$file.old"
+        echo "Connected."
+    else
+        mv "$file.old" "$file" 2>/dev/null || rm "$file"
+        echo "That did not connect. Check the password, and the keyboard layout."
+    fi
+}
+
+# iwd may have begun by itself when it saw the file, and then refuses the request.
+wifi_connects() { # OBJECT
+    local _
+    iwd "$1" net.connman.iwd.Network Connect >/dev/null 2>&1 && return
+    for _ in {1..10}; do
+        sleep 2
+        iwd_objects | jq -se 'any(.value["net.connman.iwd.Station"].State.data == "connected")' >/dev/null &&
+            [ "$(busctl get-property net.connman.iwd "$1" net.connman.iwd.Network Connected)" = 'b true' ] && return
+    done
+    return 1
+}
+
+choose_address() {
+    local key lines='' question
+    for question in 'address Address, such as 192.168.1.20/24 (Enter: from the router):' 'gateway Router:' \
+        'dns Name server (Enter: the router):'; do
+        key=${question%% *}
+        ask "${question#* }" || return
+        [[ -n $answer || $key != address ]] || break
+        [ -z "$answer" ] || lines+="$key = $answer"$'\n'
+    done
+    printf %s "$lines" >"$run/address.txt"
+    ppn stick --check "$run/address.txt" >/dev/null || return
+    unset 'setting[address]' 'setting[gateway]' 'setting[dns]'
+    take_settings "$run/address.txt" && set_address && remember && echo "That is set."
+}
+
+choose_network() {
+    title "Wi-Fi and address"
+    echo
+    ask "w: choose a Wi-Fi. a: set the address. Enter: back." -n 1 || return
+    echo
+    case $answer in w) choose_wifi ;; a) choose_address ;; *) return ;; esac
+    pause
+}

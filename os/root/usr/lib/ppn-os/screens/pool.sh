@@ -1,0 +1,130 @@
+# shellcheck shell=bash
+# The screen of an installed machine: founding, joining, and the few things that the page cannot do.
+# shellcheck disable=SC2154 # common.sh sets $lib, $run and $data, and `ask` sets $answer
+
+open_page() {
+    local phase=''
+    echo
+    row network "$(addresses)"
+    if has_pool; then
+        # An invite is a secret, so a status that cannot be read must not offer to enter another pool.
+        phase=$(timeout 20 ppn status --json 2>/dev/null | jq -r .phase)
+        timeout 20 ppn status 2>&1 | printable
+        row "disk key" "$(cat "$run/protection" 2>/dev/null || echo "not checked yet")"
+        offer c Checks show_checks
+    else
+        paragraph "This machine is in no pool yet."
+    fi
+    if [ "$phase" = member ]; then
+        offer d "Add the owner's phone or PC" add_device
+        offer p "What needs the paper" use_paper
+    elif ! has_pool || [[ $phase =~ ^(joining|waiting|refused) ]]; then
+        refresh_s=5
+        has_pool || offer f "Found ${setting[found]:-a new pool}" found_pool
+        offer j "Join a pool" join_pool
+    else
+        refresh_s=5
+    fi
+    ! secure_boot || [ -e "$(efi_variable StubInfo)" ] || offer b "Sign the boot with an own key" enroll_key
+}
+
+# Sets $name.
+ask_name() {
+    local usual=${setting[name]:-$HOSTNAME}
+    ask "Name of this machine [$usual]:" && name=${answer:-$usual}
+}
+run_setup() { ppn setup "$@" "name=$name" ${setting[advertise]:+"advertise=${setting[advertise]}"}; }
+
+found_pool() {
+    local pool=${setting[found]:-office} name
+    title "Found a pool"
+    paragraph "Have a pen and paper ready. Ctrl-C goes back."
+    echo
+    ask "Name of the pool [$pool]:" && pool=${answer:-$pool} && ask_name || return
+    run_setup "found=$pool" || has_pool || { pause && return; }
+    : >"$run/founder"
+    pause
+    printf '\e[H\e[J'
+    add_device
+}
+
+join_pool() {
+    local seed name
+    title "Join a pool"
+    paragraph "The screen of each member shows its address. This machine then shows six words. If the page shows the" \
+        "same ones, admit it there. Ctrl-C goes back."
+    echo
+    ask "Address of a member:" && [ -n "$answer" ] && seed=$answer && ask_name || return
+    run_setup "seed=$seed" </dev/null >/dev/null || pause
+}
+
+show_checks() {
+    title Checks
+    ppn doctor 2>&1 | printable
+    pause
+}
+
+# Whoever has just founded the pool is its owner. At any later boot a thief could be sitting here.
+is_owner() {
+    [ ! -e "$run/founder" ] || return 0
+    "$lib/state" wrapped >"$run/wrapped" || { echo "This machine does not know the pool's paper yet." && return 1; }
+    ppn state-key paper "$run/wrapped" | tr -d '\n' | cmp -s - "$data/key"
+}
+
+add_device() {
+    local name
+    title "Add the owner's phone or PC"
+    paragraph "It needs the WireGuard app. Afterwards it opens the pool's page, where you add all other devices."
+    echo
+    is_owner || { pause && return; }
+    if ! ppn vpn --json | jq -e .on >/dev/null; then
+        ask "Public name or address of your router (Enter: devices work only in the office):" || return
+        ppn vpn on ${answer:+"--endpoint=$answer"} || { pause && return; }
+    fi
+    ask "Name of the device [phone]:" || return
+    name=${answer:-phone}
+    ask "Enter: show a code for a phone. s: write a file for a PC onto a stick." -n 1 || return
+    printf '\e[H\e[J'
+    if [ "$answer" = s ]; then
+        onto_stick "${name//[^a-z0-9-]/}.conf" write_tunnel "$name"
+    else
+        ppn device add --may owner -- "$name"
+    fi && rm -f "$run/founder"
+    pause
+}
+write_tunnel() { ppn device add --may owner --file "$2" -- "$1"; } # NAME FILE
+
+use_paper() {
+    title "What needs the paper"
+    printf '\n  %s' 'e  Encrypt new VMs' 'u  Unlock the encrypted VMs of this machine' \
+        'a  Give this machine the admin key, because the first one is gone for good'
+    printf '\n\n'
+    ask "Which one? Enter: back." -n 1 || return
+    echo
+    case $answer in
+    e) is_owner && ppn encryption on ;;
+    u) ppn unlock --paper ;;
+    a) ppn recover --here ;;
+    *) return ;;
+    esac
+    pause
+}
+
+# shim asks for this password once, to see that a person is at the machine.
+enroll_key() {
+    local password=$((10000000 + SRANDOM % 90000000)) mok=$data/mok
+    title "Sign the boot with an own key"
+    paragraph "Secure Boot checks only the kernel so far. With a key of its own, this machine has all that it starts" \
+        "checked, and the TPM guards the disk better."
+    echo
+    ask "Make the key? [y/N]" && [ "${answer,}" = y ] || return
+    if [ ! -e "$mok.der" ]; then
+        openssl req -quiet -x509 -newkey rsa:2048 -noenc -days 36500 -subj "/CN=PPN OS on $HOSTNAME" \
+            -keyout "$mok.key" -out "$mok.pem" && sync -f "$data" &&
+            openssl x509 -in "$mok.pem" -outform der | replace "$mok.der"
+    fi
+    mokutil --revoke-import 2>/dev/null
+    mokutil --import "$mok.der" --hash-file <(mokutil --generate-hash="$password") && mokutil --timeout -1 &&
+        paragraph "Restart the machine. On the blue screen choose Enroll MOK, Continue and Yes, and type: $password"
+    pause
+}

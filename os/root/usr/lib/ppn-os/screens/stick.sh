@@ -1,0 +1,51 @@
+# shellcheck shell=bash
+# The screen of a stick, which only installs and repairs.
+# shellcheck disable=SC2154 # common.sh sets $lib, and `ask` sets $answer
+
+stick_begin() { [ -n "${setting[keyboard]-}" ] || { printf '\e[H\e[J' && choose_keyboard; }; }
+
+stick_page() {
+    local i serial state description
+    refresh_s=5
+    mapfile -t disks < <("$lib/install" list | head -n 9)
+    paragraph "PPN OS makes this machine a node. It needs a whole disk, and changes no other."
+    [ ${#disks[@]} -gt 0 ] || paragraph "No disk was found. In the firmware's settings, set the SATA mode to AHCI."
+    for i in "${!disks[@]}"; do
+        IFS=$'\t' read -r _ serial state description <<<"${disks[i]}"
+        printf '\nDisk %d: %s\n' $((i + 1)) "$description" | fold -s -w 78
+        echo "Serial number: $serial"
+        case $state in
+        usable) offer $((i + 1)) "Erase disk $((i + 1)) and install" "erase_disk $i" ;;
+        ppn) offer $((i + 1)) "Repair or erase disk $((i + 1))" "repair_disk $i" ;;
+        *) echo "PPN OS cannot use it: $state." ;;
+        esac
+    done
+}
+
+# Once the stick is out, no program can be read from it any more, so the shell alone restarts the machine.
+run_install() { # erase|repair INDEX
+    (trap '' INT && "$lib/install" "$1" "${disks[$2]}") || { pause && return; }
+    sync
+    read -rsp $'\nRemove the stick, and press Enter to restart.'
+    echo b >/proc/sysrq-trigger
+}
+
+erase_disk() { # INDEX
+    title "Erase disk $(($1 + 1))"
+    paragraph "$(cut -f 4 <<<"${disks[$1]}")"
+    paragraph "Everything on this disk will be lost, for good. Copy what you still need to another place first."
+    echo
+    ask 'Type the word "erase" to go on, or only Enter to go back:' || return
+    [ "${answer,,}" = erase ] || { [ -z "$answer" ] || { echo "Nothing was erased." && pause; }; return; }
+    run_install erase "$1"
+}
+
+repair_disk() { # INDEX
+    title "Disk $(($1 + 1)) has PPN OS"
+    paragraph "A repair writes the system of this stick onto it, and keeps its keys and VMs. Use a stick that is not" \
+        "older than the system on the disk. Afterwards the machine may ask the pool or the paper to open its disk."
+    echo
+    ask "r: repair. e: erase it, with its VMs. Enter: back." -n 1 || return
+    echo
+    case $answer in r) run_install repair "$1" ;; e) erase_disk "$1" ;; esac
+}
