@@ -68,6 +68,7 @@ extern const struct cli_command cli_tasks;
 extern const struct cli_command cli_person, cli_people;
 extern const struct cli_command cli_web;
 extern const struct cli_command cli_history;
+extern const struct cli_command cli_stick;
 
 /* Defines a command in this table. Its completion rules are in cli_complete.c. */
 #define COMMAND(...)                                                                               \
@@ -258,6 +259,7 @@ const struct cli_command *const cli_commands[] = {
             cmd_enroll, CLI_GROUP_MACHINES,
             "ppn enroll anna@attic\n"
             "ppn enroll root@203.0.113.7 --rented --relay name=cloud\n"),
+    &cli_stick,
     COMMAND("status", "", "Shows this node", "", cmd_status, CLI_GROUP_MACHINES, "ppn status\n"),
     COMMAND("why", "NODE", "Shows the path to a node and why it was chosen", "", cmd_why,
             CLI_GROUP_MACHINES, "ppn why attic\n"),

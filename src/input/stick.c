@@ -1,0 +1,360 @@
+// SPDX-License-Identifier: ISC
+#include "input/stick.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+#include "input/address.h"
+#include "input/name.h"
+#include "input/setting.h"
+#include "input/text.h"
+
+enum { KEY_DIGITS = 64, SSID_MAX = 32, PASSWORD_MIN = 8, SERIAL_MAX = 128, LINE_SIZE_MAX = 4096 };
+
+#define REFUSE(...) ppn_fail(failure, PPN_ERROR_INVALID, __VA_ARGS__)
+
+static const char invite_start[] = "ppn1-";
+
+/* ---- values: each check may put its value into the usual form ---- */
+
+static enum ppn_error check_name(char *value, struct ppn_failure *failure)
+{
+    return input_new_name(value, failure);
+}
+
+static enum ppn_error check_host(char *value, struct ppn_failure *failure)
+{
+    char host[INPUT_HOST_MAX + 1];
+    uint16_t port;
+    enum ppn_error error = input_address(value, host, &port, failure);
+    return error == PPN_OK ? input_address_plausible(host, failure) : error;
+}
+
+static bool is_key(const char *value)
+{
+    return strlen(value) == KEY_DIGITS &&
+           input_only(input_string(value), INPUT_DIGITS "abcdefABCDEF");
+}
+
+static enum ppn_error check_key(char *value, struct ppn_failure *failure)
+{
+    return is_key(value) ? PPN_OK : REFUSE("give the 64 digits that \"ppn key\" prints");
+}
+
+static enum ppn_error check_keyboard(char *value, struct ppn_failure *failure)
+{
+    if (strlen(value) != 2 || !input_only(input_string(value), INPUT_LETTERS))
+        return REFUSE("give the two letters of a country, such as us, de or fr");
+    for (; *value != '\0'; value++)
+        *value = input_lower((uint8_t)*value);
+    return PPN_OK;
+}
+
+static enum ppn_error check_wifi(char *value, struct ppn_failure *failure)
+{
+    return strlen(value) <= SSID_MAX
+               ? PPN_OK
+               : REFUSE("a network's name has at most 32 bytes; copy it from a phone's list");
+}
+
+static enum ppn_error check_password(char *value, struct ppn_failure *failure)
+{
+    return (strlen(value) >= PASSWORD_MIN && strlen(value) < KEY_DIGITS) || is_key(value)
+               ? PPN_OK
+               : REFUSE("it has 8 to 63 characters, or 64 hexadecimal digits; for an open network, "
+                        "leave it out");
+}
+
+/* The number of bits in an IP address; 0 if the text is none. */
+static unsigned address_bits(struct ppn_slice text)
+{
+    char copy[INET6_ADDRSTRLEN];
+    struct in6_addr bytes;
+    if (!input_copy(copy, sizeof(copy), text))
+        return 0;
+    if (inet_pton(AF_INET, copy, &bytes) == 1)
+        return 32;
+    return inet_pton(AF_INET6, copy, &bytes) == 1 ? 128 : 0;
+}
+
+static struct ppn_slice without_prefix(const char *address)
+{
+    return ppn_slice(address, strcspn(address, "/"));
+}
+
+static enum ppn_error check_address(char *value, struct ppn_failure *failure)
+{
+    char *prefix = value + without_prefix(value).size;
+    unsigned bits = address_bits(without_prefix(value));
+    uint16_t length;
+    if (bits == 32 && *prefix == '\0')
+        memcpy(prefix, "/24", sizeof("/24"));
+    if (*prefix == '\0' || !input_port(prefix + 1, &length) || length > bits || prefix[1] == '0')
+        return REFUSE("write it like 192.168.1.20/24 or 2001:db8::20/64, without zeros in front "
+                      "of a number");
+    return PPN_OK;
+}
+
+static enum ppn_error check_ip(char *value, struct ppn_failure *failure)
+{
+    return address_bits(input_string(value)) != 0
+               ? PPN_OK
+               : REFUSE("give one address, like 192.168.1.1 or 2001:db8::1");
+}
+
+static enum ppn_error check_serial(char *value, struct ppn_failure *failure)
+{
+    return strlen(value) <= SERIAL_MAX
+               ? PPN_OK
+               : REFUSE("this is too long for a serial number; the machine's screen shows them");
+}
+
+static const struct {
+    const char *name;
+    enum ppn_error (*check)(char *value, struct ppn_failure *failure);
+} keys[INPUT_STICK_KEYS] = {
+    [INPUT_STICK_INVITE] = {"invite", NULL},
+    [INPUT_STICK_SEED] = {"seed", check_host},
+    [INPUT_STICK_FOUND] = {"found", check_name},
+    [INPUT_STICK_NAME] = {"name", check_name},
+    [INPUT_STICK_ADVERTISE] = {"advertise", check_host},
+    [INPUT_STICK_ADMIN_KEY] = {"admin-key", check_key},
+    [INPUT_STICK_RECOVERY_KEY] = {"recovery-key", check_key},
+    [INPUT_STICK_KEYBOARD] = {"keyboard", check_keyboard},
+    [INPUT_STICK_WIFI] = {"wifi", check_wifi},
+    [INPUT_STICK_WIFI_PASSWORD] = {"wifi-password", check_password},
+    [INPUT_STICK_ADDRESS] = {"address", check_address},
+    [INPUT_STICK_GATEWAY] = {"gateway", check_ip},
+    [INPUT_STICK_DNS] = {"dns", check_ip},
+    [INPUT_STICK_ERASE] = {"erase", check_serial},
+};
+
+const char *input_stick_key(enum input_stick_key key)
+{
+    return keys[key].name;
+}
+
+static bool is_word(struct ppn_slice text, const char *word)
+{
+    return text.size == strlen(word) && input_begins(text, word);
+}
+
+/* INPUT_STICK_KEYS: there is no such key. */
+static enum input_stick_key find_key(struct ppn_slice name)
+{
+    enum input_stick_key key = INPUT_STICK_INVITE;
+    while (key < INPUT_STICK_KEYS && !is_word(name, keys[key].name))
+        key++;
+    return is_word(name, "token") ? INPUT_STICK_INVITE : key;
+}
+
+static bool is_printable(struct ppn_slice text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = text.data[i];
+        if (byte < ' ' || byte == 0x7f || (i > 0 && text.data[i - 1] == 0xc2 && byte < 0xa0))
+            return false;
+    }
+    return input_utf8_size(text) == text.size;
+}
+
+static enum ppn_error refuse_invite(enum ppn_error error, struct ppn_failure *failure)
+{
+    return error == PPN_ERROR_VERSION
+               ? REFUSE("the invite is from a newer PPN; use a newer image")
+               : REFUSE("the invite is incomplete or mistyped; copy all of it again, from %s on",
+                        invite_start);
+}
+
+static enum ppn_error check_value(const struct input_stick *stick, enum input_stick_key key,
+                                  char *value, struct ppn_failure *failure)
+{
+    struct ppn_slice text = input_string(value);
+    if (key == INPUT_STICK_INVITE) {
+        enum ppn_error error = stick->check(value, NULL);
+        return error == PPN_OK ? PPN_OK : refuse_invite(error, failure);
+    }
+    if (text.size - input_find(text, invite_start) > PPN_NAME_MAX) /* others quote their value */
+        return REFUSE("this is an invite; write it on a line of its own, after \"invite =\"");
+    return keys[key].check(value, failure);
+}
+
+enum ppn_error input_stick_set(struct input_stick *stick, struct ppn_slice key,
+                               struct ppn_slice value, struct ppn_failure *failure)
+{
+    char text[INPUT_STICK_VALUE_MAX + 1];
+    struct ppn_failure cause;
+    enum input_stick_key found = find_key(key);
+    if (found == INPUT_STICK_KEYS) /* it may be the start of a password, so it is not quoted */
+        return REFUSE("there is no such setting; use invite, seed, found, name, advertise, "
+                      "admin-key, recovery-key, keyboard, wifi, wifi-password, address, gateway, "
+                      "dns or erase");
+    const char *name = keys[found].name;
+    if (value.size == 0)
+        return PPN_OK;
+    if (!is_printable(value) || !input_copy(text, sizeof(text), value))
+        return REFUSE("%s: it is too long, or holds a tab or an invisible character; type it again",
+                      name);
+    if (check_value(stick, found, text, &cause) != PPN_OK)
+        return REFUSE("%s: %s", name, cause.text);
+    if (stick->values[found][0] != '\0' && strcmp(stick->values[found], text) != 0)
+        return REFUSE("%s is given twice; remove one", name);
+    memcpy(stick->values[found], text, strlen(text) + 1);
+    stick->lines[found] = stick->line;
+    return PPN_OK;
+}
+
+enum ppn_error input_stick_review(struct input_stick *stick, struct ppn_failure *failure)
+{
+    static const struct {
+        enum input_stick_key key, other;
+        bool needs; /* or else excludes */
+    } rules[] = {{INPUT_STICK_INVITE, INPUT_STICK_FOUND, false},
+                 {INPUT_STICK_SEED, INPUT_STICK_FOUND, false},
+                 {INPUT_STICK_ADMIN_KEY, INPUT_STICK_FOUND, true},
+                 {INPUT_STICK_RECOVERY_KEY, INPUT_STICK_FOUND, true},
+                 {INPUT_STICK_WIFI_PASSWORD, INPUT_STICK_WIFI, true},
+                 {INPUT_STICK_GATEWAY, INPUT_STICK_ADDRESS, true},
+                 {INPUT_STICK_DNS, INPUT_STICK_ADDRESS, true}};
+    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
+        const char *key = keys[rules[i].key].name, *other = keys[rules[i].other].name;
+        bool has_other = stick->values[rules[i].other][0] != '\0';
+        if (stick->values[rules[i].key][0] == '\0' || has_other == rules[i].needs)
+            continue;
+        stick->line = stick->lines[rules[i].key];
+        return has_other ? REFUSE("%s joins a pool, and found starts one; remove one of them", key)
+                         : REFUSE("%s works only with %s; add that, or remove %s", key, other, key);
+    }
+    struct ppn_slice address = without_prefix(stick->values[INPUT_STICK_ADDRESS]);
+    struct ppn_slice gateway = input_string(stick->values[INPUT_STICK_GATEWAY]);
+    stick->line = stick->lines[INPUT_STICK_GATEWAY];
+    if (gateway.size > 0 &&
+        (address_bits(gateway) != address_bits(address) || ppn_slice_equal(gateway, address)))
+        return REFUSE("gateway: give the router's own address, in the same form as the address");
+    stick->line = 0;
+    return PPN_OK;
+}
+
+/* ---- lines ---- */
+
+static bool is_comment(struct ppn_slice text)
+{
+    text = input_trim(text);
+    return text.size == 0 || text.data[0] == '#' || text.data[0] == ';';
+}
+
+static void write_utf8(struct ppn_slice line, struct ppn_writer *out)
+{
+    /* Windows-1252 differs from Unicode only from 0x80 to 0x9f. */
+    static const uint16_t windows[] = {
+        0x20ac, 0x81,   0x201a, 0x192,  0x201e, 0x2026, 0x2020, 0x2021, 0x2c6,  0x2030, 0x160,
+        0x2039, 0x152,  0x8d,   0x17d,  0x8f,   0x90,   0x2018, 0x2019, 0x201c, 0x201d, 0x2022,
+        0x2013, 0x2014, 0x2dc,  0x2122, 0x161,  0x203a, 0x153,  0x9d,   0x17e,  0x178};
+    if (input_utf8_size(line) == line.size) {
+        ppn_write(out, line);
+        return;
+    }
+    for (size_t i = 0; i < line.size; i++) {
+        uint8_t byte = line.data[i];
+        input_write_character(out, byte >= 0x80 && byte < 0xa0 ? windows[byte - 0x80] : byte);
+    }
+}
+
+/* `text` begins with the invite. *rest becomes what follows the last line of it. */
+static enum ppn_error read_invite(struct input_stick *stick, struct ppn_slice text,
+                                  struct ppn_slice *rest, struct ppn_failure *failure)
+{
+    char invite[INPUT_INVITE_MAX + 1];
+    uint32_t first;
+    enum ppn_error error = input_invite(text, stick->check, invite, &first, NULL);
+    if (error != PPN_OK || first != 1)
+        return refuse_invite(error, failure);
+    error = input_stick_set(stick, input_string("invite"), input_string(invite), failure);
+    if (error != PPN_OK)
+        return error;
+    size_t left = strlen(invite);
+    struct ppn_slice line = input_trim(input_line(&text));
+    for (; left > line.size && text.size > 0; stick->line++) {
+        left -= line.size;
+        line = input_trim(input_line(&text));
+    }
+    *rest = text;
+    line = input_after(line, left < line.size ? left : line.size);
+    line = input_after(line, input_begins(line, "\"") || input_begins(line, "'") ? 1 : 0);
+    return is_comment(line) ? PPN_OK : REFUSE("words follow the invite; begin a new line there");
+}
+
+static enum ppn_error read_setting(struct input_stick *stick, const struct input_setting *setting,
+                                   struct ppn_failure *failure)
+{
+    struct ppn_slice written = input_trim(setting->written);
+    enum input_stick_key key = find_key(setting->key);
+    if (input_begins(written, "\"") && input_unquote(written).size < written.size)
+        return input_stick_set(stick, setting->key, input_unquote(written), failure);
+    /* Any character may be part of these two, so a guess would only show as a missing network. */
+    bool unquoted = setting->value.data == written.data;
+    bool curly = input_begins(written, "\xe2\x80\x9c") || input_begins(written, "\xe2\x80\x9e");
+    if ((key == INPUT_STICK_WIFI || key == INPUT_STICK_WIFI_PASSWORD) && unquoted &&
+        (setting->value.size < written.size || curly || input_begins(written, "\"")))
+        return REFUSE("%s: a #, ; or quote may or may not be part of it; put all of it between "
+                      "two straight quotes (\")",
+                      keys[key].name);
+    return input_stick_set(stick, setting->key, setting->value, failure);
+}
+
+static enum ppn_error read_line(struct input_stick *stick, struct ppn_slice *rest,
+                                struct ppn_failure *failure)
+{
+    uint8_t bytes[LINE_SIZE_MAX];
+    struct ppn_writer utf8 = ppn_writer(bytes, sizeof(bytes));
+    struct ppn_slice text = *rest, line = input_line(rest);
+    struct input_setting setting;
+    if (is_comment(line))
+        return PPN_OK;
+    if (memchr(line.data, '\0', line.size) != NULL)
+        return REFUSE("this is no plain text; save the file as UTF-8");
+    write_utf8(line, &utf8);
+    if (utf8.overflow)
+        return REFUSE("the line is too long; write one setting on each line");
+    size_t invite = input_find(line, invite_start);
+    /* A mail may have wrapped the line after "invite =". */
+    if (input_begins(input_trim(line), invite_start) || input_begins(input_trim(line), "\"ppn1-"))
+        return read_invite(stick, input_after(text, invite), rest, failure);
+    enum ppn_error error = input_setting(ppn_written(&utf8), &setting, failure);
+    if (error != PPN_OK)
+        return error == PPN_ERROR_NOT_FOUND ? PPN_OK : error;
+    if (find_key(setting.key) == INPUT_STICK_INVITE && invite < line.size)
+        return read_invite(stick, input_after(text, invite), rest, failure);
+    return read_setting(stick, &setting, failure);
+}
+
+enum ppn_error input_stick_read(struct input_stick *stick, struct ppn_slice text,
+                                struct ppn_failure *failure)
+{
+    static const char *const foreign[] = {"#cloud-", "#!", "#include", "Content-Type:", "\x1f\x8b"};
+    stick->line = 1;
+    for (size_t i = 0; i < sizeof(foreign) / sizeof(foreign[0]); i++) {
+        if (input_begins(input_trim(text), foreign[i]))
+            return REFUSE("this is a script or a cloud-config, and PPN OS runs neither; give only "
+                          "the lines of ppn.txt, such as \"invite = %s...\"",
+                          invite_start);
+    }
+    if (input_begins(text, "{\\rtf") || input_begins(text, "PK\x03"))
+        return REFUSE("this is a word processor's document; save it as plain text");
+    for (; text.size > 0; stick->line++) {
+        enum ppn_error error = read_line(stick, &text, failure);
+        if (error != PPN_OK)
+            return error;
+    }
+    return input_stick_review(stick, failure);
+}
+
+void input_stick_write(const struct input_stick *stick, struct ppn_writer *out)
+{
+    ppn_write(out, input_string("# Settings for PPN OS.\r\n"));
+    for (enum input_stick_key key = INPUT_STICK_INVITE; key < INPUT_STICK_KEYS; key++) {
+        const char *const parts[] = {keys[key].name, " = \"", stick->values[key], "\"\r\n"};
+        for (size_t i = 0; i < 4 && stick->values[key][0] != '\0'; i++)
+            ppn_write(out, input_string(parts[i]));
+    }
+}
