@@ -3017,6 +3017,12 @@ components:
         relayed_over_rate_packets: { type: integer, description: its packets that the relay dropped because it sent too much }
         arch: { type: string }
         version: { type: string }
+        os:
+          type: object
+          description: only on a machine that runs PPN OS
+          properties:
+            release: { type: string, description: the first 16 digits of the release's SHA-256 }
+            packages_unix_ms: { type: integer, description: the day on which that release got Debian's packages }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
         features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, os-releases, state-keys, restore-in-place, maintenance" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }

@@ -46,6 +46,16 @@ static void add_label_keys(struct maker *m, const struct ppn_label *labels, uint
     add(m, "labels_by_admin", list);
 }
 
+static void add_os(struct maker *m, const struct ppn_profile *profile)
+{
+    if (profile->os_packages_day == 0)
+        return;
+    struct maker os = maker();
+    add_hex(&os, "release", profile->os_release.bytes, PPN_IMAGE_TAG_SIZE);
+    add_u64(&os, "packages_unix_ms", profile->os_packages_day * UINT64_C(86400000));
+    add(m, "os", made(&os));
+}
+
 static void add_profile(struct maker *m, const struct ppn_profile *profile)
 {
     add_text(m, "arch", profile->arch);
@@ -59,6 +69,7 @@ static void add_profile(struct maker *m, const struct ppn_profile *profile)
     add_text(m, "link", link_name(profile->link));
     add_text(m, "cloud", profile->cloud);
     add_bool(m, "cordoned", profile->cordoned);
+    add_os(m, profile);
     json_t *features = json_array();
     for (uint32_t left = profile->features & PPN_FEATURES_ALL; left != 0; left &= left - 1)
         m->failed |= json_array_append_new(features, json_string(ppn_feature_name(left))) != 0;

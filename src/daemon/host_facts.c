@@ -8,6 +8,7 @@
 #include "admission/admission.h"
 #include "base/assert.h"
 #include "host/facts.h"
+#include "host/os_release.h"
 #include "daemon/advertised.h"
 #include "daemon/kvm.h"
 #include "daemon/offer.h"
@@ -60,6 +61,16 @@ static void collect_labels(struct node_pool *pool)
     pool->profile.label_count = 0;
     node_offer_labels(pool->settings.labels, pool->settings.label_count, &pool->profile);
     node_offer_labels(pool->options.labels, pool->options.label_count, &pool->profile);
+}
+
+static void collect_os(struct node_pool *pool)
+{
+    char folder[HOST_PATH_MAX];
+    struct host_os_release release;
+    host_os_folder(pool->options.socket, folder);
+    (void)host_os_release(folder, &release);
+    memcpy(pool->profile.os_release.bytes, release.hash.bytes, PPN_IMAGE_TAG_SIZE);
+    pool->profile.os_packages_day = (uint32_t)(release.packages_unix_s / 86400);
 }
 
 static bool holds_admin_key(const struct node_pool *pool)
@@ -169,6 +180,7 @@ enum ppn_error node_host_facts_open(const struct node_host_facts_config *config,
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     }
     host_fill_profile("", config->pool->options.state_dir, &facts->pool->profile);
+    collect_os(facts->pool);
     facts->pool->profile.log_version = ADMISSION_VERSION;
     facts->pool->profile.features = PPN_FEATURES_ALL;
     facts->pool->profile.vcpus_per_cpu = config->pool->options.vcpus_per_cpu;

@@ -41,6 +41,8 @@ static void gather_notes(const json_t *node, char text[static NOTE_MAX])
         note(text, "this node");
     if (cli_flag(node, "cordoned"))
         note(text, "cordoned");
+    if (json_object_get(node, "os") != NULL)
+        note(text, "PPN OS");
     note_rights(text, cli_take_rights(node));
     if (strcmp(cli_text(node, "power"), "battery") == 0) {
         (void)snprintf(words, sizeof(words), "battery %lld%%",

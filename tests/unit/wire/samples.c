@@ -62,6 +62,8 @@ struct ppn_profile sample_profile(bool maximal)
     profile.features = maximal ? UINT32_MAX : PPN_FEATURES_ALL;
     profile.vcpus_per_cpu = maximal ? UINT8_MAX : 0;
     profile.cpu_type = maximal ? PPN_CPU_BROADWELL : PPN_CPU_DEFAULT;
+    profile.os_release.bytes[0] = maximal ? UINT8_MAX : 0;
+    profile.os_packages_day = maximal ? UINT32_MAX : 0;
     profile.candidate_count = maximal ? PPN_ENDPOINTS_MAX : 1;
     for (uint32_t i = 0; i < profile.candidate_count; i++) {
         profile.candidates[i].endpoint = endpoint(maximal, (uint8_t)i);

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: ISC
+#include "host/os_release.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "host/host_read.h"
+
+void host_os_folder(const char *socket, char folder[static HOST_PATH_MAX])
+{
+    const char *slash = strrchr(socket, '/');
+    if (getenv("PPN_LAB") != NULL && slash != NULL)
+        (void)snprintf(folder, HOST_PATH_MAX, "%.*s/ppn-os", (int)(slash - socket), socket);
+    else
+        (void)snprintf(folder, HOST_PATH_MAX, "/run/ppn-os");
+}
+
+static bool is_made_of(const char *value, const char *letters)
+{
+    return value[0] != '\0' && value[strspn(value, letters)] == '\0';
+}
+
+static bool read_number(const char *value, uint64_t *number)
+{
+    return is_made_of(value, "0123456789") && host_number(value, number) && *number <= UINT32_MAX;
+}
+
+static bool read_line(const char *key, const char *value, struct host_os_release *release)
+{
+    if (strcmp(key, "format") == 0)
+        return read_number(value, &release->format);
+    if (strcmp(key, "built") == 0)
+        return read_number(value, &release->built_unix_s);
+    if (strcmp(key, "packages") == 0)
+        return read_number(value, &release->packages_unix_s);
+    if (strcmp(key, "sha256") == 0)
+        return ppn_unhex(value, release->hash.bytes, sizeof(release->hash.bytes)) == PPN_OK;
+    if (strcmp(key, "version") != 0)
+        return true;
+    (void)snprintf(release->version, sizeof(release->version), "%s", value);
+    return is_made_of(value, "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.+-~:");
+}
+
+bool host_os_manifest(struct ppn_slice text, struct host_os_release *release)
+{
+    char lines[2 * HOST_MANIFEST_MAX] = "", *rest = lines, *line;
+    *release = (struct host_os_release){0};
+    if (text.size == 0 || text.size >= sizeof(lines))
+        return false;
+    memcpy(lines, text.data, text.size);
+    while ((line = strsep(&rest, "\n")) != NULL) {
+        const char *key = strsep(&line, "=");
+        if (line != NULL && !read_line(key, line, release))
+            return false;
+    }
+    return release->format != 0 && release->version[0] != '\0' && release->built_unix_s != 0 &&
+           release->packages_unix_s != 0;
+}
+
+bool host_os_release(const char *folder, struct host_os_release *release)
+{
+    char text[HOST_TEXT_MAX];
+    if (host_read(folder, "/release", text) &&
+        host_os_manifest(ppn_slice(text, strlen(text)), release))
+        return true;
+    *release = (struct host_os_release){0};
+    return false;
+}

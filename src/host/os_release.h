@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The release of PPN OS that this machine runs, and the manifest that describes a release. */
+
+#include "base/slice.h"
+#include "host/facts.h"
+
+enum { HOST_MANIFEST_MAX = 4096, HOST_OS_VERSION_MAX = 31 };
+
+struct host_os_release {
+    uint64_t format;
+    char version[HOST_OS_VERSION_MAX + 1];
+    uint64_t built_unix_s, packages_unix_s;
+    struct ppn_hash hash; /* of the release's file; zero in the manifest inside that file */
+};
+
+/* The folder in which PPN OS describes itself and listens: /run/ppn-os. In a lab it is `ppn-os`
+ * beside the daemon's socket, so that each node has its own. */
+void host_os_folder(const char *socket, char folder[static HOST_PATH_MAX]);
+
+/* Reads lines KEY=VALUE, and ignores unknown keys. False if one is malformed or missing. */
+bool host_os_manifest(struct ppn_slice text, struct host_os_release *release);
+
+/* False, with *release zeroed, if the machine does not run PPN OS. */
+bool host_os_release(const char *folder, struct host_os_release *release);
