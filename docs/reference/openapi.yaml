@@ -358,6 +358,100 @@ paths:
             application/json:
               schema: { $ref: '#/components/schemas/Encryption' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/state-key:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    post:
+      operationId: state_key_agree
+      x-from: local
+      summary: Gives a machine whose disk is locked its key
+      description: The alarm `disk-locked` shows the request. Refused on a machine that is rented or may not operate.
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [words], properties: { words: { type: string, description: the six words on its screen } } }
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+    delete:
+      operationId: state_key_refuse
+      x-from: local
+      summary: Refuses the waiting requests of a machine whose disk is locked
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/state-key:
+    post:
+      operationId: state_key_wrap
+      x-from: local
+      summary: Wraps the key of this machine's disk for the paper and for other members
+      description: It fails with `conflict` if neither could open the key now.
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [key], properties: { key: { type: string, description: 64 hex digits } } }
+      responses:
+        "200":
+          description: What `ppn state-key paper` and `ppn state-key ask` read. It holds no secret
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, for, name, pool, papers, endpoints]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  for: { type: string, description: it changes when the object should be stored again }
+                  name: { type: string }
+                  pool: { type: string }
+                  papers: { type: array, items: { type: string } }
+                  endpoints: { type: array, items: { type: string } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/state-key/requests:
+    post:
+      operationId: state_key_request
+      x-from: members
+      summary: Passes on the request of a machine whose disk is locked
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [asker, pool], properties: { asker: { type: string }, pool: { type: string } } }
+      responses:
+        "200":
+          description: What the owner has decided so far
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  refused: { type: boolean }
+                  box: { type: string, description: "the key, sealed to the asker" }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/recovery-keys:
+    post:
+      operationId: recovery_key
+      x-from: members
+      summary: Tells the pool the public half of a recovery key. One that the log does not name is ignored
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [key], properties: { key: { type: string, description: 64 hex digits } } }
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/what-if:
     get:
       operationId: what_if
@@ -2992,7 +3086,7 @@ components:
       type: object
       required: [code, text, fix]
       properties:
-        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-certificates, no-vpn, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, retention-shorter, proof-failed, clock-off, away, vm-locked, device-locked] }
+        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-certificates, no-vpn, no-domains, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, retention-shorter, proof-failed, clock-off, away, vm-locked, disk-locked, device-locked] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
     Node:

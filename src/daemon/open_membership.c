@@ -13,6 +13,7 @@
 #include "node/mesh/mesh.h"
 #include "daemon/node.h"
 #include "node/pool/shared_settings.h"
+#include "state_key/state_keys.h"
 
 /* ---- hooks that report events ---- */
 
@@ -36,6 +37,24 @@ static const char *admin_socket(void *context)
 {
     const struct node *node = context;
     return node_serve_admin_socket(node->serve);
+}
+
+static enum ppn_error state_key(void *context, const struct ppn_node_id *asker,
+                                struct ppn_slice bytes, struct ppn_slice *answer,
+                                struct ppn_failure *failure)
+{
+    const struct node *node = context;
+    if (node->flows.state_keys == NULL)
+        return ppn_fail(failure, PPN_ERROR_BUSY, "this member starts or stops");
+    const struct state_key_request *request =
+        node_state_keys_ask(node->flows.state_keys, asker, bytes, true, failure);
+    if (request == NULL)
+        return failure->code;
+    if (request->state == STATE_KEY_REFUSED)
+        return ppn_fail(failure, PPN_ERROR_REFUSED, "the owner has refused");
+    if (request->state == STATE_KEY_AGREED)
+        *answer = ppn_slice(&request->answer, sizeof(request->answer));
+    return PPN_OK;
 }
 
 static bool member_endpoint(void *context, const struct ppn_node_id *id,
@@ -102,8 +121,11 @@ enum ppn_error node_open_membership(struct node *node, const struct node_members
     flows->rekey = node_rekey_open(&rekey);
     struct node_joins_config joins = {&node->pool, flows->peers, flows->time, {node, on_join}};
     flows->joins = node_joins_open(&joins);
-    struct node_join_server_config server = {
-        &node->pool, flows->time, flows->log, flows->joins, {node, member_endpoint, admin_socket}};
+    struct node_join_server_config server = {&node->pool,
+                                             flows->time,
+                                             flows->log,
+                                             flows->joins,
+                                             {node, member_endpoint, admin_socket, state_key}};
     flows->join_server = node_join_server_new(&server);
     struct node_join_client_config client = {
         &node->pool, flows->log, {node, hooks->reached, hooks->joined}};

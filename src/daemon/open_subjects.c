@@ -23,6 +23,7 @@
 #include "people/reach.h"
 #include "replica/replica_link.h"
 #include "replica/replicas.h"
+#include "state_key/state_keys.h"
 #include "vm/host/vm_conversion.h"
 #include "vm/host/vm_growth.h"
 #include "vpn/vpn.h"
@@ -113,8 +114,8 @@ static enum ppn_error open_backups(struct node *node, struct ppn_failure *failur
 static enum ppn_error open_alerts(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
-    struct node_alerts_config config = {&node->pool, flows->peers, flows->shared, flows->directory,
-                                        flows->keys};
+    struct node_alerts_config config = {&node->pool,      flows->peers, flows->shared,
+                                        flows->directory, flows->keys,  flows->state_keys};
     flows->alerts = node_alerts_open(&config);
     return flows->alerts ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
@@ -172,13 +173,22 @@ static enum ppn_error open_vpn(struct node *node, struct ppn_failure *failure)
     return node->flows.vpn ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
+static enum ppn_error open_state_keys(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    flows->state_keys = node_state_keys_open(flows);
+    return flows->state_keys ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
 typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* The subjects, in the order of opening. Each registers its kinds of tasks. */
 static open_fn *const openers[] = {
-    open_growth,  open_replicas, open_moves_and_clones, open_takeovers,
-    open_backups, open_alerts,   open_metrics,          open_people,
-    open_https,   open_vpn,      open_devices,          NULL,
+    open_growth,    open_replicas, open_moves_and_clones,
+    open_takeovers, open_backups,  open_state_keys,
+    open_alerts,    open_metrics,  open_people,
+    open_https,     open_vpn,      open_devices,
+    NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -211,6 +221,8 @@ void node_close_subjects(struct node *node)
     node->flows.reports = NULL;
     node_alerts_close(node->flows.alerts);
     node->flows.alerts = NULL;
+    node_state_keys_close(node->flows.state_keys);
+    node->flows.state_keys = NULL;
     vm_growth_close(node->flows.growth);
     node->flows.growth = NULL;
     node_files_close(node->flows.files);

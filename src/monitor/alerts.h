@@ -10,6 +10,7 @@ struct node_alerts;
 struct node_directory;
 struct node_keys;
 struct node_retention_source;
+struct node_state_keys;
 struct wire_peer_frame;
 
 enum { NODE_ALERT_CHANNELS_MAX = 8 };
@@ -20,6 +21,7 @@ struct node_alerts_config {
     struct node_shared *shared;
     const struct node_directory *directory;
     const struct node_keys *keys;
+    const struct node_state_keys *state_keys;
 };
 
 /* NULL: out of memory. */

@@ -12,6 +12,7 @@
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
 #include "os/os_clock.h"
+#include "state_key/state_keys.h"
 
 enum { NAMES_TEXT = 120 };
 
@@ -38,6 +39,17 @@ static bool is_alive(const struct node_pool *pool, const struct ppn_node_id *id)
 
 /* ---- machines ---- */
 
+static bool asks_for_key(const struct node_observer *observer, const struct ppn_node_id *id)
+{
+    const struct state_key_request *request;
+    uint32_t cursor = 0;
+    while ((request = node_state_keys_next(observer->state_keys, &cursor)) != NULL) {
+        if (ppn_node_id_equal(&request->machine, id))
+            return true;
+    }
+    return false;
+}
+
 static enum alert_verdict judge_node(const struct node_observer *observer, enum alert_kind kind,
                                      const struct ppn_node_id *id)
 {
@@ -54,7 +66,9 @@ static enum alert_verdict judge_node(const struct node_observer *observer, enum 
         return seen.state == GOSSIP_SUSPECT ? ALERT_UNKNOWN : ALERT_BAD;
     if (kind == ALERT_AWAY && node_keys_away(observer->keys, id))
         return ALERT_BAD;
-    if (kind == ALERT_AWAY)
+    if (kind == ALERT_DISK_LOCKED && asks_for_key(observer, id))
+        return ALERT_BAD;
+    if (kind == ALERT_AWAY || kind == ALERT_DISK_LOCKED)
         return alive ? ALERT_GOOD : ALERT_UNKNOWN;
     const struct alert_health *health = node_health_of(observer->health, id);
     enum alert_verdict verdict = kind == ALERT_DISK_FULL ? health->full : health->failing;
@@ -153,6 +167,19 @@ static void observe_away(struct node_observer *observer, const struct node_membe
         "machine: ppn unlock %s. If it was stolen: ppn revoke %s",
         member->name, member->name);
     add(observer, &condition);
+}
+
+static void observe_locked_disk(struct node_observer *observer, const struct node_member *member)
+{
+    struct alert_condition condition = {
+        .key = alert_node_key(ALERT_DISK_LOCKED, &member->id),
+        .level = 1,
+        .text = "It does not start as it did before, and asks the pool for its key. Agree only if "
+                "it is in your hands and you know why: on Home in the page, or as ppn status says. "
+                "If it was stolen, revoke it."};
+    (void)ppn_text_copy(condition.name, sizeof(condition.name), member->name);
+    if (judge_node(observer, ALERT_DISK_LOCKED, &member->id) == ALERT_BAD)
+        add(observer, &condition);
 }
 
 /* ---- VMs ---- */
@@ -270,7 +297,7 @@ static bool is_well(const void *context, const struct alert_key *key)
     struct node_vm vm;
     memcpy(node.bytes, key->subject, sizeof(node.bytes));
     memcpy(id.bytes, key->subject, sizeof(id.bytes));
-    if (!alert_is_about_vm(key) || key->kind == ALERT_AWAY)
+    if (!alert_is_about_vm(key) || key->kind == ALERT_AWAY || key->kind == ALERT_DISK_LOCKED)
         return judge_node(observer, key->kind, &node) == ALERT_GOOD;
     if (key->kind == ALERT_RESTARTED ||
         !node_member_operates(observer->pool, &observer->pool->identity.id))
@@ -294,8 +321,10 @@ struct alert_view node_observe(struct node_observer *observer)
     while (node_member_next(pool, &cursor, &member))
         observe_node(observer, &member);
     if (node_member_operates(pool, &pool->identity.id)) {
-        for (cursor = 0; node_member_next(pool, &cursor, &member);)
+        for (cursor = 0; node_member_next(pool, &cursor, &member);) {
             observe_away(observer, &member);
+            observe_locked_disk(observer, &member);
+        }
         observe_retention(observer, NULL);
         node_vm_each(observer->directory, observe_vm, observer);
     }

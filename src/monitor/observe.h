@@ -10,6 +10,7 @@ struct node_directory;
 struct node_health;
 struct node_keys;
 struct node_pool;
+struct node_state_keys;
 struct ppn_vm_info;
 
 enum { NODE_CONDITIONS_MAX = 2 * ALERT_LEDGER_MAX };
@@ -22,12 +23,13 @@ struct node_retention_source {
     const void *context;
 };
 
-/* The caller zeroes it, and sets the first four fields. */
+/* The caller zeroes it, and sets the first five fields. */
 struct node_observer {
     const struct node_pool *pool;
     const struct node_directory *directory;
     const struct node_health *health;
     const struct node_keys *keys;
+    const struct node_state_keys *state_keys;
     struct node_retention_source retention; /* may be zeros */
     struct alert_condition *conditions;
     uint32_t count, capacity;

@@ -37,6 +37,7 @@ static uint32_t field_count(enum wire_join_kind kind)
     case WIRE_JOIN_LOG_BATCH:
     case WIRE_JOIN_PEER_HINTS:
     case WIRE_JOIN_DATA:
+    case WIRE_JOIN_STATE_KEY:
         break;
     }
     return 3;
@@ -55,7 +56,7 @@ static void message_fields(struct wire_codec *c, struct wire_join_message *messa
 {
     wire_message(c, WIRE_JOIN_MAJOR, field_count(message->kind));
     wire_u32(c, &message->kind);
-    if (message->kind < WIRE_JOIN_REQUEST || message->kind > WIRE_JOIN_DATA)
+    if (message->kind < WIRE_JOIN_REQUEST || message->kind > WIRE_JOIN_STATE_KEY)
         wire_fail(c, PPN_ERROR_UNSUPPORTED);
     switch (message->kind) {
     case WIRE_JOIN_REQUEST:
@@ -71,6 +72,7 @@ static void message_fields(struct wire_codec *c, struct wire_join_message *messa
         wire_bin(c, &message->hints, 1, WIRE_JOIN_HINTS_BYTES_MAX);
         break;
     case WIRE_JOIN_DATA:
+    case WIRE_JOIN_STATE_KEY:
         wire_bin(c, &message->data, 1, WIRE_JOIN_DATA_MAX);
         break;
     case WIRE_JOIN_KEEPALIVE:

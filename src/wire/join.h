@@ -16,7 +16,9 @@
  *
  * A client that has proved an admin key may send ADMIN instead of REQUEST. After STATUS admitted,
  * DATA messages carry the node's HTTP API in both directions. docs/internals/PROTOCOL.md lists the
- * allowed requests. */
+ * allowed requests.
+ *
+ * A machine whose disk is locked sends STATE_KEY instead. It gets STATUS or DATA, and then DONE. */
 
 #include "base/facts.h"
 #include "base/id.h"
@@ -42,7 +44,8 @@ enum wire_join_kind {
     WIRE_JOIN_KEEPALIVE = 5,
     WIRE_JOIN_DONE = 6,
     WIRE_JOIN_ADMIN = 7,
-    WIRE_JOIN_DATA = 8
+    WIRE_JOIN_DATA = 8,
+    WIRE_JOIN_STATE_KEY = 9
 };
 
 enum wire_join_state { WIRE_JOIN_PENDING, WIRE_JOIN_DENIED, WIRE_JOIN_ADMITTED };
@@ -70,7 +73,7 @@ struct wire_join_message {
         struct wire_join_status status;
         struct ppn_slice batch; /* wire/log.h */
         struct ppn_slice hints; /* wire_join_hints_* */
-        struct ppn_slice data;
+        struct ppn_slice data;  /* DATA, STATE_KEY */
     };
 };
 

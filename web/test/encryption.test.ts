@@ -36,3 +36,13 @@ test("a copy needs the paper if only the VM's own machine helps its holder", () 
   assert.match(copyNeeds(vm, state("rented", [])) ?? "", /cannot run its copy/);
   assert.equal(copyNeeds({ ...vm, encrypted: false }, state("rented", [])), undefined);
 });
+
+test("a locked disk comes first, with its machine and its words", () => {
+  const pool = waiting("attic", false);
+  assert.ok(pool.status);
+  const words = "acorn bell cube drum echo fox";
+  const alarm = { code: "disk-locked", text: `the disk of node attic is locked, and it asks for its key with the words: ${words}`, fix: "" };
+  const acts = todos({ ...pool, status: { ...pool.status, alarms: [alarm] } }, new Map(), NOW).map(({ act }) => act);
+  assert.deepEqual(acts[0], { kind: "unlock-disk", node: "attic", words, alarm });
+  assert.equal(acts.length, 2);
+});

@@ -11,7 +11,8 @@
 #include "cli/sign/cli_phrase.h"
 #include "keys/keys_view.h"
 
-enum { OPTION_DEFAULT = CLI_LONG, OPTION_NO_DEFAULT, OPTION_NEW_PAPER, OPTION_ANY, OPTION_PAPER };
+enum { OPTION_DEFAULT = CLI_LONG, OPTION_NO_DEFAULT, OPTION_NEW_PAPER, OPTION_ANY };
+enum { OPTION_PAPER = CLI_LONG, OPTION_WORDS, OPTION_REFUSE };
 enum { SECONDS_A_MINUTE = 60, POLL_NS = 250000000 };
 enum { PATIENCE_MS = 16000 /* the pool learns a member's key status within this */ };
 
@@ -313,17 +314,42 @@ static int unlock_node(struct cli *cli, const char *who)
     return code;
 }
 
+/* `words` NULL refuses. */
+static int unlock_disk(struct cli *cli, const char *who, const char *words)
+{
+    char target[API_TARGET_MAX];
+    if (who == NULL || !cli_target(target, sizeof(target), "nodes", who, "/state-key"))
+        return cli_usage(cli, "name the machine whose disk is locked; see ppn status");
+    json_t *body = words != NULL ? json_pack("{ss}", "words", words) : NULL;
+    int code = cli_simple(cli, words != NULL ? API_POST : API_DELETE, target, body, NULL);
+    if (code == CLI_OK && !cli->json && words != NULL)
+        (void)printf("%s gets the key of its disk in a few seconds, and restarts.\n", who);
+    else if (code == CLI_OK && !cli->json)
+        (void)printf("Refused. It may ask again; if it was stolen: ppn revoke %s\n", who);
+    return code;
+}
+
 static int run_unlock(struct cli *cli, int argc, char **argv)
 {
     static const struct option options[] = {{"paper", no_argument, NULL, OPTION_PAPER},
+                                            {"words", required_argument, NULL, OPTION_WORDS},
+                                            {"refuse", no_argument, NULL, OPTION_REFUSE},
                                             CLI_COMMON_OPTIONS};
-    bool phrase = false;
-    int code = CLI_OK;
-    while (cli_getopt(cli, argc, argv, "h", options) != -1)
-        phrase = true;
+    const char *words = NULL;
+    bool phrase = false, refuse = false;
+    int letter, code = CLI_OK;
+    while ((letter = cli_getopt(cli, argc, argv, "h", options)) != -1) {
+        phrase = phrase || letter == OPTION_PAPER;
+        refuse = refuse || letter == OPTION_REFUSE;
+        words = letter == OPTION_WORDS ? optarg : words;
+    }
     if (!cli_arguments(cli, argc, 0, 1))
         return cli->exit;
     const char *who = optind < argc ? argv[optind] : NULL;
+    if (phrase + refuse + (words != NULL) > 1)
+        return cli_usage(cli, "give only one of --paper, --words and --refuse");
+    if (refuse || words != NULL)
+        return cli_finish(unlock_disk(cli, who, words));
     if (who != NULL && !phrase)
         return cli_finish(unlock_node(cli, who));
     json_t *state = cli_call(cli, API_GET, "/v1/encryption", NULL, NULL, &code);
@@ -339,11 +365,15 @@ static int run_unlock(struct cli *cli, int argc, char **argv)
 
 const struct cli_command cli_unlock = {
     .name = "unlock",
-    .synopsis = "NODE | --paper",
-    .summary = "Lets a machine open its encrypted VMs: after a move, or when no other one is left",
-    .options = "  NODE             it is on another network, and in your hands; type this on\n"
-               "                   another machine\n"
-               "  --paper          unlock this machine with the words on the paper\n",
+    .synopsis = "NODE [--words WORDS | --refuse] | --paper",
+    .summary = "Lets a machine open its encrypted VMs, or its locked disk",
+    .options =
+        "  NODE             it is on another network, and in your hands; type this on\n"
+        "                   another machine\n"
+        "  --words WORDS    its disk is locked, and its screen shows these six words. Agree\n"
+        "                   only if it is in your hands and you know why it is locked\n"
+        "  --refuse         its disk stays locked\n"
+        "  --paper          unlock this machine with the words on the paper\n",
     .run = run_unlock,
     .group = CLI_GROUP_KEYS,
     .examples = "ppn unlock attic\nppn unlock --paper\n",

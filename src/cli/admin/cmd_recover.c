@@ -187,6 +187,25 @@ static void fill(struct recovering *asked, const struct cli_admin *admin)
     qsort(recover->recovery, recover->recovery_count, sizeof(recover->recovery[0]), compare_hashes);
 }
 
+/* The log has only their hashes. */
+static void share_next(struct cli *cli, const struct recovering *asked)
+{
+    for (uint32_t i = 0; i < asked->next_count; i++) {
+        char text[PPN_HEX_MAX];
+        struct api_client_failure failure = {0};
+        ppn_hex(asked->next[i].bytes, sizeof(asked->next[i].bytes), text);
+        const struct api_client_call call = {.method = API_POST,
+                                             .target = "/v1/recovery-keys",
+                                             .body = json_pack("{ss}", "key", text)};
+        if (api_client_do(cli_api(cli), &call, NULL, &failure) != PPN_OK)
+            (void)fprintf(stderr,
+                          "For the paper to open the disks of PPN OS, run this on a member with "
+                          "PPN 0.4 or later: sudo ppn setup recovery-key=%s\n",
+                          text);
+        json_decref(call.body);
+    }
+}
+
 static void keep_paper(struct cli *cli)
 {
     json_t *state = cli_encryption_state(cli);
@@ -239,6 +258,8 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
                      asked.recover.root_count == 1 ? "is" : "are");
     if (code == CLI_OK)
         cli_name_open_invites(&admin);
+    if (code == CLI_OK)
+        share_next(cli, &asked);
     if (code == CLI_OK && replaces_paper)
         keep_paper(cli);
     cli_admin_close(&admin);

@@ -109,6 +109,18 @@ int cli_phrase_ask(struct cli *cli, struct cli_phrase *phrase)
     return code;
 }
 
+int cli_phrase_ask_pair(struct cli *cli, struct admission_keypair *pair)
+{
+    struct scratch *scratch = open_scratch();
+    struct cli_phrase phrase;
+    int code = ask(cli, scratch, NULL, &phrase);
+    if (code == CLI_OK)
+        *pair = scratch->pair;
+    sodium_memzero(&phrase, sizeof(phrase));
+    close_scratch(scratch);
+    return code;
+}
+
 /* The screen is cleared afterwards, so that the user types the phrase from the written copy. */
 static enum ppn_error show_words(struct scratch *scratch, struct ppn_failure *why)
 {

@@ -19,6 +19,9 @@ struct cli_phrase {
  * as much of its memory as it may. Returns an exit code, and has printed the error. Wipe *paper. */
 int cli_phrase_ask(struct cli *cli, struct cli_phrase *phrase);
 
+/* The same for the recovery key itself, with its secret half. Wipe *pair. */
+int cli_phrase_ask_pair(struct cli *cli, struct admission_keypair *pair);
+
 /* Shows a new recovery phrase, and has the user type it back. */
 int cli_phrase_new(struct cli *cli, struct cli_phrase *phrase);
 

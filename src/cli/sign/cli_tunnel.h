@@ -8,6 +8,7 @@
 
 #include "admission/admission.h"
 #include "cli/common/cli.h"
+#include "wire/join.h"
 
 struct cli_tunnel;
 
@@ -36,6 +37,18 @@ struct cli_tunnel_seen {
     struct ppn_node_id server;
     struct ppn_hash network;
 };
+
+/* The first message that came back. The caller zeroes it, and gives `data` its room. */
+struct cli_tunnel_answer {
+    bool came;
+    struct cli_tunnel_seen seen;
+    struct ppn_failure denial; /* of a STATUS that denies */
+    struct ppn_writer data;    /* of DATA */
+};
+
+/* Sends one message instead of ADMIN, in the calling process. It blocks until the answer, or a timeout. */
+void cli_tunnel_ask(const struct cli_tunnel_target *target, const struct wire_join_message *question,
+                    struct cli_tunnel_answer *answer);
 
 /* Takes connections of `listener` until `alive` ends. */
 void cli_tunnel_run(const struct cli_tunnel_target *target, int listener, int alive,

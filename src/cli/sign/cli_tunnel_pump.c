@@ -20,6 +20,8 @@ enum { CONNECT_MS = 8000, ANSWER_MS = 20000, REQUEST_MS = 1000, TEXT_MAX = 512 }
 struct far {
     const struct cli_tunnel_target *target;
     struct cli_tunnel_seen *seen;
+    const struct wire_join_message *question; /* this and the answer: only for cli_tunnel_ask */
+    struct cli_tunnel_answer *answer;
     struct wire_channel channel;
     int fd, near;
     bool ready, admitted, ended;
@@ -128,12 +130,25 @@ static const char *channel_text(enum ppn_error error)
     }
 }
 
+static void take_answer(struct far *far, const struct wire_join_message *message)
+{
+    const struct wire_join_status *status = &message->status;
+    if (message->kind == WIRE_JOIN_DATA)
+        ppn_write(&far->answer->data, message->data);
+    else if (message->kind == WIRE_JOIN_STATUS && status->error != PPN_OK)
+        (void)ppn_fail(&far->answer->denial, status->error, "%.*s", (int)status->reason.size,
+                       (const char *)status->reason.data);
+    far->answer->came = far->ended = true;
+}
+
 static void take_message(struct far *far, struct ppn_slice bytes)
 {
     struct wire_join_message message;
     char reason[WIRE_JOIN_REASON_MAX + 1];
     if (wire_join_decode(bytes, &message) != PPN_OK) {
         fail(far, PPN_ERROR_VERSION, "this version of ppn does not understand its answer");
+    } else if (far->answer != NULL) {
+        take_answer(far, &message);
     } else if (message.kind == WIRE_JOIN_STATUS && message.status.state == WIRE_JOIN_ADMITTED) {
         far->admitted = true;
     } else if (message.kind == WIRE_JOIN_STATUS) {
@@ -166,7 +181,7 @@ static void take_bytes(struct far *far, struct ppn_slice bytes)
             struct wire_join_message ask = {.kind = WIRE_JOIN_ADMIN};
             *far->seen = (struct cli_tunnel_seen){event.peer, event.network};
             far->ready = true;
-            say(far, &ask);
+            say(far, far->question != NULL ? far->question : &ask);
         } else if (event.kind == WIRE_CHANNEL_MESSAGE || event.kind == WIRE_CHANNEL_ENDED) {
             take_message(far, event.message);
             far->ended = far->ended || event.kind == WIRE_CHANNEL_ENDED;
@@ -209,6 +224,20 @@ static void carry(struct far *far, int alive)
             say(far, &data);
         }
     }
+}
+
+void cli_tunnel_ask(const struct cli_tunnel_target *target, const struct wire_join_message *question,
+                    struct cli_tunnel_answer *answer)
+{
+    struct far far = {
+        .target = target, .seen = &answer->seen, .question = question, .answer = answer};
+    far.fd = dial(&far);
+    if (far.fd < 0)
+        return;
+    if (start_channel(&far))
+        carry(&far, -1);
+    wire_channel_wipe(&far.channel);
+    (void)close(far.fd);
 }
 
 /* Answers in the API's format, so that the command prints it like any other error. */

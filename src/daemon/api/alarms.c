@@ -23,6 +23,7 @@
 #include "failover/takeover.h"
 #include "node/vms/directory.h"
 #include "people/people.h"
+#include "state_key/state_keys.h"
 #include "vpn/vpn.h"
 
 static void add(struct node_alarms *alarms, const char *code, const char *fix, const char *format,
@@ -254,6 +255,24 @@ static void add_keys(const struct node_flows *flows, struct node_alarms *alarms)
             vms[i].info.config.name, node_member_name(flows->pool, &vms[i].node, scratch));
 }
 
+/* The page reads the name and the words from the text. */
+static void add_locked_disks(const struct node_flows *flows, struct node_alarms *alarms)
+{
+    const struct state_key_request *request;
+    char scratch[PPN_FINGERPRINT_TEXT], fix[NODE_ALARM_TEXT];
+    uint32_t cursor = 0;
+    while ((request = node_state_keys_next(flows->state_keys, &cursor)) != NULL) {
+        const char *name = node_member_name(flows->pool, &request->machine, scratch);
+        (void)snprintf(fix, sizeof(fix),
+                       "only if it is in your hands and you know why it is locked: ppn unlock %s "
+                       "--words \"THE WORDS ON ITS SCREEN\". If it was stolen: ppn revoke %s",
+                       name, name);
+        add(alarms, "disk-locked", fix,
+            "the disk of node %s is locked, and it asks for its key with the words: %s", name,
+            request->words);
+    }
+}
+
 static void add_devices(const struct node_flows *flows, struct node_alarms *alarms)
 {
     struct node_device device;
@@ -338,6 +357,7 @@ void node_alarms_read(const struct node_flows *flows, struct node_alarms *alarms
             "this machine does not pass on connections for published domains: %s", domains);
     add_orphans(flows, alarms);
     add_keys(flows, alarms);
+    add_locked_disks(flows, alarms);
     add_devices(flows, alarms);
     add_disk_low(flows->pool, alarms);
     add_disks(flows, alarms);

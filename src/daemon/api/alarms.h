@@ -10,6 +10,7 @@
 #include "node/membership/clocks.h"
 #include "node/membership/gossip.h"
 #include "failover/takeover_orphans.h"
+#include "state_key/core/requests.h"
 
 struct node_flows;
 
@@ -25,7 +26,8 @@ enum {
     NODE_ALARMS_MAX = ADMISSION_CONTRADICTED_MAX + NODE_ALARMS_SINGLE + NODE_CLONES_MAX +
                       NODE_ALARMS_REFUSING_MAX + NODE_ALARMS_NEWER_MAX + NODE_ALARMS_DISKS_MAX +
                       NODE_ALARMS_DOUBTED_MAX + NODE_CLOCKS_OFF_MAX + NODE_ORPHANS_MAX +
-                      NODE_ALARMS_AWAY_MAX + NODE_ALARMS_LOCKED_MAX + NODE_ALARMS_DEVICES_MAX,
+                      NODE_ALARMS_AWAY_MAX + NODE_ALARMS_LOCKED_MAX + NODE_ALARMS_DEVICES_MAX +
+                      STATE_KEY_REQUESTS_MAX,
     NODE_ALARM_TEXT = 320
 };
 

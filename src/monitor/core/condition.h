@@ -23,8 +23,9 @@ enum alert_kind {
     ALERT_BACKUP,
     ALERT_RESTORE_TEST,
     ALERT_LOCKED,
-    ALERT_AWAY,      /* about a node, but stored and shared like a VM's condition */
-    ALERT_RETENTION, /* a delayed change will delete backups of a VM, or of all */
+    ALERT_AWAY,        /* about a node, but stored and shared like a VM's condition */
+    ALERT_RETENTION,   /* a delayed change will delete backups of a VM, or of all */
+    ALERT_DISK_LOCKED, /* about a node, like ALERT_AWAY */
     ALERT_KINDS
 };
 

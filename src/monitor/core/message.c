@@ -27,7 +27,8 @@ static const struct {
     [ALERT_LOCKED] = {"locked", {"", " waits for its key", " waited for its key"}},
     [ALERT_AWAY] = {"away", {"", " is on another network", " was on another network"}},
     [ALERT_RETENTION] = {"retention",
-                         {"old backups of ", " will be deleted", " were to be deleted"}}};
+                         {"old backups of ", " will be deleted", " were to be deleted"}},
+    [ALERT_DISK_LOCKED] = {"disk-locked", {"the disk of ", " is locked", " was locked"}}};
 
 const char *alert_kind_name(const struct alert_key *key)
 {

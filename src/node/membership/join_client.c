@@ -314,6 +314,7 @@ static void take_message(struct node_join_client *client, struct ppn_slice bytes
     case WIRE_JOIN_REQUEST:
     case WIRE_JOIN_ADMIN:
     case WIRE_JOIN_DATA:
+    case WIRE_JOIN_STATE_KEY:
         break;
     }
     if (last && client->pool->phase != NODE_DENIED) {

@@ -344,6 +344,21 @@ static void take_request(struct session *session, const struct wire_join_message
     handle_event(session, &event);
 }
 
+/* The session ends at once, and the machine asks again. So it holds no place while it waits. */
+static void take_state_key(struct session *session, struct ppn_slice request)
+{
+    const struct node_join_server_hooks *hooks = &session->server->hooks;
+    struct wire_join_message answer = {.kind = WIRE_JOIN_DATA}, done = {.kind = WIRE_JOIN_DONE};
+    struct ppn_failure why = {0};
+    if (hooks->state_key(hooks->context, &session->peer, request, &answer.data, &why) != PPN_OK) {
+        deny(session, why.code, why.text);
+        return;
+    }
+    bool sent = answer.data.size > 0 ? send_message(session, &answer)
+                                     : send_status(session, WIRE_JOIN_PENDING, PPN_OK, "");
+    end_session(session, sent && send_message(session, &done));
+}
+
 /* Checks the limits before it decodes the message. False: the session has ended. */
 static bool take_message(struct session *session, struct ppn_slice bytes)
 {
@@ -360,6 +375,8 @@ static bool take_message(struct session *session, struct ppn_slice bytes)
         end_session(session, false);
     } else if (message.kind == WIRE_JOIN_REQUEST && state == JOIN_REQUEST) {
         take_request(session, &message);
+    } else if (message.kind == WIRE_JOIN_STATE_KEY && state == JOIN_REQUEST) {
+        take_state_key(session, message.data);
     } else if (message.kind == WIRE_JOIN_ADMIN) {
         event.kind = JOIN_EVENT_ADMIN;
         handle_event(session, &event);

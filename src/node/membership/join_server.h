@@ -19,6 +19,10 @@ struct node_join_server_hooks {
     node_endpoint_fn *endpoint;
     /* Returns the socket of the API for remote admins. */
     const char *(*admin_socket)(void *context);
+    /* Takes the request of a locked machine. *answer stays empty while the owner has not agreed. */
+    enum ppn_error (*state_key)(void *context, const struct ppn_node_id *asker,
+                                struct ppn_slice request, struct ppn_slice *answer,
+                                struct ppn_failure *failure);
 };
 
 struct node_join_server_config {

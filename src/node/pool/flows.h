@@ -61,6 +61,7 @@ struct node_flows {
     struct node_passkeys *passkeys;
     struct node_https *https;
     struct node_vpn *vpn;
+    struct node_state_keys *state_keys;
 
     struct node_events *events;
     struct node_event_poller *poller;

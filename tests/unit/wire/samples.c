@@ -596,6 +596,7 @@ static void add_joins(struct samples *samples, bool maximal)
         {.kind = WIRE_JOIN_ADMIN},
         {.kind = WIRE_JOIN_DATA, .data = ppn_slice(filler, maximal ? WIRE_JOIN_DATA_MAX : 8)},
         {.kind = WIRE_JOIN_DONE},
+        {.kind = WIRE_JOIN_STATE_KEY, .data = ppn_slice(filler, maximal ? WIRE_JOIN_DATA_MAX : 8)},
     };
     for (size_t i = 0; i < sizeof(messages) / sizeof(messages[0]); i++) {
         struct ppn_writer writer = start();

@@ -8,6 +8,7 @@ import { useMay } from "../../store/session";
 import { Button, Dialog, LinkButton, Prose, toast } from "../../ui";
 import { DrainDialog } from "../machines/DrainDialog";
 import { AdmitDialog, InviteDialog } from "../machines/Joining";
+import { LockedDiskDialog } from "../machines/LockedDiskDialog";
 import { TakeoverDialog } from "../machines/TakeoverDialog";
 import { UnlockDialog } from "../machines/UnlockDialog";
 import type { Act } from "./todos";
@@ -21,7 +22,7 @@ export function ActButton({ act, button, first, onOpen }: { act: Act; button: st
   const may = useMay();
   const kind = first ? "primary" : "plain";
   if (act.kind === "open") return act.operate && !may.operate ? null : <LinkButton kind={kind} href={act.href}>{button}</LinkButton>;
-  if (act.kind === "unlock" && !may.own) return <Button kind={kind} onClick={() => onOpen({ kind: "explain", alarm: act.alarm })}>Show the fix</Button>;
+  if ((act.kind === "unlock" || act.kind === "unlock-disk") && !may.own) return <Button kind={kind} onClick={() => onOpen({ kind: "explain", alarm: act.alarm })}>Show the fix</Button>;
   if (act.kind !== "explain" && !(act.kind === "admit" || act.kind === "invite" ? may.own : may.operate)) return null;
   return <Button kind={kind} onClick={() => (act.kind === "protect" ? protect(act.vms) : onOpen(act))}>{button}</Button>;
 }
@@ -35,6 +36,8 @@ export function ActDialog({ act, onClose }: { act: Act | undefined; onClose: () 
       return <DrainDialog node={act.node} onClose={onClose} />;
     case "unlock":
       return <UnlockDialog node={act.node} onClose={onClose} />;
+    case "unlock-disk":
+      return <LockedDiskDialog node={act.node} words={act.words} onClose={onClose} />;
     case "admit":
       return <AdmitDialog join={act.join} onClose={onClose} />;
     case "invite":

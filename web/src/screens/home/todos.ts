@@ -12,6 +12,7 @@ export type Act =
   | { kind: "takeover" | "drain"; node: string }
   /** Those who may not unlock get the explanation. */
   | { kind: "unlock"; node: string; alarm: Alarm }
+  | { kind: "unlock-disk"; node: string; words: string; alarm: Alarm }
   | { kind: "admit"; join: Join }
   | { kind: "invite" }
   | { kind: "protect"; vms: Vm[] }
@@ -78,14 +79,22 @@ function keyTodos(pool: Pool): Todo[] {
   return [...machines, ...waiting.filter((vm) => !away.some(({ node }) => node === vm.node)).map((vm) => vmTodo(pool, vm, "bad", "waits for its key"))];
 }
 
+function lockedDiskTodo(alarm: Alarm): Todo {
+  const [, node, words] = /^the disk of node (\S+) .*: ([a-z ]+)$/.exec(alarm.text) ?? [];
+  if (node === undefined || words === undefined) return alarmTodo(alarm);
+  const text = `It asks for its key, with the words “${words}”. Agree only if it is in your hands and you know why it is locked.`;
+  return { key: `locked ${words}`, tone: "bad", title: `The disk of ${node} is locked`, text, button: "Compare the words", act: { kind: "unlock-disk", node, words, alarm } };
+}
+
 function urgent(pool: Pool, now: number): Todo[] {
   const down = pool.machines.filter(isDown).map((machine) => [machine, strandedOn(pool, machine)] as const).filter(([, vms]) => vms.length > 0);
   const broken = pool.vms.filter((vm) => vm.state === "failed" || vm.state === "damaged");
   return [
+    ...(pool.status?.alarms ?? []).filter((alarm) => alarm.code === "disk-locked").map(lockedDiskTodo),
     ...down.map(([machine, vms]) => downTodo(machine, vms, now)),
     ...revokedTodos(pool),
     ...keyTodos(pool),
-    ...(pool.status?.alarms ?? []).filter((alarm) => !["takeover", "away", "vm-locked"].includes(alarm.code)).map(alarmTodo),
+    ...(pool.status?.alarms ?? []).filter((alarm) => !["takeover", "away", "vm-locked", "disk-locked"].includes(alarm.code)).map(alarmTodo),
     ...broken.map((vm) => vmTodo(pool, vm, "bad", vm.state === "failed" ? "has failed" : "is damaged")),
   ];
 }

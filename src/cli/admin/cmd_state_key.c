@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: ISC
+
+/* What the scripts of PPN OS call. Only `wrap` needs a daemon. */
+
+#include <poll.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admission/words.h"
+#include "cli/common/cli_print.h"
+#include "cli/sign/cli_phrase.h"
+#include "cli/sign/cli_tunnel.h"
+#include "os/os_address.h"
+#include "os/os_clock.h"
+#include "state_key/wrap/wrap.h"
+
+enum {
+    ASK_S = 30 * 60,
+    AFTER_ANSWER_MS = 3000, /* a member allows 30 handshakes a minute */
+    AFTER_SILENCE_MS = 250,
+    SILENCE_S = 30,
+    PORT_TEXT = 6
+};
+
+static int failed(struct cli *cli, enum ppn_error error, const char *text)
+{
+    struct ppn_failure why;
+    return cli_admin_failed(cli, ppn_fail(&why, error, "%s", text), &why);
+}
+
+static int print_key(struct state_key *key)
+{
+    char text[PPN_HEX_MAX];
+    ppn_hex(key->bytes, sizeof(key->bytes), text);
+    (void)puts(text);
+    sodium_memzero(text, sizeof(text));
+    sodium_memzero(key, sizeof(*key));
+    return CLI_OK;
+}
+
+static int wrap(struct cli *cli)
+{
+    struct state_key key;
+    char *text = NULL;
+    size_t size;
+    int code = CLI_OK;
+    if (!cli_read_file("-", PPN_HEX_MAX, &text, &size))
+        return CLI_FAILED;
+    text[strcspn(text, "\n")] = '\0';
+    json_t *answer = NULL;
+    if (ppn_unhex(text, key.bytes, sizeof(key.bytes)) == PPN_OK)
+        answer =
+            cli_call(cli, API_POST, "/v1/state-key", json_pack("{ss}", "key", text), NULL, &code);
+    else
+        code = cli_usage(cli, "standard input must have the key, as 64 hex digits");
+    if (answer != NULL)
+        cli_print_json(answer);
+    sodium_memzero(text, size);
+    sodium_memzero(&key, sizeof(key));
+    free(text);
+    return code;
+}
+
+static bool opens(const struct state_key_file *file, const struct state_key_box *box,
+                  const struct admission_keypair *pair, struct state_key *key)
+{
+    return state_key_open(box, &file->wrapped.machine, pair, key) &&
+           state_key_fits(&file->wrapped, key);
+}
+
+/* The words give two keys: the recovery key of the log, and the pool key of `ppn encryption on`. */
+static int open_with_paper(struct cli *cli, const struct state_key_file *file)
+{
+    struct admission_keypair recovery, pool;
+    struct keys_pool_secret secret;
+    struct state_key key;
+    uint8_t seed[KEYS_SIZE];
+    bool opened = false;
+    if (file->paper_count == 0)
+        return failed(cli, PPN_ERROR_REFUSED, "this machine knew no paper when it stored its key");
+    int code = cli_phrase_ask_pair(cli, &recovery);
+    if (code != CLI_OK)
+        return code;
+    keys_pool_from_phrase(recovery.secret, &secret);
+    keys_pool_sign_seed(&secret, seed);
+    admission_keypair_from_seed(seed, &pool);
+    for (uint32_t i = 0; !opened && i < file->paper_count; i++)
+        opened = opens(file, &file->papers[i], &recovery, &key) ||
+                 opens(file, &file->papers[i], &pool, &key);
+    admission_keypair_wipe(&recovery);
+    admission_keypair_wipe(&pool);
+    sodium_memzero(&secret, sizeof(secret));
+    sodium_memzero(seed, sizeof(seed));
+    return opened ? print_key(&key)
+                  : failed(cli, PPN_ERROR_REFUSED,
+                           "these words are of another paper; if the pool has had several, try "
+                           "the others");
+}
+
+enum reply { SILENT, WAIT, OPENED, REFUSED };
+
+/* Anybody may answer at an address. So a key must fit, and only a member for which the key was
+ * wrapped can end the request: otherwise a rented machine could keep the words changing. */
+static enum reply ask_at(const struct state_key_file *file, uint32_t index,
+                         const struct admission_keypair *pair, struct state_key *key,
+                         struct ppn_failure *why)
+{
+    char host[OS_ENDPOINT_TEXT], port[PORT_TEXT];
+    struct state_key_box box;
+    os_address_text(file->endpoints[index].address, host);
+    (void)snprintf(port, sizeof(port), "%u", file->endpoints[index].port);
+    const struct cli_tunnel_target target = {host, port, pair, file->wrapped.network};
+    const struct wire_join_message question = {.kind = WIRE_JOIN_STATE_KEY,
+                                               .data = ppn_slice(file->bytes, file->size)};
+    struct cli_tunnel_answer answer = {.data = ppn_writer(&box, sizeof(box))};
+    cli_tunnel_ask(&target, &question, &answer);
+    if (!answer.came)
+        return SILENT;
+    if (answer.data.size == sizeof(box) && opens(file, &box, pair, key))
+        return OPENED;
+    *why = answer.denial;
+    return why->code == PPN_ERROR_REFUSED &&
+                   state_key_box_of(&file->wrapped, &answer.seen.server, &box)
+               ? REFUSED
+               : WAIT;
+}
+
+/* Tries the endpoints in turn, and between any two the one that answered last. */
+static enum reply keep_asking(const struct state_key_file *file,
+                              const struct admission_keypair *pair, struct state_key *key,
+                              struct ppn_failure *why)
+{
+    struct ppn_instant start = os_clock_boottime();
+    uint32_t next = 0, last = 0;
+    bool heard = false, told = false;
+    for (bool again = false; !ppn_due(ppn_after(start, ppn_seconds(ASK_S)), os_clock_boottime());
+         again = heard && !again) {
+        uint32_t index = again ? last : next++ % file->endpoint_count;
+        enum reply reply = ask_at(file, index, pair, key, why);
+        if (reply == OPENED || reply == REFUSED)
+            return reply;
+        if (reply == WAIT) {
+            heard = true;
+            last = index;
+        }
+        if (!heard && !told &&
+            ppn_due(ppn_after(start, ppn_seconds(SILENCE_S)), os_clock_boottime())) {
+            told = true;
+            (void)fputs("No other machine answers yet. Is one on, and in this network?\n", stderr);
+        }
+        (void)poll(NULL, 0, reply == WAIT ? AFTER_ANSWER_MS : AFTER_SILENCE_MS);
+    }
+    (void)ppn_fail(why, PPN_ERROR_TIMEOUT, "nobody has agreed in %d minutes", ASK_S / 60);
+    return SILENT;
+}
+
+static int ask_pool(struct cli *cli, const struct state_key_file *file)
+{
+    struct admission_keypair pair;
+    struct state_key key;
+    struct ppn_failure why = {0};
+    char words[ADMISSION_WORDS_TEXT];
+    if (file->wrapped.boxes.size == 0 || file->endpoint_count == 0)
+        return failed(cli, PPN_ERROR_REFUSED, "no other machine can open this disk: use the paper");
+    (void)crypto_sign_keypair(pair.key.bytes, pair.secret);
+    admission_words(admission_crypto_sodium(), &file->wrapped.network, &file->wrapped.machine,
+                    pair.key.bytes, words);
+    (void)fprintf(
+        stderr,
+        "This machine asks the pool to open its disk, with these words:\n\n    %s\n\n"
+        "On Home in the pool's page, press \"Compare the words\". Or on another machine:\n"
+        "ppn unlock %s --words \"THE SIX WORDS\"\n",
+        words, file->name);
+    enum reply reply = keep_asking(file, &pair, &key, &why);
+    admission_keypair_wipe(&pair);
+    return reply == OPENED ? print_key(&key) : cli_admin_failed(cli, why.code, &why);
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {CLI_COMMON_OPTIONS};
+    static struct state_key_file file;
+    char *text = NULL;
+    size_t size;
+    (void)cli_getopt(cli, argc, argv, "h", options);
+    if (!cli_arguments(cli, argc, 1, 2))
+        return cli->exit;
+    const char *verb = argv[optind], *path = optind + 1 < argc ? argv[optind + 1] : NULL;
+    if (strcmp(verb, "wrap") == 0 && path == NULL)
+        return cli_finish(wrap(cli));
+    if ((strcmp(verb, "paper") != 0 && strcmp(verb, "ask") != 0) || path == NULL)
+        return cli_usage(cli, "say wrap, paper FILE or ask FILE");
+    if (sodium_init() < 0 || !cli_read_file(path, STATE_KEY_FILE_MAX, &text, &size))
+        return CLI_FAILED;
+    bool valid = state_key_file_read(ppn_slice(text, size), &file);
+    free(text);
+    if (!valid)
+        return failed(cli, PPN_ERROR_CORRUPT,
+                      "the wrapped key is damaged, or was made by a later version of PPN");
+    return cli_finish(strcmp(verb, "ask") == 0 ? ask_pool(cli, &file)
+                                               : open_with_paper(cli, &file));
+}
+
+const struct cli_command cli_state_key = {
+    .name = "state-key",
+    .synopsis = "wrap | paper FILE | ask FILE",
+    .summary = "Keeps the key of a disk of PPN OS for the paper and the pool; its screen runs this",
+    .options = "  wrap             reads the key from standard input, and prints it wrapped\n"
+               "  paper FILE       prints the key, if you type the words on the paper\n"
+               "  ask FILE         prints the key, once the owner agrees on another machine\n",
+    .run = run,
+    .group = CLI_GROUP_KEYS,
+    .examples = "ppn state-key paper wrapped.json\n"};

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The log has only the hash of a recovery key, and nothing can be sealed to a hash. So the founder,
+ * and `ppn recover`, put the public half into the shared setting "recovery/HASH". A reader checks it
+ * against the log, and need not trust who wrote it. */
+
+#include "admission/entry.h"
+
+struct node_flows;
+
+/* The recovery keys that are valid now, as far as this node knows them. Returns how many. */
+uint32_t recovery_keys_read(const struct node_flows *flows,
+                            struct admission_key keys[static ADMISSION_RECOVERY_MAX]);
+
+/* Whether the log names this key now, and no setting has it yet. */
+bool recovery_key_is_missing(const struct node_flows *flows, const struct admission_key *key);
+
+/* Writes its setting. The errors are those of node_shared_set. */
+enum ppn_error recovery_key_share(const struct node_flows *flows, const struct admission_key *key,
+                                  struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: ISC
+#include "base/assert.h"
+#include "fuzz.h"
+#include "state_key/wrap/wrap.h"
+
+/* The input is read as the stored object, and as what the join port gets. */
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static struct state_key_file file;
+    struct state_key_wrapped wrapped;
+    struct state_key_box box;
+    if (state_key_decode(ppn_slice(data, size), &wrapped))
+        PPN_ASSERT(wrapped.boxes.size % (PPN_ID_SIZE + sizeof(box)) == 0);
+    if (state_key_file_read(ppn_slice(data, size), &file))
+        PPN_ASSERT(!state_key_box_of(&file.wrapped, &file.wrapped.machine, &box));
+    PPN_ASSERT(file.paper_count <= STATE_KEY_PAPERS_MAX &&
+               file.endpoint_count <= STATE_KEY_ENDPOINTS_MAX);
+    return 0;
+}
