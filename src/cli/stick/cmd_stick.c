@@ -1,12 +1,52 @@
 // SPDX-License-Identifier: ISC
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "admission/token.h"
+#include "base/rights.h"
 #include "cli/common/cli_print.h"
+#include "cli/setup/ask.h"
+#include "cli/setup/program.h"
+#include "cli/sign/cli_admin.h"
+#include "cli/stick/stick_target.h"
 #include "input/stick.h"
 #include "input/text.h"
 
-enum { OPTION_CHECK = CLI_LONG };
+/* The order is: check everything, ask, make the invite, write. So a refusal leaves the disk alone,
+ * and only a failed write has an invite to close. */
+
+enum {
+    OPTION_CHECK = CLI_LONG,
+    OPTION_IMAGE,
+    OPTION_SETTINGS,
+    OPTION_YES,
+    OPTION_KEY,
+    OPTION_RENTED,
+    OPTION_RELAY,
+    OPTION_TTL,
+    OPTION_USES
+};
+enum { INVITE_TTL_S = 7 * 24 * 3600, LISTED_LINES = 20 };
+
+struct stick {
+    struct cli *cli;
+    const char *check, *image_path, *settings_path;
+    bool yes;
+    struct cli_keys keys;
+    json_t *wish, *invite; /* the request for an invite, and its answer */
+    struct input_stick settings;
+    struct stick_image image;
+    struct stick_target target;
+};
+
+static volatile sig_atomic_t interrupted;
+
+static void on_signal(int number)
+{
+    (void)number;
+    interrupted = 1;
+}
 
 static enum ppn_error check_invite(const char *invite, struct ppn_failure *failure)
 {
@@ -14,7 +54,7 @@ static enum ppn_error check_invite(const char *invite, struct ppn_failure *failu
     return admission_token_parse(invite, &token, failure);
 }
 
-static int check_file(struct cli *cli, struct input_stick *settings, const char *path)
+static int read_file(struct input_stick *settings, const char *path)
 {
     static uint8_t text_bytes[INPUT_TEXT_GROWTH * INPUT_STICK_FILE_MAX];
     struct ppn_writer text = ppn_writer(text_bytes, sizeof(text_bytes));
@@ -25,43 +65,235 @@ static int check_file(struct cli *cli, struct input_stick *settings, const char 
         return CLI_FAILED;
     input_text(ppn_slice(bytes, size), &text);
     free(bytes);
-    if (input_stick_read(settings, ppn_written(&text), &failure) != PPN_OK) {
-        cli_clean(failure.text);
-        (void)fprintf(stderr, "line %u: %s\n", settings->line, failure.text);
+    if (input_stick_read(settings, ppn_written(&text), &failure) == PPN_OK)
+        return CLI_OK;
+    cli_clean(failure.text);
+    (void)fprintf(stderr, "line %u: %s\n", settings->line, failure.text);
+    return CLI_FAILED;
+}
+
+static int check_file(struct stick *stick)
+{
+    bool json = stick->cli->json;
+    if (read_file(&stick->settings, stick->check) != CLI_OK)
         return CLI_FAILED;
-    }
-    json_t *object = cli->json ? json_object() : NULL;
+    json_t *object = json ? json_object() : NULL;
     for (enum input_stick_key key = INPUT_STICK_INVITE; key < INPUT_STICK_KEYS; key++) {
-        const char *value = settings->values[key];
-        if (value[0] != '\0' && cli->json)
+        const char *value = stick->settings.values[key];
+        if (value[0] != '\0' && json)
             (void)json_object_set_new(object, input_stick_key(key), json_string(value));
         else if (value[0] != '\0')
             (void)printf("%s=%s\n", input_stick_key(key), value);
     }
-    if (cli->json)
-        cli_print_json(json_pack("{s:i, s:o}", "schema", 1, "settings", object));
-    return cli_finish(CLI_OK);
+    if (json)
+        cli_print_json(json_pack("{s:i, s:o}", "schema", API_SCHEMA, "settings", object));
+    return CLI_OK;
+}
+
+static bool has(const struct stick *stick, enum input_stick_key key)
+{
+    return stick->settings.values[key][0] != '\0';
+}
+
+static bool needs_invite(const struct stick *stick)
+{
+    return !has(stick, INPUT_STICK_INVITE) && !has(stick, INPUT_STICK_SEED) &&
+           !has(stick, INPUT_STICK_FOUND);
+}
+
+static int take_settings(struct stick *stick, char **pairs)
+{
+    struct ppn_failure failure;
+    char *key, *value;
+    if (stick->settings_path != NULL && read_file(&stick->settings, stick->settings_path) != CLI_OK)
+        return CLI_FAILED;
+    for (; *pairs != NULL; pairs++) {
+        if (!cli_split_pair(*pairs, &key, &value))
+            return cli_usage(stick->cli, "name one stick, and then each setting as KEY=VALUE");
+        if (input_stick_set(&stick->settings, input_string(key), input_string(value), &failure) !=
+            PPN_OK)
+            return cli_usage(stick->cli, "%s", failure.text);
+    }
+    if (input_stick_review(&stick->settings, &failure) != PPN_OK)
+        return cli_usage(stick->cli, "%s", failure.text);
+    if (!needs_invite(stick) && json_object_size(stick->wish) > 0)
+        return cli_usage(stick->cli, "--rented, --relay, --ttl and --uses are for a new invite, "
+                                     "and none is made with found, seed or invite");
+    return CLI_OK;
+}
+
+static int put_settings(const struct stick *stick)
+{
+    static uint8_t bytes[INPUT_STICK_FILE_MAX];
+    struct ppn_writer file = ppn_writer(bytes, sizeof(bytes));
+    struct ppn_failure failure;
+    input_stick_write(&stick->settings, &file);
+    enum ppn_error error = stick_image_put(&stick->image, ppn_written(&file), &failure);
+    return error == PPN_OK ? CLI_OK : cli_admin_failed(stick->cli, error, &failure);
+}
+
+static int confirm(const struct stick *stick)
+{
+    static struct setup_result listed;
+    const struct stick_target *target = &stick->target;
+    char size[CLI_TEXT_MAX];
+    if (!target->exists)
+        return CLI_OK;
+    cli_size_text((uint64_t)target->size, size);
+    (void)fprintf(stderr, "This erases the %s %s (%s).\n", target->is_disk ? "disk" : "file",
+                  target->path, size);
+    struct setup_program list = {
+        .argv = SETUP_ARGV("lsblk", "-io", "NAME,SIZE,TRAN,MODEL,FSTYPE,LABEL", target->path)};
+    if (target->is_disk && setup_run(&list, &listed) == 0)
+        setup_show(&listed.out, LISTED_LINES);
+    if (stick->yes || (stick->cli->terminal && !stick->cli->json && isatty(STDIN_FILENO) == 1 &&
+                       setup_ask_yes("Erase it? [y/N] ")))
+        return CLI_OK;
+    (void)fputs("ppn stick: nothing was written. To erase it, answer y or give --yes\n", stderr);
+    return CLI_REFUSED;
+}
+
+static int make_invite(struct stick *stick)
+{
+    struct cli *cli = stick->cli;
+    struct ppn_failure failure;
+    bool here = cli_signs_here(cli, &stick->keys);
+    int code = here ? CLI_OK : cli_own_key(cli);
+    if (json_object_get(stick->wish, "ttl_seconds") == NULL)
+        (void)json_object_set_new(stick->wish, "ttl_seconds", json_integer(INVITE_TTL_S));
+    if (here)
+        code = cli_sign_invite(cli, &stick->keys, json_incref(stick->wish), &stick->invite);
+    else if (code == CLI_OK)
+        stick->invite =
+            cli_call(cli, API_POST, "/v1/invites", json_incref(stick->wish), NULL, &code);
+    if (code != CLI_OK) {
+        (void)fputs("Nothing was written. With found=NAME or seed=HOST, no invite is needed.\n",
+                    stderr);
+        return code;
+    }
+    enum ppn_error error =
+        input_stick_set(&stick->settings, input_string("invite"),
+                        input_string(cli_text(stick->invite, "token")), &failure);
+    return error == PPN_OK ? put_settings(stick) : cli_admin_failed(cli, error, &failure);
+}
+
+static void tell(const struct stick *stick)
+{
+    const char *id = stick->invite != NULL ? cli_text(stick->invite, "id") : NULL;
+    char left[CLI_TEXT_MAX];
+    if (stick->cli->json) {
+        cli_print_json(json_pack("{s:i, s:I, s:s*}", "schema", API_SCHEMA, "bytes",
+                                 (json_int_t)stick->image.size, "invite", id));
+        return;
+    }
+    (void)printf("%s has PPN OS. Start the new machine from it.\n", stick->target.path);
+    if (id == NULL)
+        return;
+    cli_age_text(cli_number(stick->invite, "expires_unix_ms", 0) - cli_now_ms(), left);
+    (void)printf("Whoever has it can join, for %s. If it is lost: ppn revoke --invite %s\n", left,
+                 id);
+}
+
+static int write_stick(struct stick *stick, const char *path)
+{
+    static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
+    const struct sigaction catching = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
+    struct ppn_failure failure;
+    enum ppn_error error = stick_image_open(&stick->image, stick->image_path, &failure);
+    if (error == PPN_OK)
+        error = stick_target_open(&stick->target, path, &stick->image, &failure);
+    int code =
+        error == PPN_OK ? put_settings(stick) : cli_admin_failed(stick->cli, error, &failure);
+    if (code == CLI_OK)
+        code = confirm(stick);
+    if (code == CLI_OK && needs_invite(stick))
+        code = make_invite(stick);
+    for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
+        (void)sigaction(signals[i], &catching, NULL);
+    if (code == CLI_OK)
+        error = stick_target_write(&stick->target, &stick->image, &interrupted, &failure);
+    if (code == CLI_OK && error != PPN_OK)
+        code = cli_admin_failed(stick->cli, error, &failure);
+    stick_target_close(&stick->target);
+    stick_image_close(&stick->image);
+    if (code == CLI_OK)
+        tell(stick);
+    else if (stick->invite != NULL)
+        (void)cli_close_invite(stick->cli, &stick->keys, cli_text(stick->invite, "id"),
+                               "its stick was not written");
+    return code;
+}
+
+static int take_option(struct stick *stick, int letter)
+{
+    uint32_t number = 0;
+    if (letter == OPTION_KEY)
+        return cli_keys_add(stick->cli, &stick->keys, optarg) ? CLI_OK : CLI_USAGE;
+    if (letter == OPTION_TTL &&
+        (!cli_parse_seconds(optarg, &number) || number == 0 || number > API_TTL_SECONDS_MAX))
+        return cli_usage(stick->cli, "--ttl: a time from 1s to 30d, for example 2d");
+    if (letter == OPTION_USES && !cli_parse_count(optarg, 1, API_INVITE_USES_MAX, &number))
+        return cli_usage(stick->cli, "--uses: a number from 1 to %d", API_INVITE_USES_MAX);
+    if (letter == OPTION_TTL || letter == OPTION_USES)
+        (void)json_object_set_new(stick->wish, letter == OPTION_TTL ? "ttl_seconds" : "uses",
+                                  json_integer(number));
+    if (letter == OPTION_RENTED || letter == OPTION_RELAY)
+        cli_add_right(stick->wish, letter == OPTION_RENTED ? PPN_RIGHT_RENTED : PPN_RIGHT_RELAY);
+    stick->check = letter == OPTION_CHECK ? optarg : stick->check;
+    stick->image_path = letter == OPTION_IMAGE ? optarg : stick->image_path;
+    stick->settings_path = letter == OPTION_SETTINGS ? optarg : stick->settings_path;
+    stick->yes = stick->yes || letter == OPTION_YES;
+    return CLI_OK;
 }
 
 static int run(struct cli *cli, int argc, char **argv)
 {
     static const struct option options[] = {{"check", required_argument, NULL, OPTION_CHECK},
-                                            CLI_COMMON_OPTIONS};
-    static struct input_stick settings;
-    const char *file = NULL;
-    settings.check = check_invite;
-    while (cli_getopt(cli, argc, argv, "h", options) != -1)
-        file = optarg;
-    if (!cli_arguments(cli, argc, 0, 0))
-        return cli->exit;
-    return file != NULL ? check_file(cli, &settings, file) : cli_usage(cli, "give --check FILE");
+                                            {"image", required_argument, NULL, OPTION_IMAGE},
+                                            {"settings", required_argument, NULL, OPTION_SETTINGS},
+                                            {"yes", no_argument, NULL, OPTION_YES},
+                                            {"key", required_argument, NULL, OPTION_KEY},
+                                            {"rented", no_argument, NULL, OPTION_RENTED},
+                                            {"relay", no_argument, NULL, OPTION_RELAY},
+                                            {"ttl", required_argument, NULL, OPTION_TTL},
+                                            {"uses", required_argument, NULL, OPTION_USES},
+                                            CLI_SIGNING_OPTIONS};
+    static struct stick stick;
+    stick = (struct stick){
+        .cli = cli, .wish = json_object(), .settings.check = check_invite, .target.fd = -1};
+    int letter, code = CLI_OK;
+    while (code == CLI_OK && (letter = cli_getopt(cli, argc, argv, "h", options)) != -1)
+        code = take_option(&stick, letter);
+    bool writes = stick.check == NULL;
+    if (code == CLI_OK && !cli_arguments(cli, argc, writes, writes ? 1 + INPUT_STICK_KEYS : 0))
+        code = CLI_USAGE;
+    if (code == CLI_OK && writes && strchr(argv[optind], '=') != NULL &&
+        strchr(argv[optind], '/') == NULL)
+        code = cli_usage(cli, "name the stick first, and then the settings");
+    if (code == CLI_OK)
+        code = writes ? take_settings(&stick, argv + optind + 1) : check_file(&stick);
+    if (code == CLI_OK && writes)
+        code = write_stick(&stick, argv[optind]);
+    json_decref(stick.wish);
+    json_decref(stick.invite);
+    return cli_finish(code);
 }
 
 const struct cli_command cli_stick = {
     .name = "stick",
-    .synopsis = "--check FILE",
-    .summary = "Checks ppn.txt, the settings of PPN OS",
-    .options = "  --check FILE     only check a ppn.txt, and print its settings\n",
+    .synopsis = "DEVICE|FILE [OPTION]... [KEY=VALUE]... | --check FILE",
+    .summary = "Writes PPN OS onto a USB stick, with an invite for a new machine",
+    .options =
+        "  KEY=VALUE        for ppn.txt: name, wifi, wifi-password, address, gateway, dns,\n"
+        "                   keyboard, advertise, erase; found=NAME starts a new pool instead\n"
+        "  --settings FILE  take settings from this ppn.txt; other users do not see them there\n"
+        "  --image FILE     default: ppn-os.img, or else build/os/ppn-os.img\n"
+        "  --yes            do not ask before erasing\n"
+        "  --ttl TIME       how long the invite is valid (default 7d)\n"
+        "  --rented, --relay, --uses N, --key FILE, --force   as for ppn invite\n"
+        "  --check FILE     only check a ppn.txt, and print its settings\n",
     .run = run,
     .group = CLI_GROUP_MACHINES,
-    .examples = "ppn stick --check ppn.txt\n"};
+    .examples = "ppn stick /dev/sdb name=attic\n"
+                "ppn stick /dev/sdb found=office\n"
+                "ppn stick --check ppn.txt\n"};

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The disk or file that gets an image. A disk is claimed from the first look until it is closed. A
+ * file is written under another name, so a failure leaves the old one. */
+
+#include <limits.h>
+#include <signal.h>
+
+#include "cli/stick/stick_image.h"
+
+struct stick_target {
+    char path[PATH_MAX];
+    char temporary[PATH_MAX + 8]; /* "": there is none */
+    int fd;
+    bool is_disk, exists;
+    int64_t size; /* of what is there now */
+};
+
+/* Changes nothing. Refuses a partition, a disk in use, and one that is too small. Call
+ * stick_target_close also after a failure. */
+enum ppn_error stick_target_open(struct stick_target *target, const char *path,
+                                 const struct stick_image *image,
+                                 struct ppn_failure *failure) PPN_CHECK;
+
+/* Writes and reads back. The partition table comes last, so half an image does not
+ * boot. It stops when *stop is set. */
+enum ppn_error stick_target_write(struct stick_target *target, const struct stick_image *image,
+                                  const volatile sig_atomic_t *stop,
+                                  struct ppn_failure *failure) PPN_CHECK;
+
+void stick_target_close(const struct stick_target *target);
