@@ -50,6 +50,24 @@ def all_have_room() -> bool:
     return all(node["state"] == "alive" and node.get("disk_free_bytes") for asked in NODES for node in nodes(asked))
 
 
+@contextlib.contextmanager
+def on_spare_time(node: str) -> Iterator[None]:
+    """Gives the processes of a node only the CPU time that all others leave, as if they had their own machine."""
+    def set_niceness(niceness: int) -> None:
+        namespace = f"ppn-{LAB.name}-{node}"
+        for pid in subprocess.check_output(["ip", "netns", "pids", namespace], text=True).split():
+            with contextlib.suppress(OSError):  # the process has ended, or Linux does not share the CPU by session
+                for thread in os.listdir(f"/proc/{pid}/task"):
+                    os.setpriority(os.PRIO_PROCESS, int(thread), niceness)
+                pathlib.Path(f"/proc/{pid}/autogroup").write_text(str(niceness))
+
+    set_niceness(19)
+    try:
+        yield
+    finally:
+        set_niceness(0)
+
+
 class Bench:
     """The VM "web" runs on n1, and n2 gets its copy. Backups and exports go to a third file system, "media"."""
 
@@ -58,6 +76,7 @@ class Bench:
         self.raw, self.media = work / "data.raw", work / "media"
         self.folders = {node: LAB / "nodes" / node / "state" for node in NODES} | {"media": self.media}
         self.data_bytes = 0
+        self.ages_ms: list[int] = []  # of the copy, after each turn of the row "writes"
 
     @contextlib.contextmanager
     def pool(self) -> Iterator[None]:
@@ -205,6 +224,7 @@ class Bench:
                 dd if=/tmp/noise of=/dev/vda bs=256k count=1 skip=$at seek=$(({4 * WRITES_AT_MIB} + at)) \
                     conv=notrunc,fsync 2>/dev/null
             done; }}; write {EVERY_S}; write {self.options.seconds}; echo $n""")
+        self.ages_ms += [copy["age_ms"] for copy in json.loads(on("n2", "ppn", "copies", "--json"))["copies"]]
         ppn("protect", "web")
         return int(count)
 
@@ -216,11 +236,14 @@ class Bench:
             guest(name, f"head -c {WRITES_MIB * MIB} /dev/urandom >/tmp/noise && "
                         f"dd if=/tmp/noise of=/dev/vda bs=1M seek={WRITES_AT_MIB} conv=notrunc,fsync")
         ppn("protect", "web", "--every", f"{EVERY_S}s")
-        for name in ("bare", "web", "web", "bare"):
-            counts[name] += self.count_writes(name)
+        with on_spare_time("n2"):
+            for name in ("bare", "web", "web", "bare"):
+                counts[name] += self.count_writes(name)
         ppn("kill", "bare")
         self.report(f"guest writes, --every {EVERY_S}s / no copy", counts["web"] / counts["bare"],
                     f"{counts['web']}, {counts['bare']}", least=0.9)
+        # A copy that fell behind would cost the guest little.
+        self.report("age of the copy meanwhile, s", max(self.ages_ms) / 1000, most=3 * EVERY_S)
 
     def move(self) -> None:
         ppn("protect", "web", "--every", "30s")
