@@ -5,9 +5,9 @@
 options="console=ttyS0 console=tty0 quiet loglevel=3 consoleblank=300 gpt panic=5 oops=panic nmi_watchdog=panic"
 options+=" lockdown=confidentiality nohibernate systemd.import_credentials=no"
 # All that can have a disk to boot from, in a laptop, a server or a cloud.
-disk_drivers='drivers/(ata|nvme/host|usb/(host|storage)|mmc|misc/cardreader|virtio|message/fusion|pci/controller)/'
-disk_drivers+='|/(sd_mod|virtio_(blk|scsi)|xen-blkfront|hv_storvsc|vmw_pvscsi|megaraid_sas|mpt3sas|hpsa|smartpqi|aacraid)\.ko'
-disk_drivers+='|/(dm-verity|erofs|efivarfs|softdog|crc32c_generic)\.ko'
+disk_drivers='drivers/(ata|usb/(host|storage)|mmc|misc/cardreader|virtio|message/fusion|pci/controller)/'
+disk_drivers+='|/(nvme|sd_mod|virtio_(blk|scsi)|xen-blkfront|hv_storvsc|vmw_pvscsi|megaraid_sas|mpt3sas|hpsa|smartpqi|aacraid)\.ko'
+disk_drivers+='|/(dm-verity|erofs|efivarfs|softdog|crc32c_generic|blake2b_generic)\.ko'
 
 in_root() { chroot "$work/root" "$@"; }
 archive() { (cd "$1" && find . | LC_ALL=C sort | cpio --quiet -o -H newc); } # FOLDER
@@ -51,7 +51,9 @@ pe_digest() { # FILE
 make_release() {
     local offset name line
     offset=$(stat -c %s "$work/root.img")
-    veritysetup format --hash-offset="$offset" --root-hash-file="$work/hash" "$work/root.img" "$work/root.img"
+    # On a CPU without instructions for SHA, BLAKE2b is the fastest hash that the kernel has.
+    veritysetup format --hash blake2b-512 --hash-offset="$offset" \
+        --root-hash-file="$work/hash" "$work/root.img" "$work/root.img"
     line="$options ${more_options:+$more_options }ppn.root=$(<"$work/hash") ppn.offset=$offset"
     cp "$work"/root/boot/vmlinuz-* "$work/vmlinuz"
     /usr/bin/python3 "$debian/parts/usr/bin/ukify" build --linux="$work/vmlinuz" --initrd="$work/initrd.img" \

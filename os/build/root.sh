@@ -9,7 +9,8 @@ masked=({getty,serial-getty,autovt}@.service {debug-shell,emergency,rescue,conso
     systemd-{tpm2-setup,tpm2-setup-early,pcrmachine,pcrphase,pcrphase-sysinit,boot-random-seed,binfmt}.service
     systemd-{pstore,network-generator,user-sessions,networkd-persistent-storage}.service ldconfig.service
     {dev-hugepages,dev-mqueue,sys-kernel-debug,sys-kernel-tracing,sys-kernel-config,sys-fs-fuse-connections}.mount
-    proc-sys-fs-binfmt_misc.automount modprobe@{configfs,drm,efi_pstore,fuse}.service)
+    proc-sys-fs-binfmt_misc.automount modprobe@{configfs,drm,efi_pstore,fuse}.service
+    systemd-{ask-password-console,ask-password-wall}.path systemd-modules-load.service)
 enabled=(ppn-node systemd-{networkd,resolved,timesyncd} ppn-os-{setup,screen,protect.timer,slot.socket})
 
 # The files of $debian are linked and not copied, so none may be written in place.

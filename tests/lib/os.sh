@@ -1,0 +1,141 @@
+# SPDX-License-Identifier: ISC
+# shellcheck shell=bash disable=SC2154 # root and LAB are those of lab.sh
+# For tests/machines/os-*: one machine with PPN OS in QEMU, in the network of a lab whose node n1 is a Debian member.
+# The tests have what its owner has: the screen, the keyboard, the disks and the pool.
+# shellcheck source=tests/lib/lab.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lab.sh"
+: "${PPN_BIN:=$root/build/release/bin}" "${PPN_IMAGES:=$root/build/images}"
+"$root/tools/install-packages" run image os test || exit 1
+export MTOOLS_SKIP_CHECK=1
+work=$(mktemp -d /var/tmp/ppn-os.XXXXXX)
+switch=ppn-$LAB-switch
+step_s=300 # of an idle machine, for anything but a transfer of a release
+# The firmware is bios, uefi, or secure: UEFI with Microsoft's keys. The CPU has only x86-64-v1.
+firmware=bios tpm=0 cpu=qemu64 memory=1G
+devices=() # more arguments of QEMU
+
+# These save the emulator's time, and let a machine start while other tests have the CPU.
+quick_options="norandmaps mitigations=off cryptomgr.notests init_on_alloc=0 no_timer_check nowatchdog audit=0"
+quick_options+=" initcall_blacklist=ftrace_check_for_weak_functions,trace_eval_init,init_kprobe_trace"
+quick_options+=" systemd.default_timeout_start_sec=900 kvm.halt_poll_ns=0"
+
+end_os() {
+    local status=$?
+    if [[ $status = 1 && -e $work/qemu.pid ]]; then
+        echo "---- the screen" && screen read | grep .
+        echo "---- the serial console" && tail -n 60 "$work/serial" | tr -d '\r\033'
+    fi
+    [ ! -e "$work/qemu.pid" ] || cut_power
+    rm -rf --one-file-system "$work"
+    return $status
+}
+trap 'end_os; leave' EXIT
+
+# Sets $image and $release. It is built once for all tests, and again when the recipe or the package has changed.
+os_image() { # NAME [OPTION OF tools/os-image...]
+    local folder=$PPN_IMAGES/os-$1 deb wanted lock options=()
+    image=$folder/ppn-os.img release=$folder/ppn-os.release
+    deb=${PPN_DEB:-$("$root/tools/package" </dev/null)} || fail "tools/package"
+    [ "$1" = stock ] || options=(--options "$quick_options ${more_options-}")
+    wanted=$(find "$deb" "$root"/{os,tools/os-image,tests/lib/os.sh,tests/support/os} -type f -print0 | sort -z |
+        xargs -0 cat | sha256sum)
+    mkdir -p "$folder"
+    exec {lock}>"$folder/lock"
+    flock "$lock"
+    if [ "$(cat "$folder/made-of" 2>/dev/null)" != "$wanted" ]; then
+        say "building PPN OS: $1"
+        rm -f "$folder/made-of"
+        "$root/tools/os-image" --deb "$deb" --output "$folder" "${options[@]}" "${@:2}" {lock}>&- || fail "tools/os-image"
+        echo "$wanted" >"$folder/made-of"
+    fi
+    exec {lock}>&-
+    tar -xf "$release" -C "$work" --occurrence vmlinuz
+}
+# The image of most tests. tests/support/os/quick logs to the serial port, and accepts the speed of an emulated KVM.
+quick_image() { os_image quick --add "$root/tests/support/os/quick"; }
+
+# The router has 10.99.0.200. It gives out addresses, knows no names, and leads nowhere.
+os_lab() { # NODES [OPTION OF tools/lab...]
+    up "$@"
+    in_switch sh -ec 'ip address add 10.99.0.200/16 dev lan; ip tuntap add os mode tap; ip link set os up master lan' &&
+        in_switch dnsmasq -C /dev/null --no-resolv --no-hosts --pid-file= --local=/#/ --leasefile-ro \
+            --dhcp-range=10.99.0.100,10.99.0.100 --dhcp-authoritative --no-ping || fail "no router"
+}
+in_switch() { ip netns exec "$switch" "$@"; }
+
+disk_device() { # NAME DEVICE-WITH-OPTIONS: adds $work/NAME.raw to $devices
+    devices+=(-drive "if=none,id=$1,format=raw,cache=unsafe,discard=unmap,file=$work/$1.raw" -device "$2,drive=$1,id=$1")
+}
+setup_file() { mtype -i "$work/$1.raw@@1M" ::ppn.txt; } # DISK
+# The image straight on a disk, as on a rented server.
+image_on_disk() { # [SETTING...]
+    cp --sparse=always "$image" "$work/disk.raw" && truncate -s 8G "$work/disk.raw" || fail "no disk"
+    [ $# = 0 ] || printf '%s\r\n' "$@" | mcopy -o -i "$work/disk.raw@@1M" - ::ppn.txt
+    disk_device disk virtio-blk-pci,bootindex=1
+}
+invite() { on n1 ppn invite --ttl 1d --json | jq -er .token; }
+
+# Sets $machine to QEMU's arguments for $firmware and $tpm. Both keep what they store until their files are removed.
+start_firmware() {
+    local code=OVMF_CODE_4M.fd variables=OVMF_VARS_4M.fd
+    machine=(-machine "q35,accel=tcg")
+    if [ $firmware = secure ]; then
+        code=OVMF_CODE_4M.secboot.fd variables=OVMF_VARS_4M.ms.fd
+        machine+=(-machine smm=on -global "driver=cfi.pflash01,property=secure,value=on")
+    fi
+    if [ $firmware != bios ]; then
+        [ -e "$work/variables" ] || cp /usr/share/OVMF/$variables "$work/variables"
+        machine+=(-drive "if=pflash,format=raw,readonly=on,file=/usr/share/OVMF/$code"
+            -drive "if=pflash,format=raw,file=$work/variables")
+    fi
+    [ $tpm = 1 ] || return 0
+    [ -e "$work/tpm" ] || { mkdir "$work/tpm" && swtpm_setup --tpm2 --tpmstate "$work/tpm" --pcr-banks sha256 >/dev/null; }
+    in_switch swtpm socket --tpm2 --tpmstate "dir=$work/tpm" --ctrl "type=unixio,path=$work/tpm.sock" --terminate --daemon
+    machine+=(-chardev "socket,id=tpm,path=$work/tpm.sock" -tpmdev "emulator,id=tpm,chardev=tpm" -device "tpm-tis,tpmdev=tpm")
+}
+
+power_on() {
+    local machine
+    start_firmware
+    in_switch qemu-system-x86_64 -nodefaults -display none -daemonize -pidfile "$work/qemu.pid" "${machine[@]}" \
+        -cpu $cpu -m $memory -device VGA,xres=1024,yres=768 -device virtio-rng-pci -device qemu-xhci \
+        -chardev "socket,id=serial,path=$work/serial.sock,server=on,wait=off,logfile=$work/serial,logappend=on" \
+        -serial chardev:serial -qmp "unix:$work/qmp,server=on,wait=off" "${devices[@]}" \
+        -netdev tap,id=lan,ifname=os,script=no,downscript=no -device "${card:-virtio-net-pci,romfile=},netdev=lan" ||
+        fail "QEMU"
+}
+cut_power() {
+    local pid
+    pid=$(<"$work/qemu.pid")
+    kill -KILL "$pid"
+    timeout 60 tail -f -s 0.1 --pid="$pid" /dev/null
+    rm -f "$work/qemu.pid"
+}
+
+screen() { python3 "$root/tests/lib/os_screen.py" "$work/qmp" "$@"; }
+shows() { screen read | contains -E -- "$1"; } # PATTERN
+seldom() { "$@" || { sleep 3 && false; }; } # COMMAND...: each look takes CPU time from the machine
+await() { within "$step_s" seldom "${@:2}" || fail "it never happens that $1"; } # WHAT COMMAND...
+await_screen() { await "the screen shows: $1" shows "$1"; }
+answer() { await_screen "$1" && screen type "$2"; } # PATTERN KEYS
+logged() { grep -aE -- "$1" "$work/serial"; } # PATTERN
+
+os_node() { on n1 ppn nodes --json | jq -e ".nodes[] | select(.name == \"attic\") | $1"; } # FILTER
+await_member() { await "attic is a member" os_node '.state == "alive" and .os'; }
+await_gone() { await "attic is gone" os_node '.state != "alive"'; }
+
+# Two disks with Windows on them. The first is the one to erase.
+two_disks() {
+    truncate -s 64M "$work/other.raw" && sfdisk -q "$work/other.raw" <<<'1MiB,,7' && truncate -s 63M "$work/ntfs" &&
+        mkfs.ntfs -qFf -L Documents "$work/ntfs" >/dev/null 2>&1 &&
+        dd if="$work/ntfs" of="$work/other.raw" bs=1M seek=1 conv=notrunc status=none || fail "no disks"
+    cp "$work/other.raw" "$work/other.before" && cp "$work/other.raw" "$work/disk.raw" && truncate -s 8G "$work/disk.raw"
+    disk_device disk ide-hd,bus=ide.0,serial=LAPTOP-1,model=Toshiba
+    disk_device other ide-hd,bus=ide.1,serial=LAPTOP-2,model=Seagate
+}
+
+state_header() {
+    dd if="$work/disk.raw" of="$work/header" bs=1M skip=3410 count=8 status=none &&
+        cryptsetup luksDump --dump-json-metadata "$work/header"
+}
+has_clear_slot() { state_header | jq -e '.keyslots["31"]' >/dev/null; }
