@@ -18,7 +18,8 @@ write_table() { # DISK [MIB-OF-IMAGE-SLOT]
         echo "start=${start_mib[a]}MiB, size=${2:-$slot_mib}MiB, type=linux, name=ppn-a"
         [ -n "${2-}" ] || echo "start=${start_mib[b]}MiB, size=${slot_mib}MiB, type=linux, name=ppn-b"
         [ -n "${2-}" ] || echo "start=${start_mib[state]}MiB, type=linux, name=ppn-new"
-    } | sfdisk --quiet --force --no-reread --no-tell-kernel --wipe never --wipe-partitions never "$1"
+    } | sfdisk --quiet --force --no-reread --no-tell-kernel --wipe never --wipe-partitions never "$1" 2>/dev/null ||
+        fail "The partition table cannot be written."
 }
 
 make_fat() { # DISK NAME MIB LABEL FOLDER

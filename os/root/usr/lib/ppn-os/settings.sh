@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The file ppn.txt on the partition PPN-SETUP, and what its settings do. `ppn stick --check` is its only parser.
 # shellcheck disable=SC2154 # common.sh sets $run and $data
-declare -A setting
+declare -A setting=()
 setup_folder=$run/setup
 
 with_setup() { with_fat "$1" "$(own_partition setup)" "$setup_folder" "${@:2}"; } # ro|rw COMMAND...

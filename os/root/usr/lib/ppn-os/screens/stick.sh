@@ -27,7 +27,7 @@ run_install() { # erase|repair INDEX
     (trap '' INT && "$lib/install" "$1" "${disks[$2]}") || { pause && return; }
     sync
     read -rsp $'\nRemove the stick, and press Enter to restart.'
-    echo b >/proc/sysrq-trigger
+    reset_machine
 }
 
 erase_disk() { # INDEX
