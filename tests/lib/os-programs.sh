@@ -11,7 +11,9 @@ end_programs() {
     return $status
 }
 trap 'end_programs; leave' EXIT
-mkdir "$work"/{run,run/esp,data,plugged}
+mkdir "$work"/{bin,run,run/esp,data,plugged}
+# A program and not a function, so that no way of calling it reaches this machine's.
+printf '#!/bin/sh\necho "systemctl $*" >>%s/done\n' "$work" | install /dev/stdin "$work/bin/systemctl"
 cp -r "$root/os/root/usr/lib/ppn-os" "$work/lib"
 cat "$root/tests/support/os/stand-ins.sh" >>"$work/lib/common.sh"
 

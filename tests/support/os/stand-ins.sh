@@ -2,7 +2,7 @@
 # Appended to a copy of common.sh, so that the programs of PPN OS run on this machine, on the loop devices of a test.
 # shellcheck disable=SC2034,SC2154,SC2317 # the programs use all this
 run=$OS_WORK/run data=$OS_WORK/data esp=$OS_WORK/run/esp
-PATH=$PPN_BIN:$PATH
+PATH=$OS_WORK/bin:$PPN_BIN:$PATH
 
 ! command -v gojq >/dev/null || jq() { gojq "$@"; } # it starts ten times faster
 is_uefi() { false; }
@@ -11,7 +11,6 @@ has_pool() { false; }
 note() { echo "$*" >>"$OS_WORK/done"; }
 reset_machine() { note reset && exit; }
 stop_watchdog() { note watchdog; }
-systemctl() { note systemctl "$@"; }
 loadkeys() { note loadkeys "${@: -1}"; }
 udevadm() { :; }
 stty() { :; }
