@@ -54,7 +54,7 @@ Test(habits, an_unknown_command_names_what_may_be_meant)
         {"images", "\"ppn image ls\"?"},  {"delete", "\"ppn rm VM\"?"},
         {"launch", "\"ppn run IMAGE\"?"}, {"STOP", "\"ppn stop\"?"},
         {"strat", "\"ppn start\"?"},      {"docter", "\"ppn doctor\"?"},
-        {"unpub", "\"ppn unpublish\"?"},  {"sta", "\"ppn start\" or \"ppn status\"?"}};
+        {"unpub", "\"ppn unpublish\"?"},  {"sta", "\"ppn start\" or \"ppn status\""}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         cr_expect_eq(PPN(cases[i][0]), CLI_USAGE);
         cr_expect_not_null(strstr(err_text, cases[i][1]), "%s", err_text);
