@@ -37,8 +37,8 @@ os_image() { # NAME [OPTION OF tools/os-image...]
     image=$folder/ppn-os.img release=$folder/ppn-os.release
     deb=${PPN_DEB:-$("$root/tools/package" </dev/null)} || fail "tools/package"
     [ "$1" = stock ] || options=(--options "$quick_options ${more_options-}")
-    wanted=$(find "$deb" "$root"/{os,tools/os-image,tests/lib/os.sh,tests/support/os} -type f -print0 | sort -z |
-        xargs -0 cat | sha256sum)
+    wanted=$(find "$deb" "$root"/{os,tools/os-image,tests/support/os/{quick,wifi,hangs}} -type f -print0 | sort -z |
+        xargs -0 cat | sha256sum)${options[*]}
     mkdir -p "$folder"
     exec {lock}>"$folder/lock"
     flock "$lock"
@@ -123,6 +123,12 @@ logged() { grep -aE -- "$1" "$work/serial"; } # PATTERN
 os_node() { on n1 ppn nodes --json | jq -e ".nodes[] | select(.name == \"attic\") | $1"; } # FILTER
 await_member() { await "attic is a member" os_node '.state == "alive" and .os'; }
 await_gone() { await "attic is gone" os_node '.state != "alive"'; }
+restarts_as_member() {
+    cut_power
+    await_gone
+    power_on
+    await_member
+}
 
 # Two disks with Windows on them. The first is the one to erase.
 two_disks() {
