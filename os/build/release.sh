@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Sourced by tools/os-image: the files that boot a root, the release that has them all, and the ESP of the image.
-# shellcheck disable=SC2154 # tools/os-image sets $os, $debian, $deb, $more_options and $work
+# shellcheck disable=SC2154 # tools/os-image sets $os, $debian, $deb, $more_options, $firmware and $work
 
 options="console=ttyS0 console=tty0 quiet loglevel=3 consoleblank=300 gpt panic=5 oops=panic nmi_watchdog=panic"
 options+=" lockdown=confidentiality nohibernate systemd.import_credentials=no"
@@ -37,8 +37,10 @@ make_initrd() {
             xargs cp --parents -t "$tree" "usr/lib/modules/$version"/modules.{order,builtin,builtin.modinfo}
     )
     depmod -b "$tree" "$version"
-    cat "$debian"/parts/usr/lib/firmware/intel-ucode/* >"$microcode/GenuineIntel.bin"
-    cat "$debian"/parts/usr/lib/firmware/amd-ucode/*.bin >"$microcode/AuthenticAMD.bin"
+    if [ "$firmware" = 1 ]; then
+        cat "$debian"/parts/usr/lib/firmware/intel-ucode/* >"$microcode/GenuineIntel.bin"
+        cat "$debian"/parts/usr/lib/firmware/amd-ucode/*.bin >"$microcode/AuthenticAMD.bin"
+    fi
     { archive "$work/microcode" && archive "$tree" | zstd -q -6; } >"$work/initrd.img"
 }
 

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Sourced by tools/os-image: the root file system, from Debian's part, PPN's package and os/root.
-# shellcheck disable=SC2154 # tools/os-image sets $os, $debian, $deb, $added and $work
+# shellcheck disable=SC2154 # tools/os-image sets $os, $debian, $deb, $added, $firmware and $work
 
 # These units offer a login, write to /etc, do what /usr/lib/ppn-os does, or have nothing to do on a node.
 masked=({getty,serial-getty,autovt}@.service {debug-shell,emergency,rescue,console-getty,getty-static}.service
@@ -35,6 +35,9 @@ make_root() {
     dpkg-deb --fsys-tarfile "$deb" | tar -x --keep-directory-symlink --no-overwrite-dir -C "$root"
     add_folder "$root" "$os/root"
     choose_units "$root"
+    # This firmware is for phones and routers.
+    rm -rf "$root"/usr/lib/firmware/{ath11k/{IPQ,QCN,WCN6750}*,mediatek/mt{79[89],8}*} "$root"/usr/bin/qemu-system-{i386,*microvm}
+    [ "$firmware" = 1 ] || rm -r "$root/usr/lib/firmware"
     [ -z "$added" ] || add_folder "$root" "$added"
 
     mv "$root/var/lib/dpkg" "$root/usr/lib/ppn-os/dpkg"

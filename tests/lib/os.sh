@@ -36,7 +36,7 @@ os_image() { # NAME [OPTION OF tools/os-image...]
     local folder=$PPN_IMAGES/os-$1 deb wanted lock options=()
     image=$folder/ppn-os.img release=$folder/ppn-os.release
     deb=${PPN_DEB:-$("$root/tools/package" </dev/null)} || fail "tools/package"
-    [ "$1" = stock ] || options=(--options "$quick_options ${more_options-}")
+    [ "$1" = stock ] || options=(--no-firmware --options "$quick_options ${more_options-}")
     wanted=$(find "$deb" "$root"/{os,tools/os-image,tests/support/os/{quick,wifi,hangs}} -type f -print0 | sort -z |
         xargs -0 cat | sha256sum)${options[*]}
     mkdir -p "$folder"

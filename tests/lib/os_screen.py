@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: ISC
-"""os_screen.py QMP-SOCKET read | type TEXT | keys KEY... | picture FILE | command NAME [JSON]
+"""os_screen.py QMP-SOCKET read | peek | type TEXT | keys KEY... | picture FILE | command NAME [JSON]
 
 Sits in front of a machine in QEMU: reads the text on its screen, and presses the keys of an American keyboard.
-The machine's vmlinuz must lie beside the socket."""
+`read` wakes a dark screen, and `peek` does not. The machine's vmlinuz must lie beside the socket."""
 
 import json
 import pathlib
@@ -70,11 +70,13 @@ def letter_of(cell, font):
     return font[min(font, key=lambda glyph: bin(glyph ^ bits).count("1"))]
 
 
-def read(monitor, path):
+def read(monitor, path, wakes):
     monitor("screendump", filename=path)
     _, size, _, pixels = pathlib.Path(path).read_bytes().split(b"\n", 3)
     width, height = map(int, size.split())
     green, font, seen = pixels[1::3], glyphs(pathlib.Path(path).parent), {}
+    if wakes and not green.strip(b"\0"):
+        monitor.press("shift")
     for top in range(0, height - HEIGHT + 1, HEIGHT):
         rows = [green[y * width:(y + 1) * width] for y in range(top, top + HEIGHT)]
         used = max(len(row.rstrip(b"\0")) for row in rows)
@@ -84,8 +86,8 @@ def read(monitor, path):
 
 def main(path, action, *words):
     monitor = Monitor(path)
-    if action == "read":
-        read(monitor, path + ".ppm")
+    if action in ("read", "peek"):
+        read(monitor, path + ".ppm", action == "read")
     elif action == "picture":
         monitor("screendump", filename=words[0], format="png")
     elif action == "command":

@@ -5,7 +5,9 @@
 size_mib() { # DISK
     if [ -b "$1" ]; then echo $(($(blockdev --getsize64 "$1") >> 20)); else echo $(($(stat -c %s "$1") >> 20)); fi
 }
-write_at() { dd of="$1" bs=4M iflag=fullblock oflag=seek_bytes seek=$(($2 << 20)) conv=notrunc,fsync status=none; }
+write_at() { # DISK MIB [OPERAND OF dd...]
+    dd of="$1" bs=4M iflag=fullblock oflag=seek_bytes seek=$(($2 << 20)) conv=notrunc,fsync status=none "${@:3}"
+}
 zero_at() { head -c "$3M" /dev/zero | write_at "$1" "$2"; } # DISK MIB COUNT-MIB
 
 # An image ends with slot a. The state is named ppn-new until it is made, and only under that name is it ever formatted.
@@ -36,7 +38,7 @@ verify_root() { # DEVICE MANIFEST
 
 # Writes the ESP and slot a, and leaves the table, the settings and the state alone.
 write_system() { # DISK FOLDER-OF-ESP ROOT plain|uki
-    local tree manifest=$2/ppn/a/release
+    local tree uncached=() manifest=$2/ppn/a/release
     tree=$(mktemp -d)
     cp -rs "$2/EFI" "$tree"
     mkdir -p "$tree/ppn/a"
@@ -44,7 +46,8 @@ write_system() { # DISK FOLDER-OF-ESP ROOT plain|uki
     ln -s "$2"/ppn/a/{release,vmlinuz,initrd.img,uki.efi} "$tree/ppn/a"
     write_entry "$tree" a "$4" "$manifest"
     set_default "$tree" a
-    head -c "$(value bytes "$manifest")" "$3" | write_at "$1" "${start_mib[a]}"
+    [ ! -b "$1" ] || uncached=(iflag=direct oflag=direct) # the cache would only cost time, and push the stick's programs out
+    write_at "$1" "${start_mib[a]}" if="$3" iflag=count_bytes count="$(value bytes "$manifest")" "${uncached[@]}"
     write_at "$1" "${start_mib[bios]}" <"$2/ppn/core.img"
     make_fat "$1" esp 320 PPN-BOOT "$tree"
     rm -r "$tree"
