@@ -165,6 +165,79 @@ paths:
             application/json:
               schema: { type: object, required: [schema, boot_id, cordoned], properties: { schema: { type: integer, enum: [1] }, boot_id: { type: string }, cordoned: { type: boolean } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/upgrade:
+    get:
+      operationId: upgrade
+      x-from: local
+      summary: The approved release of PPN OS, and how far each machine of PPN OS is
+      responses:
+        "200":
+          description: As this node knows it
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, nodes]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  approved: { type: object, properties: { release: { type: string, description: the first 48 digits of its SHA-256 }, unix_ms: { type: integer } } }
+                  stopped: { type: object, description: the failure after which no machine takes it, properties: { node: { type: string }, cause: { type: string } } }
+                  nodes:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: { type: string }
+                        release: { type: string, description: the first 16 digits of the SHA-256 of the one that it runs }
+                        packages_unix_ms: { type: integer }
+                        state: { type: string, description: "none, fetching, writing, waiting, draining, rebooting, trial, returning, current, newer, problem, failed, stopped or unknown" }
+                        text: { type: string }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: release_approve
+      x-from: local
+      summary: Approves a release of PPN OS, also again after a rollback, or withdraws the approval (needs the admin key)
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                release: { type: string, description: "its SHA-256, or the first 48 digits" }
+                withdraw: { type: boolean }
+      responses:
+        "200": { $ref: '#/components/responses/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/upgrade/release:
+    put:
+      operationId: release_put
+      x-from: local
+      summary: Stores a release of PPN OS of at most 2 GiB, in place of the last upload; it is used once it is approved
+      requestBody:
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+      responses:
+        "200":
+          description: Stored
+          content:
+            application/json:
+              schema: { type: object, required: [schema, sha256], properties: { schema: { type: integer, enum: [1] }, sha256: { type: string }, version: { type: string }, built_unix_ms: { type: integer }, packages_unix_ms: { type: integer } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/host/upgrade:
+    get:
+      operationId: host_upgrade
+      x-from: members
+      summary: This machine's part in an upgrade, for the other members (src/upgrade/core/upgrade.h)
+      parameters:
+        - { name: wake, in: query, schema: { type: string }, description: "the asker has work to do, so this node is to ask the others too" }
+      responses:
+        "200":
+          description: What it has stored
+          content:
+            application/json:
+              schema: { type: object, required: [schema, record], properties: { schema: { type: integer, enum: [1] }, record: { type: object }, state: { type: string }, text: { type: string }, approval: { type: integer }, file_bytes: { type: integer } } }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/nodes/{who}/journal:
     parameters:
       - { $ref: '#/components/parameters/who' }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "admission/passkeys.h"
+#include "admission/releases.h"
 #include "admission/state.h"
 #include "base/assert.h"
 
@@ -71,6 +72,15 @@ static void describe_rights(const struct admission *log, const struct admission_
     struct admission_key node = admission_node_key(&act->node);
     struct ppn_hash entry;
     uint32_t index;
+    const uint8_t *release = admission_release_in(&act->node);
+    if (release != NULL) {
+        ppn_hex(release, ADMISSION_RELEASE_SIZE, who);
+        if (who[strspn(who, "0")] == '\0')
+            snprintf(text, 320, "withdraws the approved release of PPN OS");
+        else
+            snprintf(text, 320, "approves the release of PPN OS whose SHA-256 begins with %s", who);
+        return;
+    }
     memcpy(entry.bytes, act->node.bytes, sizeof entry.bytes);
     if (admission_item_find(log, &entry, &index) && log->items[index].kind == ADMISSION_DEVICE) {
         snprintf(text, 320, "sets what the device %s may do on the page: %s",

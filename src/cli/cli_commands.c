@@ -53,6 +53,7 @@ extern const struct cli_command cli_vpn;
 extern const struct cli_command cli_encryption, cli_unlock, cli_state_key;
 extern const struct cli_command cli_kill;
 extern const struct cli_command cli_drain, cli_reboot, cli_journal;
+extern const struct cli_command cli_upgrade;
 extern const struct cli_command cli_takeover;
 extern const struct cli_command cli_what_if;
 extern const struct cli_command cli_top, cli_metrics;
@@ -273,6 +274,7 @@ const struct cli_command *const cli_commands[] = {
             CLI_GROUP_MACHINES, "ppn uncordon attic\n"),
     &cli_drain,
     &cli_reboot,
+    &cli_upgrade,
     &cli_journal,
     &cli_takeover,
     &cli_what_if,

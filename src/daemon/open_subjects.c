@@ -24,6 +24,7 @@
 #include "replica/replica_link.h"
 #include "replica/replicas.h"
 #include "state_key/state_keys.h"
+#include "upgrade/upgrade.h"
 #include "vm/host/vm_conversion.h"
 #include "vm/host/vm_growth.h"
 #include "vpn/vpn.h"
@@ -111,11 +112,17 @@ static enum ppn_error open_backups(struct node *node, struct ppn_failure *failur
     return PPN_OK;
 }
 
+static enum ppn_error open_upgrade(struct node *node, struct ppn_failure *failure)
+{
+    return node_upgrade_open(&node->flows, failure);
+}
+
 static enum ppn_error open_alerts(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
     struct node_alerts_config config = {&node->pool,      flows->peers, flows->shared,
-                                        flows->directory, flows->keys,  flows->state_keys};
+                                        flows->directory, flows->keys,  flows->state_keys,
+                                        flows->upgrade};
     flows->alerts = node_alerts_open(&config);
     return flows->alerts ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
@@ -184,11 +191,9 @@ typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* The subjects, in the order of opening. Each registers its kinds of tasks. */
 static open_fn *const openers[] = {
-    open_growth,    open_replicas, open_moves_and_clones,
-    open_takeovers, open_backups,  open_state_keys,
-    open_alerts,    open_metrics,  open_people,
-    open_https,     open_vpn,      open_devices,
-    NULL,
+    open_growth,     open_replicas, open_moves_and_clones, open_takeovers, open_backups,
+    open_state_keys, open_upgrade,  open_alerts,           open_metrics,   open_people,
+    open_https,      open_vpn,      open_devices,          NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -229,6 +234,8 @@ void node_close_subjects(struct node *node)
     node->flows.files = NULL;
     node_tasks_close(node->flows.tasks);
     node->flows.tasks = NULL;
+    node_upgrade_close(node->flows.upgrade);
+    node->flows.upgrade = NULL;
     node_schedule_close(node->flows.schedule);
     node->flows.schedule = NULL;
     node_backups_close(node->flows.backups); /* after the tasks, which use it */

@@ -58,6 +58,27 @@ bool host_os_manifest(struct ppn_slice text, struct host_os_release *release)
            release->packages_unix_s != 0;
 }
 
+enum ppn_error host_os_release_head(struct ppn_slice head, struct host_os_release *release,
+                                    struct ppn_failure *failure)
+{
+    enum { SIZE_AT = 124, SIZE_DIGITS = 12, MAGIC_AT = 257 };
+    char digits[SIZE_DIGITS + 1] = "";
+    if (head.size >= HOST_TAR_HEADER && memcmp(head.data + HOST_TAR_HEADER - 2, "\x55\xaa", 2) == 0)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "this is a disk image, for the USB stick of a new machine. An upgrade "
+                        "takes the file ppn-os.release, which is made with it");
+    if (head.size >= HOST_TAR_HEADER && memcmp(head.data, "release", sizeof("release")) == 0 &&
+        memcmp(head.data + MAGIC_AT, "ustar", strlen("ustar")) == 0)
+        memcpy(digits, head.data + SIZE_AT, SIZE_DIGITS);
+    size_t size = strtoul(digits, NULL, 8);
+    if (size == 0 || size > HOST_MANIFEST_MAX || HOST_TAR_HEADER + size > head.size ||
+        !host_os_manifest(ppn_slice(head.data + HOST_TAR_HEADER, size), release))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "this is no release of PPN OS. An upgrade takes the file ppn-os.release, "
+                        "as it is");
+    return PPN_OK;
+}
+
 bool host_os_release(const char *folder, struct host_os_release *release)
 {
     char text[HOST_TEXT_MAX];

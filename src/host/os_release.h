@@ -6,7 +6,13 @@
 #include "base/slice.h"
 #include "host/facts.h"
 
-enum { HOST_MANIFEST_MAX = 4096, HOST_OS_VERSION_MAX = 31 };
+enum {
+    HOST_MANIFEST_MAX = 4096,
+    HOST_OS_VERSION_MAX = 31,
+    HOST_TAR_HEADER = 512,
+    HOST_RELEASE_HEAD = HOST_TAR_HEADER + HOST_MANIFEST_MAX
+};
+#define HOST_RELEASE_MAX_BYTES (UINT64_C(2) << 30)
 
 struct host_os_release {
     uint64_t format;
@@ -21,6 +27,10 @@ void host_os_folder(const char *socket, char folder[static HOST_PATH_MAX]);
 
 /* Reads lines KEY=VALUE, and ignores unknown keys. False if one is malformed or missing. */
 bool host_os_manifest(struct ppn_slice text, struct host_os_release *release);
+
+/* Reads the manifest from the first HOST_RELEASE_HEAD bytes of a release's file. */
+enum ppn_error host_os_release_head(struct ppn_slice head, struct host_os_release *release,
+                                    struct ppn_failure *failure) PPN_CHECK;
 
 /* False, with *release zeroed, if the machine does not run PPN OS. */
 bool host_os_release(const char *folder, struct host_os_release *release);

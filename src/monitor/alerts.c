@@ -165,7 +165,8 @@ struct node_alerts *node_alerts_open(const struct node_alerts_config *config)
                                                 .directory = config->directory,
                                                 .health = &alerts->health,
                                                 .keys = config->keys,
-                                                .state_keys = config->state_keys}};
+                                                .state_keys = config->state_keys,
+                                                .upgrade = config->upgrade}};
     os_timer_init(&alerts->timer, config->pool->loop, step, alerts);
     os_timer_after(&alerts->timer, ppn_ms(QUICK_MS));
     node_shared_watch(config->shared, &alerts->watch);

@@ -22,6 +22,7 @@ struct node_alerts_config {
     const struct node_directory *directory;
     const struct node_keys *keys;
     const struct node_state_keys *state_keys;
+    const struct node_upgrade *upgrade;
 };
 
 /* NULL: out of memory. */

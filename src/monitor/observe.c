@@ -13,6 +13,7 @@
 #include "node/vms/directory.h"
 #include "os/os_clock.h"
 #include "state_key/state_keys.h"
+#include "upgrade/upgrade.h"
 
 enum { NAMES_TEXT = 120 };
 
@@ -182,6 +183,34 @@ static void observe_locked_disk(struct node_observer *observer, const struct nod
         add(observer, &condition);
 }
 
+/* A node that has heard of no failure cannot say that it is over, unless nothing is approved. */
+static enum alert_verdict judge_upgrade(const struct node_upgrade *upgrade)
+{
+    uint64_t approval = node_upgrade_approved(upgrade)->approval;
+    uint64_t failed = node_upgrade_failure(upgrade)->approval;
+    if (approval != 0 && failed == 0)
+        return ALERT_UNKNOWN;
+    return approval != 0 && failed == approval ? ALERT_BAD : ALERT_GOOD;
+}
+
+static void observe_upgrade(struct node_observer *observer)
+{
+    const struct upgrade_failure *failure = node_upgrade_failure(observer->upgrade);
+    struct alert_condition condition = {
+        .key.kind = ALERT_UPGRADE,
+        .level = (uint64_t)node_upgrade_approved(observer->upgrade)->time_unix_ms};
+    char scratch[PPN_FINGERPRINT_TEXT];
+    if (judge_upgrade(observer->upgrade) != ALERT_BAD)
+        return;
+    (void)ppn_text_copy(condition.name, sizeof(condition.name),
+                        node_member_name(observer->pool, &failure->node, scratch));
+    (void)snprintf(condition.text, sizeof(condition.text),
+                   "The cause: %s. No further machine takes this release of PPN OS. To see more, "
+                   "open Machines in the page, or run: ppn upgrade",
+                   failure->cause);
+    add(observer, &condition);
+}
+
 /* ---- VMs ---- */
 
 /* The list of a node that is silent, or has not answered yet, says nothing about the present. */
@@ -297,6 +326,8 @@ static bool is_well(const void *context, const struct alert_key *key)
     struct node_vm vm;
     memcpy(node.bytes, key->subject, sizeof(node.bytes));
     memcpy(id.bytes, key->subject, sizeof(id.bytes));
+    if (key->kind == ALERT_UPGRADE)
+        return judge_upgrade(observer->upgrade) == ALERT_GOOD;
     if (!alert_is_about_vm(key) || key->kind == ALERT_AWAY || key->kind == ALERT_DISK_LOCKED)
         return judge_node(observer, key->kind, &node) == ALERT_GOOD;
     if (key->kind == ALERT_RESTARTED ||
@@ -325,6 +356,7 @@ struct alert_view node_observe(struct node_observer *observer)
             observe_away(observer, &member);
             observe_locked_disk(observer, &member);
         }
+        observe_upgrade(observer);
         observe_retention(observer, NULL);
         node_vm_each(observer->directory, observe_vm, observer);
     }

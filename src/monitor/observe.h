@@ -23,13 +23,14 @@ struct node_retention_source {
     const void *context;
 };
 
-/* The caller zeroes it, and sets the first five fields. */
+/* The caller zeroes it, and sets the first six fields. */
 struct node_observer {
     const struct node_pool *pool;
     const struct node_directory *directory;
     const struct node_health *health;
     const struct node_keys *keys;
     const struct node_state_keys *state_keys;
+    const struct node_upgrade *upgrade;
     struct node_retention_source retention; /* may be zeros */
     struct alert_condition *conditions;
     uint32_t count, capacity;

@@ -450,6 +450,12 @@ static const char *first_boot_id(const struct drain *drain)
     return text_in(json_object_get(drain->state, "host"), "boot_id");
 }
 
+static void let_vms_return(struct drain *drain)
+{
+    drain->patient_until = ppn_after(os_now(drain->flows->pool->loop), ppn_seconds(SETTLE_S));
+    store(drain, UNCORDON, NULL);
+}
+
 static void on_reboot_asked(void *context)
 {
     struct drain *drain = context;
@@ -459,8 +465,7 @@ static void on_reboot_asked(void *context)
     drain->survey = NULL;
     if (error == PPN_OK && strcmp(text_in(drain->reply, "boot_id"), first_boot_id(drain)) != 0) {
         node_task_note(drain->task, "%s has rebooted.", name);
-        drain->patient_until = ppn_after(os_now(drain->flows->pool->loop), ppn_seconds(SETTLE_S));
-        store(drain, UNCORDON, NULL);
+        let_vms_return(drain);
     } else if (error != PPN_OK && error != PPN_ERROR_UNREACHABLE && !drain->going_down) {
         (void)json_object_set_new(drain->state, "refused", json_string(drain->answer.text));
         store(drain, UNCORDON, NULL);
@@ -479,8 +484,16 @@ static void on_reboot_asked(void *context)
 static void reboot(void *work)
 {
     struct drain *drain = work;
+    const struct node_reboot_hook *hook = drain->flows->reboot_hook;
+    enum node_reboot_order order = json_is_true(json_object_get(drain->state, "hooked"))
+                                       ? hook->ask(hook->context, node_task_id(drain->task))
+                                       : NODE_REBOOT_NOW;
     if (node_task_cancelling(drain->task))
         cancel_drain(drain);
+    else if (order == NODE_REBOOT_LATER)
+        node_task_repeat(drain->task, ppn_ms(POLL_MS));
+    else if (order == NODE_REBOOT_OVER)
+        let_vms_return(drain);
     else
         ask_host(drain, first_boot_id(drain), on_reboot_asked);
 }

@@ -30,6 +30,15 @@
 
 #include "node/tasks/tasks.h"
 
+enum node_reboot_order { NODE_REBOOT_LATER, NODE_REBOOT_NOW, NODE_REBOOT_OVER };
+
+/* A reboot of this machine whose state has "hooked" asks this once the VMs are away, and again
+ * after the boot, until the answer is NODE_REBOOT_OVER. Only then do the VMs return. */
+struct node_reboot_hook {
+    enum node_reboot_order (*ask)(void *context, const struct ppn_request_id *task);
+    void *context;
+};
+
 /* The context of this kind of task is the struct node_flows. */
 extern const struct node_task_kind node_drain_kind, node_reboot_kind;
 

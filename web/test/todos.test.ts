@@ -28,6 +28,15 @@ test("security updates are something to do, and old lists do not pass for being 
   assert.deepEqual(texts, [undefined, undefined, "1 update", "5 updates, 2 for security", "Updates not checked for 40 days"]);
 });
 
+test("a release of PPN OS whose packages are over a month old is something to do", () => {
+  const pool = poolOf("three");
+  const titles = (days: number) => {
+    const machines = pool.machines.map((machine) => (machine.name === "attic" ? { ...machine, os: { release: "ab", packages_unix_ms: NOW - days * 86_400_000 } } : machine));
+    return todos({ ...pool, machines }, new Map(), NOW).map(({ title }) => title);
+  };
+  assert.deepEqual([titles(30), titles(31)], [[], ["Upgrade attic"]]);
+});
+
 test("an empty pool leads to the first VM and the second machine, and does not call itself safe", () => {
   assert.deepEqual(buttons(poolOf("empty")), ["New VM", "Add a machine"]);
   assert.notEqual(verdict(poolOf("empty")).tone, "good");

@@ -4,12 +4,14 @@
 #include <string.h>
 
 #include "admission/author.h"
+#include "admission/releases.h"
 #include "admission/token.h"
 #include "api/api_request.h"
 #include "node/pool/flows.h"
 #include "daemon/api/serve_internal.h"
 #include "daemon/api/versions.h"
 #include "daemon/api/views.h"
+#include "node/api/set_shared.h"
 #include "node/keys/keys.h"
 #include "node/membership/joins.h"
 #include "node/membership/log.h"
@@ -321,6 +323,50 @@ static void serve_node_rights(void *context, struct api_request *request)
 const struct node_action node_action_node_rights = {
     .direct = {.serve = serve_node_rights, .parse = api_parse_rights,
                .size = sizeof(struct api_rights)}};
+
+struct approval {
+    char release[PPN_HEX_MAX];
+    bool withdraw;
+};
+
+static const struct api_field approval_fields[] = {
+    {API_TEXT(struct approval, release, "release")},
+    {API_BOOL(struct approval, withdraw, "withdraw")},
+    API_FIELDS_END};
+
+static void approve_release(const struct node_call *call)
+{
+    static struct admission_made made;
+    const struct node_flows *flows = call->flows;
+    const struct approval *asked = call->arguments;
+    struct ppn_hash hash = {{0}};
+    struct ppn_failure why = {0};
+    struct admission_keypair pair;
+    bool named = ppn_unhex(asked->release, hash.bytes, PPN_HASH_SIZE) == PPN_OK ||
+                 ppn_unhex(asked->release, hash.bytes, ADMISSION_RELEASE_SIZE) == PPN_OK;
+    if (asked->withdraw ? asked->release[0] != '\0' : !named) {
+        api_reply_error(call->request, PPN_ERROR_INVALID,
+                        "give either \"release\", a SHA-256 or its first 48 digits, or \"withdraw\"");
+        return;
+    }
+    if (!may_decide(flows, call->request))
+        return;
+    struct admission_entry entry = {.kind = ADMISSION_RIGHTS,
+                                    .as.rights.node = admission_release_mark(&hash)};
+    struct admission_signer signer = admin_signer(flows, &pair);
+    enum ppn_error error = admission_make(flows->pool->log, (struct admission_authors){&signer, 1},
+                                          node_time_now(flows->time), &entry, &made, &why);
+    admission_keypair_wipe(&pair);
+    if (error != PPN_OK)
+        api_reply_failure(call->request, &why);
+    else
+        node_log_submit(flows->log, admission_made_slice(&made), node_serve_done, call->request);
+}
+
+const struct node_action node_action_release_approve = {.no_vm = true,
+                                                        .arguments_size = sizeof(struct approval),
+                                                        .fields = approval_fields,
+                                                        .run = approve_release};
 
 /* Public addresses first; a token carries a few. */
 static void token_endpoints(const struct node_flows *flows, struct admission_token *token)

@@ -28,7 +28,8 @@ static const struct {
     [ALERT_AWAY] = {"away", {"", " is on another network", " was on another network"}},
     [ALERT_RETENTION] = {"retention",
                          {"old backups of ", " will be deleted", " were to be deleted"}},
-    [ALERT_DISK_LOCKED] = {"disk-locked", {"the disk of ", " is locked", " was locked"}}};
+    [ALERT_DISK_LOCKED] = {"disk-locked", {"the disk of ", " is locked", " was locked"}},
+    [ALERT_UPGRADE] = {"upgrade", {"the upgrade of ", " has failed", " had failed"}}};
 
 const char *alert_kind_name(const struct alert_key *key)
 {

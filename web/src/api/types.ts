@@ -51,6 +51,7 @@ export interface Machine {
   rights?: string;
   version?: string;
   features?: string[];
+  os?: Os;
   ovmf?: boolean;
   cpus?: number;
   memory_total_bytes: number;
@@ -239,6 +240,24 @@ export interface WhatIf {
 export type Column =
   | "cpu_percent" | "memory_used_bytes" | "disk_used_bytes" | "disk_read_bytes_per_s" | "disk_write_bytes_per_s"
   | "network_receive_bytes_per_s" | "network_transmit_bytes_per_s" | "temperature_celsius" | "battery_percent";
+
+/** The release of PPN OS that a machine runs. */
+export interface Os {
+  release: string;
+  packages_unix_ms: number;
+}
+
+export interface Release {
+  sha256: string;
+  version: string;
+  packages_unix_ms: number;
+}
+
+export interface Upgrade {
+  approved?: { release: string };
+  stopped?: { node: string; cause: string };
+  nodes: (Os & { name: string; state: string; text: string })[];
+}
 
 export interface Updates {
   pending: number;

@@ -10,6 +10,7 @@ import type { Pool } from "../../store/pool";
 import { useMay } from "../../store/session";
 import { Card, Icon, LinkButton, Prose, Section } from "../../ui";
 import { MachineCard } from "../machines/MachineCard";
+import { UpgradeCard } from "../machines/Upgrade";
 import { VmCard } from "../vms/VmCard";
 import { ActButton, ActDialog } from "./Acts";
 import { type Act, todos, TODOS_SHOWN, verdict } from "./todos";
@@ -63,6 +64,7 @@ export function Home() {
           </ol>
         </Card>
       )}
+      <UpgradeCard onlyNews />
       {pool.vms.length > 0 && (
         <Section title="VMs" actions={<>{more(pool.vms.length, VM_CARDS, "VM", "vms")}{may.operate && <LinkButton small icon="plus" href={href("new")}>New VM</LinkButton>}</>}>
           <div class="grid">{troubleFirst(pool.vms, vmState, VM_CARDS).map((vm) => <VmCard key={vm.id} vm={vm} pool={pool} latest={figures.get(vm.id)} />)}</div>

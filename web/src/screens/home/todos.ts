@@ -4,6 +4,7 @@ import { capital, count, durationAtMost, list } from "../../lib/format";
 import { href } from "../../lib/route";
 import { hasCopy, hasKvm, isDown, type Tone, vmInTrouble } from "../../lib/states";
 import { type Pool, vmKey } from "../../store/pool";
+import { packagesAreOld } from "../machines/updates";
 import { remedy, withoutCommands } from "./remedy";
 
 export const TODOS_SHOWN = 3;
@@ -181,6 +182,12 @@ function updateTodos(pool: Pool, figures: ReadonlyMap<string, Latest>): Todo[] {
   return [{ key: "updates", tone: "quiet", title: `Install the security updates of ${names(behind)}`, text: "Debian has published them.", button: "Show the fix", act: { kind: "explain", alarm } }];
 }
 
+function releaseTodos(pool: Pool, now: number): Todo[] {
+  const old = pool.machines.filter((machine) => !isDown(machine) && packagesAreOld(machine.os, now));
+  const text = "PPN OS gets Debian’s security fixes only with a new release, and the last one is over a month old.";
+  return old.length === 0 ? [] : [{ key: "release", tone: "quiet", title: `Upgrade ${names(old)}`, text, button: "Show the releases", act: open("machines") }];
+}
+
 function hints(pool: Pool): Todo[] {
   const findings = pool.status?.findings ?? [];
   const todos = findings.filter((finding) => finding.severity === "problem" && finding.code !== "disk-failing" && !(finding.code.includes("kvm") && lacksKvm(pool))).map((finding): Todo => ({ ...alarmTodo(finding), tone: "warn" }));
@@ -216,6 +223,7 @@ export function todos(pool: Pool, figures: ReadonlyMap<string, Latest>, now: num
     ...joins.slice(1),
     ...hints(pool),
     ...updateTodos(pool, figures),
+    ...releaseTodos(pool, now),
   ];
 }
 

@@ -1,5 +1,5 @@
 // A machine's pending updates, in words. Pure.
-import type { Updates } from "../../api/types";
+import type { Os, Updates } from "../../api/types";
 import { count, duration } from "../../lib/format";
 
 /** Debian publishes new lists every few days, so apt has not looked for updates if its own are older. */
@@ -12,3 +12,10 @@ export function updatesText(updates: Updates | undefined, now: number): string |
   if (pending > 0) return `${count(pending, "update")}${security > 0 ? `, ${security} for security` : ""}`;
   return now - date > STALE_MS ? `Updates not checked for ${duration(now - date)}` : undefined;
 }
+
+const DAY_MS = 24 * 3600_000;
+const daysOld = (os: Os, now: number) => Math.max(0, Math.floor((now - os.packages_unix_ms) / DAY_MS));
+
+/** Debian publishes security fixes for the kernel or QEMU about once a month. */
+export const packagesAreOld = (os: Os | undefined, now: number): boolean => os !== undefined && daysOld(os, now) > 30;
+export const packagesText = (os: Os, now: number): string => `Packages ${count(daysOld(os, now), "day")} old`;

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: ISC
+#include "admission/releases.h"
+
+#include <string.h>
+
+#include "admission/state.h"
+
+static const uint8_t prefix[PPN_ID_SIZE - ADMISSION_RELEASE_SIZE] = {'p', 'p', 'n', '-',
+                                                                     'o', 's', '-', '1'};
+
+struct ppn_node_id admission_release_mark(const struct ppn_hash *hash)
+{
+    struct ppn_node_id mark;
+    memcpy(mark.bytes, prefix, sizeof(prefix));
+    memcpy(mark.bytes + sizeof(prefix), hash->bytes, ADMISSION_RELEASE_SIZE);
+    return mark;
+}
+
+const uint8_t *admission_release_in(const struct ppn_node_id *mark)
+{
+    return memcmp(mark->bytes, prefix, sizeof(prefix)) == 0 ? mark->bytes + sizeof(prefix) : NULL;
+}
+
+struct admission_release admission_release_approved(const struct admission *log)
+{
+    const struct admission_item *last = NULL;
+    struct ppn_hash hash = {{0}};
+    for (uint32_t i = 0; i < log->count; i++) {
+        const struct admission_item *item = &log->items[i];
+        if (item->kind != ADMISSION_RIGHTS || (last != NULL && admission_order(item, last) < 0))
+            continue;
+        struct ppn_node_id mark = admission_key_node(&log->identities[item->subject].key);
+        if (admission_release_in(&mark) == NULL)
+            continue;
+        memcpy(hash.bytes, mark.bytes + sizeof(prefix), ADMISSION_RELEASE_SIZE);
+        last = item;
+    }
+    if (last == NULL || last->why != ADMISSION_VOID_NOT || ppn_hash_is_zero(&hash))
+        return (struct admission_release){0};
+    struct admission_release release = {.approval = ppn_read_u64(last->id.bytes) >> 1 | 1,
+                                        .time_unix_ms = last->time_unix_ms};
+    memcpy(release.hash, hash.bytes, sizeof(release.hash));
+    return release;
+}
+
+bool admission_release_is(const struct admission_release *release, const struct ppn_hash *hash)
+{
+    return release->approval != 0 && memcmp(release->hash, hash->bytes, sizeof(release->hash)) == 0;
+}

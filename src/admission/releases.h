@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The release of PPN OS that the log approves. A RIGHTS entry does that, whose `node` is the *mark*
+ * of the release: "ppn-os-1" and the first 24 bytes of its SHA-256, or 24 zeros to approve none.
+ * Older versions take it for an entry about a node that is no member. */
+
+#include "admission/admission.h"
+
+enum { ADMISSION_RELEASE_SIZE = 24 };
+
+struct admission_release {
+    uint64_t approval; /* names the entry, in 63 bits; 0: no release is approved */
+    int64_t time_unix_ms;
+    uint8_t hash[ADMISSION_RELEASE_SIZE];
+};
+
+/* A zero hash withdraws the approval. */
+struct ppn_node_id admission_release_mark(const struct ppn_hash *hash);
+/* The hash in a mark, or NULL if this is no mark of a release. */
+const uint8_t *admission_release_in(const struct ppn_node_id *mark);
+
+/* Only the last such entry in the log's order counts. If it is void, no release is approved: an
+ * earlier one may have failed. */
+struct admission_release admission_release_approved(const struct admission *log);
+bool admission_release_is(const struct admission_release *release, const struct ppn_hash *hash);

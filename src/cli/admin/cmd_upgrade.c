@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: ISC
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "admission/releases.h"
+#include "cli/common/cli_print.h"
+#include "cli/sign/cli_admin.h"
+#include "host/os_release.h"
+
+enum { OPTION_KEY = CLI_LONG, OPTION_SHA256, OPTION_WITHDRAW, OPTION_AGAIN };
+
+static long long days_old(const json_t *release)
+{
+    int64_t ms = cli_now_ms() - cli_number(release, "packages_unix_ms", 0);
+    return ms > 0 ? ms / 86400000 : 0;
+}
+
+static void print_nodes(const struct cli *cli, const json_t *nodes)
+{
+    static const char *const heads[] = {"NAME", "RELEASE", ">PACKAGES", "STATE", "NOTE"};
+    struct cli_table table;
+    json_t *node;
+    size_t index;
+    cli_table_init(&table, heads, sizeof(heads) / sizeof(heads[0]));
+    json_array_foreach(nodes, index, node)
+    {
+        cli_cell(&table, CLI_BOLD, "%s", cli_text(node, "name"));
+        cli_cell(&table, CLI_PLAIN, "%s", cli_text(node, "release"));
+        cli_cell(&table, CLI_PLAIN, "%lldd old", days_old(node));
+        cli_cell(&table, CLI_PLAIN, "%s", cli_text(node, "state"));
+        cli_cell(&table, CLI_DIM, "%s", cli_text(node, "text"));
+    }
+    cli_table_print(cli, &table, stdout);
+}
+
+static int show(struct cli *cli)
+{
+    json_t *answer;
+    int code = cli_simple(cli, API_GET, "/v1/upgrade", NULL, &answer);
+    const json_t *nodes = json_object_get(answer, "nodes");
+    const json_t *approved = json_object_get(answer, "approved");
+    const json_t *stopped = json_object_get(answer, "stopped");
+    if (answer != NULL && !cli->json) {
+        if (json_array_size(nodes) > 0)
+            print_nodes(cli, nodes);
+        else
+            (void)printf("No machine runs PPN OS. On Debian, upgrade PPN with apt, and hand it "
+                         "on with: sudo ppn enroll USER@HOST\n");
+        (void)printf("\nApproved release: %.16s\n",
+                     approved != NULL ? cli_text(approved, "release") : "none");
+        if (stopped != NULL)
+            (void)printf("The upgrade has stopped at %s: %s.\nGive another release, or try this "
+                         "one again: ppn upgrade --again\n",
+                         cli_text(stopped, "node"), cli_text(stopped, "cause"));
+    }
+    json_decref(answer);
+    return code;
+}
+
+/* ---- the upload ---- */
+
+struct sending {
+    struct cli_progress progress;
+    uint64_t bytes;
+};
+
+static void on_sent(void *context, uint64_t sent)
+{
+    struct sending *sending = context;
+    cli_progress_bytes(&sending->progress, sent, sending->bytes, "Uploading the release");
+}
+
+static int send_file(struct cli *cli, int fd, uint64_t bytes, struct ppn_hash *hash)
+{
+    struct sending sending = {.progress = {.cli = cli}, .bytes = bytes};
+    struct api_client_call call = {.method = API_PUT,
+                                   .target = "/v1/upgrade/release",
+                                   .upload = true,
+                                   .upload_fd = fd,
+                                   .upload_bytes = bytes,
+                                   .context = &sending,
+                                   .on_upload = on_sent};
+    struct api_client_failure failure;
+    char *text = NULL;
+    api_client_timeout(cli_api(cli), 0);
+    enum ppn_error error = api_client_do(cli_api(cli), &call, &text, &failure);
+    api_client_timeout(cli_api(cli), API_CLIENT_TIMEOUT_S);
+    cli_progress_clear(&sending.progress);
+    json_t *answer = error == PPN_OK ? json_loads(text, 0, NULL) : NULL;
+    free(text);
+    if (error != PPN_OK)
+        return cli_failed(cli, &failure);
+    error = ppn_unhex(cli_text(answer, "sha256"), hash->bytes, PPN_HASH_SIZE);
+    (void)fprintf(stderr, "PPN OS %s, packages %lld days old, SHA-256 %s\n",
+                  cli_text(answer, "version"), days_old(answer), cli_text(answer, "sha256"));
+    json_decref(answer);
+    return error == PPN_OK ? CLI_OK : CLI_FAILED;
+}
+
+/* It looks at the file first, because the node answers only after it has got all of it. */
+static int upload(struct cli *cli, const char *path, struct ppn_hash *hash)
+{
+    uint8_t head[HOST_RELEASE_HEAD];
+    struct host_os_release release;
+    struct ppn_failure failure = {0};
+    struct stat file;
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t got = fd >= 0 && fstat(fd, &file) == 0 ? pread(fd, head, sizeof(head), 0) : -1;
+    if (got < 0)
+        (void)ppn_fail(&failure, errno == ENOENT ? PPN_ERROR_NOT_FOUND : PPN_ERROR_IO,
+                       "%s cannot be read: %s", path, strerror(errno));
+    bool good = got >= 0 &&
+                host_os_release_head(ppn_slice(head, (size_t)got), &release, &failure) == PPN_OK;
+    int code = good ? send_file(cli, fd, (uint64_t)file.st_size, hash)
+                    : cli_admin_failed(cli, failure.code, &failure);
+    if (fd >= 0)
+        (void)close(fd);
+    return code;
+}
+
+/* ---- the approval ---- */
+
+/* Gets as much of the approved hash as the log has, which is all that an approval needs. */
+static int approved_hash(struct cli *cli, struct ppn_hash *hash)
+{
+    static const struct ppn_failure none = {PPN_ERROR_NOT_FOUND,
+                                            "no release is approved; give one: ppn upgrade FILE"};
+    int code = CLI_OK;
+    json_t *answer = cli_call(cli, API_GET, "/v1/upgrade", NULL, NULL, &code);
+    if (answer != NULL && ppn_unhex(cli_text(json_object_get(answer, "approved"), "release"),
+                                    hash->bytes, ADMISSION_RELEASE_SIZE) != PPN_OK)
+        code = cli_admin_failed(cli, none.code, &none);
+    json_decref(answer);
+    return code;
+}
+
+static int approve(struct cli *cli, const struct cli_keys *keys, const struct ppn_hash *hash)
+{
+    struct admission_entry entry = {.kind = ADMISSION_RIGHTS,
+                                    .as.rights.node = admission_release_mark(hash)};
+    bool withdraws = ppn_hash_is_zero(hash);
+    struct cli_admin admin;
+    char text[PPN_HEX_MAX];
+    int code;
+    ppn_hex(hash->bytes, ADMISSION_RELEASE_SIZE, text);
+    if (cli_signs_here(cli, keys)) {
+        code = cli_admin_open(cli, keys, &admin);
+        if (code == CLI_OK)
+            code = cli_admin_sign(cli, &admin, &entry);
+        cli_admin_close(&admin);
+    } else if ((code = cli_own_key(cli)) == CLI_OK) {
+        json_t *body =
+            withdraws ? json_pack("{sb}", "withdraw", true) : json_pack("{ss}", "release", text);
+        json_decref(cli_call(cli, API_POST, "/v1/upgrade", body, NULL, &code));
+    }
+    if (code == CLI_OK && cli->json)
+        cli_print_json(json_pack("{si ss*}", "schema", 1, "release", withdraws ? NULL : text));
+    else if (code == CLI_OK && withdraws)
+        (void)printf("No release is approved now. Machines that have taken it keep it.\n");
+    else if (code == CLI_OK)
+        (void)printf("Approved. The machines reboot one at a time; a VM that cannot move away is "
+                     "shut down meanwhile.\nTo see how far they are: ppn upgrade\n");
+    return code;
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"key", required_argument, NULL, OPTION_KEY},
+                                            {"sha256", required_argument, NULL, OPTION_SHA256},
+                                            {"withdraw", no_argument, NULL, OPTION_WITHDRAW},
+                                            {"again", no_argument, NULL, OPTION_AGAIN},
+                                            CLI_SIGNING_OPTIONS};
+    static const struct ppn_failure differs = {
+        PPN_ERROR_CORRUPT, "the file has another SHA-256, and was not approved; get it again"};
+    struct ppn_hash hash = {{0}}, expected = {{0}};
+    struct cli_keys keys = {0};
+    bool withdraw = false, again = false, checks = false;
+    int letter;
+    while ((letter = cli_getopt(cli, argc, argv, "h", options)) != -1) {
+        withdraw |= letter == OPTION_WITHDRAW;
+        again |= letter == OPTION_AGAIN;
+        checks |= letter == OPTION_SHA256;
+        if (letter == OPTION_KEY && !cli_keys_add(cli, &keys, optarg))
+            return CLI_USAGE;
+        if (letter == OPTION_SHA256 && ppn_unhex(optarg, expected.bytes, PPN_HASH_SIZE) != PPN_OK)
+            return cli_usage(cli, "--sha256 takes 64 hexadecimal digits");
+    }
+    if (!cli_arguments(cli, argc, 0, 1))
+        return cli->exit;
+    const char *path = optind < argc ? argv[optind] : NULL;
+    if ((path != NULL) + withdraw + again > 1 || (checks && path == NULL))
+        return cli_usage(cli, "give a file, --again or --withdraw; --sha256 goes with a file");
+    if (path == NULL && !withdraw && !again)
+        return cli_finish(show(cli));
+    int code = withdraw ? CLI_OK : again ? approved_hash(cli, &hash) : upload(cli, path, &hash);
+    if (code == CLI_OK && checks && !ppn_hash_equal(&hash, &expected))
+        code = cli_admin_failed(cli, differs.code, &differs);
+    return cli_finish(code == CLI_OK ? approve(cli, &keys, &hash) : code);
+}
+
+const struct cli_command cli_upgrade = {
+    .name = "upgrade",
+    .synopsis = "[FILE [--sha256 HASH] | --again | --withdraw] [--key FILE]",
+    .summary = "Gives the pool a new release of PPN OS, or shows how far that is",
+    .options = "  --sha256 HASH    approve the file only if it has this SHA-256\n"
+               "  --again          try the approved release again, after a rollback\n"
+               "  --withdraw       let no further machine take the approved release\n"
+               "  --key FILE       sign with this admin key; repeat it if several keys must sign\n"
+               "  --force          sign even if no other machine can confirm the log\n",
+    .run = run,
+    .group = CLI_GROUP_MACHINES,
+    .examples = "ppn upgrade ppn-os.release\nppn upgrade\n",
+    .complete = ":files"};

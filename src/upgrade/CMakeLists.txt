@@ -1,0 +1,1 @@
+ppn_subject(upgrade LINK ppn_move ppn_host)

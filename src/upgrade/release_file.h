@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The file of the approved release on this machine. STATE/upgrade has at most three files:
+ *
+ *   incoming   an upload under way
+ *   upload     the last upload; it becomes `release` when it is approved, or goes after a week
+ *   release    the approved release. The next one is pulled over it
+ *
+ * A file counts only after this daemon has hashed it, for the present approval. */
+
+#include "admission/releases.h"
+#include "host/os_release.h"
+#include "node/pool/flows.h"
+#include "os/os_file.h"
+
+/* What reading a whole file has shown. */
+struct release_facts {
+    uint64_t bytes;
+    struct host_os_release release;
+};
+
+struct release_file {
+    const struct node_flows *flows;
+    struct os_worker *worker; /* one thread, so that uploads and checks never overlap */
+    char folder[HOST_PATH_MAX], path[OS_PATH_MAX], upload[OS_PATH_MAX];
+    struct admission_release checked; /* what the last check looked for */
+    struct release_facts facts;       /* bytes 0: it is not here */
+    struct release_facts found;       /* the worker's, while `checking` */
+    bool checking, stale, uploading;
+    struct node_pull *pull;
+    bool pulled; /* the check is of a file that has just arrived */
+    unsigned percent;
+    struct ppn_instant retry_at;
+    struct ppn_failure failure; /* of the last pull */
+};
+
+enum ppn_error release_file_open(struct release_file *file, const struct node_flows *flows,
+                                 struct ppn_failure *failure) PPN_CHECK;
+void release_file_close(struct release_file *file);
+
+/* Call it again and again, but not while another program reads the file. */
+void release_file_follow(struct release_file *file, const struct admission_release *approved);
+/* NULL unless the file is here, and was checked for this approval. */
+const struct release_facts *release_file_of(const struct release_file *file, uint64_t approval);
+/* Lets this member pull the file, if it is here. */
+void release_file_offer(struct release_file *file, const struct ppn_node_id *member);
+/* Whether release_file_pull may be called now. */
+bool release_file_may_pull(const struct release_file *file);
+void release_file_pull(struct release_file *file, const struct ppn_node_id *from, uint64_t bytes);
+
+/* Makes the folder. NO_SPACE if these bytes would take from the disk's reserve. */
+enum ppn_error release_file_room(const struct release_file *file, uint64_t bytes,
+                                 struct ppn_failure *failure) PPN_CHECK;
+/* Hashes a file and reads its manifest; only for the worker. */
+enum ppn_error release_file_read(const struct release_file *file, const char *path,
+                                 struct release_facts *facts,
+                                 struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The inside of struct node_upgrade, for this folder only. */
+
+#include <jansson.h>
+
+#include "move/drain.h"
+#include "upgrade/release_file.h"
+#include "upgrade/upgrade.h"
+
+/* How far a member is, for people. */
+struct upgrade_progress {
+    char state[16];
+    char text[UPGRADE_CAUSE_MAX + 1];
+    uint64_t approval;
+    uint64_t file_bytes; /* of the release that it can pass on; 0: none */
+};
+
+struct node_upgrade {
+    const struct node_flows *flows;
+    struct os_timer timer;
+    struct node_reboot_hook hook;
+    struct admission_release approved;
+    uint32_t log_entries; /* when `approved` was read */
+    struct upgrade_record record, storing;
+    bool is_storing, closed;
+    struct release_file file;
+
+    char folder[HOST_PATH_MAX];     /* /run/ppn-os */
+    struct host_os_release running; /* zeros on Debian */
+    uint64_t boot;
+    bool trial;
+    struct ppn_request_id drained; /* the task that has asked the hook */
+
+    /* The other members. They are asked only while this one or another has work to do. */
+    struct upgrade_peer *peers;
+    struct upgrade_progress *progress; /* with the same indexes */
+    uint32_t peer_count, next_holder;
+    struct node_survey *survey;
+    struct ppn_instant ask_at, ask_until;
+
+    struct os_stream *slot; /* the request under way */
+    enum upgrade_action request;
+    uint64_t request_for;              /* the approval of a `write`, or the claim of a `try` */
+    char error[UPGRADE_CAUSE_MAX + 1]; /* of that request; "": none */
+    struct ppn_instant retry_at;
+    uint64_t written, armed; /* `request_for` of the last ones that succeeded */
+};
+
+/* ---- members.c ---- */
+
+/* Updates `peers` from the log, and asks them if that is due. False: out of memory. */
+bool upgrade_members_ask(struct node_upgrade *upgrade, bool wake);
+/* Keeps this node asking for some seconds. */
+void upgrade_members_wake(struct node_upgrade *upgrade);
+/* NULL: it has not said anything about the present approval. */
+const struct upgrade_progress *upgrade_member_progress(const struct node_upgrade *upgrade,
+                                                       const struct ppn_node_id *id);
+
+/* ---- progress.c ---- */
+
+/* Whether this machine runs PPN OS, but not the release that is approved and has not failed. */
+bool upgrade_is_behind(const struct node_upgrade *upgrade);
+/* The error of this request to the slot, or NULL. */
+const char *upgrade_slot_error(const struct node_upgrade *upgrade, enum upgrade_action request,
+                               uint64_t request_for);
+/* Returns whether this machine has work to do. */
+bool upgrade_own_progress(const struct node_upgrade *upgrade, struct upgrade_progress *progress);

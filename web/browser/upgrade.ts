@@ -1,0 +1,30 @@
+// An upgrade of PPN OS that is rolled back, and tried again; tests/system/web/upgrade starts it.
+import { join } from "node:path";
+import { assertAccessible, button, confirm, visit } from "./lab";
+import { go } from "./steps";
+
+await visit("n1", async (here) => {
+  const page = await here.open(await here.link());
+  const shows = async (name: string, text: RegExp) => {
+    await page.getByText(text).first().waitFor();
+    await assertAccessible(page);
+    if (process.env.PPN_SCREENSHOTS !== undefined) await page.screenshot({ path: join(process.env.PPN_SCREENSHOTS, `${name}.png`) });
+  };
+  await here.step("upload and approve", async () => {
+    await shows("age", /Packages 3 days old/);
+    await go(page, "Machines");
+    await button(page, "Upgrade").click();
+    await page.getByRole("dialog").getByLabel("Release", { exact: true }).setInputFiles(process.env.PPN_RELEASE ?? "");
+    await button(page, "Upload").click();
+    await shows("approve", /SHA-256/);
+    await confirm(page, "Approve and upgrade");
+  });
+  await here.step("Home tells of the rollback", async () => {
+    await go(page, "Home");
+    await shows("stopped", /The upgrade has stopped at n\d: .* rolled back/);
+    await button(page, "Try again").click();
+    await shows("again", /Reboots into the release/);
+    await button(page, "Withdraw").click();
+    await button(page, "Withdraw").waitFor({ state: "hidden" });
+  });
+});

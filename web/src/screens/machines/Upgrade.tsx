@@ -1,0 +1,85 @@
+import { useState } from "preact/hooks";
+import { ApiError, request, upload } from "../../api/client";
+import type { Release, Upgrade } from "../../api/types";
+import { ago, bytes, capital } from "../../lib/format";
+import type { Tone } from "../../lib/states";
+import { useAction, useGet, useNow, useTick } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Badge, Button, Card, ErrorNote, Facts, Field, FormDialog, Note, Progress } from "../../ui";
+import { useLifetime } from "../shared/hooks";
+import { packagesText } from "./updates";
+
+const POLL_MS = 3000;
+/** In every other state a machine has yet to take the approved release. */
+const TONES: Partial<Record<string, Tone>> = { none: "quiet", current: "good", newer: "good", stopped: "quiet", unknown: "quiet", problem: "warn", failed: "bad" };
+
+/** The approval is a click of its own, because a browser asks for a passkey only right after one. */
+function UpgradeDialog({ onClose }: { onClose: () => void }) {
+  const [file, setFile] = useState<File>();
+  const [sent, setSent] = useState<number>();
+  const [release, setRelease] = useState<Release>();
+  const signal = useLifetime();
+  const now = useNow();
+  const submit = async () => {
+    if (release) return request("POST", "/v1/upgrade", { release: release.sha256 });
+    // A browser shows a refusal only after it has sent everything.
+    if (!file || /\.img(\.\w+)?$/.test(file.name)) throw new ApiError("invalid", "This is the image for the USB stick of a new machine. Choose the file ppn-os.release, which is made with it.");
+    setSent(0);
+    setRelease(await upload<Release>("/v1/upgrade/release", file, setSent, signal).finally(() => setSent(undefined)));
+    return "stay";
+  };
+  return (
+    <FormDialog title="Upgrade PPN OS" action={release ? "Approve and upgrade" : "Upload"} onSubmit={submit} onClose={onClose}>
+      {!release && (
+        <Field label="Release" hint="The file ppn-os.release. Nothing changes until you approve it.">
+          {(ids) => <input {...ids} type="file" required onChange={(event) => setFile(event.currentTarget.files?.[0])} />}
+        </Field>
+      )}
+      {file && sent !== undefined && <Progress label="Uploading" done={sent} total={file.size} text={`${bytes(sent)} of ${bytes(file.size)}`} />}
+      {release && <Facts rows={[["Version", release.version], ["Debian’s packages", `fetched ${ago(release.packages_unix_ms, now)}`], ["SHA-256", release.sha256.replace(/.{16}/g, "$& ")]]} />}
+      {release && <Note tone="warn">A release can do anything on your machines, so approve only one whose maker you trust. They reboot one at a time. A VM that cannot move away is shut down and started again.</Note>}
+    </FormDialog>
+  );
+}
+
+/** The machines of PPN OS. With `onlyNews`, it shows only while an upgrade runs or has stopped. */
+export function UpgradeCard({ onlyNews }: { onlyNews?: boolean }) {
+  const any = usePool().machines.some((machine) => machine.os);
+  const { data, reload } = useGet<Upgrade>(any ? "/v1/upgrade" : null, [useTick(POLL_MS)]);
+  const [open, setOpen] = useState(false);
+  const { busy, error, run } = useAction();
+  const { own } = useMay();
+  const now = useNow();
+  if (data === undefined) return null;
+  const { approved, stopped, nodes } = data;
+  const runs = nodes.some(({ state }) => TONES[state] === undefined || state === "problem");
+  if (onlyNews && !runs && !stopped && !open) return null;
+  const sign = (body: object) => void run(() => request("POST", "/v1/upgrade", body)).then(reload);
+  const actions = own && (
+    <div class="row">
+      {stopped && <Button small disabled={busy} onClick={() => sign({ release: approved?.release })}>Try again</Button>}
+      {approved && nodes.some(({ state }) => state !== "current") && <Button small disabled={busy} onClick={() => sign({ withdraw: true })}>Withdraw</Button>}
+      <Button small onClick={() => setOpen(true)}>Upgrade</Button>
+    </div>
+  );
+  return (
+    <Card title="PPN OS" actions={actions}>
+      {stopped && <Note tone="bad">The upgrade has stopped at {stopped.node}: {stopped.cause}. No further machine takes this release.</Note>}
+      <ErrorNote error={error} />
+      <ul class="rows">
+        {nodes.map((node) => (
+          <li key={node.name}>
+            <div>
+              <strong>{node.name}</strong>
+              <span class="hint">Release {node.release} · {packagesText(node, now)}</span>
+              {node.text && <span class="hint">{capital(node.text)}</span>}
+            </div>
+            {node.state !== "none" && <Badge tone={TONES[node.state] ?? "busy"} word={capital(node.state)} />}
+          </li>
+        ))}
+      </ul>
+      {open && <UpgradeDialog onClose={() => setOpen(false)} />}
+    </Card>
+  );
+}
