@@ -9,6 +9,7 @@
 #include "api/api_json_maker.h"
 #include "base/endpoint.h"
 #include "base/rights.h"
+#include "host/advice.h"
 
 static void add_fingerprint(struct maker *m, const struct ppn_node_id *id)
 {
@@ -220,7 +221,7 @@ json_t *api_json_status(const struct api_status *status)
     add_text(&m, "name", status->name);
     add_text(&m, "version", status->version);
     add_address(&m, "address", status->mesh_address);
-    add_text(&m, "phase", status->phase);
+    add_text(&m, "phase", HOST_ADVICE(HOST_ADVICE_PAGE, status->phase));
     add_text(&m, "words", status->words);
     add_text(&m, "mesh", api_mesh_name(status->mesh));
     add_text(&m, "interface", status->mesh_interface);
@@ -247,7 +248,7 @@ json_t *api_json_status(const struct api_status *status)
     if (status->alarm_count > 0)
         add(&m, "alarms", api_json_alarms(status->alarms, status->alarm_count));
     add(&m, "findings", api_json_findings(status->findings, status->finding_count));
-    add_text(&m, "problem", status->problem);
+    add_text(&m, "problem", HOST_ADVICE(HOST_ADVICE_PAGE, status->problem));
     return made(&m);
 }
 
@@ -360,7 +361,7 @@ json_t *api_json_path(const struct api_path_view *path)
         add_i64(&m, "loss_per_mille", path->loss_per_mille);
     add_u64(&m, "received_bytes", path->received_bytes);
     add_u64(&m, "sent_bytes", path->sent_bytes);
-    add_text(&m, "reason", path->reason);
+    add_text(&m, "reason", HOST_ADVICE(HOST_ADVICE_PAGE, path->reason));
     add_text(&m, "advice", path->advice);
     if (path->since_ms_ago >= 0)
         add_i64(&m, "since_ms_ago", path->since_ms_ago);
@@ -462,6 +463,7 @@ json_t *api_json_failure(enum ppn_error code, const char *text)
     if (m.failed)
         return NULL;
     add_text(&m, "code", ppn_error_name(code));
+    text = HOST_ADVICE(HOST_ADVICE_PAGE, text);
     add_text(&m, "message", text != NULL && text[0] != '\0' ? text : ppn_error_text(code));
     return made(&m);
 }

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: ISC
 #include "api/api_json.h"
 
+#include "host/advice.h"
+
 json_t *api_json_alarm(const struct api_alarm_view *alarm)
 {
-    return json_pack("{s:s, s:s, s:s}", "code", alarm->code, "text", alarm->text, "fix",
-                     alarm->fix);
+    return json_pack("{s:s, s:s, s:s}", "code", alarm->code, "text",
+                     HOST_ADVICE(HOST_ADVICE_PAGE, alarm->text), "fix",
+                     HOST_ADVICE(HOST_ADVICE_PAGE, alarm->fix));
 }
 
 json_t *api_json_alarms(const struct api_alarm_view *alarms, uint32_t count)
@@ -32,7 +35,8 @@ json_t *api_json_findings(const struct ppn_finding *findings, uint32_t count)
             text[at] = (unsigned char)one->text[at] < 0x80 ? one->text[at] : '?';
         (void)json_array_append_new(list,
                                     json_pack("{s:s, s:s, s:s, s:s}", "code", one->code, "severity",
-                                              one->severity, "text", text, "fix", one->fix));
+                                              one->severity, "text", text, "fix",
+                                              HOST_ADVICE(HOST_ADVICE_PAGE, one->fix)));
     }
     return list;
 }

@@ -8,6 +8,7 @@
 #include "cli/cli_help.h"
 #include "cli/common/cli.h"
 #include "cli/sign/cli_tunnel.h"
+#include "host/advice.h"
 
 static void look_around(struct cli *cli)
 {
@@ -95,6 +96,7 @@ int cli_main(int argc, char **argv)
         (void)fputs("ppn: libsodium does not start\n", stderr);
         return CLI_FAILED;
     }
+    host_advice_open(cli.socket);
     code = cli_tunnel_open(&cli);
     if (code != CLI_OK)
         return code;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "host/advice.h"
 #include "node/membership/gossip.h"
 #include "daemon/node.h"
 #include "daemon/ports.h"
@@ -73,6 +74,7 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "ppn-node: %s\n", failure.text);
         return EXIT_USAGE;
     }
+    host_advice_open(node.pool.options.socket);
     if (node.pool.options.help || node.pool.options.version) {
         (void)fputs(node.pool.options.help ? node_options_usage() : "ppn-node " PPN_VERSION "\n",
                     stdout);

@@ -10,6 +10,7 @@
 
 #include "failover/takeover.h"
 #include "failover/takeover_orphans.h"
+#include "host/advice.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
 #include "node/keys/keys.h"
@@ -266,9 +267,9 @@ static const char *blindness(const struct survey *s)
 static json_t *effect_json(const struct what_if_effect *e)
 {
     char id[PPN_UUID_TEXT];
-    json_t *json =
-        json_pack("{ss sb ss ss}", e->vm != NULL ? "fate" : "kind", what_if_kind_name(e->kind),
-                  "blocks", e->blocks, "text", e->text, "fix", e->fix);
+    json_t *json = json_pack("{ss sb ss ss}", e->vm != NULL ? "fate" : "kind",
+                             what_if_kind_name(e->kind), "blocks", e->blocks, "text", e->text,
+                             "fix", HOST_ADVICE(HOST_ADVICE_PAGE, e->fix));
     if (e->needs_recovery_phrase)
         (void)json_object_set_new(json, "needs_paper", json_true());
     if (e->vm == NULL)

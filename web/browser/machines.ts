@@ -47,6 +47,25 @@ async function joining(page: Page): Promise<void> {
   assert.deepEqual([(await machine("n2"))?.rights, (await machine("n3"))?.rights, await machine("n4")], ["host,operate", "host,rented", undefined]);
 }
 
+async function stick(page: Page): Promise<void> {
+  const file = join(folder, "ppn.txt"), password = ' a #"b\\c" ';
+  await button(page, "Add a machine").click();
+  await page.getByRole("radio", { name: "USB stick" }).check();
+  await page.getByLabel("Name", { exact: true }).fill("n2");
+  await page.getByLabel("Wi-Fi", { exact: true }).fill("Büro");
+  await page.getByLabel("Wi-Fi password").fill(password);
+  await button(page, "Download ppn.txt").click();
+  await page.getByText("There is a machine n2 already").waitFor();
+  await assertAccessible(page);
+  await page.getByLabel("Name", { exact: true }).fill("attic");
+  const [download, asked] = await Promise.all([page.waitForEvent("download"), page.waitForRequest(/\/v1\/invites$/), button(page, "Download ppn.txt").click()]);
+  assert.deepEqual([download.suggestedFilename(), Object.keys(asked.postDataJSON() as object)], ["ppn.txt", ["ttl_seconds"]]);
+  await download.saveAs(file);
+  const { settings } = JSON.parse(await ppn("n1", "stick", "--json", "--check", file)) as { settings: Record<string, string> };
+  assert.deepEqual({ ...settings, invite: settings["invite"]?.slice(0, 5) }, { invite: "ppn1-", name: "attic", wifi: "Büro", "wifi-password": password });
+  await page.keyboard.press("Escape");
+}
+
 async function labels(page: Page): Promise<void> {
   await openMachine(page, "n1");
   await button(page, "Add a label").click();
@@ -161,6 +180,7 @@ async function sessions(here: Visit, page: Page): Promise<void> {
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());
   await here.step("one machine is denied, one admitted, one invited", () => joining(page));
+  await here.step("ppn.txt for a stick", () => stick(page));
   await here.step("a bad label stays in its field", () => labels(page));
   await here.step("the checks of ppn doctor", () => checks(page));
   await here.step("cordon, and a copy by the button of Home", () => protect(page));

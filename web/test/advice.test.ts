@@ -30,7 +30,7 @@ const STAYS = {
 };
 
 /** The daemon, ppn-web, and the commands of ppn whose answers the page shows. */
-const reachPage = (file: string) => !/^cli\/|^daemon\/rejoin_command/.test(file) || /doctor|cmd_devices|device_unlock|image_pull|download|cli_sftp|cli_revoked/.test(file);
+const reachPage = (file: string) => !/^cli\/|^daemon\/rejoin_command|^host\/advice/.test(file) || /doctor|cmd_devices|device_unlock|image_pull|download|cli_sftp|cli_revoked/.test(file);
 
 test("each command in a message of the daemon is a button, or stays for a reason", () => {
   const all = messages(reachPage).filter(({ text }) => /\bppn [a-z-]/.test(text) && !text.startsWith("upgrade that machine"));
@@ -42,4 +42,15 @@ test("each command in a message of the daemon is a button, or stays for a reason
   }));
   assert.deepEqual(faults, []);
   assert.ok(all.filter(({ text }) => !needsTerminal(text)).length > 250, "the messages were not found");
+});
+
+/** What cannot happen on PPN OS, or is done inside a guest. */
+const DEBIAN_ONLY = /apt (re)?install|--swap|swap is not|ufw|firewall-cmd|iptables|usermod|modprobe (tun|wireguard)|update-grub|sudo (ss|wg|rm|sh|fstrim)\b|guest-range|--rejoin --found|ppn (web|admin)|its user needs/;
+
+test("advice that needs a shell has other words on PPN OS", () => {
+  const commands = messages((file) => file === "host/advice.c").map(({ text }) => text).filter((text) => /sudo .|ppn.+|ctl |dmesg/.test(text) && !text.endsWith("ppn "));
+  const advice = messages((file) => reachPage(file) && !/^(vm\/guest|input)\//.test(file)).filter(({ text }) => !DEBIAN_ONLY.test(text));
+  const left = (text: string) => commands.reduce((rest, command) => rest.replaceAll(`sudo ${command}`, "").replaceAll(command, ""), text);
+  assert.deepEqual(advice.filter(({ text }) => /\b(sudo|systemctl|journalctl) \w/.test(left(text))), []);
+  assert.ok(advice.filter(({ text }) => left(text) !== text).length > 40, "the messages were not found");
 });

@@ -21,6 +21,7 @@
 #include "cli/common/cli_task.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
+#include "host/advice.h"
 
 /* Phones and laptops without PPN. Their private key is generated here and appears only in the
  * printed settings. */
@@ -189,9 +190,10 @@ static int find_place(struct cli *cli, const struct asked *asked, struct place *
     } else if (node == NULL || !has_endpoint) {
         (void)fprintf(stderr,
                       "ppn device: %s public address, so no device could connect. Let your "
-                      "router pass UDP port 51820 to a machine of yours, and run there: sudo "
-                      "ppn setup advertise=ADDRESS, with the router's public address or name\n",
-                      node == NULL ? "none of your machines has a" : "that machine has no");
+                      "router pass UDP port 51820 to a machine of yours, and %s, with the "
+                      "router's public address or name\n",
+                      node == NULL ? "none of your machines has a" : "that machine has no",
+                      HOST_ADVICE(HOST_ADVICE_PLAIN, "run there: sudo ppn setup advertise=ADDRESS"));
         code = CLI_REFUSED;
     } else if (!cli_device_endpoint_valid(place->endpoint)) {
         code = refuse_endpoint(cli);
@@ -338,9 +340,10 @@ static int hand_over(struct cli *cli, const struct asked *asked, const struct pl
             admission_may_name(place->page[0] != '\0' ? asked->may : ADMISSION_MAY_NOTHING), "page",
             place->page[0] != '\0' ? place->page : NULL));
     } else if (asked->file != NULL) {
-        (void)printf("%s connects through %s. Its settings, with its private key, are in %s: bring "
-                     "the file there, delete it here, then: wg-quick up ./FILE\n",
-                     asked->name, place->name, asked->file);
+        (void)printf("%s connects through %s. Its settings, with its private key, are in %s: %s\n",
+                     asked->name, place->name, asked->file,
+                     HOST_ADVICE(HOST_ADVICE_PLAIN,
+                                 "bring the file there, delete it here, then: wg-quick up ./FILE"));
     } else if (cli_qr_print(config, stdout)) {
         (void)printf("Scan this with the WireGuard app of %s. It is shown once and kept nowhere.\n",
                      asked->name);

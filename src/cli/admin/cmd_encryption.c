@@ -9,6 +9,7 @@
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_phrase.h"
+#include "host/advice.h"
 #include "keys/keys_view.h"
 
 enum { OPTION_DEFAULT = CLI_LONG, OPTION_NO_DEFAULT, OPTION_NEW_PAPER, OPTION_ANY };
@@ -53,7 +54,7 @@ void cli_encryption_joined(struct cli *cli, const char *who)
 
 static int refuse(const struct cli *cli, const char *why)
 {
-    (void)fprintf(stderr, "ppn %s: %s\n", cli->command->name, why);
+    (void)fprintf(stderr, "ppn %s: %s\n", cli->command->name, HOST_ADVICE(HOST_ADVICE_PLAIN, why));
     return CLI_REFUSED;
 }
 
@@ -154,10 +155,13 @@ int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase)
         cli_devices_unlock_or_warn(cli);
     if (answer != NULL && !cli->json) {
         (void)printf("Encryption is on. %s\n",
-                     by_default ? "New VMs are encrypted, unless you say --no-encrypt."
-                                : "A new VM is encrypted if you say: ppn run --encrypt");
+                     HOST_ADVICE(HOST_ADVICE_PLAIN,
+                                 by_default
+                                     ? "New VMs are encrypted, unless you say --no-encrypt."
+                                     : "A new VM is encrypted if you say: ppn run --encrypt"));
         if (cli_number(answer, "plain_vms", 0) > 0)
-            (void)puts("The VMs that you have stay readable until: ppn encrypt VM");
+            (void)puts(HOST_ADVICE(HOST_ADVICE_PLAIN,
+                                   "The VMs that you have stay readable until: ppn encrypt VM"));
         cli_encryption_warn(answer, stdout);
     }
     json_decref(answer);

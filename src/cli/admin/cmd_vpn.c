@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "cli/common/cli_print.h"
+#include "host/advice.h"
 
 enum { OPTION_ADDRESS = CLI_LONG, OPTION_ENDPOINT };
 
@@ -33,15 +34,17 @@ static void print_state(const json_t *state)
             "The VPN is on. This machine is rented or may not operate, so it takes no part.");
         return;
     }
-    (void)printf("The VPN is on, and ppn device add uses it.\nendpoint  %s\naddress   %s\n",
-                 cli_text(state, "endpoint"), address);
+    (void)puts(HOST_ADVICE(HOST_ADVICE_PLAIN, "The VPN is on, and ppn device add uses it."));
+    (void)printf("endpoint  %s\naddress   %s\n", cli_text(state, "endpoint"), address);
     print_machines(state);
     (void)printf("Your router must give %s to nobody else", address);
     if (router[0] != '\0')
         (void)printf(", and must %s.\n", router);
     else
-        (void)puts(".\nNew devices connect only in your office. For everywhere, name the router's "
-                   "public address: ppn vpn on --endpoint HOST");
+        (void)puts(HOST_ADVICE(
+            HOST_ADVICE_PLAIN,
+            ".\nNew devices connect only in your office. For everywhere, name the router's "
+            "public address: ppn vpn on --endpoint HOST"));
 }
 
 static int show(struct cli *cli)

@@ -5,6 +5,7 @@
 #include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
+#include "host/advice.h"
 
 enum { LINE_MAX_BYTES = 640, SECONDS_A_MINUTE = 60 };
 
@@ -16,7 +17,7 @@ __attribute__((format(printf, 2, 3))) static void say(FILE *out, const char *for
     (void)vsnprintf(line, sizeof(line), format, arguments);
     va_end(arguments);
     cli_clean(line);
-    (void)fprintf(out, "%s\n", line);
+    (void)fprintf(out, "%s\n", HOST_ADVICE(HOST_ADVICE_PLAIN, line));
 }
 
 static const char *joined(const json_t *names, char text[static CLI_CELL_MAX])

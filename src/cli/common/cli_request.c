@@ -7,6 +7,7 @@
 
 #include "base/name.h"
 #include "cli/common/cli_print.h"
+#include "host/advice.h"
 #include "keys/keys_view.h"
 
 enum { HOME_TRIES = 10, HOME_PAUSE_S = 1 };
@@ -49,7 +50,8 @@ int cli_failed(struct cli *cli, const struct api_client_failure *failure)
     (void)ppn_text_copy(text, sizeof(text), failure->failure.text);
     cli_clean(text);
     (void)fflush(stdout);
-    (void)fprintf(stderr, "ppn %s: %s\n", cli->command->name, text);
+    (void)fprintf(stderr, "ppn %s: %s\n", cli->command->name,
+                  HOST_ADVICE(cli->progress ? HOST_ADVICE_PLAIN : HOST_ADVICE_PAGE, text));
     return failure->no_daemon ? CLI_NO_DAEMON : cli_exit_code(failure->failure.code);
 }
 

@@ -16,6 +16,7 @@
 #include "cli/common/cli_print.h"
 #include "cli/node/doctor_dns.h"
 #include "cli/sign/cli_admin.h"
+#include "host/advice.h"
 
 /* Each finding has a stable code, a description and the exact fix. Passed checks are shown, too. A
  * problem harms the pool now or is a security risk. A hint can wait, or is a matter of choice. */
@@ -26,6 +27,7 @@ struct doctor {
     struct cli *cli;
     json_t *findings;
     unsigned problems;
+    bool on_os;        /* the machine that is being checked runs PPN OS */
     bool has_findings; /* the daemon reports on KVM itself; that of 0.2.0 does not */
 };
 
@@ -41,12 +43,17 @@ static void find(struct doctor *doctor, enum severity severity, const char *code
     static const char *const marks[] = {"✓", "!", "✗"};
     static const enum cli_colour colours[] = {CLI_GREEN, CLI_YELLOW, CLI_RED};
     const struct cli *cli = doctor->cli;
-    char text[TEXT_MAX];
+    char said[TEXT_MAX], fitted[2][HOST_ADVICE_MAX];
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(text, sizeof(text), format, arguments);
+    (void)vsnprintf(said, sizeof(said), format, arguments);
     va_end(arguments);
-    cli_clean(text);
+    cli_clean(said);
+    enum host_advice_reader reader = doctor->on_os ? HOST_ADVICE_PAGE : HOST_ADVICE_DEBIAN;
+    if (doctor->on_os && host_advice_on_os() && !cli->json)
+        reader = HOST_ADVICE_PLAIN;
+    const char *text = host_advice_for(reader, said, fitted[0], HOST_ADVICE_MAX);
+    fix = host_advice_for(reader, fix, fitted[1], HOST_ADVICE_MAX);
     doctor->problems += severity == PROBLEM;
     if (cli->json) {
         (void)json_array_append_new(doctor->findings,
@@ -286,6 +293,7 @@ static void check_nodes(struct doctor *doctor, const json_t *nodes, const char *
     json_array_foreach(nodes, index, node)
     {
         const char *name = cli_text(node, "name"), *kvm = cli_text(node, "kvm");
+        doctor->on_os = json_object_get(node, "os") != NULL;
         check_alive(doctor, node);
         if (cli_flag(node, "revocation_pending") && strcmp(cli_text(node, "state"), "alive") != 0)
             find(doctor, HINT, "revocation-pending",
@@ -296,18 +304,22 @@ static void check_nodes(struct doctor *doctor, const json_t *nodes, const char *
                         : 0;
         if (newer != 0)
             find(doctor, HINT, "version-skew",
-                 newer > 0 ? "upgrade this machine: install the newer package"
-                           : "upgrade that machine: sudo ppn enroll USER@HOST",
+                 (newer > 0 ? host_advice_on_os() : doctor->on_os)
+                     ? "upgrade the older one on the page, under Machines"
+                 : newer > 0 ? "upgrade this machine: install the newer package"
+                             : "upgrade that machine: sudo ppn enroll USER@HOST",
                  "node %s has version %s, this one %s", name, cli_text(node, "version"), version);
         check_lease(doctor, node);
         check_rights(doctor, node);
         check_room(doctor, node);
         if (!cli_flag(node, "self"))
             continue;
-        check_names(doctor, node);
+        if (!doctor->on_os) /* nobody logs in there to use the names */
+            check_names(doctor, node);
         if (!doctor->has_findings)
             check_kvm_level(doctor, kvm);
     }
+    doctor->on_os = host_advice_on_os();
 }
 
 static void show_findings(struct doctor *doctor, const json_t *findings)
@@ -577,7 +589,8 @@ static void check_here(struct doctor *doctor)
     }
     free(status_text);
     free(nodes_text);
-    check_programs(doctor);
+    if (!doctor->on_os) /* its image has them all */
+        check_programs(doctor);
     check_machine(doctor);
 }
 
@@ -601,7 +614,7 @@ int cmd_doctor(struct cli *cli, int argc, char **argv)
         ;
     if (!cli_arguments(cli, argc, 0, 1))
         return cli->exit;
-    struct doctor doctor = {.cli = cli, .findings = json_array()};
+    struct doctor doctor = {.cli = cli, .findings = json_array(), .on_os = host_advice_on_os()};
     if (optind < argc)
         code = check_there(&doctor, argv[optind]);
     else

@@ -4,6 +4,7 @@
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/node/cmd_what_if.h"
+#include "host/advice.h"
 
 static void print_status(const struct cli *cli, const json_t *status)
 {
@@ -18,8 +19,8 @@ static void print_status(const struct cli *cli, const json_t *status)
              cli_flag(status, "admin") ? ", holds the admin key" : "");
     cli_fact(cli, "phase", strcmp(phase, "member") == 0 ? CLI_GREEN : CLI_YELLOW, "%s", phase);
     if (cli_text(status, "words")[0] != '\0')
-        cli_fact(cli, "words", CLI_BOLD, "%s  (\"ppn joins\" on a member must show the same)",
-                 cli_text(status, "words"));
+        cli_fact(cli, "words", CLI_BOLD, "%s  (%s must show the same)", cli_text(status, "words"),
+                 HOST_ADVICE(HOST_ADVICE_PLAIN, "\"ppn joins\" on a member"));
     cli_fact(cli, "mesh", strcmp(cli_text(status, "mesh"), "plain") == 0 ? CLI_RED : CLI_PLAIN,
              "%s%s%s %s", cli_text(status, "mesh"),
              strcmp(cli_text(status, "mesh"), "plain") == 0 ? " (NOT ENCRYPTED)" : "",
@@ -56,19 +57,20 @@ static void print_status(const struct cli *cli, const json_t *status)
         cli_fact(cli, "UDP", CLI_YELLOW, "blocked by this network: relays are reached over TCP");
     if (cli_flag(status, "no_recovery"))
         cli_fact(cli, "recovery", CLI_YELLOW,
-                 "none: if you lose the only admin key, you cannot add or remove machines; see "
-                 "\"ppn doctor\"");
+                 "none: if you lose the only admin key, you cannot add or remove machines; see %s",
+                 HOST_ADVICE(HOST_ADVICE_PLAIN, "\"ppn doctor\""));
     cli_fact(cli, "version", CLI_PLAIN, "%s, up %s", cli_text(status, "version"), up);
     if (cli_flag(status, "cordoned"))
-        cli_fact(cli, "cordoned", CLI_YELLOW, "takes no new VMs; \"ppn uncordon %s\" ends it",
-                 cli_text(status, "name"));
+        cli_fact(cli, "cordoned", CLI_YELLOW, "takes no new VMs; \"%s %s\" ends it",
+                 HOST_ADVICE(HOST_ADVICE_PLAIN, "ppn uncordon"), cli_text(status, "name"));
     if (cli_number(status, "joins_waiting", 0) > 0)
-        cli_fact(cli, "joins", CLI_YELLOW, "%lld waiting; see \"ppn joins\"",
-                 (long long)cli_number(status, "joins_waiting", 0));
+        cli_fact(cli, "joins", CLI_YELLOW, "%lld waiting; see %s",
+                 (long long)cli_number(status, "joins_waiting", 0),
+                 HOST_ADVICE(HOST_ADVICE_PLAIN, "\"ppn joins\""));
     json_array_foreach(json_object_get(status, "alarms"), index, alarm)
     {
         cli_fact(cli, "ALARM", CLI_RED, "%s", cli_text(alarm, "text"));
-        cli_fact(cli, "", CLI_PLAIN, "%s", cli_text(alarm, "fix"));
+        cli_fact(cli, "", CLI_PLAIN, "%s", HOST_ADVICE(HOST_ADVICE_PLAIN, cli_text(alarm, "fix")));
     }
     if (cli_text(status, "problem")[0] != '\0')
         cli_fact(cli, "problem", CLI_RED, "%s", cli_text(status, "problem"));

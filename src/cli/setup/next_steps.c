@@ -8,6 +8,7 @@
 #include "cli/common/cli_print.h"
 #include "cli/setup/program.h"
 #include "cli/setup/settings.h"
+#include "host/advice.h"
 #include "input/address.h"
 #include "input/text.h"
 
@@ -117,6 +118,10 @@ void setup_next_steps(struct cli *cli, struct ppn_slice file)
     optind = 0;
     (void)cmd_status(cli, 1, argv);
     (void)fputc('\n', setup_out(cli));
+    if (host_advice_on_os()) { /* there the screen leads on */
+        json_decref(status);
+        return;
+    }
     print_steps(setup_out(cli), status, file);
     json_decref(status);
     if (glob("/proc/acpi/button/lid/*", 0, NULL, &lids) == 0)

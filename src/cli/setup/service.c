@@ -10,6 +10,7 @@
 
 #include "cli/setup/program.h"
 #include "cli/setup/settings.h"
+#include "host/advice.h"
 #include "input/text.h"
 #include "os/os_file.h"
 
@@ -31,7 +32,7 @@ enum ppn_error setup_allow_state_dir(const char *path, struct ppn_failure *failu
 {
     char text[2 * SETUP_VALUE_MAX + 128];
     if (strcmp(path, SETUP_STATE_DIR) == 0)
-        return os_file_remove(DROP_IN, failure);
+        return host_advice_on_os() ? PPN_OK : os_file_remove(DROP_IN, failure);
     enum ppn_error error =
         os_file_exists(path) ? PPN_OK : os_directory_make_all(path, 0700, failure);
     if (error == PPN_OK && !os_file_exists(DROP_IN_FOLDER))
@@ -108,8 +109,11 @@ static bool run_loudly(const char *const *argv)
     return setup_run(&(struct setup_program){.argv = argv, .shows_errors = true}, &result) == 0;
 }
 
-enum ppn_error setup_start_service(struct ppn_failure *failure)
+/* The root of PPN OS is read-only, and all of this was done when it was built. */
+static enum ppn_error enable_service(struct ppn_failure *failure)
 {
+    if (host_advice_on_os())
+        return PPN_OK;
     if (getgrnam("ppn") == NULL)
         (void)setup_try(SETUP_ARGV("systemd-sysusers", "ppn.conf"));
     if (!run_loudly(SETUP_ARGV("systemctl", "daemon-reload")) ||
@@ -121,6 +125,14 @@ enum ppn_error setup_start_service(struct ppn_failure *failure)
     tell_network_managers();
     if (is_active("systemd-logind"))
         (void)setup_try(SETUP_ARGV("systemctl", "kill", "-s", "HUP", "systemd-logind"));
+    return PPN_OK;
+}
+
+enum ppn_error setup_start_service(struct ppn_failure *failure)
+{
+    enum ppn_error error = enable_service(failure);
+    if (error != PPN_OK)
+        return error;
     /* After several starts in a row, systemd refuses the next one. */
     (void)setup_try(SETUP_ARGV("systemctl", "reset-failed", "ppn-node"));
     if (setup_try(SETUP_ARGV("systemctl", "restart", "ppn-node")))

@@ -4,10 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "host/advice.h"
 #include "node/pool/pool.h"
 
 #define WAITS          "waits for its key: "
-#define UNLOCK_COMMAND "sudo ppn unlock --paper"
+#define UNLOCK_COMMAND HOST_ADVICE(HOST_ADVICE_PAGE, "sudo ppn unlock --paper")
 
 enum { NAMES_MAX = 40, OWN_NAME_MAX = 24 }; /* so that the command is never cut off */
 
@@ -43,15 +44,14 @@ void node_keys_reason(const struct node_pool *pool, enum keys_why why, const str
     char names[NAMES_MAX + 1];
     switch (why) {
     case KEYS_WHY_OFF:
-        (void)snprintf(
-            text, PPN_REASON_MAX + 1,
-            WAITS "%.24s knows no key of this pool. With the VM's paper, there: " UNLOCK_COMMAND,
-            name);
+        (void)snprintf(text, PPN_REASON_MAX + 1,
+                       WAITS "%.24s knows no key of this pool. With the VM's paper, there: %s",
+                       name, UNLOCK_COMMAND);
         return;
     case KEYS_WHY_OUTSIDE:
-        (void)snprintf(
-            text, PPN_REASON_MAX + 1,
-            WAITS "this machine is no member, so nobody helps it. With the paper: " UNLOCK_COMMAND);
+        (void)snprintf(text, PPN_REASON_MAX + 1,
+                       WAITS "this machine is no member, so nobody helps it. With the paper: %s",
+                       UNLOCK_COMMAND);
         return;
     case KEYS_WHY_RENTED:
         (void)snprintf(
@@ -63,19 +63,19 @@ void node_keys_reason(const struct node_pool *pool, enum keys_why why, const str
     case KEYS_WHY_AWAY:
         (void)snprintf(text, PPN_REASON_MAX + 1,
                        WAITS "its node is on another network. On a machine at home: ppn unlock "
-                             "%.24s; or on it: " UNLOCK_COMMAND,
-                       short_name(pool, "NODE"));
+                             "%.24s; or on it: %s",
+                       short_name(pool, "NODE"), UNLOCK_COMMAND);
         return;
     case KEYS_WHY_NO_SHARE:
-        (void)snprintf(
-            text, PPN_REASON_MAX + 1,
-            WAITS "no other member can help %.24s. With the paper, there: " UNLOCK_COMMAND, name);
+        (void)snprintf(text, PPN_REASON_MAX + 1,
+                       WAITS "no other member can help %.24s. With the paper, there: %s", name,
+                       UNLOCK_COMMAND);
         return;
     case KEYS_WHY_SILENCE:
         list_helpers(pool, view, names);
         (void)snprintf(text, PPN_REASON_MAX + 1,
-                       WAITS "no helper answers. Switch on %s; or on %.24s: " UNLOCK_COMMAND, names,
-                       name);
+                       WAITS "no helper answers. Switch on %s; or on %.24s: %s", names, name,
+                       UNLOCK_COMMAND);
         return;
     }
 }
@@ -83,8 +83,8 @@ void node_keys_reason(const struct node_pool *pool, enum keys_why why, const str
 void node_keys_reason_foreign(const struct node_pool *pool, bool holds,
                               char text[static PPN_REASON_MAX + 1])
 {
-    (void)snprintf(text, PPN_REASON_MAX + 1, WAITS "%s. With that one, on %.24s: " UNLOCK_COMMAND,
+    (void)snprintf(text, PPN_REASON_MAX + 1, WAITS "%s. With that one, on %.24s: %s",
                    holds ? "it was encrypted with another paper than the typed one"
                          : "it was encrypted with the paper of another pool",
-                   short_name(pool, "its node"));
+                   short_name(pool, "its node"), UNLOCK_COMMAND);
 }

@@ -134,7 +134,7 @@ function deadTodos(pool: Pool): Todo[] {
 function kvmTodos(pool: Pool): Todo[] {
   if (!lacksKvm(pool)) return [];
   const finding = pool.status?.findings?.find(({ code }) => code.includes("kvm"));
-  const alarm = finding ?? { code: "no-kvm", text: "no machine has usable KVM", fix: "run `ppn doctor` on each machine: it names the cause" };
+  const alarm = finding ?? { code: "no-kvm", text: "no machine has usable KVM", fix: "see `ppn doctor` of each machine: it names the cause" };
   const text = "Until then VMs are only emulated: they are slow, and the machine is not protected from them. Mostly it is off in the firmware.";
   return [{ key: "kvm", tone: "warn", title: "Make KVM work on a machine", text, button: "Show the fix", act: { kind: "explain", alarm } }];
 }

@@ -7,6 +7,7 @@ import { isDown } from "../../lib/states";
 import { useAction } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { Button, Checkbox, Choices, Copy, Dialog, ErrorNote, FormDialog, Loading, Note, Select, toast } from "../../ui";
+import { StickForm } from "./StickForm";
 import "./machines.css";
 
 type Whose = "own" | "rented";
@@ -37,7 +38,7 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
   };
   return (
     <FormDialog title={`Admit ${join.name}?`} action="The words match: admit" onSubmit={admit} onClose={onClose}>
-      <p>The new machine shows six words after <code>sudo ppn setup</code>, and in <code>sudo ppn status</code>. They must be these:</p>
+      <p>The new machine shows six words: on its screen with PPN OS, and in <code>sudo ppn status</code> with Debian. They must be these:</p>
       <Words words={join.words} />
       <WhoseChoice value={whose} onChange={setWhose} />
       {whose === "rented" && <Checkbox label="Let it relay" hint="It passes on packets, which it cannot read, between machines that cannot meet." checked={relay} onChange={setRelay} />}
@@ -55,7 +56,7 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
 export function DenyDialog({ join, onClose }: { join: Join; onClose: () => void }) {
   return (
     <FormDialog title={`Deny ${join.name}?`} action="Deny" danger onSubmit={() => request("POST", path`/v1/joins/${join.id}/deny`)} onClose={onClose}>
-      <p>That is permanent. If it is yours after all, <code>sudo ppn-node --rejoin</code> there gives it a new identity, with which it asks again.</p>
+      <p>That is permanent. If it is yours after all, give it a new identity, with which it asks again: the key i on the screen of PPN OS, or <code>sudo ppn-node --rejoin</code> on Debian.</p>
     </FormDialog>
   );
 }
@@ -84,14 +85,16 @@ function Invite() {
 }
 
 const WAYS = [
+  { value: "stick", title: "USB stick", text: "Erases it, and installs PPN OS." },
   { value: "words", title: "Six words", text: "It asks, you admit." },
-  { value: "invite", title: "Invite", text: "It gets in at once." },
-  { value: "ssh", title: "Over SSH", text: "Installs PPN too." },
+  { value: "invite", title: "Invite", text: "Debian gets in at once." },
+  { value: "ssh", title: "Over SSH", text: "Installs PPN on Debian." },
 ] as const;
 
 export function InviteDialog({ onClose }: { onClose: () => void }) {
-  const { status, joins } = usePool();
-  const [way, setWay] = useState<(typeof WAYS)[number]["value"]>("words");
+  const { status, joins, machines } = usePool();
+  const [whose, setWhose] = useState<Whose>("own");
+  const [way, setWay] = useState<(typeof WAYS)[number]["value"]>(machines.some((machine) => "os" in machine) ? "stick" : "words");
   const [chosen, setChosen] = useState<Join>();
   const endpoint = status?.endpoints?.[0];
   const host = endpoint?.address.includes(":") ? `[${endpoint.address}]` : endpoint?.address;
@@ -99,10 +102,11 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
   if (chosen !== undefined) return <AdmitDialog join={chosen} onClose={onClose} />;
   return (
     <Dialog title="Add a machine" onClose={onClose}>
-      <Choices label="It needs Debian 12 or 13. How shall it join?" value={way} options={WAYS} onChange={setWay} />
+      <Choices label="How shall it join?" value={way} options={WAYS} onChange={setWay} />
+      {way === "stick" && <StickForm rented={whose === "rented"}><WhoseChoice value={whose} onChange={setWhose} /></StickForm>}
       {way === "words" && (
         <>
-          <p>Install PPN's package on the new machine, and run there:</p>
+          <p>With PPN OS, press j on its screen and type <code>{seed}</code>. With Debian 12 or 13, install PPN's package and run there:</p>
           <Copy text={`sudo ppn setup seed=${seed}`} what="the command" />
           {joins.length === 0 && <Loading text="It appears here when it asks" />}
           {joins.map((join) => <Button key={join.id} kind="primary" onClick={() => setChosen(join)}>{join.name} asks: compare the words</Button>)}
@@ -111,7 +115,7 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
       {way === "invite" && <Invite />}
       {way === "ssh" && (
         <>
-          <p>Run this on {status?.name}, with a login on the new machine that may use sudo. For a rented one, add <code>--rented</code>.</p>
+          <p>Run this on {status?.name}, if that runs Debian, with a login on the new machine that may use sudo. For a rented one, add <code>--rented</code>.</p>
           <Copy text="sudo ppn enroll USER@HOST" what="the command" />
         </>
       )}

@@ -101,7 +101,7 @@ function Code({ added: { name, config, qr, locked }, page, onClose }: { added: A
   );
 }
 
-const LAST_OWNER = <Note tone="warn">This is your only device with the right Owner, and without it you would need a terminal. First add another, and make its passkey.</Note>;
+const LAST_OWNER = <Note tone="warn">This is your only device with the right Owner, and without it you would need a terminal, or the paper and a machine’s screen. First add another, and make its passkey.</Note>;
 
 function ChangeRight({ device, last, onClose }: { device: Device; last: boolean; onClose: () => void }) {
   const [may, setMay] = useState(device.may);

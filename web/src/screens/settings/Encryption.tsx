@@ -1,8 +1,9 @@
+import { useState } from "preact/hooks";
 import { request } from "../../api/client";
 import type { Encryption as State } from "../../api/types";
 import { count, list } from "../../lib/format";
 import { useMay } from "../../store/session";
-import { Badge, Button, Card, Empty, ErrorNote, Facts, Loading, Prose } from "../../ui";
+import { Badge, Button, Card, Checkbox, Empty, ErrorNote, Facts, FormDialog, Loading, Prose } from "../../ui";
 import { UnlockDialog } from "../machines/UnlockDialog";
 import { opening } from "../shared/encryption";
 import { Opens } from "../shared/Opens";
@@ -24,9 +25,22 @@ function Row({ node }: { node: State["nodes"][number] }) {
   );
 }
 
+function HelpersDialog({ state, onChange, onClose }: { state: State; onChange: () => void; onClose: () => void }) {
+  const names = state.nodes.map(({ name }) => name);
+  const [helpers, setHelpers] = useState(state.helpers.filter((name) => names.includes(name)));
+  const choose = (name: string, chosen: boolean) => setHelpers([...helpers.filter((other) => other !== name), ...(chosen ? [name] : [])]);
+  return (
+    <FormDialog title="Choose the helpers" action="Save" onSubmit={() => request("POST", "/v1/encryption", { helpers }).then(onChange)} onClose={onClose}>
+      <p>After a reboot, a machine opens its encrypted VMs only while one of these answers. If you choose none, any other machine helps.</p>
+      {names.map((name) => <Checkbox key={name} label={name} checked={helpers.includes(name)} onChange={(chosen) => choose(name, chosen)} />)}
+    </FormDialog>
+  );
+}
+
 function On({ state, onChange }: { state: State; onChange: () => void }) {
   const flip = () => request("POST", "/v1/encryption", { default: !state.default }).then(onChange);
-  const button = useMay().own && <Button small onClick={flip}>{state.default ? "Stop encrypting new VMs" : "Encrypt new VMs"}</Button>;
+  const { own } = useMay();
+  const button = own && <Button small onClick={flip}>{state.default ? "Stop encrypting new VMs" : "Encrypt new VMs"}</Button>;
   return (
     <>
       <Card title="Encryption" actions={button}>
@@ -35,7 +49,8 @@ function On({ state, onChange }: { state: State; onChange: () => void }) {
           ["Encrypted", `${state.encrypted_vms} of ${count(state.encrypted_vms + state.plain_vms, "VM")}`],
           ["Helpers", state.helpers.length > 0 ? `Only ${list(state.helpers)}` : "Any other machine of the pool"],
         ]} />
-        <p class="hint">Against the theft of all machines at once, name a helper in another building: <code>ppn encryption helpers NODE</code></p>
+        <p class="hint">Against the theft of all machines at once, name a helper in another building.</p>
+        {own && <div><Opens small dialog={(close) => <HelpersDialog state={state} onChange={onChange} onClose={close} />}>Choose the helpers</Opens></div>}
         <OwnerOnly what="change this or to unlock a machine" />
       </Card>
       <Card title="Encrypted VMs after a reboot">
@@ -54,7 +69,7 @@ export function Encryption() {
       {!data && !error && <Loading />}
       {data && (
         <Empty icon="lock" title="Whoever takes a machine can read its VMs">
-          The key comes from the words on your paper, and they must never be typed into a browser. So make it once on a machine of your own, with <code>ppn encryption on</code>. All the rest is done here.
+          The key comes from the words on your paper, and they must never be typed into a browser. So make it once on a machine of your own: with the keys p, e on the screen of PPN OS, or <code>ppn encryption on</code> on Debian. All the rest is done here.
         </Empty>
       )}
     </Card>

@@ -11,7 +11,7 @@ export function opening({ opens, helped_by: helpers }: Member): Shown & { text: 
     case "itself":
       return { tone: "good", word: "Opens by itself", text: `With the help of ${helpers.length > 1 ? "any one of " : ""}${list(helpers)}.` };
     case "paper":
-      return { tone: "warn", word: "Needs the paper", text: "No other machine can help it. After each reboot, run there: ppn unlock --paper" };
+      return { tone: "warn", word: "Needs the paper", text: "No other machine can help it. After each reboot, press p, u on the screen of PPN OS, or run on Debian: ppn unlock --paper" };
     case "away":
       return { tone: "bad", word: "Away", text: "It is on another network than before, and gets no keys." };
     case "swap":

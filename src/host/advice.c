@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: ISC
+#include "host/advice.h"
+
+#include <string.h>
+
+#include "host/os_release.h"
+#include "input/text.h"
+
+#define LOGS    "the logs (key l on its screen)"
+#define RESTART "a restart (key o on its screen)"
+#define CLOCK   "let it reach the internet, or set the clock in its firmware"
+
+struct rule {
+    const char *command, *words;
+};
+
+/* The first that fits is used. A "sudo " before it goes too. What cannot happen on PPN OS, such as
+ * a missing package, is about a Debian machine and stays. web/test/advice.test.ts reads this table,
+ * and finds the messages that it lacks. */
+static const struct rule for_all[] = {
+    {"ppn unlock --paper", "keys p, u on its screen"},
+    {"ppn encryption on", "press p, then e, on a machine's screen"},
+    {"ppn recover --here", "the keys p, a on its screen"},
+    {"ppn-node --rejoin", "the key i on its screen"},
+    {"ppn setup advertise=PUBLIC-ADDRESS", "the keys n, p on its screen"},
+    {"ppn setup advertise=ADDRESS", "the keys n, p on its screen"},
+    {"sudo ppn vms-off", "switch it off (key o on its screen)"},
+    {"run \"sudo ppn setup\" again", "use " RESTART},
+    {"check that \"sudo nft list ruleset\" works here (package nftables), then",
+     "see " LOGS ", then try"},
+    {"see \"systemctl status systemd-logind\", or forbid sleep: sudo systemctl mask sleep.target",
+     "see " LOGS},
+    {"on a new machine run \"sudo ppn setup\"; else start it with \"sudo systemctl start "
+     "ppn-node\"",
+     "found or join a pool on its screen, or else try " RESTART},
+    {"systemctl restart ppn-node", RESTART},
+    {"systemctl start ppn-node", RESTART},
+    {"systemctl status ppn-node", LOGS},
+    {"systemctl status ppn-usb.socket", LOGS},
+    {"journalctl -u ppn-node | grep event=kvm", LOGS},
+    {"modprobe kvm_intel. If that fails, \"sudo dmesg | grep -i kvm\" says why",
+     "switch VT-x on in the firmware's settings. If it is on, see " LOGS},
+    {"modprobe kvm_amd. If that fails, \"sudo dmesg | grep -i kvm\" says why",
+     "switch SVM on in the firmware's settings. If it is on, see " LOGS},
+    {"dmesg | grep -i kvm", LOGS},
+    {"dmesg shows", LOGS " show"},
+    {"sudo dmesg", LOGS},
+    {"(date shows it; sudo apt install systemd-timesyncd keeps it right)", "(" CLOCK ")"},
+    {"apt install systemd-timesyncd, or set the clock with date -s", CLOCK},
+    {"run: sudo timedatectl set-ntp true", CLOCK},
+    {"timedatectl set-ntp true", CLOCK},
+    {NULL, NULL}};
+
+static const struct rule for_plain[] = {
+    {"\"ppn joins\" on a member", "the page, under Machines,"},
+    {"\"ppn joins\"", "Machines on the page"},
+    {"\"ppn doctor\"", "the checks (key c)"},
+    {"ppn enroll USER@HOST", "\"Add a machine\" on the page"},
+    {"ppn alerts --help", "the page, under Settings,"},
+    {"ppn device add uses it", "new devices use it"},
+    {"ppn vpn on --endpoint HOST", "the keys n, p on the screen"},
+    {"you say --no-encrypt", "you choose otherwise"},
+    {"you say: ppn run --encrypt", "you choose that on the page"},
+    {"bring the file there, delete it here, then: wg-quick up ./FILE",
+     "import the file into the WireGuard app there, and delete it from the stick"},
+    {NULL, NULL}};
+
+/* The page has a button or a screen of nearly the same name for each of these. */
+static const char page_verbs[] =
+    "admit alerts backup backups device devices doctor drain encrypt encryption history joins logs "
+    "move nodes protect prove ps publish reboot restore revoke rm show start takeover tasks trash "
+    "uncordon unlock unpublish vpn why";
+
+static bool on_os;
+
+void host_advice_open(const char *socket)
+{
+    char folder[HOST_PATH_MAX];
+    struct host_os_release release;
+    host_os_folder(socket, folder);
+    on_os = host_os_release(folder, &release);
+}
+
+bool host_advice_on_os(void)
+{
+    return on_os;
+}
+
+static bool begins(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
+/* With a further option a command does something else. Returns how much of the text fits. */
+static size_t find_rule(const struct rule *rule, const char *text, const char **words)
+{
+    for (; rule->command != NULL; rule++) {
+        size_t sudo =
+            begins(text, "sudo ") && !begins(rule->command, "sudo ") ? strlen("sudo ") : 0;
+        size_t size = sudo + strlen(rule->command);
+        if (begins(text + sudo, rule->command) && !begins(text + size, " --")) {
+            *words = rule->words;
+            return size;
+        }
+    }
+    return 0;
+}
+
+static size_t find_verb(const char *text, const char **words)
+{
+    size_t size = begins(text, "sudo ") ? strlen("sudo ppn ") : strlen("ppn ");
+    if (!begins(text, "ppn ") && !begins(text, "sudo ppn "))
+        return 0;
+    struct ppn_slice verb = ppn_slice(text + size, strspn(text + size, INPUT_LETTERS "-"));
+    for (struct ppn_slice verbs = input_string(page_verbs); verbs.size > 0;) {
+        if (ppn_slice_equal(input_word(&verbs), verb) && text[size + verb.size] != ':') {
+            *words = "on the page, ";
+            return size;
+        }
+    }
+    return 0;
+}
+
+/* Nobody runs a key: "run there: " before the new words becomes "use there: ". */
+static void reword_run(struct ppn_writer *out)
+{
+    static const char *const leads[] = {
+        "run: ", "run there: ", "run on it: ", "run on its machine: "};
+    for (size_t i = 0; i < sizeof(leads) / sizeof(leads[0]); i++) {
+        size_t size = strlen(leads[i]);
+        if (out->size >= size && memcmp(out->data + out->size - size, leads[i], size) == 0)
+            memcpy(out->data + out->size - size, (const uint8_t[]){'u', 's', 'e'}, 3);
+    }
+}
+
+const char *host_advice_for(enum host_advice_reader reader, const char *text, char *out,
+                            size_t capacity)
+{
+    struct ppn_writer writer = ppn_writer(out, capacity - 1);
+    if (reader == HOST_ADVICE_DEBIAN || text == NULL)
+        return text;
+    for (const char *at = text; *at != '\0' && !writer.overflow;) {
+        const char *words = NULL;
+        bool starts = at == text || strchr(" \n\"(`", at[-1]) != NULL;
+        size_t size = starts ? find_rule(for_all, at, &words) : 0;
+        if (starts && size == 0 && reader == HOST_ADVICE_PLAIN)
+            size = find_rule(for_plain, at, &words);
+        if (starts && size == 0 && reader == HOST_ADVICE_PLAIN)
+            size = find_verb(at, &words);
+        if (size > 0)
+            reword_run(&writer);
+        else
+            for (size = 1; ((uint8_t)at[size] & 0xc0) == 0x80;)
+                size++;
+        ppn_write(&writer, words != NULL ? input_string(words) : ppn_slice(at, size));
+        at += size;
+    }
+    out[writer.size] = '\0';
+    return out;
+}

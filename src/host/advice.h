@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Messages advise commands, and PPN OS has no shell. So advice passes through here where it leaves
+ * a program, and on PPN OS names the screen's key or the page instead. Users' text must not. */
+
+#include <stdbool.h>
+#include <stddef.h>
+
+enum { HOST_ADVICE_MAX = 1024 };
+
+enum host_advice_reader {
+    HOST_ADVICE_DEBIAN, /* nothing changes */
+    HOST_ADVICE_PAGE,   /* the commands stay that the page turns into buttons */
+    HOST_ADVICE_PLAIN   /* the screen, or an alert */
+};
+
+/* Finds out, once at the program's start, whether the node with this socket runs on PPN OS. */
+void host_advice_open(const char *socket);
+bool host_advice_on_os(void);
+
+/* Returns `text` itself or `out`. What does not fit is cut between two characters. */
+const char *host_advice_for(enum host_advice_reader reader, const char *text, char *out,
+                            size_t capacity);
+
+/* The same for advice about this machine. The result lasts to the end of the caller's block. */
+#define HOST_ADVICE(reader, text)                                                                  \
+    host_advice_for(host_advice_on_os() ? (reader) : HOST_ADVICE_DEBIAN, (text),                   \
+                    (char[HOST_ADVICE_MAX]){0}, HOST_ADVICE_MAX)

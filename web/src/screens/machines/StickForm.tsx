@@ -1,0 +1,71 @@
+// Makes ppn.txt for a stick with PPN OS. Only the invite comes from the pool; the settings never leave the browser.
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { ApiError, request } from "../../api/client";
+import { dateTime } from "../../lib/format";
+import { useAction } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { Button, Checkbox, ErrorNote, Note, TextField } from "../../ui";
+import { useForm } from "../shared/hooks";
+import { mistakeIn, NO_SETTINGS, stickFile, tidy } from "./stick";
+
+const INVITE_TTL_S = 7 * 24 * 3600;
+
+function save(text: string) {
+  const href = URL.createObjectURL(new Blob([text], { type: "text/plain" }));
+  Object.assign(document.createElement("a"), { href, download: "ppn.txt" }).click();
+}
+
+function Steps({ file, until, rented }: { file: string; until: number; rented: boolean }) {
+  return (
+    <>
+      <ol class="stack" aria-label="Steps">
+        <li>1. Write <code>ppn-os.img</code> onto a USB stick, with Rufus or balenaEtcher. That erases the stick.</li>
+        <li>2. Plug the stick in again, and copy the file to its drive PPN-SETUP, in place of the <code>ppn.txt</code> there. Keep exactly that name. If Windows offers to format a drive, choose Cancel.</li>
+        <li>3. Start the new machine from the stick. Its screen asks before it erases a disk. Then the machine appears here.</li>
+      </ol>
+      {rented && <p>A provider takes no stick: give it the image as the server’s disk, and the text of this file as its user data.</p>}
+      <Note tone="warn">Whoever has the file gets in, so delete it from this PC afterwards. It is good for one machine, until {dateTime(until)}.</Note>
+      <Button onClick={() => save(file)}>Download it again</Button>
+    </>
+  );
+}
+
+/** `children` ask whose machine it is. */
+export function StickForm({ rented, children }: { rented: boolean; children: ComponentChildren }) {
+  const { machines } = usePool();
+  const { form, bind } = useForm(NO_SETTINGS);
+  const [relay, setRelay] = useState(false);
+  const [made, setMade] = useState<{ file: string; until: number }>();
+  const { busy, error, run } = useAction();
+  const make = async () => {
+    const settings = tidy({ ...form, ...(rented ? { wifi: "", "wifi-password": "" } : { advertise: "" }) });
+    const mistake = machines.some(({ name }) => name === settings.name) ? `There is a machine ${settings.name} already. Choose another name.` : mistakeIn(settings);
+    if (mistake !== undefined) throw new ApiError("invalid", mistake);
+    const rights = rented && { rights: relay ? "host,relay,rented" : "host,rented" };
+    const invite = await request<{ token: string; expires_unix_ms: number }>("POST", "/v1/invites", { ttl_seconds: INVITE_TTL_S, ...rights });
+    const file = stickFile(settings, invite.token);
+    setMade({ file, until: invite.expires_unix_ms });
+    save(file);
+  };
+  if (made !== undefined) return <Steps {...made} rented={rented} />;
+  return (
+    <>
+      {children}
+      <TextField label="Name" placeholder="attic" {...bind("name")} />
+      {rented && <TextField label="Public address" hint="Optional: where the other machines reach it." {...bind("advertise")} />}
+      {rented && <Checkbox label="Let it relay" hint="It passes on packets, which it cannot read, between machines that cannot meet." checked={relay} onChange={setRelay} />}
+      {!rented && <TextField label="Wi-Fi" hint="Its name. With a cable, leave this empty." {...bind("wifi")} />}
+      {!rented && <TextField label="Wi-Fi password" hint="It goes only into the file, and not to the pool." {...bind("wifi-password")} />}
+      <details>
+        <summary>Fixed address</summary>
+        <div class="stack">
+          <TextField label="Address" placeholder="192.168.1.20/24" hint="Without one, the router gives an address." {...bind("address")} />
+          <TextField label="Router" placeholder="192.168.1.1" {...bind("gateway")} />
+        </div>
+      </details>
+      <ErrorNote error={error} />
+      <Button kind="primary" busy={busy} onClick={() => run(make)}>Download ppn.txt</Button>
+    </>
+  );
+}

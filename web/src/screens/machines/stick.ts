@@ -1,0 +1,46 @@
+// ppn.txt, the settings of a machine with PPN OS. src/input/stick.c reads it. Pure.
+
+/** By their keys in the file. "" is not set. */
+export type Settings = Record<"name" | "wifi" | "wifi-password" | "address" | "gateway" | "advertise", string>;
+
+export const NO_SETTINGS: Settings = { name: "", wifi: "", "wifi-password": "", address: "", gateway: "", advertise: "" };
+
+const bytes = (text: string) => new TextEncoder().encode(text).length;
+
+/** The number of bits in an IP address; 0 if the text is none. */
+function bitsOf(text: string): number {
+  const numbers = text.split(".");
+  if (numbers.length === 4 && numbers.every((number) => /^(0|[1-9]\d*)$/.test(number) && Number(number) < 256)) return 32;
+  try {
+    return /^[\da-f:]+$/i.test(text) && new URL(`http://[${text}]`) ? 128 : 0;
+  } catch {
+    return 0;
+  }
+}
+
+/** As people mean them. Blanks may be part of a Wi-Fi's name and password. */
+export const tidy = (typed: Settings): Settings =>
+  ({ ...typed, name: typed.name.trim(), address: typed.address.trim(), gateway: typed.gateway.trim(), advertise: typed.advertise.trim() });
+
+/** What the machine would refuse. It must be found here: there it shows only after the installation. */
+export function mistakeIn({ name, wifi, "wifi-password": password, address, gateway, advertise }: Settings): string | undefined {
+  const [ip = "", length = bitsOf(ip) === 32 ? "24" : "", ...more] = address.split("/");
+  const rules: [value: string, right: boolean, words: string][] = [
+    [name, /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(name), "A name has only small letters, digits and hyphens, such as attic-2."],
+    [wifi + password, !/[\p{Cc}\p{Cs}]/u.test(wifi + password), "The Wi-Fi’s name or password has an invisible character. Type it again."],
+    [wifi, bytes(wifi) <= 32, "That is too long for the name of a Wi-Fi. Copy it from your phone’s list."],
+    [password, wifi !== "", "Give the Wi-Fi’s name too."],
+    [password, (bytes(password) >= 8 && bytes(password) <= 63) || /^[\da-f]{64}$/i.test(password), "The password of a Wi-Fi has 8 to 63 characters."],
+    [address, more.length === 0 && /^[1-9]\d*$/.test(length) && Number(length) <= bitsOf(ip), "Write the address like 192.168.1.20/24."],
+    [address, bitsOf(gateway) === bitsOf(ip) && gateway !== ip, "Give the router’s own address, such as 192.168.1.1."],
+    [gateway, address !== "", "A router needs a fixed address too. Give both, or neither."],
+    [advertise, bitsOf(advertise) > 0 || /^(?![\d.]+$)[a-z\d][a-z\d.-]{0,252}$/i.test(advertise), "Write the public address like 203.0.113.7 or server.example.org."],
+  ];
+  return rules.find(([value, right]) => value !== "" && !right)?.[2];
+}
+
+/** The quotes keep every character of a value. The byte order mark keeps an old Notepad from guessing the encoding. */
+export function stickFile(settings: Settings, invite: string): string {
+  const lines = Object.entries({ ...settings, invite }).filter(([, value]) => value !== "").map(([key, value]) => `${key} = "${value}"`);
+  return ["\uFEFF# Settings for PPN OS. Whoever has this file can join the pool.", ...lines, ""].join("\r\n");
+}
