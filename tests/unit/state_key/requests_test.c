@@ -52,9 +52,9 @@ Test(requests, a_revocation_outweighs_an_agreement)
 
 Test(requests, they_are_bounded_and_expire_unless_repeated)
 {
-    for (uint8_t i = 0; i < STATE_KEY_REQUESTS_MAX; i++) {
-        uint8_t machine = i / STATE_KEY_REQUESTS_PER_MACHINE;
-        cr_assert(ask(machine, i, true));
+    for (int i = 0; i < STATE_KEY_REQUESTS_MAX; i++) {
+        uint8_t machine = (uint8_t)(i / STATE_KEY_REQUESTS_PER_MACHINE);
+        cr_assert(ask(machine, (uint8_t)i, true));
         if ((i + 1) % STATE_KEY_REQUESTS_PER_MACHINE == 0)
             cr_expect_null(ask(machine, 99, true));
     }

@@ -17,8 +17,8 @@ static struct state_key_file file;
 static void set_up(void)
 {
     cr_assert_geq(sodium_init(), 0);
-    for (uint8_t i = 0; i < PAIRS; i++) {
-        admission_keypair_from_seed((uint8_t[ADMISSION_SEED_SIZE]){i}, &pairs[i]);
+    for (int i = 0; i < PAIRS; i++) {
+        admission_keypair_from_seed((uint8_t[ADMISSION_SEED_SIZE]){(uint8_t)i}, &pairs[i]);
         ids[i] = admission_key_node(&pairs[i].key);
     }
     for (int i = 0; i < STATE_KEY_MEMBERS_MAX; i++)
@@ -53,7 +53,7 @@ Test(wrap, the_largest_object_opens_for_its_recipients_alone)
     cr_expect_eq(file.endpoint_count, STATE_KEY_ENDPOINTS_MAX);
     cr_expect_not(state_key_box_of(&file.wrapped, &ids[STRANGER], &box));
     cr_assert(state_key_box_of(&file.wrapped, &ids[MEMBER], &box));
-    for (uint8_t i = 0; i < PAIRS; i++) {
+    for (int i = 0; i < PAIRS; i++) {
         cr_expect_eq(state_key_open(&box, &ids[MACHINE], &pairs[i], &opened), i == MEMBER);
         cr_expect_eq(state_key_open(&file.papers[0], &ids[MACHINE], &pairs[i], &opened),
                      i == PAPER);
