@@ -145,14 +145,14 @@ static int approve(struct cli *cli, const struct cli_keys *keys, const struct pp
     bool withdraws = ppn_hash_is_zero(hash);
     struct cli_admin admin;
     char text[PPN_HEX_MAX];
-    int code;
+    bool here = cli_signs_here(cli, keys);
+    int code = here ? cli_admin_open(cli, keys, &admin) : cli_own_key(cli);
     ppn_hex(hash->bytes, ADMISSION_RELEASE_SIZE, text);
-    if (cli_signs_here(cli, keys)) {
-        code = cli_admin_open(cli, keys, &admin);
+    if (here) {
         if (code == CLI_OK)
             code = cli_admin_sign(cli, &admin, &entry);
         cli_admin_close(&admin);
-    } else if ((code = cli_own_key(cli)) == CLI_OK) {
+    } else if (code == CLI_OK) {
         json_t *body =
             withdraws ? json_pack("{sb}", "withdraw", true) : json_pack("{ss}", "release", text);
         json_decref(cli_call(cli, API_POST, "/v1/upgrade", body, NULL, &code));
