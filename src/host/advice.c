@@ -69,7 +69,7 @@ static const struct rule for_plain[] = {
 static const char page_verbs[] =
     "admit alerts backup backups device devices doctor drain encrypt encryption history joins logs "
     "move nodes protect prove ps publish reboot restore revoke rm show start takeover tasks trash "
-    "uncordon unlock unpublish vpn why";
+    "uncordon unlock unpublish upgrade vpn why";
 
 static bool on_os;
 
