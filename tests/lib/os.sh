@@ -136,7 +136,7 @@ two_disks() {
         mkfs.ntfs -qFf -L Documents "$work/ntfs" >/dev/null 2>&1 &&
         dd if="$work/ntfs" of="$work/other.raw" bs=1M seek=1 conv=notrunc status=none || fail "no disks"
     cp "$work/other.raw" "$work/other.before" && cp "$work/other.raw" "$work/disk.raw" && truncate -s 8G "$work/disk.raw"
-    disk_device disk ide-hd,bus=ide.0,serial=LAPTOP-1,model=Toshiba
+    disk_device disk ide-hd,bus=ide.0,serial=LAPTOP-1,model=Toshiba,bootindex=2
     disk_device other ide-hd,bus=ide.1,serial=LAPTOP-2,model=Seagate
 }
 
