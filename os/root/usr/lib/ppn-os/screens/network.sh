@@ -72,11 +72,19 @@ choose_address() {
     take_settings "$run/address.txt" && set_address && remember && echo "That is set."
 }
 
+# Where members and devices find this machine from outside.
+choose_public_address() {
+    has_pool || { echo "First found or join a pool." && return 1; }
+    is_owner && ask "Public name or address of this machine or its router:" && [ -n "$answer" ] || return
+    ppn setup "advertise=$answer" </dev/null >/dev/null && echo "That is set." || return
+    ! ppn vpn --json | jq -e '.on and (.address // "") != ""' >/dev/null || ppn vpn on "--endpoint=$answer"
+}
+
 choose_network() {
     title "Wi-Fi and address"
     echo
-    ask "w: choose a Wi-Fi. a: set the address. Enter: back." -n 1 || return
+    ask "w: choose a Wi-Fi. a: set the address. p: the public address. Enter: back." -n 1 || return
     echo
-    case $answer in w) choose_wifi ;; a) choose_address ;; *) return ;; esac
+    case $answer in w) choose_wifi ;; a) choose_address ;; p) choose_public_address ;; *) return ;; esac
     pause
 }

@@ -25,6 +25,7 @@ open_page() {
     else
         refresh_s=5
     fi
+    ! has_pool || offer i "Take a new identity" take_identity
     ! secure_boot || [ -e "$(efi_variable StubInfo)" ] || offer b "Sign the boot with an own key" enroll_key
 }
 
@@ -56,6 +57,18 @@ join_pool() {
     echo
     ask "Address of a member:" && [ -n "$answer" ] && seed=$answer && ask_name || return
     run_setup "seed=$seed" </dev/null >/dev/null || pause
+}
+
+# With the VMs of a pool on it, this needs that pool's paper: else a thief could bring them into his own.
+take_identity() {
+    title "Take a new identity"
+    paragraph "The VMs stay. This machine leaves its pool, and asks to be admitted again. Ctrl-C goes back."
+    echo
+    ask "Address of a member:" && [ -n "$answer" ] || return
+    if ! "$lib/state" wrapped >/dev/null || is_owner; then
+        ppn-node --rejoin --seed "$answer" >/dev/null && systemctl restart ppn-node
+    fi
+    pause
 }
 
 show_checks() {
