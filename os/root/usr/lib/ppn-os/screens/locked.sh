@@ -25,7 +25,7 @@ locked_page() {
     paragraph "A firmware update, a cleared TPM, a repair or another laptop cause that, and so may a device that is" \
         "plugged in. If you know of no reason, somebody may have changed the system: repair it with a stick first."
     echo
-    row network "$(addresses)"
+    row LAN "$(addresses)"
     echo
     tail -n 8 "$run/asking" 2>/dev/null | printable | fold -s -w 78
     offer p "Open it with the paper" type_paper

@@ -5,7 +5,7 @@
 open_page() {
     local phase=''
     echo
-    row network "$(addresses)"
+    row LAN "$(addresses)"
     if has_pool; then
         # An invite is a secret, so a status that cannot be read must not offer to enter another pool.
         phase=$(timeout 20 ppn status --json 2>/dev/null | jq -r .phase)
