@@ -18,10 +18,12 @@ best_way() {
     fi
 }
 
-# Afterwards the TPM opens the state for this boot, for those in $data/policy-SLOT, and for no other.
+# Afterwards the TPM opens the state for this boot, unless that is superseded, and for those in $data/policy-SLOT.
 bind_state() {
     local wanted one wipe=--wipe-slot=tpm2
-    wanted=$(running_policy && cat "$data"/policy-? 2>/dev/null || true)
+    # The first one wipes the others, so it is that of the slot that boots by default.
+    wanted=$({ [ -e "$run/superseded" ] || running_policy; cat "$data/policy-$(fact slot)" "$data"/policy-? || true; } 2>/dev/null |
+        awk '!seen[$0]++')
     [ "$wanted" != "$(cat "$run/bound" 2>/dev/null)" ] || return 0
     rm -f "$run/bound"
     for one in $wanted; do

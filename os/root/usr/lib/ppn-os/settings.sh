@@ -73,8 +73,13 @@ wifi_file() { # NAME PASSWORD
     echo "/var/lib/iwd/$name.$kind"
 }
 add_wifi() { # NAME PASSWORD
-    local password=${2//\\/\\\\} key=Passphrase
+    local LC_ALL=C password=${2//\\/\\\\} key=Passphrase
     [ ${#2} != 64 ] || key=PreSharedKey
+    if [[ ! $2 =~ ^[\ -~]*$ ]]; then # iwd takes only ASCII, or the key that WPA2 derives
+        key=PreSharedKey
+        password=$(openssl kdf -keylen 32 -kdfopt digest:SHA1 -kdfopt "pass:$2" -kdfopt "salt:$1" -kdfopt iter:4096 PBKDF2 |
+            tr -d ':\n')
+    fi
     install -d -m 700 /var/lib/iwd
     { [ -z "$2" ] || printf '[Security]\n%s=%s\n' $key "${password// /\\s}"; } | replace "$(wifi_file "$1" "$2")"
 }

@@ -52,10 +52,12 @@ predicted_policy() { # SLOT plain|uki|signed MANIFEST
     esac
 }
 
-# Without a true log no upgrade could be predicted, so such a TPM is not used.
+# Without a true log no upgrade could be predicted, so such a TPM is not used. Nor is one whose driver comes only after
+# `state open`, which leaves PCR 15 empty.
 tpm_is_usable() {
     local events
-    has_tpm && is_uefi && mapfile -t events < <(boot_events) && [ "$(extend "${events[@]}")" = "$(read_pcr 4)" ]
+    has_tpm && is_uefi && [ "$(read_pcr 15)" != "$zero" ] && mapfile -t events < <(boot_events) &&
+        [ "$(extend "${events[@]}")" = "$(read_pcr 4)" ]
 }
 
 enroll() { # DEVICE KEY-FILE POLICY [OPTION]

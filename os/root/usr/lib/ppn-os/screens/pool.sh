@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The screen of an installed machine: founding, joining, and the few things that the page cannot do.
-# shellcheck disable=SC2154 # common.sh sets $lib, $run and $data, and `ask` sets $answer
+# shellcheck disable=SC2154 # common.sh sets $run and $data, and `ask` sets $answer
 
 open_page() {
     local phase=''
@@ -47,6 +47,7 @@ found_pool() {
     pause
     printf '\e[H\e[J'
     add_device
+    rm "$run/founder"
 }
 
 join_pool() {
@@ -65,7 +66,7 @@ take_identity() {
     paragraph "The VMs stay. This machine leaves its pool, and asks to be admitted again. Ctrl-C goes back."
     echo
     ask "Address of a member:" && [ -n "$answer" ] || return
-    if ! "$lib/state" wrapped >/dev/null || is_owner; then
+    if [ ! -e "$data/wrapped" ] || is_owner; then
         ppn-node --rejoin --seed "$answer" >/dev/null && systemctl restart ppn-node
     fi
     pause
@@ -77,11 +78,11 @@ show_checks() {
     pause
 }
 
-# Whoever has just founded the pool is its owner. At any later boot a thief could be sitting here.
+# Whoever has just founded the pool is its owner. At any later time a thief could be sitting here.
 is_owner() {
     [ ! -e "$run/founder" ] || return 0
-    "$lib/state" wrapped >"$run/wrapped" || { echo "This machine does not know the pool's paper yet." && return 1; }
-    ppn state-key paper "$run/wrapped" | tr -d '\n' | cmp -s - "$data/key"
+    [ -e "$data/wrapped" ] || { echo "This machine does not know the pool's paper yet." && return 1; }
+    ppn state-key paper "$data/wrapped" | tr -d '\n' | cmp -s - "$data/key"
 }
 
 add_device() {
@@ -102,7 +103,7 @@ add_device() {
         onto_stick "${name//[^a-z0-9-]/}.conf" write_tunnel "$name"
     else
         ppn device add --may owner -- "$name"
-    fi && rm -f "$run/founder"
+    fi
     pause
 }
 write_tunnel() { ppn device add --may owner --file "$2" -- "$1"; } # NAME FILE
