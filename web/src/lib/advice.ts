@@ -12,6 +12,7 @@ const PLACES: [commands: string, place: string, ...route: string[]][] = [
   ["ps|ls|show|snapshots", "VMs", "vms"],
   ["nodes|joins|why|rights", "Machines", "machines"],
   ["doctor", "Checks", "machines"],
+  ["upgrade", "PPN OS", "machines"],
   ["tasks|tasks wait|history", "Activity", "activity"],
   ["log", "Signed log", "activity", "log"],
   ["backups|backup --off|backup --keep", "Backups", "backups"],
