@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admission/releases.h"
 #include "admission/state.h"
 #include "base/assert.h"
 
@@ -137,6 +138,29 @@ static enum ppn_error set_signers(struct admission_entry *entry, const struct ad
     return PPN_OK;
 }
 
+static bool is_root(const struct admission *log, const struct admission_key *key)
+{
+    const struct admission_admin *admin = admission_admin_by_key(log, key);
+    return admin != NULL && admin->live && (admin->powers & ADMISSION_POWER_ROOT) != 0;
+}
+
+/* The log accepts such an entry from weaker keys too, as older versions do, but ignores it. */
+static enum ppn_error check_release(const struct admission *log,
+                                    const struct admission_entry *entry, struct ppn_failure *why)
+{
+    if (entry->kind != ADMISSION_RIGHTS || admission_release_in(&entry->as.rights.node) == NULL)
+        return PPN_OK;
+    bool roots = is_root(log, &entry->author) && 1 + entry->cosigner_count >= log->now.policy.root;
+    for (uint32_t i = 0; i < entry->cosigner_count; i++)
+        roots = roots && is_root(log, &entry->cosigners[i]);
+    if (roots)
+        return PPN_OK;
+    return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
+                    "only admin keys with the power root decide about a release of PPN OS, and at "
+                    "least %u must sign; use the pool's first key or its spare",
+                    log->now.policy.root);
+}
+
 enum ppn_error admission_make_body(const struct admission *log, const struct admission_key *author,
                                    const struct admission_key *cosigners, uint32_t cosigner_count,
                                    struct ppn_wall now, struct admission_entry *entry,
@@ -145,6 +169,8 @@ enum ppn_error admission_make_body(const struct admission *log, const struct adm
     if (log->count == 0)
         return ppn_fail(why, PPN_ERROR_NOT_FOUND, "the log is empty: it has no genesis yet");
     enum ppn_error error = set_signers(entry, author, cosigners, cosigner_count, why);
+    if (error == PPN_OK)
+        error = check_release(log, entry, why);
     if (error != PPN_OK)
         return error;
     uint32_t own = chain_end(log, author);

@@ -27,7 +27,9 @@ struct admission_release admission_release_approved(const struct admission *log)
     struct ppn_hash hash = {{0}};
     for (uint32_t i = 0; i < log->count; i++) {
         const struct admission_item *item = &log->items[i];
-        if (item->kind != ADMISSION_RIGHTS || (last != NULL && admission_order(item, last) < 0))
+        /* A release can read the admin keys on its machines, so no weaker key may choose it. */
+        if (item->kind != ADMISSION_RIGHTS || !item->root_tier ||
+            (last != NULL && admission_order(item, last) < 0))
             continue;
         struct ppn_node_id mark = admission_key_node(&log->identities[item->subject].key);
         if (admission_release_in(&mark) == NULL)
