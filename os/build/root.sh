@@ -41,7 +41,7 @@ make_root() {
     [ -z "$added" ] || add_folder "$root" "$added"
 
     mv "$root/var/lib/dpkg" "$root/usr/lib/ppn-os/dpkg"
-    rm -rf "$root"/{var,tmp,run,dev}/* "$root"/etc/{apt,hostname,resolv.conf,fstab} "$root"/usr/lib/apt \
+    rm -rf "${root:?}"/{var,tmp,run,dev}/* "$root"/etc/{apt,hostname,resolv.conf,fstab} "$root"/usr/lib/apt \
         "$root"/usr/bin/{apt,apt-*,su,login} "$root"/usr/sbin/{agetty,getty,sulogin}
     mkdir -p "$root/etc/ppn"
     : >"$root/etc/machine-id"

@@ -66,7 +66,8 @@ def glyphs(folder):
 def letter_of(cell, font):
     """A letter's top right corner has the colour of its background. The blocks of a QR code are light on dark."""
     background = cell[WIDTH - 1] if len(set(cell[:WIDTH * 6])) > 1 or len(set(cell[-WIDTH * 6:])) > 1 else None
-    bits = int("".join("1" if (pixel > 100 if background is None else pixel != background) else "0" for pixel in cell), 2)
+    lit = (pixel > 100 if background is None else pixel != background for pixel in cell)
+    bits = int("".join("01"[pixel] for pixel in lit), 2)
     return font[min(font, key=lambda glyph: bin(glyph ^ bits).count("1"))]
 
 

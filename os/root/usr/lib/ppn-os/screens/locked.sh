@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The screen of a machine whose TPM keeps the state's key. It asks the pool all the time, so the owner need not come.
-# shellcheck disable=SC2154 # common.sh sets $lib and $run
+# shellcheck disable=SC2034,SC2154 # the screen reads $refresh_s; common.sh sets $lib and $run
 
 locked_begin() {
     "$lib/state" wrapped >"$run/wrapped" || return 0

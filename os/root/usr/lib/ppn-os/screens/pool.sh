@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The screen of an installed machine: founding, joining, and the few things that the page cannot do.
-# shellcheck disable=SC2154 # common.sh sets $run and $data, and `ask` sets $answer
+# shellcheck disable=SC2034,SC2154 # the screen reads $refresh_s; common.sh sets $run and $data, and `ask` sets $answer
 
 open_page() {
     local phase=''

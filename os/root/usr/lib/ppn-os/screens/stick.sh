@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The screen of a stick, which only installs and repairs.
-# shellcheck disable=SC2154 # common.sh sets $lib, and `ask` sets $answer
+# shellcheck disable=SC2034,SC2154 # the screen reads $refresh_s; common.sh sets $lib, and `ask` sets $answer
 
 stick_begin() { [ -n "${setting[keyboard]-}" ] || { printf '\e[H\e[J' && choose_keyboard; }; }
 
