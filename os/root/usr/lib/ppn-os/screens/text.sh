@@ -7,7 +7,7 @@ menu=()
 printable() { tr -d '\000-\010\013-\037\177' | sed 's/\xc2[\x80-\x9f]//g'; }
 title() { printf '\e[1;37;44m %s\e[K\e[0m\n' "$1"; }
 paragraph() { echo && fmt -w 78 <<<"$*"; }
-row() { printf '%-10s %s\n' "$1" "$2"; }
+row() { printf '%-9s %s\n' "$1" "$2"; }
 
 offer() { # KEY TEXT COMMAND: a line of the menu
     # shellcheck disable=SC2034 # the screen's loop reads it
