@@ -12,7 +12,7 @@ function bitsOf(text: string): number {
   const numbers = text.split(".");
   if (numbers.length === 4 && numbers.every((number) => /^(0|[1-9]\d*)$/.test(number) && Number(number) < 256)) return 32;
   try {
-    return /^[\da-f:]+$/i.test(text) && new URL(`http://[${text}]`) ? 128 : 0;
+    return /^[\da-f:]+$/i.test(text) && new URL(`http://[${text}]`).hostname !== "" ? 128 : 0;
   } catch {
     return 0;
   }
