@@ -34,7 +34,8 @@ enum admin_key { KEY_UNUSED, KEY_WANTED, KEY_REQUIRED };
 
 static enum admin_key key_of_command(const char *name)
 {
-    static const char *const signing[] = {"device-add", "device-remove", "device-right", "revoke"};
+    static const char *const signing[] = {"admin-remove", "device-add",   "device-remove",
+                                          "device-right", "invite-close", "revoke"};
     for (size_t i = 0; i < sizeof(signing) / sizeof(signing[0]); i++) {
         if (strcmp(name, signing[i]) == 0)
             return KEY_REQUIRED;

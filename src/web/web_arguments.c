@@ -16,6 +16,7 @@ enum kind {
     SFTP,     /* likewise */
     FIRMWARE, /* becomes --uefi or --bios */
     RIGHT,
+    SECRET, /* any local user can read arguments, so it goes into a file */
     FLAG
 };
 
@@ -67,6 +68,16 @@ static const struct command {
       {"ports", TEXT, "--ports", false},
       {"reason", TEXT, "--reason", false},
       {"yes", FLAG, "--yes", false}}},
+    {"invites", "invites", {0}, {{0}}},
+    {"invite-close", "revoke", {0}, {{"id", NAME, "--invite", true}}},
+    {"admins", "admins", {0}, {{0}}},
+    {"admin-remove", "admin", {"remove"}, {{"key", NAME, NULL, true}}},
+    {"backups-sftp",
+     "backups",
+     {0},
+     {{"place", SFTP, "--from", true},
+      {"password", SECRET, "--password-file", true},
+      {"yes", FLAG, "--yes", false}}},
     {"backup-sftp",
      "backup",
      {0},
@@ -102,6 +113,7 @@ static const char *fault(enum kind kind, const json_t *value)
     const char *text = is_line(value) ? json_string_value(value) : "";
     switch (kind) {
     case TEXT:
+    case SECRET:
         return text[0] != '\0' ? NULL : "one line of text";
     case NAME:
         return ppn_image_name_valid(text) || is_id(text) ? NULL : "1 to 63 of a-z, 0-9 and '-'";
@@ -173,6 +185,10 @@ static void add_fields(struct web_arguments *arguments, const struct command *co
         const char *text = field->kind == FLAG ? "" : json_string_value(value);
         if (field->kind == RIGHT && strcmp(text, "none") == 0)
             text = "nothing";
+        if (field->kind == SECRET) {
+            arguments->secret = text;
+            text = WEB_UPLOAD_PATH;
+        }
         bool joined = options && field->kind != FLAG && field->kind != FIRMWARE;
         add(arguments, options ? field->option : "", joined ? "=" : "", text);
     }
@@ -190,6 +206,7 @@ enum ppn_error web_arguments_make(const char *name, json_t *fields, struct web_a
     if (error != PPN_OK)
         return error;
     arguments->count = 0;
+    arguments->secret = NULL;
     add(arguments, "ppn", "", "");
     add(arguments, command->verb, "", "");
     add(arguments, "--json", "", "");

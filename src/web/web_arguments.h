@@ -14,10 +14,11 @@ enum { WEB_ARGUMENTS_MAX = 16, WEB_FIELD_MAX = 2048 };
 struct web_arguments {
     const char *list[WEB_ARGUMENTS_MAX + 1]; /* "ppn" first, NULL last */
     size_t count;
+    const char *secret; /* borrowed from the fields; NULL: there is none */
     char texts[WEB_ARGUMENTS_MAX][WEB_FIELD_MAX + 32];
 };
 
-/* The command "upload" reads this file, which the caller opens. */
+/* The command reads its upload or its secret from this file, which the caller opens. */
 #define WEB_UPLOAD_PATH "/proc/self/fd/4"
 enum { WEB_UPLOAD_FD = 4 };
 

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -167,13 +168,22 @@ static json_t *qr_json(const char *text)
     return qr;
 }
 
+static bool offer_secret(const char *secret)
+{
+    int fd = memfd_create("ppn-secret", 0);
+    return fd >= 0 && dup2(fd, WEB_UPLOAD_FD) >= 0 && dprintf(fd, "%s\n", secret) > 0;
+}
+
 static json_t *run_ppn(const char *name, json_t *fields)
 {
     static struct web_arguments arguments;
     struct ppn_failure failure;
     if (web_arguments_make(name, fields, &arguments, &failure) != PPN_OK)
         return failed(&failure);
-    json_t *answer = web_ppn_run(&arguments, ""), *result = json_object_get(answer, "result");
+    if (arguments.secret != NULL && !offer_secret(arguments.secret))
+        return web_ppn_error("no_memory", "This machine is out of memory. Try again.");
+    json_t *answer = web_ppn_run(&arguments, "the password");
+    json_t *result = json_object_get(answer, "result");
     const char *config = json_string_value(json_object_get(result, "config"));
     if (config != NULL)
         (void)json_object_set_new(result, "qr", qr_json(config));

@@ -1,7 +1,8 @@
-// A machine's checks, log and reboot, and a restore in place; tests/system/web/maintenance starts it.
+// A machine's checks, log, reboot and rights, a restore in place, invites and admin keys; tests/system/web/maintenance starts it.
+import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
-import { assertAccessible, button, confirm, visit } from "./lab";
+import { assertAccessible, button, confirm, ppn, visit } from "./lab";
 
 const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
 
@@ -38,5 +39,29 @@ await visit("n1", async (here) => {
     await shows(page, "restore", "web keeps its name");
     await confirm(page, "Restore");
     await page.getByText("before-restore-1", { exact: true }).waitFor();
+  });
+  await here.step("an invite is closed, and an admin key removed", async () => {
+    await go(page, "Machines");
+    await button(page, "Open invites").click();
+    await shows(page, "invites", "Used 0 of 1");
+    await button(page, /^Close the invite /).click();
+    await page.getByText("No invite is open.").waitFor();
+    assert.match(await ppn("n1", "invites"), /closed/);
+    await button(page, "Close").click();
+    await button(page, "Admin keys").click();
+    await shows(page, "admins", "spare");
+    assert.equal(await button(page, /^Remove /).count(), 1);
+    await button(page, "Remove spare").click();
+    await confirm(page, "Remove");
+    assert.match(await ppn("n1", "admins"), /spare .*removed/);
+    await button(page, "Close").click();
+  });
+  await here.step("the rights of a machine", async () => {
+    await page.getByRole("heading", { level: 3 }).getByRole("link", { name: "n2" }).click();
+    await button(page, "Rights").click();
+    await page.getByLabel("Controls the pool").uncheck();
+    await shows(page, "rights", "serves no page");
+    await confirm(page, "Save");
+    assert.doesNotMatch(await ppn("n1", "rights", "n2"), /operate/);
   });
 });

@@ -79,11 +79,21 @@ export const places: Part = async (page) => {
   writeFileSync(join(WORK, "anna/.ssh/authorized_keys"), /ssh-ed25519 \S+ ppn-backup/.exec(await dialog(page).innerText())?.[0] ?? "");
   await confirm(page, "Yes, go on");
   await sees(dialog(page), "You need your own login");
+  const password = await dialog(page).locator(".exact").nth(1).innerText();
   await button(page, "Done").click();
   assert.equal((await schedule())?.place, NAS);
   await act(page, "End the schedule", "End it");
 
-  // As after a fire: the place is known only from its page.
+  // As after a fire: the places are known only from their pages.
+  await forget(page, NAS);
+  await button(page, "Add a place").click();
+  await choose(page, "SSH server");
+  await field(page, "Account and folder").fill(`anna@${DESK}:backups`);
+  await field(page, "Password from the printed page").fill(password);
+  await button(dialog(page), "Add the place").click();
+  await sees(dialog(page), /SHA256:/);
+  await confirm(page, "Yes, go on");
+  await button(page, `Print the password of ${NAS}`).waitFor();
   await forget(page, `n1:${USB}`);
   await button(page, "Add a place").click();
   await choose(page, "Mounted disk");

@@ -26,7 +26,7 @@ const STAYS = {
   "it needs the file of an admin key": /^(admins?|key|seal|rights \w+ \w+|revoke NAME --force|log --export|--node)\b/,
   "it is given on one machine": /^(setup|vms-off|rekey|web|device unlock|(rm|start) (here|on its|takes|removes)|image add" on|ps shows which is the restored|trash. To use it)/,
   "Home has a button of its own, which shows the words": /^unlock \S+ --words/,
-  "the page has no such screen": /^(thaw|copies|export|import|ssh|run --uefi|image add URL --no-boot-check|(usb|files) --help|\w+ --json)/,
+  "the page has no such screen": /^(copies|export|import|ssh|run --uefi|image add URL --no-boot-check|(usb|files) --help|\w+ --json)/,
   "it is no advice": /^(x1|\w+:|is|and|or|on|again|derives|ended|cannot|must|that|records|talks|set\)|vm ssh|password|run`|takeover$)/,
 };
 

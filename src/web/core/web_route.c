@@ -30,10 +30,15 @@ static const struct {
     {"POST", "/web/commands/upload-room", OPERATE, WEB_HANDLER_COMMAND},
     /* With a URL of its choice, a device could read what only this machine reaches. */
     {"POST", "/web/commands/image-download", OWNER, WEB_HANDLER_COMMAND},
+    {"POST", "/web/commands/admin-remove", OWNER, WEB_HANDLER_COMMAND},
+    {"POST", "/web/commands/admins", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/backup-sftp", OWNER, WEB_HANDLER_COMMAND},
+    {"POST", "/web/commands/backups-sftp", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/device-add", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/device-remove", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/device-right", OWNER, WEB_HANDLER_COMMAND},
+    {"POST", "/web/commands/invite-close", OWNER, WEB_HANDLER_COMMAND},
+    {"POST", "/web/commands/invites", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/person-remove", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/revoke", OWNER, WEB_HANDLER_COMMAND},
 };

@@ -10,7 +10,7 @@ export interface Way {
 const PLACES: [commands: string, place: string, ...route: string[]][] = [
   ["status", "Home"],
   ["ps|ls|show|snapshots", "VMs", "vms"],
-  ["nodes|joins|why|rights", "Machines", "machines"],
+  ["nodes|joins|why|rights|invites|admins", "Machines", "machines"],
   ["doctor", "Checks", "machines"],
   ["upgrade", "PPN OS", "machines"],
   ["tasks|tasks wait|history", "Activity", "activity"],
@@ -29,6 +29,7 @@ const ACTIONS: typeof PLACES = [
   ["start", "Start", "vms"],
   ["stop", "Stop", "vms"],
   ["restart", "Restart", "vms"],
+  ["thaw", "Thaw", "vms"],
   ["logs|console", "Console", "vms"],
   ["move", "Move", "vms"],
   ["protect", "Protect", "vms"],

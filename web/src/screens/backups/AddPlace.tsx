@@ -94,14 +94,16 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
     const before = await listPlaces();
     const server = `sftp:${form.account.trim().replace(/^sftp:/, "")}`;
     try {
-      await command("backup-sftp", { ...(form.also ? { second: server } : { place: server, every: "day" }), yes: question !== undefined });
+      const yes = question !== undefined;
+      if (form.password) await command("backups-sftp", { place: server, password: form.password, yes });
+      else await command("backup-sftp", { ...(form.also ? { second: server } : { place: server, every: "day" }), yes });
     } catch (thrown) {
       if (toError(thrown).code !== "confirm") throw thrown;
       setAsked({ account: form.account, question: toError(thrown).message });
       return "stay";
     }
     const place = (await listPlaces()).find(({ key }) => !before.some((old) => old.key === key));
-    if (place) onCreated(place);
+    if (place && !form.password) onCreated(place);
     return undefined;
   };
   const addOther = async (disk?: string) => {
@@ -120,8 +122,8 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
       onClose={onClose} onSubmit={() => add().catch(throwWithoutFlags).finally(onChange)}>
       <div class="place-kinds"><Choices label="Kind" value={form.kind} options={KINDS} onChange={set("kind")} /></div>
       {form.kind === "usb" ? <UsbChoice choice={usb} /> : <Where fields={fields} />}
-      {form.kind === "sftp" && <p class="hint">All VMs are then backed up there every night{scheduled && !form.also && ", in place of the present schedule"}.</p>}
-      {form.kind !== "sftp" && !erases && <TextField label="Password from the printed page" type="password" hint="Only if the place has backups already." {...bind("password")} />}
+      {form.kind === "sftp" && !form.password && <p class="hint">All VMs are then backed up there every night{scheduled && !form.also && ", in place of the present schedule"}.</p>}
+      {!erases && <TextField label="Password from the printed page" type="password" hint="Only if the place has backups already." {...bind("password")} />}
       {form.kind !== "sftp" && !scheduled && !form.password && <Checkbox label="Back up all VMs now, and then every night" checked={form.nightly} onChange={set("nightly")} />}
       {scheduled && !schedule.second_place && !form.password && <Checkbox label="Make it the second place of the schedule" hint="It then gets every backup too. Best is a place in another building." checked={form.also} onChange={set("also")} />}
       <div role="status">{question && <Note tone="warn">{question}</Note>}</div>

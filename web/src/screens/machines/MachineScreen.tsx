@@ -23,6 +23,7 @@ import { usePaths } from "./PathMap";
 import { KIND_WORDS, kindOf, KINDS, roundTrip } from "./paths";
 import { RebootDialog } from "./RebootDialog";
 import { RevokeDialog } from "./RevokeDialog";
+import { RightsDialog } from "./RightsDialog";
 import { TakeoverDialog } from "./TakeoverDialog";
 
 const ROWS_AT_FIRST = 8;
@@ -118,7 +119,7 @@ function About({ machine, updates }: { machine: Machine; updates: Updates | unde
   );
 }
 
-const DIALOGS = { takeover: TakeoverDialog, drain: DrainDialog, revoke: RevokeDialog, checks: ChecksDialog, journal: JournalDialog, reboot: RebootDialog };
+const DIALOGS = { takeover: TakeoverDialog, drain: DrainDialog, revoke: RevokeDialog, checks: ChecksDialog, journal: JournalDialog, reboot: RebootDialog, rights: RightsDialog };
 
 function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   const may = useMay();
@@ -138,6 +139,7 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
       {may.operate && up && <Button onClick={cordon}>{cordoned ? "Uncordon" : "Cordon"}</Button>}
       {may.operate && up && hasVms && <Button icon="move" onClick={() => setOpen("drain")}>Move its VMs away</Button>}
       {may.own && up && <Button icon="restart" onClick={() => setOpen("reboot")}>Reboot</Button>}
+      {may.own && !machine.self && <Button kind="quiet" onClick={() => setOpen("rights")}>Rights</Button>}
       {may.own && !machine.self && <Button kind="quiet" onClick={() => setOpen("revoke")}>Revoke</Button>}
       {Open && <Open node={name} onClose={() => setOpen(undefined)} />}
     </>

@@ -8,6 +8,8 @@ import { useNow } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Button, Card, Page, Search, Section } from "../../ui";
+import { Opens } from "../shared/Opens";
+import { AdminKeysDialog, InvitesDialog } from "./Access";
 import { AdmitDialog, DenyDialog, InviteDialog, Words } from "./Joining";
 import { MachineCard } from "./MachineCard";
 import { MachineScreen } from "./MachineScreen";
@@ -59,7 +61,8 @@ function MachineList() {
   const [query, setQuery] = useState("");
   const found = search(machines, query, (machine) => [machine.name, machineState(machine).word, machine.rights, ...Object.entries(machine.labels).map((label) => label.join("="))].join(" "));
   const safe = new Map(whatIf?.nodes.map((row) => [row.node, row.safe]));
-  const add = useMay().own && <Button kind={joins.length > 0 ? "plain" : "primary"} icon="plus" onClick={() => setInviting(true)}>Add a machine</Button>;
+  const { own } = useMay();
+  const add = own && <Button kind={joins.length > 0 ? "plain" : "primary"} icon="plus" onClick={() => setInviting(true)}>Add a machine</Button>;
   return (
     <Page title="Machines" lead={`${machines.filter((machine) => !isDown(machine)).length} of ${count(machines.length, "machine")} up`} actions={add}>
       <Joins />
@@ -69,6 +72,12 @@ function MachineList() {
         <div class="grid">{found.map((machine) => <MachineCard key={machine.id} machine={machine} latest={figures.get(machine.id)} safe={safe.get(machine.name)} />)}</div>
         {found.length === 0 && <p class="muted">No machine has that name, state or label.</p>}
       </Section>
+      {own && (
+        <div class="row">
+          <Opens small dialog={(close) => <InvitesDialog onClose={close} />}>Open invites</Opens>
+          <Opens small dialog={(close) => <AdminKeysDialog onClose={close} />}>Admin keys</Opens>
+        </div>
+      )}
       {inviting && <InviteDialog onClose={() => setInviting(false)} />}
     </Page>
   );

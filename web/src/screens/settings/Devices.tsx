@@ -76,7 +76,7 @@ function Add({ devices, vpn, person, onAdded, onClose }: { devices: Device[]; vp
   );
 }
 
-const stillLocked = (name: string) => `${name} only looks for now. On a machine at home, run: ppn device unlock ${name}`;
+const stillLocked = (name: string) => `${name} only looks for now. On a machine at home, run: ppn device unlock ${name} (on PPN OS: the keys p, d on its screen)`;
 
 function Code({ added: { name, config, qr, locked }, page, onClose }: { added: Added; page: string | undefined; onClose: () => void }) {
   const file = useMemo(() => URL.createObjectURL(new Blob([config], { type: "application/octet-stream" })), [config]);

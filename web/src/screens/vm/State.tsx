@@ -4,7 +4,9 @@ import { bytes, capital, list } from "../../lib/format";
 import { href } from "../../lib/route";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
-import { Button, Card, Note, Prose, TaskProgress } from "../../ui";
+import { Button, Card, FormDialog, Note, Prose, TaskProgress } from "../../ui";
+import { Opens } from "../shared/Opens";
+import type { VmDialog } from "./Power";
 import { stateNote } from "./words";
 
 function Running({ task }: { task: Task }) {
@@ -14,6 +16,14 @@ function Running({ task }: { task: Task }) {
     <Card title={`${capital(task.kind)} under way`} actions={cancellable && <Button small onClick={cancel}>Cancel the {task.kind}</Button>}>
       <TaskProgress task={task} />
     </Card>
+  );
+}
+
+function Thaw({ vm, onClose }: VmDialog) {
+  return (
+    <FormDialog title={`Thaw ${vm.name}?`} action="That machine is off: thaw" danger onClose={onClose} onSubmit={() => request("POST", path`/v1/vms/${vm.id}/thaw`)}>
+      <p>If the machine with its copy is on, {vm.name} may run there already. What it writes here is then set aside later.</p>
+    </FormDialog>
   );
 }
 
@@ -35,6 +45,7 @@ export function State({ vm }: { vm: Vm }) {
   return (
     <>
       {note && <Note tone={note.tone}><Prose text={note.text} /> {vm.state === "lost" && <a href={href("machines", vm.node)}>Go to {vm.node}</a>}</Note>}
+      {useMay().operate && note?.text.includes("ppn thaw") && <div><Opens dialog={(close) => <Thaw vm={vm} onClose={close} />}>Thaw</Opens></div>}
       {pending && <Note>It gets {pending} when you restart it here. A reboot inside the VM is not enough.</Note>}
       {last?.state === "failed" && <Note tone="warn">The last {last.kind} failed: <Prose text={last.error?.message ?? ""} /></Note>}
       {tasks.filter((task) => !task.finished).map((task) => <Running key={task.id} task={task} />)}

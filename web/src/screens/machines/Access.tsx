@@ -1,0 +1,87 @@
+// What lets somebody into the pool: open invites, and admin keys. Each list and each change needs the passkey.
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { command } from "../../api/client";
+import { dateTime } from "../../lib/format";
+import { useLoad } from "../../store/hooks";
+import { Button, Dialog, ErrorNote, FormDialog, Loading, toast } from "../../ui";
+import { Opens } from "../shared/Opens";
+
+interface Invite {
+  id: string;
+  open: boolean;
+  uses: number;
+  used: number;
+  by: string;
+  made_unix_ms: number;
+  expires_unix_ms: number;
+}
+
+interface Admin {
+  name: string;
+  key: string;
+  fingerprint: string;
+  powers: string;
+  live: boolean;
+}
+
+/** The rows of a command's answer. `drop` takes one out without asking for the passkey again. */
+function useRows<T>(name: "invites" | "admins") {
+  const { data, error } = useLoad(name, async (signal) => (await command<Record<typeof name, T[]>>(name, {}, undefined, signal))[name]);
+  const [dropped, setDropped] = useState<T[]>([]);
+  const state = <><ErrorNote error={error} />{!data && !error && <Loading />}</>;
+  return { rows: data?.filter((row) => !dropped.includes(row)), drop: (row: T) => setDropped((old) => [...old, row]), state };
+}
+
+function Row({ title, hint, children }: { title: string; hint: string; children: ComponentChildren }) {
+  return <li><div><strong>{title}</strong><span class="hint">{hint}</span></div>{children}</li>;
+}
+
+export function InvitesDialog({ onClose }: { onClose: () => void }) {
+  const { rows, drop, state } = useRows<Invite>("invites");
+  const open = rows?.filter((invite) => invite.open);
+  const close = async (invite: Invite) => {
+    await command("invite-close", { id: invite.id });
+    drop(invite);
+    toast("Nobody can join with that invite any more.");
+  };
+  const hint = ({ by, made_unix_ms: made, expires_unix_ms: until, used, uses }: Invite) =>
+    `Made by ${by}, ${dateTime(made)}. Used ${used} of ${uses} times. ${until === 0 ? "It never expires" : `Good until ${dateTime(until)}`}.`;
+  return (
+    <Dialog title="Open invites" onClose={onClose}>
+      <p>Whoever has one gets in. Close that of a lost stick, and each one that you do not know.</p>
+      {state}
+      {open?.length === 0 && <p class="muted">No invite is open.</p>}
+      <ul class="rows">
+        {open?.map((invite) => (
+          <Row key={invite.id} title={invite.id} hint={hint(invite)}>
+            <Button small label={`Close the invite ${invite.id}`} onClick={() => close(invite)}>Close the invite</Button>
+          </Row>
+        ))}
+      </ul>
+    </Dialog>
+  );
+}
+
+export function AdminKeysDialog({ onClose }: { onClose: () => void }) {
+  const { rows, drop, state } = useRows<Admin>("admins");
+  const nameOf = (admin: Admin) => admin.name || "founder";
+  const remove = (admin: Admin) => (close: () => void) => (
+    <FormDialog title={`Remove the key ${nameOf(admin)}?`} action="Remove" danger onClose={close} onSubmit={() => command("admin-remove", { key: admin.key }).then(() => drop(admin))}>
+      <p>It can sign nothing more, and its invites are closed. The machines and devices that it has added stay.</p>
+    </FormDialog>
+  );
+  return (
+    <Dialog title="Admin keys" onClose={onClose}>
+      <p>They decide who is a member. Only your paper replaces a key with the power “root”: see “It was the first machine” in the manual.</p>
+      {state}
+      <ul class="rows">
+        {rows?.filter((admin) => admin.live).map((admin) => (
+          <Row key={admin.key} title={nameOf(admin)} hint={`${admin.fingerprint}, may ${admin.powers.replaceAll(",", ", ")}`}>
+            {!admin.powers.split(",").includes("root") && <Opens small kind="quiet" icon="trash" label={`Remove ${nameOf(admin)}`} dialog={remove(admin)} />}
+          </Row>
+        ))}
+      </ul>
+    </Dialog>
+  );
+}
