@@ -361,8 +361,8 @@ json_t *api_json_path(const struct api_path_view *path)
         add_i64(&m, "loss_per_mille", path->loss_per_mille);
     add_u64(&m, "received_bytes", path->received_bytes);
     add_u64(&m, "sent_bytes", path->sent_bytes);
-    add_text(&m, "reason", HOST_ADVICE(HOST_ADVICE_PAGE, path->reason));
-    add_text(&m, "advice", path->advice);
+    add_text(&m, "reason", HOST_ADVICE_POOL(path->reason));
+    add_text(&m, "advice", HOST_ADVICE_POOL(path->advice));
     if (path->since_ms_ago >= 0)
         add_i64(&m, "since_ms_ago", path->since_ms_ago);
     if (path->mtu != 0)
@@ -463,7 +463,7 @@ json_t *api_json_failure(enum ppn_error code, const char *text)
     if (m.failed)
         return NULL;
     add_text(&m, "code", ppn_error_name(code));
-    text = HOST_ADVICE(HOST_ADVICE_PAGE, text);
+    text = HOST_ADVICE_POOL(text);
     add_text(&m, "message", text != NULL && text[0] != '\0' ? text : ppn_error_text(code));
     return made(&m);
 }

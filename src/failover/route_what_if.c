@@ -268,8 +268,8 @@ static json_t *effect_json(const struct what_if_effect *e)
 {
     char id[PPN_UUID_TEXT];
     json_t *json = json_pack("{ss sb ss ss}", e->vm != NULL ? "fate" : "kind",
-                             what_if_kind_name(e->kind), "blocks", e->blocks, "text", e->text,
-                             "fix", HOST_ADVICE(HOST_ADVICE_PAGE, e->fix));
+                             what_if_kind_name(e->kind), "blocks", e->blocks, "text",
+                             HOST_ADVICE_POOL(e->text), "fix", HOST_ADVICE_POOL(e->fix));
     if (e->needs_recovery_phrase)
         (void)json_object_set_new(json, "needs_paper", json_true());
     if (e->vm == NULL)
@@ -360,7 +360,8 @@ static int judge(struct survey *s, uint32_t index, json_t **row)
     (void)json_object_update_new(*row, worst->vm != NULL && is_down(node)
                                            ? silence_json(s, node->name)
                                            : json_pack("{ss ss so}", "sentence", sentence, "fix",
-                                                       worst->fix, "effect", effect_json(worst)));
+                                                       HOST_ADVICE_POOL(worst->fix), "effect",
+                                                       effect_json(worst)));
     return weight(node, worst);
 }
 

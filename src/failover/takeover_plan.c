@@ -10,6 +10,7 @@
 #include "failover/takeover_key.h"
 #include "failover/takeover_losses.h"
 #include "failover/takeover_offer.h"
+#include "host/advice.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
 #include "vm/replica/vm_replica.h"
@@ -162,7 +163,8 @@ static json_t *row_for(struct planning *planning, const char *id, const char *na
 
 static void refuse(json_t *row, const char *problem, const char *fix)
 {
-    (void)json_object_update_new(row, json_pack("{ss ss}", "problem", problem, "fix", fix));
+    (void)json_object_update_new(
+        row, json_pack("{ss ss}", "problem", problem, "fix", HOST_ADVICE_POOL(fix)));
 }
 
 static void explain_lack(json_t *row, const struct ppn_vm_info *info)
@@ -277,7 +279,7 @@ static void warn_of_key(json_t *row, enum node_key_outlook outlook, const char *
                        runner);
     (void)json_object_set_new(row, "needs_paper", json_boolean(outlook == NODE_KEY_PHRASE));
     if (outlook != NODE_KEY_COMES)
-        add_warning(row, text);
+        add_warning(row, HOST_ADVICE_POOL(text));
 }
 
 /* Returns false if it refused the row. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "host/advice.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "host/os_release.h"
@@ -8,6 +9,7 @@
 
 #define LOGS    "the logs (key l on its screen)"
 #define RESTART "a restart (key o on its screen)"
+#define ON_OS   " (on PPN OS: "
 #define CLOCK   "let it reach the internet, or set the clock in its firmware"
 
 struct rule {
@@ -21,6 +23,7 @@ static const struct rule for_all[] = {
     {"ppn unlock --paper", "keys p, u on its screen"},
     {"ppn encryption on", "press p, then e, on a machine's screen"},
     {"ppn recover --here", "the keys p, a on its screen"},
+    {"ppn device unlock", "the keys p, d on its screen, for"},
     {"ppn-node --rejoin", "the key i on its screen"},
     {"ppn setup advertise=PUBLIC-ADDRESS", "the keys n, p on its screen"},
     {"ppn setup advertise=ADDRESS", "the keys n, p on its screen"},
@@ -66,12 +69,13 @@ static const struct rule for_plain[] = {
     {NULL, NULL}};
 
 /* The page has a button or a screen of nearly the same name for each of these. */
-static const char page_verbs[] =
-    "admit alerts backup backups device devices doctor drain encrypt encryption history joins logs "
-    "move nodes protect prove ps publish reboot restore revoke rm show start takeover tasks trash "
-    "uncordon unlock unpublish upgrade vpn why";
+static const char page_verbs[] = "admins admit alerts backup backups device devices doctor drain "
+                                 "encrypt encryption history invites joins logs "
+                                 "move nodes protect prove ps publish reboot restore revoke rights "
+                                 "rm show start takeover tasks thaw trash "
+                                 "uncordon unlock unpublish upgrade vpn why";
 
-static bool on_os;
+static bool on_os, pool_is_mixed;
 
 void host_advice_open(const char *socket)
 {
@@ -84,6 +88,16 @@ void host_advice_open(const char *socket)
 bool host_advice_on_os(void)
 {
     return on_os;
+}
+
+void host_advice_set_mixed(bool mixed)
+{
+    pool_is_mixed = mixed;
+}
+
+enum host_advice_reader host_advice_about_pool(void)
+{
+    return pool_is_mixed ? HOST_ADVICE_BOTH : on_os ? HOST_ADVICE_PAGE : HOST_ADVICE_DEBIAN;
 }
 
 static bool begins(const char *text, const char *start)
@@ -133,12 +147,30 @@ static void reword_run(struct ppn_writer *out)
     }
 }
 
+/* A command may have arguments or quotes, so the step for PPN OS follows the whole text. */
+static const char *for_both(const char *text, char *out, size_t capacity)
+{
+    const char *words = NULL;
+    size_t size = strlen(text);
+    for (size_t at = 0; at < size && words == NULL; at++)
+        (void)find_rule(for_all, text + at, &words);
+    if (words == NULL)
+        return text;
+    int stop = text[size - 1] == '.';
+    int length =
+        snprintf(out, capacity, "%.*s" ON_OS "%s)%.*s", (int)size - stop, text, words, stop, ".");
+    return (size_t)length < capacity ? out : text;
+}
+
 const char *host_advice_for(enum host_advice_reader reader, const char *text, char *out,
                             size_t capacity)
 {
     struct ppn_writer writer = ppn_writer(out, capacity - 1);
-    if (reader == HOST_ADVICE_DEBIAN || text == NULL)
+    /* A message passes here again on each machine that forwards it. */
+    if (reader == HOST_ADVICE_DEBIAN || text == NULL || strstr(text, ON_OS) != NULL)
         return text;
+    if (reader == HOST_ADVICE_BOTH)
+        return for_both(text, out, capacity);
     for (const char *at = text; *at != '\0' && !writer.overflow;) {
         const char *words = NULL;
         bool starts = at == text || strchr(" \n\"(`", at[-1]) != NULL;

@@ -11,6 +11,7 @@ enum { HOST_ADVICE_MAX = 1024 };
 
 enum host_advice_reader {
     HOST_ADVICE_DEBIAN, /* nothing changes */
+    HOST_ADVICE_BOTH,   /* the command stays, and the step on PPN OS is added */
     HOST_ADVICE_PAGE,   /* the commands stay that the page turns into buttons */
     HOST_ADVICE_PLAIN   /* the screen, or an alert */
 };
@@ -18,6 +19,9 @@ enum host_advice_reader {
 /* Finds out, once at the program's start, whether the node with this socket runs on PPN OS. */
 void host_advice_open(const char *socket);
 bool host_advice_on_os(void);
+/* The daemon says whether the pool has a member of the other kind than this machine. */
+void host_advice_set_mixed(bool mixed);
+enum host_advice_reader host_advice_about_pool(void);
 
 /* Returns `text` itself or `out`. What does not fit is cut between two characters. */
 const char *host_advice_for(enum host_advice_reader reader, const char *text, char *out,
@@ -27,3 +31,6 @@ const char *host_advice_for(enum host_advice_reader reader, const char *text, ch
 #define HOST_ADVICE(reader, text)                                                                  \
     host_advice_for(host_advice_on_os() ? (reader) : HOST_ADVICE_DEBIAN, (text),                   \
                     (char[HOST_ADVICE_MAX]){0}, HOST_ADVICE_MAX)
+/* The same for advice that may be about any member. */
+#define HOST_ADVICE_POOL(text)                                                                     \
+    host_advice_for(host_advice_about_pool(), (text), (char[HOST_ADVICE_MAX]){0}, HOST_ADVICE_MAX)

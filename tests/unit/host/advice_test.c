@@ -26,3 +26,16 @@ Test(advice, names_the_key_or_the_page)
     }
     cr_expect_str_eq(host_advice_for(HOST_ADVICE_PAGE, "Büro", out, 3), "B");
 }
+
+Test(advice, names_both_steps_once_in_a_mixed_pool)
+{
+    static const char *const text = "On attic: sudo ppn unlock --paper.";
+    static const char *const both =
+        "On attic: sudo ppn unlock --paper (on PPN OS: keys p, u on its screen).";
+    char out[HOST_ADVICE_MAX];
+    cr_expect_str_eq(host_advice_for(HOST_ADVICE_BOTH, text, out, sizeof(out)), both);
+    cr_expect_str_eq(host_advice_for(HOST_ADVICE_BOTH, both, out, sizeof(out)), both);
+    cr_expect_str_eq(host_advice_for(HOST_ADVICE_PLAIN, both, out, sizeof(out)), both);
+    cr_expect_str_eq(host_advice_for(HOST_ADVICE_BOTH, text, out, 40), text);
+    cr_expect_str_eq(host_advice_for(HOST_ADVICE_BOTH, "ppn ls", out, sizeof(out)), "ppn ls");
+}
