@@ -13,7 +13,8 @@ def kind:
     else "unknown data" end;
 def part: kind + (if .label then " \"\(.label | text)\"" else "" end) + " (\(.size | gb))";
 
-.blockdevices[] | select(.path != $own and .size > 0)
+# Linux names disks in the order in which they answer, so the largest comes first to keep its number on the screen.
+.blockdevices | sort_by(-.size, .serial)[] | select(.path != $own and .size > 0)
 | [.children[]?.partlabel] as $names
 | ($names == ["ppn-setup", "ppn-bios", "ppn-esp", "ppn-a", "ppn-b", "ppn-state"]) as $ppn
 | (if .children then .children else [select(.fstype)] end) as $parts

@@ -43,11 +43,8 @@ found_pool() {
     echo
     ask "Name of the pool [$pool]:" && pool=${answer:-$pool} && ask_name || return
     run_setup "found=$pool" || has_pool || { pause && return; }
-    : >"$run/founder"
     pause
-    printf '\e[H\e[J'
-    add_device
-    rm "$run/founder"
+    as_owner add_device
 }
 
 join_pool() {
@@ -79,8 +76,9 @@ show_checks() {
 }
 
 # Whoever has just founded the pool is its owner. At any later time a thief could be sitting here.
+as_owner() { printf '\e[H\e[J' && owner_is_here=1 "$@"; } # COMMAND...: asks for no paper
 is_owner() {
-    [ ! -e "$run/founder" ] || return 0
+    [ -z "${owner_is_here-}" ] || return 0
     [ -e "$data/wrapped" ] || { echo "This machine does not know the pool's paper yet." && return 1; }
     ppn state-key paper "$data/wrapped" | tr -d '\n' | cmp -s - "$data/key"
 }
@@ -108,10 +106,22 @@ add_device() {
 }
 write_tunnel() { ppn device add --may owner --file "$2" -- "$1"; } # NAME FILE
 
+# Each own machine has the VPN's key, so a thief has it too. The page cannot do this, because its own tunnel ends.
+renew_vpn() {
+    local devices id
+    devices=$(ppn devices --json | jq -c '[.devices[] | select(.vpn)]') || return
+    paragraph "These devices are removed, and you add each one again: $(jq -r 'map(.name) | join(", ")' <<<"$devices")"
+    ask 'Type the word "remove" to go on:' && [ "${answer,,}" = remove ] || return
+    for id in $(jq -r '.[].id' <<<"$devices"); do ppn device rm "$id" || return; done
+    ppn vpn off || return
+    as_owner add_device
+}
+
 use_paper() {
     title "What needs the paper"
     printf '\n  %s' 'e  Encrypt new VMs' 'u  Unlock the encrypted VMs of this machine' \
-        'a  Give this machine the admin key, because the first one is gone for good'
+        'a  Give this machine the admin key, because the first one is gone for good' \
+        'd  Unlock a phone or PC that only looks' 'v  Give the VPN a new key, after a theft'
     printf '\n\n'
     ask "Which one? Enter: back." -n 1 || return
     echo
@@ -119,6 +129,8 @@ use_paper() {
     e) is_owner && ppn encryption on ;;
     u) ppn unlock --paper ;;
     a) ppn recover --here ;;
+    d) is_owner && ask "Name of the device:" && ppn device unlock -- "$answer" ;;
+    v) is_owner && renew_vpn && return ;;
     *) return ;;
     esac
     pause
