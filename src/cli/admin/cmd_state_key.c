@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "admission/admin/admin_key.h"
 #include "admission/words.h"
 #include "cli/common/cli_print.h"
+#include "cli/sign/cli_ask.h"
 #include "cli/sign/cli_phrase.h"
 #include "cli/sign/cli_tunnel.h"
 #include "os/os_address.h"
@@ -69,8 +71,17 @@ static bool opens(const struct state_key_file *file, const struct state_key_box 
            state_key_fits(&file->wrapped, key);
 }
 
+static int read_recovery_key(struct cli *cli, const char *path, struct admission_keypair *pair)
+{
+    struct ppn_failure why = {0};
+    if (path == NULL)
+        return cli_phrase_ask_pair(cli, pair);
+    enum ppn_error error = admin_key_read(path, cli_ask_passphrase, NULL, pair, &why);
+    return error == PPN_OK ? CLI_OK : cli_admin_failed(cli, error, &why);
+}
+
 /* The words give two keys: the recovery key of the log, and the pool key of `ppn encryption on`. */
-static int open_with_paper(struct cli *cli, const struct state_key_file *file)
+static int open_with_paper(struct cli *cli, const struct state_key_file *file, const char *key_path)
 {
     struct admission_keypair recovery, pool;
     struct keys_pool_secret secret;
@@ -79,7 +90,7 @@ static int open_with_paper(struct cli *cli, const struct state_key_file *file)
     bool opened = false;
     if (file->paper_count == 0)
         return failed(cli, PPN_ERROR_REFUSED, "this machine knew no paper when it stored its key");
-    int code = cli_phrase_ask_pair(cli, &recovery);
+    int code = read_recovery_key(cli, key_path, &recovery);
     if (code != CLI_OK)
         return code;
     keys_pool_from_phrase(recovery.secret, &secret);
@@ -92,10 +103,11 @@ static int open_with_paper(struct cli *cli, const struct state_key_file *file)
     admission_keypair_wipe(&pool);
     sodium_memzero(&secret, sizeof(secret));
     sodium_memzero(seed, sizeof(seed));
-    return opened ? print_key(&key)
-                  : failed(cli, PPN_ERROR_REFUSED,
-                           "these words are of another paper; if the pool has had several, try "
-                           "the others");
+    return opened
+               ? print_key(&key)
+               : failed(
+                     cli, PPN_ERROR_REFUSED,
+                     "that is another paper or key; if the pool has had several, try the others");
 }
 
 enum reply { SILENT, WAIT, OPENED, REFUSED };
@@ -179,11 +191,14 @@ static int ask_pool(struct cli *cli, const struct state_key_file *file)
 
 static int run(struct cli *cli, int argc, char **argv)
 {
-    static const struct option options[] = {CLI_COMMON_OPTIONS};
+    static const struct option options[] = {{"recovery", required_argument, NULL, CLI_LONG},
+                                            CLI_COMMON_OPTIONS};
     static struct state_key_file file;
     char *text = NULL;
     size_t size;
-    (void)cli_getopt(cli, argc, argv, "h", options);
+    const char *key_path = NULL;
+    while (cli_getopt(cli, argc, argv, "h", options) == CLI_LONG)
+        key_path = optarg;
     if (!cli_arguments(cli, argc, 1, 2))
         return cli->exit;
     const char *verb = argv[optind], *path = optind + 1 < argc ? argv[optind + 1] : NULL;
@@ -199,15 +214,16 @@ static int run(struct cli *cli, int argc, char **argv)
         return failed(cli, PPN_ERROR_CORRUPT,
                       "the wrapped key is damaged, or was made by a later version of PPN");
     return cli_finish(strcmp(verb, "ask") == 0 ? ask_pool(cli, &file)
-                                               : open_with_paper(cli, &file));
+                                               : open_with_paper(cli, &file, key_path));
 }
 
 const struct cli_command cli_state_key = {
     .name = "state-key",
-    .synopsis = "wrap | paper FILE | ask FILE",
+    .synopsis = "wrap | paper FILE [--recovery KEY] | ask FILE",
     .summary = "Keeps the key of a disk of PPN OS for the paper and the pool; its screen runs this",
     .options = "  wrap             reads the key from standard input, and prints it wrapped\n"
                "  paper FILE       prints the key, if you type the words on the paper\n"
+               "  --recovery KEY   with paper: the recovery key is this file, and has no words\n"
                "  ask FILE         prints the key, once the owner agrees on another machine\n",
     .run = run,
     .group = CLI_GROUP_KEYS,

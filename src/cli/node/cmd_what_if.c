@@ -5,11 +5,12 @@
 #include <string.h>
 
 #include "cli/common/cli_print.h"
+#include "host/advice.h"
 
 static void print_line(const struct cli *cli, enum cli_colour colour, const char *before,
                        const char *text)
 {
-    char *clean = strdup(text);
+    char *clean = strdup(HOST_ADVICE(HOST_ADVICE_PLAIN, text));
     if (clean == NULL)
         return;
     cli_clean(clean);

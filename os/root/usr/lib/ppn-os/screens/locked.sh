@@ -7,9 +7,9 @@ locked_begin() {
     (trap '' INT && until open_with ask >"$run/asking" 2>&1; do sleep 10; done) </dev/null &
 }
 
-open_with() { # ask|paper
+open_with() { # ask|paper [OPTION...]
     local key
-    key=$(ppn state-key "$1" "$run/wrapped") && "$lib/state" recover <<<"$key" || return
+    key=$(ppn state-key "$1" "$run/wrapped" "${@:2}") && "$lib/state" recover <<<"$key" || return
     echo "The disk is open again. The machine restarts."
     [ "$1" = ask ] || pause
     systemctl reboot
@@ -17,6 +17,11 @@ open_with() { # ask|paper
 type_paper() {
     title "Open the disk with the paper"
     open_with paper || pause
+}
+read_key_file() {
+    title "Open the disk with a recovery key"
+    paragraph "This is for a pool whose recovery key is a file. Copy it onto a USB stick, under the name recovery.key."
+    with_stick recovery.key open_with paper --recovery || pause
 }
 
 locked_page() {
@@ -29,4 +34,5 @@ locked_page() {
     echo
     tail -n 8 "$run/asking" 2>/dev/null | printable | fold -s -w 78
     offer p "Open it with the paper" type_paper
+    offer f "Open it with a key on a stick" read_key_file
 }

@@ -43,7 +43,7 @@ print_report() {
 }
 
 # Runs COMMAND with a file on a USB stick as its last argument. The stick may be the one that this machine runs from.
-onto_stick() { # FILE-NAME COMMAND...
+with_stick() { # FILE-NAME COMMAND...
     local device status=0 folder=$run/stick
     until device=$(lsblk --json --tree --output PATH,TRAN,FSTYPE,PARTLABEL,MOUNTPOINT | jq -er 'first(.blockdevices[]
         | select(.tran == "usb") | ., .children[]?
@@ -52,12 +52,12 @@ onto_stick() { # FILE-NAME COMMAND...
         udevadm settle
     done
     mkdir -p "$folder"
-    mount -t vfat,exfat -o nosuid,nodev,noexec "$device" "$folder" || return
+    mount -t vfat,exfat -o nosuid,nodev,noexec,umask=077 "$device" "$folder" || return
     "${@:2}" "$folder/$1" || status=1
     umount "$folder" || status=1
-    [ $status != 0 ] || paragraph "The stick now has $1, and can be removed."
     return $status
 }
+onto_stick() { with_stick "$@" && paragraph "The stick now has $1, and can be removed."; }
 
 write_report() { print_report | printable | sed 's/$/\r/' >"$1"; } # FILE
 save_report() {
