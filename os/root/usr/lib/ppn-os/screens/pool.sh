@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The screen of an installed machine: founding, joining, and the few things that the page cannot do.
-# shellcheck disable=SC2034,SC2154 # the screen reads $refresh_s; common.sh sets $run and $data, and `ask` sets $answer
+# shellcheck disable=SC2034,SC2154 # the screen reads $refresh_s; common.sh sets $lib, $run and $data, and `ask` sets $answer
 
 open_page() {
     local phase=''
@@ -79,6 +79,7 @@ show_checks() {
 as_owner() { printf '\e[H\e[J' && owner_is_here=1 "$@"; } # COMMAND...: asks for no paper
 is_owner() {
     [ -z "${owner_is_here-}" ] || return 0
+    [ -e "$data/wrapped" ] || "$lib/protect" >/dev/null 2>&1 # its timer may not have run since the pool was entered
     [ -e "$data/wrapped" ] || { echo "This machine does not know the pool's paper yet." && return 1; }
     ppn state-key paper "$data/wrapped" | tr -d '\n' | cmp -s - "$data/key"
 }
