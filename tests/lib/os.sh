@@ -119,6 +119,8 @@ await() { within "$step_s" seldom "${@:2}" || fail "it never happens that $1"; }
 await_screen() { await "the screen shows: $1" shows "$1"; }
 answer() { await_screen "$1" && screen type "$2"; } # PATTERN KEYS
 logged() { grep -aE -- "$1" "$work/serial"; } # PATTERN
+forget_log() { old_bytes=$(stat -c %s "$work/serial"); }
+logs_now() { tail -c "+$old_bytes" "$work/serial" | contains -aE -- "$1"; } # PATTERN: since forget_log
 
 os_node() { on n1 ppn nodes --json | jq -e ".nodes[] | select(.name == \"attic\") | $1"; } # FILTER
 await_member() { await "attic is a member" os_node '.state == "alive" and .os'; }

@@ -54,8 +54,12 @@ write_system() { # DISK FOLDER-OF-ESP ROOT plain|uki
     sync "$1"
 }
 
+# Some BIOSes start only a disk with an active partition, and some UEFIs refuse one whose protective partition is active.
+# So an empty second entry has the flag. sfdisk clears it whenever it writes the table.
+mark_active() { printf '\200\0\1\0\0\0\1\0\0\0\0\0\1\0\0\0' | write_at "$1" 0 seek=462; } # DISK
+
 # This comes last: until then a BIOS skips the disk, as UEFI does until there is a table.
-write_boot_sector() { head -c 440 "$2/ppn/boot.img" | write_at "$1" 0; } # DISK FOLDER-OF-ESP
+write_boot_sector() { mark_active "$1" && head -c 440 "$2/ppn/boot.img" | write_at "$1" 0; } # DISK FOLDER-OF-ESP
 
 # Removes both tables, and the keys of an earlier state. Other old data stay on a disk that cannot discard.
 clear_disk() { # DISK

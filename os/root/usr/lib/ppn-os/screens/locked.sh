@@ -27,8 +27,9 @@ read_key_file() {
 locked_page() {
     refresh_s=3
     paragraph "This machine's disk is locked, because the machine does not start as it did before. Its VMs are whole."
-    paragraph "A firmware update, a cleared TPM, a repair or another laptop cause that, and so may a device that is" \
-        "plugged in. If you know of no reason, somebody may have changed the system: repair it with a stick first."
+    paragraph "First unplug sticks and docks, and restart it: that may be enough."
+    paragraph "A firmware update, a cleared TPM, a repair or another laptop lock it for longer. If you know of no reason," \
+        "somebody may have changed the system: repair it with a stick first."
     echo
     row LAN "$(addresses)"
     echo

@@ -2,7 +2,14 @@
 # The screen of a stick, which only installs and repairs.
 # shellcheck disable=SC2034,SC2154 # the screen reads $refresh_s; common.sh sets $lib, and `ask` sets $answer
 
-stick_begin() { [ -n "${setting[keyboard]-}" ] || { printf '\e[H\e[J' && choose_keyboard; }; }
+stick_begin() {
+    printf '\e[H\e[J'
+    if "$lib/install" pass-on; then
+        paragraph "This stick has installed PPN OS here, which starts in 10 seconds. To install or repair instead, press Enter."
+        read -rs -t 10 || reset_machine
+    fi
+    [ -n "${setting[keyboard]-}" ] || choose_keyboard
+}
 
 stick_page() {
     local i serial state description
