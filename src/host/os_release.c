@@ -61,7 +61,7 @@ bool host_os_manifest(struct ppn_slice text, struct host_os_release *release)
 enum ppn_error host_os_release_head(struct ppn_slice head, struct host_os_release *release,
                                     struct ppn_failure *failure)
 {
-    enum { SIZE_AT = 124, SIZE_DIGITS = 12, MAGIC_AT = 257 };
+    enum { SIZE_DIGITS = 12, MAGIC_AT = 257 };
     char digits[SIZE_DIGITS + 1] = "";
     if (head.size >= HOST_TAR_HEADER && memcmp(head.data + HOST_TAR_HEADER - 2, "\x55\xaa", 2) == 0)
         return ppn_fail(failure, PPN_ERROR_INVALID,
@@ -69,7 +69,7 @@ enum ppn_error host_os_release_head(struct ppn_slice head, struct host_os_releas
                         "takes the file ppn-os.release, which is made with it");
     if (head.size >= HOST_TAR_HEADER && memcmp(head.data, "release", sizeof("release")) == 0 &&
         memcmp(head.data + MAGIC_AT, "ustar", strlen("ustar")) == 0)
-        memcpy(digits, head.data + SIZE_AT, SIZE_DIGITS);
+        memcpy(digits, head.data + HOST_TAR_SIZE_AT, SIZE_DIGITS);
     size_t size = strtoul(digits, NULL, 8);
     if (size == 0 || size > HOST_MANIFEST_MAX || HOST_TAR_HEADER + size > head.size ||
         !host_os_manifest(ppn_slice(head.data + HOST_TAR_HEADER, size), release))

@@ -36,12 +36,25 @@ static enum ppn_error write_block(struct upload *upload, struct ppn_failure *fai
     if (upload->facts.bytes > HOST_RELEASE_MAX_BYTES)
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "a release of PPN OS has at most 2 GiB");
     if (upload->out == NULL)
-        upload->out = fopen(upload->path, "we");
+        upload->out = fopen(upload->path, "w+e");
     if (upload->out == NULL || fwrite(block.data, 1, block.size, upload->out) != block.size ||
         (upload->last && (fflush(upload->out) != 0 || fsync(fileno(upload->out)) != 0)))
         return ppn_fail(failure, os_errno(errno), "the release cannot be stored: %s",
                         strerror(errno));
     return PPN_OK;
+}
+
+/* Follows the headers of the tar to the empty one that ends it. */
+static enum ppn_error check_whole(int fd, struct ppn_failure *failure)
+{
+    char header[HOST_TAR_HEADER + 1] = "";
+    for (off_t at = 0; pread(fd, header, HOST_TAR_HEADER, at) == HOST_TAR_HEADER;) {
+        if (header[0] == '\0')
+            return PPN_OK;
+        uint64_t size = strtoull(header + HOST_TAR_SIZE_AT, NULL, 8) % HOST_RELEASE_MAX_BYTES;
+        at += (off_t)((size + HOST_TAR_HEADER - 1) / HOST_TAR_HEADER + 1) * HOST_TAR_HEADER;
+    }
+    return ppn_fail(failure, PPN_ERROR_INVALID, "the release is cut off; copy it again");
 }
 
 static void work(void *context)
@@ -50,6 +63,7 @@ static void work(void *context)
     struct release_file *file = upload->file;
     struct ppn_failure *failure = &upload->failure;
     if (write_block(upload, failure) != PPN_OK || !upload->last ||
+        check_whole(fileno(upload->out), failure) != PPN_OK ||
         release_file_read(file, upload->path, &upload->facts, failure) != PPN_OK)
         return;
     if (rename(upload->path, file->upload) != 0)
