@@ -64,7 +64,13 @@ static int read_file(struct input_stick *settings, const char *path)
     if (!cli_read_file(path, INPUT_STICK_FILE_MAX, &bytes, &size))
         return CLI_FAILED;
     input_text(ppn_slice(bytes, size), &text);
+    bool is_cut =
+        input_is_utf16(ppn_slice(bytes, size)) && input_utf8_size(ppn_written(&text)) != text.size;
     free(bytes);
+    if (is_cut) {
+        (void)fputs("the file is cut off or damaged; save it again\n", stderr);
+        return CLI_FAILED;
+    }
     if (input_stick_read(settings, ppn_written(&text), &failure) == PPN_OK)
         return CLI_OK;
     cli_clean(failure.text);
