@@ -6,6 +6,8 @@
 # shellcheck disable=SC2154 # those helpers set the variables
 
 settle_s=60
+# Gossip rounds the memory of a machine, and `ppn top` asks for the exact figure.
+used_mb() { jq -e --arg name "$1" '.nodes[] | select(.name == $name and .status == "ok") | .memory_used_bytes / 1e6 | floor'; } # NODE
 
 ppn_os_figures() { # FILE
     # shellcheck source=tests/lib/os.sh
@@ -17,8 +19,7 @@ ppn_os_figures() { # FILE
     await_member
     restarts_as_member
     sleep $settle_s
-    echo "$(($(zstd -q -T0 -c "$image" | wc -c) / 1000000))" \
-        "$(os_node '(.memory_total_bytes - .memory_available_bytes) / 1000000 | floor')" >"$1"
+    echo "$(on n1 ppn top --json | used_mb attic)" "$(($(zstd -q -T0 -c "$image" | wc -c) / 1000000))" >"$1"
 }
 
 debian_figure() { # FILE
@@ -29,12 +30,12 @@ debian_figure() { # FILE
     machine_package trixie
     new_machine office
     await "it boots" office true
-    check "it founds a pool" office 'cat >ppn.deb && dpkg --install ppn.deb && ppn setup found=office </dev/null' <"$deb"
+    check "it founds a pool" office 'cat >ppn.deb && dpkg --install ppn.deb && ppn setup found=office name=office </dev/null' <"$deb"
     power_off office reboot
     power_on office
     await "it is a member" office 'ppn status | grep "phase *member"'
     sleep $settle_s
-    on office ppn nodes --json | jq '.nodes[0] | (.memory_total_bytes - .memory_available_bytes) / 1000000 | floor' >"$1"
+    on office ppn top --json | used_mb office >"$1"
 }
 
 bench_os() { # WORK
@@ -42,7 +43,7 @@ bench_os() { # WORK
     for part in ppn_os_figures debian_figure; do
         bash -c '. tools/bench.d/os.sh && "$@"' - $part "$1/$part" >&2 || return 1
     done
-    read -r image_mb os_mb <"$1/ppn_os_figures"
+    read -r os_mb image_mb <"$1/ppn_os_figures"
     read -r debian_mb <"$1/debian_figure"
     echo "the image, compressed by zstd: $image_mb MB (goal: at most 600)"
     echo "an idle machine: $os_mb MB (goal: at most 200); Debian with the package: $debian_mb MB (goal: no less)"
