@@ -3215,6 +3215,7 @@ components:
         lid_closed: { type: boolean }
         throttled: { type: boolean }
         disk_failed: { type: boolean, description: the node cannot write to its disk }
+        admin_key: { type: boolean, description: present if the node holds an admin key }
         labels: { $ref: '#/components/schemas/Labels' }
         lease_until_unix_ms: { type: integer, description: "when it stops being a member unless a seal renews it; absent: never" }
         labels_by_admin: { type: array, items: { type: string }, description: keys of the labels that its admission gave; the machine cannot change them }

@@ -94,6 +94,8 @@ static void add_load(struct maker *m, const struct ppn_load *load)
     add_bool(m, "ovmf", load->ovmf);
     add_bool(m, "swtpm", load->swtpm);
     add_bool(m, "clear_swap", load->clear_swap);
+    if (load->admin_key)
+        add_bool(m, "admin_key", true);
 }
 
 static void add_endpoints(struct maker *m, const char *name, const struct ppn_candidate *list,

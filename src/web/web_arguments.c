@@ -72,7 +72,7 @@ static const struct command {
     {"invite-close", "revoke", {0}, {{"id", NAME, "--invite", true}}},
     {"admins", "admins", {0}, {{0}}},
     {"admin-remove", "admin", {"remove"}, {{"key", NAME, NULL, true}}},
-    {"backups-sftp",
+    {"sftp-open",
      "backups",
      {0},
      {{"place", SFTP, "--from", true},

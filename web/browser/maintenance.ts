@@ -57,10 +57,18 @@ await visit("n1", async (here) => {
     await button(page, "Close").click();
   });
   await here.step("the rights of a machine", async () => {
-    await page.getByRole("heading", { level: 3 }).getByRole("link", { name: "n2" }).click();
-    await button(page, "Rights").click();
-    await page.getByLabel("Controls the pool").uncheck();
-    await shows(page, "rights", "serves no page");
+    const rent = async (node: string) => {
+      await go(page, "Machines");
+      await page.getByRole("heading", { level: 3 }).getByRole("link", { name: node }).click();
+      await button(page, "Rights").click();
+      await page.getByLabel("Is rented").check();
+    };
+    await rent("n1");
+    await page.getByText("n1 holds the admin key, so").waitFor();
+    assert.ok(await button(page, "Save").isDisabled());
+    await button(page, "Cancel").click();
+    await rent("n2");
+    await shows(page, "rights", "leaves the VPN");
     await confirm(page, "Save");
     assert.doesNotMatch(await ppn("n1", "rights", "n2"), /operate/);
   });

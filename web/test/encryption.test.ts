@@ -45,4 +45,7 @@ test("a locked disk comes first, with its machine and its words", () => {
   const acts = todos({ ...pool, status: { ...pool.status, alarms: [alarm] } }, new Map(), NOW).map(({ act }) => act);
   assert.deepEqual(acts[0], { kind: "unlock-disk", node: "attic", words, alarm });
   assert.equal(acts.length, 2);
+  const machines = pool.machines.map((machine) => (machine.name === "attic" ? { ...machine, state: "dead" as const } : machine));
+  const saysDown = (alarms: (typeof alarm)[]) => todos({ ...pool, machines, status: pool.status && { ...pool.status, alarms } }, new Map(), NOW).some(({ key }) => key.startsWith("down "));
+  assert.deepEqual([saysDown([]), saysDown([alarm])], [true, false]);
 });

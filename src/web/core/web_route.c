@@ -33,7 +33,7 @@ static const struct {
     {"POST", "/web/commands/admin-remove", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/admins", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/backup-sftp", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/backups-sftp", OWNER, WEB_HANDLER_COMMAND},
+    {"POST", "/web/commands/sftp-open", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/device-add", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/device-remove", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/device-right", OWNER, WEB_HANDLER_COMMAND},

@@ -348,7 +348,7 @@ Test(arguments, a_field_stays_a_value)
         {"backup-sftp", "{'second':'/etc'}", "invalid"},
         {"backup-sftp", "{'second':'sftp:a@b:c'}", "ppn|backup|--json|--also=sftp:a@b:c|--"},
         {"backup-sftp", "{'place':'/etc','every':'day'}", "invalid"},
-        {"backups-sftp", "{'place':'sftp:a@b:c','password':'my words'}",
+        {"sftp-open", "{'place':'sftp:a@b:c','password':'my words'}",
          "ppn|backups|--json|--from=sftp:a@b:c|--password-file=" WEB_UPLOAD_PATH "|--"},
         {"invite-close", "{'id':'--key=/k'}", "invalid"},
         {"doctor", "[]", "invalid"},

@@ -69,6 +69,7 @@ export interface Machine {
   lid_closed?: boolean;
   throttled?: boolean;
   disk_failed?: boolean;
+  admin_key?: boolean;
   labels: Record<string, string>;
   labels_by_admin?: string[];
   lease_until_unix_ms?: number;

@@ -95,7 +95,7 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
     const server = `sftp:${form.account.trim().replace(/^sftp:/, "")}`;
     try {
       const yes = question !== undefined;
-      if (form.password) await command("backups-sftp", { place: server, password: form.password, yes });
+      if (form.password) await command("sftp-open", { place: server, password: form.password, yes });
       else await command("backup-sftp", { ...(form.also ? { second: server } : { place: server, every: "day" }), yes });
     } catch (thrown) {
       if (toError(thrown).code !== "confirm") throw thrown;

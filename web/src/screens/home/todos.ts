@@ -80,15 +80,19 @@ function keyTodos(pool: Pool): Todo[] {
   return [...machines, ...waiting.filter((vm) => !away.some(({ node }) => node === vm.node)).map((vm) => vmTodo(pool, vm, "bad", "waits for its key"))];
 }
 
+const LOCKED_DISK = /^the disk of node (\S+) .*: ([a-z ]+)$/;
+/** Its VMs are whole, so a takeover would lose their last writes for nothing. */
+const isLocked = (pool: Pool, { name }: Machine) => pool.status?.alarms?.some(({ text }) => LOCKED_DISK.exec(text)?.[1] === name) === true;
+
 function lockedDiskTodo(alarm: Alarm): Todo {
-  const [, node, words] = /^the disk of node (\S+) .*: ([a-z ]+)$/.exec(alarm.text) ?? [];
+  const [, node, words] = LOCKED_DISK.exec(alarm.text) ?? [];
   if (node === undefined || words === undefined) return alarmTodo(alarm);
   const text = `It asks for its key, with the words “${words}”. Agree only if it is in your hands and you know why it is locked.`;
   return { key: `locked ${words}`, tone: "bad", title: `The disk of ${node} is locked`, text, button: "Compare the words", act: { kind: "unlock-disk", node, words, alarm } };
 }
 
 function urgent(pool: Pool, now: number): Todo[] {
-  const down = pool.machines.filter(isDown).map((machine) => [machine, strandedOn(pool, machine)] as const).filter(([, vms]) => vms.length > 0);
+  const down = pool.machines.filter((machine) => isDown(machine) && !isLocked(pool, machine)).map((machine) => [machine, strandedOn(pool, machine)] as const).filter(([, vms]) => vms.length > 0);
   const broken = pool.vms.filter((vm) => vm.state === "failed" || vm.state === "damaged");
   return [
     ...(pool.status?.alarms ?? []).filter((alarm) => alarm.code === "disk-locked").map(lockedDiskTodo),
@@ -125,7 +129,7 @@ function machineTodos(machine: Machine, latest: Latest | undefined): Todo[] {
 
 /** A dead machine without VMs, as after a takeover. One with VMs is urgent. */
 function deadTodos(pool: Pool): Todo[] {
-  return pool.machines.filter((machine) => machine.state === "dead" && strandedOn(pool, machine).length === 0).map(({ id, name }) => ({
+  return pool.machines.filter((machine) => machine.state === "dead" && !isLocked(pool, machine) && strandedOn(pool, machine).length === 0).map(({ id, name }) => ({
     key: `down ${id}`, tone: "warn", title: `${name} is down`, text: "Connect it to the network and switch it on. If it is gone for good, revoke it and add another machine.",
     button: `See ${name}`, act: open("machines", name),
   }));

@@ -66,6 +66,7 @@ export function InvitesDialog({ onClose }: { onClose: () => void }) {
 export function AdminKeysDialog({ onClose }: { onClose: () => void }) {
   const { rows, drop, state } = useRows<Admin>("admins");
   const nameOf = (admin: Admin) => admin.name || "founder";
+  const isRoot = (admin: Admin) => admin.powers.split(",").includes("root");
   const remove = (admin: Admin) => (close: () => void) => (
     <FormDialog title={`Remove the key ${nameOf(admin)}?`} action="Remove" danger onClose={close} onSubmit={() => command("admin-remove", { key: admin.key }).then(() => drop(admin))}>
       <p>It can sign nothing more, and its invites are closed. The machines and devices that it has added stay.</p>
@@ -73,12 +74,12 @@ export function AdminKeysDialog({ onClose }: { onClose: () => void }) {
   );
   return (
     <Dialog title="Admin keys" onClose={onClose}>
-      <p>They decide who is a member. Only your paper replaces a key with the power “root”: see “It was the first machine” in the manual.</p>
+      <p>They decide who is a member. Only your paper replaces a root key: see “It was the first machine” in the manual.</p>
       {state}
       <ul class="rows">
         {rows?.filter((admin) => admin.live).map((admin) => (
-          <Row key={admin.key} title={nameOf(admin)} hint={`${admin.fingerprint}, may ${admin.powers.replaceAll(",", ", ")}`}>
-            {!admin.powers.split(",").includes("root") && <Opens small kind="quiet" icon="trash" label={`Remove ${nameOf(admin)}`} dialog={remove(admin)} />}
+          <Row key={admin.key} title={nameOf(admin)} hint={`${admin.fingerprint}${isRoot(admin) ? ", a root key" : ""}`}>
+            {!isRoot(admin) && <Opens small kind="quiet" icon="trash" label={`Remove ${nameOf(admin)}`} dialog={remove(admin)} />}
           </Row>
         ))}
       </ul>

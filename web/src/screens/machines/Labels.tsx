@@ -35,7 +35,7 @@ export function Labels({ machine }: { machine: Machine }) {
           ))}
         </ul>
       )}
-      <p class="hint">A VM can ask for a machine with certain labels.{operate && !mine && <> To change them, run <code>ppn label</code> or <code>ppn web</code> on {machine.name}.</>}</p>
+      <p class="hint">A VM can ask for a machine with certain labels.{operate && !mine && ("os" in machine ? ` To change them, use a device that connects through ${machine.name}.` : <> To change them, run <code>ppn label</code> or <code>ppn web</code> on {machine.name}.</>)}</p>
       {adding && <LabelDialog onClose={() => setAdding(false)} />}
     </Card>
   );

@@ -139,7 +139,7 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
       {may.operate && up && <Button onClick={cordon}>{cordoned ? "Uncordon" : "Cordon"}</Button>}
       {may.operate && up && hasVms && <Button icon="move" onClick={() => setOpen("drain")}>Move its VMs away</Button>}
       {may.own && up && <Button icon="restart" onClick={() => setOpen("reboot")}>Reboot</Button>}
-      {may.own && !machine.self && <Button kind="quiet" onClick={() => setOpen("rights")}>Rights</Button>}
+      {may.own && <Button kind="quiet" onClick={() => setOpen("rights")}>Rights</Button>}
       {may.own && !machine.self && <Button kind="quiet" onClick={() => setOpen("revoke")}>Revoke</Button>}
       {Open && <Open node={name} onClose={() => setOpen(undefined)} />}
     </>

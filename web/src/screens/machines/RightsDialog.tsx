@@ -17,13 +17,21 @@ export function RightsDialog({ node, onClose }: { node: string; onClose: () => v
   const had = (right: Right) => machine?.rights?.split(",").includes(right) === true;
   const { form, set } = useForm({ host: had("host"), operate: had("operate"), relay: had("relay"), rented: had("rented") });
   const rights = RIGHTS.map(([right]) => right).filter((right) => form[right]).join(",") || "none";
-  const exposes = (had("rented") || form.rented) && ((form.operate && !had("operate")) || !form.rented);
-  const locksOut = had("operate") && (!form.operate || form.rented);
+  const exposes = form.rented ? form.operate : had("rented");
+  const demotes = had("operate") && (!form.operate || (form.rented && !had("rented")));
+  // The page could not undo that.
+  const needed = machine?.admin_key ? "holds the admin key" : machine?.self && "serves this page";
+  const change = (right: Right) => (on: boolean) => {
+    set(right)(on);
+    if (right === "rented" && on) set("operate")(false);
+  };
   return (
-    <FormDialog title={`Rights of ${node}`} action="Save" danger={exposes || locksOut} onClose={onClose} onSubmit={() => request("POST", path`/v1/nodes/${machine?.id ?? node}/rights`, { rights })}>
-      {RIGHTS.map(([right, label, hint]) => <Checkbox key={right} label={label} hint={hint} checked={form[right]} onChange={set(right)} />)}
+    <FormDialog title={`Rights of ${node}`} action="Save" danger={exposes} disabled={demotes && Boolean(needed)} onClose={onClose}
+      onSubmit={() => request("POST", path`/v1/nodes/${machine?.id ?? node}/rights`, { rights })}>
+      {RIGHTS.map(([right, label, hint]) => <Checkbox key={right} label={label} hint={hint} checked={form[right]} onChange={change(right)} />)}
       {exposes && <Note tone="warn">The provider of {node} could then read your VMs.</Note>}
-      {locksOut && <Note tone="warn">{node} then serves no page. Be sure that your device connects through another machine.</Note>}
+      {demotes && needed && <Note tone="warn">{node} {needed}, so it must stay your own and in control.</Note>}
+      {demotes && !needed && <Note tone="warn">{node} then leaves the VPN. A device that connects only through it sees only its VMs.</Note>}
     </FormDialog>
   );
 }

@@ -16,16 +16,22 @@ function save(text: string) {
   Object.assign(document.createElement("a"), { href, download: "ppn.txt" }).click();
 }
 
-function Steps({ file, until, rented }: { file: string; until: number; rented: boolean }) {
+interface Made {
+  file: string;
+  id: string;
+  until: number;
+}
+
+function Steps({ file, id, until, rented }: Made & { rented: boolean }) {
   return (
     <>
       <ol class="stack" aria-label="Steps">
-        <li>1. Write <code>ppn-os.img</code> onto a USB stick, with Rufus or balenaEtcher. That erases the stick.</li>
+        <li>1. Write <code>ppn-os.img</code> onto a USB stick, with Rufus or balenaEtcher. That erases the stick. The image is built on a Debian, as the manual says.</li>
         <li>2. Plug the stick in again, and copy the file to its drive PPN-SETUP, in place of the <code>ppn.txt</code> there. Keep exactly that name. If Windows offers to format a drive, choose Cancel.</li>
         <li>3. Start the new machine from the stick. Its screen asks before it erases a disk. Then the machine appears here.</li>
       </ol>
       {rented && <p>A provider takes no stick: give it the image as the server’s disk, and the text of this file as its user data.</p>}
-      <Note tone="warn">Whoever has the file gets in, so delete it from this PC afterwards. It is good for one machine, until {dateTime(until)}.</Note>
+      <Note tone="warn">Whoever has the file gets in, so delete it from this PC afterwards. It is good for one machine, until {dateTime(until)}. If you lose it, close {id} under “Open invites”.</Note>
       <Button onClick={() => save(file)}>Download it again</Button>
     </>
   );
@@ -36,16 +42,16 @@ export function StickForm({ rented, children }: { rented: boolean; children: Com
   const { machines } = usePool();
   const { form, bind } = useForm(NO_SETTINGS);
   const [relay, setRelay] = useState(false);
-  const [made, setMade] = useState<{ file: string; until: number }>();
+  const [made, setMade] = useState<Made>();
   const { busy, error, run } = useAction();
   const make = async () => {
     const settings = tidy({ ...form, ...(rented ? { wifi: "", "wifi-password": "" } : { advertise: "" }) });
     const mistake = machines.some(({ name }) => name === settings.name) ? `There is a machine ${settings.name} already. Choose another name.` : mistakeIn(settings);
     if (mistake !== undefined) throw new ApiError("invalid", mistake);
     const rights = rented && { rights: relay ? "host,relay,rented" : "host,rented" };
-    const invite = await request<{ token: string; expires_unix_ms: number }>("POST", "/v1/invites", { ttl_seconds: INVITE_TTL_S, ...rights });
+    const invite = await request<{ id: string; token: string; expires_unix_ms: number }>("POST", "/v1/invites", { ttl_seconds: INVITE_TTL_S, ...rights });
     const file = stickFile(settings, invite.token);
-    setMade({ file, until: invite.expires_unix_ms });
+    setMade({ file, id: invite.id, until: invite.expires_unix_ms });
     save(file);
   };
   if (made !== undefined) return <Steps {...made} rented={rented} />;

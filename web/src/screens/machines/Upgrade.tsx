@@ -32,7 +32,7 @@ function UpgradeDialog({ onClose }: { onClose: () => void }) {
   return (
     <FormDialog title="Upgrade PPN OS" action={release ? "Approve and upgrade" : "Upload"} onSubmit={submit} onClose={onClose}>
       {!release && (
-        <Field label="Release" hint="The file ppn-os.release. Nothing changes until you approve it.">
+        <Field label="Release" hint="The file ppn-os.release, which is built on a Debian as the manual says. Nothing changes until you approve it.">
           {(ids) => <input {...ids} type="file" required onChange={(event) => setFile(event.currentTarget.files?.[0])} />}
         </Field>
       )}
