@@ -9,7 +9,7 @@
 
 #define LOGS    "the logs (key l on its screen)"
 #define RESTART "a restart (key o on its screen)"
-#define ON_OS   " (on PPN OS: "
+#define ON_OS   "; on PPN OS: "
 #define CLOCK   "let it reach the internet, or set the clock in its firmware"
 
 struct rule {
@@ -20,14 +20,7 @@ struct rule {
  * a missing package, is about a Debian machine and stays. web/test/advice.test.ts reads this table,
  * and finds the messages that it lacks. */
 static const struct rule for_all[] = {
-    {"ppn unlock --paper", "keys p, u on its screen"},
-    {"ppn encryption on", "press p, then e, on a machine's screen"},
-    {"ppn recover --here", "the keys p, a on its screen"},
     {"ppn device unlock", "the keys p, d on its screen, for"},
-    {"ppn-node --rejoin", "the key i on its screen"},
-    {"ppn setup advertise=PUBLIC-ADDRESS", "the keys n, p on its screen"},
-    {"ppn setup advertise=ADDRESS", "the keys n, p on its screen"},
-    {"sudo ppn vms-off", "switch it off (key o on its screen)"},
     {"run \"sudo ppn setup\" again", "use " RESTART},
     {"check that \"sudo nft list ruleset\" works here (package nftables), then",
      "see " LOGS ", then try"},
@@ -36,21 +29,32 @@ static const struct rule for_all[] = {
     {"on a new machine run \"sudo ppn setup\"; else start it with \"sudo systemctl start "
      "ppn-node\"",
      "found or join a pool on its screen, or else try " RESTART},
+    {"modprobe kvm_intel. If that fails, \"sudo dmesg | grep -i kvm\" says why",
+     "switch VT-x on in the firmware's settings. If it is on, see " LOGS},
+    {"modprobe kvm_amd. If that fails, \"sudo dmesg | grep -i kvm\" says why",
+     "switch SVM on in the firmware's settings. If it is on, see " LOGS},
+    {"dmesg shows", LOGS " show"},
+    {"(date shows it; sudo apt install systemd-timesyncd keeps it right)", "(" CLOCK ")"},
+    {"apt install systemd-timesyncd, or set the clock with date -s", CLOCK},
+    {"run: sudo timedatectl set-ntp true", CLOCK},
+    {NULL, NULL}};
+
+/* These are tried next. Their words can stand alone, so they also serve a mixed pool. */
+static const struct rule steps[] = {
+    {"ppn unlock --paper", "keys p, u on its screen"},
+    {"ppn encryption on", "press p, then e, on a machine's screen"},
+    {"ppn recover --here", "the keys p, a on its screen"},
+    {"ppn-node --rejoin", "the key i on its screen"},
+    {"ppn setup advertise=PUBLIC-ADDRESS", "the keys n, p on its screen"},
+    {"ppn setup advertise=ADDRESS", "the keys n, p on its screen"},
+    {"sudo ppn vms-off", "switch it off (key o on its screen)"},
     {"systemctl restart ppn-node", RESTART},
     {"systemctl start ppn-node", RESTART},
     {"systemctl status ppn-node", LOGS},
     {"systemctl status ppn-usb.socket", LOGS},
     {"journalctl -u ppn-node | grep event=kvm", LOGS},
-    {"modprobe kvm_intel. If that fails, \"sudo dmesg | grep -i kvm\" says why",
-     "switch VT-x on in the firmware's settings. If it is on, see " LOGS},
-    {"modprobe kvm_amd. If that fails, \"sudo dmesg | grep -i kvm\" says why",
-     "switch SVM on in the firmware's settings. If it is on, see " LOGS},
     {"dmesg | grep -i kvm", LOGS},
-    {"dmesg shows", LOGS " show"},
     {"sudo dmesg", LOGS},
-    {"(date shows it; sudo apt install systemd-timesyncd keeps it right)", "(" CLOCK ")"},
-    {"apt install systemd-timesyncd, or set the clock with date -s", CLOCK},
-    {"run: sudo timedatectl set-ntp true", CLOCK},
     {"timedatectl set-ntp true", CLOCK},
     {NULL, NULL}};
 
@@ -153,12 +157,12 @@ static const char *for_both(const char *text, char *out, size_t capacity)
     const char *words = NULL;
     size_t size = strlen(text);
     for (size_t at = 0; at < size && words == NULL; at++)
-        (void)find_rule(for_all, text + at, &words);
+        (void)find_rule(steps, text + at, &words);
     if (words == NULL)
         return text;
     int stop = text[size - 1] == '.';
     int length =
-        snprintf(out, capacity, "%.*s" ON_OS "%s)%.*s", (int)size - stop, text, words, stop, ".");
+        snprintf(out, capacity, "%.*s" ON_OS "%s%.*s", (int)size - stop, text, words, stop, ".");
     return (size_t)length < capacity ? out : text;
 }
 
@@ -175,6 +179,8 @@ const char *host_advice_for(enum host_advice_reader reader, const char *text, ch
         const char *words = NULL;
         bool starts = at == text || strchr(" \n\"(`", at[-1]) != NULL;
         size_t size = starts ? find_rule(for_all, at, &words) : 0;
+        if (starts && size == 0)
+            size = find_rule(steps, at, &words);
         if (starts && size == 0 && reader == HOST_ADVICE_PLAIN)
             size = find_rule(for_plain, at, &words);
         if (starts && size == 0 && reader == HOST_ADVICE_PLAIN)

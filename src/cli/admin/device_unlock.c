@@ -6,6 +6,7 @@
 
 #include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_print.h"
+#include "host/advice.h"
 
 /* The pauses between tries add up to the time that a change needs to reach the device's node. They
  * double, because each try adds a line to the history. */
@@ -43,7 +44,8 @@ bool cli_device_unlock_or_warn(struct cli *cli, const char *id, const char *name
     else if (locked)
         (void)fprintf(stderr, "%s only looks for now: %s.\n", name, failure.failure.text);
     if (unknown || locked)
-        (void)fprintf(stderr, "Later, on a machine at home: ppn device unlock %s\n", name);
+        (void)fprintf(stderr, "Later, on a machine at home: %s %s\n",
+                      HOST_ADVICE(HOST_ADVICE_PLAIN, "ppn device unlock"), name);
     return !unknown && !locked;
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/api/alarms.h"
 #include "daemon/api/device_locks.h"
+#include "host/advice.h"
 #include "https/https.h"
 #include "node/pool/flows.h"
 #include "daemon/api/page.h"
@@ -69,7 +70,7 @@ static void add_contradicted(const struct node_flows *flows,
     else
         (void)snprintf(fix, sizeof(fix),
                        "ppn revoke %s; on that machine: ppn-node --rejoin (its VMs stay)", print);
-    add(alarms, "contradiction", fix,
+    add(alarms, "contradiction", HOST_ADVICE_POOL(fix),
         "%s signed two different entries with the number %llu: the key was copied or stolen, or "
         "its holder misuses it",
         who, (unsigned long long)key->seq);
@@ -85,7 +86,7 @@ static void add_cloned(const struct node_flows *flows, const struct ppn_node_id 
     ppn_fingerprint(id, print);
     (void)snprintf(fix, sizeof(fix),
                    "ppn revoke %s; on the right machine: ppn-node --rejoin (its VMs stay)", print);
-    add(alarms, "clone", fix,
+    add(alarms, "clone", HOST_ADVICE_POOL(fix),
         "two machines use the key of node %s (%s): a disk or a state directory was copied",
         member.name, print);
 }

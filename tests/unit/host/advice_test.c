@@ -31,7 +31,7 @@ Test(advice, names_both_steps_once_in_a_mixed_pool)
 {
     static const char *const text = "On attic: sudo ppn unlock --paper.";
     static const char *const both =
-        "On attic: sudo ppn unlock --paper (on PPN OS: keys p, u on its screen).";
+        "On attic: sudo ppn unlock --paper; on PPN OS: keys p, u on its screen.";
     char out[HOST_ADVICE_MAX];
     cr_expect_str_eq(host_advice_for(HOST_ADVICE_BOTH, text, out, sizeof(out)), both);
     cr_expect_str_eq(host_advice_for(HOST_ADVICE_BOTH, both, out, sizeof(out)), both);
