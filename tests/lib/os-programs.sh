@@ -25,7 +25,7 @@ tiny_release() { # NAME: makes the folder $work/NAME, and $work/NAME.release
     mkdir "$work/$1" && cd "$work/$1" || fail "no folder"
     for name in root.img vmlinuz initrd.img uki.efi; do head -c 64K /dev/urandom >$name; done
     veritysetup format --hash-offset=65536 --root-hash-file=./hash root.img root.img >/dev/null || fail veritysetup
-    printf '%s\n' format=1 "version=$1" "root=$(<./hash)" offset=65536 "bytes=$(stat -c %s root.img)" options=quiet >release
+    printf '%s\n' format=1 "version=$1" built=1 "root=$(<./hash)" offset=65536 "bytes=$(stat -c %s root.img)" options=quiet >release
     for name in vmlinuz initrd.img uki.efi; do echo "${name%.*}=$(sha256sum <$name | cut -c 1-64)"; done >>release
     tar -cf "../$1.release" release vmlinuz initrd.img uki.efi root.img
     cd "$root" || exit

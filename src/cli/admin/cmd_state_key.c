@@ -77,6 +77,8 @@ static int read_recovery_key(struct cli *cli, const char *path, struct admission
     if (path == NULL)
         return cli_phrase_ask_pair(cli, pair);
     enum ppn_error error = admin_key_read(path, cli_ask_passphrase, NULL, pair, &why);
+    if (error == PPN_ERROR_NOT_FOUND || error == PPN_ERROR_CORRUPT)
+        return failed(cli, error, "the recovery key is missing or damaged; copy its file again");
     return error == PPN_OK ? CLI_OK : cli_admin_failed(cli, error, &why);
 }
 

@@ -4,7 +4,16 @@
 
 locked_begin() {
     "$lib/state" wrapped >"$run/wrapped" || return 0
-    (trap '' INT && until open_with ask >"$run/asking" 2>&1; do sleep 10; done) </dev/null &
+    (trap '' INT && keep_asking) </dev/null &
+}
+
+# A request that came back after a refusal would teach the owner to agree.
+keep_asking() {
+    local refused=4
+    until open_with ask >"$run/asking" 2>&1; do
+        [ $? != $refused ] || { echo "After a restart it asks again." >>"$run/asking" && return; }
+        sleep 10
+    done
 }
 
 open_with() { # ask|paper [OPTION...]
@@ -20,7 +29,8 @@ type_paper() {
 }
 read_key_file() {
     title "Open the disk with a recovery key"
-    paragraph "This is for a pool whose recovery key is a file. Copy it onto a USB stick, under the name recovery.key."
+    paragraph "This is for a pool whose recovery key is a file. Copy it onto a USB stick, under the name recovery.key." \
+        "Plug in no other stick, and delete the file from it afterwards."
     with_stick recovery.key open_with paper --recovery || pause
 }
 
@@ -32,6 +42,7 @@ locked_page() {
         "somebody may have changed the system: repair it with a stick first."
     echo
     row LAN "$(addresses)"
+    echo "The password of a Wi-Fi is locked too, so press n and type it again."
     echo
     tail -n 8 "$run/asking" 2>/dev/null | printable | fold -s -w 78
     offer p "Open it with the paper" type_paper

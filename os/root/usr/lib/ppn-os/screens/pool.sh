@@ -109,12 +109,14 @@ write_tunnel() { ppn device add --may owner --file "$2" -- "$1"; } # NAME FILE
 
 # Each own machine has the VPN's key, so a thief has it too. The page cannot do this, because its own tunnel ends.
 renew_vpn() {
-    local devices id
+    local devices id same
+    mapfile -t same < <(ppn vpn --json | jq -r 'select(.address) | "--address=\(.address)",
+        (select((.router // "") != "") | "--endpoint=\(.endpoint)")')
     devices=$(ppn devices --json | jq -c '[.devices[] | select(.vpn)]') || return
     paragraph "These devices are removed, and you add each one again: $(jq -r 'map(.name) | join(", ")' <<<"$devices")"
     ask 'Type the word "remove" to go on:' && [ "${answer,,}" = remove ] || return
     for id in $(jq -r '.[].id' <<<"$devices"); do ppn device rm "$id" || return; done
-    ppn vpn off || return
+    ppn vpn off && ppn vpn on "${same[@]}" || return
     as_owner add_device
 }
 

@@ -47,10 +47,18 @@ erase_disk() { # INDEX
     run_install erase "$1"
 }
 
+has_newer_release() { # DISK
+    local built
+    built=$(mtype -i "$1@@${start_mib[esp]}M" '::ppn/?/release' 2>/dev/null | sed -n 's/^built=\([0-9]\{1,12\}\)$/\1/p' | sort -n | tail -n 1)
+    [ "${built:-0}" -gt "$(value built "$run/release")" ]
+}
+
 repair_disk() { # INDEX
     title "Disk $(($1 + 1)) has PPN OS"
-    paragraph "A repair writes the system of this stick onto it, and keeps its keys and VMs. Use a stick that is not" \
-        "older than the system on the disk. Afterwards the machine may ask the pool or the paper to open its disk."
+    paragraph "A repair writes the system of this stick onto it, and keeps its keys and VMs. Afterwards the machine" \
+        "may ask the pool or the paper to open its disk."
+    ! has_newer_release "${disks[$1]%%$'\t'*}" ||
+        paragraph "This stick is older than the system on the disk, and may be unable to read its VMs. Write a newer one."
     echo
     ask "r: repair. e: erase it, with its VMs. Enter: back." -n 1 || return
     echo
