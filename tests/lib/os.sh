@@ -25,7 +25,7 @@ end_os() {
         echo "---- the screen" && screen read | grep .
         echo "---- the serial console" && tail -n 60 "$work/serial" | tr -d '\r\033'
     fi
-    [ ! -e "$work/qemu.pid" ] || cut_power
+    [ -z "${power-}" ] || cut_power
     rm -rf --one-file-system "$work"
     return $status
 }
@@ -90,30 +90,40 @@ start_firmware() {
     fi
     [ $tpm = 1 ] || return 0
     [ -e "$work/tpm" ] || { mkdir "$work/tpm" && swtpm_setup --tpm2 --tpmstate "$work/tpm" --pcr-banks sha256 >/dev/null; }
-    in_switch swtpm socket --tpm2 --tpmstate "dir=$work/tpm" --ctrl "type=unixio,path=$work/tpm.sock" --terminate --daemon
+    within 30 test ! -e "$work/tpm.pid" # of the last boot
+    in_switch swtpm socket --tpm2 --tpmstate "dir=$work/tpm" --ctrl "type=unixio,path=$work/tpm.sock" --terminate --daemon \
+        --pid "file=$work/tpm.pid"
     machine+=(-chardev "socket,id=tpm,path=$work/tpm.sock" -tpmdev "emulator,id=tpm,chardev=tpm" -device "tpm-tis,tpmdev=tpm")
 }
 
-power_on() {
+run_qemu() {
     local machine
     start_firmware
-    in_switch qemu-system-x86_64 -nodefaults -display none -daemonize -pidfile "$work/qemu.pid" "${machine[@]}" \
+    in_switch qemu-system-x86_64 -nodefaults -display none -no-reboot -pidfile "$work/qemu.pid" "${machine[@]}" \
         -cpu $cpu -m $memory -device VGA,xres=1024,yres=768 -device virtio-rng-pci -device qemu-xhci \
         -chardev "socket,id=serial,path=$work/serial.sock,server=on,wait=off,logfile=$work/serial,logappend=on" \
         -serial chardev:serial -qmp "unix:$work/qmp,server=on,wait=off" "${devices[@]}" \
-        -netdev tap,id=lan,ifname=os,script=no,downscript=no -device "${card:-virtio-net-pci,romfile=},netdev=lan" ||
-        fail "QEMU"
+        -netdev tap,id=lan,ifname=os,script=no,downscript=no -device "${card:-virtio-net-pci,romfile=},netdev=lan"
+}
+# Each boot gets a new QEMU. After a reset of the old one, OVMF can be so slow that it only serves its own timer.
+power_on() {
+    while run_qemu; do :; done </dev/null 2>>"$work/serial" &
+    power=$!
+    within 60 test -s "$work/qemu.pid" || fail "QEMU: $(tail -n 3 "$work/serial")"
 }
 cut_power() {
-    local pid
-    pid=$(<"$work/qemu.pid")
-    kill -KILL "$pid"
-    timeout 60 tail -f -s 0.1 --pid="$pid" /dev/null
+    while kill -0 "$power" 2>/dev/null; do
+        kill -KILL "$(cat "$work/qemu.pid" 2>/dev/null)" 2>/dev/null
+        sleep 0.1
+    done
     rm -f "$work/qemu.pid"
+    power=''
 }
+# The next QEMU finds no medium in it.
+unplug_stick() { screen command device_del '{"id": "stick"}' && : >"$work/stick.raw"; }
 
 screen() { python3 "$root/tests/lib/os_screen.py" "$work/qmp" "$@"; }
-shows() { screen read | contains -E -- "$1"; } # PATTERN
+shows() { screen read 2>/dev/null | contains -E -- "$1"; } # PATTERN
 seldom() { "$@" || { sleep 3 && false; }; } # COMMAND...: each look takes CPU time from the machine
 await() { within "$step_s" seldom "${@:2}" || fail "it never happens that $1"; } # WHAT COMMAND...
 await_screen() { await "the screen shows: $1" shows "$1"; }
