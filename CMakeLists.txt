@@ -16,7 +16,7 @@ if(PPN_TESTS)
 endif()
 
 foreach(folder base input wire gossip admission attest keys placement fleet ownership wg vm transfer image host store os api web
-        node state_key vpn replica move clone failover change backup upgrade files monitor passkey people sealing https daemon cli)
+        node state_key vpn replica move clone failover change backup upgrade files monitor passkey people sealing https app daemon cli)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/src/${folder}/CMakeLists.txt)
         add_subdirectory(src/${folder})
     endif()
