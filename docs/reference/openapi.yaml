@@ -1027,6 +1027,9 @@ paths:
                 allow_emulation: { type: boolean }
                 isolation_min: { $ref: '#/components/schemas/Isolation' }
                 cpu_type: { $ref: '#/components/schemas/CpuType' }
+                app: { type: string, description: "the name of its recipe, if it is an app; needs the feature `apps`" }
+                app_address: { type: string, description: "how the app is reached: smb, http or https; the last two may end in :PORT" }
+                update: { type: string, enum: ["off", nightly], description: "when its guest is updated; nightly needs the feature `apps`" }
                 copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
                 copy_on: { type: string, description: "the only node for the copy; empty: any" }
                 copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
@@ -3211,6 +3214,9 @@ components:
         sealed: { type: boolean, default: false, description: "encrypted with a key that only sealed machines get, for life" }
         isolation_min: { anyOf: [{ $ref: '#/components/schemas/Isolation' }, { type: string, enum: [sealed], description: "the same as `sealed`" }] }
         cpu_type: { $ref: '#/components/schemas/CpuType' }
+        app: { type: string, description: "the name of its recipe, if it is an app; needs the feature `apps`" }
+        app_address: { type: string, description: "how the app is reached: smb, http or https; the last two may end in :PORT" }
+        update: { type: string, enum: ["off", nightly], description: "when its guest is updated; nightly needs the feature `apps`" }
         network: { type: boolean, default: true, description: 'false: no network card' }
         restart: { type: string, enum: [always, never], default: always, description: after a crash or a power cut }
         copy: { type: string, enum: ["off", own, any], description: "where a copy may be: nowhere, on the owner's machines, or also on rented ones" }
@@ -3377,7 +3383,7 @@ components:
             release: { type: string, description: the first 16 digits of the release's SHA-256 }
             packages_unix_ms: { type: integer, description: the day on which that release got Debian's packages }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, os-releases, state-keys, restore-in-place, maintenance" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, os-releases, state-keys, sealing, apps, restore-in-place, maintenance" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
         clear_swap: { type: boolean, description: "it has swap that is not encrypted, so it runs no encrypted VM" }
@@ -3469,6 +3475,7 @@ components:
         backup_note: { type: string, description: why the last backup failed }
         proof_unix_ms: { type: integer, description: "when a backup last booted; 0: never" }
         proof_boot_s: { type: integer }
+        proof_app: { type: boolean, description: its app answered in that proof }
         proof_note: { type: string, description: why the last proof failed }
         reason: { type: string }
         problem: { type: string, description: "while it runs: cloud-init failed or was interrupted, or the guest does not boot, with the likely cause" }
@@ -3488,6 +3495,14 @@ components:
         allow_emulation: { type: boolean }
         isolation_min: { $ref: '#/components/schemas/Isolation' }
         cpu_type: { $ref: '#/components/schemas/CpuType' }
+        app: { type: string, description: "the name of its recipe, if it is an app; needs the feature `apps`" }
+        app_address: { type: string, description: "how the app is reached: smb, http or https; the last two may end in :PORT" }
+        update: { type: string, enum: ["off", nightly], description: "when its guest is updated; nightly needs the feature `apps`" }
+        app_url: { type: string, description: 'what a person opens, such as https://wiki.ppn or \\files.ppn' }
+        health: { type: string, enum: [none, starting, ok, failed], description: "whether its app answers; none: it is no app, or does not run" }
+        update_unix_ms: { type: integer, description: "when its last update ended; 0: never" }
+        update_result: { type: string, enum: [none, done, reverted, failed] }
+        update_note: { type: string, description: why that update was reverted or failed }
         lan: { type: boolean }
         user: { type: string }
         pending:

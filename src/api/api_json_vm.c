@@ -87,6 +87,9 @@ json_t *api_json_vm(const struct api_vm_view *vm)
     add_text(&m, "problem", ppn_vm_problem_text(status->problem));
     if (status->state == PPN_VM_DAMAGED)
         (void)json_object_del(m.object, "firmware");
+    char url[PPN_APP_URL_TEXT];
+    ppn_app_url(&vm->info.config.demand.app, vm->info.config.name, url);
+    add_text(&m, "app_url", url);
     add_pending(&m, &vm->info);
     return made(&m);
 }

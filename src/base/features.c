@@ -35,8 +35,9 @@ static const struct words {
     {"os-releases", "take part in an upgrade of PPN OS"},
     {"state-keys", "help a locked machine to open its disk"},
     {"sealing", "take part in sealed VMs, or in a change of the pool's key"},
-    [29] = {"restore-in-place", "restore in place, or read files in backups and snapshots"},
-    [30] = {"maintenance", "show its journal or checks, reboot, or set a guest's password"},
+    {"apps", "run, hold or update an app"},
+    {"restore-in-place", "restore in place, or read files in backups and snapshots"},
+    {"maintenance", "show its journal or checks, reboot, or set a guest's password"},
 };
 
 static const struct words *words_of(uint32_t features)

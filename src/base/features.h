@@ -38,13 +38,12 @@ enum ppn_feature {
     PPN_FEATURE_OS_RELEASES = 1 << 25,         /* it passes on releases of PPN OS */
     PPN_FEATURE_STATE_KEYS = 1 << 26,          /* it helps a locked PPN OS to open its state */
     PPN_FEATURE_SEALING = 1 << 27,             /* it checks quotes, and takes a new pool key */
+    PPN_FEATURE_APPS = 1 << 28,                /* it runs apps, and updates guests */
     PPN_FEATURE_RESTORE_IN_PLACE = 1 << 29,    /* it restores a backup into an existing VM */
     PPN_FEATURE_MAINTENANCE = 1 << 30          /* it shows its journal and checks, and reboots */
 };
 
-enum {
-    PPN_FEATURES_ALL = ((1 << 28) - 1) | PPN_FEATURE_RESTORE_IN_PLACE | PPN_FEATURE_MAINTENANCE
-};
+enum { PPN_FEATURES_ALL = INT32_MAX };
 
 /* Both describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The name is
  * the word in JSON ("root-login"). The text completes "it cannot ...". */

@@ -49,5 +49,6 @@ struct ppn_protection_status {
     char backup_note[PPN_PROTECTION_NOTE_MAX + 1];
     int64_t restore_test_unix_ms; /* when a backup last passed a restore test */
     uint32_t restore_test_boot_s;
+    bool restore_test_app; /* in that test its app answered */
     char restore_test_note[PPN_PROTECTION_NOTE_MAX + 1];
 };

@@ -37,6 +37,7 @@ uint32_t ppn_demand_features(const struct ppn_demand *demand)
     return (demand->firmware == PPN_FIRMWARE_UEFI ? PPN_FEATURE_UEFI : 0U) |
            (ppn_demand_by_hand(demand) ? PPN_FEATURE_SCREEN : 0U) |
            (demand->cpu_type != PPN_CPU_DEFAULT ? PPN_FEATURE_CPU_TYPES : 0U) |
+           (ppn_app_is_set(&demand->app) ? PPN_FEATURE_APPS : 0U) |
            (demand->sealed ? PPN_FEATURE_SEALING : 0U) |
            (demand->tpm ? PPN_FEATURE_TPM : 0U) | (demand->encrypted ? PPN_FEATURE_ENCRYPTION : 0U);
 }

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/app.h"
 #include "base/error.h"
 #include "base/facts.h"
 #include "base/firmware.h"
@@ -62,6 +63,7 @@ struct ppn_demand {
     bool encrypted; /* it runs only on the owner's machines; a copy may be anywhere */
     bool sealed;    /* it is encrypted, and runs only on sealed machines */
     enum ppn_cpu_type cpu_type;
+    struct ppn_app app; /* it is here because an older node would drop it */
 };
 
 /* Such a guest gets CD drives and no seed, and nobody waits for its cloud-init. */
@@ -76,7 +78,7 @@ enum { PPN_DEMAND_FILES = 1 + PPN_CDS };
 struct ppn_cd ppn_demand_file(const struct ppn_demand *demand, uint32_t number);
 bool ppn_demand_uses(const struct ppn_demand *demand, const struct ppn_hash *hash);
 
-/* The PPN_FEATURE_* that a node needs for the devices of such a VM. */
+/* The PPN_FEATURE_* that a node needs for the devices and the app of such a VM. */
 uint32_t ppn_demand_features(const struct ppn_demand *demand);
 
 /* All that was asked for. It goes wherever the VM goes. */
@@ -180,6 +182,8 @@ struct ppn_vm_status {
     char task[PPN_TASK_KIND_MAX + 1]; /* the kind of the task that holds it, or ""; not stored */
     struct ppn_protection_status protection; /* not stored */
     bool locked; /* it is encrypted, and its node does not have the key; not stored */
+    enum ppn_health health; /* of its app; not stored */
+    struct ppn_last_update last_update;
 };
 
 /* A VM as its own node publishes it. A VM's id is its request's id. */

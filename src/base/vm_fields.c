@@ -30,6 +30,9 @@ static const char *const cpu_types[PPN_CPU_TYPES] = {
     "default", "host", "Nehalem", "Westmere", "SandyBridge", "IvyBridge", "Haswell", "Broadwell"};
 static const char *const replica_rules[] = {"off", "own", "any"};
 static const char *const replica_states[] = {"none", "first", "current", "behind", "damaged"};
+static const char *const schedules[] = {"off", "nightly"};
+static const char *const healths[] = {"none", "starting", "ok", "failed"};
+static const char *const update_results[] = {"none", "done", "reverted", "failed"};
 
 /* The bounds of numbers are those of a request. vm_record_check has the lower ones of a node. */
 static const struct ppn_field config_rows[] = {
@@ -108,6 +111,14 @@ static const struct ppn_field config_rows[] = {
      .option = "cpu-type", .heading = "CPU type"},
     /* It is not stored, because the lock tells it. */
     {CONFIG(demand.sealed, "sealed", BOOL), .flags = ASKED | SHOWN, .tag = 31, .heading = "sealed"},
+    {CONFIG(demand.app.name, "app", TEXT), .flags = RARE | ASKED | SHOWN | EMPTY,
+     .change = PPN_CHANGE_NOW, .tag = 32, .valid = ppn_name_valid, .rule = ppn_name_rule},
+    /* It is lax, because a later version may know more schemes. */
+    {CONFIG(demand.app.address, "app_address", TEXT),
+     .flags = RARE | ASKED | SHOWN | EMPTY | PPN_FIELD_LAX, .change = PPN_CHANGE_NOW, .tag = 33,
+     .valid = ppn_app_address_valid, .rule = "smb, http or https; the last two may end in :PORT"},
+    {CONFIG(demand.app.update, "update", WORD), .flags = RARE | ASKED | SHOWN,
+     .change = PPN_CHANGE_NOW, .tag = 34, .max = PPN_UPDATE_NIGHTLY, .words = schedules},
 };
 
 /* The address has no row, because each encoding has its own form for it. */
@@ -150,6 +161,14 @@ static const struct ppn_field status_rows[] = {
     {STATUS(protection.restore_test_note, "proof_note", TEXT), .flags = SHOWN | EMPTY, .tag = 15},
     {STATUS(protection.voter_note, "keeper_note", TEXT), .flags = SHOWN | EMPTY, .tag = 20},
     {STATUS(locked, "locked", BOOL), .flags = SHOWN, .tag = 21},
+    {STATUS(health, "health", WORD), .flags = SHOWN, .tag = 22, .max = PPN_HEALTH_FAILED,
+     .words = healths},
+    {STATUS(protection.restore_test_app, "proof_app", BOOL), .flags = SHOWN, .tag = 23},
+    {STATUS(last_update.unix_ms, "update_unix_ms", NUMBER), .flags = RARE | SHOWN, .tag = 24,
+     .max = INT64_MAX},
+    {STATUS(last_update.result, "update_result", WORD), .flags = RARE | SHOWN, .tag = 25,
+     .max = PPN_UPDATE_FAILED, .words = update_results},
+    {STATUS(last_update.note, "update_note", TEXT), .flags = RARE | SHOWN | EMPTY, .tag = 26},
 };
 
 const struct ppn_fields ppn_vm_config_fields = {config_rows,
@@ -212,6 +231,9 @@ static enum ppn_error may_change(const struct ppn_field *field, const struct ppn
     if (field->change == PPN_CHANGE_NEVER)
         return ppn_fail(failure, PPN_ERROR_INVALID, "field \"%s\" is fixed for the life of a VM",
                         field->key);
+    if (field->valid != NULL && !ppn_field_is_zero(field, to) &&
+        !field->valid(ppn_field_at(field, to)))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "field \"%s\": %s", field->key, field->rule);
     if (field->change == PPN_CHANGE_GROWS &&
         ppn_field_number(field, to) < ppn_field_number(field, from))
         return ppn_fail(failure, PPN_ERROR_INVALID,

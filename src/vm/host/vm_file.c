@@ -53,7 +53,7 @@ static const struct ppn_fields record_fields = {rows, sizeof(rows) / sizeof(rows
 uint32_t vm_file_version(const struct vm_record *record)
 {
     const struct vm_transit *transit = &record->transit;
-    if (ppn_config_sealed(&record->config))
+    if (ppn_config_sealed(&record->config) || ppn_app_is_set(&record->config.demand.app))
         return VM_FILE_SEALED_VERSION;
     if (record->config.demand.encrypted || record->encrypting)
         return VM_FILE_ENCRYPTED_VERSION;

@@ -575,14 +575,15 @@ Test(golden, vms)
         "emulation\":false,\"isolation_min\":\"tcg\",\"lan\":false,\"restart\":\"always\","
         "\"copy\":\"off\",\"copy_every_s\":0,\"restart_elsewhere\":false,\"no_backup\":false,"
         "\"tpm\":false,\"from_iso\":false,\"windows\":false,\"encrypted\":false,"
-        "\"cpu_type\":\"default\",\"sealed\":false,\"node\":"
+        "\"cpu_type\":\"default\",\"sealed\":false,\"update\":\"off\",\"node\":"
         "\"n1\",\"node_id\":\"0100000000000000000000000000000000000000000000000000000000000000\","
         "\"asked_by\":\"\",\"request_id\":\"01900000-0000-7000-8000-000000000009\",\"state\":"
         "\"running\",\"ready\":true,\"isolation\":\"kvm+sandbox\",\"created_unix_ms\":"
         "1700000000000,\"no_cloud_init\":false,\"copy_state\":\"none\",\"copy_unix_ms\":0,"
         "\"copy_left_s\":0,\"has_keepers\":false,\"backup_unix_ms\":0,\"proof_unix_ms\":0,\"proof_"
         "boot_s\":0,"
-        "\"locked\":false}]}\n");
+        "\"locked\":false,\"health\":\"none\",\"proof_app\":false,\"update_unix_ms\":0,"
+        "\"update_result\":\"none\"}]}\n");
     api_request_release(request);
 }
 

@@ -128,6 +128,7 @@ Test(vm_fields, the_lock_alone_makes_a_record_sealed)
         record = draw_record();
     while (!record.config.demand.sealed);
     record.config.demand.sealed = false;
+    record.config.demand.app = (struct ppn_app){0};
     cr_expect_eq(vm_file_version(&record), VM_FILE_SEALED_VERSION);
     char *text = vm_file_text(&record);
     cr_assert_eq(vm_file_parse(ppn_slice(text, strlen(text)), &back, NULL), PPN_OK);
@@ -212,6 +213,7 @@ Test(vm_fields, a_record_of_the_last_release_never_asks_for_less_than_it_has)
         record.config.demand.from_iso = record.config.demand.windows = false;
         record.config.demand.tpm = record.config.demand.encrypted = false;
         record.config.demand.sealed = false;
+        record.config.demand.app = (struct ppn_app){0};
         record.config.lock = (struct ppn_vm_lock){0};
         record.config.demand.image_hash.bytes[0] = 1;
         record.status.address.lan_mac[0] = seed & 2;
