@@ -14,7 +14,7 @@
 #include "os/os_stream.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/guest/vm_login.h"
-#include "vm/guest/vm_password.h"
+#include "vm/host/vm_command.h"
 #include "vm/host/vm_host.h"
 
 /* People log in to VMs of this node: a certificate for the key that they made, and a connection to
@@ -111,7 +111,7 @@ const struct node_action node_action_vm_login = {
 
 /* ---- a new password ---- */
 
-enum { PASSWORD_GID = VM_UID_BASE - 5 }; /* only the SSH client of vm_password.h has it */
+enum { PASSWORD_S = 50 }; /* for the login and chpasswd together */
 
 struct password {
     char hash[PPN_PASSWORD_HASH_MAX + 1];
@@ -132,10 +132,21 @@ struct setting {
     char name[PPN_NAME_MAX + 1], user[PPN_USER_MAX + 1];
 };
 
+static const char *password_problem(const struct os_child_result *result)
+{
+    enum vm_command_end end = vm_command_end(result);
+    if (end == VM_COMMAND_TIMEOUT)
+        return "it did not answer in time, and may have either password now; try again";
+    if (end == VM_COMMAND_EXITED && result->exit_code != 0)
+        return "chpasswd failed there, and the password is as before; its user needs sudo without "
+               "a password, and its disk must not be full";
+    return vm_command_problem(end);
+}
+
 static void on_password_set(void *context, const struct os_child_result *result)
 {
     struct setting setting = *(struct setting *)context;
-    const char *problem = vm_password_problem(result);
+    const char *problem = password_problem(result);
     free(context);
     if (problem != NULL)
         api_reply_error(setting.request, PPN_ERROR_CONFLICT, "VM %s: %s", setting.name, problem);
@@ -155,15 +166,15 @@ static void begin_setting(const struct node_call *call, const struct vm_guest *g
 {
     struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
     struct setting *setting = calloc(1, sizeof(*setting));
-    struct vm_password password = {
-        .login_secret = guest->login_secret,
-        .address = &guest->address,
-        .user = guest->user,
-        .hash = ((const struct password *)call->arguments)->hash,
-        .until_unix_s = (uint64_t)(os_clock_wall().unix_ms / 1000 + CERTIFICATE_S),
-        .gid = PASSWORD_GID};
-    if (setting == NULL || vm_password_set(call->flows->pool->loop, &password, on_password_set,
-                                           setting, &setting->child, &failure) != PPN_OK) {
+    char input[PPN_USER_MAX + PPN_PASSWORD_HASH_MAX + 3];
+    (void)snprintf(input, sizeof(input), "%s:%s\n", guest->user,
+                   ((const struct password *)call->arguments)->hash);
+    /* After the sync, the password outlasts a power cut. */
+    struct vm_command command = {.line = VM_COMMAND_AS_ROOT("chpasswd -e && sync || exit 1"),
+                                 .input = ppn_slice(input, strlen(input)),
+                                 .timeout_s = PASSWORD_S};
+    if (setting == NULL || vm_command_run(call->flows->pool->loop, guest, &command, on_password_set,
+                                          setting, &setting->child, &failure) != PPN_OK) {
         free(setting);
         api_reply_failure(call->request, &failure);
         return;

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Runs a fixed script as root in a guest. OpenSSH's client logs in with a certificate of the VM's
+ * authority (vm_login.h). It talks to the guest as nobody, and its key is never in a file system. */
+
+#include "os/os_child.h"
+#include "vm/host/vm_host.h"
+
+/* Makes a command of a string literal without single quotes. Alpine has doas in place of sudo. Exit
+ * codes from 100 on become 1, so that those of timeout and ssh keep their meaning. */
+#define VM_COMMAND_AS_ROOT(script)                                                                 \
+    "sh -c 'if [ $(id -u) = 0 ]; then as=; "                                                       \
+    "elif command -v sudo >/dev/null; then as=\"sudo -n\"; else as=\"doas -n\"; fi; "              \
+    "$as sh -c \"$0\"; s=$?; exit $((s < 100 ? s : 1))' '" script "'"
+
+struct vm_command {
+    const char *line;       /* from VM_COMMAND_AS_ROOT; values belong in `input` */
+    struct ppn_slice input; /* the script's standard input */
+    size_t output_max;      /* how much is kept of each stream, from its start; 0: nothing */
+    uint32_t timeout_s;     /* for the login and the script together */
+};
+
+/* Starts the client, as os_child_spawn does. The guest must have an address. A script may go on in
+ * the guest after the client has ended. */
+enum ppn_error vm_command_run(struct os_loop *loop, const struct vm_guest *guest,
+                              const struct vm_command *command, os_child_exit_fn *done,
+                              void *context, struct os_child **child,
+                              struct ppn_failure *failure) PPN_CHECK;
+
+enum vm_command_end {
+    VM_COMMAND_EXITED, /* exit_code is the script's, or 1 if sudo refused */
+    VM_COMMAND_TIMEOUT,
+    VM_COMMAND_NO_LOGIN, /* or the connection broke */
+    VM_COMMAND_NO_CLIENT
+};
+enum vm_command_end vm_command_end(const struct os_child_result *result);
+/* The cause and the next step; NULL for EXITED. It quotes nothing that the guest said. */
+const char *vm_command_problem(enum vm_command_end end);
