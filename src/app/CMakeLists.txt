@@ -13,3 +13,7 @@ endif()
 if(shell)
     ppn_library(app SOURCES ${shell} LINK ppn_node_api $<TARGET_NAME_IF_EXISTS:ppn_app_core>)
 endif()
+
+# ppn looks for the runner and the recipes in ../share/ppn from its own folder.
+configure_file(ppn-app.sh ${CMAKE_BINARY_DIR}/share/ppn/ppn-app COPYONLY)
+install(PROGRAMS ppn-app.sh DESTINATION share/ppn RENAME ppn-app)

@@ -1,0 +1,456 @@
+#!/bin/sh
+# SPDX-License-Identifier: ISC
+# ppn-app applies a recipe in a guest, and checks and updates its app. It needs a POSIX shell and busybox or coreutils;
+# packages and HTTPS also need apt and systemd. docs/internals/apps.md has its states and its failure table.
+set -eu
+export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+export LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive UCF_FORCE_CONFFOLD=1 NEEDRESTART_SUSPEND=1 HOME=/root
+umask 022
+program=/usr/local/sbin/ppn-app
+state=/var/lib/ppn-app
+recipe=$state/recipe
+
+die() {
+    echo "$*" >&2
+    exit 1
+}
+has_systemd() { [ -d /run/systemd/system ]; }
+text_of() { [ ! -f "$1" ] || cat "$1"; }
+differs() { [ "$(text_of "$1")" != "$(text_of "$2")" ]; }
+files_in() { [ ! -d "$1" ] || (cd "$1" && find . -type f | cut -c 2- | sort); } # each begins with a slash
+names_in() { files_in "$1" | cut -c 2-; }
+
+# After a power cut, the file is the old one or the new one.
+write() { # PATH MODE, with the text on standard input
+    mkdir -p "${1%/*}/"
+    (umask 077 && cat >"$1.ppn-new")
+    chmod "$2" "$1.ppn-new"
+    sync "$1.ppn-new"
+    mv -f "$1.ppn-new" "$1"
+}
+
+# Busybox has no flock. The link names the process that holds the lock, and /run is empty after a boot.
+try_lock() { # NAME
+    lock=/run/ppn-app.$1
+    if holder=$(readlink "$lock") && ! grep -qs ppn-app "/proc/$holder/cmdline" && mkdir "$lock.$holder" 2>/dev/null; then
+        [ "$(readlink "$lock")" != "$holder" ] || rm "$lock"
+        rmdir "$lock.$holder"
+    fi
+    ln -s $$ "$lock" 2>/dev/null
+}
+
+# 100 bits, without the characters that people confuse.
+new_secret() { head -c 1024 /dev/urandom | LC_ALL=C tr -dc a-km-np-z2-9 | cut -c 1-20; }
+
+# The subshell uses no variable of this file after the first export, since a setting may have its name.
+run_script() ( # NAME [COMMAND-BEFORE-IT...]
+    script=$recipe/scripts/$1
+    shift
+    [ -s "$script" ] || exit 0
+    if [ "$(head -c 2 "$script")" = '#!' ]; then set -- "$@" "$script"; else set -- "$@" /bin/sh -e "$script"; fi
+    PPN_DOMAIN=$(text_of "$recipe/domain")
+    export PPN_DOMAIN PPN_LOGINS="$state/logins"
+    for PPN_SETTING in "$state"/settings/*; do
+        case $PPN_SETTING in *'*' | *.ppn-new) continue ;; esac
+        export "${PPN_SETTING##*/}=$(cat "$PPN_SETTING")"
+    done
+    cd /
+    exec "$@"
+)
+
+# ---- the VM's machine ----
+
+# A card in the LAN has the default route, but the name server is always the VM's machine.
+ask_machine() { # PATH
+    machine=$(cat /run/systemd/resolve/resolv.conf /etc/resolv.conf 2>/dev/null |
+        awk '$1 == "nameserver" && $2 ~ /^[0-9.]+$/ && $2 !~ /^127\./ { print $2; exit }')
+    [ -n "$machine" ] || return 1
+    if command -v curl >/dev/null; then
+        curl -fs -m 20 --noproxy '*' "http://$machine/$1"
+    else
+        http_proxy='' timeout 20 wget -qO- "http://$machine/$1" 2>/dev/null
+    fi
+}
+
+# ---- packages ----
+
+# Runs apt-get or dpkg, and waits up to half an hour for another one. Their output is shown only if they fail.
+package_tool() {
+    for _ in $(seq 360); do
+        "$@" </dev/null >"$state/apt.log" 2>&1 && return
+        grep -qE 'Could not get lock|lock was locked by' "$state/apt.log" || break
+        sleep 5
+    done
+    tail -n 20 "$state/apt.log" >&2
+    return 1
+}
+apt_get() {
+    package_tool apt-get -qy --no-install-recommends -o Dpkg::Use-Pty=0 -o Acquire::Retries=3 \
+        -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
+}
+
+# Fetches the lists, and finishes what a power cut has interrupted. dpkg alone cannot mend a half unpacked package.
+prepare_apt() {
+    package_tool dpkg --force-confdef --force-confold --configure -a 2>/dev/null || :
+    apt_get --error-on=any update || die "The lists of packages cannot be fetched. Check that the VM reaches the internet."
+    apt_get --fix-broken --no-remove install || die "An earlier installation cannot be finished; the lines above say why."
+}
+
+install_packages() { # PACKAGE...
+    [ $# -gt 0 ] || return 0
+    command -v apt-get >/dev/null || die "The recipe names packages, but this system has no apt. Choose Debian or Ubuntu."
+    # shellcheck disable=SC2016 # dpkg's own variable
+    if [ "$(dpkg-query -Wf '${db:Status-Abbrev}\n' -- "$@" 2>/dev/null | grep -c '^.i ')" -ge $# ] &&
+        [ -z "$(ls /var/lib/dpkg/updates)$(dpkg --audit)" ]; then
+        package_tool apt-mark manual -- "$@"
+        return
+    fi
+    echo "Installing $*"
+    prepare_apt
+    apt_get --no-upgrade --no-remove install -- "$@" || die "The packages cannot be installed; the lines above say why."
+    apt_get clean
+}
+
+upgrade_packages() {
+    command -v apt-get >/dev/null || return 0
+    echo "Updating the packages"
+    versions=$(dpkg-query -W)
+    prepare_apt
+    apt_get --with-new-pkgs upgrade || die "The packages cannot be updated; the lines above say why."
+    # Programs keep their old libraries until they start again.
+    [ "$(dpkg-query -W)" = "$versions" ] || touch /run/reboot-required
+    apt_get autoremove # old kernels would fill the disk
+    apt_get clean
+}
+
+# ---- files and settings ----
+
+mode_of() { if [ -x "$1" ]; then echo 755; else echo 644; fi; }
+
+# $state/files has each file as the recipe last gave it. So what the app or a person has made of one stays, until the
+# recipe changes that file.
+file_is_current() { # FOLDER PATH
+    [ -e "$2" ] && cmp -s "$1/files$2" "$state/files$2" && [ "$(mode_of "$1/files$2")" = "$(mode_of "$state/files$2")" ]
+}
+file_is_edited() { [ -f "$1" ] && ! cmp -s "$1" "$state/files$1"; }
+
+write_files() {
+    files_in "$state/files" | while IFS= read -r path; do
+        [ ! -f "$recipe/files$path" ] || continue
+        if [ -f "$path" ] && ! file_is_edited "$path"; then rm "$path"; fi
+        rm "$state/files$path"
+    done
+    files_in "$recipe/files" | while IFS= read -r path; do
+        ! file_is_current "$recipe" "$path" || continue
+        [ ! -d "$path" ] || rmdir "$path" || die "$path is a folder in the VM, but a file in the recipe. Rename one of them."
+        if file_is_edited "$path" && ! cmp -s "$path" "$recipe/files$path"; then
+            kept=$state/replaced$path.$(date +%Y%m%d-%H%M%S)
+            write "$kept" 600 <"$path"
+            echo "The earlier $path is kept as $kept"
+        fi
+        mode=$(mode_of "$recipe/files$path")
+        write "$path" "$mode" <"$recipe/files$path"
+        write "$state/files$path" "$mode" <"$recipe/files$path"
+    done
+}
+
+store_settings() {
+    for name in $(names_in "$recipe/settings"); do write "$state/settings/$name" 600 <"$recipe/settings/$name"; done
+    for name in $(names_in "$recipe/defaults"); do
+        [ -e "$state/settings/$name" ] || write "$state/settings/$name" 600 <"$recipe/defaults/$name"
+    done
+    for name in $(text_of "$recipe/secrets"); do
+        [ -e "$state/settings/$name" ] || new_secret | write "$state/settings/$name" 600
+    done
+}
+
+# ---- HTTPS ----
+
+wants_proxy() { has_systemd && [ -s "$recipe/web" ] && [ "$(cat "$recipe/web")" != 443 ]; }
+
+# Port 80 is left to the app, so a domain's certificate is proven on port 443.
+caddyfile() {
+    port=$(cat "$recipe/web") domain=$(text_of "$recipe/domain")
+    case $port$domain in *[!a-zA-Z0-9.-]*) die "The recipe's port or domain is not valid." ;; esac
+    printf '%s\n' '# Written by ppn-app.' '{' 'admin unix//var/lib/caddy/admin.sock' 'auto_https disable_redirects' '}'
+    [ ! -s /etc/ssl/ppn/cert.pem ] ||
+        printf '%s\n' ':443 {' 'tls /etc/ssl/ppn/cert.pem /etc/ssl/ppn/key.pem' "reverse_proxy 127.0.0.1:$port" '}'
+    [ -z "$domain" ] || printf '%s\n' "$domain {" 'tls {' 'issuer acme {' disable_http_challenge '}' '}' \
+        "reverse_proxy 127.0.0.1:$port" '}'
+}
+
+stop_proxy() {
+    [ -e "$state/proxy" ] || return 0
+    systemctl --quiet disable --now caddy
+    rm "$state/proxy"
+}
+
+# Caddy is installed even while the pool has no HTTPS, so that no package is needed when it is switched on.
+install_proxy() {
+    wants_proxy || return 0
+    if [ ! -e "$state/proxy" ] && [ -n "$(ss -Hltn sport = :443)" ]; then return 0; fi # the app has its own
+    touch "$state/proxy"
+    # The package's own file would take port 80.
+    [ -e /etc/caddy/Caddyfile ] || echo | write /etc/caddy/Caddyfile 644
+    install_packages caddy openssl
+    systemctl --quiet enable caddy
+    rm -f "$state/Caddyfile"
+}
+
+# Without HTTPS in the pool, or on a rented machine, the VM gets no certificate.
+refresh_proxy() {
+    [ -e "$state/proxy" ] || return 0
+    if ! systemctl --quiet is-enabled ppn-certificate.timer 2>/dev/null && installer=$(ask_machine certificate); then
+        sh -c "$installer" >/dev/null 2>&1 || :
+    fi
+    [ ! -e /etc/ssl/ppn/key.pem ] || chown caddy /etc/ssl/ppn/key.pem
+    text=$(caddyfile)
+    [ "$text" != "$(text_of "$state/Caddyfile")" ] || return 0
+    echo "$text" | write /etc/caddy/Caddyfile 644
+    systemctl restart caddy || die "Caddy, which serves HTTPS, does not start. In the VM, journalctl -u caddy says why."
+    echo "$text" | write "$state/Caddyfile" 644
+}
+
+# ---- check, people and watch ----
+
+http_status() { # PORT
+    if command -v curl >/dev/null; then
+        curl -s -m 60 --noproxy '*' -o /dev/null -w '%{http_code}' "http://127.0.0.1:$1/"
+    else
+        http_proxy='' timeout 60 wget -S -O /dev/null "http://127.0.0.1:$1/" 2>&1 | awk '$1 ~ /^HTTP/ { print $2; exit }'
+    fi
+}
+
+check() {
+    [ -d "$recipe" ] || { echo "This VM has no recipe." && return 1; }
+    if [ -e "$state/Caddyfile" ] && [ -e "$state/proxy" ] && ! systemctl --quiet is-active caddy; then
+        echo "Caddy, which serves HTTPS, does not run." && return 1
+    fi
+    if [ -s "$recipe/scripts/check" ]; then
+        run_script check timeout 60 </dev/null
+    elif [ -s "$recipe/web" ]; then
+        case $(http_status "$(cat "$recipe/web")") in [234]??) ;; *) echo "Its web port gives no answer." && return 1 ;; esac
+    else
+        [ ! -e "$recipe/unfinished" ]
+    fi
+}
+
+# Without a service manager, nothing starts later than the recipe's script.
+wait_for_app() {
+    echo "Waiting for the app to answer"
+    if has_systemd; then tries=60 pause=5; else tries=5 pause=1; fi
+    until check >"$state/check.log" 2>&1; do
+        tries=$((tries - 1))
+        [ $tries -gt 0 ] || { tail -n 20 "$state/check.log" && die "The app does not answer: the recipe's check fails."; }
+        sleep $pause
+    done
+}
+
+# Without an answer, the logins stay as they are.
+refresh_people() {
+    [ -s "$recipe/scripts/people" ] && people=$(ask_machine people) || return 0
+    [ ! -e "$state/people" ] || [ "$people" != "$(cat "$state/people")" ] || return 0
+    rm -f "$state/people"
+    { [ -z "$people" ] || printf '%s\n' "$people"; } | run_script people timeout 600 || die "The recipe's people script failed."
+    sync
+    printf '%s\n' "$people" | write "$state/people" 600
+}
+
+# The seed's scripts use the same port, and only one program can have it open.
+report() { # ok|failed
+    port=/dev/virtio-ports/org.ppn.ready.0
+    for _ in 1 2 3; do
+        [ -e $port ] && ! (echo "app $1" >$port) 2>/dev/null || return 0
+        sleep 1
+    done
+}
+
+is_interrupted() { [ -d "$state/next" ] || { [ -e "$recipe/unfinished" ] && [ ! -e "$recipe/failed" ]; }; }
+
+watch() {
+    try_lock watch || exit 0
+    ! is_interrupted || sh $program job resume </dev/null >>"$state/log" 2>&1 &
+    pause=5 round=0
+    while :; do
+        if check >/dev/null 2>&1; then
+            report ok
+            pause=30
+        else
+            report failed
+        fi
+        # It runs beside the checks, so that a slow script does not look like a silent app.
+        [ -e "$recipe/unfinished" ] || [ $pause = 5 ] || sh $program refresh $round &
+        round=$((round + 1))
+        sleep $pause
+    done
+}
+
+refresh() { # ROUND
+    try_lock job || return 0
+    [ $(($1 % 10)) != 0 ] || refresh_proxy
+    refresh_people
+}
+
+# ---- plan and apply ----
+
+plan_values() { # FOLDER
+    for name in $(names_in "$1/settings"); do
+        if [ ! -e "$state/settings/$name" ] || differs "$1/settings/$name" "$state/settings/$name"; then echo "set $name"; fi
+    done
+    for name in $(names_in "$1/defaults"); do
+        [ -e "$state/settings/$name" ] || [ -e "$1/settings/$name" ] || echo "set $name to its default"
+    done
+    for name in $(text_of "$1/secrets"); do
+        [ -e "$state/settings/$name" ] || [ -e "$1/settings/$name" ] || echo "make the secret $name"
+    done
+    if [ -e "$1/domain" ] && differs "$1/domain" "$recipe/domain"; then echo "change the domain"; fi
+}
+
+plan_parts() { # FOLDER
+    for name in $(text_of "$1/packages"); do grep -qsxF -e "$name" "$recipe/packages" || echo "install $name"; done
+    files_in "$1/files" | while IFS= read -r path; do file_is_current "$1" "$path" || printf 'write %s\n' "$path"; done
+    files_in "$state/files" | while IFS= read -r path; do
+        [ -f "$1/files$path" ] || [ ! -f "$path" ] || file_is_edited "$path" || printf 'remove %s\n' "$path"
+    done
+    plan_values "$1"
+    ! differs "$1/web" "$recipe/web" || echo "change the web port"
+    for name in setup update check people; do
+        ! differs "$1/scripts/$name" "$recipe/scripts/$name" || echo "store the $name script"
+    done
+}
+
+plan() { # FOLDER
+    [ -f "$1/ppn-app" ] && [ -f "$1/name" ] || die "$1 is not a recipe as ppn up sends it."
+    changes=$(plan_parts "$1")
+    if [ -n "$changes" ]; then
+        printf '%s\n' "$changes"
+    elif differs "$1/recipe.yaml" "$recipe/recipe.yaml"; then
+        echo "store the recipe"
+    fi
+    [ ! -e $program ] || cmp -s "$1/ppn-app" $program || echo "update ppn-app"
+    if is_interrupted || [ -e "$recipe/failed" ]; then echo "finish the last setup"; fi
+}
+
+install_runner() { # FILE
+    action=start
+    cmp -s "$1" $program || { action=restart && write $program 755 <"$1"; }
+    if [ -d /etc/apt/apt.conf.d ]; then
+        printf '%s\n' '// ppn update installs the updates, and takes a snapshot first.' 'APT::Periodic::Enable "0";' |
+            write /etc/apt/apt.conf.d/99ppn-app 644
+    fi
+    if has_systemd; then
+        printf '%s\n' '[Unit]' 'Description=Tell PPN whether the app answers' '[Service]' "ExecStart=$program watch" \
+            Restart=always RestartSec=5 '[Install]' WantedBy=multi-user.target | write /etc/systemd/system/ppn-app.service 644
+        systemctl --quiet enable ppn-app
+        systemctl --no-block $action ppn-app
+    else
+        setsid sh $program watch </dev/null >/dev/null 2>&1 &
+    fi
+}
+
+# Once the folder is named "next", a boot goes on with it.
+store_recipe() { # FOLDER
+    rm -rf "$state/incoming"
+    cp -R "$1" "$state/incoming"
+    [ -e "$1/domain" ] || text_of "$recipe/domain" >"$state/incoming/domain"
+    [ ! -d "$1/scripts" ] || chmod -R 700 "$state/incoming/scripts"
+    touch "$state/incoming/unfinished"
+    sync
+    mv "$state/incoming" "$state/next"
+    sync
+}
+
+take_next_recipe() {
+    [ -d "$state/next" ] || return 0
+    rm -rf "$recipe"
+    mv "$state/next" "$recipe"
+}
+
+# Each step can be repeated.
+set_up() {
+    take_next_recipe
+    trap 'touch "$recipe/failed"' EXIT
+    store_settings
+    rm -f "$state/people"
+    # shellcheck disable=SC2046 # one name a line
+    install_packages $(text_of "$recipe/packages")
+    write_files
+    wants_proxy || stop_proxy
+    sync # a secret must outlast whatever the script does with it
+    echo "Running the recipe's setup"
+    run_script setup || die "The recipe's setup failed; the lines above say why."
+    install_proxy
+    refresh_proxy
+    refresh_people
+    sync
+    rm "$recipe/unfinished"
+    sync
+    wait_for_app
+    trap - EXIT
+}
+
+job_apply() { # FOLDER
+    take_next_recipe
+    if [ -z "$(plan "$1")" ] && check >/dev/null 2>&1; then
+        rm -rf "$1"
+        refresh_proxy
+        refresh_people
+        return
+    fi
+    install_runner "$1/ppn-app"
+    store_recipe "$1"
+    rm -rf "$1"
+    set_up
+}
+
+job_resume() { ! is_interrupted || set_up; }
+
+job_update() {
+    upgrade_packages
+    run_script update || die "The recipe's update failed; the lines above say why."
+    sync
+}
+
+job() { # apply|resume|update [FOLDER]
+    if [ "$1" = resume ] && has_systemd; then systemctl is-system-running --wait >/dev/null || :; fi
+    if ! try_lock job; then
+        echo "Waiting for the work that is already running in the VM"
+        until try_lock job; do sleep 1; done
+    fi
+    "job_$1" "${2-}"
+}
+
+# The job has a session of its own and writes to a file, so it goes on when the caller's connection ends.
+run_detached() { # RUNNER JOB [FOLDER]
+    mkdir -p $state
+    chmod 700 $state
+    log=$(mktemp "$state/log.XXXXXX")
+    exec 3<"$log"
+    setsid sh "$1" job "$2" "${3-}" </dev/null >>"$log" 2>&1 3<&- &
+    mv "$log" "$state/log"
+    while kill -0 $! 2>/dev/null; do
+        cat <&3
+        sleep 1
+    done
+    cat <&3
+    wait $!
+}
+
+# The job gets its own copy, because the caller removes the folder when its connection ends.
+apply() { # FOLDER
+    plan "$1" >/dev/null
+    copy=$(mktemp -d)
+    cp -R "$1/." "$copy"
+    run_detached "$copy/ppn-app" apply "$copy"
+}
+
+[ "$(id -u)" = 0 ] || die "Run this as root."
+case ${1-}:$# in
+plan:2 | apply:2 | check:1 | watch:1 | refresh:2 | job:[23]) "$@" ;;
+update:1) run_detached $program update ;;
+install:*) shift && install_packages "$@" ;;
+secret:1) new_secret ;;
+settings:1) names_in "$state/settings" | sed '/\.ppn-new$/d' ;;
+logins:1) text_of "$state/logins" ;;
+*) die "usage: ppn-app check|update|logins|settings|secret|watch, ppn-app install PACKAGE..., ppn-app plan|apply FOLDER" ;;
+esac
