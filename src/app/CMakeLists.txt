@@ -17,3 +17,8 @@ endif()
 # ppn looks for the runner and the recipes in ../share/ppn from its own folder.
 configure_file(ppn-app.sh ${CMAKE_BINARY_DIR}/share/ppn/ppn-app COPYONLY)
 install(PROGRAMS ppn-app.sh DESTINATION share/ppn RENAME ppn-app)
+file(GLOB_RECURSE recipes RELATIVE ${PROJECT_SOURCE_DIR} CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/recipes/*)
+foreach(file ${recipes})
+    configure_file(${PROJECT_SOURCE_DIR}/${file} ${CMAKE_BINARY_DIR}/share/ppn/${file} COPYONLY)
+endforeach()
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/recipes DESTINATION share/ppn USE_SOURCE_PERMISSIONS)

@@ -48,8 +48,8 @@ run_script() ( # NAME [COMMAND-BEFORE-IT...]
     shift
     [ -s "$script" ] || exit 0
     if [ "$(head -c 2 "$script")" = '#!' ]; then set -- "$@" "$script"; else set -- "$@" /bin/sh -e "$script"; fi
-    PPN_DOMAIN=$(text_of "$recipe/domain")
-    export PPN_DOMAIN PPN_LOGINS="$state/logins"
+    PPN_DOMAIN=$(text_of "$recipe/domain") PPN_WEB=$(text_of "$recipe/web")
+    export PPN_DOMAIN PPN_WEB PPN_LOGINS="$state/logins"
     for PPN_SETTING in "$state"/settings/*; do
         case $PPN_SETTING in *'*' | *.ppn-new) continue ;; esac
         export "${PPN_SETTING##*/}=$(cat "$PPN_SETTING")"

@@ -19,7 +19,7 @@ mirror_fetch() { # SUITE [PACKAGE...]
     shift
     apt=(apt-get -qy -o "Dir::State=$mirror_cache" -o "Dir::State::status=$mirror_cache/status" -o "Dir::Cache=$mirror_cache"
         -o "Dir::Etc::SourceList=$mirror_cache/sources.list" -o Dir::Etc::SourceParts=/dev/null -o Dir::Etc::PreferencesParts=/dev/null
-        -o APT::Sandbox::User=root -o Acquire::Languages=none --no-install-recommends)
+        -o Dir::Cache::pkgcache=pkgcache.bin -o APT::Sandbox::User=root -o Acquire::Languages=none --no-install-recommends)
     mkdir -p "$mirror_cache"/{lists,archives}/partial "$mirror_cache/pool"
     exec {lock}>"$mirror_cache/lock"
     flock "$lock"
@@ -30,7 +30,8 @@ mirror_fetch() { # SUITE [PACKAGE...]
         { "${apt[@]}" update && "${apt[@]}" --download-only install "$@"; } >"$mirror_cache/log" 2>&1 ||
             { tail -n 5 "$mirror_cache/log"; echo "skipped: the packages cannot be downloaded"; exit 77; }
         (cd "$mirror_cache/archives" && for file in *.deb; do ln -f "$file" "../pool/${file//%/}"; done)
-        env -C "$mirror_cache" apt-ftparchive --db index.db packages pool >"$mirror_cache/Packages.new" 2>/dev/null &&
+        env -C "$mirror_cache" apt-ftparchive --no-md5 --no-sha1 --no-sha512 --db index.db packages pool \
+            >"$mirror_cache/Packages.new" 2>/dev/null &&
             mv "$mirror_cache"/Packages{.new,} || fail "apt-ftparchive"
         printf '%s\n' "$@" >>"$mirror_cache/fetched"
     fi

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: ISC
+name: website
+title: Website
+description: WordPress, for the office or under a domain of your own.
+system: debian-13
+memory: 1G
+ports: [80]
+web: 80
+packages: [wordpress, wordpress-l10n, apache2, libapache2-mod-php, php-curl, php-mbstring, php-xml, php-zip, mariadb-server, logrotate]
+
+settings:
+  TITLE:
+    ask: The title of the site
+    default: Our website
+  PASSWORD: # of the user "owner"
+    secret: true
+
+files:
+  /etc/wordpress/config-default.php: {from: website/config.php}
+  /usr/local/lib/website-setup.php: {from: website/setup.php}
+  /etc/apache2/sites-available/website.conf: |
+    <VirtualHost *:80>
+        DocumentRoot /usr/share/wordpress
+        Alias /wp-content /var/lib/wordpress/wp-content
+        php_value upload_max_filesize 64M
+        php_value post_max_size 64M
+        <Directory /usr/share/wordpress>
+            Options FollowSymLinks
+            FallbackResource /index.php
+            Require all granted
+        </Directory>
+        <Directory /var/lib/wordpress/wp-content>
+            Options FollowSymLinks
+            Require all granted
+        </Directory>
+        <Directory /var/lib/wordpress/wp-content/uploads>
+            php_admin_flag engine off
+        </Directory>
+        # If the database were ever empty, these pages would give the site to whoever comes first.
+        <Directory /usr/share/wordpress/wp-admin>
+            <FilesMatch "^(install|setup-config)\.php$">
+                Require all denied
+            </FilesMatch>
+        </Directory>
+    </VirtualHost>
+  # Apache would start 150 processes, which do not fit into the memory.
+  /etc/apache2/conf-enabled/website.conf: |
+    ServerName localhost
+    StartServers 2
+    MinSpareServers 1
+    MaxRequestWorkers 16
+    KeepAliveTimeout 1
+
+setup: |
+  # Each Debian has the theme of another year.
+  [ -e /etc/apache2/sites-enabled/website.conf ] ||
+      ppn-app install $(dpkg-query -Wf '${Recommends}' wordpress | grep -o 'wordpress-theme-[a-z]*' | head -n 1)
+  systemctl start mariadb
+  # The socket tells MariaDB who connects, so there is no password.
+  mariadb -e "CREATE DATABASE IF NOT EXISTS wordpress CHARACTER SET utf8mb4;
+      CREATE USER IF NOT EXISTS 'www-data'@localhost IDENTIFIED VIA unix_socket;
+      GRANT ALL ON wordpress.* TO 'www-data'@localhost"
+  echo "$PPN_DOMAIN" >/etc/wordpress/domain
+  for folder in . uploads plugins themes languages; do install -d -o www-data -g www-data /var/lib/wordpress/wp-content/$folder; done
+  # Apache serves the site only after it has its owner.
+  runuser -u www-data -- php /usr/local/lib/website-setup.php
+  (umask 077 && printf '%s\t%s\t%s\n' - owner "$PASSWORD" >"$PPN_LOGINS")
+  a2dissite -q 000-default >/dev/null
+  a2ensite -q website >/dev/null
+  systemctl reload-or-restart apache2
+
+# A new version of WordPress may change its tables.
+update: runuser -u www-data -- php /usr/local/lib/website-setup.php
+
+check: |
+  answer=$(curl -sS --noproxy '*' -o /dev/null -w '%{http_code} %{redirect_url}' \
+      ${PPN_DOMAIN:+-H "Host: $PPN_DOMAIN" -H 'X-Forwarded-Proto: https'} http://127.0.0.1/)
+  case $answer in *install.php*) ;; 200* | 30*) exit 0 ;; esac
+  echo "WordPress answers: $answer"
+  exit 1
