@@ -36,8 +36,9 @@ files:
         <Directory /var/lib/wordpress/wp-content/uploads>
             php_admin_flag engine off
         </Directory>
-        # If the database were ever empty, these pages would give the site to whoever comes first.
         <Directory /usr/share/wordpress/wp-admin>
+            FallbackResource disabled
+            # If the database were ever empty, these pages would give the site to whoever comes first.
             <FilesMatch "^(install|setup-config)\.php$">
                 Require all denied
             </FilesMatch>

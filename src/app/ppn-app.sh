@@ -146,7 +146,7 @@ write_files() {
         if file_is_edited "$path" && ! cmp -s "$path" "$recipe/files$path"; then
             kept=$state/replaced$path.$(date +%Y%m%d-%H%M%S)
             write "$kept" 600 <"$path"
-            echo "The earlier $path is kept as $kept"
+            [ ! -e "$state/files$path" ] || printf '%s was edited in the VM. That version is now %s\n' "$path" "$kept"
         fi
         mode=$(mode_of "$recipe/files$path")
         write "$path" "$mode" <"$recipe/files$path"
@@ -168,15 +168,16 @@ store_settings() {
 
 wants_proxy() { has_systemd && [ -s "$recipe/web" ] && [ "$(cat "$recipe/web")" != 443 ]; }
 
-# Port 80 is left to the app, so a domain's certificate is proven on port 443.
+# Port 80 is left to the app, so a domain's certificate is proven on port 443. Without a TLS setting of its own, such as
+# "protocols", Caddy would show the pool's certificate for the domain too.
 caddyfile() {
     port=$(cat "$recipe/web") domain=$(text_of "$recipe/domain")
     case $port$domain in *[!a-zA-Z0-9.-]*) die "The recipe's port or domain is not valid." ;; esac
     printf '%s\n' '# Written by ppn-app.' '{' 'admin unix//var/lib/caddy/admin.sock' 'auto_https disable_redirects' '}'
     [ ! -s /etc/ssl/ppn/cert.pem ] ||
         printf '%s\n' ':443 {' 'tls /etc/ssl/ppn/cert.pem /etc/ssl/ppn/key.pem' "reverse_proxy 127.0.0.1:$port" '}'
-    [ -z "$domain" ] || printf '%s\n' "$domain {" 'tls {' 'issuer acme {' disable_http_challenge '}' '}' \
-        "reverse_proxy 127.0.0.1:$port" '}'
+    [ -z "$domain" ] || printf '%s\n' "$domain {" 'tls {' 'protocols tls1.2 tls1.3' 'issuer acme {' \
+        disable_http_challenge '}' '}' "reverse_proxy 127.0.0.1:$port" '}'
 }
 
 stop_proxy() {
@@ -205,7 +206,7 @@ refresh_proxy() {
     fi
     [ ! -e /etc/ssl/ppn/key.pem ] || chown caddy /etc/ssl/ppn/key.pem
     text=$(caddyfile)
-    [ "$text" != "$(text_of "$state/Caddyfile")" ] || return 0
+    [ "$text" != "$(text_of "$state/Caddyfile")" ] || systemctl --quiet is-failed caddy || return 0
     echo "$text" | write /etc/caddy/Caddyfile 644
     systemctl restart caddy || die "Caddy, which serves HTTPS, does not start. In the VM, journalctl -u caddy says why."
     echo "$text" | write "$state/Caddyfile" 644
@@ -279,16 +280,16 @@ watch() {
             report failed
         fi
         # It runs beside the checks, so that a slow script does not look like a silent app.
-        [ -e "$recipe/unfinished" ] || [ $pause = 5 ] || sh $program refresh $round &
+        if [ $pause = 30 ] || [ $((round % 10)) = 9 ]; then sh $program refresh $round & fi
         round=$((round + 1))
         sleep $pause
     done
 }
 
 refresh() { # ROUND
-    try_lock job || return 0
-    [ $(($1 % 10)) != 0 ] || refresh_proxy
+    [ -d "$recipe" ] && [ ! -e "$recipe/unfinished" ] && try_lock job || return 0
     refresh_people
+    [ $(($1 % 10)) != 9 ] || refresh_proxy
 }
 
 # ---- plan and apply ----
@@ -414,7 +415,7 @@ job_update() {
 job() { # apply|resume|update [FOLDER]
     if [ "$1" = resume ] && has_systemd; then systemctl is-system-running --wait >/dev/null || :; fi
     if ! try_lock job; then
-        echo "Waiting for the work that is already running in the VM"
+        [ "$1" = resume ] || echo "Waiting for the work that is already running in the VM"
         until try_lock job; do sleep 1; done
     fi
     "job_$1" "${2-}"
@@ -426,8 +427,9 @@ run_detached() { # RUNNER JOB [FOLDER]
     chmod 700 $state
     log=$(mktemp "$state/log.XXXXXX")
     exec 3<"$log"
-    setsid sh "$1" job "$2" "${3-}" </dev/null >>"$log" 2>&1 3<&- &
+    exec 4>>"$log"
     mv "$log" "$state/log"
+    setsid sh "$1" job "$2" "${3-}" </dev/null >&4 2>&1 3<&- 4>&- &
     while kill -0 $! 2>/dev/null; do
         cat <&3
         sleep 1
