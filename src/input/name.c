@@ -5,8 +5,7 @@
 
 #include "input/text.h"
 
-/* Keeps letters and digits, with one '-' for whatever is between them. */
-static void suggest(const char *text, char name[static PPN_NAME_MAX + 1])
+void input_suggest_name(const char *text, char name[static PPN_NAME_MAX + 1])
 {
     size_t size = 0;
     for (; *text != '\0' && size < PPN_NAME_MAX; text++) {
@@ -23,7 +22,7 @@ enum ppn_error input_new_name(const char *text, struct ppn_failure *failure)
     char name[PPN_NAME_MAX + 1];
     if (ppn_name_valid(text))
         return PPN_OK;
-    suggest(text, name);
+    input_suggest_name(text, name);
     return ppn_fail(failure, PPN_ERROR_INVALID,
                     "'%.70s' is not a valid name: 1 to %d of a-z, 0-9 and '-', with no '-' at "
                     "either end; try %s",

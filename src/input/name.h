@@ -10,6 +10,9 @@
  * typed. After INVALID, the failure's text suggests a valid name. */
 enum ppn_error input_new_name(const char *text, struct ppn_failure *failure) PPN_CHECK;
 
+/* Keeps letters and digits, with one '-' for whatever is between them. It may be empty. */
+void input_suggest_name(const char *text, char name[static PPN_NAME_MAX + 1]);
+
 /* A reference to a VM or node that exists: "web", "Web", "web.ppn" and "web.ppn." give "web", as
  * in DNS. False: it can be no name. */
 bool input_known_name(const char *text, char name[static PPN_NAME_MAX + 1]);

@@ -6,6 +6,7 @@
 #include <yaml.h>
 
 #include "input/text.h"
+#include "input/yaml_error.h"
 
 enum { MIME_SEARCH_SIZE = 4096 }; /* cloud-init looks this far for MIME-Version */
 
@@ -62,31 +63,13 @@ static enum form form_of(struct ppn_slice text)
     return FORM_UNKNOWN;
 }
 
-static uint32_t line_at(struct ppn_slice text, size_t offset)
-{
-    uint32_t line = 1;
-    for (size_t i = 0; i < offset && i < text.size; i++)
-        line += text.data[i] == '\n';
-    return line;
-}
-
-static bool indented_with(struct ppn_slice text, uint32_t number, const char *blank)
-{
-    struct ppn_slice line = {0};
-    while (number-- > 0)
-        line = input_line(&text);
-    while (input_begins(line, " "))
-        line = input_after(line, 1);
-    return input_begins(line, blank);
-}
-
 static enum ppn_error explain_yaml(const yaml_parser_t *parser, struct ppn_slice text,
                                    struct input_user_data *data, struct ppn_failure *failure)
 {
-    if (parser->problem == NULL)
-        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    data->line = parser->error == YAML_READER_ERROR ? line_at(text, parser->problem_offset)
-                                                    : (uint32_t)parser->problem_mark.line + 1;
+    struct ppn_failure why;
+    enum ppn_error error = input_yaml_error(parser, text, &data->line, &why);
+    if (error != PPN_ERROR_INVALID)
+        return ppn_fail(failure, error, "%s", why.text);
     /* cloud-init's parser takes "[a:, b]", and libyaml does not. */
     if (strcmp(parser->problem, "found unexpected ':'") == 0) {
         (void)ppn_fail(&data->note, PPN_ERROR_INVALID,
@@ -101,13 +84,7 @@ static enum ppn_error explain_yaml(const yaml_parser_t *parser, struct ppn_slice
                        parser->problem);
         return PPN_OK;
     }
-    if (indented_with(text, data->line, "\t") || indented_with(text, data->line, "\xc2\xa0"))
-        return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "YAML cannot be indented with tabs or no-break spaces; use plain spaces");
-    size_t begun = parser->context != NULL ? parser->context_mark.line + 1 : data->line;
-    return ppn_fail(failure, PPN_ERROR_INVALID,
-                    "this is not YAML (%s); check the indentation and the quotes from line %zu on",
-                    parser->problem, begun);
+    return ppn_fail(failure, error, "%s", why.text);
 }
 
 static struct ppn_slice scalar(const yaml_node_t *node)
@@ -195,7 +172,7 @@ static enum ppn_error check_yaml(struct ppn_slice text, enum form form,
     yaml_parser_delete(&parser);
     size_t odd = input_find(text, "\n\xc2\xa0");
     if (error == PPN_OK && odd < text.size) {
-        data->line = line_at(text, odd + 1);
+        data->line = input_line_at(text, odd + 1);
         (void)ppn_fail(&data->note, PPN_ERROR_INVALID,
                        "this line begins with a no-break space, which does not indent it; use "
                        "plain spaces");
@@ -241,7 +218,7 @@ static enum ppn_error read_text(struct ppn_slice file, struct ppn_slice text,
     }
     bool yaml = form != FORM_SCRIPT && form != FORM_OTHER;
     if (input_utf8_size(text) < text.size) {
-        data->line = line_at(text, input_utf8_size(text));
+        data->line = input_line_at(text, input_utf8_size(text));
         (void)ppn_fail(yaml ? failure : &data->note, PPN_ERROR_INVALID,
                        "this line is not UTF-8, so cloud-init cannot read the file; save it as "
                        "UTF-8, or convert it: iconv -f WINDOWS-1252 -t UTF-8");

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* A recipe, as docs/manual/recipes.md describes it. Its texts belong to the document, and are ""
+ * if absent unless a comment says otherwise. */
+
+#include "app/core/recipe_yaml.h"
+#include "base/publication.h"
+#include "input/port.h"
+
+enum {
+    APP_PORTS_MAX = PPN_PUBLICATIONS_OF_VM_MAX,
+    APP_PACKAGES_MAX = 128,
+    APP_FILES_MAX = 128, /* that a recipe or a Compose file names; a folder counts as one */
+    APP_SETTINGS_MAX = 32,
+    APP_PATH_MAX = 240,
+    APP_SCRIPTS = 4
+};
+
+extern const char *const app_script_names[APP_SCRIPTS];
+
+struct app_file {
+    const char *path;            /* in the guest; absolute and clean */
+    const char *text;            /* NULL: it comes from a file or folder */
+    char from[APP_PATH_MAX + 1]; /* clean, and relative to the recipe's folder */
+    uint32_t line;
+};
+
+struct app_setting {
+    const char *name; /* of an environment variable */
+    const char *ask;
+    const char *default_value; /* NULL: it has none */
+    bool secret;
+};
+
+struct app_recipe {
+    const char *name, *title, *description, *system;
+    const char *address;               /* as ppn_app_address_valid takes it */
+    uint64_t memory_bytes, disk_bytes; /* like the next two, 0 if absent */
+    uint16_t cpus, web;
+    bool lan;
+    size_t port_count, package_count, file_count, setting_count;
+    struct input_port ports[APP_PORTS_MAX];
+    const char *packages[APP_PACKAGES_MAX];
+    struct app_file files[APP_FILES_MAX];
+    struct app_setting settings[APP_SETTINGS_MAX];
+    const char *scripts[APP_SCRIPTS];
+};
+
+/* After false, the document has the mistake. */
+bool app_recipe_read(struct app_yaml *yaml, struct app_recipe *recipe);
+
+/* Writes a relative path without ".", ".." and needless slashes; "." for the folder itself. Returns
+ * NULL, or why it cannot be taken, in words that follow the path. */
+const char *app_path_clean(const char *path, char clean[static APP_PATH_MAX + 1]);

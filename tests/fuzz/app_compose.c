@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "app/core/compose.h"
+#include "base/assert.h"
+#include "fuzz.h"
+#include "input/text.h"
+
+static void check(const struct app_compose *compose)
+{
+    char clean[APP_PATH_MAX + 1];
+    PPN_ASSERT(compose->address[0] == '\0' || ppn_app_address_valid(compose->address));
+    PPN_ASSERT(compose->port_count <= APP_PORTS_MAX);
+    for (size_t i = 0; i < compose->port_count; i++)
+        PPN_ASSERT(compose->ports[i].port != 0 &&
+                   (compose->ports[i].udp || compose->ports[i].port != 22));
+    for (size_t i = 0; i < compose->file_count; i++)
+        PPN_ASSERT(app_path_clean(compose->files[i].path, clean) == NULL &&
+                   strcmp(clean, compose->files[i].path) == 0);
+}
+
+/* The input is a Compose file, and its .env from the line "#.env" on. */
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    static struct app_env env;
+    static struct app_compose compose;
+    struct app_yaml yaml;
+    size_t cut = input_find(ppn_slice(data, size), "#.env");
+    if (app_yaml_load(&yaml, ppn_slice(data, cut)) &&
+        app_env_read(&env, input_after(ppn_slice(data, size), cut), &yaml.mistake) &&
+        app_compose_read(&yaml, &env, &compose))
+        check(&compose);
+    else
+        PPN_ASSERT(yaml.mistake.why.text[0] != '\0' && yaml.mistake.line <= size + 2);
+    app_yaml_free(&yaml);
+    return 0;
+}
