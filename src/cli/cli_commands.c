@@ -70,6 +70,7 @@ extern const struct cli_command cli_person, cli_people;
 extern const struct cli_command cli_web;
 extern const struct cli_command cli_history;
 extern const struct cli_command cli_stick;
+extern const struct cli_command cli_up;
 
 /* Defines a command in this table. Its completion rules are in cli_complete.c. */
 #define COMMAND(...)                                                                               \
@@ -91,6 +92,7 @@ const struct cli_command *const cli_commands[] = {
             "  --dry-run        only show where it would go\n"
             "\nAn IMAGE that \"ppn image pull\" lists is downloaded if no node has it.\n",
             cmd_run, CLI_GROUP_EVERYDAY, "ppn run debian-13 --name web --memory 2G\n"),
+    &cli_up,
     COMMAND("ls", "", "Lists all VMs of the network", "", cmd_ps, CLI_GROUP_EVERYDAY, "ppn ls\n"),
     COMMAND("ssh", "[OPTION OF SSH]... [USER@]VM [COMMAND]",
             "Logs in to a VM, or runs a command there", "", cmd_ssh, CLI_GROUP_EVERYDAY,

@@ -59,7 +59,7 @@ static const struct rule values[] = {
     {"|--vms|", "keep stop kill"},
     {"|--ports|", "keep close"},
     {"|--socket|--ssh-key|--user-data|--export|--key|--recovery|--operator|--file|--folder|"
-     "--package|--iso|--iso2|",
+     "--package|--iso|--iso2|--env-file|",
      ":files"},
     {NULL, NULL}};
 

@@ -64,7 +64,7 @@ static struct ppn_slice field(const struct reading *reading, const yaml_node_t *
 /* ---- ports ---- */
 
 /* Takes what follows the last separator off *text; all of it if there is none. */
-static struct ppn_slice take_last(struct ppn_slice *text, char separator)
+static struct ppn_slice take_last(struct ppn_slice *text, uint8_t separator)
 {
     size_t at = text->size;
     while (at > 0 && text->data[at - 1] != separator)

@@ -48,8 +48,9 @@ const char *app_path_clean(const char *path, char clean[static APP_PATH_MAX + 1]
         if (part == 2 && strncmp(path, "..", part) == 0) {
             if (size == 0)
                 return outside;
-            while (size > 0 && clean[--size] != '/')
-                continue;
+            do
+                size--;
+            while (size > 0 && clean[size] != '/');
         } else if (part > 1 || (part == 1 && path[0] != '.')) {
             if (size + 1 + part > APP_PATH_MAX)
                 return "is too long; shorten it";

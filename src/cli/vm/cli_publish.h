@@ -4,11 +4,13 @@
 /* Published ports, for ppn publish, ppn run --publish and ppn show. */
 
 #include "cli/common/cli.h"
+#include "input/port.h"
 
-#define CLI_PUBLISH_USAGE "a port is 443, 8080:80 (the VM's port comes last) or 53/udp"
+#define CLI_PUBLISH_USAGE INPUT_PORT_RULE
 
-/* Parses "443", "8080:80" or "53/udp" into the body. False: invalid. Changes the text. */
-bool cli_publish_parse(char *text, json_t *body);
+/* Parses "443", "8080:80" or "53/udp" into the body. False: invalid. */
+bool cli_publish_parse(const char *text, json_t *body);
+bool cli_publish_set(const struct input_port *port, json_t *body);
 /* Publishes it and says where the VM answers. Takes the body over. */
 int cli_publish(struct cli *cli, const char *vm, json_t *body);
 /* Prints the addresses of this VM's published ports, from the API's list. */

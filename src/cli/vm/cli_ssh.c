@@ -2,6 +2,7 @@
 #include "cli/vm/cli_ssh.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +15,7 @@
 #include "cli/common/cli_print.h"
 #include "input/name.h"
 
-enum { FILE_MAX = CLI_SSH_FOLDER_MAX + 32, TARGET_MAX = 512 };
+enum { FILE_MAX = CLI_SSH_FOLDER_MAX + 32, TARGET_MAX = 512, OUTPUT_LINE_MAX = 2048 };
 
 static const char *const names[] = {"key", "key.pub", "key-cert.pub", "known", "config", "new"};
 
@@ -44,19 +45,39 @@ bool cli_ssh_vm_name(const char *destination, size_t size, char vm[static CLI_SS
            snprintf(vm, CLI_SSH_VM_MAX, "%s.%s", name, node) > 0;
 }
 
-/* Runs a program and waits for it: its exit code, or -1. */
-static int run_program(char *const *arguments)
+static void pass_lines(int fd, const struct cli_ssh_command *command)
 {
-    int status;
-    pid_t child = fork();
-    if (child < 0)
-        return -1;
+    char line[OUTPUT_LINE_MAX];
+    FILE *output = fdopen(fd, "r");
+    while (output != NULL && ended_by == 0 && fgets(line, sizeof(line), output) != NULL) {
+        line[strcspn(line, "\n")] = '\0';
+        command->on_line(command->context, line);
+    }
+    (void)(output != NULL ? fclose(output) : close(fd));
+}
+
+/* Runs a program and waits for it: its exit code, or -1. `command` may be NULL. */
+static int run_program(char *const *arguments, const struct cli_ssh_command *command)
+{
+    int status, ends[2] = {-1, -1};
+    pid_t child = command == NULL || pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
     if (child == 0) {
+        if (command != NULL &&
+            (dup2(command->input, STDIN_FILENO) < 0 || dup2(ends[1], STDOUT_FILENO) < 0))
+            _exit(127);
         (void)execvp(arguments[0], arguments);
         (void)fprintf(stderr, "ppn: %s: %s; install it: sudo apt install openssh-client\n",
                       arguments[0], strerror(errno));
         _exit(127);
     }
+    if (ends[0] >= 0) {
+        (void)close(ends[1]);
+        pass_lines(ends[0], command);
+    }
+    if (child < 0)
+        return -1;
+    if (ended_by != 0)
+        (void)kill(child, SIGTERM);
     while (waitpid(child, &status, 0) < 0)
         if (errno == EINTR && ended_by != 0)
             (void)kill(child, SIGTERM);
@@ -171,7 +192,7 @@ static json_t *login_request(const struct cli *cli, const char *folder)
     (void)path_of(folder, "key.pub", public);
     if (!has_content(key) || !has_content(public)) {
         (void)unlink(key);
-        if (run_program(keygen) != 0)
+        if (run_program(keygen, NULL) != 0)
             return NULL;
     }
     if (!cli_read_file(public, PPN_SSH_KEY_TEXT_MAX, &text, &size)) {
@@ -257,10 +278,12 @@ static const char *folder_in_memory(void)
     return access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp";
 }
 
-int cli_ssh_run(struct cli *cli, const char *vm, const char *program, int count, char **words)
+static int run_with_key(struct cli *cli, const char *vm, const char *program, int count,
+                        char **words, const struct cli_ssh_command *command)
 {
     static const int signals[] = {SIGTERM, SIGHUP, SIGINT, SIGQUIT};
     struct sigaction action = {.sa_handler = on_signal}; /* no SA_RESTART: waitpid must return */
+    struct sigaction before[sizeof(signals) / sizeof(signals[0])];
     char folder[CLI_SSH_FOLDER_MAX], config[FILE_MAX];
     char *arguments[CLI_SSH_WORDS_MAX + 4] = {(char *)program, "-F", config};
     if (count > CLI_SSH_WORDS_MAX)
@@ -271,7 +294,7 @@ int cli_ssh_run(struct cli *cli, const char *vm, const char *program, int count,
     if (size < 0 || size >= (int)sizeof(folder) || mkdtemp(folder) == NULL)
         return cli_ssh_error(cli, folder);
     for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
-        (void)sigaction(signals[i], &action, NULL);
+        (void)sigaction(signals[i], &action, &before[i]);
     (void)signal(SIGCHLD, SIG_DFL); /* waitpid fails if the parent left it ignored */
     (void)path_of(folder, "config", config);
     int code = cli_ssh_prepare(cli, folder, vm, "*");
@@ -282,8 +305,21 @@ int cli_ssh_run(struct cli *cli, const char *vm, const char *program, int count,
                       cli->command->name, vm, vm);
         code = CLI_REFUSED;
     } else if (code == CLI_OK && ended_by == 0) {
-        code = run_program(arguments);
+        code = run_program(arguments, command);
     }
     cli_ssh_forget(folder);
+    for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
+        (void)sigaction(signals[i], &before[i], NULL);
     return code == CLI_OK && ended_by != 0 ? 128 + ended_by : code;
+}
+
+int cli_ssh_run(struct cli *cli, const char *vm, const char *program, int count, char **words)
+{
+    return run_with_key(cli, vm, program, count, words, NULL);
+}
+
+int cli_ssh_command(struct cli *cli, const char *vm, const struct cli_ssh_command *command)
+{
+    char *words[] = {"-T", "vm", (char *)command->line};
+    return run_with_key(cli, vm, "ssh", 3, words, command);
 }

@@ -28,6 +28,16 @@ bool cli_ssh_vm_name(const char *destination, size_t size, char vm[static CLI_SS
  * person's own settings are not used. */
 int cli_ssh_run(struct cli *cli, const char *vm, const char *program, int count, char **words);
 
+/* Runs a line in the VM's shell, with the file `input` as its standard input. `on_line` gets each
+ * line of its standard output as the guest wrote it, without the LF; a long one comes in parts. */
+struct cli_ssh_command {
+    const char *line;
+    int input;
+    void (*on_line)(void *context, char *line);
+    void *context;
+};
+int cli_ssh_command(struct cli *cli, const char *vm, const struct cli_ssh_command *command);
+
 /* Fills an existing folder with a key, its certificate, the VM's host key, and the file "config",
  * which applies them to the host pattern `hosts`. One caller at a time for each folder. It may
  * also return CLI_SSH_NO_KEYS, and prints nothing then: the guest has no cloud-init, so it knows none

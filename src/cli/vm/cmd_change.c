@@ -5,6 +5,7 @@
 #include "base/vm_fields.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
+#include "cli/vm/cli_change.h"
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_iso.h"
 #include "input/name.h"
@@ -81,8 +82,7 @@ static void print_advice(const json_t *body, const json_t *vm)
                       cli_text(vm, "node"), name, required);
 }
 
-/* Posts the change and prints its result. Releases `body`. */
-static int change(struct cli *cli, const char *typed, json_t *body)
+int cli_change_vm(struct cli *cli, const char *typed, json_t *body)
 {
     char target[TARGET_MAX];
     json_t *answer = NULL;
@@ -96,7 +96,8 @@ static int change(struct cli *cli, const char *typed, json_t *body)
         wait_until_listed(cli, vm);
     if (vm != NULL && !cli->json) {
         for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++)
-            if (json_object_get(body, ppn_vm_config_fields.rows[i].key) != NULL)
+            if (json_object_get(body, ppn_vm_config_fields.rows[i].key) != NULL &&
+                ppn_vm_config_fields.rows[i].option != NULL)
                 print_field(&ppn_vm_config_fields.rows[i], vm);
         print_advice(body, vm);
     }
@@ -145,7 +146,7 @@ static int change_by_options(struct cli *cli, int argc, char **argv, enum cli_fi
     if (code == CLI_OK)
         code = cli_iso_add_files(cli, body, false);
     if (code == CLI_OK)
-        return change(cli, argv[optind], body);
+        return cli_change_vm(cli, argv[optind], body);
     json_decref(body);
     return code;
 }
@@ -171,7 +172,7 @@ static int cmd_rename(struct cli *cli, int argc, char **argv)
         return cli->exit;
     if (input_new_name(argv[optind + 1], &why) != PPN_OK)
         return cli_usage(cli, "%s", why.text);
-    return change(cli, argv[optind], json_pack("{s:s}", "name", argv[optind + 1]));
+    return cli_change_vm(cli, argv[optind], json_pack("{s:s}", "name", argv[optind + 1]));
 }
 
 static int cmd_eject(struct cli *cli, int argc, char **argv)
@@ -180,7 +181,7 @@ static int cmd_eject(struct cli *cli, int argc, char **argv)
         ;
     if (!cli_arguments(cli, argc, 1, 1))
         return cli->exit;
-    return change(cli, argv[optind], json_pack("{s:s, s:s}", "iso", "", "iso2", ""));
+    return cli_change_vm(cli, argv[optind], json_pack("{s:s, s:s}", "iso", "", "iso2", ""));
 }
 
 const struct cli_command cli_eject = {

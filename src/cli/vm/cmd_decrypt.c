@@ -52,7 +52,7 @@ static bool write_at(struct decrypt *decrypt, uint64_t offset, const void *bytes
 static bool write_header(struct decrypt *decrypt, uint64_t start, const char *name, uint64_t size)
 {
     char header[EXPORT_BLOCK];
-    export_tar_header(name, size, header);
+    (void)export_tar_header(name, 0600, size, header);
     return write_at(decrypt, start - EXPORT_BLOCK, header, sizeof(header));
 }
 

@@ -67,7 +67,7 @@ static bool pad(struct export *export, size_t more_blocks)
 static bool append_header(struct export *export, const char *name, uint64_t size)
 {
     char header[BLOCK];
-    export_tar_header(name, size, header);
+    (void)export_tar_header(name, 0600, size, header);
     return append(export, ppn_slice(header, BLOCK));
 }
 

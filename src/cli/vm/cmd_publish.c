@@ -45,22 +45,17 @@ static void where(const json_t *port, bool all, char *text, size_t capacity)
     }
 }
 
-bool cli_publish_parse(char *text, json_t *body)
+bool cli_publish_set(const struct input_port *port, json_t *body)
 {
-    char *slash = strchr(text, '/'), *colon = strchr(text, ':');
-    uint32_t port, vm_port;
-    const char *protocol = slash != NULL ? slash + 1 : "tcp";
-    if (slash != NULL)
-        *slash = '\0';
-    if (colon != NULL)
-        *colon = '\0';
-    if (!cli_parse_count(text, 1, UINT16_MAX, &port) ||
-        !cli_parse_count(colon != NULL ? colon + 1 : text, 1, UINT16_MAX, &vm_port) ||
-        (strcmp(protocol, "tcp") != 0 && strcmp(protocol, "udp") != 0))
-        return false;
-    return json_object_set_new(body, "port", json_integer(port)) == 0 &&
-           json_object_set_new(body, "vm_port", json_integer(vm_port)) == 0 &&
-           json_object_set_new(body, "protocol", json_string(protocol)) == 0;
+    return json_object_update_new(body,
+                                  json_pack("{s:i, s:i, s:s}", "port", port->port, "vm_port",
+                                            port->vm_port, "protocol", port->udp ? "udp" : "tcp")) == 0;
+}
+
+bool cli_publish_parse(const char *text, json_t *body)
+{
+    struct input_port port;
+    return input_published_port(ppn_slice(text, strlen(text)), &port) && cli_publish_set(&port, body);
 }
 
 /* Prints the steps for the owner of the domain. */

@@ -218,7 +218,7 @@ static int publish(struct cli *cli, const struct run_request *ask, const json_t 
     return cli_finish(code);
 }
 
-static int run(struct cli *cli, struct run_request *ask)
+static int run(struct cli *cli, struct run_request *ask, json_t **made)
 {
     bool iso = json_object_get(ask->body, "image") == NULL;
     struct running running = {.cli = cli,
@@ -237,7 +237,8 @@ static int run(struct cli *cli, struct run_request *ask)
         run_request_set(ask, "fresh", json_true());
     if (ask->wait_ready)
         run_request_set(ask, "wait_ready", json_true());
-    explain_interrupt(ask);
+    if (made == NULL)
+        explain_interrupt(ask);
     api_client_timeout(cli_api(cli), 0);
     if (!cli->json && !cli->progress) /* a person is told the id when it is needed */
         (void)fprintf(stderr, "Request %s\n", ask->id);
@@ -256,7 +257,9 @@ static int run(struct cli *cli, struct run_request *ask)
             cli_protect_tell_new(cli, ask->body, running.vm);
         int code = publish(cli, ask, running.vm);
         int guest = check_guest(cli, ask, running.vm);
-        if (cli->terminal && !cli->json)
+        if (made != NULL)
+            *made = json_incref(running.vm);
+        else if (cli->terminal && !cli->json)
             tell_way_in(ask, running.vm);
         json_decref(running.vm);
         return code != CLI_OK ? code : guest;
@@ -355,19 +358,24 @@ static void default_cpu_type(struct cli *cli, json_t *body)
     json_decref(catalog);
 }
 
+int run_request_send(struct cli *cli, struct run_request *ask, json_t **made)
+{
+    int code = check_firmware(cli, ask);
+    if (code != CLI_OK)
+        return code;
+    default_cpu_type(cli, ask->body);
+    code = cli_iso_add_files(cli, ask->body, ask->dry_run);
+    if (code == CLI_OK && !ask->dry_run && json_object_get(ask->body, "image") != NULL)
+        code = pull_if_missing(cli, ask);
+    if (code != CLI_OK)
+        return code;
+    return ask->dry_run ? run_explain(cli, ask) : run(cli, ask, made);
+}
+
 static int run_or_ask(struct cli *cli, int argc, char **argv, bool question)
 {
     struct run_request ask = {.dry_run = question};
-    bool read = run_request_read(cli, &ask, argc, argv);
-    int code = read ? check_firmware(cli, &ask) : cli->exit;
-    if (read && code == CLI_OK)
-        default_cpu_type(cli, ask.body);
-    if (read && code == CLI_OK)
-        code = cli_iso_add_files(cli, ask.body, ask.dry_run);
-    if (read && code == CLI_OK && !ask.dry_run && json_object_get(ask.body, "image") != NULL)
-        code = pull_if_missing(cli, &ask);
-    if (read && code == CLI_OK)
-        code = ask.dry_run ? run_explain(cli, &ask) : run(cli, &ask);
+    int code = run_request_read(cli, &ask, argc, argv) ? run_request_send(cli, &ask, NULL) : cli->exit;
     run_request_free(&ask);
     return code;
 }

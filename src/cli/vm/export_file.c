@@ -77,18 +77,27 @@ void export_file_close(struct export_file *file)
 }
 
 /* POSIX ustar. From 8 GiB on the size is in base 256, which all current tars read. */
-void export_tar_header(const char *name, uint64_t size, char header[static EXPORT_BLOCK])
+bool export_tar_header(const char *name, unsigned mode, uint64_t size,
+                       char header[static EXPORT_BLOCK])
 {
-    enum { MODE = 100, SIZE = 124, TIME = 136, SUM = 148, TYPE = 156, MAGIC = 257, NUMBER = 12 };
-    static const char owner[] = "0000600\0"
-                                "0000000\0"
+    enum { MODE = 100, OWNER = 108, SIZE = 124, TIME = 136, SUM = 148, TYPE = 156, MAGIC = 257 };
+    enum { PREFIX = 345, PREFIX_MAX = 155, NUMBER = 12 };
+    static const char owner[] = "0000000\0"
                                 "0000000",
                       magic[] = "ustar\0"
                                 "00";
     unsigned sum = 0;
     memset(header, 0, EXPORT_BLOCK);
+    if (strlen(name) >= MODE) {
+        const char *slash = strchr(name + strlen(name) - MODE, '/');
+        if (slash == NULL || slash - name > PREFIX_MAX)
+            return false;
+        memcpy(header + PREFIX, name, (size_t)(slash - name));
+        name = slash + 1;
+    }
     (void)snprintf(header, MODE, "%s", name);
-    memcpy(header + MODE, owner, sizeof(owner));
+    (void)snprintf(header + MODE, OWNER - MODE, "%07o", mode & 0777);
+    memcpy(header + OWNER, owner, sizeof(owner));
     if (snprintf(header + SIZE, NUMBER, "%011" PRIo64, size) >= NUMBER) {
         struct ppn_writer writer = ppn_writer(header + SIZE, NUMBER);
         ppn_write_u32(&writer, UINT32_C(1) << 31);
@@ -101,4 +110,5 @@ void export_tar_header(const char *name, uint64_t size, char header[static EXPOR
     for (size_t i = 0; i < EXPORT_BLOCK; i++)
         sum += (uint8_t)header[i];
     (void)snprintf(header + SUM, TYPE - SUM - 1, "%06o", sum & 0777777);
+    return true;
 }

@@ -24,4 +24,6 @@ int export_file_finish(struct export_file *file);
 /* Closes the file, and deletes it unless it was finished. */
 void export_file_close(struct export_file *file);
 
-void export_tar_header(const char *name, uint64_t size, char header[static EXPORT_BLOCK]);
+/* The header of a regular file in a tar. False: the name is too long for it. */
+bool export_tar_header(const char *name, unsigned mode, uint64_t size,
+                       char header[static EXPORT_BLOCK]);

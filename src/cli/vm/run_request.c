@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/limits.h"
 #include "base/name.h"
 #include "cli/image/disk_text.h"
@@ -177,33 +178,52 @@ static bool take_image(struct cli *cli, struct run_request *ask, const char *typ
     return false;
 }
 
-bool run_request_read(struct cli *cli, struct run_request *ask, int argc, char **argv)
+static void add_options(struct option list[static CLI_FIELD_OPTIONS_MAX], const struct option *more)
+{
+    size_t count = 0;
+    while (list[count].name != NULL)
+        count++;
+    do {
+        PPN_ASSERT(count < CLI_FIELD_OPTIONS_MAX);
+        list[count++] = *more;
+    } while (more++->name != NULL);
+}
+
+bool run_request_options(struct cli *cli, struct run_request *ask, int argc, char **argv,
+                         const struct run_more *more)
 {
     struct ppn_request_id id;
     struct cli_field_options options;
     int letter;
     cli_field_options(&options, CLI_FIELDS_RUN, own_options);
+    if (more != NULL)
+        add_options(options.list, more->options);
     cli_new_request_id(&id);
     ppn_request_id_text(&id, ask->id);
     ask->body = json_object();
     ask->keys = json_array();
     ask->ports = json_array();
     while ((letter = cli_getopt(cli, argc, argv, "hm:p:", options.list)) != -1) {
-        int code = take_option(cli, ask, letter);
+        int code = more != NULL && letter >= RUN_MORE_OPTIONS
+                       ? more->take(cli, letter, more->context)
+                       : take_option(cli, ask, letter);
         if (code != CLI_OK) {
             cli->exit = code;
             return false;
         }
     }
-    bool iso = json_object_get(ask->body, "iso") != NULL;
-    bool by_hand = iso || json_object_get(ask->body, "windows") != NULL;
-    if (!cli_arguments(cli, argc, iso ? 0 : 1, 1))
-        return false;
+    return cli->exit < 0;
+}
+
+bool run_request_finish(struct cli *cli, struct run_request *ask, const char *image)
+{
+    bool by_hand =
+        json_object_get(ask->body, "iso") != NULL || json_object_get(ask->body, "windows") != NULL;
     if (ask->alone && json_object_get(ask->body, "group") != NULL) {
         (void)cli_usage(cli, "give --group or --alone, not both");
         return false;
     }
-    if (optind < argc && !take_image(cli, ask, argv[optind]))
+    if (image != NULL && !take_image(cli, ask, image))
         return false;
     if (ask->alone) /* it gets a group of its own */
         run_request_set(ask, "group", json_string(ask->id));
@@ -221,6 +241,13 @@ bool run_request_read(struct cli *cli, struct run_request *ask, int argc, char *
     if (json_array_size(ask->keys) > 0)
         run_request_set(ask, "ssh_keys", json_incref(ask->keys));
     return true;
+}
+
+bool run_request_read(struct cli *cli, struct run_request *ask, int argc, char **argv)
+{
+    return run_request_options(cli, ask, argc, argv, NULL) &&
+           cli_arguments(cli, argc, json_object_get(ask->body, "iso") != NULL ? 0 : 1, 1) &&
+           run_request_finish(cli, ask, optind < argc ? argv[optind] : NULL);
 }
 
 void run_request_free(struct run_request *ask)

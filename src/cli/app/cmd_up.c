@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: ISC
+
+/* ppn up. It first reads and packs everything and finds the changes, so that a mistake changes
+ * nothing. Each later step compares before it acts, so the same command goes on after any failure.
+ * Ports are published last, so that nobody reaches an app that is half set up. */
+
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/app/up_guest.h"
+#include "cli/app/up_tar.h"
+#include "cli/app/up_vm.h"
+#include "cli/common/cli_print.h"
+#include "cli/common/cli_task.h"
+#include "cli/sign/cli_ask.h"
+#include "cli/vm/cli_change.h"
+#include "cli/vm/cli_publish.h"
+#include "input/text.h"
+
+enum { OPTION_SET = RUN_MORE_OPTIONS, OPTION_DOMAIN, OPTION_ENV, OPTION_LIST, OPTION_YES };
+
+struct up {
+    struct cli *cli;
+    struct run_request ask;
+    struct up_source source;
+    json_t *values; /* of the settings that were given */
+    const char *domain, *env_path;
+    bool list, yes;
+    json_t *vm; /* NULL while it does not exist */
+    FILE *tar;
+    json_t *changes;     /* for people */
+    json_t *fields;      /* the change of an existing VM */
+    json_t *ports;       /* the publications that it lacks */
+    bool switches_https; /* on */
+    struct ppn_app app;
+};
+
+static int take_option(struct cli *cli, int letter, void *context)
+{
+    struct up *up = context;
+    char *name, *value;
+    if (letter == OPTION_SET && (!cli_split_pair(optarg, &name, &value) ||
+                                 json_object_set_new(up->values, name, json_string(value)) != 0))
+        return cli_usage(cli, "--set: write NAME=VALUE, in UTF-8");
+    if (letter == OPTION_DOMAIN) {
+        for (char *c = optarg; *c != '\0'; c++)
+            *c = input_lower((uint8_t)*c);
+        if (!ppn_domain_valid(optarg))
+            return cli_usage(cli, "--domain: write only the name, like www.example.com");
+        up->domain = optarg;
+    }
+    if (letter == OPTION_ENV)
+        up->env_path = optarg;
+    up->list |= letter == OPTION_LIST;
+    up->yes |= letter == OPTION_YES;
+    return CLI_OK;
+}
+
+static const char *vm_name(const struct up *up)
+{
+    return cli_text(up->ask.body, "name");
+}
+
+static int check_options(struct up *up)
+{
+    const struct app_recipe *recipe = &up->source.recipe;
+    const json_t *body = up->ask.body;
+    const char *name;
+    json_t *value;
+    if (json_object_get(body, "iso") != NULL || json_object_get(body, "windows") != NULL ||
+        json_object_get(body, "network") != NULL)
+        return cli_usage(up->cli, "an app takes none of --iso, --windows and --no-network");
+    if (up->domain != NULL && recipe->web == 0 && strcmp(recipe->address, "https") != 0)
+        return cli_usage(up->cli, "--domain: this app has no web port");
+    json_object_foreach(up->values, name, value)
+    {
+        size_t at = 0;
+        while (at < recipe->setting_count && strcmp(recipe->settings[at].name, name) != 0)
+            at++;
+        if (at == recipe->setting_count)
+            return cli_usage(up->cli, "--set: the recipe has no setting %.64s; %s", name,
+                             up->source.is_compose ? "put a Compose file's variables into .env"
+                                                   : "they stand below its line \"settings:\"");
+    }
+    return CLI_OK;
+}
+
+/* ---- finding the changes ---- */
+
+static int check_existing(struct up *up)
+{
+    const char *app = cli_text(up->vm, "app"), *state = cli_text(up->vm, "state");
+    struct ppn_failure why;
+    if (strcmp(app, up->source.recipe.name) != 0 && !up->ask.dry_run) {
+        int code = cli_confirm(up->cli, up->yes,
+                               "A VM named %s exists, and is %s%s; --name chooses another name. "
+                               "Set up %s in it all the same?",
+                               vm_name(up), app[0] != '\0' ? "the app " : "no app", app,
+                               up->source.recipe.name);
+        if (code != CLI_OK)
+            return code;
+    }
+    if (strcmp(state, "running") == 0 || strcmp(state, "starting") == 0)
+        return CLI_OK;
+    (void)ppn_fail(&why, PPN_ERROR_CONFLICT,
+                   "%s is %s, and its recipe is on its disk. First: ppn start %s", vm_name(up),
+                   state, vm_name(up));
+    return cli_admin_failed(up->cli, why.code, &why);
+}
+
+static int ask_setting(struct up *up, const struct app_setting *setting)
+{
+    char prompt[PPN_FAILURE_TEXT_MAX], answer[ADMISSION_PASSPHRASE_MAX + 1] = "";
+    const char *usual = setting->default_value;
+    bool shown = usual != NULL && usual[0] != '\0';
+    (void)snprintf(prompt, sizeof(prompt),
+                   "%.160s%s%.60s%s: ", setting->ask[0] != '\0' ? setting->ask : setting->name,
+                   shown ? " [" : "", shown ? usual : "", shown ? "]" : "");
+    cli_clean(prompt);
+    if (isatty(STDIN_FILENO) == 1 && !up->cli->json && !cli_ask(prompt, false, answer))
+        return cli_usage(up->cli, "%s got no answer; nothing was done", setting->name);
+    if (json_object_set_new(up->values, setting->name,
+                            answer[0] != '\0' ? json_string(answer) : NULL) == 0 ||
+        usual != NULL)
+        return CLI_OK;
+    return cli_usage(up->cli, "%sgive it with --set %s=VALUE; nothing was done", prompt,
+                     setting->name);
+}
+
+static bool contains(const json_t *texts, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(texts); i++) {
+        if (strcmp(json_string_value(json_array_get(texts, i)), text) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Asks only for what the guest has no value for. */
+static int ask_settings(struct up *up)
+{
+    const struct app_recipe *recipe = &up->source.recipe;
+    json_t *stored = NULL;
+    int code = CLI_OK;
+    for (const struct app_setting *one = recipe->settings;
+         code == CLI_OK && !up->ask.dry_run && one < recipe->settings + recipe->setting_count;
+         one++) {
+        if (one->secret || json_object_get(up->values, one->name) != NULL ||
+            (one->default_value != NULL && (one->ask[0] == '\0' || up->vm != NULL)))
+            continue;
+        if (stored == NULL && up->vm != NULL)
+            code = up_guest_settings(up->cli, up->vm, stored = json_array());
+        if (code == CLI_OK && !contains(stored, one->name))
+            code = ask_setting(up, one);
+    }
+    json_decref(stored);
+    return code;
+}
+
+static int find_changes(struct up *up)
+{
+    const struct app_recipe *recipe = &up->source.recipe;
+    int code = up->vm != NULL ? check_existing(up) : CLI_OK;
+    if (code == CLI_OK)
+        code = ask_settings(up);
+    if (code == CLI_OK)
+        code = up_tar_make(&up->source, up->values, up->domain, &up->tar);
+    if (code != CLI_OK)
+        return code;
+    if (up->vm == NULL) {
+        code = up_vm_new(up->cli, recipe, &up->ask, up->changes);
+    } else {
+        up->fields = up_vm_fields(recipe, up->ask.body, up->vm, up->changes);
+        code = up_guest_plan(up->cli, up->vm, up->tar, up->changes);
+    }
+    if (code != CLI_OK)
+        return code;
+    if (up->domain != NULL)
+        (void)json_array_append_new(up->ports, json_pack("{s:s}", "domain", up->domain));
+    (void)json_array_extend(up->ports, up->ask.ports);
+    (void)json_array_clear(up->ask.ports);
+    up_vm_ports(up->cli, recipe, up->vm != NULL ? up->vm : up->ask.body, up->ports, up->changes);
+    up->switches_https =
+        strcmp(recipe->address, "https") == 0 && up_vm_lacks_https(up->cli, recipe);
+    if (up->switches_https)
+        (void)json_array_append_new(up->changes, json_string("switch the pool's HTTPS on"));
+    return CLI_OK;
+}
+
+static void print_changes(const struct up *up)
+{
+    if (json_array_size(up->changes) == 0)
+        (void)printf("%s needs no change.\n", vm_name(up));
+    else
+        (void)printf("%s %s:\n", up->ask.dry_run ? "This would change in" : "Changes to",
+                     vm_name(up));
+    for (size_t i = 0; i < json_array_size(up->changes); i++)
+        (void)printf("  %s\n", json_string_value(json_array_get(up->changes, i)));
+    (void)fflush(stdout);
+}
+
+/* ---- making them ---- */
+
+static int set_address(struct up *up)
+{
+    up_vm_address(up->cli, &up->source.recipe, up->vm, &up->app);
+    if (strcmp(cli_text(up->vm, "app_address"), up->app.address) == 0)
+        return CLI_OK;
+    return cli_change_vm(up->cli, cli_text(up->vm, "id"),
+                         json_pack("{s:s}", "app_address", up->app.address));
+}
+
+static int apply(struct up *up)
+{
+    int code = CLI_OK;
+    if (up->vm == NULL)
+        code = run_request_send(up->cli, &up->ask, &up->vm);
+    else if (json_object_size(up->fields) > 0)
+        code = cli_change_vm(up->cli, cli_text(up->vm, "id"), json_incref(up->fields));
+    if (code == CLI_OK && up->switches_https)
+        up_vm_switch_https_on(up->cli);
+    if (code == CLI_OK)
+        code = up_guest_apply(up->cli, up->vm, up->tar);
+    return code == CLI_OK ? set_address(up) : code;
+}
+
+/* A pool of rented machines has no LAN, and the app is of use there too. So a port that cannot be
+ * published is told, and only a domain fails the command. */
+static int publish(struct up *up)
+{
+    int code = CLI_OK;
+    for (size_t i = 0; i < json_array_size(up->ports); i++) {
+        json_t *port = json_array_get(up->ports, i);
+        int one = cli_publish(up->cli, vm_name(up), json_incref(port));
+        if (one != CLI_OK)
+            (void)fputs("The app runs all the same. To try again, use ppn publish.\n", stderr);
+        if (json_object_get(port, "domain") != NULL)
+            code = one;
+    }
+    return code;
+}
+
+static void print_result(const struct up *up, const json_t *logins)
+{
+    char url[PPN_APP_URL_TEXT];
+    ppn_app_url(&up->app, vm_name(up), url);
+    if (up->cli->json) {
+        cli_print_json(json_pack("{s:i, s:s, s:s, s:s, s:b, s:O, s:s, s:O}", "schema", 1, "name",
+                                 vm_name(up), "id", cli_text(up->vm, "id"), "app",
+                                 up->source.recipe.name, "dry_run", up->ask.dry_run, "changes",
+                                 up->changes, "url", url, "logins", logins));
+        return;
+    }
+    if (!up->ask.dry_run)
+        (void)printf("%s is up: %s%s\n", vm_name(up), url[0] != '\0' ? url : vm_name(up),
+                     url[0] != '\0' ? "" : ".ppn");
+    for (size_t i = 0; i < json_array_size(logins); i++)
+        (void)printf("  user %s, password %s\n", cli_text(json_array_get(logins, i), "user"),
+                     cli_text(json_array_get(logins, i), "password"));
+}
+
+static int bring_up(struct up *up, const char *typed)
+{
+    int code = up_source_read(&up->source, typed, up->env_path);
+    if (code == CLI_OK)
+        code = check_options(up);
+    if (code != CLI_OK)
+        return code;
+    if (vm_name(up)[0] == '\0')
+        run_request_set(&up->ask, "name", json_string(up->source.vm_name));
+    up->vm = cli_vm_listed(up->cli, vm_name(up));
+    code = find_changes(up);
+    if (code != CLI_OK)
+        return code;
+    if (!up->cli->json)
+        print_changes(up);
+    if (!up->ask.dry_run)
+        code = apply(up);
+    else if (up->vm == NULL)
+        code = run_request_send(up->cli, &up->ask, NULL);
+    if (code != CLI_OK)
+        return code;
+    json_t *logins = json_array();
+    int published = up->ask.dry_run ? CLI_OK : publish(up);
+    if (!up->ask.dry_run)
+        code = up_guest_logins(up->cli, up->vm, logins);
+    if (code == CLI_OK)
+        print_result(up, logins);
+    json_decref(logins);
+    return code != CLI_OK ? code : published;
+}
+
+static int run_up(struct cli *cli, int argc, char **argv)
+{
+    static const struct option options[] = {{"set", required_argument, NULL, OPTION_SET},
+                                            {"domain", required_argument, NULL, OPTION_DOMAIN},
+                                            {"env-file", required_argument, NULL, OPTION_ENV},
+                                            {"list", no_argument, NULL, OPTION_LIST},
+                                            {"yes", no_argument, NULL, OPTION_YES},
+                                            {0}};
+    struct up up = {
+        .cli = cli, .values = json_object(), .changes = json_array(), .ports = json_array()};
+    bool read = run_request_options(cli, &up.ask, argc, argv,
+                                    &(struct run_more){options, take_option, &up}) &&
+                cli_arguments(cli, argc, !up.list, !up.list);
+    int code = !read ? cli->exit : up.list ? up_source_list(cli) : bring_up(&up, argv[optind]);
+    if (up.tar != NULL)
+        (void)fclose(up.tar);
+    json_decref(up.values);
+    json_decref(up.changes);
+    json_decref(up.fields);
+    json_decref(up.ports);
+    json_decref(up.vm);
+    up_source_free(&up.source);
+    run_request_free(&up.ask);
+    return cli_finish(code);
+}
+
+const struct cli_command cli_up = {
+    .name = "up",
+    .synopsis = "NAME|FILE [OPTION]... | --list",
+    .summary = "Sets up an app from a recipe or a Compose file, or applies its changes",
+    .options = "  --list           the recipes that come with PPN\n"
+               "  --name NAME      of the VM (default: the recipe's, or the Compose file's)\n"
+               "  --set NAME=VALUE a setting of the recipe; repeatable\n"
+               "  --domain DOMAIN  a public name for a web app, as with ppn publish\n"
+               "  --env-file FILE  in place of the .env beside a Compose file\n"
+               "  --dry-run        only show what would change\n"
+               "  --yes            also if a VM of that name exists that is not this app\n"
+               "\nThe FILE - is standard input. A new VM takes the options of ppn run; one that\n"
+               "exists takes only --memory, --cpus, --disk and --publish from them.\n",
+    .run = run_up,
+    .group = CLI_GROUP_EVERYDAY,
+    .examples = "ppn up files\n"
+                "ppn up website --domain www.example.com\n"
+                "ppn up compose.yaml --name wiki --memory 4G\n",
+    .complete = ":files"};

@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: ISC
+#include "cli/app/up_source.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <libgen.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/common/cli_print.h"
+#include "input/name.h"
+#include "os/os_file.h"
+#include "os/os_process.h"
+
+#define SHIPPED "../share/ppn/recipes"
+#define ENDING  ".yaml"
+
+int up_tell(const char *path, uint32_t line, const char *format, ...)
+{
+    char cause[PATH_MAX], text[2 * PATH_MAX], number[CLI_TEXT_MAX] = "";
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(cause, sizeof(cause), format, arguments);
+    va_end(arguments);
+    if (line > 0)
+        (void)snprintf(number, sizeof(number), ", line %u", line);
+    (void)snprintf(text, sizeof(text), "%.1000s%s: %s",
+                   strcmp(path, "-") == 0 ? "standard input" : path, number, cause);
+    cli_clean(text);
+    (void)fprintf(stderr, "ppn up: %s\n", text);
+    return CLI_USAGE;
+}
+
+static int tell_mistake(const char *path, const struct app_mistake *mistake)
+{
+    return up_tell(path, mistake->line, "%s", mistake->why.text);
+}
+
+static enum ppn_error read_open(int fd, size_t max, struct up_beside *found,
+                                struct ppn_failure *failure)
+{
+    struct stat status;
+    if (fstat(fd, &status) != 0 || (!S_ISREG(status.st_mode) && !S_ISDIR(status.st_mode)))
+        return ppn_fail(failure, PPN_ERROR_INVALID, "is neither a file nor a folder; remove it");
+    if (S_ISDIR(status.st_mode)) {
+        found->folder = fdopendir(fd);
+        return found->folder != NULL ? PPN_OK
+                                     : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "cannot be listed");
+    }
+    if ((uint64_t)status.st_size > max)
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "is too large");
+    found->size = (size_t)status.st_size;
+    found->executable = (status.st_mode & S_IXUSR) != 0;
+    found->bytes = malloc(found->size + 1);
+    if (found->bytes != NULL && read(fd, found->bytes, found->size + 1) == status.st_size)
+        return PPN_OK;
+    free(found->bytes);
+    found->bytes = NULL;
+    return ppn_fail(failure, PPN_ERROR_IO, "cannot be read, or is being changed; try again");
+}
+
+enum ppn_error up_open_beside(const struct up_document *document, const char *path, size_t max,
+                              struct up_beside *found, struct ppn_failure *failure)
+{
+    int fd;
+    *found = (struct up_beside){0};
+    if (document->folder[0] == '\0')
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
+                        "did not come with this file; put both into one folder on a machine of the "
+                        "pool, and run ppn up there");
+    enum ppn_error error =
+        os_file_open_beneath(document->folder, path, O_RDONLY | O_NONBLOCK, 0, &fd, NULL);
+    if (error == PPN_ERROR_NOT_FOUND)
+        return ppn_fail(failure, error, "is missing; put it into the folder of this file");
+    if (error != PPN_OK && errno == ELOOP)
+        return ppn_fail(failure, error,
+                        "is a symbolic link, or lies behind one; put a copy in its place");
+    if (error != PPN_OK)
+        return ppn_fail(failure, error, "cannot be read: %s", strerror(errno));
+    error = read_open(fd, max, found, failure);
+    if (found->folder == NULL)
+        (void)close(fd);
+    return error;
+}
+
+static int load(struct up_document *document, const char *path)
+{
+    char copy[PATH_MAX];
+    (void)ppn_text_copy(document->path, sizeof(document->path), path);
+    (void)ppn_text_copy(copy, sizeof(copy), path);
+    if (!cli_read_file(path, APP_YAML_FILE_MAX, &document->bytes, &document->size))
+        return CLI_FAILED;
+    /* /dev/stdin and /dev/fd/N have nothing of the person's beside them. */
+    if (strcmp(path, "-") == 0 || realpath(dirname(copy), document->folder) == NULL ||
+        strcmp(document->folder, "/dev") == 0 || strncmp(document->folder, "/proc/", 6) == 0)
+        document->folder[0] = '\0';
+    return app_yaml_load(&document->yaml, ppn_slice(document->bytes, document->size))
+               ? CLI_OK
+               : tell_mistake(path, &document->yaml.mistake);
+}
+
+static bool find_shipped(const char *name, char path[static OS_PROGRAM_MAX])
+{
+    char relative[sizeof(SHIPPED "/" ENDING) + PPN_NAME_MAX];
+    return ppn_name_valid(name) &&
+           snprintf(relative, sizeof(relative), SHIPPED "/%s" ENDING, name) > 0 &&
+           os_process_own_file(relative, path) && os_file_exists(path);
+}
+
+static int read_recipe(struct up_source *source)
+{
+    struct up_document *file = &source->recipe_file;
+    if (!app_recipe_read(&file->yaml, &source->recipe))
+        return tell_mistake(file->path, &file->yaml.mistake);
+    (void)ppn_text_copy(source->vm_name, sizeof(source->vm_name), source->recipe.name);
+    return CLI_OK;
+}
+
+/* ---- Compose ---- */
+
+static int read_env(struct up_source *source, const char *env_path, struct app_env *env)
+{
+    struct app_mistake mistake;
+    struct up_beside found;
+    if (env_path != NULL) {
+        if (!cli_read_file(env_path, APP_ENV_FILE_MAX, &source->env, &source->env_size))
+            return CLI_FAILED;
+    } else {
+        enum ppn_error error =
+            up_open_beside(&source->compose_file, ".env", APP_ENV_FILE_MAX, &found, &mistake.why);
+        if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)
+            return up_tell(source->compose_file.path, 0, ".env %s", mistake.why.text);
+        if (found.folder != NULL) /* some call their Python environment so */
+            (void)closedir(found.folder);
+        source->env = found.bytes;
+        source->env_size = found.size;
+    }
+    return app_env_read(env, ppn_slice(source->env, source->env_size), &mistake)
+               ? CLI_OK
+               : tell_mistake(env_path != NULL ? env_path : ".env", &mistake);
+}
+
+/* Compose itself takes the folder's name, but two downloads often lie in one folder. */
+static void name_vm(struct up_source *source)
+{
+    const struct up_document *file = &source->compose_file;
+    const char *slash = strrchr(file->path, '/');
+    char stem[PPN_NAME_MAX + 1], name[PPN_NAME_MAX + 1];
+    input_suggest_name(source->compose.name, name);
+    if (name[0] == '\0' && file->folder[0] != '\0') {
+        (void)ppn_text_copy(stem, sizeof(stem), slash != NULL ? slash + 1 : file->path);
+        char *dot = strrchr(stem, '.');
+        *(dot != NULL ? dot : strchr(stem, '\0')) = '\0';
+        bool usual = strcmp(stem, "compose") == 0 || strcmp(stem, "docker-compose") == 0;
+        input_suggest_name(usual ? strrchr(file->folder, '/') : stem, name);
+    }
+    if (name[0] != '\0')
+        memcpy(source->vm_name, name, sizeof(name));
+}
+
+static int read_compose(struct up_source *source, const char *env_path)
+{
+    static struct app_env env;
+    struct up_document *file = &source->compose_file;
+    struct app_compose *compose = &source->compose;
+    struct app_recipe *recipe = &source->recipe;
+    char shipped[OS_PROGRAM_MAX];
+    int code = read_env(source, env_path, &env);
+    if (code != CLI_OK)
+        return code;
+    if (!app_compose_read(&file->yaml, &env, compose))
+        return tell_mistake(file->path, &file->yaml.mistake);
+    if (compose->warning.why.code != PPN_OK)
+        (void)tell_mistake(file->path, &compose->warning);
+    if (!find_shipped(UP_COMPOSE_RECIPE, shipped))
+        return up_tell(file->path, 0, "the recipe for Compose files is missing; install PPN again");
+    code = load(&source->recipe_file, shipped);
+    if (code == CLI_OK)
+        code = read_recipe(source);
+    if (code != CLI_OK)
+        return code;
+    recipe->web = compose->web;
+    recipe->address = compose->address;
+    recipe->port_count = compose->port_count;
+    memcpy(recipe->ports, compose->ports, sizeof(recipe->ports));
+    name_vm(source);
+    return CLI_OK;
+}
+
+int up_source_read(struct up_source *source, const char *typed, const char *env_path)
+{
+    char shipped[OS_PROGRAM_MAX];
+    bool is_shipped = find_shipped(typed, shipped);
+    if (is_shipped && strcmp(typed, UP_COMPOSE_RECIPE) == 0)
+        return up_tell(typed, 0, "name your Compose file: ppn up compose.yaml");
+    if (!is_shipped && ppn_name_valid(typed) && !os_file_exists(typed)) {
+        (void)up_tell(typed, 0, "there is no such recipe or file; see ppn up --list");
+        return CLI_NOT_FOUND;
+    }
+    int code = load(&source->recipe_file, is_shipped ? shipped : typed);
+    if (code != CLI_OK)
+        return code;
+    source->is_compose = app_is_compose(&source->recipe_file.yaml);
+    if (!source->is_compose)
+        return env_path == NULL ? read_recipe(source)
+                                : up_tell(typed, 0, "only a Compose file has an .env; use --set");
+    source->compose_file = source->recipe_file;
+    source->recipe_file = (struct up_document){0};
+    return read_compose(source, env_path);
+}
+
+void up_source_free(struct up_source *source)
+{
+    app_yaml_free(&source->recipe_file.yaml);
+    app_yaml_free(&source->compose_file.yaml);
+    free(source->recipe_file.bytes);
+    free(source->compose_file.bytes);
+    free(source->env);
+    memset(source, 0, sizeof(*source));
+}
+
+/* ---- the list ---- */
+
+static json_t *recipe_json(const struct app_recipe *recipe)
+{
+    json_t *settings = json_array();
+    for (const struct app_setting *one = recipe->settings;
+         one < recipe->settings + recipe->setting_count; one++)
+        (void)json_array_append_new(settings, json_pack("{s:s, s:s, s:s*, s:b}", "name", one->name,
+                                                        "ask", one->ask, "default",
+                                                        one->default_value, "secret", one->secret));
+    return json_pack("{s:s, s:s, s:s, s:s, s:i, s:I, s:I, s:s, s:b, s:b, s:o}", "name",
+                     recipe->name, "title", recipe->title, "description", recipe->description,
+                     "system", recipe->system, "vcpus", recipe->cpus, "memory_bytes",
+                     (json_int_t)recipe->memory_bytes, "disk_bytes", (json_int_t)recipe->disk_bytes,
+                     "address", recipe->address, "web", recipe->web != 0, "compose",
+                     strcmp(recipe->name, UP_COMPOSE_RECIPE) == 0, "settings", settings);
+}
+
+static void print_list(const struct cli *cli, const json_t *recipes)
+{
+    static const char *const heads[] = {"NAME", "WHAT"};
+    struct cli_table table;
+    cli_table_init(&table, heads, 2);
+    for (size_t i = 0; i < json_array_size(recipes); i++) {
+        const json_t *recipe = json_array_get(recipes, i);
+        cli_cell(&table, CLI_BOLD, "%s%s", cli_text(recipe, "name"),
+                 cli_flag(recipe, "compose") ? ENDING : "");
+        cli_cell(&table, CLI_PLAIN, "%s", cli_text(recipe, "title"));
+    }
+    cli_table_print(cli, &table, stdout);
+}
+
+int up_source_list(struct cli *cli)
+{
+    static struct up_source source;
+    char pattern[OS_PROGRAM_MAX];
+    glob_t found = {0};
+    json_t *recipes = json_array();
+    int code = CLI_OK;
+    if (os_process_own_file(SHIPPED "/*" ENDING, pattern))
+        (void)glob(pattern, 0, NULL, &found);
+    for (size_t i = 0; code == CLI_OK && i < found.gl_pathc; i++) {
+        code = load(&source.recipe_file, found.gl_pathv[i]);
+        if (code == CLI_OK)
+            code = read_recipe(&source);
+        if (code == CLI_OK)
+            (void)json_array_append_new(recipes, recipe_json(&source.recipe));
+        up_source_free(&source);
+    }
+    globfree(&found);
+    if (code == CLI_OK && cli->json)
+        cli_print_json(json_pack("{s:i, s:O}", "schema", 1, "recipes", recipes));
+    else if (code == CLI_OK)
+        print_list(cli, recipes);
+    json_decref(recipes);
+    return code;
+}

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: ISC
+#include "cli/app/up_vm.h"
+
+#include <string.h>
+
+#include "base/vm_fields.h"
+#include "cli/common/cli_print.h"
+#include "cli/vm/cli_fields.h"
+#include "cli/vm/cli_publish.h"
+
+static json_t *recipe_sizes(const struct app_recipe *recipe)
+{
+    return json_pack("{s:i, s:I, s:I}", "vcpus", recipe->cpus, "memory_bytes",
+                     (json_int_t)recipe->memory_bytes, "disk_bytes",
+                     (json_int_t)recipe->disk_bytes);
+}
+
+static void make_app(const struct app_recipe *recipe, json_t *body)
+{
+    (void)json_object_update_missing_new(
+        body, json_pack("{s:s, s:s}", "app", recipe->name, "update", "nightly"));
+}
+
+/* Takes a card in the LAN only if a node can run the VM with one. */
+static int try_lan(struct cli *cli, json_t *body)
+{
+    int code = CLI_OK;
+    (void)json_object_set_new(body, "lan", json_true());
+    json_t *answer = cli_call(cli, API_POST, "/v1/placement", json_incref(body), NULL, &code);
+    if (!cli_flag(json_array_get(json_object_get(answer, "nodes"), 0), "fits"))
+        (void)json_object_del(body, "lan");
+    json_decref(answer);
+    return code;
+}
+
+int up_vm_new(struct cli *cli, const struct app_recipe *recipe, struct run_request *ask,
+              json_t *changes)
+{
+    json_t *sizes = recipe_sizes(recipe), *size;
+    const char *key;
+    json_object_foreach(sizes, key, size)
+    {
+        if (json_integer_value(size) > 0 && json_object_get(ask->body, key) == NULL)
+            run_request_set(ask, key, json_incref(size));
+    }
+    json_decref(sizes);
+    make_app(recipe, ask->body);
+    ask->wait_ready = true;
+    if (!run_request_finish(cli, ask, recipe->system))
+        return cli->exit;
+    int code = recipe->lan && !cli_flag(ask->body, "lan") ? try_lan(cli, ask->body) : CLI_OK;
+    (void)json_array_append_new(
+        changes, json_sprintf("make the VM from %s%s", cli_text(ask->body, "image"),
+                              cli_flag(ask->body, "lan") ? ", with a card in your LAN" : ""));
+    (void)json_array_append_new(changes, json_sprintf("set up %s", recipe->name));
+    return code;
+}
+
+static void compare_size(const struct ppn_field *field, int64_t least, const json_t *options,
+                         const json_t *vm, json_t *body, json_t *changes)
+{
+    char from[CLI_TEXT_MAX], to[CLI_TEXT_MAX];
+    int64_t now = cli_number(vm, field->key, 0);
+    int64_t wanted = cli_number(options, field->key, least > now ? least : now);
+    cli_field_text(field, json_object_get(vm, field->key), from, sizeof(from));
+    if (wanted < now && field->change == PPN_CHANGE_GROWS) {
+        (void)fprintf(stderr, "Its %s keeps %s: it never shrinks.\n", field->option, from);
+    } else if (wanted != now) {
+        (void)json_object_set_new(body, field->key, json_integer(wanted));
+        cli_field_text(field, json_object_get(body, field->key), to, sizeof(to));
+        (void)json_array_append_new(
+            changes, json_sprintf("change %s from %s to %s", field->option, from, to));
+    }
+}
+
+json_t *up_vm_fields(const struct app_recipe *recipe, const json_t *options, const json_t *vm,
+                     json_t *changes)
+{
+    json_t *body = json_object(), *sizes = recipe_sizes(recipe);
+    if (strcmp(cli_text(vm, "app"), recipe->name) != 0) {
+        make_app(recipe, body);
+        (void)json_array_append_new(
+            changes, json_sprintf("make it the app %s, with nightly updates", recipe->name));
+    }
+    for (const struct ppn_field *field = ppn_vm_config_fields.rows;
+         field < ppn_vm_config_fields.rows + ppn_vm_config_fields.count; field++) {
+        const json_t *given = json_object_get(options, field->key);
+        if (json_object_get(sizes, field->key) != NULL)
+            compare_size(field, cli_number(sizes, field->key, 0), options, vm, body, changes);
+        else if (given != NULL && !json_equal(given, json_object_get(vm, field->key)))
+            (void)fprintf(stderr,
+                          "The option for \"%s\" counts only for a new VM; see ppn change\n",
+                          field->key);
+    }
+    json_decref(sizes);
+    return body;
+}
+
+/* ---- ports ---- */
+
+static bool is_same(const json_t *a, const json_t *b)
+{
+    return strcmp(cli_text(a, "domain"), cli_text(b, "domain")) == 0 &&
+           (cli_text(a, "domain")[0] != '\0' ||
+            (cli_number(a, "port", 0) == cli_number(b, "port", 0) &&
+             cli_number(a, "vm_port", 0) == cli_number(b, "vm_port", 0) &&
+             strcmp(cli_text(a, "protocol"), cli_text(b, "protocol")) == 0));
+}
+
+static bool is_published(const json_t *published, const json_t *vm, const json_t *port)
+{
+    for (size_t i = 0; i < json_array_size(published); i++) {
+        const json_t *one = json_array_get(published, i);
+        if (strcmp(cli_text(one, "vm_id"), cli_text(vm, "id")) == 0 && is_same(one, port))
+            return true;
+    }
+    return false;
+}
+
+void up_vm_ports(struct cli *cli, const struct app_recipe *recipe, const json_t *vm, json_t *ports,
+                 json_t *changes)
+{
+    json_t *published = cli_fetch_list(cli, "/v1/ports");
+    for (size_t i = 0; i < recipe->port_count && !cli_flag(vm, "lan"); i++) {
+        json_t *port = json_object();
+        (void)cli_publish_set(&recipe->ports[i], port);
+        (void)json_array_append_new(ports, port);
+    }
+    for (size_t i = 0; i < json_array_size(ports);) {
+        const json_t *port = json_array_get(ports, i);
+        if (is_published(published, vm, port)) {
+            (void)json_array_remove(ports, i);
+            continue;
+        }
+        (void)json_array_append_new(
+            changes,
+            cli_text(port, "domain")[0] != '\0'
+                ? json_sprintf("publish the domain %s", cli_text(port, "domain"))
+                : json_sprintf("publish port %lld/%s", (long long)cli_number(port, "port", 0),
+                               cli_text(port, "protocol")));
+        i++;
+    }
+    json_decref(published);
+}
+
+/* ---- HTTPS ---- */
+
+bool up_vm_lacks_https(struct cli *cli, const struct app_recipe *recipe)
+{
+    int code = CLI_OK;
+    if (recipe->web == 0)
+        return false;
+    json_t *state = cli_call(cli, API_GET, "/v1/https", NULL, NULL, &code);
+    bool on = cli_flag(state, "on");
+    json_decref(state);
+    return !on;
+}
+
+void up_vm_switch_https_on(struct cli *cli)
+{
+    int code = CLI_OK;
+    json_decref(cli_call(cli, API_POST, "/v1/https/on", json_object(), NULL, &code));
+    (void)fputs(code == CLI_OK ? "HTTPS is on. To trust the pool's root on a device, open the page "
+                                 "there, and go to Settings, HTTPS.\n"
+                               : "HTTPS stays off, so the app has plain HTTP. After \"ppn https "
+                                 "on\", repeat this command.\n",
+                stderr);
+}
+
+/* Only the owner's machines that may operate give their VMs a certificate. */
+static bool host_certifies(struct cli *cli, const json_t *vm)
+{
+    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    bool certifies = true;
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        const char *rights = cli_text(node, "rights");
+        if (strcmp(cli_text(node, "id"), cli_text(vm, "node_id")) == 0)
+            certifies = strstr(rights, "operate") != NULL && strstr(rights, "rented") == NULL;
+    }
+    json_decref(nodes);
+    return certifies;
+}
+
+void up_vm_address(struct cli *cli, const struct app_recipe *recipe, const json_t *vm,
+                   struct ppn_app *app)
+{
+    (void)ppn_text_copy(app->address, sizeof(app->address), recipe->address);
+    if (strcmp(recipe->address, "smb") == 0 || strchr(recipe->address, ':') != NULL ||
+        recipe->web == 0 || recipe->web == PPN_PORT_HTTPS)
+        return;
+    if (strcmp(recipe->address, "http") == 0 || up_vm_lacks_https(cli, recipe) ||
+        !host_certifies(cli, vm))
+        (void)snprintf(app->address, sizeof(app->address),
+                       recipe->web == PPN_PORT_HTTP ? "http" : "http:%u", recipe->web);
+}

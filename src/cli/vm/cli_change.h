@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+#include "cli/common/cli.h"
+
+/* Changes the fields of a VM that `body` has, and prints the result. Releases `body`, and returns
+ * the exit code. */
+int cli_change_vm(struct cli *cli, const char *typed, json_t *body);
