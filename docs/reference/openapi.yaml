@@ -1173,6 +1173,21 @@ paths:
       responses:
         "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/update:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_update
+      x-from: members
+      summary: Begins a task that updates the guest behind closed ports, and reverts it if that fails
+      description: The task fails if the update was reverted. Its result has "changed", which is false if no package was new. The VM's node needs the feature apps.
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, required: [id], properties: { id: { $ref: '#/components/schemas/TaskId' } } }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/password:
     parameters:
       - { $ref: '#/components/parameters/vm' }

@@ -79,7 +79,7 @@ extern const struct cli_command cli_up;
         __VA_ARGS__, NULL                                                                          \
     }
 
-extern const struct cli_command cli_snapshot, cli_snapshots, cli_revert;
+extern const struct cli_command cli_snapshot, cli_snapshots, cli_revert, cli_update;
 extern const struct cli_command cli_encrypt;
 extern const struct cli_command cli_resize, cli_rename, cli_change, cli_eject;
 extern const struct cli_command cli_notes, cli_keyboard, cli_type, cli_password;
@@ -169,6 +169,7 @@ const struct cli_command *const cli_commands[] = {
     &cli_snapshot,
     &cli_snapshots,
     &cli_revert,
+    &cli_update,
     &cli_encrypt,
     COMMAND("trash", "[restore VM... | empty [VM...]]",
             "Shows removed VMs, brings them back, or deletes their disks permanently",

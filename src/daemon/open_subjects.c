@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <stdlib.h>
 
+#include "app/update_schedule.h"
 #include "backup/backup.h"
 #include "backup/restore.h"
 #include "backup/schedule.h"
@@ -112,6 +113,12 @@ static enum ppn_error open_backups(struct node *node, struct ppn_failure *failur
     return PPN_OK;
 }
 
+static enum ppn_error open_updates(struct node *node, struct ppn_failure *failure)
+{
+    node->flows.updates = node_updates_open(&node->flows);
+    return node->flows.updates ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
 static enum ppn_error open_upgrade(struct node *node, struct ppn_failure *failure)
 {
     return node_upgrade_open(&node->flows, failure);
@@ -193,7 +200,7 @@ typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 static open_fn *const openers[] = {
     open_growth,     open_replicas, open_moves_and_clones, open_takeovers, open_backups,
     open_state_keys, open_upgrade,  open_alerts,           open_metrics,   open_people,
-    open_https,      open_vpn,      open_devices,          NULL,
+    open_https,      open_vpn,      open_devices,          open_updates,   NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -232,6 +239,8 @@ void node_close_subjects(struct node *node)
     node->flows.growth = NULL;
     node_files_close(node->flows.files);
     node->flows.files = NULL;
+    node_updates_close(node->flows.updates);
+    node->flows.updates = NULL;
     node_tasks_close(node->flows.tasks);
     node->flows.tasks = NULL;
     node_upgrade_close(node->flows.upgrade);

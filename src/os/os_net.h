@@ -107,8 +107,12 @@ enum ppn_error os_net_set_rule(const struct os_net_rule *rule, bool wanted);
 /* Creates a macvlan interface with its own hardware address on the interface `below`. It is down at
  * first. The kernel removes it together with `below`. */
 enum ppn_error os_net_put_card(const char *name, const char *below, const uint8_t mac[static 6]);
-/* Sends all packets that arrive on `from` out through `to`. This machine does not process them. */
-enum ppn_error os_net_redirect(const char *from, const char *to);
+/* Sends all packets that arrive on `from` out through `to`. This machine does not process them.
+ * Unless `length` is 0, a classic BPF program of at most 24 instructions sees them first, and returns
+ * TC_ACT_SHOT to drop one, or TC_ACT_UNSPEC. */
+struct sock_filter;
+enum ppn_error os_net_redirect(const char *from, const char *to, const struct sock_filter *program,
+                               uint16_t length);
 /* Brings the interface up and lets it receive all multicast groups. */
 enum ppn_error os_net_up(const char *name);
 enum ppn_error os_net_remove(const char *name);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include <arpa/inet.h>
+#include <linux/filter.h>
 #include <linux/if_ether.h>
 #include <linux/pkt_cls.h>
 #include <linux/pkt_sched.h>
@@ -50,8 +51,25 @@ enum ppn_error os_net_up(const char *name)
     return os_net_message_send(&message);
 }
 
-/* Adds an ingress qdisc and a filter that redirects every packet. */
-enum ppn_error os_net_redirect(const char *from, const char *to)
+static enum ppn_error add_program(struct tcmsg traffic, const struct sock_filter *program,
+                                  uint16_t length)
+{
+    struct os_net_message filter = os_net_message(RTM_NEWTFILTER, sizeof(traffic));
+    uint32_t flags = TCA_BPF_FLAG_ACT_DIRECT;
+    traffic.tcm_info = TC_H_MAKE(1U << 16, htons(ETH_P_ALL));
+    filter.body.traffic = traffic;
+    add_text(&filter, TCA_KIND, "bpf");
+    size_t options = os_net_message_open(&filter, TCA_OPTIONS);
+    os_net_message_add(&filter, TCA_BPF_OPS_LEN, &length, sizeof(length));
+    os_net_message_add(&filter, TCA_BPF_OPS, program, length * sizeof(*program));
+    os_net_message_add(&filter, TCA_BPF_FLAGS, &flags, sizeof(flags));
+    os_net_message_close(&filter, options);
+    return os_net_message_send(&filter);
+}
+
+/* Adds an ingress qdisc, the program, and a filter that redirects every packet. */
+enum ppn_error os_net_redirect(const char *from, const char *to, const struct sock_filter *program,
+                               uint16_t length)
 {
     struct tcmsg traffic = {.tcm_ifindex = (int)if_nametoindex(from),
                             .tcm_handle = TC_H_MAKE(TC_H_INGRESS, 0),
@@ -68,7 +86,10 @@ enum ppn_error os_net_redirect(const char *from, const char *to)
         return error;
     traffic.tcm_parent = traffic.tcm_handle;
     traffic.tcm_handle = 0;
-    traffic.tcm_info = TC_H_MAKE(1U << 16, htons(ETH_P_ALL));
+    error = length > 0 ? add_program(traffic, program, length) : PPN_OK;
+    if (error)
+        return error;
+    traffic.tcm_info = TC_H_MAKE(2U << 16, htons(ETH_P_ALL));
     struct os_net_message filter = os_net_message(RTM_NEWTFILTER, sizeof(traffic));
     filter.body.traffic = traffic;
     struct tc_u32_sel all = {.flags = TC_U32_TERMINAL};

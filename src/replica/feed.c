@@ -15,6 +15,7 @@
 #include "os/os_file.h"
 #include "replica/replica_fit.h"
 #include "vm/core/vm.h"
+#include "vm/host/vm_hold.h"
 #include "vm/increment/vm_increment.h"
 #include "vm/stream/vm_stream_job.h"
 #include "wire/vm.h"
@@ -272,6 +273,15 @@ static void on_taken(void *context, const struct vm_increment *increment,
     node_feed_wake(feed);
 }
 
+/* During an update nobody can write to the guest. So a replica that caught up before it stays current,
+ * and the VM keeps its automatic failover. */
+static bool stays_current(const struct node_feed *feed)
+{
+    return vm_host_increments_paused(feed->flows->host, &feed->vm) && is_usual(feed) &&
+           ppn_node_id_equal(&feed->core.good, &feed->core.holder) &&
+           replica_source_outdated(&feed->core, feed->changed_ms) == NULL;
+}
+
 static void take(struct node_feed *feed)
 {
     char checksums[VM_PATH_MAX + 1];
@@ -302,7 +312,9 @@ static void take(struct node_feed *feed)
                                            .slice = ppn_seconds(slices ? SLICE_S : 0),
                                            .halves = slices};
     node_replica_log_step(feed->name, "take", is_usual(feed));
-    if (vm_increment_take(feed->flows->host, &request, &feed->round, &failure) != PPN_OK)
+    if (stays_current(feed))
+        on_taken(feed, &(struct vm_increment){.outcome = VM_INCREMENT_UNCHANGED}, NULL);
+    else if (vm_increment_take(feed->flows->host, &request, &feed->round, &failure) != PPN_OK)
         on_taken(feed, NULL, &failure);
 }
 

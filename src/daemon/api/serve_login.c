@@ -16,6 +16,7 @@
 #include "vm/guest/vm_login.h"
 #include "vm/host/vm_command.h"
 #include "vm/host/vm_host.h"
+#include "vm/net/vm_nic.h"
 
 /* People log in to VMs of this node: a certificate for the key that they made, and a connection to
  * the guest's SSH server. node_serve_find checks that the asker may handle the VM. */
@@ -32,6 +33,11 @@ enum {
 static bool comes(enum ppn_vm_state state)
 {
     return state == PPN_VM_STARTING || state == PPN_VM_WAITING;
+}
+
+static bool is_closed(const struct node_flows *flows, const struct ppn_request_id *vm)
+{
+    return vm_nic_ports_closed(vm_host_nic(flows->host), vm_host_record(flows->host, vm)->slot);
 }
 
 /* Finds the login data of the guest, or answers why a login is not possible. */
@@ -62,6 +68,9 @@ static bool find_guest(const struct node_flows *flows, struct api_request *reque
     else if (vm->info.status.state != PPN_VM_RUNNING && !comes(vm->info.status.state))
         api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is %s; see ppn ps", name,
                         ppn_vm_state_name(vm->info.status.state));
+    else if (is_closed(flows, &vm->info.id))
+        api_reply_error(request, PPN_ERROR_CONFLICT,
+                        "VM %s is being updated; wait for that: ppn tasks wait %s", name, name);
     else
         return true;
     return false;

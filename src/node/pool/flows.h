@@ -53,6 +53,7 @@ struct node_flows {
     struct node_takeovers *takeovers;
     struct node_backups *backups;
     struct node_schedule *schedule;
+    struct node_updates *updates;
     struct node_files *files;
     struct node_replicas *replicas;
     struct node_alerts *alerts;

@@ -18,7 +18,6 @@
 
 enum {
     NOBODY = 65534,
-    CLIENT_GID = VM_UID_BASE - 5, /* of no other program, or that one could read the key in /proc */
     FIRST_FD = 3,
     CERTIFICATE_S = 24 * 3600 /* the guest's clock may be ahead, even by a time zone */
 };
@@ -93,7 +92,7 @@ enum ppn_error vm_command_run(struct os_loop *loop, const struct vm_guest *guest
                                      .output_max = command->output_max,
                                      .set_user = root,
                                      .uid = NOBODY,
-                                     .gid = CLIENT_GID,
+                                     .gid = VM_COMMAND_GID,
                                      .no_new_privileges = true,
                                      .drop_bounding_set = root,
                                      .timeout = ppn_seconds(command->timeout_s + 2)};

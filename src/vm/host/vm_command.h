@@ -7,6 +7,9 @@
 #include "os/os_child.h"
 #include "vm/host/vm_host.h"
 
+/* The client's group. Another program that had it could read the key in /proc. */
+enum { VM_COMMAND_GID = VM_UID_BASE - 5 };
+
 /* Makes a command of a string literal without single quotes. Alpine has doas in place of sudo. Exit
  * codes from 100 on become 1, so that those of timeout and ssh keep their meaning. */
 #define VM_COMMAND_AS_ROOT(script)                                                                 \

@@ -14,6 +14,7 @@ struct vm_hold {
     char why[PPN_REASON_MAX + 1];
     char directory[VM_PATH_MAX + 1];
     bool may_start;
+    bool pauses_increments;
     bool reported;
     enum vm_hold_guest guest; /* as last reported to the holder */
     struct os_closure look;
@@ -136,6 +137,17 @@ void vm_hold_allow_start(struct vm_hold *hold, bool allowed)
         instance->shared_at = os_now(hold->host->loop);
     hold->may_start = allowed;
     update_core(hold);
+}
+
+void vm_hold_pause_increments(struct vm_hold *hold)
+{
+    hold->pauses_increments = true;
+}
+
+bool vm_host_increments_paused(const struct vm_host *host, const struct ppn_request_id *id)
+{
+    const struct vm_hold *hold = find(host, id);
+    return hold && hold->pauses_increments;
 }
 
 void vm_hold_stop(struct vm_hold *hold, struct ppn_duration timeout)

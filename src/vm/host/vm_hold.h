@@ -47,6 +47,9 @@ void vm_hold_stop(struct vm_hold *hold, struct ppn_duration timeout);
 void vm_hold_kill(struct vm_hold *hold);
 /* Whether QEMU may be launched, by the owner or because the VM should run. At first it may not. */
 void vm_hold_allow_start(struct vm_hold *hold, bool allowed);
+/* Until the hold ends no increment is taken, even while QEMU may be launched. It is for a guest whose
+ * ports are closed, and whose changes may be reverted. */
+void vm_hold_pause_increments(struct vm_hold *hold);
 
 struct os_loop *vm_hold_loop(const struct vm_hold *hold);
 const char *vm_hold_directory(const struct vm_hold *hold);
@@ -59,5 +62,6 @@ struct vm_qmp *vm_hold_qmp(const struct vm_hold *hold);
 
 /* The same without a hold. */
 struct vm_qmp *vm_host_qmp(const struct vm_host *host, const struct ppn_request_id *id);
+bool vm_host_increments_paused(const struct vm_host *host, const struct ppn_request_id *id);
 /* The `why` of the VM's hold. NULL: it is not held. */
 const char *vm_host_held(const struct vm_host *host, const struct ppn_request_id *id);

@@ -272,6 +272,17 @@ enum ppn_error vm_host_change(struct vm_host *host, const struct ppn_request_id 
     return ask(host, id, &event);
 }
 
+void vm_host_set_last_update(struct vm_host *host, const struct ppn_request_id *id,
+                             const struct ppn_last_update *last)
+{
+    struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance)
+        return;
+    instance->vm.record.status.last_update = *last;
+    instance->pending |= 1u << VM_UPDATE_PERSIST | 1u << VM_UPDATE_PUBLISH;
+    vm_instance_continue(instance);
+}
+
 bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id)
 {
     const struct vm_instance *instance = vm_instance_find(host, id);

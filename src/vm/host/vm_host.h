@@ -176,6 +176,10 @@ enum ppn_error vm_host_change(struct vm_host *host, const struct ppn_request_id 
                               const struct ppn_vm_config *config,
                               const struct ppn_vm_ownership *ownership) PPN_CHECK;
 
+/* Stores and publishes it, if the VM is here. */
+void vm_host_set_last_update(struct vm_host *host, const struct ppn_request_id *id,
+                             const struct ppn_last_update *last);
+
 /* Whether the record, as it is now, is on the disk. True when there is no such VM. */
 bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id);
 

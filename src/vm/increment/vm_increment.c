@@ -2,6 +2,7 @@
 /* Queues the requests of all consumers, and decides which session with a QEMU runs next. */
 
 #include "vm/increment/vm_increment.h"
+#include "vm/host/vm_hold.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -90,6 +91,7 @@ static bool is_held(const struct vm_instance *instance)
 {
     struct ppn_instant from = ppn_after(instance->shared_at, ppn_seconds(HEAD_START_S));
     return instance->vm.kept_off ||
+           vm_host_increments_paused(instance->host, &instance->vm.record.id) ||
            (instance->vm.hold[0] && !ppn_due(from, os_now(instance->host->loop)));
 }
 
@@ -591,6 +593,15 @@ enum ppn_error vm_increment_send(struct vm_host *host, const struct ppn_request_
     if (!job || !job->consumer || !job->session.exported)
         return ppn_fail(failure, PPN_ERROR_BUSY, "the VM's changes must be taken again");
     return vm_session_send(&job->session, fd, failure);
+}
+
+bool vm_increment_backs_up(const struct vm_host *host, const struct ppn_request_id *vm)
+{
+    for (const struct job *job = host->increments->jobs; job; job = job->next)
+        if (job->takes && ppn_request_id_equal(&job->session.scope.id, vm) &&
+            strcmp(job->session.consumer, VM_INCREMENT_REPLICA) != 0)
+            return true;
+    return false;
 }
 
 void vm_increment_discard(struct vm_host *host, const struct ppn_request_id *vm, const char *name)

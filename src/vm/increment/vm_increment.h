@@ -27,7 +27,7 @@
  * - The export ends before the job that saves the old blocks, so no stream mixes two points.
  * - A round leaves VM_INCREMENT_RESERVE times the free space that resumes guests (vm_start.h),
  *   unless a move waits for it.
- * - No round runs while a task keeps the VM from starting (vm_hold.h), or it moves or grows.
+ * - No round runs while a task keeps the VM from starting or updates it, or it moves or grows.
  *   Requests wait for up to their `patience`.
  *
  *   what happens                           then
@@ -147,6 +147,9 @@ void vm_increment_cancel(struct vm_increment_round *round);
 enum ppn_error vm_increment_send(struct vm_host *host, const struct ppn_request_id *vm,
                                  const char *consumer, int fd,
                                  struct ppn_failure *failure) PPN_CHECK;
+
+/* Whether a round is under way for another consumer than the replica. */
+bool vm_increment_backs_up(const struct vm_host *host, const struct ppn_request_id *vm);
 
 /* Ends the consumer's last increment, delivered or not, and deletes its files. It returns quickly. */
 void vm_increment_discard(struct vm_host *host, const struct ppn_request_id *vm,

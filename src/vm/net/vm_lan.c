@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: ISC
 #include "vm/net/vm_lan.h"
 
+#include <linux/filter.h>
+#include <linux/if_ether.h>
+#include <linux/pkt_cls.h>
 #include <net/if.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -49,18 +53,54 @@ static void silence(const char *name)
         vm_sysctl_set("ipv6/conf", name, "disable_ipv6", 1);
 }
 
+/* A guest with closed ports still needs this card, which has its default route. Connections are not
+ * tracked here, so a packet passes if the guest's port is ephemeral and the other one is not. So do ARP,
+ * ICMP and DHCP. IPv6, options and fragments do not. */
+static enum ppn_error redirect(const char *from, const char *to, bool closed, bool from_guest)
+{
+    enum { TYPE = 12, VERSION = 14, FRAGMENT = 20, PROTOCOL = 23, SOURCE = 34, DESTINATION = 36 };
+    enum { SHORTEST = 42, DHCP_CLIENT = 68, EPHEMERAL = 32768, PASS = 18, DROP = 19 };
+#define LOAD(size, offset) BPF_STMT(BPF_LD | (size) | BPF_ABS, offset)
+#define IF(at, test, value, yes, no)                                                               \
+    [at] = BPF_JUMP(BPF_JMP | (test), value, (yes) - (at) - 1, (no) - (at) - 1)
+    const struct sock_filter program[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_LEN, 0), /* a load beyond the end would accept the packet */
+        IF(1, BPF_JGE, SHORTEST, 2, DROP),
+        LOAD(BPF_H, TYPE),
+        IF(3, BPF_JEQ, ETH_P_ARP, PASS, 4),
+        IF(4, BPF_JEQ, ETH_P_IP, 5, DROP),
+        LOAD(BPF_B, VERSION),
+        IF(6, BPF_JEQ, 0x45, 7, DROP),
+        LOAD(BPF_H, FRAGMENT),
+        IF(8, BPF_JSET, 0x3fff, DROP, 9),
+        LOAD(BPF_B, PROTOCOL),
+        IF(10, BPF_JEQ, IPPROTO_ICMP, PASS, 11),
+        IF(11, BPF_JEQ, IPPROTO_TCP, 13, 12),
+        IF(12, BPF_JEQ, IPPROTO_UDP, 13, DROP),
+        LOAD(BPF_H, from_guest ? SOURCE : DESTINATION),
+        IF(14, BPF_JEQ, DHCP_CLIENT, PASS, 15),
+        IF(15, BPF_JGE, EPHEMERAL, 16, DROP),
+        LOAD(BPF_H, from_guest ? DESTINATION : SOURCE),
+        IF(17, BPF_JGE, EPHEMERAL, DROP, PASS),
+        [PASS] = BPF_STMT(BPF_RET | BPF_K, (uint32_t)TC_ACT_UNSPEC),
+        [DROP] = BPF_STMT(BPF_RET | BPF_K, TC_ACT_SHOT)};
+#undef LOAD
+#undef IF
+    return os_net_redirect(from, to, program, closed ? DROP + 1 : 0);
+}
+
 /* Brings the tap up only after all its packets are redirected to the LAN. */
 static enum ppn_error join(const char *tap, const char *own, const char *cable,
-                           const uint8_t mac[static 6])
+                           const uint8_t mac[static 6], bool closed)
 {
     enum ppn_error error = os_net_put_card(own, cable, mac);
     if (error)
         return error;
     silence(own);
     silence(tap);
-    error = os_net_redirect(tap, own);
+    error = redirect(tap, own, closed, true);
     if (!error)
-        error = os_net_redirect(own, tap);
+        error = redirect(own, tap, closed, false);
     if (!error)
         error = os_net_up(own);
     if (!error)
@@ -76,8 +116,9 @@ static void mend_one(struct vm_lan *lan, uint32_t slot, const struct found *foun
     struct vm_lan_joint *joint = &lan->joints[slot];
     char tap[NAME_SIZE], own[NAME_SIZE];
     uint32_t at = cable[0] ? if_nametoindex(cable) : joint->cable;
+    bool closed = lan->closed[slot];
     if (found->taps[slot] != 0 && joint->tap == found->taps[slot] && joint->cable == at &&
-        joint->own == found->owns[slot]) {
+        joint->own == found->owns[slot] && joint->closed == closed) {
         /* Do not retry with the same interfaces. Each try changes the network, which would trigger
          * the next try. */
         if (joint->own == 0)
@@ -97,12 +138,12 @@ static void mend_one(struct vm_lan *lan, uint32_t slot, const struct found *foun
             "VMs are not on the LAN: this machine uses no cable; plug it in, and switch Wi-Fi off");
         return;
     }
-    enum ppn_error error = join(tap, own, cable, mac);
+    enum ppn_error error = join(tap, own, cable, mac, closed);
     if (error)
         (void)snprintf(lan->problem, sizeof(lan->problem),
                        "VMs are not on the LAN: the kernel does not let them use %s (%s)", cable,
                        ppn_error_text(error));
-    *joint = (struct vm_lan_joint){found->taps[slot], error ? 0 : if_nametoindex(own), at};
+    *joint = (struct vm_lan_joint){found->taps[slot], error ? 0 : if_nametoindex(own), at, closed};
 }
 
 void vm_lan_mend(struct vm_lan *lan, const struct vm_address guests[PPN_VMS_MAX])

@@ -9,6 +9,7 @@
  * A macvtap would need only one interface. But it disappears with the wired interface, for example
  * a USB adapter, and only a restart of QEMU brings it back. A tap can be connected again. */
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/error.h"
@@ -22,7 +23,9 @@ struct vm_lan {
     /* Interface indexes, which the kernel does not reuse. own is zero if connecting failed. */
     struct vm_lan_joint {
         uint32_t tap, own, cable;
+        bool closed;
     } joints[PPN_VMS_MAX];
+    const bool *closed; /* by slot: the guest can only be a client (vm_nic_close_ports) */
     char problem[PPN_FAILURE_TEXT_MAX]; /* why some VM is not on the LAN; "": all are */
 };
 

@@ -52,6 +52,9 @@ struct vm_nic {
     struct vm_address present[PPN_VMS_MAX]; /* the guests that are not away */
     uint8_t own4[16];                       /* this machine among the guests; zero: none */
     bool ipv4_only[PPN_VMS_MAX];
+    /* Closed ports: as set, in the rules written last, in the active rules. */
+    bool closed[PPN_VMS_MAX], closed_given[PPN_VMS_MAX], closed_held[PPN_VMS_MAX];
+    uint32_t command_gid;
     struct vm_links links;
     bool member;
     struct vm_pool pool;
@@ -131,6 +134,7 @@ static size_t write_rules(void *context, char *text, size_t capacity)
     nic->given6 = !vm_forward6_others();
     struct vm_rules rules = {.forwards6 = nic->given6,
                              .guests = nic->guests,
+                             .command_gid = nic->command_gid,
                              .pool = nic->member ? &nic->pool : NULL,
                              .pairs = nic->pairs,
                              .pair_count = nic->pair_count,
@@ -143,6 +147,8 @@ static size_t write_rules(void *context, char *text, size_t capacity)
                              .published = nic->published,
                              .published_count = nic->published_count};
     memcpy(rules.ipv4_only, nic->ipv4_only, sizeof(rules.ipv4_only));
+    memcpy(rules.closed, nic->closed, sizeof(rules.closed));
+    memcpy(nic->closed_given, nic->closed, sizeof(nic->closed_given));
     return vm_nic_rules(&rules, text, capacity);
 }
 
@@ -193,6 +199,7 @@ static void on_rules(void *context)
         nic->held = nic->given;
         nic->held6 = nic->given6;
         nic->crossings_held = nic->crossings_given;
+        memcpy(nic->closed_held, nic->closed_given, sizeof(nic->closed_held));
     }
     if (stand)
         rules_stand(nic);
@@ -349,6 +356,7 @@ enum ppn_error vm_nic_open(struct os_loop *loop, os_fn *on_settled, void *contex
     nic->crossings_key = (struct ppn_hash_key){os_random_u64(), os_random_u64()};
     nic->links.loop = loop;
     nic->links.guests = nic->guests;
+    nic->lan.closed = nic->closed;
     nic->usable = os_process_is_root();
     os_closure_init(&nic->begin, begin, nic);
     os_timer_init(&nic->mend, loop, mend_taps, nic);
@@ -534,6 +542,24 @@ void vm_nic_away(struct vm_nic *nic, uint32_t slot, bool away)
         return;
     vm_lan_mend(&nic->lan, nic->present);
     vm_lan_announce(&nic->lan, nic->loop, slot, &nic->guests[slot]);
+}
+
+void vm_nic_close_ports(struct vm_nic *nic, uint32_t slot, bool closed, uint32_t command_gid)
+{
+    PPN_ASSERT(slot < PPN_VMS_MAX);
+    if (nic->closed[slot] == closed)
+        return;
+    nic->closed[slot] = closed;
+    nic->command_gid = command_gid;
+    update(nic);
+    if (nic->rules)
+        vm_lan_mend(&nic->lan, nic->present);
+}
+
+bool vm_nic_ports_closed(const struct vm_nic *nic, uint32_t slot)
+{
+    PPN_ASSERT(slot < PPN_VMS_MAX);
+    return nic->closed_held[slot];
 }
 
 bool vm_nic_gateway_mac(const struct vm_nic *nic, uint32_t slot, uint8_t mac[static 6])

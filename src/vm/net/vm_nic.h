@@ -56,7 +56,7 @@ struct vm_nic;
 
 enum {
     /* Enough for the longest addresses. */
-    VM_NIC_TEXT_MAX = PPN_MEMBERS_MAX * 52 + PPN_VMS_MAX * 48 + VM_PAIRS_MAX * 120 + 120 * 1024 +
+    VM_NIC_TEXT_MAX = PPN_MEMBERS_MAX * 52 + PPN_VMS_MAX * 64 + VM_PAIRS_MAX * 120 + 120 * 1024 +
                       VM_PUBLISHED_TEXT + VM_GROUP_RULES_TEXT + VM_PEOPLE_RULES_TEXT,
     /* The TCP and UDP port of PPN's DNS server. Rules redirect port 53 to it, because another DNS
      * server may use 53 on all addresses. Only root can bind ports below 1024. */
@@ -71,6 +71,8 @@ enum {
 struct vm_rules {
     const struct vm_address *guests; /* PPN_VMS_MAX, by slot; not set: no guest */
     bool ipv4_only[PPN_VMS_MAX];     /* by slot: the guest lacks its IPv6 address */
+    bool closed[PPN_VMS_MAX];        /* by slot: see vm_nic_close_ports */
+    uint32_t command_gid;
     const struct vm_pool *pool;      /* NULL: this machine is no member */
     const struct vm_pair *pairs;
     uint32_t pair_count;
@@ -87,6 +89,10 @@ struct vm_rules {
 
 /* The whole table as `nft -f -` takes it. Pure. Returns the length, 0 when it does not fit. */
 size_t vm_nic_rules(const struct vm_rules *rules, char *text, size_t capacity);
+
+/* Its part for the guests whose ports are closed. */
+struct ppn_writer;
+void vm_closed_rules(const struct vm_rules *rules, struct ppn_writer *text);
 
 /* Whether other rules in the output of `nft list ruleset` drop the forwarded packets or DNS queries
  * of VMs. If so, `text` names the firewall and the rule to add. Pure. */
@@ -138,6 +144,13 @@ void vm_nic_guest(struct vm_nic *nic, uint32_t slot, const struct vm_address *ad
  * left. Its rules are loaded, but its cards are down, so that this machine sends its packets into
  * the mesh. Set it before vm_nic_attach. When the call returns with false, the cards work. */
 void vm_nic_away(struct vm_nic *nic, uint32_t slot, bool away);
+
+/* Closes the ports of a guest on both its cards, or opens them again. It then keeps only the
+ * connections that it opens itself, and those of this machine's programs in the group `command_gid`.
+ * This is not stored, so set it again before the loop's first turn. */
+void vm_nic_close_ports(struct vm_nic *nic, uint32_t slot, bool closed, uint32_t command_gid);
+/* Whether they are closed in the kernel. */
+bool vm_nic_ports_closed(const struct vm_nic *nic, uint32_t slot);
 
 /* The MAC address that the guest knows for its gateway. A guest that moves while it runs must find
  * the same one on its new tap; on taps of release 0.2.0 it is random. False: there is no tap. */

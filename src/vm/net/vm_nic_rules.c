@@ -488,6 +488,7 @@ size_t vm_nic_rules(const struct vm_rules *rules, char *buffer, size_t capacity)
         add(&text, "    oifname " TAPS " meta skuid != 0 drop\n  }\n");
     }
     add_ipv4_only(&text, rules);
+    add_part(&text, rules, vm_closed_rules);
     add_part(&text, rules, vm_group_chains);
     add(&text, "  chain through {\n"
                "    type filter hook forward priority filter - 5; policy accept;\n");

@@ -170,6 +170,14 @@ def change(draw):
 
 
 @action
+def update(draw):
+    """These guests take no login, so only the schedule is played. tests/system/app plays the updates."""
+    name, vm = draw.vm()
+    every, word = ("night", "nightly") if vm.settings["update"] == "off" else ("never", "off")
+    return Command(f"update {name} --every {every}", configures(name, update=word), [name])
+
+
+@action
 def publish(draw):
     (name, _), port = draw.vm(), 8000 + draw.world.step
     where = draw.random.choice(["", f" --on {draw.random.choice(NODES)}"])

@@ -75,7 +75,6 @@ Test(habits, the_words_of_other_hypervisors_lead_to_the_command)
                                            {"ha", "--restart-elsewhere"},
                                            {"rollback", "\"ppn revert "},
                                            {"evacuate", "\"ppn drain "},
-                                           {"update", "\"ppn upgrade"},
                                            {"vm", "mean \"ppn ls\" or \"ppn run IMAGE\"?"}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         cr_expect_eq(PPN(cases[i][0], "web"), CLI_USAGE);

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: ISC
+#include "app/core/update_plan.h"
+
+#include "base/assert.h"
+
+struct update_state update_next(enum update_step step, enum update_event event)
+{
+    PPN_ASSERT(step < UPDATE_OPEN);
+    bool ok = event == UPDATE_OK;
+    if (step == UPDATE_REVERT)
+        return (struct update_state){UPDATE_OPEN, ok ? PPN_UPDATE_REVERTED : PPN_UPDATE_FAILED};
+    if ((step == UPDATE_VERIFY && ok) || (step == UPDATE_FETCH && event == UPDATE_NOTHING_NEW))
+        return (struct update_state){UPDATE_OPEN, PPN_UPDATE_DONE};
+    if (step == UPDATE_INSTALL && (ok || event == UPDATE_NEEDS_REBOOT))
+        return (struct update_state){.step = ok ? UPDATE_VERIFY : UPDATE_REBOOT};
+    if (ok)
+        return (struct update_state){.step = step + 1};
+    if (step >= UPDATE_INSTALL)
+        return (struct update_state){.step = UPDATE_REVERT};
+    return (struct update_state){UPDATE_OPEN, PPN_UPDATE_FAILED};
+}
+
+bool update_closes_ports(enum update_step step)
+{
+    return step >= UPDATE_CLOSE && step < UPDATE_OPEN;
+}
+
+bool update_pauses_increments(enum update_step step)
+{
+    return step >= UPDATE_SNAPSHOT && step < UPDATE_OPEN;
+}
+
+bool update_gives_up(enum update_step step, bool resumed, bool cancelled)
+{
+    /* Work on snapshots is always finished, since it may have left the guest frozen. */
+    if (step == UPDATE_TIDY || step == UPDATE_SNAPSHOT || step >= UPDATE_REVERT)
+        return false;
+    return cancelled || (resumed && step <= UPDATE_INSTALL);
+}
+
+bool update_due(const struct backup_plan *backups, struct backup_clock now, int64_t last_ms)
+{
+    struct backup_plan nightly = {.every_s = BACKUP_DAY_S,
+                                  .at_s = (backups->at_s + UPDATE_DELAY_S) % BACKUP_DAY_S};
+    return backup_due(&nightly, now, last_ms) &&
+           backup_due(&nightly, now, now.unix_ms - UPDATE_WINDOW_S * INT64_C(1000));
+}

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides the steps of an update of a guest. Pure. The shell (app/update_task.h) stores each step
+ * before it runs, and reports how it ended.
+ *
+ *                          |<----------------- the ports are closed ------------------>|
+ *   CHECK - FETCH - TIDY - CLOSE - SNAPSHOT - INSTALL - [REBOOT] - VERIFY ---------------- OPEN
+ *     |       |      |       |        |          '---------+---------'-- fails -- REVERT ---|
+ *     '-------+------+-------+--------'-- fails, or nothing is new --------------------------'
+ *
+ * Invariants:
+ * 1. The stored step alone says whether the ports are closed, so they are closed again before a
+ *    guest runs after a power cut.
+ * 2. The snapshot has every write that was acknowledged: the ports close, and the guest flushes its
+ *    caches, before it is taken.
+ * 3. No step follows OPEN, so nothing is reverted after people could write again.
+ * 4. From SNAPSHOT until OPEN no increment is taken, so no replica or backup is half updated.
+ * 5. Every update ends with OPEN. The guest is then unchanged, verified or reverted, unless the
+ *    revert itself has failed.
+ *
+ *   what fails                         then
+ *   the check, before the update       FAILED; nothing has changed, and no snapshot is removed
+ *   the mirror, or the room            FAILED, before the ports close
+ *   the flush or the snapshot          FAILED; nothing has changed
+ *   a package, the reboot, the check   REVERTED
+ *   the daemon or the power            up to SNAPSHOT as above; in INSTALL, REVERTED; later it goes on
+ *   the owner cancels, or kills it     as a failure of that step; a killed VM stays off
+ *   the node's disk is full            the guest is paused, so its step fails; REVERT waits for room
+ *   the revert                         FAILED; a disk that is half reverted stays off
+ *   another machine takes the VM over  that one has the old app, with its ports open */
+
+#include <stdbool.h>
+
+#include "backup/core/backup_plan.h"
+#include "base/app.h"
+
+enum update_step {
+    UPDATE_CHECK, /* the guest answers */
+    UPDATE_FETCH, /* it downloads its packages */
+    UPDATE_TIDY,  /* the snapshots of the last update are removed */
+    UPDATE_CLOSE, /* the guest flushes its caches, and its replica catches up */
+    UPDATE_SNAPSHOT,
+    UPDATE_INSTALL,
+    UPDATE_REBOOT, /* the guest shuts down */
+    UPDATE_VERIFY, /* it starts if it is off, and answers */
+    UPDATE_REVERT,
+    UPDATE_OPEN,
+    UPDATE_STEPS
+};
+
+enum update_event { UPDATE_OK, UPDATE_FAILED, UPDATE_NOTHING_NEW, UPDATE_NEEDS_REBOOT };
+
+struct update_state {
+    enum update_step step;
+    enum ppn_update_result result; /* NONE until OPEN */
+};
+
+/* An event that does not fit the step counts as a failure. OPEN has no next step. */
+struct update_state update_next(enum update_step step, enum update_event event);
+
+bool update_closes_ports(enum update_step step);
+bool update_pauses_increments(enum update_step step);
+/* Whether the step fails without being run. `resumed`: an earlier daemon began the update. */
+bool update_gives_up(enum update_step step, bool resumed, bool cancelled);
+
+/* Nightly updates begin this long after the hour of the backups, or later within the window. */
+enum { UPDATE_DELAY_S = BACKUP_HOUR_S, UPDATE_WINDOW_S = 2 * BACKUP_HOUR_S };
+
+/* `last_ms` is the end of the VM's last update, or its creation. Unlike a backup, an update that was
+ * missed waits for the next night, because it closes the ports. */
+bool update_due(const struct backup_plan *backups, struct backup_clock now, int64_t last_ms);

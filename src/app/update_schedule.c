@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: ISC
+#include "app/update_schedule.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "app/core/update_plan.h"
+#include "app/update_task.h"
+#include "backup/schedule.h"
+#include "base/log.h"
+#include "node/api/action.h"
+#include "node/membership/time.h"
+#include "node/vms/directory.h"
+#include "os/os_clock.h"
+#include "os/os_random.h"
+#include "vm/core/vm_msg.h"
+#include "vm/host/vm_host.h"
+#include "vm/increment/vm_increment.h"
+#include "vm/net/vm_address.h"
+
+enum { LOOK_S = 30 };
+
+struct node_updates {
+    const struct node_flows *flows;
+    struct os_timer timer;
+};
+
+/* Returns why PPN cannot log in to the guest now, or NULL. The text completes "because". */
+static const char *obstacle(const struct ppn_vm_info *vm)
+{
+    if (ppn_demand_by_hand(&vm->config.demand) || vm->status.no_cloud_init)
+        return "it has no cloud-init, so PPN has no account there; update it from inside";
+    if (!vm_address_set(&vm->status.address))
+        return "it has no network card";
+    if (vm->status.state != PPN_VM_RUNNING)
+        return "it does not run; see ppn ps";
+    return vm->status.ready ? NULL
+                            : "it is still setting itself up; try again when it has finished";
+}
+
+static void run_update(const struct node_call *call)
+{
+    const char *why = obstacle(&call->vm.info);
+    if (why != NULL) {
+        api_reply_error(call->request, PPN_ERROR_CONFLICT, "%s was not updated, because %s",
+                        call->vm.info.config.name, why);
+        return;
+    }
+    struct node_task_step first = node_update_first_step(false);
+    node_call_begin_task(call, &node_update_kind, &first);
+}
+
+const struct node_action node_action_update = {
+    .feature = PPN_FEATURE_APPS, .task = true, .kind = &node_update_kind, .run = run_update};
+
+/* ---- each night ---- */
+
+struct search {
+    const struct node_flows *flows;
+    struct backup_plan backups;
+    struct backup_clock now;
+};
+
+static void begin(const struct search *search, const struct ppn_vm_info *vm)
+{
+    struct ppn_failure failure;
+    uint8_t random[10];
+    os_random_bytes(random, sizeof(random));
+    struct node_task_request request = {.id = ppn_request_id_make(search->now.unix_ms, random),
+                                        .kind = &node_update_kind,
+                                        .vm = vm->id,
+                                        .subject = vm->config.name,
+                                        .asker = search->flows->pool->identity.id,
+                                        .step = node_update_first_step(true)};
+    if (node_task_begin(search->flows->tasks, &request, NULL, NULL, &failure) != PPN_OK)
+        ppn_log(PPN_LOG_WARN, "update-schedule", "cause=\"%s\"", failure.text);
+}
+
+static bool begin_if_due(void *context, const struct node_vm *listed)
+{
+    const struct search *search = context;
+    const struct node_flows *flows = search->flows;
+    struct ppn_vm_info vm;
+    if (listed->info.config.demand.app.update != PPN_UPDATE_NIGHTLY ||
+        !vm_host_find(flows->host, &listed->info.id, &vm))
+        return true;
+    int64_t last_ms = vm.status.last_update.unix_ms;
+    if (!update_due(&search->backups, search->now, last_ms ? last_ms : vm.status.created_unix_ms) ||
+        obstacle(&vm) != NULL || node_tasks_holder(flows->tasks, &vm.id) != NULL ||
+        vm_increment_backs_up(flows->host, &vm.id))
+        return true;
+    begin(search, &vm);
+    return false;
+}
+
+static bool is_updating(const struct node_tasks *tasks)
+{
+    for (const struct node_task *task = NULL; (task = node_tasks_next(tasks, task)) != NULL;)
+        if (!node_task_finished(task) &&
+            strcmp(node_task_kind_name(task), node_update_kind.name) == 0)
+            return true;
+    return false;
+}
+
+static void look(void *context)
+{
+    struct node_updates *updates = context;
+    const struct node_flows *flows = updates->flows;
+    struct schedule_setting setting;
+    os_timer_after(&updates->timer, ppn_seconds(LOOK_S));
+    /* Just after a start the clock may still be corrected. */
+    if (!node_settled(flows->pool) || flows->pool->stopping || is_updating(flows->tasks))
+        return;
+    struct search search = {.flows = flows,
+                            .backups = node_schedule_last(flows->schedule, &setting)
+                                           ? setting.plan
+                                           : backup_plan_default(),
+                            .now = {node_time_now(flows->time).unix_ms, os_clock_utc_offset_s}};
+    node_vm_each(flows->directory, begin_if_due, &search);
+}
+
+struct node_updates *node_updates_open(const struct node_flows *flows)
+{
+    struct node_updates *updates = calloc(1, sizeof(*updates));
+    if (updates == NULL)
+        return NULL;
+    updates->flows = flows;
+    os_timer_init(&updates->timer, flows->pool->loop, look, updates);
+    os_timer_after(&updates->timer, ppn_seconds(LOOK_S));
+    return updates;
+}
+
+void node_updates_close(struct node_updates *updates)
+{
+    if (updates != NULL)
+        os_timer_stop(&updates->timer);
+    free(updates);
+}

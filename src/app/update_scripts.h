@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What an update runs in the guest, and what its exit codes mean. */
+
+#include "app/core/update_plan.h"
+#include "vm/host/vm_command.h"
+
+/* For CHECK, FETCH, CLOSE, INSTALL and VERIFY. The time-out is for a guest with KVM. */
+struct vm_command update_script(enum update_step step, bool app);
+
+/* For UPDATE_FAILED it sets `cause`, which completes "because". */
+enum update_event update_script_event(enum update_step step, bool app,
+                                      const struct os_child_result *result, const char **cause);

@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The task that updates a guest. app/core/update_plan.h has its steps and failures.
+ *
+ * Its state has the id of its snapshot, and from the first failure on the sentence for the owner. */
+
+#include "node/tasks/tasks.h"
+
+/* Its context is the struct node_flows. */
+extern const struct node_task_kind node_update_kind;
+
+/* A nightly update waits for a guest that still boots, and reports each failure as an alert. */
+struct node_task_step node_update_first_step(bool nightly);
