@@ -20,4 +20,5 @@ file(GLOB_RECURSE recipes RELATIVE ${PROJECT_SOURCE_DIR} CONFIGURE_DEPENDS ${PRO
 foreach(file ${recipes})
     configure_file(${PROJECT_SOURCE_DIR}/${file} ${CMAKE_BINARY_DIR}/share/ppn/${file} COPYONLY)
 endforeach()
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/recipes DESTINATION share/ppn USE_SOURCE_PERMISSIONS)
+file(REAL_PATH ${PROJECT_SOURCE_DIR}/recipes recipe_folder) # tools/package builds from a link, which would be installed
+install(DIRECTORY ${recipe_folder} DESTINATION share/ppn USE_SOURCE_PERMISSIONS)

@@ -3,7 +3,7 @@
 
 # What has passed counts only for the very same sources. Their times would not do: a new clone has other ones.
 sources_checksum() {
-    find CMakeLists.txt CMakePresets.json cmake debian dist docs os src tests tools web \
+    find CMakeLists.txt CMakePresets.json cmake debian dist docs os recipes src tests tools web \
         \( -name node_modules -o -name __pycache__ \) -prune -o -type f -print0 | LC_ALL=C sort -z | xargs -0 sha256sum
 }
 
