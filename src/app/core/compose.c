@@ -145,7 +145,8 @@ static void bind_port(struct reading *reading, const yaml_node_t *node, struct b
     unsigned targets = read_range(binding.target, &target);
     if (targets == 0 || (!any_port && (count == 0 || (targets > 1 && targets != count))))
         (void)app_yaml_fail(reading->yaml, node,
-                            "write a port like \"8080:80\", \"53:53/udp\" or \"8000-8002:80-82\"");
+                            "write a port like \"8080:80\", \"53:53/udp\" or \"8000-8002:80-82\"; "
+                            "if it has a variable, check that in .env");
     else if (!udp && binding.protocol.size > 0 && !is(binding.protocol, "tcp"))
         (void)app_yaml_fail(reading->yaml, node, "a port's protocol is tcp or udp");
     else if (!local && address.size > 0 && !is(address, "0.0.0.0") && !is(address, "::"))

@@ -264,6 +264,8 @@ static int bring_up(struct up *up, const char *typed)
     int code = up_source_read(&up->source, typed, up->env_path);
     if (code == CLI_OK)
         code = check_options(up);
+    if (code == CLI_OK) /* without a daemon, every VM would seem to be new */
+        json_decref(cli_call(up->cli, API_GET, "/v1/status", NULL, NULL, &code));
     if (code != CLI_OK)
         return code;
     if (vm_name(up)[0] == '\0')

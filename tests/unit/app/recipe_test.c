@@ -123,6 +123,8 @@ Test(recipe, each_mistake_has_its_line_and_cure)
         {HEAD "name: again\n", 3, "also in line 1"},
         {HEAD "files:\n\t/a: x\n", 4, "tabs"},
         {HEAD "files:\n\xc2\xa0\xc2\xa0/a: x\n", 4, "no-break"},
+        {"name:\xc2\xa0wiki\nsystem: a\n", 1, "no-break"},
+        {"```yaml\n" HEAD, 1, "Markdown"},
         {HEAD "title: B\xfcro\n", 3, "UTF-8"},
         {HEAD "title: *.txt\n", 3, "quotes"},
         {HEAD "title: *all\n", 3, "no anchor"},
