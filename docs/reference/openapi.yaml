@@ -1765,7 +1765,7 @@ paths:
                         backup_note: { type: string }
                         proof_unix_ms: { type: integer }
                         proof_boot_s: { type: integer }
-                        proof_sign: { type: string, enum: [none, disk, login, cloud-init] }
+                        proof_sign: { type: string, enum: [none, disk, login, cloud-init, app] }
                         proof_note: { type: string }
                         second_backup_unix_ms: { type: integer, description: "of its last backup in the second place; 0: none" }
                         thinning_unix_ms: { type: integer, description: "after it was taken in again: when its old backups begin to go" }

@@ -26,6 +26,7 @@ static const struct ppn_field rows[] = {
     {EVENT(boot_s, "boot_s", NUMBER), .max = UINT32_MAX},
     {EVENT(sign, "sign", WORD), .max = VM_BOOT_VERDICT_CLOUD_INIT,
      .words = vm_boot_verdict_sign_words},
+    {EVENT(app, "app", BOOL)},
     {EVENT(note, "note", TEXT)},
 };
 static const struct ppn_fields fields = {rows, sizeof(rows) / sizeof(rows[0])};

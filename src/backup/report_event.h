@@ -39,11 +39,17 @@ struct report_event {
     char snapshot[REPORT_SNAPSHOT_TEXT];
     uint32_t boot_s;
     enum vm_boot_verdict_sign sign;
+    bool app; /* in place of the sign APP, which 0.3.0 cannot read */
     char note[PPN_PROTECTION_NOTE_MAX + 1];
     bool own; /* this node wrote it; not stored */
 };
 
 /* Omits the kind, which is in the name of the setting. Returns NULL if memory runs out. */
+static inline const char *report_sign_word(const struct report_event *event)
+{
+    return vm_boot_verdict_sign_words[event->app ? VM_BOOT_VERDICT_APP : event->sign];
+}
+
 json_t *report_event_json(const struct report_event *event);
 bool report_event_read(const json_t *object, enum report_kind kind, struct report_event *event);
 

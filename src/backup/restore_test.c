@@ -74,12 +74,14 @@ static json_t *result_of(const struct test *test)
                                        [VM_BOOT_VERDICT_LOGIN] = "it showed its login prompt",
                                        [VM_BOOT_VERDICT_CLOUD_INIT] = "cloud-init finished"};
     const struct report_event *event = &test->event;
-    return json_pack("{s:o, s:s, s:I, s:s}", "message",
-                     json_sprintf("The backup of %s is proven on %s: up in %u s, %s.",
-                                  node_task_subject(test->task), test->flows->pool->name,
-                                  event->boot_s, seen[event->sign]),
-                     "backup", test->snapshot, "boot_s", (json_int_t)event->boot_s, "sign",
-                     vm_boot_verdict_sign_words[event->sign]);
+    const char *name = node_task_subject(test->task), *node = test->flows->pool->name;
+    json_t *message =
+        event->app ? json_sprintf("The backup of %s is proven: the app answers, after %u s on %s.",
+                                  name, event->boot_s, node)
+                   : json_sprintf("The backup of %s is proven on %s: up in %u s, %s.", name, node,
+                                  event->boot_s, seen[event->sign]);
+    return json_pack("{s:o, s:s, s:I, s:s}", "message", message, "backup", test->snapshot, "boot_s",
+                     (json_int_t)event->boot_s, "sign", report_sign_word(event));
 }
 
 static void on_removed(void *context, const struct ppn_failure *ignored)
@@ -138,10 +140,11 @@ static void on_verdict(void *context, const struct vm_boot_verdict *verdict,
     if (failure != NULL) {
         fail(test, failure);
     } else if (verdict->failure != NULL) {
-        fail_verdict(test, "does not boot", verdict->failure);
+        fail_verdict(test, verdict->app ? "does not work" : "does not boot", verdict->failure);
     } else {
         test->event.kind = REPORT_TEST_PASSED;
-        test->event.sign = verdict->sign;
+        test->event.app = verdict->sign == VM_BOOT_VERDICT_APP;
+        test->event.sign = test->event.app ? VM_BOOT_VERDICT_NONE : verdict->sign;
         test->event.boot_s = verdict->boot_s;
         remove_guest(test);
     }

@@ -126,6 +126,7 @@ static void describe(const struct node_schedule *schedule, const struct ppn_node
             (void)ppn_text_copy(status->backup_node, sizeof(status->backup_node), member.name);
     status->restore_test_unix_ms = passed->at_ms;
     status->restore_test_boot_s = passed->boot_s;
+    status->restore_test_app = passed->app;
     bool covered = schedule->on && schedule_covers(info);
     if (verdict->kind != REPORT_TEST_FAILED && covered &&
         schedule->setting.plan.restore_test_s != 0)
@@ -162,8 +163,8 @@ static bool add_vm(void *context, const struct node_vm *vm)
 {
     const struct view *view = context;
     const struct ppn_protection_status *status = &vm->info.status.protection;
-    enum vm_boot_verdict_sign sign =
-        node_report_find(view->schedule->report, &vm->info.id, REPORT_TEST_PASSED, NULL)->sign;
+    const char *sign = report_sign_word(
+        node_report_find(view->schedule->report, &vm->info.id, REPORT_TEST_PASSED, NULL));
     const struct node_schedule *second = view->schedule->second;
     int64_t second_ms =
         second->on ? schedule_disks_find(second, &vm->info.id, REPORT_MADE)->data_ms : 0;
@@ -178,7 +179,7 @@ static bool add_vm(void *context, const struct node_vm *vm)
                       status->backup_note, "proof_unix_ms",
                       (json_int_t)status->restore_test_unix_ms, "proof_boot_s",
                       (json_int_t)status->restore_test_boot_s, "proof_sign",
-                      vm_boot_verdict_sign_words[sign], "proof_note", status->restore_test_note,
+                      sign, "proof_note", status->restore_test_note,
                       "thinning_unix_ms", (json_int_t)change_due_ms(view->schedule, &vm->info),
                       "second_backup_unix_ms", (json_int_t)second_ms));
     return true;

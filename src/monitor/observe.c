@@ -262,6 +262,10 @@ static enum alert_verdict judge_vm(const struct node_pool *pool, enum alert_kind
 {
     if (kind == ALERT_LOCKED)
         return alert_judge_key(&info->status, condition);
+    if (kind == ALERT_APP)
+        return info->partial ? ALERT_UNKNOWN : alert_judge_app(info, condition);
+    if (kind == ALERT_UPDATE)
+        return info->partial ? ALERT_UNKNOWN : alert_judge_update(&info->status, condition);
     if (kind == ALERT_REPLICA ? info->partial : !node_shared_trusted(pool, &pool->identity.id))
         return ALERT_UNKNOWN;
     return alert_judge_vm(kind, &info->config.protection, &info->status.protection, os_clock_wall(),
@@ -311,6 +315,8 @@ static void observe_retention(struct node_observer *observer, const struct ppn_v
 
 static bool observe_vm(void *context, const struct node_vm *vm)
 {
+    static const enum alert_kind kinds[] = {ALERT_REPLICA, ALERT_BACKUP, ALERT_RESTORE_TEST,
+                                            ALERT_LOCKED,  ALERT_APP,    ALERT_UPDATE};
     struct node_observer *observer = context;
     const struct ppn_vm_info *info = &vm->info;
     struct alert_condition condition = {0};
@@ -322,9 +328,9 @@ static bool observe_vm(void *context, const struct node_vm *vm)
     memcpy(condition.name, info->config.name, sizeof(condition.name));
     observe_restart(observer, vm, &condition);
     observe_retention(observer, info);
-    for (enum alert_kind kind = ALERT_REPLICA; kind <= ALERT_LOCKED; kind++) {
-        condition.key = alert_vm_key(kind, &info->id);
-        if (judge_vm(observer->pool, kind, info, &condition) == ALERT_BAD)
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        condition.key = alert_vm_key(kinds[i], &info->id);
+        if (judge_vm(observer->pool, kinds[i], info, &condition) == ALERT_BAD)
             add(observer, &condition);
     }
     /* If two nodes list one VM, only the directory's choice counts. That lookup is slow, so it is

@@ -98,6 +98,8 @@ static void add_row(struct cli_table *table, const json_t *vm, bool second)
     if (restore_test_note[0] != '\0')
         cli_cell(table, CLI_RED, "failed%s%s", tested_ms != 0 ? "; last proven " : "",
                  tested_ms != 0 ? when : "");
+    else if (tested_ms != 0 && strcmp(cli_text(vm, "proof_sign"), "app") == 0)
+        cli_cell(table, CLI_GREEN, "proven %s: the app answers", when);
     else if (tested_ms != 0)
         cli_cell(table, CLI_GREEN, "proven %s, up in %lld s%s", when,
                  (long long)cli_number(vm, "proof_boot_s", 0),

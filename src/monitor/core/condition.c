@@ -102,6 +102,36 @@ enum alert_verdict alert_judge_key(const struct ppn_vm_status *status,
     return ALERT_BAD;
 }
 
+enum alert_verdict alert_judge_app(const struct ppn_vm_info *vm, struct alert_condition *condition)
+{
+    const struct ppn_vm_status *status = &vm->status;
+    bool runs = status->state == PPN_VM_RUNNING;
+    bool stuck = status->state == PPN_VM_PAUSED || status->state == PPN_VM_FAILED ||
+                 (status->state == PPN_VM_WAITING && !status->locked);
+    if (vm->config.demand.app.name[0] == '\0' || status->state == PPN_VM_STOPPED ||
+        status->health == PPN_HEALTH_OK)
+        return ALERT_GOOD;
+    /* Any task may keep the VM off, and an update also stops the app in a running one. */
+    if (runs ? status->health != PPN_HEALTH_FAILED || strcmp(status->task, "update") == 0
+             : !stuck || status->task[0] != '\0')
+        return ALERT_UNKNOWN;
+    condition->level = 1;
+    describe(condition, runs ? "Its VM runs. A restart may help" : status->reason, "", "show", 0,
+             (struct ppn_wall){0});
+    return ALERT_BAD;
+}
+
+enum alert_verdict alert_judge_update(const struct ppn_vm_status *status,
+                                      struct alert_condition *condition)
+{
+    const struct ppn_last_update *last = &status->last_update;
+    if (last->result != PPN_UPDATE_REVERTED && last->result != PPN_UPDATE_FAILED)
+        return ALERT_GOOD;
+    condition->level = last->result;
+    describe(condition, last->note, "", "tasks", 0, (struct ppn_wall){0});
+    return ALERT_BAD;
+}
+
 bool alert_is_nearly_full(uint64_t total_bytes, uint64_t free_bytes, bool was)
 {
     uint64_t most = (uint64_t)20 << 30;

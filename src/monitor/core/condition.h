@@ -11,6 +11,7 @@
 #include "base/protection.h"
 #include "base/time.h"
 
+struct ppn_vm_info;
 struct ppn_vm_status;
 
 /* The numbers are sent and stored. A message lists the kinds in this order. */
@@ -28,6 +29,8 @@ enum alert_kind {
     ALERT_DISK_LOCKED, /* about a node, like ALERT_AWAY */
     ALERT_UPGRADE,     /* an upgrade of PPN OS has stopped; the subject is zeros */
     ALERT_UNSEALED,    /* about a node, like ALERT_AWAY */
+    ALERT_APP,
+    ALERT_UPDATE, /* the last update of a guest was reverted, or failed */
     ALERT_KINDS
 };
 
@@ -77,6 +80,11 @@ enum alert_verdict alert_judge_vm(enum alert_kind kind, const struct ppn_protect
 /* The same for ALERT_LOCKED. */
 enum alert_verdict alert_judge_key(const struct ppn_vm_status *status,
                                    struct alert_condition *condition);
+
+/* The same for ALERT_APP and ALERT_UPDATE. */
+enum alert_verdict alert_judge_app(const struct ppn_vm_info *vm, struct alert_condition *condition);
+enum alert_verdict alert_judge_update(const struct ppn_vm_status *status,
+                                      struct alert_condition *condition);
 
 /* Nearly full means under a tenth and under 20 GiB free. A disk that `was` needs a fifth more to
  * clear. */

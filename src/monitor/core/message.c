@@ -30,7 +30,9 @@ static const struct {
                          {"old backups of ", " will be deleted", " were to be deleted"}},
     [ALERT_DISK_LOCKED] = {"disk-locked", {"the disk of ", " is locked", " was locked"}},
     [ALERT_UPGRADE] = {"upgrade", {"the upgrade of ", " has failed", " had failed"}},
-    [ALERT_UNSEALED] = {"unsealed", {"", " is no longer sealed", " was not sealed"}}};
+    [ALERT_UNSEALED] = {"unsealed", {"", " is no longer sealed", " was not sealed"}},
+    [ALERT_APP] = {"app", {"the app ", " does not answer", " did not answer"}},
+    [ALERT_UPDATE] = {"update", {"the update of ", " has failed", " had failed"}}};
 
 const char *alert_kind_name(const struct alert_key *key)
 {

@@ -40,6 +40,8 @@ static int64_t hold_s(const struct alert_notifier *notifier, const struct alert_
     }
     if (news->key.kind == ALERT_SILENT || news->key.kind == ALERT_REPLICA)
         return notifier->silent_s;
+    if (news->key.kind == ALERT_APP) /* it may wait for its turn after a power cut */
+        return base_s(notifier) / 2;
     return base_s(notifier) / (news->key.kind == ALERT_RESTARTED ? 20 : 5);
 }
 

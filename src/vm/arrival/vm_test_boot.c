@@ -68,6 +68,13 @@ static void on_ready(void *context, bool errors)
     vm_boot_verdict_ready(&test->verdict, now_of(test));
 }
 
+static void on_app(void *context, bool ok)
+{
+    struct vm_test_boot *test = context;
+    if (ok)
+        vm_boot_verdict_app_ok(&test->verdict, now_of(test));
+}
+
 static void on_counters(void *context, uint64_t read_bytes, uint64_t written_bytes)
 {
     static uint8_t text[VM_BOOT_CONSOLE_BYTES];
@@ -111,6 +118,7 @@ static void connect_qemu(struct vm_test_boot *test)
                                                   .on_paused = on_paused,
                                                   .on_begun = on_begun,
                                                   .on_ready = on_ready,
+                                                  .on_app = on_app,
                                                   .on_hardware = on_hardware,
                                                   .on_disk_counters = on_counters,
                                                   .on_guest_off = on_guest_off,
@@ -190,6 +198,7 @@ enum ppn_error vm_test_boot_begin(struct vm_arrival *arrival, bool reports, vm_t
         .heard = os_now(loop),
         .done = done,
         .context = context};
+    test->verdict.app = arrival->expected.record.config.demand.app.name[0] != '\0';
     enum ppn_error error = test->directory_fd < 0
                                ? ppn_fail(failure, os_errno(errno), "its folder cannot be opened")
                                : launch(arrival, failure);

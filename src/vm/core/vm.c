@@ -88,6 +88,7 @@ void vm_process_ended(struct vm *vm)
     vm->forced = false;
     vm->fenced = false;
     vm->boot = (struct vm_boot){0};
+    vm->health = (struct vm_health){0};
     vm_sizes_catch_up(vm);
     vm->running = PPN_NEVER;
     no_deadlines(vm);
@@ -479,6 +480,10 @@ enum ppn_error vm_step(struct vm *vm, struct ppn_instant now, const struct vm_ev
     else
         vm_observed(vm, now, event, update);
     PPN_ASSERT(error == PPN_OK || update->count == 0);
+    bool app_runs = vm->record.config.demand.app.name[0] != '\0' &&
+                    vm->record.status.state == PPN_VM_RUNNING;
+    if (error == PPN_OK && vm_health_judge(&vm->health, now, app_runs, vm->record.kvm))
+        vm_add_update(update, VM_UPDATE_PUBLISH);
     PPN_ASSERT(!vm->record.removing || !vm->record.want_running);
     return error;
 }
@@ -486,5 +491,6 @@ enum ppn_error vm_step(struct vm *vm, struct ppn_instant now, const struct vm_ev
 struct ppn_instant vm_deadline(const struct vm *vm)
 {
     struct ppn_instant at = ppn_earlier(vm->start_deadline, vm->stop_deadline);
+    at = ppn_earlier(at, vm_health_deadline(&vm->health));
     return ppn_earlier(at, ppn_earlier(vm->press_at, vm->reconnect_at));
 }

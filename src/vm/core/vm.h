@@ -36,6 +36,7 @@
 #include "base/time.h"
 #include "base/vm.h"
 #include "vm/core/vm_boot.h"
+#include "vm/core/vm_health.h"
 #include "vm/core/vm_msg.h"
 
 enum { VM_LOOK_AGAIN_S = 10 }; /* after NO_ROOM */
@@ -88,6 +89,7 @@ enum vm_event_kind {
     VM_EVENT_PAUSED,         /* QEMU paused the guest: text; disk_full */
     VM_EVENT_BEGUN,          /* the guest's cloud-init said that it begins */
     VM_EVENT_READY,          /* cloud-init finished a boot: errors */
+    VM_EVENT_APP,            /* the guest has checked its app: errors */
     VM_EVENT_SAMPLE,         /* sample; due while boot.watched, and after each POWERDOWN */
     VM_EVENT_HARDWARE,       /* hardware */
     VM_EVENT_DISK_SIZE,      /* after vm_disk_due: disk_bytes, or 0 if that is not known */
@@ -174,6 +176,7 @@ struct vm {
     bool locked;
     char note[PPN_REASON_MAX + 1]; /* a feature that this process lacks */
     struct vm_boot boot;           /* of this process */
+    struct vm_health health;       /* of its app, in this process */
     uint32_t crashes;              /* in a row */
     struct ppn_instant running;    /* since when; PPN_NEVER: not */
     struct ppn_instant start_at;   /* WAITING: not before */

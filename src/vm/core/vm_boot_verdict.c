@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "vm/core/vm_boot_verdict.h"
 
-const char *const vm_boot_verdict_sign_words[] = {"none", "disk", "login", "cloud-init"};
+const char *const vm_boot_verdict_sign_words[] = {"none", "disk", "login", "cloud-init", "app"};
 
 /* ppn_vm_problem_text does not fit here: its advice is for a VM that people can log in to. */
 static const char *const causes[PPN_PROBLEMS] = {
@@ -40,8 +40,14 @@ static void is_up(struct vm_boot_verdict *verdict, enum vm_boot_verdict_sign sig
 
 void vm_boot_verdict_ready(struct vm_boot_verdict *verdict, struct ppn_instant now)
 {
-    if (!vm_boot_verdict_decided(verdict))
+    if (!vm_boot_verdict_decided(verdict) && !verdict->app)
         is_up(verdict, VM_BOOT_VERDICT_CLOUD_INIT, now);
+}
+
+void vm_boot_verdict_app_ok(struct vm_boot_verdict *verdict, struct ppn_instant now)
+{
+    if (!vm_boot_verdict_decided(verdict) && verdict->app)
+        is_up(verdict, VM_BOOT_VERDICT_APP, now);
 }
 
 void vm_boot_verdict_sample(struct vm_boot_verdict *verdict, struct ppn_instant now,
@@ -57,11 +63,15 @@ void vm_boot_verdict_sample(struct vm_boot_verdict *verdict, struct ppn_instant 
     bool wrote = sample->written_bytes - boot->written_before >= VM_BOOT_VERDICT_WRITTEN_BYTES;
     if (causes[boot->problem] != NULL)
         verdict->failure = causes[boot->problem];
-    else if (boot->prompt &&
+    else if (verdict->app && late)
+        verdict->failure = verdict->kvm ? "its app does not answer after 10 minutes"
+                                        : "its app does not answer after 40 minutes";
+    else if (!verdict->app && boot->prompt &&
              (!reports || late ||
               passed(verdict, verdict->prompted, now, VM_BOOT_VERDICT_CLOUD_INIT_S)))
         is_up(verdict, VM_BOOT_VERDICT_LOGIN, verdict->prompted);
-    else if (!reports && wrote && passed(verdict, boot->busy, now, VM_BOOT_VERDICT_CALM_S))
+    else if (!verdict->app && !reports && wrote &&
+             passed(verdict, boot->busy, now, VM_BOOT_VERDICT_CALM_S))
         is_up(verdict, VM_BOOT_VERDICT_DISK, boot->busy);
     else if (sample->console_bytes > VM_BOOT_VERDICT_CONSOLE_BYTES)
         verdict->failure = "it prints without end";

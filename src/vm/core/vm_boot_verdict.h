@@ -3,13 +3,14 @@
 
 /* Judges a test boot: has a guest without a network card come up? Pure. The signs, best first:
  *
+ *   app          the check of its recipe passed. For an app no other sign counts
  *   cloud-init   it finished, and our script said so: the system and its services have started
  *   login        a prompt on the serial console: the root file system is mounted, and init runs
  *   disk         the guest wrote to its disk, and then stopped reading it. Boot loaders and rescue
  *                shells write next to nothing, so a system runs; but it may only show an error
  *
- * A weaker sign counts only when a better one is no longer to be expected. No sign says that an
- * application works, or that its data is right. */
+ * A weaker sign counts only when a better one is no longer to be expected. No sign says that the
+ * data is right. */
 
 #include "vm/core/vm_boot.h"
 
@@ -27,7 +28,8 @@ enum vm_boot_verdict_sign {
     VM_BOOT_VERDICT_NONE,
     VM_BOOT_VERDICT_DISK,
     VM_BOOT_VERDICT_LOGIN,
-    VM_BOOT_VERDICT_CLOUD_INIT
+    VM_BOOT_VERDICT_CLOUD_INIT,
+    VM_BOOT_VERDICT_APP
 };
 extern const char *const vm_boot_verdict_sign_words[];
 
@@ -35,6 +37,7 @@ struct vm_boot_verdict {
     struct vm_boot boot;
     bool kvm;
     bool reports; /* the guest is known to have cloud-init */
+    bool app;     /* the caller sets it for an app */
     struct ppn_instant began, prompted;
     /* The verdict is one of these two. */
     enum vm_boot_verdict_sign sign;
@@ -45,6 +48,7 @@ struct vm_boot_verdict {
 struct vm_boot_verdict vm_boot_verdict_begin(struct ppn_instant now, bool kvm, bool reports);
 /* Notes that cloud-init has finished. Its errors are ignored: some are normal without a network. */
 void vm_boot_verdict_ready(struct vm_boot_verdict *verdict, struct ppn_instant now);
+void vm_boot_verdict_app_ok(struct vm_boot_verdict *verdict, struct ppn_instant now);
 void vm_boot_verdict_sample(struct vm_boot_verdict *verdict, struct ppn_instant now,
                             const struct vm_boot_sample *sample);
 

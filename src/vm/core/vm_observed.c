@@ -280,10 +280,14 @@ static void on_guest(struct vm *vm, struct ppn_instant now, const struct vm_even
 {
     if (vm->process != VM_PROCESS_ALIVE)
         return;
+    if (event->kind == VM_EVENT_GUEST_RESET)
+        vm_health_reset(&vm->health, now);
     if (event->kind == VM_EVENT_BEGUN)
         on_begun(vm, update);
     else if (event->kind == VM_EVENT_READY)
         on_ready(vm, event->errors, update);
+    else if (event->kind == VM_EVENT_APP)
+        vm_health_hear(&vm->health, now, !event->errors);
     else if (event->kind == VM_EVENT_SAMPLE)
         on_sample(vm, now, &event->sample, update);
     else if (event->kind == VM_EVENT_HARDWARE)
@@ -399,6 +403,7 @@ void vm_observed(struct vm *vm, struct ppn_instant now, const struct vm_event *e
         return;
     case VM_EVENT_BEGUN:
     case VM_EVENT_READY:
+    case VM_EVENT_APP:
     case VM_EVENT_SAMPLE:
     case VM_EVENT_HARDWARE:
     case VM_EVENT_GUEST_OFF:

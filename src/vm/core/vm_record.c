@@ -49,6 +49,7 @@ struct ppn_vm_info vm_info(const struct vm *vm)
                                .status = record->status};
     info.status.problem = problem_of(vm);
     info.status.locked = vm->locked;
+    info.status.health = vm->health.shown;
     if (record->status.state == PPN_VM_TRASHED && record->trash_hours < vm->config.trash_hours)
         info.status.trash_hours = vm->config.trash_hours - record->trash_hours;
     (void)ppn_text_copy(info.status.reason, sizeof(info.status.reason), reason_of(vm));

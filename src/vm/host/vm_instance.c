@@ -108,6 +108,11 @@ static void on_ready(void *context, bool errors)
     tell(instance, &(struct vm_event){.kind = VM_EVENT_READY, .errors = errors});
 }
 
+static void on_app(void *context, bool ok)
+{
+    tell(context, &(struct vm_event){.kind = VM_EVENT_APP, .errors = !ok});
+}
+
 static void on_hardware(void *context, const struct ppn_vm_hardware *hardware)
 {
     struct vm_event event = {.kind = VM_EVENT_HARDWARE, .hardware = *hardware};
@@ -171,6 +176,7 @@ static void connect_qmp(struct vm_instance *instance)
                                                   .on_paused = on_paused,
                                                   .on_begun = on_begun,
                                                   .on_ready = on_ready,
+                                                  .on_app = on_app,
                                                   .on_hardware = on_hardware,
                                                   .on_disk_counters = on_disk_counters,
                                                   .on_guest_off = on_guest_off,

@@ -125,7 +125,9 @@ static void on_disks(struct vm_qmp *qmp)
 static void on_guest_words(struct vm_qmp *qmp)
 {
     const char *text = qmp->message.text;
-    bool errors = false;
+    bool errors = false, ok = false;
+    if (vm_app_parse(text, &ok))
+        qmp->handler->on_app(qmp->context, ok);
     if (vm_begun_parse(text, qmp->uuid))
         qmp->handler->on_begun(qmp->context);
     if (vm_ready_parse(text, qmp->uuid, &errors)) {

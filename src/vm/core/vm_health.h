@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Judges whether the app of a VM answers, from the lines "app ok" and "app failed" that its guest
+ * writes. Pure. Nothing of it is stored, and it never ends a VM.
+ *
+ *   NONE      -> STARTING   the VM runs, and is an app
+ *   STARTING  -> OK         "app ok". An "app failed" is normal here, and is ignored
+ *   STARTING  -> FAILED     after VM_HEALTH_START_S, also if the guest restarts again and again
+ *   OK        -> FAILED     "app failed", or no line for VM_HEALTH_SILENT_S
+ *   FAILED    -> OK         "app ok"
+ *   OK, FAILED -> STARTING  the guest restarts, after its app has answered
+ *
+ * Each change is sent to the whole pool. So whatever a guest writes, it causes at most one in
+ * VM_HEALTH_PAUSE_S; a later one is delayed, and never lost. */
+
+#include "base/app.h"
+#include "base/time.h"
+
+enum {
+    VM_HEALTH_START_S = 600, /* times VM_BOOT_EMULATED without KVM */
+    VM_HEALTH_SILENT_S = 300,
+    VM_HEALTH_PAUSE_S = 15
+};
+
+/* All zeros for a new process. */
+struct vm_health {
+    enum ppn_health shown;
+    enum ppn_health heard;       /* the last line; NONE until the first "app ok" of this boot */
+    struct ppn_instant since;    /* of that line, or of the wait for it */
+    struct ppn_instant pause_to; /* `shown` does not change before this */
+    struct ppn_instant look_at;
+};
+
+void vm_health_hear(struct vm_health *health, struct ppn_instant now, bool ok);
+void vm_health_reset(struct vm_health *health, struct ppn_instant now);
+
+/* Call it after each event. `runs`: the VM runs, and is an app. True: `shown` has changed. */
+bool vm_health_judge(struct vm_health *health, struct ppn_instant now, bool runs, bool kvm);
+
+static inline struct ppn_instant vm_health_deadline(const struct vm_health *health)
+{
+    return health->shown == PPN_HEALTH_NONE ? PPN_NEVER : health->look_at;
+}
