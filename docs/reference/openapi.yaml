@@ -1208,6 +1208,37 @@ paths:
             application/json:
               schema: { type: object, required: [schema, user], properties: { schema: { type: integer, enum: [1] }, user: { type: string } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/logins:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    get:
+      operationId: vm_logins
+      x-from: members
+      summary: The logins of a running app
+      description: The VM's node asks the guest by SSH, which may take 50 s, and stores nothing. It needs the feature `apps`.
+      parameters:
+        - { name: person, in: query, schema: { type: string }, description: "Only the logins of the person with this id. Her own device must give it." }
+      responses:
+        "200":
+          description: At most 512
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, logins]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  logins:
+                    type: array
+                    items:
+                      type: object
+                      required: [person, name, user, password]
+                      properties:
+                        person: { type: string, description: "her id; empty for a login of the owner" }
+                        name: { type: string, description: her name }
+                        user: { type: string }
+                        password: { type: string }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/snapshots:
     parameters:
       - { $ref: '#/components/parameters/vm' }
@@ -2805,6 +2836,7 @@ paths:
                 required: [schema, name, locked, https, vms]
                 properties:
                   schema: { type: integer, enum: [1] }
+                  id: { type: string }
                   name: { type: string }
                   locked: { type: boolean, description: she operates nothing until this device is unlocked }
                   https: { type: boolean, description: this machine also serves the page by HTTPS }
@@ -2823,6 +2855,9 @@ paths:
                         from_iso: { type: boolean }
                         reachable: { type: boolean, description: "false: `GET /v1/people` has a `problem` for it" }
                         operate: { type: boolean }
+                        app: { type: string, description: "the name of its recipe, or empty" }
+                        app_url: { type: string }
+                        health: { type: string, enum: [none, starting, ok, failed] }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vpn:
     get:

@@ -7,10 +7,10 @@ if(readers)
     ppn_core(app_recipe SOURCES ${readers} LINK ppn_input_user_data)
 endif()
 if(core)
-    ppn_core(app_core SOURCES ${core} LINK ppn_backup_core ppn_wire)
+    ppn_core(app_core SOURCES ${core} LINK ppn_backup_core ppn_input ppn_wire)
 endif()
 if(shell)
-    ppn_library(app SOURCES ${shell} LINK ppn_backup ppn_node_api $<TARGET_NAME_IF_EXISTS:ppn_app_core>)
+    ppn_library(app SOURCES ${shell} LINK ppn_backup ppn_node_api ppn_people $<TARGET_NAME_IF_EXISTS:ppn_app_core>)
 endif()
 
 # ppn looks for the runner and the recipes in ../share/ppn from its own folder.

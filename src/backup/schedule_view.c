@@ -178,10 +178,10 @@ static bool add_vm(void *context, const struct node_vm *vm)
                       "backup_unix_ms", (json_int_t)status->backup_unix_ms, "backup_note",
                       status->backup_note, "proof_unix_ms",
                       (json_int_t)status->restore_test_unix_ms, "proof_boot_s",
-                      (json_int_t)status->restore_test_boot_s, "proof_sign",
-                      sign, "proof_note", status->restore_test_note,
-                      "thinning_unix_ms", (json_int_t)change_due_ms(view->schedule, &vm->info),
-                      "second_backup_unix_ms", (json_int_t)second_ms));
+                      (json_int_t)status->restore_test_boot_s, "proof_sign", sign, "proof_note",
+                      status->restore_test_note, "thinning_unix_ms",
+                      (json_int_t)change_due_ms(view->schedule, &vm->info), "second_backup_unix_ms",
+                      (json_int_t)second_ms));
     return true;
 }
 

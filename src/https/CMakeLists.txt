@@ -1,4 +1,4 @@
-ppn_subject(https LINK ppn_node_api)
+ppn_subject(https LINK ppn_node_api ppn_people)
 ppn_starts_helpers(authority.c)
 
 # guests.c includes the script as a list of bytes.

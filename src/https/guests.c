@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "https/guests.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,9 +12,15 @@
 #include "node/vms/directory.h"
 #include "os/os_address.h"
 #include "os/os_stream.h"
+#include "people/people.h"
 #include "vm/net/vm_nic.h"
 
-enum { REQUEST_S = 20, PAUSE_MS = 1000, ANSWER_MAX = 8192 };
+enum {
+    REQUEST_S = 20,
+    PAUSE_MS = 1000,
+    LIST_MAX = PEOPLE_MAX * (PEOPLE_ID_DIGITS + PEOPLE_NAME_MAX + 2),
+    ANSWER_MAX = LIST_MAX + 256
+};
 
 static const char script[] = {
 #include "guest_script.inc"
@@ -26,7 +33,7 @@ struct https_client {
     struct https_guests *guests;
     uint8_t address[16];
     struct os_stream *stream;
-    struct os_timer timer; /* the deadline of the request, and then the pause before signing */
+    struct os_timer timer; /* the deadline of the request, and then the pause before the answer */
     enum https_request request;
     uint8_t key[HTTPS_PUBLIC_KEY_SIZE];
     struct os_child *child;
@@ -137,11 +144,36 @@ static enum ppn_error certify(struct https_client *client, struct ppn_failure *f
                          on_certified, client, &client->child, failure);
 }
 
+/* An app removes the logins of those who are not listed, so a list is whole or is not sent. */
+static void send_people(struct https_client *client)
+{
+    const struct node_flows *flows = client->guests->flows;
+    char list[LIST_MAX + 1] = "";
+    struct person person;
+    struct node_vm vm;
+    size_t size = 0;
+    bool found = find_vm(flows, client->address, &vm);
+    for (uint32_t cursor = 0;
+         found && size <= LIST_MAX && people_next(flows->shared, &cursor, &person);) {
+        if (people_list_has(person.vms, &vm.info.id))
+            size += (size_t)snprintf(list + size, sizeof(list) - size, "%016" PRIx64 "\t%s\n",
+                                     person.id, person.name);
+    }
+    if (found && size <= LIST_MAX)
+        answer(client, "200 OK", list, "");
+    else
+        answer(client, "503 Service Unavailable", "the people of this VM are not known", "\n");
+}
+
 static void on_timer(void *context)
 {
     struct https_client *client = context;
     struct ppn_failure failure;
-    if (client->request != HTTPS_REQUEST_CERTIFICATE)
+    if (client->request == HTTPS_REQUEST_PEOPLE)
+        send_people(client);
+    else if (!https_is_on(client->guests->flows))
+        answer(client, "404 Not Found", "this pool has no HTTPS; see ppn help https", "\n");
+    else if (client->request != HTTPS_REQUEST_CERTIFICATE)
         answer(client, "400 Bad Request", "POST a public key of P-256 in PEM to /certificate",
                "\n");
     else if (certify(client, &failure) != PPN_OK)
@@ -164,7 +196,7 @@ static size_t on_read(void *context, struct ppn_slice bytes)
     client->request = https_request_read(bytes, client->key);
     if (client->request == HTTPS_REQUEST_INCOMPLETE)
         return 0;
-    if (client->request == HTTPS_REQUEST_SCRIPT)
+    if (client->request == HTTPS_REQUEST_SCRIPT && https_is_on(client->guests->flows))
         send_script(client);
     else
         os_timer_after(&client->timer, ppn_ms(PAUSE_MS));

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Gives the VMs of this node their certificates, at port 80 of their gateway, as
- * https/core/request.h describes. The source address names the VM: the rules of vm/net/vm_nic.h let
- * a guest send only from its own, and the answer goes only to its card. Each VM has one connection
- * at a time, and gets one certificate a second at most. */
+/* Gives the VMs of this node their certificates and the lists of their people, at port 80 of their
+ * gateway, as https/core/request.h describes. The source address names the VM: the rules of
+ * vm/net/vm_nic.h let a guest send only from its own, and the answer goes only to its card. Each VM
+ * has one connection at a time, and gets one certificate or list a second at most. */
 
 #include "node/pool/flows.h"
 

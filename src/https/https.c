@@ -101,12 +101,13 @@ static void check(void *context)
     struct ppn_failure failure = {0};
     if (https->http != https_allows_http(https->flows))
         tell(https);
-    if (!https_is_on(https->flows))
-        return;
     os_timer_after(&https->check, ppn_seconds(CHECK_S));
     if (os_process_is_root() && pool->options.mesh != NODE_MESH_PLAIN &&
         admission_founded(pool->log))
         (void)!https_guests_listen(&https->guests, &failure);
+    /* Guests also ask for their people, so it listens in a pool without HTTPS too. */
+    if (!https_is_on(https->flows))
+        return;
     note(https, &https->listening, &failure);
     if (authority != NULL) {
         renew(https, authority);

@@ -25,6 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     text[size] = 0;
     (void)vm_ready_parse(text, "01890000-0000-7000-8000-000000000001", &errors);
     (void)vm_begun_parse(text, "01890000-0000-7000-8000-000000000001");
+    (void)vm_app_parse(text, &errors);
     free(text);
     return 0;
 }

@@ -23,10 +23,27 @@ static const char *shown_state(const json_t *vm)
     return strcmp(state, "running") == 0 && !cli_flag(vm, "ready") ? "booting" : state;
 }
 
+/* "" unless it is an app that runs. */
+static const char *health_text(const json_t *vm, enum cli_colour *colour)
+{
+    const char *health = cli_text(vm, "health");
+    bool ok = strcmp(health, "ok") == 0, failed = strcmp(health, "failed") == 0;
+    *colour = ok ? CLI_GREEN : failed ? CLI_RED : CLI_YELLOW;
+    if (strcmp(cli_text(vm, "state"), "running") != 0)
+        return "";
+    if (ok || failed)
+        return ok ? "the app answers" : "the app does not answer";
+    return strcmp(health, "starting") == 0 ? "the app is starting" : "";
+}
+
 static void note_cell(struct cli_table *table, const json_t *vm)
 {
     const char *task = cli_text(vm, "task"), *reason = cli_text(vm, "reason");
-    if (task[0] == '\0')
+    enum cli_colour colour;
+    const char *health = health_text(vm, &colour);
+    if (task[0] == '\0' && health[0] != '\0')
+        cli_cell(table, colour, "%s%s%s", health, reason[0] != '\0' ? "; " : "", reason);
+    else if (task[0] == '\0')
         cli_cell(table, cli_flag(vm, "locked") ? CLI_YELLOW : CLI_DIM, "%s", reason);
     else
         cli_cell(table, CLI_YELLOW, "task: %s%s%s", task, reason[0] != '\0' ? "; " : "", reason);
@@ -160,6 +177,26 @@ static void show_reach(const struct cli *cli, const struct all *all, const json_
     cli_publish_show(cli, all->ports, vm);
 }
 
+static void show_app(const struct cli *cli, const json_t *vm)
+{
+    const char *result = cli_text(vm, "update_result"), *note = cli_text(vm, "update_note");
+    char when[CLI_TEXT_MAX];
+    enum cli_colour colour;
+    const char *health = health_text(vm, &colour);
+    if (cli_text(vm, "app")[0] != '\0')
+        cli_fact(cli, "app", CLI_PLAIN, "%s", cli_text(vm, "app"));
+    if (cli_text(vm, "app_url")[0] != '\0')
+        cli_fact(cli, "address", CLI_PLAIN, "%s", cli_text(vm, "app_url"));
+    if (health[0] != '\0')
+        cli_fact(cli, "health", colour, "%s", health);
+    if (strcmp(cli_text(vm, "update"), "nightly") == 0)
+        cli_fact(cli, "updates", CLI_PLAIN, "every night");
+    cli_age_text(cli_now_ms() - cli_number(vm, "update_unix_ms", 0), when);
+    if (cli_number(vm, "update_unix_ms", 0) != 0)
+        cli_fact(cli, "updated", strcmp(result, "done") == 0 ? CLI_PLAIN : CLI_RED,
+                 "%s ago: %s%s%s", when, result, note[0] != '\0' ? "; " : "", note);
+}
+
 static void show(const struct cli *cli, const struct all *all, const json_t *vm)
 {
     char memory[CLI_TEXT_MAX], disk[CLI_TEXT_MAX], age[CLI_TEXT_MAX];
@@ -175,6 +212,7 @@ static void show(const struct cli *cli, const struct all *all, const json_t *vm)
     if (cli_text(vm, "task")[0] != '\0')
         cli_fact(cli, "task", CLI_YELLOW, "%s; see ppn tasks %s", cli_text(vm, "task"),
                  cli_text(vm, "name"));
+    show_app(cli, vm);
     cli_fact(cli, "node", CLI_PLAIN, "%s", cli_text(vm, "node"));
     cli_fact(cli, "image", CLI_PLAIN, "%s", cli_text(vm, "image"));
     cli_fact(cli, "memory", CLI_PLAIN, "%s", memory);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/endpoint.h"
+#include "base/vm_fields.h"
 #include "daemon/api/device_locks.h"
 #include "https/authority.h"
 #include "node/api/action.h"
@@ -11,6 +12,7 @@
 #include "node/vms/directory.h"
 #include "os/os_address.h"
 #include "people/people.h"
+#include "vm/json/vm_json.h"
 
 /* Finds whose device asks. Two devices that were added at once may share a name; then neither is
  * served, because one would get the VMs of the other. */
@@ -45,15 +47,20 @@ bool node_allows_person(void *context, const struct api_request *request)
         return false;
     if (strchr(api_request_route(request)->pattern, '*') == NULL)
         return true;
+    /* Her own login is all that she gets of a VM that she only uses. */
+    bool logins = strcmp(api_request_route(request)->pattern, "vms/*/logins") == 0;
+    const char *whose = api_request_parameter(request, "person");
+    if (logins && (whose == NULL || people_id_parse(whose) != person.id))
+        return false;
     return !locked && ppn_request_id_parse(api_request_segment(request, 0), &id) == PPN_OK &&
-           people_list_has(person.operate, &id) &&
+           people_list_has(logins ? person.vms : person.operate, &id) &&
            node_vm_by_id(flows->directory, &id, &vm) == PPN_OK;
 }
 
 /* It names each field, so that a new field of VMs is not shown to people by accident. */
 static json_t *vm_json(const struct node_flows *flows, const struct node_vm *vm, bool operate)
 {
-    char id[PPN_UUID_TEXT], ipv4[OS_ENDPOINT_TEXT] = "";
+    char id[PPN_UUID_TEXT], ipv4[OS_ENDPOINT_TEXT] = "", url[PPN_APP_URL_TEXT];
     struct node_vm_view_buffer buffer;
     struct api_vm_view view;
     node_view_vm(flows, vm, &buffer, &view);
@@ -61,11 +68,15 @@ static json_t *vm_json(const struct node_flows *flows, const struct node_vm *vm,
     ppn_request_id_text(&info->id, id);
     if (!ppn_address_is_zero(info->status.address.ipv4))
         os_address_text(info->status.address.ipv4, ipv4);
-    return json_pack("{ss ss ss ss ss sb sb sb sb}", "id", id, "name", info->config.name, "state",
-                     ppn_vm_state_name(view.node_down ? PPN_VM_LOST : info->status.state), "task",
-                     info->status.task, "ipv4", ipv4, "windows", info->config.demand.windows,
-                     "from_iso", info->config.demand.from_iso, "reachable",
-                     people_obstacle(flows, vm) == NULL, "operate", operate);
+    ppn_app_url(&info->config.demand.app, info->config.name, url);
+    json_t *health =
+        vm_json_value(ppn_field_by_key(&ppn_vm_status_fields, "health"), &info->status);
+    return json_pack("{ss ss ss ss ss sb sb sb sb ss ss so}", "id", id, "name", info->config.name,
+                     "state", ppn_vm_state_name(view.node_down ? PPN_VM_LOST : info->status.state),
+                     "task", info->status.task, "ipv4", ipv4, "windows",
+                     info->config.demand.windows, "from_iso", info->config.demand.from_iso,
+                     "reachable", people_obstacle(flows, vm) == NULL, "operate", operate, "app",
+                     info->config.demand.app.name, "app_url", url, "health", health);
 }
 
 static void run(const struct node_call *call)
@@ -86,9 +97,10 @@ static void run(const struct node_call *call)
             (void)json_array_append_new(
                 vms, vm_json(flows, &vm, !locked && people_list_has(person.operate, &id)));
     }
-    api_reply_json(call->request, json_pack("{ss sb sb so}", "name", person.name, "locked",
-                                            locked && json_array_size(person.operate) > 0, "https",
-                                            https_authority(flows) != NULL, "vms", vms));
+    api_reply_json(call->request,
+                   json_pack("{so ss sb sb so}", "id", people_id_json(person.id), "name",
+                             person.name, "locked", locked && json_array_size(person.operate) > 0,
+                             "https", https_authority(flows) != NULL, "vms", vms));
 }
 
 const struct node_action node_action_me = {.no_vm = true, .run = run};

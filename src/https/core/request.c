@@ -39,6 +39,8 @@ enum https_request https_request_read(struct ppn_slice bytes,
     const char *blank_line = strstr(text, "\r\n\r\n");
     if (blank_line == NULL)
         return HTTPS_REQUEST_INCOMPLETE;
+    if (after(text, "GET /people ") != NULL)
+        return HTTPS_REQUEST_PEOPLE;
     if (after(text, "GET /certificate ") != NULL)
         return HTTPS_REQUEST_SCRIPT;
     return after(text, "POST /certificate ") != NULL ? read_key(blank_line + 4, key)

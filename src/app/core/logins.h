@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Reads what `ppn-app logins` prints: lines of "PERSON TAB user TAB password". PERSON is the id of
+ * a person, or a dash for a login of the owner. The guest may print anything. */
+
+#include "base/slice.h"
+
+enum { APP_LOGINS_BYTES_MAX = 64 * 1024, APP_LOGINS_MAX = 512 };
+
+/* The slices borrow from the text. They are UTF-8 without control characters. */
+struct app_login {
+    struct ppn_slice person; /* empty: the owner */
+    struct ppn_slice user, password;
+};
+
+/* Takes the next login off *rest, and skips lines that are none or have no end. False: no more. */
+bool app_login_next(struct ppn_slice *rest, struct app_login *login);

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: ISC
+#include "../vm/core_rig.h"
+#include "app/core/logins.h"
+#include "base/random.h"
+#include "base/vm_fields.h"
+#include "input/text.h"
+#include "monitor/core/condition.h"
+#include "vm/core/vm_boot_verdict.h"
+#include "vm/host/vm_file.h"
+#include "vm/qemu/vm_qmp.h"
+
+#define HEALTH(wanted) cr_expect_eq(vm_info(&vm).status.health, PPN_HEALTH_##wanted)
+
+static void become_app(void)
+{
+    strcpy(vm.record.config.demand.app.name, "wiki");
+    vm.record.kvm = true;
+    step(VM_EVENT_CHANGE);
+}
+
+static void say(bool ok)
+{
+    struct vm_event event = {.kind = VM_EVENT_APP, .errors = !ok};
+    cr_assert_eq(vm_step(&vm, now, &event, &update), PPN_OK);
+}
+
+Test(health, an_app_starts_answers_fails_and_falls_silent)
+{
+    run();
+    become_app();
+    say(false);
+    EXPECT("");
+    HEALTH(STARTING);
+    say(true);
+    EXPECT("publish");
+    HEALTH(OK);
+    say(false);
+    HEALTH(OK);
+    pass(ppn_seconds(VM_HEALTH_PAUSE_S));
+    EXPECT("publish");
+    HEALTH(FAILED);
+    now = ppn_after(now, ppn_seconds(30));
+    say(true);
+    HEALTH(OK);
+    pass(ppn_seconds(VM_HEALTH_SILENT_S));
+    HEALTH(FAILED);
+    step(VM_EVENT_STOP);
+    HEALTH(NONE);
+}
+
+Test(health, a_plain_vm_has_none_until_it_becomes_an_app)
+{
+    run();
+    say(true);
+    EXPECT("");
+    HEALTH(NONE);
+    cr_expect_eq(vm_deadline(&vm).ns, PPN_NEVER.ns);
+    become_app();
+    HEALTH(OK);
+}
+
+Test(health, a_guest_that_keeps_restarting_does_not_start_for_ever)
+{
+    run();
+    become_app();
+    say(true);
+    for (int i = 0; i < 10; i++) {
+        now = ppn_after(now, ppn_seconds(VM_HEALTH_START_S / 10));
+        step(VM_EVENT_GUEST_RESET);
+        HEALTH(STARTING);
+    }
+    pass(ppn_seconds(VM_HEALTH_START_S / 10));
+    HEALTH(FAILED);
+}
+
+Test(health, whatever_a_guest_writes_it_causes_no_write_and_little_gossip)
+{
+    enum { SECONDS = 600, EVENTS_A_SECOND = 10 };
+    struct ppn_random dice;
+    uint32_t published = 0;
+    ppn_random_init(&dice, 1);
+    run();
+    become_app();
+    for (int i = 0; i < SECONDS * EVENTS_A_SECOND; i++) {
+        uint64_t draw = ppn_random_below(&dice, 5);
+        now = ppn_after(now, ppn_ms(1000 / EVENTS_A_SECOND));
+        if (draw == 0)
+            step(VM_EVENT_GUEST_RESET);
+        else
+            say(draw > 2);
+        cr_assert(update.count == 0 || strcmp(updates(), "publish") == 0);
+        cr_assert_not(ppn_due(vm_deadline(&vm), now));
+        published += update.count;
+    }
+    cr_expect(published > 10 && published <= SECONDS / VM_HEALTH_PAUSE_S + 1, "%u", published);
+}
+
+Test(health, the_last_whole_line_counts)
+{
+    bool ok = false;
+    cr_expect(vm_app_parse("app failed\nready x ok\napp ok\napp failed", &ok) && ok);
+    cr_expect(vm_app_parse("app ok\napp failed\n", &ok) && !ok);
+    cr_expect_not(vm_app_parse("no app ok\napp okay\n\napp ok", &ok));
+}
+
+Test(health, the_alert_spares_an_app_that_starts_updates_or_was_stopped)
+{
+    static const struct {
+        enum ppn_vm_state state;
+        enum ppn_health health;
+        const char *task;
+        enum alert_verdict verdict;
+    } cases[] = {{PPN_VM_RUNNING, PPN_HEALTH_OK, "", ALERT_GOOD},
+                 {PPN_VM_RUNNING, PPN_HEALTH_STARTING, "", ALERT_UNKNOWN},
+                 {PPN_VM_RUNNING, PPN_HEALTH_FAILED, "", ALERT_BAD},
+                 {PPN_VM_RUNNING, PPN_HEALTH_FAILED, "backup", ALERT_BAD},
+                 {PPN_VM_RUNNING, PPN_HEALTH_FAILED, "update", ALERT_UNKNOWN},
+                 {PPN_VM_STOPPING, PPN_HEALTH_NONE, "", ALERT_UNKNOWN},
+                 {PPN_VM_STOPPED, PPN_HEALTH_NONE, "", ALERT_GOOD},
+                 {PPN_VM_WAITING, PPN_HEALTH_NONE, "revert", ALERT_UNKNOWN},
+                 {PPN_VM_WAITING, PPN_HEALTH_NONE, "", ALERT_BAD},
+                 {PPN_VM_PAUSED, PPN_HEALTH_NONE, "", ALERT_BAD}};
+    struct alert_condition condition = {.name = "wiki"};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct ppn_vm_info info = {.status = {.state = cases[i].state, .health = cases[i].health}};
+        (void)ppn_text_copy(info.status.task, sizeof(info.status.task), cases[i].task);
+        cr_expect_eq(alert_judge_app(&info, &condition), ALERT_GOOD);
+        strcpy(info.config.demand.app.name, "wiki");
+        cr_expect_eq(alert_judge_app(&info, &condition), cases[i].verdict, "case %zu", i);
+    }
+    struct ppn_vm_status status = {.last_update = {1, PPN_UPDATE_REVERTED, "It was undone"}};
+    cr_expect_eq(alert_judge_update(&status, &condition), ALERT_BAD);
+    cr_expect_str_eq(condition.text, "It was undone. To see more: ppn tasks wiki");
+    status.last_update.result = PPN_UPDATE_DONE;
+    cr_expect_eq(alert_judge_update(&status, &condition), ALERT_GOOD);
+}
+
+Test(health, only_its_own_check_proves_the_backup_of_an_app)
+{
+    struct vm_boot_sample sample = {.read_bytes = 50 << 20,
+                                    .written_bytes = 1 << 20,
+                                    .console_bytes = 12,
+                                    .console = input_string("wiki login: ")};
+    struct vm_boot_verdict proof = vm_boot_verdict_begin(now, true, false);
+    vm_boot_verdict_app_ok(&proof, now);
+    cr_expect_not(vm_boot_verdict_decided(&proof));
+    proof.app = true;
+    vm_boot_verdict_ready(&proof, now);
+    for (int s = 0; s < VM_BOOT_VERDICT_LIMIT_S; s++)
+        vm_boot_verdict_sample(&proof, ppn_after(now, ppn_seconds(s)), &sample);
+    cr_expect_not(vm_boot_verdict_decided(&proof));
+    struct vm_boot_verdict late = proof;
+    vm_boot_verdict_app_ok(&proof, now);
+    cr_expect_eq(proof.sign, VM_BOOT_VERDICT_APP);
+    vm_boot_verdict_sample(&late, ppn_after(now, ppn_seconds(VM_BOOT_VERDICT_LIMIT_S)), &sample);
+    cr_expect_str_eq(late.failure, "its app does not answer after 10 minutes");
+}
+
+Test(app, an_address_is_a_scheme_and_a_port_and_nothing_else)
+{
+    static const char *const cases[][2] = {{"https", "https://wiki.ppn"},
+                                           {"http:65535", "http://wiki.ppn:65535"},
+                                           {"smb", "\\\\wiki.ppn"},
+                                           {"http:65536", ""},
+                                           {"http:", ""},
+                                           {"http:080", ""},
+                                           {"http:1@a.b", ""},
+                                           {"javascript", ""},
+                                           {"smb:445", ""}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct ppn_vm_config config = new_record().config;
+        struct ppn_vm_change change = {.fields = ppn_vm_field_bit("app_address")};
+        struct ppn_app *app = &change.to.demand.app;
+        char url[PPN_APP_URL_TEXT];
+        (void)ppn_text_copy(app->address, sizeof(app->address), cases[i][0]);
+        ppn_app_url(app, "wiki", url);
+        cr_expect_str_eq(url, cases[i][1]);
+        cr_expect_eq(ppn_vm_config_change(&config, &change, NULL) == PPN_OK, url[0] != '\0');
+    }
+}
+
+Test(app, an_older_node_gets_neither_an_app_nor_a_schedule)
+{
+    struct vm_record record = new_record();
+    cr_expect_eq(ppn_demand_features(&record.config.demand), 0);
+    record.config.demand.app.update = PPN_UPDATE_NIGHTLY;
+    cr_expect_eq(ppn_demand_features(&record.config.demand), PPN_FEATURE_APPS);
+    cr_expect_gt(vm_file_version(&record), VM_FILE_ENCRYPTED_VERSION);
+}
+
+Test(app, lines_that_are_no_logins_are_skipped)
+{
+    struct ppn_slice rest = input_string("noise\n\tu\tp\n-\tadmin\ta b\n-\tu\tp\tq\n-\tu\t\xff\n"
+                                         "-\tu\t\033[2J\na1\tanna\t\n-\tcut\tsho");
+    struct app_login login;
+    cr_assert(app_login_next(&rest, &login));
+    cr_expect(login.person.size == 0 && ppn_slice_equal(login.user, input_string("admin")) &&
+              ppn_slice_equal(login.password, input_string("a b")));
+    cr_assert(app_login_next(&rest, &login));
+    cr_expect(ppn_slice_equal(login.person, input_string("a1")) && login.password.size == 0);
+    cr_expect_not(app_login_next(&rest, &login));
+}
