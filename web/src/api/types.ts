@@ -133,7 +133,16 @@ export interface Vm {
   backup_note?: string;
   proof_unix_ms?: number;
   proof_boot_s?: number;
+  proof_app?: boolean;
   proof_note?: string;
+  /** The name of its recipe. */
+  app?: string;
+  app_url?: string;
+  health?: "none" | "starting" | "ok" | "failed";
+  update?: "off" | "nightly";
+  update_unix_ms?: number;
+  update_result?: "none" | "done" | "reverted" | "failed";
+  update_note?: string;
   reason?: string;
   problem?: string;
   firmware?: "bios" | "uefi";

@@ -30,6 +30,7 @@ const ACTIONS: typeof PLACES = [
   ["start", "Start", "vms"],
   ["stop", "Stop", "vms"],
   ["restart", "Restart", "vms"],
+  ["update", "Update", "vms"],
   ["thaw", "Thaw", "vms"],
   ["logs|console", "Console", "vms"],
   ["move", "Move", "vms"],

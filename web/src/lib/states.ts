@@ -8,12 +8,17 @@ export interface Shown {
   word: string;
 }
 
+/** An update stops the app on purpose. */
+export const appFails = (vm: Vm): boolean => vm.state === "running" && vm.health === "failed" && vm.task !== "update";
+
 export function vmState(vm: Vm): Shown {
   const word = capital(vm.state);
   switch (vm.state) {
     case "running":
+      if (appFails(vm)) return { tone: "bad", word: "Does not answer" };
       if (vm.problem) return { tone: "warn", word: "Has a problem" };
-      return vm.task ? { tone: "busy", word: `Busy: ${vm.task}` } : { tone: "good", word };
+      if (vm.task) return { tone: "busy", word: `Busy: ${vm.task}` };
+      return vm.health === "starting" ? { tone: "busy", word: "App is starting" } : { tone: "good", word };
     case "prepared":
     case "starting":
     case "stopping":

@@ -13,6 +13,8 @@ import type { Place, Schedule } from "./plan";
 import { BackupFiles } from "./BackupFiles";
 import { Restore } from "./Restore";
 
+const SIGNS: Partial<Record<string, string>> = { disk: ", by its disk alone", app: ": the app answers" };
+
 /** The last backup and proof of a VM. A time of 0 means never. */
 export interface Standing {
   id: string;
@@ -91,7 +93,7 @@ function Row({ vm, task, now, ...setting }: Setting & { vm: Standing; task: Task
       </div>
       <div class="standing">
         <Badge tone={vm.backup_note ? "bad" : backedUp ? "good" : vm.no_backup ? "quiet" : "warn"} word={backedUp ? `Backed up ${ago(vm.backup_unix_ms, now)}` : "No backup"} />
-        {backedUp && <span class="hint">{capital(proven ? `proven ${ago(vm.proof_unix_ms, now)}, ${vm.proof_sign === "disk" ? "by its disk alone" : `up in ${vm.proof_boot_s} s`}` : "not proven yet")}</span>}
+        {backedUp && <span class="hint">{capital(proven ? `proven ${ago(vm.proof_unix_ms, now)}${SIGNS[vm.proof_sign] ?? `, up in ${vm.proof_boot_s} s`}` : "not proven yet")}</span>}
         {backedUp && setting.schedule?.second_place && <span class="hint">Second place: {vm.second_backup_unix_ms ? ago(vm.second_backup_unix_ms, now) : "not yet"}</span>}
       </div>
       {useMay().operate && <Actions vm={vm} {...setting} />}

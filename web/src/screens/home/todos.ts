@@ -2,9 +2,10 @@
 import type { Alarm, Join, Latest, Machine, Vm } from "../../api/types";
 import { capital, count, durationAtMost, list } from "../../lib/format";
 import { href } from "../../lib/route";
-import { hasCopy, hasKvm, isDown, type Tone, vmInTrouble } from "../../lib/states";
+import { appFails, hasCopy, hasKvm, isDown, type Tone, vmInTrouble } from "../../lib/states";
 import { type Pool, vmKey } from "../../store/pool";
 import { packagesAreOld } from "../machines/updates";
+import { updateWentWrong } from "../shared/apps";
 import { remedy, withoutCommands } from "./remedy";
 
 export const TODOS_SHOWN = 3;
@@ -104,14 +105,14 @@ function urgent(pool: Pool, now: number): Todo[] {
     ...keyTodos(pool),
     ...(pool.status?.alarms ?? []).filter((alarm) => !["takeover", "away", "vm-locked", "disk-locked", "unsealed"].includes(alarm.code)).map(alarmTodo),
     ...broken.map((vm) => vmTodo(pool, vm, "bad", vm.state === "failed" ? "has failed" : "is damaged")),
+    ...pool.vms.filter(appFails).map((vm) => vmTodo(pool, vm, "bad", "does not answer", vm.problem || "Its VM runs. A restart may help.")),
   ];
 }
 
 export const urgentCount = (pool: Pool): number => urgent(pool, 0).length;
 
-function vmTodo(pool: Pool, vm: Vm, tone: Tone, what: string): Todo {
-  const text = capital(vm.problem || (vm.reason ?? ""));
-  return { key: `vm ${vm.id}`, tone, title: `${vm.name} ${what}`, text, button: `Open ${vm.name}`, act: open("vms", vmKey(pool, vm)) };
+function vmTodo(pool: Pool, vm: Vm, tone: Tone, what: string, why = vm.problem || (vm.reason ?? "")): Todo {
+  return { key: `vm ${vm.id} ${what}`, tone, title: `${vm.name} ${what}`, text: capital(why), button: `Open ${vm.name}`, act: open("vms", vmKey(pool, vm)) };
 }
 
 function machineTodos(machine: Machine, latest: Latest | undefined): Todo[] {
@@ -215,7 +216,7 @@ export function todos(pool: Pool, figures: ReadonlyMap<string, Latest>, now: num
     key: `join ${join.id}`, tone: "busy", title: `${join.name} asks to join`, text: "Admit it only if it shows the same six words.", button: "Compare the words", act: { kind: "admit", join },
   }));
   const machines = pool.machines.flatMap((machine) => machineTodos(machine, figures.get(machine.id)));
-  const ailing = pool.vms.filter((vm) => vm.state === "paused" || (vm.state === "waiting" && !vm.locked) || (vm.state === "running" && vm.problem));
+  const ailing = pool.vms.filter((vm) => vm.state === "paused" || (vm.state === "waiting" && !vm.locked) || (vm.state === "running" && vm.problem && !appFails(vm)));
   // Anybody who reaches a machine can ask to join, so only one request may push other work off the list.
   return [
     ...urgent(pool, now),
@@ -225,6 +226,7 @@ export function todos(pool: Pool, figures: ReadonlyMap<string, Latest>, now: num
     ...(pool.vms.length === 0 ? kvmTodos(pool) : []),
     ...machines.filter((todo) => todo.tone !== "bad"),
     ...ailing.map((vm) => vmTodo(pool, vm, "warn", vm.state === "running" ? "has a problem" : `is ${vm.state}`)),
+    ...pool.vms.filter((vm) => updateWentWrong(vm) && vm.task !== "update").map((vm) => vmTodo(pool, vm, "warn", "could not be updated", vm.update_note ?? "")),
     ...safetyTodos(pool),
     ...(pool.vms.length > 0 ? kvmTodos(pool) : []),
     ...joins.slice(1),

@@ -7,6 +7,8 @@ import { useGet, useTick } from "../../store/hooks";
 import { Badge, Card, Empty, LinkButton, Loading, Note, Page } from "../../ui";
 import { Toasts } from "../../ui/Toasts";
 import { Console } from "../console/Console";
+import { AppAddress, Logins } from "../shared/App";
+import { Opens } from "../shared/Opens";
 import { Trust } from "../shared/Trust";
 import { Power } from "../vm/Power";
 import { isOutOfReach } from "../vm/words";
@@ -14,9 +16,10 @@ import "./person.css";
 
 const POLL_MS = 2000;
 
-type Told = Pick<Vm, "id" | "name" | "state" | "task" | "ipv4" | "windows" | "from_iso"> & { reachable: boolean; operate: boolean };
+type Told = Pick<Vm, "id" | "name" | "state" | "task" | "ipv4" | "windows" | "from_iso" | "app" | "app_url" | "health"> & { reachable: boolean; operate: boolean };
 
 interface Me {
+  id: string;
   name: string;
   locked: boolean;
   https: boolean;
@@ -28,6 +31,7 @@ const whole = (vm: Told): Vm => ({ ...vm, node: "", image: "", memory_bytes: 0 }
 
 function Address({ vm }: { vm: Told }) {
   if (!vm.reachable) return <>Cannot be reached now. Tell the owner.</>;
+  if (vm.app_url) return <AppAddress url={vm.app_url} />;
   return <><a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">{vm.name}.ppn</a>{vm.ipv4 && ` · ${vm.ipv4}`}</>;
 }
 
@@ -40,7 +44,7 @@ function One({ vm }: { vm: Told }) {
   );
 }
 
-function All({ name, locked, https, vms }: Me) {
+function All({ id, name, locked, https, vms }: Me) {
   return (
     <Page title="Your VMs" lead={name}>
       <Card>
@@ -51,6 +55,7 @@ function All({ name, locked, https, vms }: Me) {
               <li key={vm.id}>
                 <div><strong>{vm.name}</strong><span class="hint"><Address vm={vm} /></span></div>
                 <Badge {...vmState(whole(vm))} />
+                {vm.app && vm.state === "running" && <Opens small label={`Your login for ${vm.name}`} dialog={(close) => <Logins vm={vm} person={id} onClose={close} />}>Your login</Opens>}
                 {vm.operate && <LinkButton small label={`Operate ${vm.name}`} href={href("vms", vm.id)}>Operate</LinkButton>}
               </li>
             ))}

@@ -53,7 +53,7 @@ export function Safety({ vm }: { vm: Vm }) {
       <Facts rows={[
         ["Copy", <><Badge {...copyAge(vm, now)} />{remark(vm.copy_note)}</>],
         ["Backup", <>{capital(ago(vm.backup_unix_ms, now))}{vm.no_backup && ", and the schedule leaves it out"}{remark(vm.backup_note && `the last try failed: ${vm.backup_note}`)}</>],
-        ["Proof", Boolean(vm.backup_unix_ms) && <>{capital(ago(vm.proof_unix_ms, now))}{remark(vm.proof_note && `the last try failed: ${vm.proof_note}`)}</>],
+        ["Proof", Boolean(vm.backup_unix_ms) && <>{capital(ago(vm.proof_unix_ms, now))}{vm.proof_app && ": the app answers"}{remark(vm.proof_note && `the last try failed: ${vm.proof_note}`)}</>],
         [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{(hasCopy(vm) && !vm.copy_down && copyNeeds(vm, keys)) || fate(vm)}{remark(vm.keeper_note)}</>],
       ]} />
       <div class="row">

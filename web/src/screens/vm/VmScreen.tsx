@@ -9,10 +9,12 @@ import { useMay } from "../../store/session";
 import { Badge, DayGraphs, Empty, LinkButton, Note, Page } from "../../ui";
 import { Console } from "../console/Console";
 import { TakeoverDialog } from "../machines/TakeoverDialog";
+import { hasUpdates } from "../shared/apps";
 import { Notes } from "../shared/Notes";
 import { Opens } from "../shared/Opens";
 import { useSealing } from "../shared/useSealing";
 import { Address } from "./Address";
+import { App, Updates } from "./AppCards";
 import { Details } from "./Details";
 import { Power } from "./Power";
 import { Safety } from "./Safety";
@@ -52,12 +54,14 @@ export function VmScreen({ route: [key = "", first] }: { route: string[] }) {
     <Page title={vm.name} back={back} badge={<><Badge {...vmState(vm)} />{vm.sealed && <Badge tone="good" word="Sealed" />}</>} lead={`On ${vm.node} · ${sizeText(vm)}`} actions={operate && (here ? <Power vm={vm} /> : takeover)}>
       <div class="stack" key={vm.id}>
         <State vm={vm} />
+        {vm.app && <div class="columns even"><App vm={vm} /><Updates vm={vm} /></div>}
         {operate && closed && <Note>{vm.name} is sealed, so its consoles, password, files, clones and settings are closed here. {closed}</Note>}
         {operate && !closed && <Console vm={vm} first={first} reachable={here} />}
         <div class="columns even">
           <Address vm={vm} />
           <Safety vm={vm} />
           {here && <Snapshots vm={vm} />}
+          {!vm.app && hasUpdates(vm) && <Updates vm={vm} />}
           <Details vm={vm} />
         </div>
         <Notes name={vm.name} url={path`/v1/vms/${vm.id}/notes`} />

@@ -1,7 +1,7 @@
 // What the screen of a VM says about it. Pure.
 import type { Vm } from "../../api/types";
 import { bytes, capital, count, duration } from "../../lib/format";
-import { hasCopy, type Shown, type Tone } from "../../lib/states";
+import { appFails, hasCopy, type Shown, type Tone } from "../../lib/states";
 
 export interface Port {
   vm_id: string;
@@ -40,6 +40,7 @@ export function stateNote(vm: Vm): { tone: Tone; text: string } | undefined {
     case "paused":
       return note("warn", "It stands still, and loses nothing.", said);
     case "running":
+      if (appFails(vm)) return note("bad", "The VM runs, but its app does not answer.", said || "A restart may help.");
       if (vm.problem) return note("warn", said);
       return vm.ready === false && !vm.no_cloud_init ? note("busy", "Its first boot has not finished yet.") : undefined;
     default:

@@ -16,7 +16,7 @@ export function VmCard({ vm, pool, latest }: { vm: Vm; pool: Pool; latest: Lates
       <header>
         <h3><a href={href("vms", vmKey(pool, vm))}>{vm.name}</a></h3>
         <Badge {...vmState(vm)} />
-        <span class="hint">on {vm.node} · {vmSize(vm)}</span>
+        <span class="hint">on {vm.node} · {vmSize(vm)}{vm.app_url && ` · ${vm.app_url}`}</span>
       </header>
       <ul class="signs">
         <li class={copy.tone}><Icon name={hasCopy(vm) && !vm.copy_down ? "safe" : "unsafe"} />{copy.word}</li>

@@ -1,0 +1,30 @@
+// What the page says about apps and updates. Pure.
+import type { Vm } from "../../api/types";
+import { ago, capital } from "../../lib/format";
+import type { Shown } from "../../lib/states";
+
+/** Shared folders have an address that no browser opens. */
+export const isWebAddress = (url: string): boolean => /^https?:\/\/[a-z0-9-]+\.ppn(:\d+)?$/.test(url);
+
+export function health(vm: Pick<Vm, "state" | "task" | "health">): Shown {
+  if (vm.state === "lost") return { tone: "quiet", word: "Not known" };
+  if (vm.task === "update") return { tone: "busy", word: "Closed for an update" };
+  if (vm.state !== "running") return { tone: "quiet", word: "Does not run" };
+  if (vm.health === "ok") return { tone: "good", word: "Answers" };
+  return vm.health === "failed" ? { tone: "bad", word: "Does not answer" } : { tone: "busy", word: "Starting" };
+}
+
+/** Only the name of its image tells the page whether a plain VM has apt. */
+export function hasUpdates(vm: Vm): boolean {
+  if (vm.app || vm.update === "nightly" || vm.update_unix_ms) return true;
+  return vm.update !== undefined && !vm.no_cloud_init && !vm.from_iso && /debian|ubuntu/.test(vm.image);
+}
+
+export const updateWentWrong = (vm: Vm): boolean => vm.update_result === "reverted" || vm.update_result === "failed";
+
+export function lastUpdate(vm: Vm, now: number): Shown {
+  const when = ago(vm.update_unix_ms, now);
+  if (vm.update_result === "reverted") return { tone: "warn", word: `Undone ${when}` };
+  if (vm.update_result === "failed") return { tone: "bad", word: `Failed ${when}` };
+  return { tone: vm.update_result === "done" ? "good" : "quiet", word: capital(when) };
+}

@@ -1,0 +1,55 @@
+import { path, request } from "../../api/client";
+import type { Task, Vm } from "../../api/types";
+import { capital } from "../../lib/format";
+import { newId } from "../../lib/id";
+import { href } from "../../lib/route";
+import { useNow } from "../../store/hooks";
+import { useMay } from "../../store/session";
+import { Badge, Button, Card, Facts, FormDialog, Prose } from "../../ui";
+import { AppAddress, Logins } from "../shared/App";
+import { health, isWebAddress, lastUpdate } from "../shared/apps";
+import { Opens } from "../shared/Opens";
+import { OwnerOnly } from "../shared/OwnerOnly";
+import type { VmDialog } from "./Power";
+import { isOutOfReach } from "./words";
+
+export function App({ vm }: { vm: Vm }) {
+  const logins = <Opens small icon="lock" dialog={(close) => <Logins vm={vm} onClose={close} />}>Show logins</Opens>;
+  const url = vm.app_url ?? "";
+  return (
+    <Card title="App" actions={useMay().own && vm.state === "running" && logins}>
+      <Facts rows={[
+        ["Recipe", vm.app],
+        ["Address", url && <><AppAddress url={url} />{!isWebAddress(url) && <span class="hint">Type it into the address bar of the Explorer.</span>}</>],
+        ["Health", <Badge {...health(vm)} />],
+      ]} />
+      <p class="hint">Choose who may use it under <a href={href("settings", "devices")}>People</a>.</p>
+      <OwnerOnly what="see its logins" />
+    </Card>
+  );
+}
+
+/** The screen follows the task, so the dialog closes as soon as that has begun. */
+function Update({ vm, onClose }: VmDialog) {
+  const begin = () => request<{ task: Task }>("POST", path`/v1/vms/${vm.id}/update`, { id: newId() });
+  return (
+    <FormDialog title={`Update ${vm.name} now?`} action="Update" onClose={onClose} onSubmit={begin}>
+      <p>Nobody reaches {vm.name} meanwhile, which may take some minutes. PPN takes a snapshot first, and goes back to it if {vm.app ? "the app does not answer" : "the VM does not come back"} afterwards.</p>
+    </FormDialog>
+  );
+}
+
+export function Updates({ vm }: { vm: Vm }) {
+  const may = useMay().operate && !isOutOfReach(vm) && !vm.task;
+  const nightly = vm.update === "nightly";
+  const toggle = () => request("POST", path`/v1/vms/${vm.id}/change`, { update: nightly ? "off" : "nightly" });
+  const now = <Opens small icon="restart" dialog={(close) => <Update vm={vm} onClose={close} />}>Update now</Opens>;
+  return (
+    <Card title="Updates" actions={may && vm.state === "running" && now}>
+      <Facts rows={[
+        ["Schedule", <div class="row">{nightly ? "Every night" : "Off"}{may && <Button small onClick={toggle}>{nightly ? "Stop nightly updates" : "Update every night"}</Button>}</div>],
+        ["Last update", <><Badge {...lastUpdate(vm, useNow())} />{vm.update_note && <span class="hint"><Prose text={capital(vm.update_note)} /></span>}</>],
+      ]} />
+    </Card>
+  );
+}
