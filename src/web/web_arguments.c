@@ -6,8 +6,9 @@
 
 #include "base/assert.h"
 #include "base/name.h"
+#include "input/text.h"
 
-enum { WORDS_MAX = 2, FIELDS_MAX = 5, ID_DIGITS = 64 };
+enum { WORDS_MAX = 2, FIELDS_MAX = 8, ID_DIGITS = 64 };
 
 enum kind {
     TEXT,     /* of one line */
@@ -16,7 +17,11 @@ enum kind {
     SFTP,     /* likewise */
     FIRMWARE, /* becomes --uefi or --bios */
     RIGHT,
-    SECRET, /* any local user can read arguments, so it goes into a file */
+    SECRET,   /* any local user can read arguments, so it goes into a file */
+    DOCUMENT, /* like a secret, but of many lines */
+    INPUT,    /* a second document, on standard input */
+    RECIPE,
+    SETTINGS, /* an object, which becomes one option NAME=VALUE for each of its texts */
     FLAG
 };
 
@@ -26,6 +31,13 @@ struct field {
     const char *option; /* NULL: an argument, which must be given */
     bool required;
 };
+
+// clang-format off
+#define APP_FIELDS                                                                                 \
+    {"name", NAME, "--name", true}, {"domain", TEXT, "--domain", false},                           \
+    {"node", NAME, "--node", false}, {"memory", TEXT, "--memory", false},                          \
+    {"disk", TEXT, "--disk", false}, {"emulation", FLAG, "--allow-emulation", false}
+// clang-format on
 
 static const struct command {
     const char *name;
@@ -49,6 +61,15 @@ static const struct command {
      {{"name", NAME, "--name", true},
       {"sha256", TEXT, "--sha256", false},
       {"firmware", FIRMWARE, "--", false}}},
+    {"recipes", "up", {0}, {{"list", FLAG, "--list", true}}},
+    {"up",
+     "up",
+     {0},
+     {{"recipe", RECIPE, NULL, true}, {"settings", SETTINGS, "--set", false}, APP_FIELDS}},
+    {"up-compose",
+     "up",
+     {0},
+     {{"compose", DOCUMENT, NULL, true}, {"env", INPUT, "--env-file", false}, APP_FIELDS}},
     {"device-add",
      "device",
      {"add"},
@@ -107,6 +128,19 @@ static bool is_id(const char *text)
     return strlen(text) == ID_DIGITS && strspn(text, "0123456789abcdef") == ID_DIGITS;
 }
 
+static bool are_settings(const json_t *settings)
+{
+    const char *name;
+    json_t *value;
+    json_object_foreach((json_t *)settings, name, value)
+    {
+        if (!is_line(value) || !input_only(input_string(name), INPUT_LETTERS INPUT_DIGITS "_") ||
+            strlen(name) + json_string_length(value) >= WEB_FIELD_MAX)
+            return false;
+    }
+    return json_is_object(settings) && json_object_size(settings) <= WEB_SETTINGS_MAX;
+}
+
 /* What the value should have been, or NULL if it is right. */
 static const char *fault(enum kind kind, const json_t *value)
 {
@@ -131,6 +165,13 @@ static const char *fault(enum kind kind, const json_t *value)
                        strcmp(text, "nothing") == 0
                    ? NULL
                    : "nothing, look, operate or owner";
+    case DOCUMENT:
+    case INPUT:
+        return json_string_length(value) > 0 ? NULL : "a text";
+    case RECIPE:
+        return ppn_name_valid(text) ? NULL : "the name of a recipe";
+    case SETTINGS:
+        return are_settings(value) ? NULL : "an object with one line of text for each setting";
     case FLAG:
         return json_is_true(value) ? NULL : "true or false";
     }
@@ -174,6 +215,19 @@ static void add(struct web_arguments *arguments, const char *first, const char *
     arguments->list[arguments->count] = NULL;
 }
 
+static void add_settings(struct web_arguments *arguments, const char *option,
+                         const json_t *settings)
+{
+    char pair[WEB_FIELD_MAX + 1];
+    const char *name;
+    json_t *value;
+    json_object_foreach((json_t *)settings, name, value)
+    {
+        (void)snprintf(pair, sizeof(pair), "%s=%s", name, json_string_value(value));
+        add(arguments, option, "=", pair);
+    }
+}
+
 static void add_fields(struct web_arguments *arguments, const struct command *command,
                        const json_t *fields, bool options)
 {
@@ -182,10 +236,18 @@ static void add_fields(struct web_arguments *arguments, const struct command *co
         const json_t *value = json_object_get(fields, field->name);
         if (!is_given(value) || options != (field->option != NULL))
             continue;
+        if (field->kind == SETTINGS) {
+            add_settings(arguments, field->option, value);
+            continue;
+        }
         const char *text = field->kind == FLAG ? "" : json_string_value(value);
         if (field->kind == RIGHT && strcmp(text, "none") == 0)
             text = "nothing";
-        if (field->kind == SECRET) {
+        if (field->kind == INPUT) {
+            arguments->input = text;
+            text = "-";
+        }
+        if (field->kind == SECRET || field->kind == DOCUMENT) {
             arguments->secret = text;
             text = WEB_UPLOAD_PATH;
         }
@@ -206,7 +268,7 @@ enum ppn_error web_arguments_make(const char *name, json_t *fields, struct web_a
     if (error != PPN_OK)
         return error;
     arguments->count = 0;
-    arguments->secret = NULL;
+    arguments->secret = arguments->input = NULL;
     add(arguments, "ppn", "", "");
     add(arguments, command->verb, "", "");
     add(arguments, "--json", "", "");

@@ -2,19 +2,20 @@
 #pragma once
 
 /* The table of commands, which turns the fields of a request into arguments of `ppn`. No field can
- * inject an option or name a local file. No I/O. */
+ * inject an option or be a path. No I/O. */
 
 #include <jansson.h>
 #include <stddef.h>
 
 #include "base/error.h"
 
-enum { WEB_ARGUMENTS_MAX = 16, WEB_FIELD_MAX = 2048 };
+enum { WEB_SETTINGS_MAX = 32, WEB_ARGUMENTS_MAX = 16 + WEB_SETTINGS_MAX, WEB_FIELD_MAX = 2048 };
 
 struct web_arguments {
     const char *list[WEB_ARGUMENTS_MAX + 1]; /* "ppn" first, NULL last */
     size_t count;
-    const char *secret; /* borrowed from the fields; NULL: there is none */
+    /* Texts for WEB_UPLOAD_PATH and for standard input. They are borrowed from the fields, or NULL. */
+    const char *secret, *input;
     char texts[WEB_ARGUMENTS_MAX][WEB_FIELD_MAX + 32];
 };
 

@@ -168,10 +168,14 @@ static json_t *qr_json(const char *text)
     return qr;
 }
 
-static bool offer_secret(const char *secret)
+/* Makes the text a file in memory with this descriptor. NULL is no text. */
+static bool offer(const char *text, const char *end, int number)
 {
+    if (text == NULL)
+        return true;
     int fd = memfd_create("ppn-secret", 0);
-    return fd >= 0 && dup2(fd, WEB_UPLOAD_FD) >= 0 && dprintf(fd, "%s\n", secret) > 0;
+    return fd >= 0 && dup2(fd, number) >= 0 && dprintf(fd, "%s%s", text, end) > 0 &&
+           lseek(fd, 0, SEEK_SET) == 0;
 }
 
 static json_t *run_ppn(const char *name, json_t *fields)
@@ -180,9 +184,11 @@ static json_t *run_ppn(const char *name, json_t *fields)
     struct ppn_failure failure;
     if (web_arguments_make(name, fields, &arguments, &failure) != PPN_OK)
         return failed(&failure);
-    if (arguments.secret != NULL && !offer_secret(arguments.secret))
+    bool compose = strcmp(name, "up-compose") == 0;
+    if (!offer(arguments.secret, compose ? "" : "\n", WEB_UPLOAD_FD) ||
+        !offer(arguments.input, "", STDIN_FILENO))
         return web_ppn_error("no_memory", "This machine is out of memory. Try again.");
-    json_t *answer = web_ppn_run(&arguments, "the password");
+    json_t *answer = web_ppn_run(&arguments, compose ? "The Compose file" : "the password");
     json_t *result = json_object_get(answer, "result");
     const char *config = json_string_value(json_object_get(result, "config"));
     if (config != NULL)

@@ -1,6 +1,7 @@
 // What the stand-in says. test/stand-in.test.ts checks all of it against docs/reference/openapi.yaml.
 import type { Machine } from "../src/api/types";
 import { GIB, MIB } from "../src/lib/format";
+import type { Recipe } from "../src/screens/new/recipes";
 import { MINUTE, NOW, type Scene, uuid } from "./scenes";
 
 /** The same number from 0 to 1 for the same arguments. */
@@ -89,6 +90,14 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
   "GET /v1/nodes/{who}/notes": () => ({ notes: "Büro 2. OG, behind the printer.\nIts fan rattles; the key to the room is at the reception." }),
   "GET /v1/vms/{vm}/notes": () => ({ notes: "" }),
   "GET /v1/vms/{vm}/keyboard": () => ({ layout: "us", layouts: [{ name: "us", title: "English (US)" }], keys: { a: [[30]] } }),
+  "GET /v1/vms/{vm}/logins": (_scene, _who, query) => ({
+    logins: [{ person: "", name: "", user: "owner", password: "k7m2-stand-in" }, { person: "5f".repeat(8), name: "Jürgen", user: "jurgen", password: "p4x9-stand-in" }]
+      .filter(({ person }) => person === (query.get("person") ?? person)),
+  }),
+  "GET /v1/me": ({ vms }) => ({
+    id: "5f".repeat(8), name: "Jürgen", locked: false, https: false,
+    vms: vms.filter(({ app }) => app).map(({ id, name, state, ipv4, app, app_url, health }) => ({ id, name, state, task: "", ipv4, windows: false, from_iso: false, reachable: true, operate: false, app, app_url, health })),
+  }),
   "GET /v1/paths": paths,
   "GET /v1/nodes/{who}/path": (_scene, who) => ({ node: who, path: "lan" }),
   "GET /v1/encryption": ({ vms, machines }) => ({
@@ -136,10 +145,22 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
   }),
 };
 
+const recipe = (name: string, title: string, description: string, more: Partial<Recipe> = {}): Recipe =>
+  ({ name, title, description, memory_bytes: GIB, disk_bytes: 20 * GIB, web: false, compose: false, settings: [], ...more });
+
+export const RECIPES = [
+  recipe("compose", "Docker Compose", "Any program that comes as a Compose file.", { compose: true }),
+  recipe("files", "Shared folders", "Folders for Windows, macOS and Linux, with a login for each person, and Previous Versions."),
+  recipe("website", "Website", "WordPress, for the office or under a domain of your own.", {
+    web: true, settings: [{ name: "TITLE", ask: "The title of the site", default: "Our website", secret: false }, { name: "PASSWORD", ask: "", secret: true }],
+  }),
+];
+
 /** The results of ppn-web's commands. */
 export const COMMANDS: Partial<Record<string, object>> = {
   catalog: { catalog: [["debian-13", "Debian 13"], ["debian-12", "Debian 12"], ["ubuntu-24.04", "Ubuntu 24.04 LTS"]].map(([name, description]) => ({ name, description, aliases: [] })) },
   doctor: { findings: [] },
+  recipes: { recipes: RECIPES },
 };
 
 export const stamped = (event: object): object => ({ time_unix_ms: Date.now(), time_monotonic_ns: Math.round(performance.now() * 1e6), ...event });

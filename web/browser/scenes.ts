@@ -40,7 +40,7 @@ function vm(name: string, index: number, host: Machine, holder: Machine, more: P
     memory_bytes: (1 + (index % 2)) * GIB, vcpus: 1 + (index % 2), disk_bytes: 20 * GIB, firmware: "bios", isolation: "kvm", restart: "always",
     ipv4: `10.87.${index >> 8}.${(index % 250) + 2}`, created_unix_ms: NOW - 40_000 * MINUTE,
     copy: "own", copy_state: "current", copy_node: holder.name, copy_unix_ms: NOW - 20_000,
-    backup_unix_ms: NOW - 330 * MINUTE, proof_unix_ms: NOW - 3000 * MINUTE, proof_boot_s: 14, ...more,
+    backup_unix_ms: NOW - 330 * MINUTE, proof_unix_ms: NOW - 3000 * MINUTE, proof_boot_s: 14, update: "off", ...more,
   };
 }
 
@@ -65,9 +65,13 @@ function spread(machines: Machine[], names: string[]): Scene["vms"] {
   return names.map((name, index) => vm(name, index, at(index), at(index + 1), index % 13 === 5 ? { state: "stopped" } : {}));
 }
 
+const app = (name: string, url: string): Partial<Vm> => ({ app: name, app_url: url, health: "ok", update: "nightly", update_result: "done", update_unix_ms: NOW - 400 * MINUTE, proof_app: true });
+const APPS: Partial<Record<string, Partial<Vm>>> = { files: app("files", "\\\\files.ppn"), wiki: app("compose", "https://wiki.ppn") };
+
 function three(): Scene {
   const machines = [machine("office", 0), machine("attic", 1, { link: "wifi" }), machine("cellar", 2)];
-  return scene(machines, spread(machines, ["web", "accounts", "files", "wiki", "shop", "sandbox"]));
+  const vms = spread(machines, ["web", "accounts", "files", "wiki", "shop", "sandbox"]);
+  return scene(machines, vms.map((each) => ({ ...each, ...APPS[each.name] })));
 }
 
 function large(): Scene {

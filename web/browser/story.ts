@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Page } from "playwright-core";
 import type { Vm } from "../src/api/types";
+import { apps } from "./apps";
 import { SIZES } from "./chromium";
 import { assertAccessible, button, confirm, ppn, run, until, type Visit, visit } from "./lab";
 import { person } from "./person";
@@ -320,4 +321,5 @@ await visit("n1", async (here) => {
   await here.step("an admin key is removed", () => adminKeys(page));
   await here.step("the rights of a machine", () => rights(page));
   await here.step("Thaw asks, and shows a refusal", () => thaw(here));
+  await here.step("apps: the tiles, the cards, and a person's login", () => apps(here));
 });

@@ -25,6 +25,7 @@ static const struct {
     {"PUT", "/web/uploads/*", OPERATE, WEB_HANDLER_UPLOAD},
     {"POST", "/web/commands/catalog", LOOK, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/doctor", LOOK, WEB_HANDLER_COMMAND},
+    {"POST", "/web/commands/recipes", LOOK, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/image-pull", OPERATE, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/login", OPERATE, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/upload-room", OPERATE, WEB_HANDLER_COMMAND},
@@ -41,6 +42,9 @@ static const struct {
     {"POST", "/web/commands/invites", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/person-remove", OWNER, WEB_HANDLER_COMMAND},
     {"POST", "/web/commands/revoke", OWNER, WEB_HANDLER_COMMAND},
+    /* They log in to the guest, and answer with its passwords. */
+    {"POST", "/web/commands/up", OWNER, WEB_HANDLER_COMMAND},
+    {"POST", "/web/commands/up-compose", OWNER, WEB_HANDLER_COMMAND},
 };
 
 const char *web_right_name(enum web_right right)

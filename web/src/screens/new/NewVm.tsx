@@ -13,12 +13,15 @@ import { machineOptions, useForm, useLifetime } from "../shared/hooks";
 import { type Image, isIso, useImages } from "../shared/images";
 import { freeName, isName, nameAdvice, nameLike } from "../shared/names";
 import { Opens } from "../shared/Opens";
+import { OwnerOnly } from "../shared/OwnerOnly";
 import { SizeFields } from "../shared/SizeFields";
 import { useEncryption } from "../shared/useEncryption";
 import { useSealing } from "../shared/useSealing";
 import { Creation } from "./create";
 import "./new.css";
+import { NewApp } from "./NewApp";
 import { Placement } from "./Placement";
+import type { Recipe } from "./recipes";
 import { type Offer, Systems } from "./Systems";
 import { demand, FIRST_WISH, presets, type Wish } from "./wish";
 
@@ -158,16 +161,24 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
 }
 
 export function NewVm() {
-  const { operate } = useMay();
+  const { operate, own } = useMay();
+  const [kind, setKind] = useState("");
+  const listed = useLoad(own ? "recipes" : null, (signal) => command<{ recipes: Recipe[] }>("recipes", { list: true }, undefined, signal));
   const images = useImages();
   const catalog = useLoad("catalog", (signal) => command<{ catalog: Offer[] }>("catalog", {}, undefined, signal));
   const back: [string, string] = ["VMs", href("vms")];
   if (!operate) return <Page title="New VM" back={back}><Empty icon="vm" title="This device may only look">The owner can let it operate, under Settings.</Empty></Page>;
-  const known = images.data && (catalog.data ?? catalog.error);
+  const known = images.data && (catalog.data ?? catalog.error) && (!own || (listed.data ?? listed.error));
+  const recipes = [...(listed.data?.recipes ?? [])].sort((a, b) => Number(a.compose) - Number(b.compose));
+  const recipe = recipes.find(({ name }) => name === kind);
+  const kinds = [{ value: "", title: "An empty system", text: "Linux or Windows, for you to set up." }, ...recipes.map(({ name, title, description }) => ({ value: name, title, text: description }))];
+  const form = recipe ? <NewApp key={kind} recipe={recipe} /> : <Form images={images.data?.images ?? []} catalog={catalog.data?.catalog ?? []} onAdded={images.reload} />;
   return (
     <Page title="New VM" back={back} lead={<>Or <a href={href("backups")}>restore one from a backup</a>.</>}>
-      <ErrorNote error={images.error ?? catalog.error} />
-      {known ? <Form images={images.data?.images ?? []} catalog={catalog.data?.catalog ?? []} onAdded={images.reload} /> : !images.error && <Loading />}
+      <ErrorNote error={images.error ?? catalog.error ?? listed.error} />
+      {known && recipes.length > 0 && <Card><Choices label="What shall it run?" value={kind} options={kinds} onChange={setKind} /></Card>}
+      <OwnerOnly what="set up an app, such as shared folders" />
+      {known ? form : !images.error && <Loading />}
     </Page>
   );
 }

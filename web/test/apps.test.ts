@@ -1,0 +1,67 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RECIPES } from "../browser/answers";
+import { NOW } from "../browser/scenes";
+import type { Vm } from "../src/api/types";
+import { vmState } from "../src/lib/states";
+import { todos, urgentCount } from "../src/screens/home/todos";
+import { askedSettings, explain, FIRST_APP_WISH, textOf, upCommand } from "../src/screens/new/recipes";
+import { hasUpdates, health, isWebAddress, lastUpdate } from "../src/screens/shared/apps";
+import { named, poolOf } from "./pools";
+
+const poolWith = (change: Partial<Vm>) => poolOf("three", ({ vms }) => Object.assign(named(vms, "wiki"), change));
+const wiki = (change: Partial<Vm>) => named(poolWith(change).vms, "wiki");
+const titles = (change: Partial<Vm>) => todos(poolWith(change), new Map(), NOW).map(({ title }) => title);
+
+test("an app that does not answer is urgent, unless it starts, is updated or was stopped", () => {
+  assert.deepEqual(titles({ health: "failed" }), ["wiki does not answer"]);
+  assert.equal(urgentCount(poolWith({ health: "failed" })), 1);
+  const spared: Partial<Vm>[] = [{ health: "starting" }, { health: "failed", task: "update" }, { health: "none", state: "stopped" }];
+  assert.deepEqual(spared.flatMap(titles), []);
+  assert.deepEqual(spared.map((change) => vmState(wiki(change)).word), ["App is starting", "Busy: update", "Stopped"]);
+});
+
+test("the last word of an app on a dead machine does not count", () => {
+  assert.deepEqual([health(wiki({})).word, health(wiki({ state: "lost" })).word], ["Answers", "Not known"]);
+});
+
+test("an update that was undone is something to do, until the next one", () => {
+  assert.deepEqual(titles({ update_result: "reverted" }), ["wiki could not be updated"]);
+  assert.deepEqual(titles({ update_result: "reverted", task: "update" }), []);
+  assert.match(lastUpdate(wiki({ update_result: "reverted" }), NOW).word, /^Undone .* ago$/);
+  assert.equal(lastUpdate(wiki({ update_result: "none", update_unix_ms: 0 }), NOW).word, "Never");
+});
+
+test("updates are offered for apps, and for Debian on a machine that knows them", () => {
+  const plain = named(poolOf("three").vms, "web");
+  const vms = [wiki({ image: "alpine" }), plain, { ...plain, image: "alpine" }, { ...plain, from_iso: true }, { ...plain, update: undefined }];
+  assert.deepEqual(vms.map(hasUpdates), [true, true, false, false, false]);
+});
+
+test("only a web address in the pool becomes a link", () => {
+  const urls = ["https://wiki.ppn", "http://wiki.ppn:8080", "\\\\files.ppn", "javascript:1//.ppn", "https://wiki.ppn.example.org"];
+  assert.deepEqual(urls.map(isWebAddress), [true, true, false, false, false]);
+});
+
+test("the form asks for no secret, and leaves empty settings to the recipe", () => {
+  const website = named(RECIPES, "website");
+  assert.deepEqual(askedSettings(website).map(({ name }) => name), ["TITLE"]);
+  assert.deepEqual(upCommand(website, { ...FIRST_APP_WISH, name: "shop", domain: " https://Shop.example.com/", memory: "1.5", settings: { TITLE: "" } }),
+    ["up", { recipe: "website", name: "shop", domain: "shop.example.com", node: "", emulation: false, memory: "1536M", disk: "", settings: {} }]);
+});
+
+test("a Compose file is sent as it is, or refused with the cause", () => {
+  const send = (compose: string) => upCommand(named(RECIPES, "compose"), { ...FIRST_APP_WISH, name: "wiki", compose });
+  const text = "services: # Büro\r\n";
+  assert.deepEqual([textOf(Buffer.from(`\ufeff${text}`)), textOf(Buffer.from(`\ufeff${text}`, "utf16le"))], [text, text]);
+  assert.deepEqual(send(text), ["up-compose", { name: "wiki", domain: "", node: "", emulation: false, memory: "", disk: "", compose: text, env: "" }]);
+  assert.throws(() => send(" \n"), /is missing/);
+  assert.throws(() => send("#".repeat(20_000)), /15 KiB/);
+});
+
+test("a failure has its cause first, and what the guest said apart", () => {
+  const said = (code: string, message: string) => explain({ code, message }, "wiki");
+  assert.deepEqual(said("io", "  Installing\n  No such image\nwiki is not set up"), { error: { code: "io", message: "wiki is not set up" }, guest: "Installing\nNo such image" });
+  assert.equal(said("invalid", "standard input, line 2: no name").error.message, "The file .env, line 2: no name");
+  assert.match(said("confirm", "A VM named wiki exists").error.message, /Choose another name/);
+});
