@@ -57,7 +57,7 @@ static void on_answer(void *context, const struct os_child_result *result)
         reply(&question, result->out);
     else
         api_reply_error(question.request, PPN_ERROR_CONFLICT, "VM %s: %s", question.name,
-                        problem != NULL ? problem : "ppn-app failed there; run ppn up again");
+                        problem != NULL ? problem : "ppn-app failed there; set the app up again");
 }
 
 static void on_gone(void *context, struct api_request *request)
@@ -76,7 +76,7 @@ static enum ppn_error check(const struct node_call *call, struct ppn_failure *fa
     if (person != NULL && people_id_parse(person) == 0)
         return ppn_fail(failure, PPN_ERROR_INVALID, "\"person\" must be the id of a person");
     if (info->config.demand.app.name[0] == '\0' || info->config.no_network)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT, "VM %s is no app; ppn up makes one",
+        return ppn_fail(failure, PPN_ERROR_CONFLICT, "VM %s is no app, so it has no logins",
                         info->config.name);
     if (info->status.state != PPN_VM_RUNNING)
         return ppn_fail(failure, PPN_ERROR_CONFLICT,

@@ -172,7 +172,7 @@ static void on_timer(void *context)
     if (client->request == HTTPS_REQUEST_PEOPLE)
         send_people(client);
     else if (!https_is_on(client->guests->flows))
-        answer(client, "404 Not Found", "this pool has no HTTPS; see ppn help https", "\n");
+        answer(client, "404 Not Found", "this pool has no HTTPS; first: ppn https on", "\n");
     else if (client->request != HTTPS_REQUEST_CERTIFICATE)
         answer(client, "400 Bad Request", "POST a public key of P-256 in PEM to /certificate",
                "\n");

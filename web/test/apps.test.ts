@@ -22,7 +22,7 @@ test("an app that does not answer is urgent, unless it starts, is updated or was
 });
 
 test("the last word of an app on a dead machine does not count", () => {
-  assert.deepEqual([health(wiki({})).word, health(wiki({ state: "lost" })).word], ["Answers", "Not known"]);
+  assert.deepEqual([health(wiki({})).word, health({ ...wiki({}), state: "lost" }).word], ["Answers", "Not known"]);
 });
 
 test("an update that was undone is something to do, until the next one", () => {

@@ -26,7 +26,7 @@ const PLACES: [commands: string, place: string, ...route: string[]][] = [
 
 /** The commands that do something: what the page calls that, and the route. A name is appended to "vms" and "machines" alone. */
 const ACTIONS: typeof PLACES = [
-  ["run|image pull", "New VM", "new"],
+  ["run|up|image pull", "New VM", "new"],
   ["start", "Start", "vms"],
   ["stop", "Stop", "vms"],
   ["restart", "Restart", "vms"],
