@@ -134,7 +134,7 @@ static bool are_settings(const json_t *settings)
     json_t *value;
     json_object_foreach((json_t *)settings, name, value)
     {
-        if (!is_line(value) || !input_only(input_string(name), INPUT_LETTERS INPUT_DIGITS "_") ||
+        if (!is_line(value) || name[strspn(name, INPUT_LETTERS INPUT_DIGITS "_")] != '\0' ||
             strlen(name) + json_string_length(value) >= WEB_FIELD_MAX)
             return false;
     }
