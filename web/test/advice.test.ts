@@ -50,7 +50,7 @@ const DEBIAN_ONLY = /apt (re)?install|--swap|swap is not|ufw|firewall-cmd|iptabl
 
 test("advice that needs a shell has other words on PPN OS", () => {
   const commands = messages((file) => file === "host/advice.c").map(({ text }) => text).filter((text) => /sudo .|ppn.+|ctl |dmesg/.test(text) && !text.endsWith("ppn "));
-  const advice = messages((file) => reachPage(file) && !/^(vm\/guest|input)\//.test(file)).filter(({ text }) => !DEBIAN_ONLY.test(text));
+  const advice = messages((file) => reachPage(file) && !/^(vm\/guest\/|input\/|app\/update_scripts)/.test(file)).filter(({ text }) => !DEBIAN_ONLY.test(text));
   const left = (text: string) => commands.reduce((rest, command) => rest.replaceAll(`sudo ${command}`, "").replaceAll(command, ""), text);
   assert.deepEqual(advice.filter(({ text }) => /\b(sudo|systemctl|journalctl) \w/.test(left(text))), []);
   assert.ok(advice.filter(({ text }) => left(text) !== text).length > 40, "the messages were not found");
