@@ -134,10 +134,33 @@ file_is_current() { # FOLDER PATH
 }
 file_is_edited() { [ -f "$1" ] && ! cmp -s "$1" "$state/files$1"; }
 
+# A folder that a container may write to is copied whole, and only if the VM lacks it. Files that came later would
+# overwrite its data, so nothing in it is removed either.
+data_folders() { text_of "$1/data-folders" | sort | sed 's|^|/srv/compose/|; s|/\.$||'; } # FOLDER
+sent_folders() { data_folders "$1" | while IFS= read -r path; do [ ! -d "$1/data$path" ] || printf '%s\n' "$path"; done; }
+is_data() { # FOLDER PATH
+    data_folders "$1" | { while IFS= read -r folder; do case $2 in "$folder"/*) exit 0 ;; esac done; exit 1; }
+}
+
+copy_data() { # FOLDER
+    sent_folders "$1" | while IFS= read -r path; do
+        [ ! -e "$path" ] || continue
+        mkdir -p "${path%/*}"
+        rm -rf "$path.ppn-new"
+        cp -R "$1/data$path" "$path.ppn-new"
+        sync
+        mv "$path.ppn-new" "$path"
+    done
+    [ ! -d "$1/data" ] || rm -r "$1/data"
+}
+
+# Whether a file that the recipe no longer names leaves the VM.
+is_dropped() { [ -f "$2" ] && ! file_is_edited "$2" && ! is_data "$1" "$2"; } # FOLDER PATH
+
 write_files() {
     files_in "$state/files" | while IFS= read -r path; do
         [ ! -f "$recipe/files$path" ] || continue
-        if [ -f "$path" ] && ! file_is_edited "$path"; then rm "$path"; fi
+        ! is_dropped "$recipe" "$path" || rm "$path"
         rm "$state/files$path"
     done
     files_in "$recipe/files" | while IFS= read -r path; do
@@ -309,9 +332,10 @@ plan_values() { # FOLDER
 
 plan_parts() { # FOLDER
     for name in $(text_of "$1/packages"); do grep -qsxF -e "$name" "$recipe/packages" || echo "install $name"; done
+    sent_folders "$1" | while IFS= read -r path; do [ -e "$path" ] || printf 'copy %s\n' "$path"; done
     files_in "$1/files" | while IFS= read -r path; do file_is_current "$1" "$path" || printf 'write %s\n' "$path"; done
     files_in "$state/files" | while IFS= read -r path; do
-        [ -f "$1/files$path" ] || [ ! -f "$path" ] || file_is_edited "$path" || printf 'remove %s\n' "$path"
+        [ -f "$1/files$path" ] || ! is_dropped "$1" "$path" || printf 'remove %s\n' "$path"
     done
     plan_values "$1"
     ! differs "$1/web" "$recipe/web" || echo "change the web port"
@@ -330,6 +354,13 @@ plan() { # FOLDER
     fi
     [ ! -e $program ] || cmp -s "$1/ppn-app" $program || echo "update ppn-app"
     if is_interrupted || [ -e "$recipe/failed" ]; then echo "finish the last setup"; fi
+}
+
+tell_kept_folders() { # FOLDER
+    sent_folders "$1" | while IFS= read -r path; do
+        [ ! -e "$path" ] || printf '%s stays as it is in the VM, because a container can write there. %s\n' "$path" \
+            'To send it each time, mount it with :ro' >&2
+    done
 }
 
 install_runner() { # FILE
@@ -399,6 +430,7 @@ job_apply() { # FOLDER
         return
     fi
     install_runner "$1/ppn-app"
+    copy_data "$1"
     store_recipe "$1"
     rm -rf "$1"
     set_up
@@ -448,7 +480,8 @@ apply() { # FOLDER
 
 [ "$(id -u)" = 0 ] || die "Run this as root."
 case ${1-}:$# in
-plan:2 | apply:2 | check:1 | watch:1 | refresh:2 | job:[23]) "$@" ;;
+plan:2) tell_kept_folders "$2"; plan "$2" ;;
+apply:2 | check:1 | watch:1 | refresh:2 | job:[23]) "$@" ;;
 update:1) run_detached $program update ;;
 install:*) shift && install_packages "$@" ;;
 secret:1) new_secret ;;

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/app/up_tar.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_ssh.h"
 #include "vm/host/vm_command.h"
@@ -14,27 +13,12 @@ enum { SSH_FAILED = 255, SIGNALLED = 128 };
 
 #define RUNNER "/usr/local/sbin/ppn-app"
 
-/* A folder that a container may write to is copied whole, and only if the guest lacks it. Files that
- * came later would overwrite its data. `absent` and `present` run for each such folder $p. */
-#define WITH_TAR(absent, present, then)                                                            \
+#define WITH_TAR(arguments)                                                                        \
     VM_COMMAND_AS_ROOT("set -e; umask 022; d=$(mktemp -d); trap \"rm -rf $d\" EXIT; "              \
-                       "tar -xmf - -C $d; touch $d/data-folders; "                                 \
-                       "sort $d/data-folders | while IFS= read -r p; do "                          \
-                       "p=" UP_COMPOSE_FOLDER "/$p; p=${p%/.}; "                                   \
-                       "if [ ! -d \"$d/data$p\" ]; then :; "                                       \
-                       "elif [ -e \"$p\" ]; then " present "; else " absent "; fi; done; "         \
-                       "rm -rf $d/data; sh $d/ppn-app " then)
+                       "tar -xmf - -C $d; sh $d/ppn-app " arguments)
 
-static const char plan_line[] = WITH_TAR(
-    "echo \"copy $p\"",
-    "echo \"$p stays as it is in the VM, because a container can write there. To send it each "
-    "time, mount it with :ro\" >&2",
-    "plan $d");
-
-static const char apply_line[] =
-    WITH_TAR("mkdir -p \"${p%/*}\"; rm -rf \"$p.ppn-new\"; cp -R \"$d/data$p\" \"$p.ppn-new\"; "
-             "sync; mv \"$p.ppn-new\" \"$p\"",
-             ":", "apply $d 2>&1");
+static const char plan_line[] = WITH_TAR("plan $d");
+static const char apply_line[] = WITH_TAR("apply $d 2>&1");
 
 static int run(struct cli *cli, const json_t *vm, FILE *tar, struct cli_ssh_command command)
 {
