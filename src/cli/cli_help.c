@@ -57,7 +57,6 @@ static const struct {
     {" config configure edit modify ", "change VM"},
     {" config configure edit modify grow scale ", "resize VM"},
     {" join add-node ", "enroll USER@HOST"},
-    {" update ", "upgrade"},
     {" notify notification notifications ", "alerts"},
     {" audit ", "history"},
     {" jobs operation operations ", "tasks"},
