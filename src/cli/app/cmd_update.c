@@ -4,30 +4,24 @@
 #include "base/features.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
+#include "cli/vm/cli_change.h"
 
 enum { OPTION_EVERY = CLI_LONG };
 
 /* An older node would only say that it does not know the field. */
 static bool is_on_older_node(struct cli *cli, const char *name)
 {
-    json_t *vms = cli_fetch_list(cli, "/v1/vms");
-    bool older = false;
-    for (size_t i = 0; i < json_array_size(vms) && !older; i++) {
-        const json_t *vm = json_array_get(vms, i);
-        older = cli_vm_meant(vm, name) && !cli_host_has(cli, vm, PPN_FEATURE_APPS);
-    }
-    json_decref(vms);
+    json_t *vm = cli_vm_listed(cli, name);
+    bool older = vm != NULL && !cli_host_has(cli, vm, PPN_FEATURE_APPS);
+    json_decref(vm);
     return older;
 }
 
 static int set_schedule(struct cli *cli, const char *vm, const char *every)
 {
-    char target[API_TARGET_MAX];
     bool nightly = strcmp(every, "night") == 0;
     if (!nightly && strcmp(every, "never") != 0)
         return cli_usage(cli, "--every: write night or never");
-    if (!cli_target(target, sizeof(target), "vms", vm, "/change"))
-        return cli_usage(cli, "that is no name of a VM; see ppn ls");
     if (is_on_older_node(cli, vm)) {
         struct api_client_failure old = {0};
         (void)ppn_fail(&old.failure, PPN_ERROR_UNSUPPORTED,
@@ -36,8 +30,7 @@ static int set_schedule(struct cli *cli, const char *vm, const char *every)
                        vm);
         return cli_failed(cli, &old);
     }
-    int code = cli_simple(cli, API_POST, target,
-                          json_pack("{s:s}", "update", nightly ? "nightly" : "off"), NULL);
+    int code = cli_change_vm(cli, vm, json_pack("{s:s}", "update", nightly ? "nightly" : "off"));
     if (code == CLI_OK && !cli->json)
         (void)printf(nightly ? "%s is updated each night, an hour after the time of the backups.\n"
                              : "%s is updated only on request.\n",
