@@ -16,10 +16,10 @@ struct disk {
 
 struct world {
     struct update_state stored;
-    bool resumed, cancelled, was_closed, reopened, has_snapshot, revert_failed;
+    bool resumed, cancelled, was_closed, reopened, has_snapshot, revert_failed, frozen;
     unsigned cuts, steps;
     unsigned acknowledged, cached; /* the second ones are not on the disk yet */
-    struct disk disk, snapshot;
+    struct disk disk, snapshot, replica;
 };
 
 static unsigned ends[PPN_UPDATE_FAILED + 1];
@@ -36,13 +36,19 @@ static void others_work(struct world *world)
     }
     bool whole = world->disk.app == OLD || world->disk.app == NEW || world->revert_failed;
     cr_assert(whole || closed, "people reach a half updated app");
-    cr_assert(whole || update_pauses_increments(world->stored.step), "a replica is half updated");
+    if (update_pauses_increments(world->stored.step))
+        cr_assert_eq(world->replica.writes, world->acknowledged, "a takeover loses a write");
+    else
+        world->replica = world->disk;
+    cr_assert(whole || world->replica.app == OLD, "a replica is half updated");
 }
 
 static void do_work(struct world *world, enum update_event event)
 {
     enum update_step step = world->stored.step;
     bool ok = event == UPDATE_OK;
+    if (step == UPDATE_SNAPSHOT)
+        world->frozen = false;
     if (step == UPDATE_CLOSE && ok) {
         world->disk.writes += world->cached;
         world->cached = 0;
@@ -70,6 +76,8 @@ static void judge_end(const struct world *world)
     enum ppn_update_result result = world->stored.result;
     cr_assert_not(update_closes_ports(world->stored.step));
     cr_assert_neq(result, PPN_UPDATE_NONE);
+    cr_assert_not(world->frozen, "the guest stays frozen");
+    cr_assert_not(world->cancelled && result == PPN_UPDATE_DONE, "a cancellation is ignored");
     if (result == PPN_UPDATE_DONE)
         cr_assert(world->disk.app == NEW || !world->was_closed);
     else
@@ -95,8 +103,10 @@ static void play(struct world world)
             continue;
         if (!gives_up)
             do_work(&next, event);
+        others_work(&next);
         struct world cut = next;
         cut.resumed = true;
+        cut.frozen |= step == UPDATE_SNAPSHOT;
         if (cut.cuts++ < CUTS_MAX)
             play(cut);
         next.stored = update_next(step, event);
