@@ -44,12 +44,12 @@ struct report_event {
     bool own; /* this node wrote it; not stored */
 };
 
-/* Omits the kind, which is in the name of the setting. Returns NULL if memory runs out. */
 static inline const char *report_sign_word(const struct report_event *event)
 {
     return vm_boot_verdict_sign_words[event->app ? VM_BOOT_VERDICT_APP : event->sign];
 }
 
+/* Omits the kind, which is in the name of the setting. Returns NULL if memory runs out. */
 json_t *report_event_json(const struct report_event *event);
 bool report_event_read(const json_t *object, enum report_kind kind, struct report_event *event);
 
