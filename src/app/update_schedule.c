@@ -8,15 +8,13 @@
 #include "app/update_task.h"
 #include "backup/schedule.h"
 #include "base/log.h"
-#include "node/api/action.h"
 #include "node/membership/time.h"
+#include "node/pool/flows.h"
 #include "node/vms/directory.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
-#include "vm/core/vm_msg.h"
 #include "vm/host/vm_host.h"
 #include "vm/increment/vm_increment.h"
-#include "vm/net/vm_address.h"
 
 enum { LOOK_S = 30 };
 
@@ -24,36 +22,6 @@ struct node_updates {
     const struct node_flows *flows;
     struct os_timer timer;
 };
-
-/* Returns why PPN cannot log in to the guest now, or NULL. The text completes "because". */
-static const char *obstacle(const struct ppn_vm_info *vm)
-{
-    if (ppn_demand_by_hand(&vm->config.demand) || vm->status.no_cloud_init)
-        return "it has no cloud-init, so PPN has no account there; update it from inside";
-    if (!vm_address_set(&vm->status.address))
-        return "it has no network card";
-    if (vm->status.state != PPN_VM_RUNNING)
-        return "it does not run; see ppn ps";
-    return vm->status.ready ? NULL
-                            : "it is still setting itself up; try again when it has finished";
-}
-
-static void run_update(const struct node_call *call)
-{
-    const char *why = obstacle(&call->vm.info);
-    if (why != NULL) {
-        api_reply_error(call->request, PPN_ERROR_CONFLICT, "%s was not updated, because %s",
-                        call->vm.info.config.name, why);
-        return;
-    }
-    struct node_task_step first = node_update_first_step(false);
-    node_call_begin_task(call, &node_update_kind, &first);
-}
-
-const struct node_action node_action_update = {
-    .feature = PPN_FEATURE_APPS, .task = true, .kind = &node_update_kind, .run = run_update};
-
-/* ---- each night ---- */
 
 struct search {
     const struct node_flows *flows;
@@ -86,7 +54,7 @@ static bool begin_if_due(void *context, const struct node_vm *listed)
         return true;
     int64_t last_ms = vm.status.last_update.unix_ms;
     if (!update_due(&search->backups, search->now, last_ms ? last_ms : vm.status.created_unix_ms) ||
-        obstacle(&vm) != NULL || node_tasks_holder(flows->tasks, &vm.id) != NULL ||
+        node_update_obstacle(&vm) != NULL || node_tasks_holder(flows->tasks, &vm.id) != NULL ||
         vm_increment_backs_up(flows->host, &vm.id))
         return true;
     begin(search, &vm);

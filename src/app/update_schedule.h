@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Begins the updates of this node's VMs: on request, and each night for those that ask for it.
- * A nightly update waits while another one runs here, and while its VM has a task or is backed up.
+/* Begins an update each night for those VMs of this node that ask for it.
+ * It waits while another one runs here, and while its VM has a task or is backed up.
  * What is due follows from the VM's record, so a VM that moves is still updated once a night. */
 
 struct node_flows;

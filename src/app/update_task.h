@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The task that updates a guest. app/core/update_plan.h has its steps and failures.
- *
- * Its state has the id of its snapshot, and from the first failure on the sentence for the owner. */
+/* The task that updates a guest. app/core/update_plan.h has its steps and failures. */
 
 #include "node/tasks/tasks.h"
 
@@ -12,3 +10,6 @@ extern const struct node_task_kind node_update_kind;
 
 /* A nightly update waits for a guest that still boots, and reports each failure as an alert. */
 struct node_task_step node_update_first_step(bool nightly);
+
+/* Why PPN cannot log in to the guest now, or NULL. The text completes "because". */
+const char *node_update_obstacle(const struct ppn_vm_info *vm);

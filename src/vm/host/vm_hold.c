@@ -139,9 +139,9 @@ void vm_hold_allow_start(struct vm_hold *hold, bool allowed)
     update_core(hold);
 }
 
-void vm_hold_pause_increments(struct vm_hold *hold)
+void vm_hold_pause_increments(struct vm_hold *hold, bool paused)
 {
-    hold->pauses_increments = true;
+    hold->pauses_increments = paused;
 }
 
 bool vm_host_increments_paused(const struct vm_host *host, const struct ppn_request_id *id)

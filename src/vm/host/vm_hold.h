@@ -47,9 +47,9 @@ void vm_hold_stop(struct vm_hold *hold, struct ppn_duration timeout);
 void vm_hold_kill(struct vm_hold *hold);
 /* Whether QEMU may be launched, by the owner or because the VM should run. At first it may not. */
 void vm_hold_allow_start(struct vm_hold *hold, bool allowed);
-/* Until the hold ends no increment is taken, even while QEMU may be launched. It is for a guest whose
- * ports are closed, and whose changes may be reverted. */
-void vm_hold_pause_increments(struct vm_hold *hold);
+/* While they are paused no increment is taken, even if QEMU may be launched, and the replica counts
+ * as current. So pause them only while nobody can write to the guest. */
+void vm_hold_pause_increments(struct vm_hold *hold, bool paused);
 
 struct os_loop *vm_hold_loop(const struct vm_hold *hold);
 const char *vm_hold_directory(const struct vm_hold *hold);

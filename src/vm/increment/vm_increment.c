@@ -2,7 +2,6 @@
 /* Queues the requests of all consumers, and decides which session with a QEMU runs next. */
 
 #include "vm/increment/vm_increment.h"
-#include "vm/host/vm_hold.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +11,7 @@
 #include "base/log.h"
 #include "base/name.h"
 #include "os/os_clock.h"
+#include "vm/host/vm_hold.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/job/vm_img_bitmaps.h"
 

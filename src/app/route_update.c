@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: ISC
+#include "app/update_task.h"
+#include "node/api/action.h"
+
+static void run(const struct node_call *call)
+{
+    const char *why = node_update_obstacle(&call->vm.info);
+    if (why != NULL) {
+        api_reply_error(call->request, PPN_ERROR_CONFLICT, "%s was not updated, because %s",
+                        call->vm.info.config.name, why);
+        return;
+    }
+    struct node_task_step first = node_update_first_step(false);
+    node_call_begin_task(call, &node_update_kind, &first);
+}
+
+const struct node_action node_action_update = {
+    .feature = PPN_FEATURE_APPS, .task = true, .kind = &node_update_kind, .run = run};

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: ISC
+
+/* The steps of an update that run a script in the guest, or stop and start it. */
+
+#include <sodium.h>
+#include <string.h>
+
+#include "app/update_scripts.h"
+#include "app/update_work.h"
+#include "replica/replicas.h"
+
+enum {
+    ANSWER_S = 600, /* from the guest's start until its check must pass */
+    SLOWDOWN = 3    /* of that time and those of the scripts, without KVM */
+};
+
+/* Returns whether the step runs again later. */
+static bool tries_again(const struct update_work *work)
+{
+    bool again =
+        work->deadline.ns != 0 && !ppn_due(work->deadline, os_now(work->flows->pool->loop));
+    if (again)
+        node_task_repeat(work->task, ppn_seconds(UPDATE_AGAIN_S));
+    return again;
+}
+
+static void quote(const struct update_work *work, const char *said)
+{
+    enum { LINES_MAX = 4, LINE_MAX_BYTES = 200 };
+    for (unsigned lines = 0; *said != '\0' && lines < LINES_MAX; lines++) {
+        char line[LINE_MAX_BYTES + 1] = "";
+        size_t size = strcspn(said, "\n");
+        memcpy(line, said, size < LINE_MAX_BYTES ? size : LINE_MAX_BYTES);
+        update_make_printable(line);
+        if (size > 0)
+            node_task_note(work->task, "The guest said: %s", line);
+        said += size + (said[size] == '\n');
+    }
+}
+
+static void on_script(void *context, const struct os_child_result *result)
+{
+    struct update_work *work = context;
+    const char *cause = NULL;
+    enum update_event event = update_script_event(update_step_of(work), work->app, result, &cause);
+    work->child = NULL;
+    if (event == UPDATE_OK && update_step_of(work) == UPDATE_CLOSE) {
+        work->begun = true;
+        (void)node_replicas_hurry(work->flows->replicas, node_task_vm(work->task));
+        node_task_repeat(work->task, ppn_ms(0));
+    } else if (event != UPDATE_FAILED) {
+        update_advance(work, event, NULL);
+    } else if (!tries_again(work)) {
+        if (work->quotes)
+            quote(work, (const char *)result->out.data);
+        update_fail(work, PPN_ERROR_REFUSED, cause);
+    }
+}
+
+void update_run_script(struct update_work *work)
+{
+    const struct vm_record *record = update_record(work);
+    struct os_loop *loop = work->flows->pool->loop;
+    enum update_step step = update_step_of(work);
+    struct vm_command command = update_script(step, work->app);
+    uint32_t slowdown = record->kvm ? 1 : SLOWDOWN;
+    struct ppn_failure failure = {PPN_ERROR_CONFLICT, "its guest stopped running"};
+    struct vm_guest guest;
+    enum ppn_error error = failure.code;
+    command.timeout_s *= slowdown;
+    if (record->status.state == PPN_VM_RUNNING) {
+        if (work->deadline.ns == 0 &&
+            (step == UPDATE_VERIFY || (step == UPDATE_CHECK && update_is_nightly(work))))
+            work->deadline = ppn_after(os_now(loop), ppn_seconds((int64_t)ANSWER_S * slowdown));
+        error = vm_host_guest(work->flows->host, &record->id, &guest, &failure);
+    }
+    if (error == PPN_OK)
+        error = vm_command_run(loop, &guest, &command, on_script, work, &work->child, &failure);
+    sodium_memzero(&guest, sizeof(guest));
+    if (error != PPN_OK && !(record->want_running && tries_again(work)))
+        update_advance(work, UPDATE_FAILED, &failure);
+}
+
+void update_stop_script(struct update_work *work)
+{
+    if (work->child == NULL)
+        return;
+    os_child_kill(work->child);
+    work->child = NULL;
+    node_task_repeat(work->task, ppn_ms(0));
+}
+
+/* Waits for the firewall, runs sync, and then waits for the replica. */
+void update_flush(struct update_work *work)
+{
+    char warning[NODE_REPLICAS_WARNING_MAX + 1];
+    if (!work->begun && update_ports_closed(work))
+        update_run_script(work);
+    else if (!work->begun && node_task_waited(work->task, ppn_seconds(UPDATE_RULES_S)))
+        update_fail(work, PPN_ERROR_TIMEOUT, "its ports cannot be closed; see ppn status");
+    else if (work->begun &&
+             node_replicas_await(work->flows->replicas, node_task_vm(work->task), warning))
+        update_advance(work, UPDATE_OK, NULL);
+    else
+        update_poll(work);
+}
+
+void update_shut_down(struct update_work *work)
+{
+    vm_hold_stop(work->hold, ppn_seconds(0));
+    if (vm_hold_guest(work->hold) == VM_HOLD_OFF)
+        update_advance(work, UPDATE_OK, NULL);
+    else
+        update_poll(work);
+}
+
+/* After a crash, or a shutdown while the daemon was away, the status has a reason. After `ppn kill`
+ * it has none. */
+bool update_want_running(const struct update_work *work)
+{
+    const struct vm_record *record = update_record(work);
+    return record->want_running || record->status.reason[0] == '\0' ||
+           vm_host_want(work->flows->host, &record->id) != PPN_ERROR_BUSY;
+}
+
+void update_verify(struct update_work *work)
+{
+    if (!work->begun && vm_hold_guest(work->hold) != VM_HOLD_CHANGING &&
+        update_want_running(work)) {
+        work->begun = true;
+        vm_hold_allow_start(work->hold, true);
+    }
+    /* A guest that waits for its key or for memory uses up none of its time. */
+    const struct vm_record *record = update_record(work);
+    if (!work->begun ||
+        (work->deadline.ns == 0 && record->want_running && record->status.state != PPN_VM_RUNNING))
+        update_poll(work);
+    else
+        update_run_script(work);
+}

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: ISC
+
+/* The steps of an update that remove, take and revert to its snapshots. */
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <string.h>
+
+#include "app/update_work.h"
+#include "node/vms/spawn/share.h"
+#include "node/vms/spawn/spawn.h"
+#include "os/os_file.h"
+#include "vm/core/vm_start.h"
+
+enum { GROWTH_MIB = 2048 }; /* that an update may write, and that must be free before it begins */
+
+/* The ids of an update's two snapshots end in this and one more byte. So the next update knows them,
+ * and never removes a person's snapshot of a similar name. */
+static const uint8_t id_mark[] = {'u', 'p', 'd', 't'};
+enum { ID_MARK_AT = PPN_REQUEST_ID_SIZE - sizeof(id_mark) - 1 };
+
+static void on_snapshot(void *context, const struct vm_snapshot *made,
+                        const struct ppn_failure *failure)
+{
+    struct update_work *work = context;
+    enum update_step step = update_step_of(work);
+    work->op = NULL;
+    if (failure == NULL && made != NULL && step == UPDATE_REVERT)
+        node_task_note(work->task, "What the update left is the snapshot %s.", made->name);
+    if (failure != NULL && failure->code == PPN_ERROR_NO_SPACE && step == UPDATE_REVERT) {
+        node_task_note(work->task,
+                       "The disk of its node is full. This goes on when there is room.");
+        node_task_repeat(work->task, ppn_seconds(UPDATE_AGAIN_S));
+    } else if (failure == NULL && step == UPDATE_TIDY) {
+        node_task_repeat(work->task, ppn_ms(0));
+    } else {
+        update_advance(work, failure != NULL ? UPDATE_FAILED : UPDATE_OK, failure);
+    }
+}
+
+static void on_snapshot_step(void *context, const char *step)
+{
+    const struct update_work *work = context;
+    node_task_log_step(node_update_kind.name, step, node_task_id(work->task));
+}
+
+/* The id is the same after a crash, so each operation has its effect once. It is a hash, because the
+ * ids of two tasks may differ only where the mark goes. */
+static struct ppn_request_id snapshot_id(const struct update_work *work, enum vm_snapshot_verb verb)
+{
+    struct ppn_request_id id;
+    (void)crypto_generichash(id.bytes, sizeof(id.bytes), node_task_id(work->task)->bytes,
+                             PPN_REQUEST_ID_SIZE, NULL, 0);
+    memcpy(id.bytes + ID_MARK_AT, id_mark, sizeof(id_mark));
+    id.bytes[PPN_REQUEST_ID_SIZE - 1] = (uint8_t)verb;
+    return id;
+}
+
+static void begin_snapshot(struct update_work *work, enum vm_snapshot_verb verb, const char *name)
+{
+    struct ppn_failure failure;
+    struct vm_snapshot_request request = {.verb = verb,
+                                          .id = snapshot_id(work, verb),
+                                          .name = name,
+                                          .on_step = on_snapshot_step,
+                                          .done = on_snapshot,
+                                          .context = work};
+    if (vm_snapshot_begin(work->hold, &request, &work->op, &failure) != PPN_OK)
+        update_advance(work, UPDATE_FAILED, &failure);
+}
+
+/* Valid until the next call. If the list cannot be read, the next operation says so. */
+static struct vm_snapshots *snapshots_of(const struct update_work *work)
+{
+    static struct vm_snapshots list;
+    if (vm_host_snapshots(work->flows->host, node_task_vm(work->task), &list, NULL) != PPN_OK)
+        list.count = 0;
+    return &list;
+}
+
+const char *update_snapshot_name(const struct update_work *work)
+{
+    struct ppn_request_id id = snapshot_id(work, VM_SNAPSHOT_TAKE);
+    const struct vm_snapshot *own = vm_snapshots_by_id(snapshots_of(work), &id);
+    return own != NULL ? own->name : "";
+}
+
+/* A revert needs room too, after the update has taken its part. */
+static enum ppn_error check_room(const struct update_work *work, struct ppn_failure *failure)
+{
+    const struct node_flows *flows = work->flows;
+    const struct vm_record *record = update_record(work);
+    uint64_t disk_bytes = record->config.demand.disk_bytes, needed = (uint64_t)GROWTH_MIB << 20;
+    struct node_share_ask ask = {.member = update_is_nightly(work)
+                                               ? &record->ownership.assignment.owner
+                                               : node_task_asker(work->task),
+                                 .vm = &record->id,
+                                 .wanted.disk_bytes = 2 * disk_bytes,
+                                 .starts = true};
+    char why[PPN_REASON_MAX + 1];
+    struct os_space space;
+    if (!node_share_fits(flows->pool, flows->host, node_spawn_core(flows->spawn), &ask, why))
+        return ppn_fail(failure, PPN_ERROR_REFUSED, "there is no room for a snapshot: %s", why);
+    if (os_file_space(vm_hold_directory(work->hold), &space, failure) != PPN_OK)
+        return failure->code;
+    needed = (disk_bytes < needed ? disk_bytes : needed) + 2 * vm_room_bytes(space.total_bytes);
+    if (space.free_bytes < needed)
+        return ppn_fail(failure, PPN_ERROR_NO_SPACE,
+                        "the disk of %s needs %" PRIu64 " MiB free for that; move a VM away",
+                        flows->pool->name, needed >> 20);
+    return PPN_OK;
+}
+
+/* Removes one snapshot in each run. */
+void update_tidy(struct update_work *work)
+{
+    const struct vm_snapshots *list = snapshots_of(work);
+    struct ppn_failure failure;
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (memcmp(list->all[i].id.bytes + ID_MARK_AT, id_mark, sizeof(id_mark)) == 0) {
+            begin_snapshot(work, VM_SNAPSHOT_REMOVE, list->all[i].name);
+            return;
+        }
+    }
+    enum ppn_error error = check_room(work, &failure);
+    vm_hold_release(work->hold); /* the replica must catch up in the next step */
+    work->hold = NULL;
+    update_advance(work, error != PPN_OK ? UPDATE_FAILED : UPDATE_OK, &failure);
+}
+
+void update_take_snapshot(struct update_work *work)
+{
+    char name[PPN_NAME_MAX + 1];
+    (void)ppn_text_copy(name, sizeof(name), update_snapshot_name(work));
+    if (name[0] == '\0')
+        vm_snapshots_free_name(snapshots_of(work), "before-update", name);
+    begin_snapshot(work, VM_SNAPSHOT_TAKE, name);
+}
+
+void update_revert(struct update_work *work)
+{
+    vm_hold_kill(work->hold); /* a broken or paused guest would not shut down */
+    if (vm_hold_guest(work->hold) != VM_HOLD_OFF) {
+        update_poll(work);
+        return;
+    }
+    const char *name = update_snapshot_name(work);
+    if (name[0] == '\0')
+        update_fail(work, PPN_ERROR_NOT_FOUND, "its snapshot is gone; see ppn snapshots");
+    else
+        begin_snapshot(work, VM_SNAPSHOT_REVERT, name);
+}

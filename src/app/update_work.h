@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the files of the update's task share. update_task.c goes from step to step, and the two others
+ * carry the steps out. A step's function is called again and again, until it calls update_advance. */
+
+#include "app/core/update_plan.h"
+#include "app/update_task.h"
+#include "node/pool/flows.h"
+#include "vm/host/vm_snapshot.h"
+
+enum { UPDATE_AGAIN_S = 3 };   /* between two checks, or two tries of a revert without room */
+enum { UPDATE_RULES_S = 120 }; /* for the firewall to take a change */
+
+struct update_work {
+    const struct node_flows *flows;
+    struct node_task *task;
+    uint32_t slot; /* PPN_VMS_MAX: not known */
+    bool app;
+    bool quotes; /* the guest's last lines may be stored with the task */
+    struct vm_hold *hold;
+    struct vm_snapshot_op *op;
+    struct os_child *child;
+    /* These begin anew with each step. */
+    bool begun;
+    struct ppn_instant deadline; /* until then a failed script is run again; zero: not set */
+};
+
+/* ---- update_task.c ---- */
+
+enum update_step update_step_of(const struct update_work *work);
+/* NULL only if the VM has gone, which a step's function need not expect. */
+const struct vm_record *update_record(const struct update_work *work);
+bool update_is_nightly(const struct update_work *work);
+bool update_ports_closed(const struct update_work *work);
+void update_make_printable(char *text);
+
+/* Runs the step again soon. */
+void update_poll(const struct update_work *work);
+/* These end the step. `cause` counts only for a failure, and completes "because". */
+void update_advance(struct update_work *work, enum update_event event,
+                    const struct ppn_failure *cause);
+void update_fail(struct update_work *work, enum ppn_error code, const char *cause);
+
+/* ---- update_guest.c ---- */
+
+void update_run_script(struct update_work *work);
+void update_flush(struct update_work *work);
+void update_shut_down(struct update_work *work);
+void update_verify(struct update_work *work);
+/* The step then runs again, and finds out why it cannot go on. */
+void update_stop_script(struct update_work *work);
+/* Lets a guest start that went off by itself, but not one that a person killed. False: ask again. */
+bool update_want_running(const struct update_work *work);
+
+/* ---- update_snapshots.c ---- */
+
+void update_tidy(struct update_work *work);
+void update_take_snapshot(struct update_work *work);
+void update_revert(struct update_work *work);
+/* "" if the update has taken none. It is valid until the next call of one of these four. */
+const char *update_snapshot_name(const struct update_work *work);
