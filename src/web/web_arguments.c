@@ -8,7 +8,7 @@
 #include "base/name.h"
 #include "input/text.h"
 
-enum { WORDS_MAX = 2, FIELDS_MAX = 8, ID_DIGITS = 64 };
+enum { WORDS_MAX = 2, FIELDS_MAX = 9, ID_DIGITS = 64 };
 
 enum kind {
     TEXT,     /* of one line */
@@ -36,7 +36,8 @@ struct field {
 #define APP_FIELDS                                                                                 \
     {"name", NAME, "--name", true}, {"domain", TEXT, "--domain", false},                           \
     {"node", NAME, "--node", false}, {"memory", TEXT, "--memory", false},                          \
-    {"disk", TEXT, "--disk", false}, {"emulation", FLAG, "--allow-emulation", false}
+    {"disk", TEXT, "--disk", false}, {"emulation", FLAG, "--allow-emulation", false},               \
+    {"dry_run", FLAG, "--dry-run", false}
 // clang-format on
 
 static const struct command {

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/statvfs.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/name.h"
@@ -196,6 +197,23 @@ static json_t *run_ppn(const char *name, json_t *fields)
     return answer;
 }
 
+/* Unlike SIG_IGN, a handler is not inherited by ppn. */
+static void go_on(int number)
+{
+    (void)number;
+}
+
+/* An app's setup takes many minutes, in which a phone falls asleep or a tab is closed. So it runs in
+ * a session of its own, which the end of the request does not reach. */
+static void outlast_request(void)
+{
+    pid_t child = fork();
+    if (child > 0)
+        _exit(waitpid(child, NULL, 0) == child ? EXIT_SUCCESS : EXIT_FAILURE);
+    if (child == 0 && setsid() >= 0)
+        (void)signal(SIGPIPE, go_on);
+}
+
 static json_t *command(const struct web_command_call *call)
 {
     char body[WEB_COMMAND_BODY_MAX], name[WEB_TARGET_MAX + 1];
@@ -207,6 +225,8 @@ static json_t *command(const struct web_command_call *call)
     else if (call->size <= sizeof(body) && read_all(body, call->size))
         fields = json_loadb(body, call->size, JSON_REJECT_DUPLICATES, NULL);
     begin_answer();
+    if (strcmp(name, "up") == 0 || strcmp(name, "up-compose") == 0)
+        outlast_request();
     if (strcmp(name, "login") == 0)
         answer = login(fields);
     else if (strcmp(name, "upload-room") == 0)

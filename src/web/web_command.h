@@ -7,7 +7,7 @@
 
 #include <stdint.h>
 
-enum { WEB_COMMAND_FD = 3, WEB_COMMAND_BODY_MAX = 16 * 1024 };
+enum { WEB_COMMAND_FD = 3, WEB_COMMAND_BODY_MAX = 256 * 1024 };
 
 struct web_command_call {
     const char *socket_path;
