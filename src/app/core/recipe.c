@@ -97,6 +97,17 @@ static const char *top_text(struct app_yaml *yaml, const char *key)
     return app_yaml_text(yaml, top(yaml, key), key);
 }
 
+/* Without a |, YAML joins the lines, and each command would become arguments of the first. */
+static const char *read_lines(struct app_yaml *yaml, const yaml_node_t *node, const char *what)
+{
+    if (node != NULL && node->type == YAML_SCALAR_NODE &&
+        node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
+        node->end_mark.line > node->start_mark.line)
+        (void)app_yaml_fail(yaml, node, "these lines would be joined; begin with \"%.60s: |\"",
+                            what);
+    return app_yaml_text(yaml, node, what);
+}
+
 static bool has_room(struct app_yaml *yaml, const yaml_node_t *node, size_t count, size_t max,
                      const char *what)
 {
@@ -217,7 +228,7 @@ static void read_file(void *context, const yaml_node_t *key, const yaml_node_t *
                                 other->line);
     }
     if (!app_yaml_is_mapping(value)) {
-        file->text = app_yaml_text(yaml, value, file->path);
+        file->text = read_lines(yaml, value, file->path);
         return;
     }
     check_keys(yaml, value, file->path, "from");
@@ -275,6 +286,6 @@ bool app_recipe_read(struct app_yaml *yaml, struct app_recipe *recipe)
     app_yaml_each(yaml, top(yaml, "files"), "files", read_file, &reading);
     app_yaml_each(yaml, top(yaml, "settings"), "settings", read_setting, &reading);
     for (size_t i = 0; i < APP_SCRIPTS; i++)
-        recipe->scripts[i] = top_text(yaml, app_script_names[i]);
+        recipe->scripts[i] = read_lines(yaml, top(yaml, app_script_names[i]), app_script_names[i]);
     return app_yaml_ok(yaml);
 }

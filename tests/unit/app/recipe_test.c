@@ -74,7 +74,7 @@ Test(recipe, every_key_is_read)
                          "ports: [443, 8080:3000, 53/udp]\npackages: [git, g++]\n"
                          "files:\n  /etc/a: |\n    $(x)\n  /etc/b: {from: ./x/../b.conf}\n"
                          "settings:\n  TITLE: {ask: Title, default: ''}\n  KEY: {secret: true}\n"
-                         "setup: echo hi\ncheck: true\n",
+                         "setup:\n  echo hi\n\ncheck: true\n",
                          ""),
               "%s", yaml.mistake.why.text);
     cr_expect(recipe.cpus == 2 && recipe.memory_bytes == 2ULL << 30 &&
@@ -119,6 +119,8 @@ Test(recipe, each_mistake_has_its_line_and_cure)
         {HEAD "settings:\n  A: x\n", 4, "default:"},
         {HEAD "settings:\n  A: {secret: true, default: x}\n", 4, "made in the VM"},
         {HEAD "setup: [a, b]\n", 3, "after a |"},
+        {HEAD "setup:\n  rm -f /tmp/a\n  touch /srv/data\n", 4, "\"setup: |\""},
+        {HEAD "files:\n  /etc/a: x=1\n    y=2\n", 4, "\"/etc/a: |\""},
         {HEAD "setup: \"a\\0b\"\n", 3, "\\0"},
         {HEAD "name: again\n", 3, "also in line 1"},
         {HEAD "files:\n\t/a: x\n", 4, "tabs"},
