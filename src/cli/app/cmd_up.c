@@ -257,6 +257,13 @@ static void print_result(const struct up *up, const json_t *logins)
     for (size_t i = 0; i < json_array_size(logins); i++)
         (void)printf("  user %s, password %s\n", cli_text(json_array_get(logins, i), "user"),
                      cli_text(json_array_get(logins, i), "password"));
+    (void)fflush(stdout);
+    if (!up->ask.dry_run)
+        (void)fprintf(stderr, "That name works on devices with their tunnel on: ppn device add\n%s",
+                      strcmp(up->app.address, "smb") != 0 ? ""
+                      : cli_flag(up->vm, "lan")
+                          ? "In the office, Windows also lists it under Network.\n"
+                          : "In the office, open \\\\ADDRESS from ppn publish, without :445.\n");
 }
 
 static int bring_up(struct up *up, const char *typed)
