@@ -146,7 +146,7 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
 };
 
 const recipe = (name: string, title: string, description: string, more: Partial<Recipe> = {}): Recipe =>
-  ({ name, title, description, memory_bytes: GIB, disk_bytes: 20 * GIB, web: false, compose: false, settings: [], ...more });
+  ({ name, title, description, memory_bytes: GIB, disk_bytes: 0, web: false, compose: false, settings: [], ...more });
 
 export const RECIPES = [
   recipe("compose", "Docker Compose", "Any program that comes as a Compose file.", { compose: true }),

@@ -23,12 +23,27 @@ async function posted(page: Page, name: string, end: string): Promise<Record<str
   return sent.postDataJSON() as Record<string, unknown>;
 }
 
-async function failingApp(page: Page): Promise<void> {
+/** Answers the dry runs of ppn up with this, and each real run with a failure. Gives the real ones. */
+async function answerUp(page: Page, changes: string[], notes: string): Promise<Record<string, unknown>[]> {
+  const real: Record<string, unknown>[] = [];
+  await page.route(/\/web\/commands\/up/, (route) => {
+    const fields = route.request().postDataJSON() as Record<string, unknown>;
+    if (!fields.dry_run) real.push(fields);
+    const error = { code: "io", message: `HTTPS is on.\n  No such image\n${String(fields.name)} is not set up, and keeps its data. Mend what is said above, and repeat this command.` };
+    return route.fulfill({ body: `${JSON.stringify(fields.dry_run ? { done: true, result: { changes }, notes } : { error })}\n` });
+  });
+  return real;
+}
+
+async function failingApp(page: Page, id: string | undefined): Promise<void> {
+  const tasks = [{ kind: "update", vm_id: id, created_unix_ms: 1, notes: ["The guest said: E: no space left"] }];
+  await page.route(/\/v1\/tasks\?node=/, (route) => route.fulfill({ json: { tasks } }));
   await page.getByText("wiki could not be updated").waitFor();
   await page.getByText("wiki does not answer").waitFor();
   await page.getByRole("link", { name: "Open wiki" }).first().click();
   assert.equal(await page.getByRole("link", { name: "https://wiki.ppn" }).getAttribute("href"), "https://wiki.ppn");
   await page.getByText("The check failed <b>twice</b>").waitFor();
+  await page.getByText("E: no space left").waitFor();
   await look(page, "app");
   await button(page, "Show logins").click();
   await page.getByRole("dialog").getByText("k7m2-stand-in").waitFor();
@@ -38,21 +53,45 @@ async function failingApp(page: Page): Promise<void> {
   assert.ok((await posted(page, "Update", "/update")).id);
   await button(page, "Cancel").click();
   assert.deepEqual(await posted(page, "Stop nightly updates", "/change"), { update: "off" });
+  await button(page, "Close the message").click();
+}
+
+async function change(page: Page): Promise<void> {
+  const real = await answerUp(page, ["write /srv/compose/compose.yaml", "remove /srv/compose/.env"], "");
+  await page.getByRole("link", { name: "Change the app" }).click();
+  await page.getByLabel("Or paste the Compose file").fill("services: {}");
+  await button(page, "Show what changes").click();
+  await page.getByText("This removes the .env").waitFor();
+  await look(page, "app-change");
+  await page.getByLabel("Or paste the .env").fill("A=1");
+  await button(page, "Show what changes").click();
+  await button(page, "Apply to wiki").click();
+  await page.getByRole("alert").getByText("wiki is not set up").waitFor();
+  await look(page, "app-failed");
+  assert.deepEqual(real.map(({ name, env }) => [name, env]), [["wiki", "A=1"]]);
 }
 
 async function tiles(page: Page): Promise<void> {
+  const real = await answerUp(page, ["make the VM"], "");
   await go(page, "VMs");
   await page.getByRole("link", { name: "New VM" }).click();
   await page.getByRole("radio", { name: "Website" }).check();
   await page.getByLabel("The title of the site").fill("Anna's $(shop)");
   await look(page, "app-new");
-  const { recipe, name, settings } = await posted(page, "Create the app", "/web/commands/up");
-  assert.deepEqual([recipe, name, settings], ["website", "website", { TITLE: "Anna's $(shop)" }]);
+  assert.equal(await page.getByLabel("Disk (GiB)").getAttribute("placeholder"), "20");
+  await button(page, "Create the app").click();
+  await page.getByText("No such image").waitFor();
+  assert.deepEqual(real.map(({ recipe, name, settings }) => [recipe, name, settings]), [["website", "website", { TITLE: "Anna's $(shop)" }]]);
+  const warned = await answerUp(page, ["make the VM"], "The Compose file, line 4: PASSWORD is not in .env, so it is empty");
   await page.getByRole("radio", { name: "Docker Compose" }).check();
   await page.getByLabel("Choose the Compose file").setInputFiles({ name: "compose.yaml", mimeType: "text/yaml", buffer: Buffer.from("\ufeffservices: {}\r\n", "utf16le") });
   await page.waitForFunction(() => document.querySelector("textarea")?.value.startsWith("services"));
+  await button(page, "Create the app").click();
+  await page.getByText("PASSWORD is not in .env").waitFor();
   await look(page, "app-compose");
-  assert.equal((await posted(page, "Create the app", "/web/commands/up-compose")).compose, "services: {}\r\n");
+  await button(page, "Create it all the same").click();
+  await page.getByText("No such image").waitFor();
+  assert.deepEqual(warned.map(({ compose }) => compose), ["services: {}\r\n"]);
 }
 
 async function herLogin(page: Page): Promise<void> {
@@ -65,11 +104,13 @@ async function herLogin(page: Page): Promise<void> {
 
 export async function apps(here: Visit): Promise<void> {
   const standIn = new StandIn(makeScene("three"), join(process.env.PPN_BIN ?? "", "../share/ppn/web"));
-  Object.assign(standIn.scene.vms.find(({ name }) => name === "wiki") ?? {}, { health: "failed", update_result: "reverted", update_note: "the check failed <b>twice</b>" });
+  const wiki = standIn.scene.vms.find(({ name }) => name === "wiki");
+  Object.assign(wiki ?? {}, { health: "failed", update_result: "reverted", update_note: "the check failed <b>twice</b>" });
   try {
     const address = await standIn.listen();
     const page = await here.open(address);
-    await failingApp(page);
+    await failingApp(page, wiki?.id);
+    await change(page);
     await tiles(page);
     await page.close();
     standIn.right = "person";

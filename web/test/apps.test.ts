@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECIPES } from "../browser/answers";
 import { NOW } from "../browser/scenes";
-import type { Vm } from "../src/api/types";
+import type { Task, Vm } from "../src/api/types";
 import { vmState } from "../src/lib/states";
 import { todos, urgentCount } from "../src/screens/home/todos";
-import { askedSettings, explain, FIRST_APP_WISH, textOf, upCommand } from "../src/screens/new/recipes";
-import { hasUpdates, health, isWebAddress, lastUpdate } from "../src/screens/shared/apps";
+import { askedSettings, explain, FIRST_APP_WISH, lastWords, textOf, upCommand, warnings } from "../src/screens/new/recipes";
+import { hasUpdates, health, isWebAddress, lastUpdate, updateNotes } from "../src/screens/shared/apps";
 import { named, poolOf } from "./pools";
 
 const poolWith = (change: Partial<Vm>) => poolOf("three", ({ vms }) => Object.assign(named(vms, "wiki"), change));
@@ -56,12 +56,26 @@ test("a Compose file is sent as it is, or refused with the cause", () => {
   assert.deepEqual([textOf(Buffer.from(`\ufeff${text}`)), textOf(Buffer.from(`\ufeff${text}`, "utf16le"))], [text, text]);
   assert.deepEqual(send(text), ["up-compose", { name: "wiki", domain: "", node: "", emulation: false, memory: "", disk: "", compose: text, env: "" }]);
   assert.throws(() => send(" \n"), /is missing/);
-  assert.throws(() => send("#".repeat(20_000)), /15 KiB/);
+  assert.doesNotThrow(() => send("#".repeat(100_000)));
+  assert.throws(() => send("#".repeat(300_000)), /250 KiB/);
 });
 
 test("a failure has its cause first, and what the guest said apart", () => {
-  const said = (code: string, message: string) => explain({ code, message }, "wiki");
-  assert.deepEqual(said("io", "  Installing\n  No such image\nwiki is not set up"), { error: { code: "io", message: "wiki is not set up" }, guest: "Installing\nNo such image" });
+  const said = (code: string, message: string) => explain({ code, message });
+  assert.deepEqual(said("io", "HTTPS is on.\n  Installing\n  No such image\nwiki is not set up"), { error: { code: "io", message: "wiki is not set up" }, guest: "Installing\nNo such image" });
   assert.equal(said("invalid", "standard input, line 2: no name").error.message, "The file .env, line 2: no name");
-  assert.match(said("confirm", "A VM named wiki exists").error.message, /Choose another name/);
+  assert.equal(said("refused", "no node can take it\n  n1: full").error.message, "no node can take it\n  n1: full");
+});
+
+test("what ppn up says beside a success is not lost", () => {
+  assert.deepEqual(warnings(["write /srv/compose/.env"], ""), []);
+  assert.match(warnings(["remove /srv/compose/.env"], "A is not in .env").join("|"), /^This removes the \.env .*\|A is not in \.env$/);
+  const hint = "That name works on devices with their tunnel on\nIn the office, open it";
+  assert.deepEqual([`HTTPS is on.\n  Waiting\n${hint}`, `  Waiting\nport 80 is taken\n${hint}`].map(lastWords), ["", "port 80 is taken"]);
+});
+
+test("the guest's words are those of the update whose result the VM shows", () => {
+  const vm = wiki({ update_unix_ms: 30 });
+  const task = (created_unix_ms: number, more: Partial<Task> = {}) => ({ kind: "update", vm_id: vm.id, created_unix_ms, notes: [String(created_unix_ms)], ...more }) as Task;
+  assert.deepEqual(updateNotes(vm, [task(10), task(20), task(25, { kind: "restart" }), task(26, { vm_id: "other" }), task(40)]), ["20"]);
 });

@@ -99,6 +99,7 @@ test("a mail server's port chooses the kind of TLS", () => {
 test("only a plain address becomes a link", () => {
   const port: Port = { vm_id: "", domain: "", port: 8080, vm_port: 80, protocol: "tcp", node: "", lan_only: false, addresses: ["fd00::1", "a@b/c"], problem: "" };
   assert.deepEqual(portPlaces(port), [{ text: "[fd00::1]:8080", link: "http://[fd00::1]:8080" }, { text: "a@b/c:8080" }]);
+  assert.deepEqual(portPlaces({ ...port, port: 445, vm_port: 445, addresses: ["192.168.1.9"] }), [{ text: "\\\\192.168.1.9" }]);
   assert.equal(portPlaces({ ...port, vm_port: 22 })[0]?.link, undefined);
 });
 

@@ -135,16 +135,18 @@ export async function stream<T extends object>(
   return last;
 }
 
-/** Work that ppn does on the client's side; ppn-web has the table of them. */
-export async function command<T = unknown>(
+/** Work that ppn does on the client's side; ppn-web has the table of them. `notes` is the end of its standard error. */
+export async function commandWithNotes<T = unknown>(
   name: string, fields: object = {}, onProgress?: (text: string, percent?: number) => void, signal?: AbortSignal,
-): Promise<T> {
-  const last = await stream<{ progress?: string; percent?: number; done?: boolean; result: T }>("POST", path`/web/commands/${name}`, fields, (line) => {
+): Promise<{ result: T; notes: string }> {
+  const last = await stream<{ progress?: string; percent?: number; done?: boolean; result: T; notes?: string }>("POST", path`/web/commands/${name}`, fields, (line) => {
     if (line.progress !== undefined) onProgress?.(line.progress, line.percent);
   }, signal);
   if (last.done !== true) throw offline();
-  return warned(last.result);
+  return { result: warned(last.result), notes: last.notes ?? "" };
 }
+
+export const command = async <T = unknown>(...call: Parameters<typeof commandWithNotes>): Promise<T> => (await commandWithNotes<T>(...call)).result;
 
 /** Sends a file, and gives the last line of the answer. fetch() cannot tell how far an upload is. */
 export function upload<T>(url: string, file: Blob, onSent: (bytes: number) => void, signal?: AbortSignal): Promise<T> {

@@ -4,6 +4,7 @@ import { Activity } from "../screens/activity/Activity";
 import { Backups } from "../screens/backups/Backups";
 import { Home } from "../screens/home/Home";
 import { Machines } from "../screens/machines/Machines";
+import { ChangeApp } from "../screens/new/NewApp";
 import { NewVm } from "../screens/new/NewVm";
 import { Settings } from "../screens/settings/Settings";
 import { VmScreen } from "../screens/vm/VmScreen";
@@ -17,7 +18,7 @@ export function Screen({ route: [first, ...route] }: { route: string[] }) {
     case "vms":
       return route.length === 0 ? <VmList /> : <VmScreen key={route[0]} route={route} />;
     case "new":
-      return <NewVm />;
+      return route[0] === undefined ? <NewVm /> : <ChangeApp key={route[0]} name={route[0]} />;
     case "machines":
       return <Machines route={route} />;
     case "backups":

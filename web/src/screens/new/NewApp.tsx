@@ -1,17 +1,20 @@
 import { useState } from "preact/hooks";
-import { command, toError } from "../../api/client";
+import { command, commandWithNotes, toError } from "../../api/client";
+import type { Vm } from "../../api/types";
 import { GIB } from "../../lib/format";
-import { go } from "../../lib/route";
+import { go, href } from "../../lib/route";
 import { hasKvm } from "../../lib/states";
-import { useAction } from "../../store/hooks";
+import { useAction, useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
-import { Button, Card, Checkbox, ErrorNote, Field, Note, Progress, Select, TextField, toast } from "../../ui";
+import { Button, Card, Checkbox, ErrorNote, Field, Loading, Note, Page, Progress, Prose, Select, TextField, toast } from "../../ui";
 import type { Step } from "../shared/AddImage";
 import { machineOptions, useForm, useLifetime } from "../shared/hooks";
 import { freeName, isName, nameAdvice } from "../shared/names";
-import { type AppWish, askedSettings, explain, FIRST_APP_WISH, type Recipe, textOf, upCommand } from "./recipes";
+import { type AppWish, askedSettings, explain, FIRST_APP_WISH, lastWords, type Recipe, textOf, upCommand, warnings } from "./recipes";
 
 type Fields = ReturnType<typeof useForm<AppWish>>;
+
+export const useRecipes = (wanted = true) => useLoad(wanted ? "recipes" : null, (signal) => command<{ recipes: Recipe[] }>("recipes", { list: true }, undefined, signal));
 
 function TextFile({ what, rows, hint, value, onInput }: { what: string; rows: number; hint: string; value: string; onInput: (text: string) => void }) {
   const read = (file: File | undefined) => file?.arrayBuffer().then((bytes) => onInput(textOf(new Uint8Array(bytes))), (thrown: unknown) => toast(toError(thrown)));
@@ -23,61 +26,121 @@ function TextFile({ what, rows, hint, value, onInput }: { what: string; rows: nu
   );
 }
 
-function Settings({ recipe, fields: { form, set, bind } }: { recipe: Recipe; fields: Fields }) {
+function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe; vm: Vm | undefined; fields: Fields }) {
+  const { machines } = usePool();
+  const size = (now: number | undefined, least: number) => (now || least ? String(Math.round((100 * Math.max(now ?? 0, least)) / GIB) / 100) : "20");
   return (
     <Card title={recipe.title}>
       {recipe.compose && <TextFile what="Compose file" rows={10} hint="It goes unchanged to Docker in the VM." {...bind("compose")} />}
-      {recipe.compose && <TextFile what=".env" rows={3} hint="Only if the Compose file came with one." {...bind("env")} />}
+      {recipe.compose && <TextFile what=".env" rows={3} hint="Only if the Compose file came with one. Keep both: a later change needs them again." {...bind("env")} />}
       {askedSettings(recipe).map(({ name, ask, default: usual }) => (
-        <TextField key={name} label={ask || name} placeholder={usual} required={usual === undefined} value={form.settings[name] ?? ""} onInput={(value) => set("settings")({ ...form.settings, [name]: value })} />
+        <TextField key={name} label={ask || name} placeholder={vm ? "As it is" : usual} required={!vm && usual === undefined} value={form.settings[name] ?? ""} onInput={(value) => set("settings")({ ...form.settings, [name]: value })} />
       ))}
-      {(recipe.web || recipe.compose) && <TextField label="Domain" placeholder="www.example.com" hint="Optional. With a domain, everybody on the internet reaches it." {...bind("domain")} />}
+      {(recipe.web || recipe.compose) && <TextField label="Domain" placeholder={vm ? "As it is" : "www.example.com"} hint="Optional. With a domain, everybody on the internet reaches it." {...bind("domain")} />}
       <div class="fields">
-        <TextField label="Memory (GiB)" type="number" min={0.125} step="any" placeholder={String(recipe.memory_bytes / GIB)} {...bind("memory")} />
-        <TextField label="Disk (GiB)" type="number" min={0.125} step="any" placeholder={String(recipe.disk_bytes / GIB)} {...bind("disk")} />
-        <Select label="Machine" value={form.node} options={machineOptions(usePool().machines, "The best one")} onChange={set("node")} />
+        <TextField label="Memory (GiB)" type="number" min={0.125} step="any" placeholder={size(vm?.memory_bytes, recipe.memory_bytes)} {...bind("memory")} />
+        <TextField label="Disk (GiB)" type="number" min={0.125} step="any" placeholder={size(vm?.disk_bytes, recipe.disk_bytes)} hint={!vm && "Less if room is short. You can enlarge it later."} {...bind("disk")} />
+        {!vm && <Select label="Machine" value={form.node} options={machineOptions(machines, "The best one")} onChange={set("node")} />}
       </div>
     </Card>
   );
 }
 
-export function NewApp({ recipe }: { recipe: Recipe }) {
-  const { machines, vms } = usePool();
-  const fields = useForm(FIRST_APP_WISH);
-  const { form, set, bind } = fields;
+/** What a dry run has told about `wish`. */
+interface Plan {
+  wish: string;
+  changes: string[];
+  warnings: string[];
+}
+
+function Planned({ plan }: { plan: Plan }) {
+  return (
+    <>
+      {plan.warnings.map((text) => <Note key={text} tone="warn"><Prose text={text} /></Note>)}
+      <p>{plan.changes.length > 0 ? "This will be done:" : "Nothing would change. If the app does not answer, it is set up again."}</p>
+      {plan.changes.length > 0 && <pre class="guest-said" tabIndex={0}>{plan.changes.join("\n")}</pre>}
+    </>
+  );
+}
+
+/** A change or a Compose file has a dry run first. That waits for a second press if the VM exists, or if it has a warning. */
+function useUp(recipe: Recipe, wish: AppWish, exists: boolean) {
   const [step, setStep] = useState<Step>();
+  const [last, setLast] = useState<Plan>();
   const { busy, error, run } = useAction();
   const signal = useLifetime();
+  const plan = last?.wish === JSON.stringify(wish) ? last : undefined;
+  const mayGoOn = async (name: string, fields: object) => {
+    const asked = commandWithNotes<{ changes: string[] }>(name, { ...fields, dry_run: true }, undefined, signal);
+    const dry = await asked.catch((thrown: unknown) => {
+      if (exists || toError(thrown).code !== "refused") throw thrown; // only the real run says why no machine takes it
+      return undefined;
+    });
+    const found = dry && { wish: JSON.stringify(wish), changes: dry.result.changes, warnings: warnings(dry.result.changes, dry.notes) };
+    if (!exists && !found?.warnings.length) return true;
+    setLast(found);
+    return false;
+  };
+  const begin = () => run(async () => {
+    const [name, fields] = upCommand(recipe, wish);
+    setStep({ label: "Asking the pool" });
+    setLast(undefined);
+    if (!plan && (exists || recipe.compose) && !(await mayGoOn(name, fields))) return;
+    const { notes } = await commandWithNotes(name, fields, (label, done) => setStep({ label, done, total: done ? 100 : 0 }), signal);
+    if (lastWords(notes) !== "") toast({ warning: lastWords(notes) });
+    go("vms", wish.name);
+  });
+  return { step: busy ? step : undefined, plan, failure: error && explain(error), begin };
+}
+
+/** With `changed`, it is the form for the app of that name. */
+export function NewApp({ recipe, changed }: { recipe: Recipe; changed?: string }) {
+  const { machines, vms } = usePool();
+  const fields = useForm({ ...FIRST_APP_WISH, name: changed ?? "" });
+  const { form, set, bind } = fields;
   const suggested = freeName(recipe.compose ? "app" : recipe.name, vms);
   const name = form.name.trim() || suggested;
-  const repeated = !busy && vms.some((vm) => vm.name === name);
-  const failure = error && explain(error, name);
+  const vm = vms.find((other) => other.name === name);
+  const taken = vm !== undefined && vm.app !== recipe.name;
+  const { step, plan, failure, begin } = useUp(recipe, { ...form, name }, vm !== undefined);
   const submit = (event: Event) => {
     event.preventDefault();
-    if (busy) return;
+    if (step || taken) return;
     set("name")(name); // the suggestion would change as soon as the VM is listed
-    setStep({ label: "Asking the pool" });
-    void run(async () => {
-      const onProgress = (label: string, done?: number) => setStep({ label, done, total: done ? 100 : 0 });
-      await command(...upCommand(recipe, { ...form, name }), onProgress, signal);
-      go("vms", name);
-    });
+    void begin();
   };
+  const advice = taken ? `Another VM is named ${name}. Choose another name.` : isName(name) ? `It is reached as ${name}.ppn` : nameAdvice(name);
+  const action = vm ? (plan ? `Apply to ${name}` : "Show what changes") : plan ? "Create it all the same" : "Create the app";
   return (
     <div class="new-vm">
       <form onSubmit={submit}>
-        <Settings recipe={recipe} fields={fields} />
+        <Settings recipe={recipe} vm={taken ? undefined : vm} fields={fields} />
         <div class="card stack outcome">
-          <TextField label="Name" placeholder={suggested} hint={isName(name) ? `It is reached as ${name}.ppn` : nameAdvice(name)} {...bind("name")} />
-          {!machines.some((machine) => machine.state === "alive" && hasKvm(machine)) &&
+          {changed === undefined && <TextField label="Name" placeholder={suggested} hint={advice} {...bind("name")} />}
+          {!vm && !machines.some((machine) => machine.state === "alive" && hasKvm(machine)) &&
             <Checkbox label="Allow emulation" hint="For a machine without KVM. The app is slow, and the machine is not protected from it." checked={form.emulation} onChange={set("emulation")} />}
-          {repeated && <Note tone="warn">{name} exists. If it is this app, it gets what you enter here, and keeps its data.</Note>}
-          {busy && step && <><Progress {...step} /><p class="hint">This takes some minutes. Stay on this screen until the app answers.</p></>}
+          {vm && !taken && !step && <Note>{name} gets what you enter here, and keeps its data.</Note>}
+          {plan && <Planned plan={plan} />}
+          {step && <><Progress {...step} /><p class="hint">This takes some minutes. It goes on if you leave, but only this screen can tell why it fails.</p></>}
           <ErrorNote error={failure?.error} />
           {failure?.guest && <pre class="guest-said" tabIndex={0}>{failure.guest}</pre>}
-          <Button submit kind="primary" busy={busy}>{repeated ? `Apply to ${name}` : "Create the app"}</Button>
+          <Button submit kind="primary" busy={step !== undefined} disabled={taken}>{step ? "Working" : action}</Button>
         </div>
       </form>
     </div>
+  );
+}
+
+export function ChangeApp({ name }: { name: string }) {
+  const vm = usePool().vms.find((other) => other.name === name);
+  const { data, error } = useRecipes();
+  const recipe = data?.recipes.find((one) => one.name === vm?.app);
+  return (
+    <Page title={`Change the app ${name}`} back={[name, href("vms", name)]}>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading />}
+      {recipe && <NewApp recipe={recipe} changed={name} />}
+      {data && !recipe && <Note>The page changes only the apps that come with PPN. For a recipe of your own, repeat its command on a machine of the pool.</Note>}
+    </Page>
   );
 }

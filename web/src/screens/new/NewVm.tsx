@@ -19,9 +19,8 @@ import { useEncryption } from "../shared/useEncryption";
 import { useSealing } from "../shared/useSealing";
 import { Creation } from "./create";
 import "./new.css";
-import { NewApp } from "./NewApp";
+import { NewApp, useRecipes } from "./NewApp";
 import { Placement } from "./Placement";
-import type { Recipe } from "./recipes";
 import { type Offer, Systems } from "./Systems";
 import { demand, FIRST_WISH, presets, type Wish } from "./wish";
 
@@ -163,7 +162,7 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
 export function NewVm() {
   const { operate, own } = useMay();
   const [kind, setKind] = useState("");
-  const listed = useLoad(own ? "recipes" : null, (signal) => command<{ recipes: Recipe[] }>("recipes", { list: true }, undefined, signal));
+  const listed = useRecipes(own);
   const images = useImages();
   const catalog = useLoad("catalog", (signal) => command<{ catalog: Offer[] }>("catalog", {}, undefined, signal));
   const back: [string, string] = ["VMs", href("vms")];

@@ -6,7 +6,7 @@ import { withoutFlags } from "../shared/flags";
 import { checkedName } from "../shared/names";
 
 /** WEB_COMMAND_BODY_MAX of ppn-web. */
-const BODY_MAX = 16 * 1024;
+const BODY_MAX = 256 * 1024;
 
 export interface Recipe {
   name: string;
@@ -46,7 +46,7 @@ export function upCommand(recipe: Recipe, wish: AppWish): [name: string, fields:
   const fields = { ...shared, compose: wish.compose, env: wish.env };
   if (wish.compose.trim() === "") throw new ApiError("invalid", "The Compose file is missing. Choose it, or paste its text.");
   if (new TextEncoder().encode(JSON.stringify(fields)).length > BODY_MAX)
-    throw new ApiError("too_big", "The page takes about 15 KiB for both files together. Remove their comments, or use `ppn up compose.yaml` on a machine of the pool.");
+    throw new ApiError("too_big", "These files have more than 250 KiB. Check that you have chosen the right ones.");
   return ["up-compose", fields];
 }
 
@@ -55,12 +55,38 @@ export function textOf(bytes: Uint8Array): string {
   return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8").decode(bytes);
 }
 
-/** `ppn up` indents what the guest has said. ppn-web hands it the .env on its standard input. */
-export function explain({ code, message }: Failure, name: string): { error: Failure; guest: string } {
+/** `ppn up` indents what the guest has said. */
+const isGuests = (line: string) => line.startsWith("  ");
+
+/** ppn-web hands `ppn up` the .env on its standard input. */
+function forPage(text: string): string {
+  return withoutFlags(text)
+    .replace(/^standard input/gm, "The file .env")
+    .replace("said above, and repeat this command", "said below, and try again")
+    .replace(/To (look inside): ppn ssh \S+/, "To $1, use its console.")
+    .replace(/put a line (\S+) into the file \.env beside this one/, "put a line $1 into the field for .env");
+}
+
+/** The cause comes after the guest's lines. Before them stand remarks, or the rest of a line that ppn-web has cut. */
+export function explain({ code, message }: Failure): { error: Failure; guest: string } {
   const lines = message.split("\n");
-  const own = lines.filter((line) => !line.startsWith("  ")).join("\n").replace(/^standard input/gm, "The file .env").replace("said above, and repeat this command", "said below, and try again");
+  const end = lines.map(isGuests).lastIndexOf(true) + 1;
+  if (end === lines.length) return { error: { code, message: forPage(message) }, guest: "" };
   return {
-    error: { code, message: code === "confirm" ? `Another VM is named ${name}. Choose another name.` : withoutFlags(own) },
-    guest: lines.filter((line) => line.startsWith("  ")).map((line) => line.slice(2)).join("\n"),
+    error: { code, message: forPage(lines.slice(end).join("\n")) },
+    guest: lines.filter(isGuests).map((line) => line.slice(2)).join("\n"),
   };
+}
+
+/** What a dry run has found that the person should see before anything is changed. */
+export function warnings(changes: string[], notes: string): string[] {
+  const removal = changes.includes("remove /srv/compose/.env") ? ["This removes the .env that the app has now, with its passwords. To keep it, choose it here again."] : [];
+  return [...removal, ...forPage(notes).split("\n").filter(Boolean)];
+}
+
+/** What `ppn up` has said after the guest, such as why a port is not published. The VM's screen has the address. */
+export function lastWords(notes: string): string {
+  const lines = notes.replace(/That name works[^]*/, "").split("\n");
+  const end = lines.map(isGuests).lastIndexOf(true) + 1;
+  return end === 0 ? "" : lines.slice(end).join("\n").trim();
 }

@@ -1,5 +1,5 @@
 // What the page says about apps and updates. Pure.
-import type { Vm } from "../../api/types";
+import type { Task, Vm } from "../../api/types";
 import { ago, capital } from "../../lib/format";
 import type { Shown } from "../../lib/states";
 
@@ -21,6 +21,12 @@ export function hasUpdates(vm: Vm): boolean {
 }
 
 export const updateWentWrong = (vm: Vm): boolean => vm.update_result === "reverted" || vm.update_result === "failed";
+
+/** What the guest has said when its last update failed. A later update that was refused leaves the VM's result alone. */
+export function updateNotes(vm: Vm, tasks: readonly Task[]): string[] {
+  const own = tasks.filter((task) => task.kind === "update" && task.vm_id === vm.id && task.created_unix_ms <= (vm.update_unix_ms ?? 0));
+  return own.sort((a, b) => b.created_unix_ms - a.created_unix_ms)[0]?.notes ?? [];
+}
 
 export function lastUpdate(vm: Vm, now: number): Shown {
   const when = ago(vm.update_unix_ms, now);

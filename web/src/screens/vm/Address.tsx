@@ -81,7 +81,7 @@ export function Address({ vm }: { vm: Vm }) {
   return (
     <Card title="Address" actions={operate && !isOutOfReach(vm) && publish}>
       <Facts rows={[
-        ["Name", named && <a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">{vm.name}.ppn</a>],
+        ["Name", named && (vm.app_url ? `${vm.name}.ppn` : <a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">{vm.name}.ppn</a>)],
         ["IPv4", vm.ipv4 && <Copy text={vm.ipv4} what="the IPv4 address" />],
         ["IPv6", !ownAccounts && vm.ipv6 && <Copy text={vm.ipv6} what="the IPv6 address" />],
         ["Log in", ownAccounts ? "With an account of its own system" : <Copy text={`ppn ssh ${named ? vm.name : vm.id}`} what="the command" />],

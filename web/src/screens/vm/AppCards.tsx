@@ -3,26 +3,32 @@ import type { Task, Vm } from "../../api/types";
 import { capital } from "../../lib/format";
 import { newId } from "../../lib/id";
 import { href } from "../../lib/route";
-import { useNow } from "../../store/hooks";
+import { useGet, useNow } from "../../store/hooks";
 import { useMay } from "../../store/session";
-import { Badge, Button, Card, Facts, FormDialog, Prose } from "../../ui";
+import { Badge, Button, Card, Facts, FormDialog, LinkButton, Prose } from "../../ui";
 import { AppAddress, Logins } from "../shared/App";
-import { health, isWebAddress, lastUpdate } from "../shared/apps";
+import { health, isWebAddress, lastUpdate, updateNotes, updateWentWrong } from "../shared/apps";
 import { Opens } from "../shared/Opens";
 import { OwnerOnly } from "../shared/OwnerOnly";
 import type { VmDialog } from "./Power";
 import { isOutOfReach } from "./words";
 
+function whereItWorks(vm: Vm, url: string): string {
+  if (isWebAddress(url)) return "For devices with their tunnel on.";
+  return `Type it into the address bar of the Explorer, with the tunnel on. In the office, ${vm.lan ? "Windows also lists it under Network" : "the published address below needs no tunnel"}.`;
+}
+
 export function App({ vm }: { vm: Vm }) {
   const logins = <Opens small icon="lock" dialog={(close) => <Logins vm={vm} onClose={close} />}>Show logins</Opens>;
   const url = vm.app_url ?? "";
   return (
-    <Card title="App" actions={useMay().own && vm.state === "running" && logins}>
+    <Card title="App" actions={useMay().own && vm.state === "running" && <>{logins}{!vm.by_id_only && <LinkButton small href={href("new", vm.name)}>Change the app</LinkButton>}</>}>
       <Facts rows={[
         ["Recipe", vm.app],
-        ["Address", url && <><AppAddress url={url} />{!isWebAddress(url) && <span class="hint">Type it into the address bar of the Explorer.</span>}</>],
+        ["Address", url && <><AppAddress url={url} /><span class="hint">{whereItWorks(vm, url)}</span></>],
         ["Health", <Badge {...health(vm)} />],
       ]} />
+      {url.startsWith("https") && <p class="hint">If a browser warns, let it trust the pool under <a href={href("settings", "https")}>HTTPS</a>.</p>}
       <p class="hint">Choose who may use it under <a href={href("settings", "devices")}>People</a>.</p>
       <OwnerOnly what="see its logins" />
     </Card>
@@ -41,6 +47,8 @@ function Update({ vm, onClose }: VmDialog) {
 
 export function Updates({ vm }: { vm: Vm }) {
   const may = useMay().operate && !isOutOfReach(vm) && !vm.task;
+  const { data } = useGet<{ tasks: Task[] }>(updateWentWrong(vm) && !isOutOfReach(vm) ? path`/v1/tasks?node=${vm.node_id ?? vm.node}` : null, [vm.update_unix_ms, vm.task]);
+  const notes = updateNotes(vm, data?.tasks ?? []);
   const nightly = vm.update === "nightly";
   const toggle = () => request("POST", path`/v1/vms/${vm.id}/change`, { update: nightly ? "off" : "nightly" });
   const now = <Opens small icon="restart" dialog={(close) => <Update vm={vm} onClose={close} />}>Update now</Opens>;
@@ -50,6 +58,7 @@ export function Updates({ vm }: { vm: Vm }) {
         ["Schedule", <div class="row">{nightly ? "Every night" : "Off"}{may && <Button small onClick={toggle}>{nightly ? "Stop nightly updates" : "Update every night"}</Button>}</div>],
         ["Last update", <><Badge {...lastUpdate(vm, useNow())} />{vm.update_note && <span class="hint"><Prose text={capital(vm.update_note)} /></span>}</>],
       ]} />
+      {notes.length > 0 && <pre class="guest-said" tabIndex={0}>{notes.join("\n")}</pre>}
     </Card>
   );
 }

@@ -71,5 +71,6 @@ export function portPlaces(port: Port): { text: string; link?: string }[] {
   const schemes: Partial<Record<number, string>> = { 80: "http", 8000: "http", 8080: "http", 443: "https", 8443: "https" };
   const scheme = port.protocol === "tcp" ? schemes[port.vm_port] : undefined;
   if (port.addresses.length === 0) return [{ text: `Port ${port.port}` }];
-  return port.addresses.map((address) => place(`${address.includes(":") ? `[${address}]` : address}:${port.port}`, scheme));
+  const smb = port.protocol === "tcp" && port.port === 445; // Windows takes no port in such an address
+  return port.addresses.map((address) => place(address.includes(":") ? `[${address}]:${port.port}` : smb ? `\\\\${address}` : `${address}:${port.port}`, scheme));
 }
