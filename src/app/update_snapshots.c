@@ -41,7 +41,7 @@ static void on_snapshot(void *context, const struct vm_snapshot *made,
 static void on_snapshot_step(void *context, const char *step)
 {
     const struct update_work *work = context;
-    node_task_log_step(node_update_kind.name, step, node_task_id(work->task));
+    node_task_log_step(node_task_kind_name(work->task), step, node_task_id(work->task));
 }
 
 /* The id is the same after a crash, so each operation has its effect once. It is a hash, because the

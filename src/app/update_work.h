@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What the files of the update's task share. update_task.c goes from step to step, and the two others
- * carry the steps out. A step's function is called again and again, until it calls update_advance. */
+/* What the files of the update's task share. update_task.c has the table of steps, and the two files
+ * below carry them out. A step's function is called again and again, until it calls update_advance. */
 
 #include "app/core/update_plan.h"
-#include "app/update_task.h"
 #include "node/pool/flows.h"
+#include "node/tasks/tasks.h"
+#include "vm/host/vm_host.h"
 #include "vm/host/vm_snapshot.h"
 
 enum { UPDATE_AGAIN_S = 3 };   /* between two checks, or two tries of a revert without room */
@@ -25,8 +26,6 @@ struct update_work {
     bool begun;
     struct ppn_instant deadline; /* until then a failed script is run again; zero: not set */
 };
-
-/* ---- update_task.c ---- */
 
 enum update_step update_step_of(const struct update_work *work);
 /* NULL only if the VM has gone, which a step's function need not expect. */
