@@ -193,12 +193,13 @@ static enum ppn_error check_socket(const struct api_request *request, struct ppn
     if (request->backend->socket == API_SOCKET_DEVICES && as_owner &&
         request->backend->check_owner != NULL)
         return request->backend->check_owner(request->backend->context, request, failure);
-    if (request->backend->socket == API_SOCKET_DEVICES && (as_owner || request->route->no_devices))
+    bool personal = request->question.asker.actor.personal;
+    bool closed = request->route->no_devices && !(personal && request->route->people);
+    if (request->backend->socket == API_SOCKET_DEVICES && (as_owner || closed))
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                         "a device cannot do that; use ppn or ppn web on a machine of the pool");
-    if (request->question.asker.actor.personal &&
-        !(request->route->people && request->backend->allows_person != NULL &&
-          request->backend->allows_person(request->backend->context, request)))
+    if (personal && !(request->route->people && request->backend->allows_person != NULL &&
+                      request->backend->allows_person(request->backend->context, request)))
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
                         "you may not do that; the owner decides what you may do with which VM");
     return PPN_OK;
