@@ -101,7 +101,8 @@ static void write_line(struct ppn_writer *writer, const char *line, const char *
     ppn_write(writer, ppn_slice(line, strlen(line)));
 }
 
-/* Reads the end of ppn's stderr, without hints for a terminal. True: it asks for --yes. */
+/* Reads the end of ppn's stderr, without hints for a terminal. True: it asks for --yes.
+ * Indented lines are a guest's, and so may be a line whose start is cut off. */
 static bool read_stderr(int fd, const char *file_name, char said[static STDERR_MAX + 1])
 {
     char text[STDERR_MAX + 1] = "", *rest = NULL;
@@ -110,10 +111,11 @@ static bool read_stderr(int fd, const char *file_name, char said[static STDERR_M
     bool asks = false;
     if (pread(fd, text, STDERR_MAX, size > STDERR_MAX ? size - STDERR_MAX : 0) < 0)
         text[0] = '\0';
-    for (char *line = strtok_r(text, "\n", &rest); line != NULL;
+    char *first = size > STDERR_MAX ? text + strcspn(text, "\n") : text;
+    for (char *line = strtok_r(first, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
         bool question = strstr(line, "no terminal to ask; add --yes") != NULL;
-        asks = asks || strstr(line, "--yes") != NULL;
+        asks = asks || (line[0] != ' ' && strstr(line, "--yes") != NULL);
         if (!question && strncmp(line, "Usage: ", strlen("Usage: ")) != 0)
             write_line(&writer, line, file_name);
     }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,7 +16,8 @@
 #include "cli/common/cli_print.h"
 #include "input/name.h"
 
-enum { FILE_MAX = CLI_SSH_FOLDER_MAX + 32, TARGET_MAX = 512, OUTPUT_LINE_MAX = 2048 };
+enum { FILE_MAX = CLI_SSH_FOLDER_MAX + 32, TARGET_MAX = 512 };
+enum { OUTPUT_LINE_MAX = 2048, OUTPUT_MIB_MAX = 4, EXIT_SSH = 255 };
 
 static const char *const names[] = {"key", "key.pub", "key-cert.pub", "known", "config", "new"};
 
@@ -45,42 +47,101 @@ bool cli_ssh_vm_name(const char *destination, size_t size, char vm[static CLI_SS
            snprintf(vm, CLI_SSH_VM_MAX, "%s.%s", name, node) > 0;
 }
 
-static void pass_lines(int fd, const struct cli_ssh_command *command)
-{
+struct output {
+    int ends[2];
+    void (*on_line)(void *context, char *line);
+    size_t size;
     char line[OUTPUT_LINE_MAX];
-    FILE *output = fdopen(fd, "r");
-    while (output != NULL && ended_by == 0 && fgets(line, sizeof(line), output) != NULL) {
-        line[strcspn(line, "\n")] = '\0';
-        command->on_line(command->context, line);
+};
+
+/* The indent tells a guest's words from PPN's. ssh ends its own lines with CR LF. */
+static void show_error(void *context, char *line)
+{
+    (void)context;
+    for (char *blank; (blank = strpbrk(line, "\t\r")) != NULL;)
+        *blank = ' ';
+    cli_clean(line);
+    (void)fprintf(stderr, "  %s\n", line);
+}
+
+static void end_line(struct output *output, void *context)
+{
+    output->line[output->size] = '\0';
+    output->size = 0;
+    output->on_line(context, output->line);
+}
+
+/* Returns the number of bytes that it has read; 0 at the end. */
+static size_t pass_some(struct output *output, void *context)
+{
+    char bytes[OUTPUT_LINE_MAX];
+    ssize_t got = read(output->ends[0], bytes, sizeof(bytes));
+    for (ssize_t i = 0; i < got; i++) {
+        if (bytes[i] != '\n')
+            output->line[output->size++] = bytes[i];
+        if (bytes[i] == '\n' || output->size == sizeof(output->line) - 1)
+            end_line(output, context);
     }
-    (void)(output != NULL ? fclose(output) : close(fd));
+    if (got <= 0 && output->size > 0)
+        end_line(output, context);
+    return got > 0 ? (size_t)got : 0;
+}
+
+/* False: it has stopped before their end. The page's server keeps what is printed in memory, so a
+ * guest must not go on for ever. */
+static bool pass_lines(struct output outputs[static 2], void *context)
+{
+    struct pollfd fds[] = {{outputs[0].ends[0], POLLIN, 0}, {outputs[1].ends[0], POLLIN, 0}};
+    for (size_t total = 0; fds[0].fd >= 0 || fds[1].fd >= 0;) {
+        if (total > (size_t)OUTPUT_MIB_MAX << 20) {
+            (void)fprintf(stderr, "ppn: the guest has printed more than %d MiB\n", OUTPUT_MIB_MAX);
+            return false;
+        }
+        if (ended_by != 0 || poll(fds, 2, -1) < 0)
+            return false;
+        for (size_t i = 0; i < 2; i++) {
+            size_t got = fds[i].revents != 0 ? pass_some(&outputs[i], context) : 0;
+            if (fds[i].revents != 0 && got == 0)
+                fds[i].fd = -1;
+            total += got;
+        }
+    }
+    return true;
 }
 
 /* Runs a program and waits for it: its exit code, or -1. `command` may be NULL. */
 static int run_program(char *const *arguments, const struct cli_ssh_command *command)
 {
-    int status, ends[2] = {-1, -1};
-    pid_t child = command == NULL || pipe2(ends, O_CLOEXEC) == 0 ? fork() : -1;
+    struct output outputs[] = {{.ends = {-1, -1}, .on_line = command ? command->on_line : NULL},
+                               {.ends = {-1, -1}, .on_line = show_error}};
+    int status;
+    bool ready = command == NULL ||
+                 (pipe2(outputs[0].ends, O_CLOEXEC) == 0 && pipe2(outputs[1].ends, O_CLOEXEC) == 0);
+    pid_t child = ready ? fork() : -1;
     if (child == 0) {
-        if (command != NULL &&
-            (dup2(command->input, STDIN_FILENO) < 0 || dup2(ends[1], STDOUT_FILENO) < 0))
+        if (command != NULL && (dup2(command->input, STDIN_FILENO) < 0 ||
+                                dup2(outputs[0].ends[1], STDOUT_FILENO) < 0 ||
+                                dup2(outputs[1].ends[1], STDERR_FILENO) < 0))
             _exit(127);
         (void)execvp(arguments[0], arguments);
         (void)fprintf(stderr, "ppn: %s: %s; install it: sudo apt install openssh-client\n",
                       arguments[0], strerror(errno));
         _exit(127);
     }
-    if (ends[0] >= 0) {
-        (void)close(ends[1]);
-        pass_lines(ends[0], command);
-    }
+    for (size_t i = 0; i < 2 && outputs[i].ends[1] >= 0; i++)
+        (void)close(outputs[i].ends[1]);
+    bool whole = command == NULL || child < 0 || pass_lines(outputs, command->context);
+    for (size_t i = 0; i < 2 && outputs[i].ends[0] >= 0; i++)
+        (void)close(outputs[i].ends[0]);
     if (child < 0)
         return -1;
-    if (ended_by != 0)
+    if (ended_by != 0 || !whole)
         (void)kill(child, SIGTERM);
     while (waitpid(child, &status, 0) < 0)
         if (errno == EINTR && ended_by != 0)
             (void)kill(child, SIGTERM);
+    if (!whole && ended_by == 0)
+        return EXIT_SSH;
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 

@@ -29,7 +29,8 @@ bool cli_ssh_vm_name(const char *destination, size_t size, char vm[static CLI_SS
 int cli_ssh_run(struct cli *cli, const char *vm, const char *program, int count, char **words);
 
 /* Runs a line in the VM's shell, with the file `input` as its standard input. `on_line` gets each
- * line of its standard output as the guest wrote it, without the LF; a long one comes in parts. */
+ * line of its standard output as the guest wrote it, without the LF; a long one comes in parts.
+ * Its standard error is printed, cleaned. The connection is ended after some MiB of both. */
 struct cli_ssh_command {
     const char *line;
     int input;
