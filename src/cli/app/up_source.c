@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <libgen.h>
+#include <pwd.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -63,6 +64,24 @@ static enum ppn_error read_open(int fd, size_t max, struct up_beside *found,
     return ppn_fail(failure, PPN_ERROR_IO, "cannot be read, or is being changed; try again");
 }
 
+static bool contains_path(const char *folder, const char *path)
+{
+    char real[PATH_MAX];
+    size_t size = strcmp(folder, "/") == 0 ? 0 : strlen(folder);
+    return path != NULL && realpath(path, real) != NULL && strncmp(real, folder, size) == 0 &&
+           (real[size] == '\0' || real[size] == '/');
+}
+
+/* A download often lands in a home folder, and must not get the keys there. Under sudo, HOME is not
+ * that of the folder's owner. */
+static bool contains_home(const char *folder)
+{
+    struct stat status;
+    const struct passwd *owner = stat(folder, &status) == 0 ? getpwuid(status.st_uid) : NULL;
+    return contains_path(folder, getenv("HOME")) ||
+           (owner != NULL && contains_path(folder, owner->pw_dir));
+}
+
 enum ppn_error up_open_beside(const struct up_document *document, const char *path, size_t max,
                               struct up_beside *found, struct ppn_failure *failure)
 {
@@ -81,7 +100,11 @@ enum ppn_error up_open_beside(const struct up_document *document, const char *pa
                         "is a symbolic link, or lies behind one; put a copy in its place");
     if (error != PPN_OK)
         return ppn_fail(failure, error, "cannot be read: %s", strerror(errno));
-    error = read_open(fd, max, found, failure);
+    error = contains_home(document->folder)
+                ? ppn_fail(failure, PPN_ERROR_REFUSED,
+                           "is not sent from a home folder, where keys lie; move this file and "
+                           "what it needs into a folder of their own")
+                : read_open(fd, max, found, failure);
     if (found->folder == NULL)
         (void)close(fd);
     return error;
@@ -197,8 +220,10 @@ int up_source_read(struct up_source *source, const char *typed, const char *env_
     bool is_shipped = find_shipped(typed, shipped);
     if (is_shipped && strcmp(typed, UP_COMPOSE_RECIPE) == 0)
         return up_tell(typed, 0, "name your Compose file: ppn up compose.yaml");
-    if (!is_shipped && ppn_name_valid(typed) && !os_file_exists(typed)) {
-        (void)up_tell(typed, 0, "there is no such recipe or file; see ppn up --list");
+    /* The page passes such names on, so none may stand for a file of this machine. */
+    if (!is_shipped && ppn_name_valid(typed)) {
+        (void)up_tell(typed, 0, "there is no such recipe; see ppn up --list. A file is ./%s",
+                      typed);
         return CLI_NOT_FOUND;
     }
     int code = load(&source->recipe_file, is_shipped ? shipped : typed);

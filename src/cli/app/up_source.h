@@ -31,8 +31,8 @@ struct up_source {
     size_t env_size;
 };
 
-/* `typed` is a shipped recipe's name, a path, or "-". `env_path` replaces .env, and may be NULL.
- * `source` must be all zeros. Always call up_source_free afterwards. */
+/* `typed` is a shipped recipe's name, a path that is no such name, or "-". `env_path` replaces
+ * .env, and may be NULL. `source` must be all zeros. Always call up_source_free afterwards. */
 int up_source_read(struct up_source *source, const char *typed, const char *env_path);
 void up_source_free(struct up_source *source);
 

@@ -225,6 +225,15 @@ static void add_runner(struct packing *packing)
     free(bytes);
 }
 
+/* Recipes put secrets into the lines of $PPN_LOGINS. */
+static bool is_password(const char *text)
+{
+    const char *at = text;
+    while ((uint8_t)*at >= ' ' && *at != 0x7f)
+        at++;
+    return at > text && *at == '\0';
+}
+
 static void add_settings(struct packing *packing, const json_t *values)
 {
     const struct app_recipe *recipe = &packing->source->recipe;
@@ -232,7 +241,10 @@ static void add_settings(struct packing *packing, const json_t *values)
     size_t count = 0;
     for (const struct app_setting *one = recipe->settings;
          one < recipe->settings + recipe->setting_count; one++) {
-        if (json_object_get(values, one->name) != NULL)
+        bool given = json_object_get(values, one->name) != NULL;
+        if (given && one->secret && !is_password(cli_text(values, one->name)))
+            refuse(packing, one->name, "is a secret; give it one line of text, without tabs");
+        if (given)
             add_string(packing, "settings/", one->name, cli_text(values, one->name));
         if (one->default_value != NULL)
             add_string(packing, "defaults/", one->name, one->default_value);
