@@ -365,6 +365,21 @@ static void choose_address(const struct reading *reading)
         (void)snprintf(compose->address, sizeof(compose->address), "https:%u", reading->https_port);
 }
 
+/* The engine would refuse a line that has lost its indent only after the VM has been made. */
+static void check_top_key(void *yaml, const yaml_node_t *key, const yaml_node_t *value)
+{
+    static const char *const known[] = {"version", "name",    "include", "services", "networks",
+                                        "volumes", "configs", "secrets", "models"};
+    const char *name = app_yaml_text(yaml, key, "");
+    bool found = strncmp(name, "x-", 2) == 0;
+    (void)value;
+    for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+        found = found || strcmp(name, known[i]) == 0;
+    if (!found)
+        (void)app_yaml_fail(yaml, key, "Compose knows no \"%.60s\" at the top; indent this line",
+                            name);
+}
+
 bool app_is_compose(const struct app_yaml *yaml)
 {
     return app_yaml_get(yaml, yaml->root, "services") != NULL ||
@@ -377,6 +392,7 @@ bool app_compose_read(struct app_yaml *yaml, const struct app_env *env, struct a
     char name[VALUE_MAX];
     memset(compose, 0, sizeof(*compose));
     refuse_other_file(yaml, app_yaml_get(yaml, yaml->root, "include"));
+    app_yaml_each(yaml, yaml->root, "", check_top_key, yaml);
     (void)input_copy(compose->name, sizeof(compose->name),
                      field(&reading, yaml->root, "name", name));
     app_yaml_each(yaml, app_yaml_get(yaml, yaml->root, "services"), "services", read_service,

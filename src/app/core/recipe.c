@@ -72,7 +72,7 @@ static void check_key(void *context, const yaml_node_t *key, const yaml_node_t *
     const char *name = app_yaml_text(reading->yaml, key, "");
     if (is_among(name, reading->keys) || strncmp(name, "x-", 2) == 0)
         return;
-    if (strcmp(name, "version") == 0 || app_yaml_get(reading->yaml, value, "image") != NULL)
+    if (is_among(name, "version services") || app_yaml_get(reading->yaml, value, "image") != NULL)
         (void)app_yaml_fail(reading->yaml, key,
                             "a recipe has no \"%.40s\"; in a Compose file, the containers stand "
                             "indented below a line \"services:\"",

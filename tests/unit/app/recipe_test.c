@@ -131,6 +131,7 @@ Test(recipe, each_mistake_has_its_line_and_cure)
         {HEAD "title: *.txt\n", 3, "quotes"},
         {HEAD "title: *all\n", 3, "no anchor"},
         {HEAD "---\nname: b\n", 4, "second YAML document"},
+        {"services:\nweb:\n  image: nginx\n", 1, "stand indented"},
         {"db:\n  image: nginx\n", 1, "services:"}};
     expect_mistakes(cases, COUNT(cases));
 }
@@ -205,6 +206,7 @@ Test(compose, each_refusal_has_its_line_and_cause)
     static const struct wrong cases[] = {
         {"services:\n  a:\n  image: a\n", 2, "indentation"},
         {"services: [a]\n", 1, "no - before"},
+        {SERVICE "ports: [80:80]\n", 4, "indent this line"},
         {"include: [b.yaml]\n", 1, "only one Compose file"},
         {SERVICE "    extends: {file: b.yaml}\n", 4, "only one Compose file"},
         {SERVICE "    ports:\n    - 8080: 80\n", 5, "\"8080:80\""},
