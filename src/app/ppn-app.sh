@@ -344,8 +344,10 @@ plan_parts() { # FOLDER
     done
 }
 
+need_recipe() { [ -f "$1/ppn-app" ] && [ -f "$1/name" ] || die "$1 is not a recipe as ppn up sends it."; } # FOLDER
+
 plan() { # FOLDER
-    [ -f "$1/ppn-app" ] && [ -f "$1/name" ] || die "$1 is not a recipe as ppn up sends it."
+    need_recipe "$1"
     changes=$(plan_parts "$1")
     if [ -n "$changes" ]; then
         printf '%s\n' "$changes"
@@ -423,7 +425,7 @@ set_up() {
 
 job_apply() { # FOLDER
     take_next_recipe
-    if [ -z "$(plan "$1")" ] && check >/dev/null 2>&1; then
+    if [ -d "$recipe" ] && [ -z "$(plan "$1")" ] && check >/dev/null 2>&1; then
         rm -rf "$1"
         refresh_proxy
         refresh_people
@@ -472,7 +474,7 @@ run_detached() { # RUNNER JOB [FOLDER]
 
 # The job gets its own copy, because the caller removes the folder when its connection ends.
 apply() { # FOLDER
-    plan "$1" >/dev/null
+    need_recipe "$1"
     copy=$(mktemp -d)
     cp -R "$1/." "$copy"
     run_detached "$copy/ppn-app" apply "$copy"
