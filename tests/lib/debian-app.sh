@@ -10,10 +10,7 @@
 . "$root/tests/lib/restic.sh"
 # shellcheck source=tests/lib/mirror.sh
 . "$root/tests/lib/mirror.sh"
-
-# An emulated guest needs minutes to unpack these, so the tests' common image has them. None of them starts a server.
-# Each recipe still fetches its servers from the mirror.
-unpacked=samba-libs,smbclient,apache2-bin,php-cli,php-gd,php-curl,php-xml,mariadb-server-core,mariadb-client,perl,runc,iptables
+command -v dnsmasq >/dev/null || { echo "skipped: needs dnsmasq (package dnsmasq-base)"; exit 77; }
 
 finishes() { patiently on n1 timeout 5400 ppn "$@" </dev/null >"$work/said" 2>&1 || fail "ppn $*: $(cat "$work/said")"; }
 in_guest() { on n1 ppn ssh "$vm" "sudo sh -ec '$1'" </dev/null; } # SCRIPT, without single quotes
@@ -32,13 +29,17 @@ pool_with_mirror() { # SUITE RECIPE [PACKAGE...]
     within 60 node_is n1 n2 alive && within 60 node_is n2 n1 alive || fail "n1 is not back"
     export XDG_RUNTIME_DIR=$lab_folder
     mirror_start
-    mirror_image apps "$unpacked"
+    # A guest with a card in the LAN has its default route from there.
+    on n9 dnsmasq --port=0 --conf-file=/dev/null --interface=eth0 --user=root --pid-file= --no-ping \
+        --dhcp-range=10.99.0.100,10.99.0.150 --dhcp-leasefile="$lab_folder/leases" || fail "no DHCP server"
+    mirror_image n2 n3
 }
 
 # Sets the app up, and checks that the same command then finds nothing to do.
 comes_up() { # ARGUMENT OF ppn up...
     finishes up "$@" --name "$vm" --node n2 --disk 4G --copy-every 10s --allow-emulation
     cp "$work/said" "$work/first"
+    in_guest 'loginctl enable-linger ppn' || fail "loginctl" # else each login starts a systemd, which takes seconds here
     becomes ok
     finishes up "$@" --name "$vm" --dry-run
     ! has_said '^  (install|write|store|set|make|finish)' || fail "a second ppn up has changes: $(cat "$work/said")"
@@ -48,7 +49,7 @@ comes_up() { # ARGUMENT OF ppn up...
 keeps_its_data() { # COMMAND...
     say "a backup, and then its machine dies"
     in_guest sync || fail "sync"
-    finishes backup "$vm" --to "$work/backups" --system-disk --yes
+    finishes backup "$vm" --to "n3:$work/backups" --system-disk --yes
     within 900 has_copy n1 "$vm" n3 "$(now_ms)" || fail "no new copy: $(on n1 ppn show "$vm")"
     power_cut n2
     within 120 node_is n1 n2 dead || fail "n2 is not dead"
@@ -58,7 +59,7 @@ keeps_its_data() { # COMMAND...
 
     say "the backup is restored under another name"
     finishes kill "$vm"
-    finishes restore "$vm" --name restored
+    finishes restore "$vm" --name restored --node n3
     vm=restored
     becomes ok
     within 600 "$@" || fail "after the restore: $("$@" 2>&1)"
