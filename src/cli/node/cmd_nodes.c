@@ -107,24 +107,44 @@ static void add_node(struct cli_table *table, const json_t *node)
     cli_cell(table, CLI_DIM, "%s", notes);
 }
 
-/* A pool in which the owner has sealed nothing finds the reasons in `ppn sealing`. */
-static void print_unsealed(const json_t *nodes)
+/* Empty for a sealed machine. */
+static const char *why_unsealed(const json_t *nodes, size_t index)
+{
+    const json_t *node = json_array_get(nodes, index);
+    return is_sealed(node) ? "" : cli_text(json_object_get(node, "sealing"), "cause");
+}
+
+/* The first index from `from` on with that cause, or the size of the list. */
+static size_t next_with_cause(const json_t *nodes, size_t from, const char *cause)
+{
+    while (from < json_array_size(nodes) && strcmp(why_unsealed(nodes, from), cause) != 0)
+        from++;
+    return from;
+}
+
+/* A script that reads the table gets no further lines until the owner has sealed a machine. */
+static void print_unsealed(const struct cli *cli, const json_t *nodes)
 {
     const char *gap = "\n";
-    bool any_pinned = false;
+    bool wanted = cli->terminal;
     json_t *node;
     size_t index;
     json_array_foreach(nodes, index, node)
     {
-        any_pinned |= cli_flag(json_object_get(node, "sealing"), "pinned");
+        wanted |= cli_flag(json_object_get(node, "sealing"), "pinned");
     }
     json_array_foreach(nodes, index, node)
     {
-        const json_t *sealing = json_object_get(node, "sealing");
-        if (!any_pinned || is_sealed(node))
+        const char *cause = why_unsealed(nodes, index), *joint = " The same holds for ";
+        if (!wanted || cause[0] == '\0' || next_with_cause(nodes, 0, cause) != index)
             continue;
-        (void)printf("%s%s is not sealed: %s. Next: %s.\n", gap, cli_text(node, "name"),
-                     cli_text(sealing, "cause"), cli_text(sealing, "fix"));
+        (void)printf("%s%s is not sealed: %s. Next: %s.", gap, cli_text(node, "name"), cause,
+                     cli_text(json_object_get(node, "sealing"), "fix"));
+        for (size_t other = index;
+             (other = next_with_cause(nodes, other + 1, cause)) < json_array_size(nodes);
+             joint = ", ")
+            (void)printf("%s%s", joint, cli_text(json_array_get(nodes, other), "name"));
+        (void)puts(joint[0] == ',' ? "." : "");
         gap = "";
     }
 }
@@ -154,7 +174,7 @@ int cmd_nodes(struct cli *cli, int argc, char **argv)
     else
         free(table.cells);
     if (!cli->json)
-        print_unsealed(nodes);
+        print_unsealed(cli, nodes);
     if (!cli->json && json_array_size(nodes) == 0)
         (void)fprintf(stderr, "This machine is in no network yet; \"ppn status\" says why.\n");
     if (!cli->json && cli->terminal && json_array_size(nodes) == 1)
