@@ -225,7 +225,8 @@ static bool save_config(const struct cli *cli, const char *folder, const char *h
                  "User %s\nHostKeyAlias ppn\nStrictHostKeyChecking yes\n"
                  "UserKnownHostsFile \"%s/known\"\nGlobalKnownHostsFile none\n"
                  "PasswordAuthentication no\nKbdInteractiveAuthentication no\n"
-                 "ServerAliveInterval 15\nProxyCommand '%s' ssh --socket '%s' --connect %s\n"
+                 "ServerAliveInterval 15\nServerAliveCountMax 12\n"
+                 "ProxyCommand '%s' ssh --socket '%s' --connect %s\n"
                  "Match host %s user %s\n"
                  "IdentitiesOnly yes\nIdentityFile \"%s/key\"",
                  hosts, user, folder, program, cli->socket, cli_text(login, "id"), hosts, user,
