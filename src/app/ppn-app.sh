@@ -60,10 +60,11 @@ run_script() ( # NAME [COMMAND-BEFORE-IT...]
 
 # ---- the VM's machine ----
 
-# A card in the LAN has the default route, but the name server is always the VM's machine.
+# The answer may be run as root, so it must not come from the LAN's router or from a name server. The pool's card is the
+# one with fixed routes through fe80::1, and the machine has the first address of that card's network.
 ask_machine() { # PATH
-    machine=$(cat /run/systemd/resolve/resolv.conf /etc/resolv.conf 2>/dev/null |
-        awk '$1 == "nameserver" && $2 ~ /^[0-9.]+$/ && $2 !~ /^127\./ { print $2; exit }')
+    card=$(ip -6 route | awk '$3 == "fe80::1" && $1 != "default" && !/proto ra|expires/ { print $5; exit }')
+    machine=$(ip -4 route | awk -v card="$card" '$2 == "dev" && $3 == card && sub(/\.0\/[0-9]+$/, ".1", $1) { print $1; exit }')
     [ -n "$machine" ] || return 1
     if command -v curl >/dev/null; then
         curl -fs -m 20 --noproxy '*' "http://$machine/$1"
@@ -157,18 +158,26 @@ copy_data() { # FOLDER
 # Whether a file that the recipe no longer names leaves the VM.
 is_dropped() { [ -f "$2" ] && ! file_is_edited "$2" && ! is_data "$1" "$2"; } # FOLDER PATH
 
+# A file such as .env may hold the only copy of a password. Sets $kept.
+keep_old() { # PATH
+    kept=$state/replaced$1.$(date +%Y%m%d-%H%M%S)
+    write "$kept" 600 <"$1"
+}
+
 write_files() {
     files_in "$state/files" | while IFS= read -r path; do
         [ ! -f "$recipe/files$path" ] || continue
-        ! is_dropped "$recipe" "$path" || rm "$path"
+        if is_dropped "$recipe" "$path"; then
+            keep_old "$path"
+            rm "$path"
+        fi
         rm "$state/files$path"
     done
     files_in "$recipe/files" | while IFS= read -r path; do
         ! file_is_current "$recipe" "$path" || continue
         [ ! -d "$path" ] || rmdir "$path" || die "$path is a folder in the VM, but a file in the recipe. Rename one of them."
         if file_is_edited "$path" && ! cmp -s "$path" "$recipe/files$path"; then
-            kept=$state/replaced$path.$(date +%Y%m%d-%H%M%S)
-            write "$kept" 600 <"$path"
+            keep_old "$path"
             [ ! -e "$state/files$path" ] || printf '%s was edited in the VM. That version is now %s\n' "$path" "$kept"
         fi
         mode=$(mode_of "$recipe/files$path")
