@@ -90,9 +90,9 @@ apt_get() {
         -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
 }
 
-# Fetches the lists, and finishes what a power cut has interrupted. dpkg alone cannot mend a half unpacked package.
+# These two finish what a power cut has interrupted. dpkg alone cannot mend a half unpacked package.
+prepare_dpkg() { package_tool dpkg --force-confdef --force-confold --configure -a 2>/dev/null || :; }
 prepare_apt() {
-    package_tool dpkg --force-confdef --force-confold --configure -a 2>/dev/null || :
     apt_get --error-on=any update || die "The lists of packages cannot be fetched. Check that the VM reaches the internet."
     apt_get --fix-broken --no-remove install || die "An earlier installation cannot be finished; the lines above say why."
 }
@@ -100,9 +100,9 @@ prepare_apt() {
 install_packages() { # PACKAGE...
     [ $# -gt 0 ] || return 0
     command -v apt-get >/dev/null || die "The recipe names packages, but this system has no apt. Choose Debian or Ubuntu."
+    prepare_dpkg
     # shellcheck disable=SC2016 # dpkg's own variable
-    if [ "$(dpkg-query -Wf '${db:Status-Abbrev}\n' -- "$@" 2>/dev/null | grep -c '^.i ')" -ge $# ] &&
-        [ -z "$(ls /var/lib/dpkg/updates)$(dpkg --audit)" ]; then
+    if [ "$(dpkg-query -Wf '${db:Status-Abbrev}\n' -- "$@" 2>/dev/null | grep -c '^.i ')" -ge $# ] && [ -z "$(dpkg --audit)" ]; then
         package_tool apt-mark manual -- "$@"
         return
     fi
@@ -116,6 +116,7 @@ upgrade_packages() {
     command -v apt-get >/dev/null || return 0
     echo "Updating the packages"
     versions=$(dpkg-query -W)
+    prepare_dpkg
     prepare_apt
     apt_get --with-new-pkgs upgrade || die "The packages cannot be updated; the lines above say why."
     # Programs keep their old libraries until they start again.
