@@ -17,6 +17,10 @@ files:
   /etc/samba/smb.conf: {from: files/smb.conf}
   /usr/local/sbin/files-logins: {from: files/logins}
   /usr/local/sbin/files-versions: {from: files/versions}
+  # smbd starts after nmbd, which reports only once it has a network. A VM that proves a backup has none.
+  /etc/systemd/system/nmbd.service.d/files.conf: |
+    [Service]
+    Type=simple
   /etc/systemd/system/files-versions.service: |
     [Unit]
     Description=Previous Versions of the shared folders

@@ -47,9 +47,11 @@ comes_up() { # ARGUMENT OF ppn up...
 
 # The command must succeed after a takeover, and again in a VM that is restored from a backup.
 keeps_its_data() { # COMMAND...
-    say "a backup, and then its machine dies"
+    say "a backup is proven, and then the machine dies"
     in_guest sync || fail "sync"
     finishes backup "$vm" --to "n3:$work/backups" --system-disk --yes
+    finishes prove "$vm"
+    has_said 'is proven: the app answers' || fail "the proof: $(cat "$work/said")"
     within 900 has_copy n1 "$vm" n3 "$(now_ms)" || fail "no new copy: $(on n1 ppn show "$vm")"
     power_cut n2
     within 120 node_is n1 n2 dead || fail "n2 is not dead"
