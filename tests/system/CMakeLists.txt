@@ -35,7 +35,10 @@ function(system_test script line features)
     set_tests_properties(${name} PROPERTIES
         TIMEOUT ${killed_s} SKIP_RETURN_CODE 77 LABELS "${labels}" ENVIRONMENT "${environment}"
         FAIL_REGULAR_EXPRESSION "${PPN_TEST_FAILS}|(^|\n)FAILED: ")
-    if(cores IN_LIST features)
+    # A long run has three tests for each core. These start first, and so run beside each other.
+    if(run MATCHES "^(long|exhaustive)$" AND (cores IN_LIST features OR script MATCHES "^machines/"))
+        set_tests_properties(${name} PROPERTIES PROCESSORS 3 COST 1500)
+    elseif(cores IN_LIST features)
         set_tests_properties(${name} PROPERTIES PROCESSORS 5)
     endif()
     if(flood IN_LIST features)
