@@ -130,7 +130,10 @@ static void choose(struct world *world, struct machine *machine, int64_t clock_m
           "a forbidden machine is the holder");
     if (holder == before || !had_copy || (world->forbidden >> before & 1) != 0)
         return;
-    check(world, world->now_ms - world->completed_ms[before] >= GRACE_MS - GRACE_MS / 100,
+    /* A former owner knows nothing of the rounds that the present one has completed there. */
+    check(world,
+          source->epoch != world->epoch ||
+              world->now_ms - world->completed_ms[before] >= GRACE_MS - GRACE_MS / 100,
           "a holder is replaced at once");
     bool slept = world->now_ms - machine->woke_ms < (int64_t)REPLICA_SPARE_S * 1000 - 6000;
     check(world, !slept, "a source that wakes up replaces its holder at once");
