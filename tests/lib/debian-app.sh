@@ -65,5 +65,4 @@ keeps_its_data() { # COMMAND...
     vm=restored
     becomes ok
     within 600 "$@" || fail "after the restore: $("$@" 2>&1)"
-    say "done"
 }
