@@ -65,6 +65,12 @@ seal() { # NODE
     said=$(on_with_paper "$1" ppn sealing on) || fail "ppn sealing on: $said"
 }
 
+# Boots and seals two nodes. Unless the second has heard of the first, each signs a policy of its own, and only one holds.
+seal_both() { # FIRST SECOND
+    boots_os "$1" && seal "$1"
+    boots_os "$2" && sees_sealing "$2" "$1" sealed && seal "$2"
+}
+
 # From its next start, the daemon runs the programs in FOLDER instead of the system's. It has a fixed PATH for its children,
 # so it gets a /usr/local/sbin of its own. Call this after give_clocks.
 own_programs() { # NODE FOLDER
