@@ -61,7 +61,7 @@ static bool is_set(const struct node_call *call, const char *parameter)
 static void run_plan(const struct node_call *call)
 {
     enum ppn_vm_state state = call->vm.info.status.state;
-    struct vm_conversion_plan plan;
+    struct vm_conversion_plan plan = {0};
     struct arguments wish = {.new_key = is_set(call, "new_key"), .sealed = is_set(call, "sealed")};
     if (check(call, &wish, &plan))
         api_reply_json(call->request,

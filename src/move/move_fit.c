@@ -170,7 +170,7 @@ node_move_rank(const struct node_flows *flows, const struct vm_departure *depart
                uint32_t *count, struct ppn_failure *failure)
 {
     struct wire_move_vm changes = node_move_on_replica(vm);
-    struct node_move_candidate others[NODE_MOVE_CANDIDATES_MAX];
+    struct node_move_candidate others[NODE_MOVE_CANDIDATES_MAX] = {0};
     struct ppn_node_id holder;
     uint32_t other_count = 0;
     bool any = ppn_node_id_is_zero(target);

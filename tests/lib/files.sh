@@ -9,7 +9,7 @@ reader_kernel() {
     [ -z "${LIBGUESTFS_PATH-}" ] && ! compgen -G '/boot/vmlinuz-*' >/dev/null || return 0
     chmod 755 "$work"
     mkdir -p /lib/modules # supermin fails without it
-    # shellcheck source=tools/guest/disk.sh
+    # shellcheck source=/dev/null # its variables stay in the subshell
     (umask 022 && . "$root/tools/guest/disk.sh" && fetch_kernel "${XDG_CACHE_HOME:-$HOME/.cache}/ppn" "$work/kernel") || return
     kernel=$(compgen -G "$work/kernel/boot/vmlinuz-*")
     SUPERMIN_MODULES=$(find "$work/kernel" -type d -path "*/modules/${kernel##*/vmlinuz-}")
