@@ -15,8 +15,8 @@ if(PPN_TESTS)
     add_library(no_certificates OBJECT tests/unit/no_certificates.c)
 endif()
 
-foreach(folder base input wire gossip admission attest keys placement fleet ownership wg vm transfer image host store os api web
-        node state_key vpn replica move clone failover change backup upgrade files monitor passkey people sealing https app daemon cli)
+foreach(folder base input wire gossip admission placement fleet ownership wg vm transfer image host store os api web
+        node encryption devices replica move clone failover change backup upgrade files monitor https app daemon cli)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/src/${folder}/CMakeLists.txt)
         add_subdirectory(src/${folder})
     endif()

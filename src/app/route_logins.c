@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "app/core/logins.h"
+#include "devices/people/people.h"
 #include "input/text.h"
 #include "node/api/action.h"
-#include "people/people.h"
 #include "vm/host/vm_command.h"
 
 /* GET /v1/vms/VM/logins asks the guest each time, so no host stores a password. With ?person=ID it

@@ -15,7 +15,7 @@
 #include "backup/usb_client.h"
 #include "base/features.h"
 #include "base/log.h"
-#include "keys/keys_view.h"
+#include "encryption/keys/core/keys_view.h"
 #include "node/transfer/tunnel.h"
 #include "node/vms/directory.h"
 #include "os/os_clock.h"

@@ -12,8 +12,8 @@
 
 #include "backup/remote_job.h"
 #include "backup/restic/restic_order.h"
+#include "encryption/keys/sealing.h"
 #include "node/api/rpc.h"
-#include "node/keys/sealing.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "os/os_process.h"

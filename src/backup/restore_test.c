@@ -8,7 +8,7 @@
 #include "base/vm_fields.h"
 #include "clone/clone_key.h"
 #include "clone/clone_order.h"
-#include "node/keys/keys.h"
+#include "encryption/keys/keys.h"
 #include "node/vms/directory.h"
 #include "node/vms/spawn/placement_view.h"
 #include "os/os_clock.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "change/encrypt_task.h"
+#include "encryption/keys/keys.h"
 #include "node/api/action.h"
-#include "node/keys/keys.h"
 #include "node/vms/own_vms.h"
 #include "replica/replicas.h"
 #include "vm/host/vm_conversion.h"

@@ -4,7 +4,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "node/keys/keys.h"
+#include "encryption/keys/keys.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/vm_owner.h"
 #include "vm/host/vm_keys.h"

@@ -1,7 +1,6 @@
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
 ppn_library(daemon_api SOURCES ${sources}
-    LINK ppn_app ppn_backup ppn_change ppn_files ppn_https ppn_monitor ppn_move ppn_passkey ppn_people ppn_sealing ppn_vpn ppn_node_mesh)
-ppn_starts_helpers(api/page.c)
+    LINK ppn_app ppn_backup ppn_change ppn_devices_api ppn_encryption_api ppn_files ppn_monitor ppn_move ppn_sealing ppn_node_mesh)
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 ppn_library(node SOURCES ${sources}

@@ -9,10 +9,10 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "daemon/api/events.h"
-#include "daemon/api/page.h"
+#include "devices/api/page.h"
 #include "daemon/founded.h"
 #include "daemon/host_facts.h"
-#include "node/keys/keys.h"
+#include "encryption/keys/keys.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_client.h"
 #include "node/membership/join_server.h"
@@ -33,12 +33,12 @@
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
 #include "os/os_lab.h"
-#include "people/reach.h"
+#include "devices/people/reach.h"
 #include "os/os_file.h"
 #include "os/os_notify.h"
 #include "os/os_random.h"
 #include "os/os_udp.h"
-#include "vpn/vpn.h"
+#include "devices/vpn/vpn.h"
 
 enum {
     WORKER_THREADS = 2,

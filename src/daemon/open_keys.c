@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "daemon/api/events.h"
-#include "daemon/api/page.h"
 #include "daemon/node.h"
-#include "keys/keys_core.h"
-#include "node/keys/keys.h"
+#include "devices/api/page.h"
+#include "encryption/keys/core/keys_core.h"
+#include "encryption/keys/keys.h"
 #include "node/mesh/mesh.h"
 
 /* False for the address of a router that the member is behind: its neighbours are not ours. */

@@ -13,7 +13,7 @@
 #include "node/mesh/mesh.h"
 #include "daemon/node.h"
 #include "node/pool/shared_settings.h"
-#include "state_key/state_keys.h"
+#include "encryption/state_key/state_keys.h"
 
 /* ---- hooks that report events ---- */
 

@@ -5,7 +5,7 @@
 
 #include "base/limits.h"
 #include "node/mesh/bridge.h"
-#include "vpn/settings.h"
+#include "devices/vpn/settings.h"
 
 enum { FREE_FOR_ALL = 1024 }; /* every user may bind this port and higher ones */
 

@@ -8,19 +8,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "devices/vpn/settings.h"
+#include "encryption/keys/keys.h"
 #include "failover/takeover.h"
 #include "failover/takeover_orphans.h"
 #include "host/advice.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
-#include "node/keys/keys.h"
 #include "node/membership/time.h"
 #include "node/vms/directory.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/spawn/placement_view.h"
 #include "os/os_clock.h"
 #include "placement/what_if.h"
-#include "vpn/settings.h"
 
 enum { EFFECTS_MAX = PPN_VMS_MAX + WHAT_IF_KINDS };
 

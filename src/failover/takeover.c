@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "encryption/keys/keys.h"
 #include "failover/takeover_key.h"
 #include "failover/takeover_life.h"
 #include "failover/takeover_offer.h"
 #include "failover/takeover_order.h"
 #include "failover/takeover_ports.h"
 #include "node/api/sealed.h"
-#include "node/keys/keys.h"
 #include "node/pool/owners.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/ownership.h"

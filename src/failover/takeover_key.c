@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "admission/admission.h"
-#include "node/keys/keys.h"
+#include "encryption/keys/keys.h"
 #include "node/pool/owners.h"
 #include "node/vms/directory.h"
 #include "ownership/record.h"

@@ -4,8 +4,8 @@
 /* The extra checks for taking over an encrypted VM: that the replica has the VM's key id, and that
  * the new node can get the key. The holder of a replica has no key, and asks for none. */
 
+#include "encryption/keys/core/keys_view.h"
 #include "failover/takeover_offer.h"
-#include "keys/keys_view.h"
 #include "vm/arrival/vm_verify.h"
 
 /* Compares a replica's key id with what this node has heard of the VM from unrented machines.

@@ -8,7 +8,7 @@
 #include "admission/admission.h"
 #include "base/endpoint.h"
 #include "base/vm.h"
-#include "node/keys/keys.h"
+#include "encryption/keys/keys.h"
 #include "node/pool/loans.h"
 #include "node/pool/owners.h"
 #include "node/vms/directory.h"

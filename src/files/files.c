@@ -10,10 +10,10 @@
 
 #include "backup/backup.h"
 #include "clone/clone_key.h"
+#include "encryption/keys/keys.h"
 #include "files/files_child.h"
 #include "input/file_name.h"
 #include "node/api/sealed.h"
-#include "node/keys/keys.h"
 #include "vm/host/vm_flatten.h"
 #include "vm/host/vm_host.h"
 #include "vm/host/vm_keys.h"

@@ -3,7 +3,7 @@
 
 /* Starts and ends ppn-files (files/reader/files_protocol.h), as the user ppn-files or else as nobody. */
 
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 #include "node/pool/pool.h"
 #include "os/os_child.h"
 

@@ -3,7 +3,7 @@
 
 /* What the TPM has measured of this boot, as PPN OS writes it into its file `boot`. */
 
-#include "attest/attest.h"
+#include "encryption/attest/attest.h"
 #include "host/facts.h"
 
 enum { HOST_TPM_NAME_MAX = 255 };

@@ -7,12 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "devices/people/people.h"
 #include "https/authority.h"
 #include "https/core/request.h"
 #include "node/vms/directory.h"
 #include "os/os_address.h"
 #include "os/os_stream.h"
-#include "people/people.h"
 #include "vm/net/vm_nic.h"
 
 enum {

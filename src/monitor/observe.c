@@ -5,15 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "encryption/keys/keys.h"
+#include "encryption/keys/sealing.h"
+#include "encryption/state_key/state_keys.h"
 #include "monitor/health.h"
-#include "node/keys/keys.h"
-#include "node/keys/sealing.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
 #include "os/os_clock.h"
-#include "state_key/state_keys.h"
 #include "upgrade/upgrade.h"
 
 enum { NAMES_TEXT = 120 };

@@ -6,10 +6,10 @@
 #include <sys/stat.h>
 
 #include "base/vm_fields.h"
+#include "encryption/keys/keys.h"
 #include "move/move_replica.h"
 #include "node/api/sealed.h"
 #include "node/images/images.h"
-#include "node/keys/keys.h"
 #include "node/pool/loans.h"
 #include "node/vms/directory.h"
 #include "node/vms/spawn/placement_view.h"

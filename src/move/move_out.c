@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "encryption/keys/keys.h"
 #include "move/move_fit.h"
 #include "move/move_key.h"
 #include "move/move_link.h"
 #include "move/move_replica.h"
 #include "move/move_report.h"
 #include "move/move_state.h"
-#include "node/keys/keys.h"
 #include "node/pool/owners.h"
 #include "node/transfer/tunnel.h"
 #include "node/vms/directory.h"

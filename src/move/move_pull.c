@@ -2,10 +2,10 @@
 #include "move/move_pull.h"
 
 #include "base/vm_fields.h"
+#include "encryption/keys/keys.h"
 #include "move/move_fit.h"
 #include "node/images/images.h"
 #include "node/images/vm_files.h"
-#include "node/keys/keys.h"
 #include "node/tasks/tasks.h"
 #include "node/transfer/transfer.h"
 #include "replica/replicas.h"

@@ -21,9 +21,6 @@ ppn_library(node_transfer SOURCES ${sources}
 file(GLOB sources CONFIGURE_DEPENDS images/*.c)
 ppn_library(node_images SOURCES ${sources}
     LINK ppn_node_transfer ppn_image ppn_api)
-file(GLOB sources CONFIGURE_DEPENDS keys/*.c)
-ppn_library(node_keys SOURCES ${sources}
-    LINK ppn_node_peers ppn_keys ppn_attest_ecdsa ppn_host ppn_vm_shell)
 file(GLOB sources CONFIGURE_DEPENDS vms/*.c)
 ppn_library(node_vms SOURCES ${sources}
     LINK ppn_node_images ppn_node_keys ppn_node_tasks ppn_vm ppn_vm_shell ppn_host)

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "node/keys/keys.h"
+#include "encryption/keys/keys.h"
 #include "node/membership/time.h"
 #include "node/tasks/tasks.h"
 #include "node/transfer/tunnel.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "node/keys/keys.h"
+#include "encryption/keys/keys.h"
 #include "node/transfer/transfer.h"
 #include "os/os_random.h"
 #include "vm/replica/vm_replica_files.h"

@@ -5,8 +5,8 @@
 
 #include "base/log.h"
 #include "base/vm_fields.h"
+#include "encryption/keys/keys.h"
 #include "node/images/images.h"
-#include "node/keys/keys.h"
 #include "node/pool/owners.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/directory.h"

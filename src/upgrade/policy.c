@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "node/keys/sealing.h"
+#include "encryption/keys/sealing.h"
 #include "upgrade/upgrade_state.h"
 
 enum { AGAIN_S = 5 };

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "encryption/keys/sealing.h"
 #include "node/api/action.h"
-#include "node/keys/sealing.h"
 #include "upgrade/record_json.h"
 #include "upgrade/upgrade_state.h"
 

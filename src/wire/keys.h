@@ -5,7 +5,7 @@
  * (docs/internals/encryption.md). The core checks points and signatures. */
 
 #include "base/slice.h"
-#include "keys/keys_data.h"
+#include "encryption/keys/core/keys_data.h"
 
 enum { WIRE_KEYS_MAX = 30 * 1024 }; /* of either */
 

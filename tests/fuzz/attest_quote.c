@@ -2,7 +2,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "attest/attest.h"
+#include "encryption/attest/attest.h"
 #include "fuzz.h"
 
 static bool accept(const struct attest_key *key, struct ppn_slice message,

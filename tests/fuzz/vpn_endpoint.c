@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "devices/vpn/settings.h"
 #include "fuzz.h"
-#include "vpn/settings.h"
 
 /* An endpoint that is taken is one word, and is read again as the same. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -69,7 +69,7 @@ def api():
 
 def routes():
     """Since 0.4.0 each route is a row in its subject's routes.def."""
-    rows = "".join(file.read_text() for file in SOURCE.glob("src/*/routes.def"))
+    rows = "".join(file.read_text() for file in SOURCE.glob("src/*/**/routes.def"))
     for method, path, options in re.findall(r'^ROUTE\(\w+,\s+(\w+),\s+"([^"]+)"([^)]*)', rows, re.M):
         yield f"route {method} {path}"
         for query in re.findall(r'\.query = "([^"]*)"', options):

@@ -8,8 +8,8 @@
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_phrase.h"
+#include "encryption/keys/core/keys_view.h"
 #include "host/advice.h"
-#include "keys/keys_view.h"
 
 enum { SECONDS_A_MINUTE = 60 };
 

@@ -13,12 +13,12 @@
 #include "cli/sign/cli_ask.h"
 #include "cli/sign/cli_phrase.h"
 #include "cli/sign/cli_tunnel.h"
+#include "encryption/state_key/wrap/wrap.h"
 #include "host/boot.h"
 #include "host/os_release.h"
 #include "os/os_address.h"
 #include "os/os_child.h"
 #include "os/os_clock.h"
-#include "state_key/wrap/wrap.h"
 
 enum {
     ASK_S = 30 * 60,

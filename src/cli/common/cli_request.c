@@ -7,8 +7,8 @@
 
 #include "base/name.h"
 #include "cli/common/cli_print.h"
+#include "encryption/keys/core/keys_view.h"
 #include "host/advice.h"
-#include "keys/keys_view.h"
 
 enum { HOME_TRIES = 10, HOME_PAUSE_S = 1 };
 

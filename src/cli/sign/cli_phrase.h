@@ -6,7 +6,7 @@
 
 #include "admission/crypto.h"
 #include "cli/common/cli.h"
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 
 enum { CLI_PHRASE_TRIES = 3 };
 

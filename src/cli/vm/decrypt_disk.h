@@ -3,7 +3,7 @@
 
 #include "cli/vm/decrypt_source.h"
 #include "cli/vm/export_file.h"
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 
 /* Writes the guest's disk as a plain qcow2 into the empty file, from `start` to its end, with the
  * confined qemu-img. False: it has printed why. */

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/api/alarms.h"
-#include "daemon/api/device_locks.h"
+#include "devices/api/device_locks.h"
 #include "host/advice.h"
 #include "https/https.h"
 #include "node/pool/flows.h"
-#include "daemon/api/page.h"
+#include "devices/api/page.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "daemon/api/encryption_view.h"
+#include "encryption/api/encryption_view.h"
 #include "backup/schedule.h"
-#include "node/keys/keys.h"
-#include "node/keys/sealing.h"
+#include "encryption/keys/keys.h"
+#include "encryption/keys/sealing.h"
 #include "node/membership/log.h"
 #include "node/membership/time.h"
 #include "node/mesh/filter.h"
@@ -25,9 +25,9 @@
 #include "node/reach/names.h"
 #include "failover/takeover.h"
 #include "node/vms/directory.h"
-#include "people/people.h"
-#include "state_key/state_keys.h"
-#include "vpn/vpn.h"
+#include "devices/people/people.h"
+#include "encryption/state_key/state_keys.h"
+#include "devices/vpn/vpn.h"
 
 static void add(struct node_alarms *alarms, const char *code, const char *fix, const char *format,
                 ...) __attribute__((format(printf, 4, 5)));

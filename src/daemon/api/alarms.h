@@ -10,7 +10,7 @@
 #include "node/membership/clocks.h"
 #include "node/membership/gossip.h"
 #include "failover/takeover_orphans.h"
-#include "state_key/core/requests.h"
+#include "encryption/state_key/core/requests.h"
 
 struct node_flows;
 

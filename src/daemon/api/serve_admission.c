@@ -13,7 +13,7 @@
 #include "daemon/api/views.h"
 #include "node/api/sealed.h"
 #include "node/api/set_shared.h"
-#include "node/keys/keys.h"
+#include "encryption/keys/keys.h"
 #include "node/membership/joins.h"
 #include "node/membership/log.h"
 #include "node/membership/time.h"

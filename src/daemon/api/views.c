@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/api/views.h"
-#include "node/keys/sealing.h"
+#include "encryption/keys/sealing.h"
 #include "node/pool/flows.h"
 #include "node/membership/time.h"
 

@@ -2,9 +2,9 @@
 #include "node/api/find.h"
 
 #include "admission/admission.h"
+#include "encryption/keys/keys.h"
 #include "node/api/remote.h"
 #include "node/api/sealed.h"
-#include "node/keys/keys.h"
 #include "node/vms/directory.h"
 
 /* A thief who boots a laptop at home must not use its rights on the encrypted VMs of others. */

@@ -5,7 +5,7 @@
 
 #include "admission/admission.h"
 #include "base/vm.h"
-#include "node/keys/sealing.h"
+#include "encryption/keys/sealing.h"
 #include "node/vms/directory.h"
 
 #define NEXT "Use the page on the owner's device that is trusted; see ppn sealing"

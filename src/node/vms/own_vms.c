@@ -11,7 +11,7 @@
 #include "base/name.h"
 #include "host/swap.h"
 #include "node/images/images.h"
-#include "node/keys/keys.h"
+#include "encryption/keys/keys.h"
 #include "node/peers/peers.h"
 #include "node/pool/loans.h"
 #include "node/pool/pool.h"

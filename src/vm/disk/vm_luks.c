@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 #include "os/os_file.h"
 #include "vm/job/vm_img_bitmaps.h"
 

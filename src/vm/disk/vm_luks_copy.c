@@ -25,7 +25,7 @@
 
 #include "base/assert.h"
 #include "base/vm_fields.h"
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 #include "vm/core/vm.h"
 #include "vm/job/vm_img_bitmaps.h"
 

@@ -7,7 +7,7 @@
 #include <limits.h>
 
 #include "base/error.h"
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 
 #define VM_CONVERSION_NEW "encrypting"
 #define VM_CONVERSION_OLD "plain"

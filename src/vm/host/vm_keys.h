@@ -6,7 +6,7 @@
  * lock (its wrapped key), so a clone, an arrival and a test boot find that of their original. */
 
 #include "base/error.h"
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 
 struct vm_host;
 

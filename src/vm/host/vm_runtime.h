@@ -12,7 +12,7 @@
 
 #include "base/error.h"
 #include "base/limits.h"
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 #include "vm/qemu/vm_image.h"
 
 #define VM_RUNTIME_LOGS "logs"

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "encryption/keys/core/vm_key.h"
 #include "image/image_qcow2_layout.h"
-#include "keys/vm_key.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "os/os_process.h"

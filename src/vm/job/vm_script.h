@@ -10,7 +10,7 @@
 #include <jansson.h>
 #include <sys/types.h>
 
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 #include "os/os_worker.h"
 #include "vm/job/vm_img.h"
 #include "vm/qemu/vm_image.h"

@@ -6,7 +6,7 @@
 
 #include "base/error.h"
 #include "base/slice.h"
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 
 /* `from` and `to` are keys of VMs, or NULL for no encryption. Both states pass through a temporary
  * folder inside `scratch`, so give the runtime folder, which is in memory, if there is one. The

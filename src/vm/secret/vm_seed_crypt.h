@@ -6,7 +6,7 @@
  * encrypted seed keeps the name seed.img, so whatever stores or sends a VM needs no key for it. */
 
 #include "base/error.h"
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 #include "vm/core/vm_msg.h"
 
 #define VM_SEED_FILE  "seed.img"

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "attest/ecdsa.h"
 #include "base/random.h"
+#include "encryption/attest/ecdsa.h"
 #include "host/boot.h"
 #include "wire/keys.h"
 

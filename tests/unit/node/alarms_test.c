@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "../admission/fixture.h"
-#include "daemon/api/encryption_view.h"
+#include "encryption/api/encryption_view.h"
 #include "node/pool/flows.h"
-#include "node/keys/keys.h"
+#include "encryption/keys/keys.h"
 #include "node/membership/time.h"
 #include "node/mesh/filter.h"
 #include "node/pool/pool.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/rights.h"
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 #include "node/vms/spawn/spawn_encrypted.h"
 
 static void count_up(uint8_t bytes[static KEYS_SIZE])

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "encryption/keys/sealing.h"
 #include "node/api/sealed.h"
-#include "node/keys/sealing.h"
 #include "node/vms/directory.h"
 #include "upgrade/upgrade_state.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* A few machines with the core of src/keys, in virtual time. Messages and disks go through the real
+/* A few machines with the core of src/encryption/keys/core, in virtual time. Messages and disks go through the real
  * codec. The world asserts at each write and each message:
  *
  *   1. No disk has a share for a release key that the same machine ever had, nor the pool's key.
@@ -14,7 +14,7 @@
 #include <setjmp.h>
 
 #include "base/random.h"
-#include "keys/keys_core.h"
+#include "encryption/keys/core/keys_core.h"
 #include "tpm.h"
 #include "wire/keys.h"
 

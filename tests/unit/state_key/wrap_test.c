@@ -3,7 +3,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "state_key/wrap/wrap.h"
+#include "encryption/state_key/wrap/wrap.h"
 
 enum { MACHINE, MEMBER, PAPER, STRANGER, PAIRS };
 

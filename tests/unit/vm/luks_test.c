@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "keys/vm_key.h"
+#include "encryption/keys/core/vm_key.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "vm/disk/vm_luks_copy.h"

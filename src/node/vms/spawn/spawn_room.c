@@ -5,7 +5,7 @@
 
 #include "base/disk.h"
 #include "base/vm_fields.h"
-#include "node/keys/keys.h"
+#include "encryption/keys/keys.h"
 #include "node/pool/labels.h"
 #include "node/pool/pool.h"
 #include "node/vms/spawn/spawn.h"

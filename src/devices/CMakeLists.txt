@@ -1,0 +1,6 @@
+foreach(folder vpn people passkey)
+    add_subdirectory(${folder})
+endforeach()
+file(GLOB sources CONFIGURE_DEPENDS api/*.c)
+ppn_library(devices_api SOURCES ${sources} LINK ppn_https ppn_passkey ppn_people ppn_vpn)
+ppn_starts_helpers(api/page.c)

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: ISC
+#include "devices/api/action_me.h"
+
+#include <string.h>
+
+#include "base/endpoint.h"
+#include "base/vm_fields.h"
+#include "devices/api/device_locks.h"
+#include "devices/people/people.h"
+#include "https/authority.h"
+#include "node/api/action.h"
+#include "node/api/vm_view.h"
+#include "node/vms/directory.h"
+#include "os/os_address.h"
+#include "vm/json/vm_json.h"
+
+/* Finds whose device asks. Two devices that were added at once may share a name; then neither is
+ * served, because one would get the VMs of the other. */
+static bool find_asker(const struct node_flows *flows, const struct api_request *request,
+                       struct person *person, bool *locked)
+{
+    const struct api_actor actor = api_request_asker(request).actor;
+    struct node_device device, found = {.person = 0};
+    uint32_t count = 0;
+    for (uint32_t cursor = 0; actor.personal && node_device_next(flows->pool, &cursor, &device);) {
+        if (device.person != 0 && node_device_sees_page(flows->pool, &device) &&
+            strcmp(device.name, actor.who) == 0) {
+            found = device;
+            count++;
+        }
+    }
+    if (count != 1)
+        return false;
+    *locked = node_device_locked(flows, &found);
+    return people_find(flows->shared, found.person, person);
+}
+
+/* She names a VM by its id alone. It must exist, or the handler would take the id for a name. */
+bool node_allows_person(void *context, const struct api_request *request)
+{
+    const struct node_flows *flows = context;
+    struct ppn_request_id id;
+    struct person person;
+    struct node_vm vm;
+    bool locked = true;
+    if (!find_asker(flows, request, &person, &locked))
+        return false;
+    if (strchr(api_request_route(request)->pattern, '*') == NULL)
+        return true;
+    /* Her own login is all that she gets of a VM that she only uses. */
+    bool logins = strcmp(api_request_route(request)->pattern, "vms/*/logins") == 0;
+    const char *whose = api_request_parameter(request, "person");
+    if (logins && (whose == NULL || people_id_parse(whose) != person.id))
+        return false;
+    return !locked && ppn_request_id_parse(api_request_segment(request, 0), &id) == PPN_OK &&
+           people_list_has(logins ? person.vms : person.operate, &id) &&
+           node_vm_by_id(flows->directory, &id, &vm) == PPN_OK;
+}
+
+/* It names each field, so that a new field of VMs is not shown to people by accident. */
+static json_t *vm_json(const struct node_flows *flows, const struct node_vm *vm, bool operate)
+{
+    char id[PPN_UUID_TEXT], ipv4[OS_ENDPOINT_TEXT] = "", url[PPN_APP_URL_TEXT];
+    struct node_vm_view_buffer buffer;
+    struct api_vm_view view;
+    node_view_vm(flows, vm, &buffer, &view);
+    const struct ppn_vm_info *info = &view.info;
+    ppn_request_id_text(&info->id, id);
+    if (!ppn_address_is_zero(info->status.address.ipv4))
+        os_address_text(info->status.address.ipv4, ipv4);
+    ppn_app_url(&info->config.demand.app, info->config.name, url);
+    json_t *health =
+        vm_json_value(ppn_field_by_key(&ppn_vm_status_fields, "health"), &info->status);
+    return json_pack("{ss ss ss ss ss sb sb sb sb ss ss so}", "id", id, "name", info->config.name,
+                     "state", ppn_vm_state_name(view.node_down ? PPN_VM_LOST : info->status.state),
+                     "task", info->status.task, "ipv4", ipv4, "windows",
+                     info->config.demand.windows, "from_iso", info->config.demand.from_iso,
+                     "reachable", people_obstacle(flows, vm) == NULL, "operate", operate, "app",
+                     info->config.demand.app.name, "app_url", url, "health", health);
+}
+
+static void run(const struct node_call *call)
+{
+    const struct node_flows *flows = call->flows;
+    struct ppn_request_id id;
+    struct person person;
+    struct node_vm vm;
+    bool locked = true;
+    if (!find_asker(flows, call->request, &person, &locked)) {
+        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
+                        "only the device of a person asks this; see ppn people");
+        return;
+    }
+    json_t *vms = json_array();
+    for (size_t i = 0; people_list_at(person.vms, i, &id); i++) {
+        if (node_vm_by_id(flows->directory, &id, &vm) == PPN_OK)
+            (void)json_array_append_new(
+                vms, vm_json(flows, &vm, !locked && people_list_has(person.operate, &id)));
+    }
+    api_reply_json(call->request, json_pack("{so so sb sb so}", "id", people_id_json(person.id),
+                                            "name", people_name_json(person.name), "locked",
+                                            locked && json_array_size(person.operate) > 0, "https",
+                                            https_authority(flows) != NULL, "vms", vms));
+}
+
+const struct node_action node_action_me = {.no_vm = true, .run = run};

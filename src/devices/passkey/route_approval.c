@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: ISC
+
+/* /v1/passkey/nonces and /v1/passkey/approvals. Both go to the node that will carry the request
+ * out, so that it need trust no other node's check. */
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/api_internal.h"
+#include "base/log.h"
+#include "devices/passkey/approved.h"
+#include "devices/passkey/passkey.h"
+#include "node/api/sealed.h"
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+/* It only checks the fields. They are read from the call's body. */
+static void check_texts(struct api_fields *fields, const char *const *keys)
+{
+    for (; *keys != NULL; keys++) {
+        json_t *value = api_field_take(fields, *keys);
+        if (value != NULL && !json_is_string(value))
+            api_fields_fail(fields, "field \"%s\" must be a text", *keys);
+        json_decref(value);
+    }
+}
+
+/* ---- where a request is carried out ---- */
+
+enum admin_key { KEY_UNUSED, KEY_WANTED, KEY_REQUIRED };
+
+static enum admin_key key_of_command(const char *name)
+{
+    static const char *const signing[] = {"admin-remove", "device-add",   "device-remove",
+                                          "device-right", "invite-close", "revoke"};
+    for (size_t i = 0; i < sizeof(signing) / sizeof(signing[0]); i++) {
+        if (strcmp(name, signing[i]) == 0)
+            return KEY_REQUIRED;
+    }
+    /* Without the key she is removed too, and only the entries of her devices stay. */
+    return strcmp(name, "person-remove") == 0 ? KEY_WANTED : KEY_UNUSED;
+}
+
+/* The challenge joins the parts with newlines, so only the last of them may have one. */
+static bool is_target(const char *text)
+{
+    for (const char *at = text; *at != '\0'; at++) {
+        if (*at <= ' ' || *at > '~')
+            return false;
+    }
+    return strlen(text) <= API_TARGET_MAX;
+}
+
+/* The result borrows from `body`. */
+static enum ppn_error read_request(const json_t *body, struct approved *asked, enum admin_key *key,
+                                   struct ppn_failure *failure)
+{
+    char stars[API_STARS_MAX][API_SEGMENT_MAX + 1];
+    struct api_query query;
+    *asked = (struct approved){.target = text_of(body, "target"), .body = text_of(body, "body")};
+    *key = KEY_UNUSED;
+    if (api_method_parse(text_of(body, "method"), &asked->method) != PPN_OK ||
+        !is_target(asked->target))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "the fields \"method\" and \"target\" must name "
+                        "a request");
+    if (asked->method == API_GET)
+        return PPN_OK;
+    if (approved_command(asked->target) != NULL) {
+        *key = key_of_command(approved_command(asked->target));
+        return PPN_OK;
+    }
+    const struct api_question question = {.method = asked->method, .target = asked->target};
+    const struct api_route *route = api_route_find(&question, stars, &query, failure);
+    if (route == NULL)
+        return failure->code;
+    if (route->shape != API_SHAPE_PLAIN)
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
+                        "a device cannot do that; use ppn on a machine of the pool");
+    *key = route->admin_key ? KEY_REQUIRED : KEY_UNUSED;
+    return PPN_OK;
+}
+
+/* A route is checked by its row, but a command runs as root. And for what a member passes on, the
+ * name of the device proves nothing here. */
+static enum ppn_error check_sealed(const struct node_flows *flows, struct api_request *request,
+                                   const struct approved *asked, struct ppn_failure *failure)
+{
+    bool runs_command = asked->method != API_GET && approved_command(asked->target) != NULL;
+    return runs_command || !api_request_asker(request).local
+               ? node_sealed_check_machine(flows, request, failure)
+               : PPN_OK;
+}
+
+/* Returns the device's passkey. NULL: the request was answered or passed on. */
+static const json_t *accept_here(const struct node_call *call, struct node_device *device)
+{
+    struct ppn_failure failure;
+    struct approved asked;
+    enum admin_key key;
+    if (!passkey_caller(call, device))
+        return NULL;
+    if (read_request(call->body, &asked, &key, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return NULL;
+    }
+    if (key == KEY_UNUSED && !api_request_asker(call->request).local) {
+        api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
+                        "a member passes on only what needs the admin key");
+        return NULL;
+    }
+    if (key != KEY_UNUSED && passkey_pass_on(call, device, key == KEY_REQUIRED))
+        return NULL;
+    const json_t *passkey = check_sealed(call->flows, call->request, &asked, &failure) == PPN_OK
+                                ? passkey_of(call->flows, device, &failure)
+                                : NULL;
+    if (passkey == NULL)
+        api_reply_failure(call->request, &failure);
+    return passkey;
+}
+
+/* ---- nonces ---- */
+
+static void read_nonce_fields(struct api_fields *fields, void *arguments)
+{
+    (void)arguments;
+    check_texts(fields, (const char *const[]){"device", "method", "target", NULL});
+}
+
+static void give_nonce(const struct node_call *call)
+{
+    char nonce[PASSKEY_NONCE_TEXT];
+    struct node_device device;
+    const json_t *passkey = accept_here(call, &device);
+    if (passkey == NULL)
+        return;
+    passkey_new_nonce(call->flows, &device, nonce);
+    api_reply_json(call->request,
+                   json_pack("{ss ss}", "nonce", nonce, "id", text_of(passkey, "id")));
+}
+
+const struct node_action node_action_nonce = {
+    .no_vm = true, .read = read_nonce_fields, .run = give_nonce};
+
+/* ---- approvals ---- */
+
+struct checking {
+    const struct node_flows *flows;
+    struct api_request *request;
+    struct node_device device;
+    json_t *order;
+    struct os_child *child;
+};
+
+static void on_gone(void *context, struct api_request *request)
+{
+    struct checking *checking = context;
+    (void)request;
+    os_child_kill(checking->child);
+    json_decref(checking->order);
+    free(checking);
+}
+
+static void on_checked(void *context, const struct os_child_result *result)
+{
+    struct checking *checking = context;
+    struct ppn_failure failure;
+    struct approved asked;
+    enum admin_key key;
+    api_request_watch(checking->request, &(struct api_watch){.context = NULL});
+    if (passkey_checked(result, &failure) != PPN_OK ||
+        read_request(checking->order, &asked, &key, &failure) != PPN_OK ||
+        check_sealed(checking->flows, checking->request, &asked, &failure) != PPN_OK) {
+        ppn_log(PPN_LOG_WARN, "approval-refused", "device=%s", checking->device.name);
+        api_reply_failure(checking->request, &failure);
+    } else if (asked.method == API_GET) {
+        passkey_let_read(checking->flows, &checking->device);
+        api_reply_done(checking->request, NULL);
+    } else {
+        approved_run(checking->flows, checking->request, checking->device.name, &asked);
+    }
+    json_decref(checking->order);
+    free(checking);
+}
+
+static void read_approval_fields(struct api_fields *fields, void *arguments)
+{
+    read_nonce_fields(fields, arguments);
+    check_texts(fields, (const char *const[]){"body", "nonce", "authenticator_data", "client_data",
+                                              "signature", NULL});
+}
+
+static void approve(const struct node_call *call)
+{
+    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct node_device device;
+    const json_t *passkey = accept_here(call, &device);
+    if (passkey == NULL)
+        return;
+    if (!passkey_take_nonce(call->flows, &device, text_of(call->body, "nonce"))) {
+        api_reply_error(call->request, PPN_ERROR_STALE,
+                        "the passkey's answer came too late, or was used already; try again");
+        return;
+    }
+    struct checking *checking = calloc(1, sizeof(*checking));
+    if (checking == NULL ||
+        json_object_set(call->body, "public_key", json_object_get(passkey, "public_key")) != 0 ||
+        passkey_check(call->flows, "assertion", call->body, on_checked, checking, &checking->child,
+                      &failure) != PPN_OK) {
+        free(checking);
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    *checking = (struct checking){call->flows, call->request, device, json_incref(call->body),
+                                  checking->child};
+    api_request_watch(call->request, &(struct api_watch){.context = checking, .gone = on_gone});
+}
+
+const struct node_action node_action_approval = {
+    .no_vm = true, .read = read_approval_fields, .run = approve};

@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: ISC
+
+/* /v1/people: lists, adds, changes and removes people. Their devices are in the log, which ppn signs. */
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "admission/admission.h"
+#include "devices/people/people.h"
+#include "node/api/action.h"
+#include "node/api/find.h"
+#include "node/pool/shared_settings.h"
+#include "node/vms/directory.h"
+#include "os/os_random.h"
+
+/* ---- the list ---- */
+
+/* It leaves out a VM that no machine has any more. */
+static json_t *vms_json(const struct node_flows *flows, const struct person *person)
+{
+    json_t *vms = json_array();
+    for (size_t i = 0; i < json_array_size(person->vms); i++) {
+        struct api_vm_ref ref = {.is_id = true};
+        struct node_vm vm;
+        if (!people_list_at(person->vms, i, &ref.id) ||
+            (node_vm_by_id(flows->directory, &ref.id, &vm) != PPN_OK &&
+             node_vm_trashed_newest(flows->directory, &ref, &vm) != PPN_OK))
+            continue;
+        (void)json_array_append_new(vms, json_pack("{sO ss sb ss*}", "id",
+                                                   json_array_get(person->vms, i), "name",
+                                                   vm.info.config.name, "operate",
+                                                   people_list_has(person->operate, &ref.id),
+                                                   "problem", people_obstacle(flows, &vm)));
+    }
+    return vms;
+}
+
+static json_t *person_json(const struct node_flows *flows, const struct person *person)
+{
+    struct admission_device_state state;
+    json_t *devices = json_array();
+    for (uint32_t i = 0; admission_device_at(flows->pool->log, i, &state); i++) {
+        if (state.person == person->id && !state.revoked)
+            (void)json_array_append_new(devices, json_string(state.device.name));
+    }
+    return json_pack("{so so so so}", "id", people_id_json(person->id), "name",
+                     people_name_json(person->name), "vms", vms_json(flows, person), "devices",
+                     devices);
+}
+
+static void list(const struct node_call *call)
+{
+    json_t *people = json_array();
+    struct person person;
+    for (uint32_t cursor = 0; people_next(call->flows->shared, &cursor, &person);) {
+        size_t at = 0;
+        while (at < json_array_size(people) &&
+               strcmp(json_string_value(json_object_get(json_array_get(people, at), "name")),
+                      person.name) <= 0)
+            at++;
+        (void)json_array_insert_new(people, at, person_json(call->flows, &person));
+    }
+    api_reply_json(call->request, json_pack("{so}", "people", people));
+}
+
+const struct node_action node_action_people = {.no_vm = true, .run = list};
+
+/* ---- storing ---- */
+
+struct storing {
+    struct api_request *request;
+    json_t *answer;
+};
+
+static void on_stored(void *context, const struct ppn_failure *failure)
+{
+    struct storing *storing = context;
+    if (failure != NULL)
+        api_reply_failure(storing->request, failure);
+    else
+        api_reply_json(storing->request, json_incref(storing->answer));
+    json_decref(storing->answer);
+    free(storing);
+}
+
+/* Answers with the person once `value` is on the disk. NULL removes her. All members get the value,
+ * because one without `operate` may run her VMs too. */
+static void store(const struct node_call *call, const struct person *person, const json_t *value)
+{
+    char setting[sizeof(PEOPLE_PREFIX) + PEOPLE_ID_DIGITS];
+    struct ppn_failure failure;
+    struct storing *storing = malloc(sizeof(*storing));
+    if (storing == NULL) {
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+        return;
+    }
+    *storing = (struct storing){call->request,
+                                json_pack("{so}", "person", person_json(call->flows, person))};
+    (void)snprintf(setting, sizeof(setting), PEOPLE_PREFIX "%016" PRIx64, person->id);
+    /* Without a watch the request lives until it is answered. */
+    api_request_watch(call->request, &(struct api_watch){.context = NULL});
+    if (node_shared_set(call->flows->shared, setting, value, NODE_SHARED_ALL, on_stored, storing,
+                        &failure) != PPN_OK)
+        on_stored(storing, &failure);
+}
+
+/* ---- add and change ---- */
+
+static void check_list(struct api_fields *fields, const char *key)
+{
+    json_t *list = api_field_take(fields, key);
+    bool valid = list == NULL || (json_is_array(list) && json_array_size(list) <= PEOPLE_VMS_MAX);
+    for (size_t i = 0; i < json_array_size(list); i++)
+        valid = valid && json_is_string(json_array_get(list, i));
+    if (!valid)
+        api_fields_fail(fields, "field \"%s\" must be a list of at most %d names or ids of VMs",
+                        key, PEOPLE_VMS_MAX);
+    json_decref(list);
+}
+
+/* It only checks the fields. They are read from the call's body. */
+static void check_fields(struct api_fields *fields, void *arguments)
+{
+    json_t *name = api_field_take(fields, "name");
+    (void)arguments;
+    if (name != NULL && !(json_is_string(name) && people_name_valid(json_string_value(name))))
+        api_fields_fail(fields,
+                        "a person's name is one line of 1 to %d bytes, without a blank at its ends",
+                        PEOPLE_NAME_MAX);
+    json_decref(name);
+    check_list(fields, "vms");
+    check_list(fields, "operate");
+}
+
+static void append(json_t *ids, const struct ppn_request_id *id)
+{
+    char text[PPN_UUID_TEXT];
+    ppn_request_id_text(id, text);
+    if (!people_list_has(ids, id))
+        (void)json_array_append_new(ids, json_string(text));
+}
+
+/* Appends the ids of the VMs in `typed`. One that she has already may be in the trash. False: the
+ * request was answered with an error. */
+static bool resolve(const struct node_call *call, const struct person *old, const json_t *typed,
+                    json_t *ids)
+{
+    for (size_t i = 0; i < json_array_size(typed); i++) {
+        const char *text = json_string_value(json_array_get(typed, i));
+        struct ppn_failure failure;
+        struct api_vm_ref ref;
+        struct node_vm vm;
+        if (api_vm_ref_parse(text != NULL ? text : "", &ref, &failure) != PPN_OK) {
+            api_reply_failure(call->request, &failure);
+            return false;
+        }
+        if (ref.is_id && people_list_has(old->vms, &ref.id))
+            append(ids, &ref.id);
+        else if (node_serve_which(call->flows, call->request, &ref, &vm))
+            append(ids, &vm.info.id);
+        else
+            return false;
+    }
+    return true;
+}
+
+/* Fills both lists. She reaches what she operates, and stops operating what she loses. */
+static bool make_lists(const struct node_call *call, const struct person *old, json_t *vms,
+                       json_t *operate)
+{
+    const json_t *asked_vms = json_object_get(call->body, "vms");
+    const json_t *asked_operate = json_object_get(call->body, "operate");
+    struct ppn_request_id id;
+    if (!resolve(call, old, asked_vms != NULL ? asked_vms : old->vms, vms) ||
+        !resolve(call, old, asked_operate, operate))
+        return false;
+    for (size_t i = 0; asked_operate == NULL && people_list_at(old->operate, i, &id); i++) {
+        if (people_list_has(vms, &id))
+            append(operate, &id);
+    }
+    for (size_t i = 0; people_list_at(operate, i, &id); i++)
+        append(vms, &id);
+    return true;
+}
+
+/* A name that stays is not checked, so that the owner can always take a VM from a person. */
+static enum ppn_error check_name(const struct node_call *call, const struct person *old,
+                                 const char *name, struct ppn_failure *failure)
+{
+    wchar_t key[PEOPLE_NAME_MAX + 1], other_key[PEOPLE_NAME_MAX + 1];
+    struct person other;
+    uint32_t count = 0;
+    if (name == NULL)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "field \"name\" is missing");
+    if (old->name != NULL && strcmp(name, old->name) == 0)
+        return PPN_OK;
+    if (!people_name_key(name, key))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "the name has a character that is invisible, unknown, or reverses text; "
+                        "type it instead of pasting it");
+    for (uint32_t cursor = 0; people_next(call->flows->shared, &cursor, &other); count++) {
+        if (other.id != old->id && people_name_key(other.name, other_key) &&
+            wcscmp(key, other_key) == 0)
+            return ppn_fail(failure, PPN_ERROR_EXISTS,
+                            "there is a person %s already; choose another name", other.name);
+    }
+    if (old->name == NULL && count >= PEOPLE_MAX)
+        return ppn_fail(failure, PPN_ERROR_FULL, "a pool has at most %d people; remove one first",
+                        PEOPLE_MAX);
+    return PPN_OK;
+}
+
+static void save(const struct node_call *call, const struct person *old)
+{
+    const char *name = json_string_value(json_object_get(call->body, "name"));
+    struct ppn_failure failure;
+    struct person person;
+    name = name != NULL ? name : old->name;
+    if (check_name(call, old, name, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return;
+    }
+    json_t *value = json_pack("{ss s[] s[]}", "name", name, "vms", "operate");
+    if (value == NULL) {
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+    } else if (make_lists(call, old, json_object_get(value, "vms"),
+                          json_object_get(value, "operate"))) {
+        if (people_read(old->id, value, &person))
+            store(call, &person, value);
+        else
+            api_reply_error(call->request, PPN_ERROR_FULL, "a person has at most %d VMs",
+                            PEOPLE_VMS_MAX);
+    }
+    json_decref(value);
+}
+
+static void add(const struct node_call *call)
+{
+    save(call, &(struct person){.id = os_random_u64() | 1});
+}
+
+const struct node_action node_action_person_add = {.no_vm = true, .read = check_fields, .run = add};
+
+/* False: the request was answered with an error. */
+static bool find(const struct node_call *call, struct person *person)
+{
+    uint64_t id = people_id_parse(api_request_segment(call->request, 0));
+    bool found = people_find(call->flows->shared, id, person);
+    if (!found)
+        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
+                        "there is no person with this id; see ppn people --json");
+    return found;
+}
+
+static void change(const struct node_call *call)
+{
+    struct person person;
+    if (find(call, &person))
+        save(call, &person);
+}
+
+const struct node_action node_action_person_change = {
+    .no_vm = true, .read = check_fields, .run = change};
+
+static void remove_person(const struct node_call *call)
+{
+    struct person person;
+    if (find(call, &person))
+        store(call, &person, NULL);
+}
+
+const struct node_action node_action_person_remove = {.no_vm = true, .run = remove_person};

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: ISC
+#include "devices/vpn/settings.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/features.h"
+#include "node/pool/flows.h"
+#include "node/pool/shared_settings.h"
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+/* ---- the configuration ---- */
+
+/* It ends up in a device's settings, from which wg-quick runs commands as root. */
+static size_t host_size(const char *text)
+{
+    return strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
+}
+
+bool vpn_endpoint_parse(const char *text, struct vpn_config *config)
+{
+    struct ppn_endpoint endpoint = {.port = VPN_PORT};
+    size_t size = host_size(text);
+    const char *rest = text + size;
+    if (size == 0 || size > OS_HOST_MAX)
+        return false;
+    if (rest[0] != '\0' && (rest[0] != ':' || rest[1 + strspn(rest + 1, "0123456789")] != '\0' ||
+                            os_endpoint_parse(rest, 0, &endpoint) != PPN_OK || endpoint.port == 0))
+        return false;
+    memcpy(config->host, text, size);
+    config->host[size] = '\0';
+    config->port = endpoint.port;
+    return true;
+}
+
+bool vpn_is_on(const struct node_flows *flows)
+{
+    struct node_shared_entry entry;
+    uint32_t cursor = 0;
+    return node_shared_next(flows->shared, VPN_CONFIG_SETTING, &cursor, &entry);
+}
+
+bool vpn_config_read(const struct node_flows *flows, struct vpn_config *config)
+{
+    const json_t *value = node_shared_get(flows->shared, VPN_CONFIG_SETTING);
+    const char *host = text_of(value, "host");
+    struct ppn_endpoint address;
+    if (!node_shared_trusted(flows->pool, &flows->pool->identity.id) ||
+        os_endpoint_parse(text_of(value, "address"), VPN_PORT, &address) != PPN_OK)
+        return false;
+    memcpy(config->lan.address, address.address, sizeof(address.address));
+    config->lan.bits = (uint8_t)json_integer_value(json_object_get(value, "bits"));
+    config->port = (uint16_t)json_integer_value(json_object_get(value, "port"));
+    return node_lan_has(&config->lan, config->lan.address) && host[host_size(host)] == '\0' &&
+           ppn_text_copy(config->host, sizeof(config->host), host) &&
+           ppn_unhex(text_of(value, "key"), config->key, sizeof(config->key)) == PPN_OK;
+}
+
+json_t *vpn_config_json(const struct vpn_config *config)
+{
+    char key[PPN_HEX_MAX], address[OS_ENDPOINT_TEXT];
+    ppn_hex(config->key, sizeof(config->key), key);
+    os_address_text(config->lan.address, address);
+    json_t *value = json_pack("{ss ss si ss si}", "key", key, "address", address, "bits",
+                              config->lan.bits, "host", config->host, "port", config->port);
+    sodium_memzero(key, sizeof(key));
+    return value;
+}
+
+void vpn_router_text(const struct vpn_config *config, char text[static VPN_ROUTER_TEXT])
+{
+    char address[OS_ENDPOINT_TEXT];
+    os_address_text(config->lan.address, address);
+    text[0] = '\0';
+    if (config->host[0] != '\0')
+        (void)snprintf(text, VPN_ROUTER_TEXT, "forward UDP port %u to %.15s, port %d", config->port,
+                       address, VPN_PORT);
+}
+
+/* ---- the server ---- */
+
+struct ppn_node_id vpn_server_read(const struct node_flows *flows)
+{
+    const json_t *value = node_shared_get(flows->shared, VPN_SERVER_SETTING);
+    struct ppn_node_id node;
+    if (ppn_unhex(text_of(value, "node"), node.bytes, sizeof(node.bytes)) != PPN_OK ||
+        !node_shared_trusted(flows->pool, &node) || !vpn_is_on(flows))
+        return (struct ppn_node_id){{0}};
+    return node;
+}
+
+json_t *vpn_server_json(const struct ppn_node_id *node, const struct vpn_config *config,
+                        bool reached)
+{
+    char id[PPN_HEX_MAX], router[VPN_ROUTER_TEXT];
+    ppn_hex(node->bytes, sizeof(node->bytes), id);
+    vpn_router_text(config, router);
+    return json_pack("{ss ss}", "node", id, "router", reached ? router : "");
+}
+
+bool vpn_was_reached(const struct node_flows *flows, const struct vpn_config *config)
+{
+    const json_t *value = node_shared_get(flows->shared, VPN_SERVER_SETTING);
+    char router[VPN_ROUTER_TEXT];
+    vpn_router_text(config, router);
+    return strcmp(text_of(value, "router"), router) == 0;
+}
+
+/* ---- members and devices ---- */
+
+bool vpn_is_unknown_to(const struct node_pool *pool, const struct ppn_node_id *member)
+{
+    struct ppn_profile profile;
+    return node_profile_by_id(pool, member, &profile) &&
+           (profile.features & PPN_FEATURE_PEOPLE) == 0;
+}
+
+bool vpn_can_serve(const struct node_flows *flows, const struct vpn_config *config,
+                   const struct ppn_node_id *member)
+{
+    const struct node_pool *pool = flows->pool;
+    struct ppn_profile profile, server;
+    if (!node_shared_trusted(pool, member) || vpn_is_unknown_to(pool, member) ||
+        !node_profile_by_id(pool, member, &profile))
+        return false;
+    bool placed = node_profile_by_id(pool, &pool->vpn_server, &server) &&
+                  node_lan_in(&config->lan, &server, &server);
+    return node_lan_in(&config->lan, &profile, placed ? &server : &profile);
+}
+
+uint32_t vpn_device_count(const struct node_pool *pool)
+{
+    struct node_device device;
+    uint32_t count = 0;
+    for (uint32_t cursor = 0; node_device_next(pool, &cursor, &device);)
+        count += device.vpn;
+    return count;
+}

@@ -1,0 +1,353 @@
+// SPDX-License-Identifier: ISC
+#include "devices/vpn/vpn.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/endpoint.h"
+#include "base/log.h"
+#include "devices/vpn/link.h"
+#include "devices/vpn/rules.h"
+#include "devices/vpn/settings.h"
+#include "node/membership/join_client.h"
+#include "node/mesh/mesh.h"
+#include "node/pool/flows.h"
+#include "node/pool/shared_settings.h"
+#include "node/reach/lan_address.h"
+#include "os/os_child.h"
+#include "os/os_nft_table.h"
+
+enum { RETRY_S = 10, TC_TIMEOUT_S = 10 };
+
+struct node_vpn {
+    const struct node_flows *flows;
+    os_fn *moved;
+    void *context;
+    struct node_shared_watch watch;
+    struct os_closure update;
+    struct os_timer retry; /* armed after a failure */
+    char problem[PPN_FAILURE_TEXT_MAX];
+
+    struct vpn_rules rules;
+    struct os_nft_table *table; /* NULL: the VPN has not been on since the start */
+    struct vpn_link *link;
+    bool link_failed;
+    struct os_child *tc;
+    char tc_text[VPN_TC_TEXT]; /* the script that runs, or that has run; "": it must run again */
+    bool redirected;           /* tc has joined the present two interfaces */
+
+    struct node_lan_addresses held; /* one, on the server and on a candidate */
+    bool claiming;
+};
+
+void node_vpn_changed(struct node_vpn *vpn)
+{
+    if (vpn != NULL)
+        os_defer(vpn->flows->pool->loop, &vpn->update);
+}
+
+static void changed(void *context)
+{
+    node_vpn_changed(context);
+}
+
+/* "": the problem has ended. */
+static void set_problem(struct node_vpn *vpn, const char *text)
+{
+    if (text[0] != '\0')
+        os_timer_after(&vpn->retry, ppn_seconds(RETRY_S));
+    if (strcmp(text, vpn->problem) == 0)
+        return;
+    if (text[0] != '\0')
+        ppn_log(PPN_LOG_WARN, "vpn", "text=\"%s\"", text);
+    (void)snprintf(vpn->problem, sizeof(vpn->problem), "%s", text);
+    node_tell_alarms(vpn->flows->pool);
+}
+
+const char *node_vpn_problem(const struct node_vpn *vpn)
+{
+    if (vpn == NULL || ppn_address_is_zero(vpn->rules.address))
+        return NULL;
+    const char *table = vpn->table != NULL ? os_nft_table_problem(vpn->table) : "";
+    return vpn->problem[0] != '\0' ? vpn->problem : table[0] != '\0' ? table : NULL;
+}
+
+static bool has_mesh(const struct node_vpn *vpn)
+{
+    enum wg_backend backend = node_mesh_backend(vpn->flows->mesh);
+    return backend == WG_BACKEND_KERNEL || backend == WG_BACKEND_USERSPACE;
+}
+
+/* ---- the firewall ---- */
+
+static bool has_old_member(const struct node_pool *pool)
+{
+    struct node_member member;
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
+        if ((member.rights & PPN_RIGHT_RENTED) == 0 && vpn_is_unknown_to(pool, &member.id))
+            return true;
+    }
+    return false;
+}
+
+static void read_rules(const struct node_pool *pool, const struct vpn_config *config,
+                       struct vpn_rules *rules)
+{
+    struct node_member self;
+    struct node_device device;
+    uint8_t bits;
+    *rules = (struct vpn_rules){.mesh = pool->options.interface, .port = VPN_PORT};
+    if (config == NULL || !node_member_by_id(pool, &pool->identity.id, &self))
+        return;
+    memcpy(rules->address, config->lan.address, sizeof(rules->address));
+    rules->serves = ppn_node_id_equal(&pool->vpn_server, &self.id);
+    node_guest_ranges(pool, rules->block.ipv4, &bits, rules->block.ipv6);
+    memcpy(rules->source.ipv6, self.address, sizeof(self.address));
+    memcpy(rules->source.ipv4, self.guests4, sizeof(self.guests4));
+    rules->source.ipv4[15] = 1;
+    bool masquerades = rules->serves && has_old_member(pool);
+    for (uint32_t cursor = 0; masquerades && node_device_next(pool, &cursor, &device);) {
+        if (!device.vpn || device.person != 0 || rules->masqueraded_count == WG_DEVICES_MAX)
+            continue;
+        struct vm_block *block = &rules->masqueraded[rules->masqueraded_count++];
+        memcpy(block->ipv4, device.guests4, sizeof(block->ipv4));
+        memcpy(block->ipv6, device.guests6, sizeof(block->ipv6));
+    }
+}
+
+static size_t write_table(void *context, char *text, size_t capacity)
+{
+    const struct node_vpn *vpn = context;
+    PPN_ASSERT(capacity >= VPN_RULES_TEXT);
+    return vpn_rules_text(&vpn->rules, text);
+}
+
+static void on_table(void *context)
+{
+    struct node_vpn *vpn = context;
+    node_tell_alarms(vpn->flows->pool);
+    node_vpn_changed(vpn);
+}
+
+static void keep_table(struct node_vpn *vpn, bool on)
+{
+    const struct os_nft_table_config config = {.name = VPN_TABLE,
+                                               .text_max = VPN_RULES_TEXT,
+                                               .write = write_table,
+                                               .on_change = on_table,
+                                               .context = vpn};
+    struct ppn_failure failure;
+    if (vpn->table != NULL)
+        os_nft_table_update(vpn->table);
+    else if (on &&
+             os_nft_table_open(vpn->flows->pool->loop, &config, &vpn->table, &failure) != PPN_OK)
+        set_problem(vpn, failure.text);
+}
+
+/* ---- tc ---- */
+
+static void forget_tc(struct node_vpn *vpn)
+{
+    os_child_kill(vpn->tc);
+    vpn->tc = NULL;
+    vpn->tc_text[0] = '\0';
+    vpn->redirected = false;
+}
+
+static void on_tc(void *context, const struct os_child_result *result)
+{
+    struct node_vpn *vpn = context;
+    char text[PPN_FAILURE_TEXT_MAX] = "";
+    vpn->tc = NULL;
+    vpn->redirected = os_child_ok(result);
+    if (!vpn->redirected) {
+        const char *cause = result->err.size > 0 ? (const char *)result->err.data : result->text;
+        (void)snprintf(text, sizeof(text), "tc: %.*s", (int)strcspn(cause, "\n"), cause);
+        forget_tc(vpn);
+    }
+    set_problem(vpn, text);
+    node_vpn_changed(vpn);
+}
+
+static void keep_tc(struct node_vpn *vpn, bool on)
+{
+    static const char *const argv[] = {"tc", "-batch", "-", NULL};
+    char text[VPN_TC_TEXT];
+    struct ppn_failure failure;
+    if (vpn->table == NULL || vpn->tc != NULL || os_timer_armed(&vpn->retry) || !has_mesh(vpn) ||
+        (on && !vpn_link_is_up(vpn->link)))
+        return;
+    size_t size = vpn_tc_text(&vpn->rules, text);
+    text[size] = '\0';
+    if (strcmp(text, vpn->tc_text) == 0)
+        return;
+    const struct os_child_config config = {.argv = argv,
+                                           .input = ppn_slice(text, size),
+                                           .output_max = 4096,
+                                           .timeout = ppn_seconds(TC_TIMEOUT_S)};
+    if (os_child_spawn(vpn->flows->pool->loop, &config, on_tc, vpn, &vpn->tc, &failure) == PPN_OK)
+        memcpy(vpn->tc_text, text, size + 1);
+    else
+        set_problem(vpn, failure.text);
+}
+
+void node_vpn_mesh(struct node_vpn *vpn)
+{
+    if (vpn != NULL)
+        forget_tc(vpn);
+    node_vpn_changed(vpn);
+}
+
+/* ---- the interface ---- */
+
+static void on_made(void *context, const struct ppn_failure *failure)
+{
+    struct node_vpn *vpn = context;
+    vpn->link_failed = failure != NULL;
+    if (failure != NULL)
+        set_problem(vpn, failure->text);
+    node_vpn_mesh(vpn);
+}
+
+static void on_heard(void *context, const struct wg_observed *peers, size_t count);
+
+static void keep_link(struct node_vpn *vpn, const struct vpn_config *config)
+{
+    const struct vpn_link_hooks hooks = {vpn, on_made, on_heard};
+    struct ppn_failure failure;
+    if (config == NULL || vpn->link_failed || !vpn_link_has_key(vpn->link, config->key)) {
+        vpn_link_close(vpn->link);
+        vpn->link = NULL;
+        vpn->link_failed = false;
+    }
+    if (config != NULL && vpn->link == NULL && !os_timer_armed(&vpn->retry) &&
+        vpn_link_open(vpn->flows->pool, config->key, &hooks, &vpn->link, &failure) != PPN_OK)
+        set_problem(vpn, failure.text);
+}
+
+/* ---- who serves ---- */
+
+/* A suspect server is no reason to wait: if it is there after all, it answers ARP. */
+static bool is_standby(const struct node_pool *pool, const struct vpn_config *config)
+{
+    struct ppn_profile server;
+    return !ppn_node_id_equal(&pool->vpn_server, &pool->identity.id) &&
+           node_member_alive(pool, &pool->vpn_server) &&
+           node_profile_by_id(pool, &pool->vpn_server, &server) &&
+           node_lan_in(&config->lan, &server, &pool->profile);
+}
+
+/* A revoked machine does not get that entry of the log, so it still takes itself for the server. */
+static bool is_refused(const struct node_vpn *vpn)
+{
+    return node_join_client_refusal(vpn->flows->join_client)[0] != '\0';
+}
+
+static void on_claimed(void *context, const struct ppn_failure *failure)
+{
+    struct node_vpn *vpn = context;
+    vpn->claiming = false;
+    if (failure != NULL)
+        ppn_log(PPN_LOG_WARN, "vpn", "text=\"it cannot become the server: %s\"", failure->text);
+}
+
+static void claim(struct node_vpn *vpn, const struct vpn_config *config, bool from_outside)
+{
+    const struct node_flows *flows = vpn->flows;
+    struct ppn_failure failure;
+    bool reached = vpn_was_reached(flows, config);
+    if (vpn->claiming || (vpn->rules.serves && (reached || !from_outside)) ||
+        node_lan_is_taken(&vpn->held, config->lan.address))
+        return;
+    json_t *value = vpn_server_json(&flows->pool->identity.id, config, reached || from_outside);
+    vpn->claiming = value != NULL;
+    if (value != NULL && node_shared_set(flows->shared, VPN_SERVER_SETTING, value, NODE_SHARED_ALL,
+                                         on_claimed, vpn, &failure) != PPN_OK)
+        on_claimed(vpn, &failure);
+    json_decref(value);
+}
+
+static void on_heard(void *context, const struct wg_observed *peers, size_t count)
+{
+    struct node_vpn *vpn = context;
+    struct vpn_config config;
+    bool from_outside = false;
+    if (vpn->held.count == 0 || !vpn_config_read(vpn->flows, &config))
+        return;
+    for (size_t i = 0; i < count; i++)
+        from_outside |=
+            peers[i].has_handshake && !node_lan_has(&config.lan, peers[i].endpoint.address);
+    claim(vpn, &config, from_outside);
+    sodium_memzero(&config, sizeof(config));
+}
+
+static void follow_server(struct node_vpn *vpn)
+{
+    struct node_pool *pool = vpn->flows->pool;
+    struct ppn_node_id server = vpn_server_read(vpn->flows);
+    char scratch[PPN_FINGERPRINT_TEXT];
+    if (ppn_node_id_equal(&server, &pool->vpn_server))
+        return;
+    pool->vpn_server = server;
+    if (!ppn_node_id_is_zero(&server))
+        ppn_log(PPN_LOG_INFO, "vpn-server", "node=%s", node_member_name(pool, &server, scratch));
+    vpn->moved(vpn->context);
+}
+
+static void update(void *context)
+{
+    struct node_vpn *vpn = context;
+    const struct node_pool *pool = vpn->flows->pool;
+    struct vpn_config config;
+    follow_server(vpn);
+    bool on = has_mesh(vpn) && vpn_config_read(vpn->flows, &config);
+    read_rules(pool, on ? &config : NULL, &vpn->rules);
+    keep_table(vpn, on);
+    keep_link(vpn, on ? &config : NULL);
+    keep_tc(vpn, on);
+    bool ready = on && vpn_link_is_up(vpn->link) && vpn->redirected && vpn->table != NULL &&
+                 os_nft_table_stands(vpn->table);
+    node_lan_begin(&vpn->held);
+    bool holds = ready && !is_standby(pool, &config) && !is_refused(vpn) &&
+                 node_lan_want(&vpn->held, &config.lan);
+    node_lan_end(&vpn->held);
+    vpn_link_admit(vpn->link, holds);
+    sodium_memzero(&config, sizeof(config));
+}
+
+/* ---- open and close ---- */
+
+struct node_vpn *node_vpn_open(const struct node_flows *flows, os_fn *moved, void *context)
+{
+    struct node_vpn *vpn = calloc(1, sizeof(*vpn));
+    if (vpn == NULL)
+        return NULL;
+    vpn->flows = flows;
+    vpn->moved = moved;
+    vpn->context = context;
+    vpn->held.pool = flows->pool;
+    vpn->watch = (struct node_shared_watch){.changed = changed, .context = vpn};
+    node_shared_watch(flows->shared, &vpn->watch);
+    os_closure_init(&vpn->update, update, vpn);
+    os_timer_init(&vpn->retry, flows->pool->loop, changed, vpn);
+    return vpn;
+}
+
+void node_vpn_close(struct node_vpn *vpn)
+{
+    if (vpn == NULL)
+        return;
+    node_shared_unwatch(vpn->flows->shared, &vpn->watch);
+    node_shared_forget(vpn->flows->shared, vpn);
+    os_defer_cancel(vpn->flows->pool->loop, &vpn->update);
+    os_timer_stop(&vpn->retry);
+    os_child_kill(vpn->tc);
+    node_lan_begin(&vpn->held);
+    node_lan_end(&vpn->held);
+    vpn_link_close(vpn->link);
+    os_nft_table_close(vpn->table);
+    free(vpn);
+}

@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+#include "encryption/attest/attest.h"
+
+/* An attest_verify_fn. TPMs lack libsodium's curve, and libmicrohttpd loads GnuTLS anyway. */
+bool attest_ecdsa_verify(const struct attest_key *key, struct ppn_slice message,
+                         const struct attest_signature *signature);

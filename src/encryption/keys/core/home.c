@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: ISC
+
+/* Decides which members, this node included, are at home (on their usual network), and remembers
+ * where that is. A verdict holds for one session of a member. */
+
+#include <string.h>
+
+#include "base/endpoint.h"
+#include "encryption/keys/core/keys_internal.h"
+
+void keys_network(struct keys *keys, const struct ppn_hash *router, bool moved)
+{
+    bool known = !KEYS_NONE(router);
+    if (moved ||
+        (known && !KEYS_NONE(&keys->last_router) && !ppn_hash_equal(router, &keys->last_router))) {
+        keys->session = keys_random_number(&keys->random);
+        keys->session_at = (struct ppn_instant){0};
+        keys->pass = (struct keys_signature){0};
+        keys->last_router = (struct ppn_hash){0};
+        keys->at_home = false;
+    }
+    for (uint32_t i = 1; i < keys->stored.count; i++)
+        keys->peers[i].due |= known && !ppn_hash_equal(router, &keys->router);
+    keys->router = *router;
+    if (known)
+        keys->last_router = *router;
+}
+
+enum keys_place keys_said(const struct keys *keys, uint32_t index, uint32_t whom)
+{
+    const struct keys_peer *peer = &keys->peers[index];
+    uint64_t session = whom == 0 ? keys->session : keys->peers[whom].status.session;
+    for (uint32_t i = 0; peer->fresh && i < peer->status.verdict_count; i++) {
+        const struct keys_verdict *verdict = &peer->status.verdicts[i];
+        if (verdict->session == session &&
+            ppn_node_id_equal(&verdict->member, &keys->stored.members[whom].id))
+            return verdict->home ? KEYS_HOME : KEYS_AWAY;
+    }
+    return KEYS_UNKNOWN;
+}
+
+/* A ping from before the present session may have been answered from another network. */
+static bool is_seen(const struct keys_peer *peer)
+{
+    return !ppn_address_is_zero(peer->member.sight.address) &&
+           (!peer->fresh || ppn_before(peer->session_at, peer->member.sight.at));
+}
+
+/* A rented machine's LAN has strangers on it, so being on that LAN shows nothing. */
+static bool is_on_lan(const struct keys *keys, const struct keys_peer *peer)
+{
+    return peer->member.sight.on_link && !keys->peers[0].member.rented;
+}
+
+/* Keeps only the /64 of an IPv6 address, since the second half changes by itself. */
+static void site_of(const struct keys_sight *sight, uint8_t site[static 16])
+{
+    memcpy(site, sight->address, 16);
+    if (!ppn_address_is_ipv4(site))
+        memset(site + 8, 0, 8);
+}
+
+static bool is_seen_at_home(const struct keys *keys, uint32_t index)
+{
+    const struct keys_peer *peer = &keys->peers[index];
+    uint8_t site[16];
+    if (!is_seen(peer))
+        return false;
+    if (is_on_lan(keys, peer))
+        return keys->at_home;
+    site_of(&peer->member.sight, site);
+    return memcmp(site, keys->stored.members[index].address, sizeof(site)) == 0;
+}
+
+static void learn_address(struct keys *keys, uint32_t index)
+{
+    const struct keys_peer *peer = &keys->peers[index];
+    if (is_seen(peer) && !is_on_lan(keys, peer))
+        site_of(&peer->member.sight, keys->stored.members[index].address);
+}
+
+/* Whether another member at home says that this one is. Rented ones do not count: a provider can
+ * read them. */
+static bool is_home_by_others(const struct keys *keys, uint32_t index)
+{
+    for (uint32_t i = 1; i < keys->stored.count; i++) {
+        if (i != index && keys_is_home(keys, i) && !keys->peers[i].member.rented &&
+            keys_said(keys, i, index) == KEYS_HOME)
+            return true;
+    }
+    return false;
+}
+
+void keys_approval(struct keys *keys, const struct ppn_node_id *member, struct ppn_instant until)
+{
+    struct keys_approval *oldest = &keys->approvals[0];
+    for (uint32_t i = 0; i < KEYS_MEMBERS_MAX; i++) {
+        struct keys_approval *approval = &keys->approvals[i];
+        if (ppn_node_id_equal(&approval->member, member)) {
+            oldest = approval;
+            break;
+        }
+        if (ppn_before(approval->until, oldest->until))
+            oldest = approval;
+    }
+    *oldest = (struct keys_approval){*member, until};
+}
+
+/* Uses up the owner's approval of this member. It counts for one session, and only until it expires. */
+static bool use_approval(struct keys *keys, uint32_t index, struct ppn_instant now)
+{
+    for (uint32_t i = 0; i < KEYS_MEMBERS_MAX; i++) {
+        struct keys_approval *approval = &keys->approvals[i];
+        if (!ppn_due(approval->until, now) &&
+            ppn_node_id_equal(&approval->member, &keys->stored.members[index].id)) {
+            *approval = (struct keys_approval){0};
+            return true;
+        }
+    }
+    return false;
+}
+
+static void come_home(struct keys *keys, uint32_t index)
+{
+    struct keys_stored_member *kept = &keys->stored.members[index];
+    keys->peers[index].place = KEYS_HOME;
+    kept->met = true;
+    kept->wrong_count = kept->wrong_print = 0;
+    if (keys->peers[index].print != 0)
+        kept->print = keys->peers[index].print;
+}
+
+static void judge_self(struct keys *keys)
+{
+    struct keys_stored_member *kept = &keys->stored.members[0];
+    uint32_t print = keys_fingerprint(&keys->router, &keys->stored.first);
+    keys->at_home |= kept->print == 0 || kept->print == print || !KEYS_NONE(&keys->pass);
+    for (uint32_t i = 1; i < keys->stored.count; i++)
+        keys->at_home |= keys_is_home(keys, i) && keys_said(keys, i, 0) == KEYS_HOME;
+    if (keys->at_home && print != 0)
+        kept->print = print;
+}
+
+/* A member of an older release sends no messages, so only its address shows where it is. */
+static enum keys_place judge_silent(const struct keys *keys, uint32_t index)
+{
+    const struct keys_peer *peer = &keys->peers[index];
+    if (!peer->member.reachable || !peer->member.old)
+        return KEYS_UNKNOWN;
+    return is_seen_at_home(keys, index) ? KEYS_HOME : KEYS_AWAY;
+}
+
+void keys_judge(struct keys *keys, struct ppn_instant now)
+{
+    if (!keys->inside || !keys_on(keys))
+        return;
+    judge_self(keys);
+    for (uint32_t i = 1; i < keys->stored.count; i++) {
+        struct keys_peer *peer = &keys->peers[i];
+        if (peer->member.lapsed ||
+            ppn_due(ppn_after(peer->heard_at, ppn_seconds(KEYS_FRESH_S)), now))
+            peer->fresh = false;
+        if (!peer->fresh)
+            peer->place = judge_silent(keys, i);
+        else if (use_approval(keys, i, now) || peer->place == KEYS_HOME ||
+                 is_seen_at_home(keys, i) || is_home_by_others(keys, i))
+            come_home(keys, i);
+        else if (ppn_due(ppn_after(peer->first_heard_at, ppn_seconds(KEYS_PENDING_S)), now))
+            peer->place = KEYS_AWAY;
+    }
+    judge_self(keys);
+}
+
+static bool shows_its_print(struct keys *keys, uint32_t index)
+{
+    struct keys_stored_member *kept = &keys->stored.members[index];
+    uint32_t print = keys->peers[index].print;
+    if (print == 0 || kept->print == 0 || kept->wrong_count >= KEYS_GUESSES_MAX)
+        return false;
+    if (print != kept->print && print != kept->wrong_print) {
+        kept->wrong_print = print;
+        kept->wrong_count++;
+    }
+    return print == kept->print;
+}
+
+void keys_judge_status(struct keys *keys, uint32_t index, struct ppn_instant now)
+{
+    struct keys_peer *peer = &keys->peers[index];
+    if (peer->place != KEYS_HOME &&
+        (shows_its_print(keys, index) ||
+         keys_pass_valid(&keys->stored.network, &keys->stored.settings.pool, &peer->member.id,
+                         peer->status.session, &peer->status.pass)))
+        come_home(keys, index);
+    keys_judge(keys, now);
+    /* The address is learned only now, when a message shows that the session of the ping still lasts. */
+    if (peer->place == KEYS_HOME)
+        learn_address(keys, index);
+}
+
+bool keys_self_away(const struct keys *keys)
+{
+    bool away = false, is_new = true;
+    for (uint32_t i = 1; i < keys->stored.count; i++)
+        is_new &= !keys->stored.members[i].met;
+    for (uint32_t i = 1; keys->inside && i < keys->stored.count; i++) {
+        enum keys_place said = keys_said(keys, i, 0);
+        if (said == KEYS_HOME && keys_is_home(keys, i))
+            return false;
+        away |= said == KEYS_AWAY && (keys_is_home(keys, i) || is_new);
+    }
+    bool elsewhere = keys->inside && keys_on(keys) && !keys->at_home && !KEYS_NONE(&keys->router);
+    return KEYS_NONE(&keys->pass) && (away || elsewhere);
+}
+
+enum keys_place keys_place(const struct keys *keys, const struct ppn_node_id *member)
+{
+    if (keys->inside && ppn_node_id_equal(member, &keys->stored.self))
+        return keys_self_away(keys) ? KEYS_AWAY : KEYS_HOME;
+    uint32_t index = keys_find(keys, member);
+    return index == 0 ? KEYS_UNKNOWN : keys->peers[index].place;
+}

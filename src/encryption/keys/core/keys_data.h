@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What members tell each other about the pool's key, and what each one stores
+ * (docs/internals/encryption.md). wire/keys.h encodes both. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/id.h"
+#include "encryption/keys/core/keys_view.h"
+#include "encryption/keys/core/vm_key.h"
+
+enum {
+    KEYS_SIGNATURE_SIZE = 64,
+    KEYS_SESSION_MS_MAX = 30000,
+    KEYS_BOX_SIZE = KEYS_SIZE + 16,
+    KEYS_FINGERPRINT_MAX =
+        1 << 16,         /* fingerprints of networks are 1..KEYS_FINGERPRINT_MAX; 0: none */
+    KEYS_GUESSES_MAX = 8 /* after this many wrong fingerprints, the right one is refused too */
+};
+
+/* A ristretto255 point. All zeros means none. */
+struct keys_point {
+    uint8_t bytes[KEYS_SIZE];
+};
+
+struct keys_scalar {
+    uint8_t bytes[KEYS_SIZE];
+};
+
+struct keys_signature {
+    uint8_t bytes[KEYS_SIGNATURE_SIZE];
+};
+
+/* The whole pool key, encrypted to the release key of one helper. */
+struct keys_share {
+    struct keys_point helper; /* the public half of that key; zero: there is no share */
+    struct keys_point point;
+    uint8_t box[KEYS_BOX_SIZE];
+};
+
+struct keys_settings {
+    uint64_t revision; /* 0: the pool has no key */
+    struct keys_pool_public pool;
+    bool by_default;
+    uint32_t named_count;
+    struct ppn_node_id named[KEYS_NAMED_MAX]; /* the first identities of these machines */
+    struct keys_signature signature;
+};
+
+/* A key from before a rotation. */
+struct keys_earlier {
+    struct keys_pool_public pool;
+    uint8_t box[KEYS_BOX_SIZE];      /* its secret, encrypted with its successor */
+    struct keys_signature signature; /* its own, over its successor */
+};
+
+struct keys_history {
+    uint32_t count;
+    struct keys_earlier keys[KEYS_HISTORY_MAX]; /* the oldest first */
+    struct keys_signature signature;            /* by the present key */
+};
+
+/* What only messages about the sealing key have. */
+struct keys_attestation {
+    struct attest_policy policy; /* signed with the settings */
+    uint64_t challenge;          /* for the receiver's next quote; 0: it is not pinned */
+    bool wants_quote, has_evidence;
+    struct attest_evidence evidence;
+    struct keys_point recipient; /* with evidence: a key that exists only in the sender's memory */
+    struct keys_share gift;      /* the sealing key, for the receiver's `recipient` */
+};
+
+/* Whether the sender sees a member at home in that member's present session. */
+struct keys_verdict {
+    struct ppn_node_id member;
+    uint64_t session;
+    bool home;
+};
+
+/* The sender's status, the same for all receivers. It announces only keys and settings on its disk. */
+struct keys_status {
+    struct keys_settings settings;
+    uint64_t session;           /* random; new after a start, a sleep and a change of the network */
+    struct keys_signature pass; /* the pool key's signature over the session; zero: none */
+    struct keys_point release;
+    struct keys_point earlier; /* the release key that it is replacing */
+    uint32_t has_count;
+    uint64_t has[KEYS_MEMBERS_MAX]; /* tags of the release keys for which it has a share */
+    uint32_t verdict_count;
+    struct keys_verdict verdicts[KEYS_MEMBERS_MAX];
+};
+
+struct keys_sent_share {
+    struct ppn_node_id helper;
+    struct keys_share share;
+};
+
+struct keys_message {
+    struct keys_status status;
+    uint32_t session_ms;            /* the session's age, up to KEYS_SESSION_MS_MAX */
+    uint32_t print;                 /* the fingerprint of the sender's network, for this receiver */
+    struct keys_point ask_key, ask; /* asks to multiply `ask` by the release key `ask_key` */
+    struct keys_point answered, answer; /* the question; the product, or zero if refused */
+    uint32_t sent_count;
+    struct keys_sent_share sent_shares[KEYS_MEMBERS_MAX];
+    struct keys_history history;
+    bool attests;
+    struct keys_attestation attestation;
+};
+
+/* What a node remembers of a member. Of itself, only the ids and `print`. */
+struct keys_stored_member {
+    struct ppn_node_id id, first;
+    bool rented;
+    bool met; /* it has been at home at least once */
+    uint8_t address[16];
+    uint32_t print, wrong_print;
+    uint32_t wrong_count;
+    struct keys_point release;
+    struct keys_share share;
+};
+
+struct keys_stored {
+    struct ppn_hash network;
+    struct ppn_node_id self, first; /* `first` is the salt of all fingerprints here */
+    struct keys_settings settings;
+    struct keys_scalar release, earlier;
+    bool used;  /* there may be shares for `release` */
+    bool stale; /* a machine that left may have such a share, or `release` itself */
+    uint32_t count;
+    struct keys_stored_member members[KEYS_MEMBERS_MAX];
+    struct keys_history history;
+    struct attest_policy policy;
+    bool confirmed; /* the owner has sealed this machine here, with the paper of this key */
+};

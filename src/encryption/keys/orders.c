@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: ISC
+
+/* What other services and the owner ask of the core, and its errors as sentences. */
+
+#include <string.h>
+
+#include "base/log.h"
+#include "encryption/keys/keys_internal.h"
+#include "node/pool/pool.h"
+
+struct node_keys *node_keys_sealing(const struct node_keys *keys)
+{
+    return keys->sealing;
+}
+
+const struct node_keys *node_keys_for(const struct node_keys *keys, const struct ppn_vm_lock *lock)
+{
+    return ppn_vm_lock_sealed(lock) ? keys->sealing : keys;
+}
+
+bool node_keys_public(const struct node_keys *keys, struct keys_pool_public *key)
+{
+    const struct keys_settings *settings = keys != NULL ? keys_settings(keys->core) : NULL;
+    if (settings != NULL && key != NULL)
+        *key = settings->pool;
+    return settings != NULL;
+}
+
+bool node_keys_is_present(const struct node_keys *keys, const struct keys_pool_secret *secret)
+{
+    struct keys_pool_public typed = keys_pool_public(secret), key;
+    return node_keys_public(keys, &key) && memcmp(&typed, &key, sizeof(key)) == 0;
+}
+
+bool node_keys_default(const struct node_keys *keys)
+{
+    const struct keys_settings *settings = keys_settings(keys->core);
+    return settings != NULL && settings->by_default;
+}
+
+bool node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member)
+{
+    return keys_place(keys->core, member) == KEYS_AWAY;
+}
+
+bool node_keys_at_home(const struct node_keys *keys, const struct ppn_node_id *member)
+{
+    return keys_place(keys->core, member) == KEYS_HOME;
+}
+
+static bool is_old(const struct node_keys *keys, const struct ppn_node_id *member)
+{
+    int index = keys_view_find(&keys->view, member);
+    return index >= 0 && keys->view.members[index].old;
+}
+
+enum ppn_error node_keys_allows(const struct node_keys *keys, const struct ppn_node_id *member,
+                                struct ppn_failure *failure)
+{
+    const struct node_pool *pool = keys->config.pool;
+    char scratch[PPN_FINGERPRINT_TEXT];
+    enum keys_place place = keys_place(keys->core, member);
+    if (keys_settings(keys->core) == NULL || place == KEYS_HOME ||
+        ppn_node_id_equal(member, &pool->identity.id))
+        return PPN_OK;
+    const char *name = node_member_name(pool, member, scratch);
+    if (is_old(keys, member))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "the VM is encrypted, and the PPN of %s is too old to show that it is at "
+                        "home: upgrade it, or use another machine",
+                        name);
+    return ppn_fail(
+        failure, PPN_ERROR_UNAUTHORIZED,
+        "the VM is encrypted, and %s %s. On a machine at home: ppn unlock %s", name,
+        place == KEYS_AWAY ? "is on another network" : KEYS_NOT_HOME_YET " (try again soon)", name);
+}
+
+enum ppn_error node_keys_explain(const struct node_keys *keys, enum ppn_error error,
+                                 struct ppn_failure *failure)
+{
+    if (error == PPN_ERROR_BUSY)
+        return ppn_fail(failure, error, "another change of the keys is under way: try again");
+    if (error == PPN_ERROR_UNSUPPORTED)
+        return ppn_fail(failure, error,
+                        "this machine is rented, and must never see the paper or the pool's key: "
+                        "do this on a machine of your own");
+    if (error == PPN_ERROR_EXISTS)
+        return ppn_fail(failure, error,
+                        "the pool has a key already, from another paper; see ppn encryption");
+    if (keys->config.pool->phase != NODE_MEMBER)
+        return ppn_fail(failure, error, "this machine is no member of a pool; see ppn status");
+    return ppn_fail(failure, error, "the pool has no key yet: sudo ppn encryption on");
+}
+
+enum ppn_error node_keys_await(struct node_keys *keys, enum ppn_error error,
+                               node_keys_done_fn *done, void *context, struct ppn_failure *failure)
+{
+    if (error != PPN_OK)
+        return node_keys_explain(keys, error, failure);
+    keys->done = done;
+    keys->done_context = context;
+    return PPN_OK;
+}
+
+enum ppn_error node_keys_rotate(struct node_keys *keys, const struct keys_pool_secret *successor,
+                                node_keys_done_fn *done, void *context, struct ppn_failure *failure)
+{
+    enum ppn_error error = keys_rotate(keys->core, successor, node_keys_refreshed(keys));
+    if (error == PPN_ERROR_EXISTS)
+        return ppn_fail(failure, error, "the pool had this paper before: make a new one");
+    return node_keys_await(keys, error, done, context, failure);
+}
+
+enum ppn_error node_keys_switch_on(struct node_keys *keys, const struct keys_pool_secret *secret,
+                                   bool by_default, node_keys_done_fn *done, void *context,
+                                   struct ppn_failure *failure)
+{
+    enum ppn_error error =
+        keys_switch_on(keys->core, secret, by_default, node_keys_refreshed(keys));
+    return node_keys_await(keys, error, done, context, failure);
+}
+
+enum ppn_error node_keys_change(struct node_keys *keys, const struct node_keys_change *change,
+                                node_keys_done_fn *done, void *context, struct ppn_failure *failure)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    uint32_t culprit = 0;
+    struct keys_change made = {.sets_default = change->sets_default,
+                               .by_default = change->by_default,
+                               .sets_helpers = change->sets_helpers,
+                               .named_count = change->named_count};
+    if (change->named_count > KEYS_NAMED_MAX)
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "name at most %d helpers", KEYS_NAMED_MAX);
+    memcpy(made.named, change->named, sizeof(made.named));
+    enum ppn_error error = keys_change(keys->core, &made, &culprit, node_keys_refreshed(keys));
+    if (error != PPN_ERROR_INVALID)
+        return node_keys_await(keys, error, done, context, failure);
+    const struct ppn_node_id *id = &change->named[culprit];
+    const char *name = node_member_name(keys->config.pool, id, scratch);
+    if (is_old(keys, id))
+        return ppn_fail(failure, error, "the PPN of %s is too old to help: upgrade it first", name);
+    if (node_keys_away(keys, id))
+        return ppn_fail(failure, error, "%s is on another network; first run: ppn unlock %s", name,
+                        name);
+    return ppn_fail(failure, error,
+                    "%s must run and have room on its disk to become a helper; see ppn nodes",
+                    name);
+}
+
+enum ppn_error node_keys_unlock(struct node_keys *keys, const struct ppn_node_id *member,
+                                node_keys_done_fn *done, void *context, struct ppn_failure *failure)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const char *name = node_member_name(keys->config.pool, member, scratch);
+    if (is_old(keys, member))
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
+                        "the PPN of %s is too old for encrypted VMs: upgrade it first", name);
+    enum ppn_error error = keys_unlock(keys->core, member, node_keys_refreshed(keys));
+    if (error == PPN_ERROR_INVALID)
+        return ppn_fail(
+            failure, error,
+            "a machine cannot unlock itself. Run ppn unlock %s on a machine at home, or "
+            "here: sudo ppn unlock --paper",
+            name);
+    if (error == PPN_ERROR_UNAUTHORIZED)
+        return ppn_fail(failure, error,
+                        "this machine is on another network itself. Use a machine at home, or on "
+                        "%s: sudo ppn unlock --paper",
+                        name);
+    if (error == PPN_ERROR_UNREACHABLE)
+        return ppn_fail(failure, error, "%s does not run: switch it on first; see ppn nodes", name);
+    if (error == PPN_ERROR_NOT_FOUND)
+        return ppn_fail(failure, error, "%s is not among the %d members that share the pool's key",
+                        name, KEYS_MEMBERS_MAX);
+    if (error != PPN_OK)
+        return node_keys_explain(keys, error, failure);
+    ppn_log(PPN_LOG_INFO, "keys-unlock", "node=%s", name);
+    keys->unlocking = *member;
+    if (keys->sealing != NULL)
+        (void)!keys_unlock(keys->sealing->core, member, node_keys_refreshed(keys->sealing));
+    return node_keys_await(keys, PPN_OK, done, context, failure);
+}
+
+enum ppn_error node_keys_hold(struct node_keys *keys, const struct keys_pool_secret *secret,
+                              bool *own, struct ppn_failure *failure)
+{
+    enum ppn_error error = keys_hold(keys->core, secret, node_keys_refreshed(keys));
+    if (error != PPN_OK)
+        return node_keys_explain(keys, error, failure);
+    *own = node_keys_is_present(keys, secret);
+    ppn_log(PPN_LOG_INFO, "keys-paper", "own=%s", *own ? "yes" : "no");
+    return PPN_OK;
+}
+
+void node_keys_forget(struct node_keys *keys, const void *context)
+{
+    if (keys->done_context == context)
+        keys->done = NULL;
+    if (keys->sealing != NULL && keys->sealing->done_context == context)
+        keys->sealing->done = NULL;
+}
+
+void node_keys_admitted(struct node_keys *keys, const struct ppn_node_id *member)
+{
+    for (; keys != NULL; keys = keys->sealing)
+        keys_admitted(keys->core, member, os_now(keys->config.pool->loop));
+}

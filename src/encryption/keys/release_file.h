@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* STATE/release, and STATE/sealing for the sealing key: the settings, this machine's release key and its shares. It belongs to the
+ * machine, not to its identity, so `ppn-node --rejoin` leaves no second one behind.
+ *
+ * The file has two halves of a fixed size with the same content. Each is overwritten in place and
+ * synced before the other. So a change needs no free space, survives a power cut, and leaves no
+ * erased key in a block that was freed.
+ *
+ *   half  BLAKE2b-256 of the rest, generation (8 bytes), size (4), wire_keys_stored_encode, zeros */
+
+#include "base/error.h"
+#include "encryption/keys/core/keys_data.h"
+#include "os/os_file.h"
+
+struct node_release_file {
+    char directory[OS_PATH_MAX], path[OS_PATH_MAX];
+    uint64_t generation;
+    uint32_t older; /* the half that is written first */
+    bool whole;     /* both halves have this generation */
+};
+
+/* NOT_FOUND: there is no file. CORRUPT: both halves are damaged. VERSION: a later release wrote it.
+ * After the first two errors the file may still be written. */
+enum ppn_error node_release_read(struct node_release_file *file, const char *state_dir,
+                                 const char *name, struct keys_stored *stored,
+                                 struct ppn_failure *failure) PPN_CHECK;
+/* Blocks. It returns OK if at least one half reached the disk. */
+enum ppn_error node_release_write(struct node_release_file *file, const struct keys_stored *stored,
+                                  struct ppn_failure *failure) PPN_CHECK;

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: ISC
+#include "encryption/keys/rotation.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/features.h"
+#include "base/log.h"
+#include "encryption/keys/keys_internal.h"
+#include "encryption/keys/sealing.h"
+#include "host/advice.h"
+#include "node/pool/pool.h"
+#include "node/pool/shared_settings.h"
+#include "os/os_clock.h"
+
+enum { MS_A_SECOND = 1000 };
+
+static bool has_sealing_key(const struct node_keys *keys)
+{
+    return node_keys_public(keys->sealing, NULL);
+}
+
+/* An older member would stay with the old key, and wrap the keys of new VMs with it. */
+static enum ppn_error check_members(const struct node_pool *pool, struct ppn_failure *failure)
+{
+    static struct ppn_profile profile;
+    struct node_member member;
+    for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
+        if (!ppn_node_id_equal(&member.id, &pool->identity.id) &&
+            node_profile_by_id(pool, &member.id, &profile) &&
+            (profile.features & PPN_FEATURE_SEALING) == 0)
+            return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
+                            "the PPN of %s is too old to take a new key: upgrade it, or revoke it",
+                            member.name);
+    }
+    return PPN_OK;
+}
+
+enum ppn_error node_rotation_check(const struct node_keys *keys, struct ppn_failure *failure)
+{
+    const struct node_pool *pool = keys->config.pool;
+    if (pool->phase != NODE_MEMBER || !node_keys_public(keys, NULL))
+        return node_keys_explain(keys, PPN_ERROR_CONFLICT, failure);
+    if ((node_rights(pool) & PPN_RIGHT_RENTED) != 0)
+        return node_keys_explain(keys, PPN_ERROR_UNSUPPORTED, failure);
+    if (has_sealing_key(keys) && !node_keys_sealed(keys, NULL))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "the paper also opens sealed VMs, and this machine is not sealed. Make the "
+                        "new one on the screen of a sealed machine; see ppn nodes");
+    if (!node_shared_trusted(pool, &pool->identity.id) || node_keys_away(keys, &pool->identity.id))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "the others take a new key only from a machine that is on its usual "
+                        "network and has the right `operate`: use another one");
+    return check_members(pool, failure);
+}
+
+uint32_t node_rotation_allowed_s(const struct node_keys *keys)
+{
+    struct ppn_instant now = os_now(keys->config.pool->loop);
+    if (ppn_due(keys->new_paper_until, now))
+        return 0;
+    return (uint32_t)(ppn_to_ms(ppn_between(now, keys->new_paper_until)) / MS_A_SECOND);
+}
+
+bool node_rotation_needs_paper(const struct node_keys *keys)
+{
+    return (host_advice_on_os() || node_sealing_confirmed(keys)) &&
+           node_rotation_allowed_s(keys) == 0;
+}
+
+void node_rotation_allow(struct node_keys *keys)
+{
+    keys->new_paper_until =
+        ppn_after(os_now(keys->config.pool->loop), ppn_seconds(NODE_NEW_PAPER_S));
+}
+
+/* ---- the shared setting that tells people of the last rotation ---- */
+
+static void id_text(const struct keys_pool_public *key, char text[static PPN_HEX_MAX])
+{
+    uint8_t id[PPN_POOL_KEY_ID_SIZE];
+    keys_pool_id(key, id);
+    ppn_hex(id, sizeof(id), text);
+}
+
+/* The name has the id of the first new key of the rotation. It is looked up by the present key, so
+ * the setting of a rotation that failed before it replaced any key is never found. */
+static void name_setting(const struct keys_pool_public *key,
+                         char name[static NODE_SHARED_NAME_MAX + 1])
+{
+    char id[PPN_HEX_MAX];
+    id_text(key, id);
+    (void)snprintf(name, NODE_SHARED_NAME_MAX + 1, "rotation/%.16s", id);
+}
+
+static void write_setting(struct node_shared *shared, const struct keys_pool_secret *first,
+                          const struct keys_pool_secret *pool)
+{
+    char name[NODE_SHARED_NAME_MAX + 1], id[PPN_HEX_MAX];
+    struct keys_pool_public first_key = keys_pool_public(first), pool_key = keys_pool_public(pool);
+    struct ppn_failure failure;
+    name_setting(&first_key, name);
+    id_text(&pool_key, id);
+    json_t *value =
+        json_pack("{ss sI}", "pool_key_id", id, "unix_ms", (json_int_t)os_clock_wall().unix_ms);
+    if (value != NULL &&
+        node_shared_set(shared, name, value, NODE_SHARED_ALL, NULL, NULL, &failure) != PPN_OK)
+        ppn_log(PPN_LOG_WARN, "keys-unstored", "text=\"%s\"", failure.text);
+    json_decref(value);
+}
+
+static const json_t *read_setting(const struct node_keys *keys, const struct node_shared *shared)
+{
+    char name[NODE_SHARED_NAME_MAX + 1];
+    struct keys_pool_public key;
+    if (!node_keys_public(keys, &key))
+        return NULL;
+    name_setting(&key, name);
+    return node_shared_get(shared, name);
+}
+
+struct node_rotation node_rotation_last(const struct node_keys *keys,
+                                        const struct node_shared *shared)
+{
+    struct ppn_vm_lock lock = {0};
+    struct node_rotation last = {0};
+    const json_t *value = read_setting(keys->sealing, shared);
+    value = value != NULL ? value : read_setting(keys, shared);
+    const char *id = json_string_value(json_object_get(value, "pool_key_id"));
+    if (id == NULL || ppn_unhex(id, lock.pool_key_id, sizeof(lock.pool_key_id)) != PPN_OK)
+        return last;
+    last.unix_ms = json_integer_value(json_object_get(value, "unix_ms"));
+    last.unfinished = !node_keys_fit(keys, &lock);
+    memcpy(last.pool_key_id, lock.pool_key_id, sizeof(last.pool_key_id));
+    return last;
+}
+
+/* ---- the request ---- */
+
+/* If the pool has a sealing key, the paper is compared with that. Root on any member can replace the
+ * pool key, and would then have a paper that fits it. */
+static enum ppn_error check_paper(const struct node_keys *keys, const struct node_paper *present,
+                                  struct ppn_failure *failure)
+{
+    if (present == NULL && node_rotation_needs_paper(keys))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "on PPN OS this takes the present paper. If that is lost, first allow a "
+                        "new paper for this machine in the page");
+    if (present != NULL &&
+        !(has_sealing_key(keys) ? node_keys_is_present(keys->sealing, &present->sealing)
+                                : node_keys_is_present(keys, &present->pool)))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "that is not the paper of this pool's encrypted VMs: use the newest one");
+    return PPN_OK;
+}
+
+enum ppn_error node_rotation_begin(struct node_keys *keys, struct node_shared *shared,
+                                   const struct node_paper *next, const struct node_paper *present,
+                                   node_keys_done_fn *done, void *context,
+                                   struct ppn_failure *failure)
+{
+    bool both = has_sealing_key(keys);
+    const struct keys_pool_secret *first = both ? &next->sealing : &next->pool;
+    enum ppn_error error = node_rotation_check(keys, failure);
+    if (error == PPN_OK)
+        error = check_paper(keys, present, failure);
+    if (error == PPN_OK && sodium_is_zero(first->bytes, KEYS_SIZE) == 1)
+        error = ppn_fail(failure, PPN_ERROR_INVALID, "the body lacks a key of the new paper");
+    if (error == PPN_OK)
+        error = node_keys_rotate(both ? keys->sealing : keys, first, done, context, failure);
+    if (error != PPN_OK)
+        return error;
+    keys->new_paper_until = (struct ppn_instant){0};
+    if (!node_keys_is_present(keys, &next->pool))
+        write_setting(shared, first, &next->pool);
+    return PPN_OK;
+}

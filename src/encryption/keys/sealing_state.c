@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: ISC
+
+/* Whether a machine is sealed, and what people are told if it is not. */
+
+#include "encryption/keys/keys_internal.h"
+#include "encryption/keys/sealing.h"
+#include "node/pool/pool.h"
+
+#define SEAL_AGAIN "press p, then s, on its screen"
+#define REPAIR     "repair it with a PPN OS stick. Only after that, " SEAL_AGAIN
+#define IF_IT_WAS_YOU                                                                              \
+    "if you know why, accept that in the page, or " SEAL_AGAIN ". If not, revoke the machine"
+
+static const struct node_sealing_state verdicts[] = {
+    [ATTEST_UNPINNED] = {false, false, "unsealed", "nobody has sealed it yet", SEAL_AGAIN},
+    [ATTEST_NO_QUOTE] = {false, true, "no-quote", "its TPM has not shown what it runs",
+                         "wait a minute. If that stays, " REPAIR},
+    [ATTEST_BAD_QUOTE] = {false, true, "bad-quote",
+                          "its TPM does not confirm what it claims to run", REPAIR},
+    [ATTEST_OLD_QUOTE] = {false, true, "old-quote", "it shows only an old quote of its TPM",
+                          "wait a minute. If that stays, " REPAIR},
+    [ATTEST_OTHER_TPM] = {false, true, "other-tpm", "it has another TPM than when it was sealed",
+                          "if you have put its disk into another machine, " SEAL_AGAIN
+                          ". If not, revoke it"},
+    [ATTEST_COMMAND_LINE] = {false, true, "other-command-line",
+                             "its kernel's command line was changed", REPAIR},
+    [ATTEST_OTHER_SYSTEM] = {false, true, "other-system",
+                             "its root, kernel or initrd was changed, or its release is withdrawn",
+                             REPAIR},
+    [ATTEST_OTHER_STATE] = {false, true, "other-state", "its disk has been replaced by another one",
+                            "type no paper there. Revoke it, and take its VMs over"},
+    [ATTEST_OTHER_LOADER] = {false, true, "other-loader", "its boot loader was changed",
+                             "if you have repaired it with a stick, " SEAL_AGAIN
+                             ". If not, " REPAIR},
+    [ATTEST_OTHER_FIRMWARE] = {false, true, "other-firmware", "its firmware has changed",
+                               IF_IT_WAS_YOU},
+    [ATTEST_OTHER_OPTION_ROMS] = {false, true, "other-option-roms",
+                                  "a card or a dock has changed, or a driver was put on its disk",
+                                  IF_IT_WAS_YOU},
+    [ATTEST_GOOD] = {true, true, "sealed", "", ""}};
+
+static const struct node_sealing_state obstacles[] = {
+    [PPN_SEALABLE_NO_OS] = {false, false, "no-os", "it runs Debian, where root can log in",
+                            "move its VMs away, and install PPN OS"},
+    [PPN_SEALABLE_NO_UEFI] = {false, false, "no-uefi", "it boots by BIOS, which measures nothing",
+                              "switch its firmware to UEFI, if it has that"},
+    [PPN_SEALABLE_NO_TPM] = {false, false, "no-tpm", "it has no TPM 2.0 that works",
+                             "look in its firmware's settings for TPM, PTT or fTPM, and SHA-256"},
+    [PPN_SEALABLE_NO_IOMMU] = {false, false, "no-iommu",
+                               "it has no IOMMU, so a device could read its memory",
+                               "switch on VT-d or AMD-Vi in its firmware's settings"},
+    [PPN_SEALABLE_NO_UKI] = {false, false, "no-uki", "its TPM does not measure its initrd",
+                             "restart it. With Secure Boot, first press b on its screen"},
+    [PPN_SEALABLE_OTHER] = {false, false, "unknown", "this PPN is too old to know why",
+                            "ask on another machine"}};
+
+static const struct node_sealing_state rented = {
+    false, false, "rented", "it is rented, and nothing stops its provider", "use one of your own"};
+static const struct node_sealing_state off = {false, true, "off", "it does not run",
+                                              "switch it on"};
+
+struct node_sealing_state node_sealing_verdict(enum attest_verdict verdict)
+{
+    return verdicts[verdict];
+}
+
+static enum attest_verdict verdict_on(const struct node_keys *keys,
+                                      const struct ppn_node_id *member,
+                                      const struct attest_boot **boot)
+{
+    if (keys->sealing == NULL)
+        return ATTEST_UNPINNED;
+    return keys_verdict_on(keys->sealing->core,
+                           member != NULL ? member : &keys->config.pool->identity.id, boot);
+}
+
+bool node_keys_sealed(const struct node_keys *keys, const struct ppn_node_id *member)
+{
+    return verdict_on(keys, member, NULL) == ATTEST_GOOD;
+}
+
+struct node_sealing_state node_sealing_state(const struct node_keys *keys,
+                                             const struct ppn_node_id *member)
+{
+    static struct ppn_profile profile;
+    const struct node_pool *pool = keys->config.pool;
+    enum attest_verdict verdict = verdict_on(keys, member, NULL);
+    bool self = ppn_node_id_equal(member, &pool->identity.id);
+    struct node_member found;
+    if (node_member_by_id(pool, member, &found) && (found.rights & PPN_RIGHT_RENTED) != 0)
+        return rented;
+    if (verdict == ATTEST_NO_QUOTE && !self && !node_member_alive(pool, member))
+        return off;
+    if (verdict > ATTEST_NO_QUOTE || (!self && !node_profile_by_id(pool, member, &profile)))
+        return verdicts[verdict];
+    enum ppn_sealable sealable = self ? pool->profile.sealable : profile.sealable;
+    struct node_sealing_state state =
+        sealable == PPN_SEALABLE_YES ? verdicts[verdict] : obstacles[sealable];
+    state.pinned = verdicts[verdict].pinned;
+    return state;
+}
+
+const struct attest_policy *node_sealing_policy(const struct node_keys *keys)
+{
+    static const struct attest_policy empty;
+    return keys->sealing != NULL ? keys_policy(keys->sealing->core) : &empty;
+}
+
+bool node_sealing_confirmed(const struct node_keys *keys)
+{
+    return keys->sealing != NULL && keys_confirmed(keys->sealing->core);
+}
+
+const struct attest_boot *node_sealing_boot(const struct node_keys *keys,
+                                            const struct ppn_node_id *member)
+{
+    const struct attest_boot *boot = NULL;
+    (void)verdict_on(keys, member, &boot);
+    return boot;
+}

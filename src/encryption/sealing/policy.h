@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What the routes that change the policy share. */
+
+#include "encryption/keys/sealing.h"
+#include "node/api/action.h"
+
+/* Copies the policy for a caller with authority. False: the request was answered with an error. */
+bool sealing_edit(const struct node_call *call, struct attest_policy *policy);
+/* Signs the copy, and answers the request. */
+void sealing_store(const struct node_call *call, const struct attest_policy *policy);
+
+/* The policy's devices, as GET /v1/sealing lists them. */
+json_t *sealing_devices_json(const struct node_flows *flows);

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The requests of locked machines for the key of their state, as one member keeps them in memory.
+ * A request is named by its machine and by the asker, a key that the machine has just made. The
+ * machine repeats it every few seconds. This is a pure core, and sees keys only in sealed boxes.
+ *
+ *     FREE --asked--> WAITING --the owner agrees, here or on a trusted member--> AGREED
+ *                        '-----he refuses, likewise----------------------------> REFUSED
+ *     any state --not repeated for STATE_KEY_EXPIRY_S--> FREE
+ *
+ * Invariants:
+ *   1. Only a trusted member decides, and only for the request whose words the owner names.
+ *   2. A decision is final for that asker, and holds for no other.
+ *   3. A machine that is no member gets nothing, even after the owner has agreed.
+ *
+ *   failure                              result
+ *   a member restarts                    the request comes again; the owner must decide again
+ *   the locked machine restarts          it asks with other words, and the old request expires
+ *   a machine has too many requests      the next one is turned away, and repeated later
+ *   the member joined after the wrap     it has no box, and says to agree on another one */
+
+#include "base/error.h"
+#include "base/id.h"
+#include "base/time.h"
+#include "encryption/attest/attest.h"
+
+enum {
+    STATE_KEY_REQUESTS_MAX = 16,
+    STATE_KEY_REQUESTS_PER_MACHINE = 4,
+    STATE_KEY_EXPIRY_S = 50,
+    STATE_KEY_WORDS_TEXT = 42,
+    STATE_KEY_BOX_SIZE = 128
+};
+
+/* A state key and the id of its machine, sealed to one recipient (state_key/wrap/wrap.h). */
+struct state_key_box {
+    uint8_t bytes[STATE_KEY_BOX_SIZE];
+};
+
+enum state_key_state { STATE_KEY_FREE, STATE_KEY_WAITING, STATE_KEY_AGREED, STATE_KEY_REFUSED };
+
+struct state_key_request {
+    enum state_key_state state;
+    struct ppn_node_id machine, asker;
+    char words[STATE_KEY_WORDS_TEXT];
+    struct state_key_box own;    /* sealed to this member; zero: there is none */
+    struct state_key_box answer; /* AGREED: sealed to the asker */
+    struct ppn_instant expires;
+    enum attest_verdict quote; /* GOOD: a TPM vouches for `boot`, to this asker. Else why not */
+    struct attest_boot boot;
+};
+
+/* The caller zeroes it. A request keeps its place in the table. */
+struct state_key_requests {
+    struct state_key_request rows[STATE_KEY_REQUESTS_MAX];
+};
+
+/* NULL: there is none. */
+struct state_key_request *state_key_find(struct state_key_requests *requests,
+                                         const struct ppn_node_id *machine,
+                                         const struct ppn_node_id *asker);
+
+/* Adds or repeats a request, and returns its row. A repetition changes only the expiry.
+ * NULL: REFUSED, because the machine is no member, or BUSY. */
+struct state_key_request *state_key_asked(struct state_key_requests *requests,
+                                          struct ppn_instant now,
+                                          const struct state_key_request *asked, bool is_member,
+                                          struct ppn_failure *failure);
+
+/* The waiting request of the machine that has these words. NULL: NOT_FOUND. */
+struct state_key_request *state_key_by_words(struct state_key_requests *requests,
+                                             const struct ppn_node_id *machine, const char *words,
+                                             struct ppn_failure *failure);
+
+/* Takes the decision of a member, which may be this one. `answer` NULL is a refusal. Returns whether
+ * the request has changed. */
+bool state_key_decide(struct state_key_request *request, bool by_trusted,
+                      const struct state_key_box *answer);
+
+/* Returns whether a request has ended. */
+bool state_key_expire(struct state_key_requests *requests, struct ppn_instant now);

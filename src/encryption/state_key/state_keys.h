@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The shell of state_key/core/requests.h. The member that a locked machine reaches passes its
+ * request on to all others, and keeps their decision for the machine's next try. */
+
+#include "admission/crypto.h"
+#include "encryption/keys/sealing.h"
+#include "encryption/state_key/core/requests.h"
+
+struct node_flows;
+struct node_state_keys;
+
+/* NULL: out of memory. */
+struct node_state_keys *node_state_keys_open(const struct node_flows *flows);
+/* NULL is allowed. */
+void node_state_keys_close(struct node_state_keys *keys);
+
+/* Takes a request. `direct`: it comes from the machine itself, and is passed on. Returns its row,
+ * or NULL after a failure. */
+const struct state_key_request *node_state_keys_ask(struct node_state_keys *keys,
+                                                    const struct ppn_node_id *asker,
+                                                    struct ppn_slice bytes, bool direct,
+                                                    struct ppn_failure *failure);
+
+/* The owner agrees to the request with these words. With NULL he refuses all of that machine.
+ * `sealed`: he speaks as node_request_is_sealed demands, which a sealed machine's key takes. */
+enum ppn_error node_state_keys_decide(struct node_state_keys *keys,
+                                      const struct ppn_node_id *machine, const char *words,
+                                      bool sealed, struct ppn_failure *failure) PPN_CHECK;
+
+/* The requests that wait: start with *cursor = 0; NULL at the end. `keys` may be NULL. */
+const struct state_key_request *node_state_keys_next(const struct node_state_keys *keys,
+                                                     uint32_t *cursor);
+
+/* Why a sealed machine is locked. `pinned` is false for any other one. `sealed` means that it may get
+ * its key: it runs an approved release, and only its firmware or its TPM's content has changed. */
+struct node_sealing_state node_state_keys_cause(const struct node_state_keys *keys,
+                                                const struct state_key_request *request);
+
+/* Tells the pool the public half of a recovery key, unless it knows it or has no such key. */
+void node_state_keys_offer(struct node_state_keys *keys, const struct admission_key *recovery);
