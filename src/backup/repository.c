@@ -119,7 +119,7 @@ static enum ppn_error check_member(const struct node_pool *pool,
     char scratch[PPN_FINGERPRINT_TEXT];
     const char *name = node_member_name(pool, member, scratch);
     struct ppn_profile profile;
-    uint32_t needed =
+    uint64_t needed =
         restic_repository_version(repo) > 1 ? PPN_FEATURE_BACKUP_REPOSITORIES : PPN_FEATURE_BACKUPS;
     if (!node_profile_by_id(pool, member, &profile))
         return ppn_fail(failure, PPN_ERROR_UNREACHABLE,

@@ -38,20 +38,24 @@ static const struct words {
     {"apps", "run, hold or update an app"},
     {"restore-in-place", "restore in place, or read files in backups and snapshots"},
     {"maintenance", "show its journal or checks, reboot, or set a guest's password"},
+    {"problems", "list its problems and their next steps"},
 };
 
-static const struct words *words_of(uint32_t features)
+_Static_assert(PPN_FEATURE(sizeof(words) / sizeof(words[0])) - 1 == PPN_FEATURES_ALL,
+               "each feature has its words");
+
+static const struct words *words_of(uint64_t features)
 {
     PPN_ASSERT((features & PPN_FEATURES_ALL) != 0);
-    return &words[__builtin_ctz(features)];
+    return &words[__builtin_ctzll(features)];
 }
 
-const char *ppn_feature_name(uint32_t features)
+const char *ppn_feature_name(uint64_t features)
 {
     return words_of(features)->name;
 }
 
-const char *ppn_feature_text(uint32_t features)
+const char *ppn_feature_text(uint64_t features)
 {
     return words_of(features)->text;
 }

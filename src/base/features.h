@@ -5,47 +5,50 @@
  * older node skips the fields that it does not know. So each node announces its features in its
  * profile, and a request goes only to a node that has those that it needs.
  *
- * The bits are sent: a new feature takes a free one, and none is ever used again. */
+ * The bits are sent: a new feature takes the next one, up to 62, and none is ever used again. */
 
 #include <stdint.h>
 
-enum ppn_feature {
-    PPN_FEATURE_ROOT_LOGIN = 1 << 0,      /* the user of a VM may be root */
-    PPN_FEATURE_DEFAULT_DISK = 1 << 1,    /* it chooses the disk size if the request has none */
-    PPN_FEATURE_GRACEFUL_REMOVE = 1 << 2, /* it shuts a guest down before it removes the VM */
-    PPN_FEATURE_GUEST_PROBLEMS = 1 << 3,  /* it reports a failed boot or cloud-init */
-    PPN_FEATURE_UEFI = 1 << 4,     /* it boots a VM by UEFI, if its load says that it has OVMF */
-    PPN_FEATURE_TRANSFER = 1 << 5, /* it sends and receives large files on their own connections */
-    PPN_FEATURE_VM_CHANGES = 1 << 6,  /* tasks; resize, rename, snapshots, clone, export, import */
-    PPN_FEATURE_MOVE = 1 << 7,        /* it gives VMs to other nodes, and receives them */
-    PPN_FEATURE_REPLICAS = 1 << 8,    /* it sends, holds and starts replicas */
-    PPN_FEATURE_LEASES = 1 << 9,      /* it is a voter, and honours leases */
-    PPN_FEATURE_BACKUPS = 1 << 10,    /* it makes, restores and tests backups */
-    PPN_FEATURE_ALERTS = 1 << 11,     /* it keeps the pool's shared settings, and sends alerts */
-    PPN_FEATURE_SCREEN = 1 << 12,     /* it shows a VM's screen, and installs from an ISO */
-    PPN_FEATURE_TPM = 1 << 13,        /* it keeps a VM's TPM, if its load says that it has swtpm */
-    PPN_FEATURE_METRICS = 1 << 14,    /* it keeps a day of metrics, and a history of requests */
-    PPN_FEATURE_WEB = 1 << 15,        /* it serves the page to devices that have the right */
-    PPN_FEATURE_ENCRYPTION = 1 << 16, /* it runs and holds encrypted VMs, and helps to open them */
-    PPN_FEATURE_CPU_TYPES = 1 << 17,  /* it gives a VM the CPU of its config */
-    PPN_FEATURE_BACKUP_REPOSITORIES = 1 << 18, /* it reads repositories of version 2 */
-    PPN_FEATURE_BACKUP_STREAMS = 1 << 19,      /* it sends backups through tunnels */
-    PPN_FEATURE_DISK_IMPORT = 1 << 20,         /* it makes a VM from the raw bytes of a disk */
-    PPN_FEATURE_MOVE_TO_REPLICA = 1 << 21,     /* it builds a VM that moves here on its replica */
-    PPN_FEATURE_REPLICA_SNAPSHOTS = 1 << 22,   /* it sends and holds the snapshots of replicas */
-    PPN_FEATURE_PEOPLE = 1 << 23,              /* it lets a person's devices reach her VMs */
-    PPN_FEATURE_HTTPS = 1 << 24,               /* it serves the page by HTTPS */
-    PPN_FEATURE_OS_RELEASES = 1 << 25,         /* it passes on releases of PPN OS */
-    PPN_FEATURE_STATE_KEYS = 1 << 26,          /* it helps a locked PPN OS to open its state */
-    PPN_FEATURE_SEALING = 1 << 27,             /* it checks quotes, and takes a new pool key */
-    PPN_FEATURE_APPS = 1 << 28,                /* it runs apps, and updates guests */
-    PPN_FEATURE_RESTORE_IN_PLACE = 1 << 29,    /* it restores a backup into an existing VM */
-    PPN_FEATURE_MAINTENANCE = 1 << 30          /* it shows its journal and checks, and reboots */
-};
+/* clang-format off */
+#define PPN_FEATURE(bit) (UINT64_C(1) << (bit))
 
-enum { PPN_FEATURES_ALL = INT32_MAX };
+#define PPN_FEATURE_ROOT_LOGIN          PPN_FEATURE(0)  /* the user of a VM may be root */
+#define PPN_FEATURE_DEFAULT_DISK        PPN_FEATURE(1)  /* it chooses the disk size if the request has none */
+#define PPN_FEATURE_GRACEFUL_REMOVE     PPN_FEATURE(2)  /* it shuts a guest down before it removes the VM */
+#define PPN_FEATURE_GUEST_PROBLEMS      PPN_FEATURE(3)  /* it reports a failed boot or cloud-init */
+#define PPN_FEATURE_UEFI                PPN_FEATURE(4)  /* it boots a VM by UEFI, if its load says that it has OVMF */
+#define PPN_FEATURE_TRANSFER            PPN_FEATURE(5)  /* it sends and receives large files on their own connections */
+#define PPN_FEATURE_VM_CHANGES          PPN_FEATURE(6)  /* tasks; resize, rename, snapshots, clone, export, import */
+#define PPN_FEATURE_MOVE                PPN_FEATURE(7)  /* it gives VMs to other nodes, and receives them */
+#define PPN_FEATURE_REPLICAS            PPN_FEATURE(8)  /* it sends, holds and starts replicas */
+#define PPN_FEATURE_LEASES              PPN_FEATURE(9)  /* it is a voter, and honours leases */
+#define PPN_FEATURE_BACKUPS             PPN_FEATURE(10) /* it makes, restores and tests backups */
+#define PPN_FEATURE_ALERTS              PPN_FEATURE(11) /* it keeps the pool's shared settings, and sends alerts */
+#define PPN_FEATURE_SCREEN              PPN_FEATURE(12) /* it shows a VM's screen, and installs from an ISO */
+#define PPN_FEATURE_TPM                 PPN_FEATURE(13) /* it keeps a VM's TPM, if its load says that it has swtpm */
+#define PPN_FEATURE_METRICS             PPN_FEATURE(14) /* it keeps a day of metrics, and a history of requests */
+#define PPN_FEATURE_WEB                 PPN_FEATURE(15) /* it serves the page to devices that have the right */
+#define PPN_FEATURE_ENCRYPTION          PPN_FEATURE(16) /* it runs and holds encrypted VMs, and helps to open them */
+#define PPN_FEATURE_CPU_TYPES           PPN_FEATURE(17) /* it gives a VM the CPU of its config */
+#define PPN_FEATURE_BACKUP_REPOSITORIES PPN_FEATURE(18) /* it reads repositories of version 2 */
+#define PPN_FEATURE_BACKUP_STREAMS      PPN_FEATURE(19) /* it sends backups through tunnels */
+#define PPN_FEATURE_DISK_IMPORT         PPN_FEATURE(20) /* it makes a VM from the raw bytes of a disk */
+#define PPN_FEATURE_MOVE_TO_REPLICA     PPN_FEATURE(21) /* it builds a VM that moves here on its replica */
+#define PPN_FEATURE_REPLICA_SNAPSHOTS   PPN_FEATURE(22) /* it sends and holds the snapshots of replicas */
+#define PPN_FEATURE_PEOPLE              PPN_FEATURE(23) /* it lets a person's devices reach her VMs */
+#define PPN_FEATURE_HTTPS               PPN_FEATURE(24) /* it serves the page by HTTPS */
+#define PPN_FEATURE_OS_RELEASES         PPN_FEATURE(25) /* it passes on releases of PPN OS */
+#define PPN_FEATURE_STATE_KEYS          PPN_FEATURE(26) /* it helps a locked PPN OS to open its state */
+#define PPN_FEATURE_SEALING             PPN_FEATURE(27) /* it checks quotes, and takes a new pool key */
+#define PPN_FEATURE_APPS                PPN_FEATURE(28) /* it runs apps, and updates guests */
+#define PPN_FEATURE_RESTORE_IN_PLACE    PPN_FEATURE(29) /* it restores a backup into an existing VM */
+#define PPN_FEATURE_MAINTENANCE         PPN_FEATURE(30) /* it shows its journal and checks, and reboots */
+#define PPN_FEATURE_PROBLEMS            PPN_FEATURE(31) /* it gives problems and next steps as data */
+/* clang-format on */
+
+#define PPN_FEATURES_ALL (PPN_FEATURE(32) - 1)
 
 /* Both describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The name is
  * the word in JSON ("root-login"). The text completes "it cannot ...". */
-const char *ppn_feature_name(uint32_t features);
-const char *ppn_feature_text(uint32_t features);
+const char *ppn_feature_name(uint64_t features);
+const char *ppn_feature_text(uint64_t features);

@@ -32,7 +32,7 @@ bool ppn_demand_uses(const struct ppn_demand *demand, const struct ppn_hash *has
     return ppn_hash_equal(&demand->image_hash, hash);
 }
 
-uint32_t ppn_demand_features(const struct ppn_demand *demand)
+uint64_t ppn_demand_features(const struct ppn_demand *demand)
 {
     return (demand->firmware == PPN_FIRMWARE_UEFI ? PPN_FEATURE_UEFI : 0U) |
            (ppn_demand_by_hand(demand) ? PPN_FEATURE_SCREEN : 0U) |

@@ -79,7 +79,7 @@ struct ppn_cd ppn_demand_file(const struct ppn_demand *demand, uint32_t number);
 bool ppn_demand_uses(const struct ppn_demand *demand, const struct ppn_hash *hash);
 
 /* The PPN_FEATURE_* that a node needs for the devices and the app of such a VM. */
-uint32_t ppn_demand_features(const struct ppn_demand *demand);
+uint64_t ppn_demand_features(const struct ppn_demand *demand);
 
 /* All that was asked for. It goes wherever the VM goes. */
 struct ppn_vm_config {

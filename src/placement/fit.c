@@ -41,7 +41,7 @@ void placement_features(const struct ppn_vm_spec *spec, struct placement_request
     request->features_preferred = PPN_FEATURES_ALL;
 }
 
-uint32_t placement_features_lacking(const struct ppn_profile *profile,
+uint64_t placement_features_lacking(const struct ppn_profile *profile,
                                     const struct placement_request *request)
 {
     return (request->features_required | ppn_demand_features(request->demand)) & ~profile->features;

@@ -70,8 +70,8 @@ struct placement_request {
     const struct ppn_demand *demand;
     const char *arch;            /* of the image, as `uname -m` says it; "" : any */
     uint32_t asker_rights;       /* of the member that asks */
-    uint32_t features_required;  /* PPN_FEATURE_*: a node without one of them does not fit */
-    uint32_t features_preferred; /* a node without one of them ranks lower */
+    uint64_t features_required;  /* PPN_FEATURE_*: a node without one of them does not fit */
+    uint64_t features_preferred; /* a node without one of them ranks lower */
 };
 
 /* Why a node cannot take a VM, in the order in which the rules are checked. Up to DISK_TOTAL, only
@@ -161,7 +161,7 @@ uint64_t placement_memory_need_bytes(const struct ppn_demand *demand, bool emula
 /* Sets the features of `request` that a node must or should have to carry out all of `spec`. */
 void placement_features(const struct ppn_vm_spec *spec, struct placement_request *request);
 /* What the request or the VM's devices need, and the node does not have. */
-uint32_t placement_features_lacking(const struct ppn_profile *profile,
+uint64_t placement_features_lacking(const struct ppn_profile *profile,
                                     const struct placement_request *request);
 
 /* Whether this VM would run under TCG on a node with this profile. */

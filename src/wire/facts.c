@@ -16,10 +16,11 @@ enum {
     FLAG_SWTPM = 32,
     FLAG_ORPHANS = 64,
     FLAG_CLEAR_SWAP = 128,
+    FIRST_WORD_FEATURES = 31,
     CANDIDATE_SIZE = 1 + WIRE_SIZE_ENDPOINT + 1,
     /* The fields after the image tags. */
     TAIL_SIZE = 3 * WIRE_SIZE_U16 + 1 + PPN_CLOUD_MAX + WIRE_SIZE_U32 + 2 * WIRE_SIZE_U8 +
-                2 + PPN_IMAGE_TAG_SIZE + WIRE_SIZE_U32 + 1,
+                2 + PPN_IMAGE_TAG_SIZE + WIRE_SIZE_U32 + 1 + WIRE_SIZE_U32,
     /* A label's own array header and its two string headers at their longest. */
     LABEL_OVERHEAD = 5,
     /* Everything but labels and image tags, at its largest. The array header takes 3 bytes. */
@@ -92,7 +93,11 @@ static void cpu_type(struct wire_codec *c, struct ppn_profile *profile)
 static void profile_fields(struct wire_codec *c, struct ppn_profile *profile)
 {
     size_t start = c->writer ? c->writer->size : 0;
-    wire_message(c, FACTS_MAJOR, 23);
+    /* Older nodes read the features as a number of 32 bits, so the later ones have a word of their
+     * own. */
+    uint32_t features = (uint32_t)(profile->features & INT32_MAX);
+    uint32_t later_features = (uint32_t)(profile->features >> FIRST_WORD_FEATURES);
+    wire_message(c, FACTS_MAJOR, 24);
     wire_text(c, profile->arch, PPN_ARCH_MAX);
     wire_text(c, profile->version, PPN_VERSION_MAX);
     wire_u32(c, &profile->cpus);
@@ -114,7 +119,7 @@ static void profile_fields(struct wire_codec *c, struct ppn_profile *profile)
     if (wire_more(c))
         wire_text(c, profile->cloud, PPN_CLOUD_MAX);
     if (wire_more(c))
-        wire_u32(c, &profile->features);
+        wire_u32(c, &features);
     if (wire_more(c))
         wire_u8(c, &profile->vcpus_per_cpu, UINT8_MAX);
     if (wire_more(c))
@@ -125,6 +130,10 @@ static void profile_fields(struct wire_codec *c, struct ppn_profile *profile)
         wire_u32(c, &profile->os_packages_day);
     if (wire_more(c))
         wire_enum(c, &profile->sealable, PPN_SEALABLE_OTHER, PPN_SEALABLE_OTHER);
+    if (wire_more(c))
+        wire_u32(c, &later_features);
+    if (!c->writer)
+        profile->features = (features & INT32_MAX) | (uint64_t)later_features << FIRST_WORD_FEATURES;
     wire_end(c);
 }
 

@@ -13,7 +13,7 @@ struct call {
 };
 
 enum ppn_error node_check_features(const struct node_pool *pool, const struct ppn_node_id *member,
-                                   uint32_t features, struct ppn_failure *failure)
+                                   uint64_t features, struct ppn_failure *failure)
 {
     struct ppn_profile profile;
     char scratch[PPN_FINGERPRINT_TEXT];
@@ -23,7 +23,7 @@ enum ppn_error node_check_features(const struct node_pool *pool, const struct pp
     if (!node_profile_by_id(pool, member, &profile))
         return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
                         "%s was not heard yet; try again when ppn nodes shows it alive", name);
-    uint32_t missing = features & ~profile.features;
+    uint64_t missing = features & ~profile.features;
     if (missing != 0)
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                         "%s runs an older version of PPN, so it cannot %s: upgrade %s", name,

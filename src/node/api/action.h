@@ -35,7 +35,7 @@ struct node_action {
     /* For a route that needs none of the common work. Then no other field is set. */
     struct api_handler direct;
 
-    uint32_t feature; /* PPN_FEATURE_* that the VM's node needs; 0: none */
+    uint64_t feature; /* PPN_FEATURE_* that the VM's node needs; 0: none */
     bool task;       /* the body has the field "id"; a repeated request gets the first one's task */
     bool while_held; /* allowed even while a task holds the VM */
     bool no_vm;      /* not about an existing VM: `run` is called at the node that is asked */
@@ -73,7 +73,7 @@ void node_serve_task(struct api_request *request, const struct node_task *task);
 
 /* UNSUPPORTED unless the member announces the features; the text names it and says to upgrade. */
 enum ppn_error node_check_features(const struct node_pool *pool, const struct ppn_node_id *member,
-                                   uint32_t features, struct ppn_failure *failure) PPN_CHECK;
+                                   uint64_t features, struct ppn_failure *failure) PPN_CHECK;
 
 /* Does the common work for an action that is not `direct`. */
 void node_serve_action(const struct node_flows *flows, struct api_request *request,
