@@ -3193,6 +3193,18 @@ components:
       properties:
         code: { type: string, description: one of the words above }
         message: { type: string, description: "what happened and what to do next, for people" }
+        cause_code: { type: string, description: "a stable word, where a program needs more than the code" }
+        next: { $ref: '#/components/schemas/Step' }
+        other: { $ref: '#/components/schemas/Step' }
+    Step:
+      type: object
+      description: Something that the owner can do. As `other` it is what to do instead of `next`, or after it.
+      required: [action, arguments, command]
+      properties:
+        action: { type: string, description: "a stable word, such as takeover; later versions add more" }
+        arguments: { type: object, additionalProperties: { type: string }, description: "such as node or vm; one that the owner has to choose is missing" }
+        command: { type: string, description: the step as the text beside it gives it }
+        without_shell: { type: string, description: "the key on a machine's screen, or the place on the page; missing if the step needs a terminal" }
     Figures:
       type: object
       required: [id, name, status, cpus, memory_total_bytes, disk_total_bytes]

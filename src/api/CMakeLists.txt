@@ -1,5 +1,5 @@
 # What server and client share.
-ppn_library(api_words SOURCES api_names.c api_queue.c api_route_table.c LINK ppn_base PkgConfig::JANSSON)
+ppn_library(api_words SOURCES api_names.c api_queue.c api_route_table.c LINK ppn_advice_json PkgConfig::JANSSON)
 
 ppn_library(api
     SOURCES api_actor.c api_console.c api_fields.c api_json.c api_json_alarm.c api_json_image.c api_json_port.c api_json_vm.c api_parse.c api_parse_vm.c api_reply.c

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "api/api_internal.h"
+#include "base/advice_json.h"
 #include "base/assert.h"
 
 enum { LINE_MAX_BYTES = 1024 * 1024, HEAD_MAX = 8192, URL_MAX = 2048, ACTOR_MAX = 128 };
@@ -177,8 +178,8 @@ static enum ppn_error told(struct ppn_slice text, long status, struct api_client
     failure->status = (unsigned)status;
     if (code == PPN_OK)
         code = PPN_ERROR_IO;
-    (void)ppn_fail(&failure->failure, code, "%s",
-                   message != NULL ? message : "ppn-node answered with an error and no reason");
+    (void)ppn_fail_with(&failure->failure, code, ppn_advice_read(error), "%s",
+                        message != NULL ? message : "ppn-node answered with an error and no reason");
     json_decref(json);
     return code;
 }

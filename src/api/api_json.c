@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "api/api_json_maker.h"
+#include "base/advice_json.h"
 #include "base/endpoint.h"
 #include "base/rights.h"
 #include "host/advice.h"
@@ -463,15 +464,12 @@ json_t *api_json_event(const struct api_event *event)
     return made(&m);
 }
 
-json_t *api_json_failure(enum ppn_error code, const char *text)
+json_t *api_json_failure(const struct ppn_failure *failure)
 {
-    struct maker m = maker();
-    if (m.failed)
-        return NULL;
-    add_text(&m, "code", ppn_error_name(code));
-    text = HOST_ADVICE_POOL(text);
-    add_text(&m, "message", text != NULL && text[0] != '\0' ? text : ppn_error_text(code));
-    return made(&m);
+    json_t *json = ppn_failure_json(failure);
+    if (failure->text[0] != '\0')
+        (void)json_object_set_new(json, "message", json_string(HOST_ADVICE_POOL(failure->text)));
+    return json;
 }
 
 json_t *api_json_member(const struct ppn_node_id *id, const char *name)

@@ -23,7 +23,7 @@ json_t *api_json_alarm(const struct api_alarm_view *alarm);
 json_t *api_json_alarms(const struct api_alarm_view *alarms, uint32_t count);
 json_t *api_json_progress(const struct api_progress *progress);
 json_t *api_json_event(const struct api_event *event);
-json_t *api_json_failure(enum ppn_error code, const char *text);
+json_t *api_json_failure(const struct ppn_failure *failure);
 json_t *api_json_member(const struct ppn_node_id *id, const char *name);
 /* Leaves out those without a code. */
 json_t *api_json_findings(const struct ppn_finding *findings, uint32_t count);

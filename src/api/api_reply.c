@@ -7,6 +7,7 @@
 #include "api/api_internal.h"
 #include "api/api_json.h"
 #include "api/api_text.h"
+#include "base/advice_json.h"
 #include "base/assert.h"
 
 static const char json_media_type[] = "application/json";
@@ -113,7 +114,7 @@ static void reply_object(struct api_request *request, json_t *object)
 
 static char *failure_text(const struct ppn_failure *failure, bool schema)
 {
-    return wrapped("error", api_json_failure(failure->code, failure->text), schema);
+    return wrapped("error", api_json_failure(failure), schema);
 }
 
 void api_reply_failure(struct api_request *request, const struct ppn_failure *failure)
@@ -134,6 +135,17 @@ void api_reply_failure(struct api_request *request, const struct ppn_failure *fa
     }
     request->failed = !lines;
     api_request_answer_end(request);
+}
+
+void api_reply_with(struct api_request *request, enum ppn_error code, struct ppn_advice advice,
+                    const char *format, ...)
+{
+    struct ppn_failure failure = {.code = code, .advice = advice};
+    va_list arguments;
+    va_start(arguments, format);
+    ppn_vadvise(failure.text, sizeof(failure.text), &advice, format, arguments);
+    va_end(arguments);
+    api_reply_failure(request, &failure);
 }
 
 void api_reply_error(struct api_request *request, enum ppn_error code, const char *format, ...)

@@ -105,6 +105,9 @@ bool api_requests_check_guards(void);
 void api_reply_failure(struct api_request *request, const struct ppn_failure *failure);
 void api_reply_error(struct api_request *request, enum ppn_error code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* The same with a next step (base/step.h). */
+void api_reply_with(struct api_request *request, enum ppn_error code, struct ppn_advice advice,
+                    const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 /* {"schema":1,"ok":true} and, where text is not NULL, "message". */
 void api_reply_done(struct api_request *request, const char *text);

@@ -107,7 +107,7 @@ static enum ppn_error ask(const struct node_call *call, struct question *questio
 
 static void run(const struct node_call *call)
 {
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct question *question = malloc(sizeof(*question));
     if (question == NULL || check(call, &failure) != PPN_OK ||
         ask(call, question, &failure) != PPN_OK) {

@@ -65,7 +65,7 @@ void update_run_script(struct update_work *work)
     struct vm_command command =
         update_script(step, work->app ? record->config.demand.app.name : "");
     uint32_t slowdown = record->kvm ? 1 : SLOWDOWN;
-    struct ppn_failure failure = {PPN_ERROR_CONFLICT, "its guest stopped running"};
+    struct ppn_failure failure = {.code = PPN_ERROR_CONFLICT, .text = "its guest stopped running"};
     struct vm_guest guest;
     enum ppn_error error = failure.code;
     command.timeout_s *= slowdown;

@@ -35,7 +35,7 @@ enum {
 enum step { WAIT, LOOK, CHECKSUMS, TAKE, FETCH, STORE, STEPS };
 
 static const char *const file_names[] = {"increment", "pack", "sums"};
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 struct node_backup {
     struct node_backup *next;
@@ -272,7 +272,7 @@ static void succeed(struct node_backup *backup, const json_t *answer)
     const char *repo = backup->repo.location.text;
     struct restic_snapshot listed;
     if (!restic_snapshot_read(json_object_get(answer, "snapshot"), &listed)) {
-        fail(backup, &(struct ppn_failure){PPN_ERROR_IO, "ppn-backup named no snapshot"});
+        fail(backup, &PPN_FAILURE(PPN_ERROR_IO, "ppn-backup named no snapshot"));
         return;
     }
     *made = listed;
@@ -300,8 +300,7 @@ static void on_restic(void *context, const struct node_restic_result *result,
         succeed(backup, result->answer);
     } else if (node_task_row(backup->task) == STORE) {
         /* A slice has ended. It counts as a failed round until `look` has found its snapshot. */
-        try_again(backup,
-                  &(struct ppn_failure){PPN_ERROR_IO, "the place does not list what was stored"},
+        try_again(backup, &PPN_FAILURE(PPN_ERROR_IO, "the place does not list what was stored"),
                   false);
     } else {
         if (node_task_row(backup->task) == LOOK)
@@ -497,8 +496,8 @@ static void on_news(void *context, const json_t *answer, const struct ppn_failur
         else
             node_task_go(backup->task, is_local(backup) ? STORE : FETCH);
     } else {
-        fail(backup, &(struct ppn_failure){PPN_ERROR_INVALID,
-                                           "the VM's machine gave an answer that makes no sense"});
+        fail(backup, &PPN_FAILURE(PPN_ERROR_INVALID,
+                                  "the VM's machine gave an answer that makes no sense"));
     }
 }
 
@@ -525,7 +524,7 @@ static void take(void *work)
 {
     struct node_backup *backup = work;
     const struct node_flows *flows = backup->backups->flows;
-    struct ppn_failure failure = {PPN_ERROR_NOT_FOUND, "the VM is gone"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NOT_FOUND, .text = "the VM is gone"};
     char scratch[PPN_FINGERPRINT_TEXT];
     struct ppn_profile profile;
     struct node_vm vm;
@@ -620,7 +619,7 @@ static bool open_backup(void *work, struct node_task *task, void *context)
     node_task_rewind(task, WAIT);
     if (ppn_request_id_parse(node_task_state_text(task, "vm"), &backup->made.vm) == PPN_OK)
         return backup == backups->first;
-    fail(backup, &(struct ppn_failure){PPN_ERROR_CORRUPT, "its task is damaged"});
+    fail(backup, &PPN_FAILURE(PPN_ERROR_CORRUPT, "its task is damaged"));
     return false;
 }
 

@@ -161,7 +161,8 @@ static void add_file(struct round *round, const char *name, enum node_backup_fil
 static void on_event(void *context, enum vm_stream_event event,
                      const struct vm_stream_result *result, const struct ppn_failure *failure)
 {
-    static const struct ppn_failure cut = {PPN_ERROR_STALE, "the VM's disk stopped arriving"};
+    static const struct ppn_failure cut = {.code = PPN_ERROR_STALE,
+                                           .text = "the VM's disk stopped arriving"};
     struct round *round = context;
     (void)result;
     if (event == VM_INCREMENT_DELIVERED)

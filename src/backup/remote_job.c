@@ -116,7 +116,8 @@ static bool is_wanted(const struct node_remote_job *remote, enum vm_manifest_fil
 
 static void pull_next(struct node_remote_job *remote)
 {
-    struct ppn_failure failure = {PPN_ERROR_TOO_BIG, "the state directory's path is too long"};
+    struct ppn_failure failure = {.code = PPN_ERROR_TOO_BIG,
+                                  .text = "the state directory's path is too long"};
     char path[OS_PATH_MAX];
     while (remote->file < VM_MANIFEST_FILES && !is_wanted(remote, remote->file))
         remote->file++;

@@ -11,7 +11,7 @@
 #include "node/transfer/tunnel.h"
 #include "os/os_file.h"
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 struct node_remote_job_host {
     const struct node_flows *flows;

@@ -18,7 +18,7 @@
 
 enum { NAME_TEXT = sizeof(PREFIX) + RESTIC_REPOSITORY_KEY_TEXT };
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 static void setting_name(const char *location, char name[static NAME_TEXT])
 {
@@ -317,7 +317,7 @@ static void on_prepared(void *context, const struct node_restic_result *result,
     const char *id = json_string_value(json_object_get(result->answer, "repository"));
     /* Only a password of nothing but blanks is still untrimmed here. */
     if (id == NULL && change->given[0] != '\0' && input_secret_trim(repo->password)) {
-        end_change(change, &(struct ppn_failure){PPN_ERROR_INVALID, "the password is empty"});
+        end_change(change, &PPN_FAILURE(PPN_ERROR_INVALID, "the password is empty"));
         return;
     }
     (void)ppn_text_copy(repo->repository, sizeof(repo->repository), id != NULL ? id : "");
@@ -486,6 +486,6 @@ void node_repositories_close(struct node_backups *backups)
     for (struct node_repository_change *change = LIST_FIRST(&backups->changes), *next;
          change != NULL; change = next) {
         next = LIST_NEXT(change, link);
-        end_change(change, &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
+        end_change(change, &PPN_FAILURE(PPN_ERROR_CLOSED, "ppn-node stops"));
     }
 }

@@ -12,6 +12,7 @@
 
 #include "backup/remote_job.h"
 #include "backup/restic/restic_order.h"
+#include "base/advice_json.h"
 #include "encryption/keys/sealing.h"
 #include "node/api/rpc.h"
 #include "os/os_child.h"
@@ -27,7 +28,7 @@ enum {
     ANSWER_MAX = RESTIC_SNAPSHOTS_MAX * 2 * RESTIC_TAGS_TEXT
 };
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 struct node_restics {
     const struct node_flows *flows;
@@ -142,7 +143,7 @@ static void take_answer(struct node_restic *job, const json_t *answer)
     struct ppn_failure failure = no_memory;
     for (size_t i = 0; snapshots != NULL && i < json_array_size(list); i++)
         result.count += restic_snapshot_read(json_array_get(list, i), &snapshots[result.count]);
-    bool failed = snapshots == NULL || node_failure_read(answer, "error", "text", &failure) ||
+    bool failed = snapshots == NULL || ppn_failure_read(answer, "error", "text", &failure) ||
                   (described && read_manifest(json_object_get(answer, "manifest"), &manifest,
                                               &failure) != PPN_OK) ||
                   take_files(job->order, answer, &failure) != PPN_OK;
@@ -396,8 +397,7 @@ void node_restics_close(struct node_restics *restics)
     for (struct node_restic *job; (job = TAILQ_FIRST(&restics->jobs)) != NULL;) {
         struct node_restic_request request = job->request;
         free_job(restics, job);
-        request.done(request.context, NULL,
-                     &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
+        request.done(request.context, NULL, &PPN_FAILURE(PPN_ERROR_CLOSED, "ppn-node stops"));
     }
     os_timer_stop(&restics->timer);
     free(restics);

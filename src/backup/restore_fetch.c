@@ -5,7 +5,7 @@
 
 #include "os/os_file.h"
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 static void refuse(struct node_restore_fetch *fetch, const char *why)
 {

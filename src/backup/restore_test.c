@@ -19,7 +19,7 @@ enum { KEY_POLL_MS = 100 };
 
 enum step { LOOK, FETCH, BOOT, STEPS };
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 struct test {
     struct node_restore_tests *tests;
@@ -269,7 +269,8 @@ static void on_listed(void *context, const struct node_restic_result *result,
                       const struct ppn_failure *failure)
 {
     static const struct ppn_failure none = {
-        PPN_ERROR_NO_CANDIDATE, "the place has no backup of this VM; make one with ppn backup"};
+        .code = PPN_ERROR_NO_CANDIDATE,
+        .text = "the place has no backup of this VM; make one with ppn backup"};
     struct test *test = context;
     struct node_restic_request request = {&test->repo, test, on_described, NULL, 0};
     const struct restic_snapshot *newest = NULL;
@@ -325,7 +326,7 @@ static bool open_test(void *work, struct node_task *task, void *tests)
         return true;
     /* The test does not go on, because it may be what brought the machine down. */
     test->arrival = vm_arrival_find(test->flows->host, node_task_id(task));
-    fail(test, &(struct ppn_failure){PPN_ERROR_BUSY, "ppn-node was restarted; try again"});
+    fail(test, &PPN_FAILURE(PPN_ERROR_BUSY, "ppn-node was restarted; try again"));
     return false;
 }
 
@@ -333,7 +334,7 @@ static void cancel_test(void *work)
 {
     struct test *test = work;
     if (!test->removing)
-        fail(test, &(struct ppn_failure){PPN_ERROR_CANCELLED, "the proof was cancelled"});
+        fail(test, &PPN_FAILURE(PPN_ERROR_CANCELLED, "the proof was cancelled"));
 }
 
 static const struct node_task_kind kind = {.name = NODE_RESTORE_TEST_KIND,

@@ -146,7 +146,8 @@ static bool choose(void *context, const struct node_vm *vm)
 static void on_listed(void *context, const struct node_restic_result *result,
                       const struct ppn_failure *failure)
 {
-    static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY,
+                                                 .text = "out of memory"};
     struct node_retention *retention = context;
     struct choice choice = {.retention = retention, .listed = result, .arguments = {"forget"}};
     retention->job = NULL;

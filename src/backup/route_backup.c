@@ -11,7 +11,7 @@
 #include "node/api/find.h"
 #include "node/api/remote.h"
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 struct arguments {
     char vm[PPN_NAME_MAX + 1];
@@ -118,7 +118,8 @@ static void read_increment(struct api_fields *fields, void *context)
 static void run_increment(const struct node_call *call)
 {
     const struct arguments *arguments = call->arguments;
-    struct ppn_failure failure = {PPN_ERROR_REFUSED, "this route is for the runner of a backup"};
+    struct ppn_failure failure = {.code = PPN_ERROR_REFUSED,
+                                  .text = "this route is for the runner of a backup"};
     json_t *answer = NULL;
     if (!is_trusted(call))
         return;
@@ -167,7 +168,8 @@ static void run_remote_job(const struct node_call *call)
 {
     struct remote_job_arguments *arguments = call->arguments;
     const struct node_pool *pool = call->flows->pool;
-    struct ppn_failure failure = {PPN_ERROR_REFUSED, "this route is for the reader of a backup"};
+    struct ppn_failure failure = {.code = PPN_ERROR_REFUSED,
+                                  .text = "this route is for the reader of a backup"};
     struct restic_repository repo;
     json_t *answer = NULL;
     if (!is_trusted(call))

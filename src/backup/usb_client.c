@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/queue.h>
 
+#include "base/advice_json.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "input/text.h"
@@ -65,7 +66,7 @@ static size_t on_read(void *context, struct ppn_slice bytes)
     json_t *answer = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
     if (answer == NULL)
         return 0;
-    finish(context, answer, node_failure_read(answer, "error", "text", &failure) ? &failure : NULL);
+    finish(context, answer, ppn_failure_read(answer, "error", "text", &failure) ? &failure : NULL);
     json_decref(answer);
     return bytes.size;
 }
@@ -216,7 +217,7 @@ void node_usb_close(struct node_usb *usb)
         return;
     for (struct node_usb_call *call = LIST_FIRST(&usb->calls), *next; call != NULL; call = next) {
         next = LIST_NEXT(call, link);
-        finish(call, NULL, &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
+        finish(call, NULL, &PPN_FAILURE(PPN_ERROR_CLOSED, "ppn-node stops"));
     }
     os_timer_stop(&usb->timer);
     json_decref(usb->places);

@@ -43,6 +43,7 @@ enum ppn_error ppn_fail(struct ppn_failure *failure, enum ppn_error code, const 
     va_list arguments;
     va_start(arguments, format);
     failure->code = code;
+    failure->advice = (struct ppn_advice){0};
     (void)vsnprintf(failure->text, sizeof(failure->text), format, arguments);
     va_end(arguments);
     return code;

@@ -3,6 +3,8 @@
 
 /* Errors that a peer, a person or a machine can cause. For bugs see base/assert.h. */
 
+#include "base/advice.h"
+
 #define PPN_ERRORS(X)                                                                              \
     X(OK, "no error")                                                                              \
     X(INVALID, "malformed input")                                                                  \
@@ -54,7 +56,10 @@ enum { PPN_FAILURE_TEXT_MAX = 256 };
 struct ppn_failure {
     enum ppn_error code;
     char text[PPN_FAILURE_TEXT_MAX];
+    struct ppn_advice advice; /* the same for programs; see base/step.h */
 };
+
+#define PPN_FAILURE(error, sentence) ((struct ppn_failure){.code = (error), .text = "" sentence})
 
 /* Sets *failure (may be NULL) and returns code, so that `return ppn_fail(f, ...)` reads well.
  * A text that does not fit is cut. */

@@ -260,7 +260,8 @@ static void give_up(void *context, const struct ppn_failure *failure)
 
 static void cancel(void *work)
 {
-    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the task was cancelled"};
+    static const struct ppn_failure cancelled = {.code = PPN_ERROR_CANCELLED,
+                                                 .text = "the task was cancelled"};
     give_up(work, &cancelled);
 }
 

@@ -59,7 +59,8 @@ static bool gives(const struct ppn_vm_change *change, const char *key)
 
 static void sign_and_proceed(struct node_call *call)
 {
-    static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY,
+                                                 .text = "out of memory"};
     struct arguments *arguments = call->arguments;
     const struct ppn_vm_change *change = &arguments->change;
     const struct ppn_vm_config *known = &call->vm.info.config;
@@ -115,7 +116,7 @@ static void prepare(struct node_call *call)
     }
     struct renaming *renaming = malloc(sizeof(*renaming));
     if (renaming == NULL) {
-        node_call_fail(call, &(struct ppn_failure){PPN_ERROR_NO_MEMORY, "out of memory"});
+        node_call_fail(call, &PPN_FAILURE(PPN_ERROR_NO_MEMORY, "out of memory"));
         return;
     }
     *renaming =

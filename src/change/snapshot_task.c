@@ -254,7 +254,7 @@ static void fetch(void *context)
     struct work *work = context;
     struct ppn_vm_info vm;
     if (!vm_host_find(work->host, node_task_vm(work->task), &vm)) {
-        fail(work, &(struct ppn_failure){PPN_ERROR_NOT_FOUND, "the VM is no longer on this node"});
+        fail(work, &PPN_FAILURE(PPN_ERROR_NOT_FOUND, "the VM is no longer on this node"));
         return;
     }
     work->fetch = (struct node_restore_fetch){.backups = work->flows->backups,
@@ -307,7 +307,7 @@ static void cancel(void *context)
     struct work *work = context;
     if (node_task_row(work->task) == FETCH) {
         node_restore_fetch_cancel(&work->fetch);
-        fail(work, &(struct ppn_failure){PPN_ERROR_CANCELLED, "it was cancelled"});
+        fail(work, &PPN_FAILURE(PPN_ERROR_CANCELLED, "it was cancelled"));
     } else if (work->op != NULL) {
         vm_snapshot_cancel(work->op);
     }

@@ -21,7 +21,7 @@ enum {
 
 enum step { SNAPSHOT, COPY, TIDY, SUM, RECEIVE, CHECK, FETCH, TAKE, ACCEPT, START, UNDO, STEPS };
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 struct node_clones {
     const struct node_flows *flows;
@@ -420,7 +420,7 @@ static void start_vm(void *work)
     if (!clone->order.stopped && !clone->asked_to_start)
         clone->asked_to_start = vm_host_want(host, id) != PPN_ERROR_BUSY;
     if (!vm_host_find(host, id, &info) || info.status.state == PPN_VM_TRASHED) {
-        explain(clone, &(struct ppn_failure){PPN_ERROR_NOT_FOUND, "the new VM was removed"});
+        explain(clone, &PPN_FAILURE(PPN_ERROR_NOT_FOUND, "the new VM was removed"));
         end(clone, NULL);
         return;
     }

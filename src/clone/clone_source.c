@@ -19,8 +19,9 @@
 
 enum { WATCH_MS = 200, TIDY_AGAIN_S = 2, TIDY_TRIES = 30 };
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
-static const struct ppn_failure no_room = {PPN_ERROR_NO_SPACE, "the disk is nearly full"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
+static const struct ppn_failure no_room = {.code = PPN_ERROR_NO_SPACE,
+                                           .text = "the disk is nearly full"};
 
 struct node_clone_source {
     const struct node_flows *flows;
@@ -321,7 +322,7 @@ void node_clone_source_cancel(struct node_clone_source *source)
     if (source->op != NULL)
         vm_snapshot_cancel(source->op);
     else if (source->img != NULL || source->flat != NULL)
-        end(source, &(struct ppn_failure){PPN_ERROR_CANCELLED, "it was cancelled"});
+        end(source, &PPN_FAILURE(PPN_ERROR_CANCELLED, "it was cancelled"));
 }
 
 enum ppn_error node_clone_source_open(const struct node_flows *flows, struct node_task *task,

@@ -219,7 +219,7 @@ static bool open_file(const struct node_spool *spool, enum vm_manifest_file file
 static bool open_chunk(struct node_spool *spool, enum vm_manifest_file file, uint64_t offset)
 {
     struct chunk *chunk = calloc(1, sizeof(*chunk));
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     if (chunk == NULL || !open_file(spool, file, &chunk->file.fd, &failure)) {
         free(chunk);
         spool->config.done(spool->config.context, &failure);

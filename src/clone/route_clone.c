@@ -24,7 +24,7 @@
 #include "vm/host/vm_snapshot.h"
 #include "vm/json/vm_json.h"
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 struct arguments {
     struct node_clone_order order;
@@ -325,9 +325,9 @@ static void prepare_import(struct node_call *call)
     struct arguments *arguments = call->arguments;
     struct ppn_failure failure;
     if (call->flows->pool->phase != NODE_MEMBER)
-        node_call_fail(call, &(struct ppn_failure){
-                                 PPN_ERROR_CONFLICT,
-                                 "this node is not a member of a network yet; see ppn status"});
+        node_call_fail(call,
+                       &PPN_FAILURE(PPN_ERROR_CONFLICT,
+                                    "this node is not a member of a network yet; see ppn status"));
     else if (settle_config(call, NODE_IMPORT, &failure) != PPN_OK ||
              node_clone_place(flows_of(call), &call->task, &arguments->order, NULL,
                               &arguments->node, &failure) != PPN_OK)

@@ -29,7 +29,7 @@ static bool find_address(const struct node_call *call, struct address *address)
     const struct node_pool *pool = call->flows->pool;
     const char *named = api_request_parameter(call->request, "node");
     struct node_member member = {.id = pool->identity.id};
-    struct ppn_failure failure = {PPN_ERROR_INVALID, "the id of a task is a UUID"};
+    struct ppn_failure failure = {.code = PPN_ERROR_INVALID, .text = "the id of a task is a UUID"};
     struct api_who who;
     bool elsewhere = named != NULL && api_request_asker(call->request).local;
     if (ppn_request_id_parse(api_request_segment(call->request, 0), &address->task) != PPN_OK ||

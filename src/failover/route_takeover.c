@@ -57,7 +57,7 @@ static void on_report_probed(void *context, enum node_life life)
 
 static void run_report(const struct node_call *call)
 {
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct reporting *reporting = calloc(1, sizeof(*reporting));
     if (reporting != NULL && find_dead(call, &reporting->dead, &failure) == PPN_OK)
         reporting->probe =
@@ -96,7 +96,8 @@ static void on_order_begun(void *context, struct node_task *task, const struct p
 static void run_order(const struct node_call *call)
 {
     const struct node_takeover_order *order = call->arguments;
-    struct ppn_failure failure = {PPN_ERROR_UNAUTHORIZED, "this order is not the asker's"};
+    struct ppn_failure failure = {.code = PPN_ERROR_UNAUTHORIZED,
+                                  .text = "this order is not the asker's"};
     /* Without a watch the request lives until it is answered. */
     api_request_watch(call->request, &(struct api_watch){.context = NULL});
     if (order->grant.record.kind != PPN_OWNERSHIP_TAKEOVER ||
@@ -366,7 +367,7 @@ static void ask_all(struct asking *asking)
 static void run_takeover(const struct node_call *call)
 {
     const struct arguments *arguments = call->arguments;
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct ppn_node_id dead;
     struct node_member member;
     struct asking *asking =

@@ -29,7 +29,7 @@ enum {
 
 enum step { CHECK, OWN, PROMOTE, START, STEPS };
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 /* A caller of node_takeover_start that waits for the ownership record. */
 struct caller {
@@ -244,8 +244,8 @@ static void promote(struct takeover *takeover)
     struct node_takeover_offer offer;
     struct vm_replica *replica = replica_of(takeover);
     if (replica == NULL || !node_takeover_offer(takeover->flows, vm_of(takeover), &offer)) {
-        fail(takeover, &(struct ppn_failure){PPN_ERROR_NOT_FOUND,
-                                             "its copy is gone or unreadable; see ppn backups"});
+        fail(takeover,
+             &PPN_FAILURE(PPN_ERROR_NOT_FOUND, "its copy is gone or unreadable; see ppn backups"));
         return;
     }
     struct vm_promotion promotion = {.kvm = offer.kvm, .isolation = offer.isolation};
@@ -287,9 +287,9 @@ static void give_way(struct takeover *takeover)
     /* The replica shares its disk with the arrival, so nothing is lost. */
     if (replica != NULL && vm_replica_status(replica).promoted)
         vm_arrival_discard(vm_arrival_find(takeover->flows->host, vm_of(takeover)));
-    fail(takeover, &(struct ppn_failure){
-                       PPN_ERROR_CONFLICT,
-                       "another command has taken or removed the VM meanwhile; see ppn ps"});
+    fail(takeover,
+         &PPN_FAILURE(PPN_ERROR_CONFLICT,
+                      "another command has taken or removed the VM meanwhile; see ppn ps"));
 }
 
 static void go_on(void *context)
@@ -384,7 +384,7 @@ static void on_seized(void *context)
     else if (replica != NULL)
         vm_replica_check(replica, on_checked, takeover);
     else
-        fail(takeover, &(struct ppn_failure){PPN_ERROR_NOT_FOUND, "its copy is gone"});
+        fail(takeover, &PPN_FAILURE(PPN_ERROR_NOT_FOUND, "its copy is gone"));
 }
 
 static bool seize(struct takeover *takeover, struct ppn_failure *failure)
@@ -434,7 +434,7 @@ static bool open_takeover(void *work, struct node_task *task, void *takeovers)
     takeover->flows = takeover->takeovers->flows;
     takeover->task = task;
     if (!node_takeover_order_read(node_task_state(task), &takeover->order))
-        fail(takeover, &(struct ppn_failure){PPN_ERROR_CORRUPT, "the stored task is damaged"});
+        fail(takeover, &PPN_FAILURE(PPN_ERROR_CORRUPT, "the stored task is damaged"));
     else if (node_task_resumed(task))
         resume(takeover);
     else
@@ -444,8 +444,8 @@ static bool open_takeover(void *work, struct node_task *task, void *takeovers)
 
 static void cancel_takeover(void *work)
 {
-    fail(work, &(struct ppn_failure){PPN_ERROR_CANCELLED,
-                                     "the takeover was cancelled; nothing has changed"});
+    fail(work,
+         &PPN_FAILURE(PPN_ERROR_CANCELLED, "the takeover was cancelled; nothing has changed"));
 }
 
 static const struct node_task_kind kind = {.name = NODE_TAKEOVER_KIND,

@@ -53,7 +53,8 @@ static void take_over(const struct node_flows *flows, const struct ppn_node_id *
                       struct ppn_publication *publication, struct node_task *task)
 {
     const struct node_pool *pool = flows->pool;
-    struct ppn_failure failure = {PPN_ERROR_UNAUTHORIZED, "its signer lacks the right operate"};
+    struct ppn_failure failure = {.code = PPN_ERROR_UNAUTHORIZED,
+                                  .text = "its signer lacks the right operate"};
     char label[NODE_TAKEOVER_LABEL];
     bool comes = node_member_was(pool, dead, &publication->node);
     bool trusted = had_the_right(pool, publication);

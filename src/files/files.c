@@ -20,7 +20,7 @@
 
 enum { HTTP_OK = 200, TICK_MS = 500 };
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 struct waiter {
     TAILQ_ENTRY(waiter) link;
@@ -419,7 +419,7 @@ void node_files_close(struct node_files *files)
         return;
     close_reader(files);
     while (files->count > 0)
-        finish(files, &(struct ppn_failure){PPN_ERROR_CLOSED, "ppn-node stops"});
+        finish(files, &PPN_FAILURE(PPN_ERROR_CLOSED, "ppn-node stops"));
     os_timer_stop(&files->timer);
     free(files);
 }

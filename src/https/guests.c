@@ -113,7 +113,7 @@ static void answer(struct https_client *client, const char *status, const char *
 static void on_certified(void *context, const struct os_child_result *result)
 {
     struct https_client *client = context;
-    struct ppn_failure failure = {PPN_ERROR_IO, "ppn-certify gave no certificate"};
+    struct ppn_failure failure = {.code = PPN_ERROR_IO, .text = "ppn-certify gave no certificate"};
     json_t *certified = https_certified(result, &failure);
     const char *chain = json_string_value(json_object_get(certified, "chain"));
     client->child = NULL;

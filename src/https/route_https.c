@@ -73,7 +73,7 @@ static void on_gone(void *context, struct api_request *request)
 
 static void make_root(const struct node_call *call, bool replaces)
 {
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct making *making = malloc(sizeof(*making));
     if (making != NULL)
         *making = (struct making){call->flows, call->request, NULL, replaces};
@@ -150,7 +150,7 @@ struct settings {
 static void change(const struct node_call *call)
 {
     const struct settings *settings = call->arguments;
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     json_t *value = json_pack("{sb}", "http", settings->http);
     if (value == NULL || (!settings->http && check_devices(call->flows, &failure) != PPN_OK))
         api_reply_failure(call->request, &failure);

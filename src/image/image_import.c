@@ -177,7 +177,7 @@ static void check_import(void *context, const struct ppn_hash *hash,
                          const struct ppn_failure *unwritten)
 {
     struct image_import *import = context;
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct image_check *check = unwritten ? NULL : calloc(1, sizeof(*check));
     image_writer_close(import->writer);
     if (!check) {

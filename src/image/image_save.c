@@ -110,7 +110,8 @@ enum ppn_error image_save(struct image_store *store, const char *removed,
 
 void image_store_saved(struct image_store *store, image_saved_fn *done, void *context)
 {
-    static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY,
+                                                 .text = "out of memory"};
     struct image_save *save = store->unsaved != NULL ? store->unsaved : store->saving;
     struct waiter *waiter = save != NULL ? malloc(sizeof(*waiter)) : NULL;
     if (waiter == NULL) {

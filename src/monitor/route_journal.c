@@ -79,7 +79,8 @@ static void run_program(const struct node_flows *flows, struct api_request *requ
                                      .no_new_privileges = true,
                                      .ends_with_us = true,
                                      .timeout = ppn_seconds(TIMEOUT_S)};
-    struct ppn_failure failure = {PPN_ERROR_BUSY, "others are asking the same; try again"};
+    struct ppn_failure failure = {.code = PPN_ERROR_BUSY,
+                                  .text = "others are asking the same; try again"};
     struct job *job = running < RUNNING_MAX ? calloc(1, sizeof(*job)) : NULL;
     if (job == NULL ||
         os_child_spawn(flows->pool->loop, &config, on_exit, job, &job->child, &failure) != PPN_OK) {

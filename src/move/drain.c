@@ -385,9 +385,9 @@ static void cancel_drain(void *work)
     char path[TEXT_MAX + 1];
     if (node_task_row(drain->task) > MOVE) {
         end(drain,
-            &(struct ppn_failure){PPN_ERROR_CANCELLED,
-                                  "the rest was cancelled; a reboot or a move that has begun goes "
-                                  "on. See ppn ps, and in ppn nodes whether it is still cordoned"},
+            &PPN_FAILURE(PPN_ERROR_CANCELLED,
+                         "the rest was cancelled; a reboot or a move that has begun goes "
+                         "on. See ppn ps, and in ppn nodes whether it is still cordoned"),
             NULL);
         return;
     }
@@ -558,7 +558,7 @@ static bool open_drain(void *work, struct node_task *task, void *flows)
     drain->state = json_deep_copy(node_task_state(task));
     if (ppn_unhex(text_in(drain->state, "node"), drain->node.bytes, PPN_ID_SIZE) == PPN_OK)
         return true;
-    node_task_end(task, &(struct ppn_failure){PPN_ERROR_CORRUPT, "run the command again"}, NULL);
+    node_task_end(task, &PPN_FAILURE(PPN_ERROR_CORRUPT, "run the command again"), NULL);
     return false;
 }
 

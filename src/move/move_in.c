@@ -271,8 +271,8 @@ static void arrive(struct move *move)
 /* A VM that was offered as stopped is refused, because no memory was checked for it. */
 static void listen_for_guest(struct move *move)
 {
-    static const struct ppn_failure off = {PPN_ERROR_CONFLICT,
-                                           "the VM was off when its move began"};
+    static const struct ppn_failure off = {.code = PPN_ERROR_CONFLICT,
+                                           .text = "the VM was off when its move began"};
     struct vm_record offered;
     if (vm_file_parse(move->row.vm.record, &offered, NULL) == PPN_OK && offered.want_running)
         node_move_pull_listen(&move->pull, move->core.record.layers);

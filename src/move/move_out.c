@@ -527,8 +527,8 @@ static void act(struct move *move, const struct move_source_action *action)
 
 static void look_at_pool(struct move *move)
 {
-    static const struct ppn_failure taken = {PPN_ERROR_CONFLICT,
-                                             "the VM was declared lost, or taken by another node"};
+    static const struct ppn_failure taken = {
+        .code = PPN_ERROR_CONFLICT, .text = "the VM was declared lost, or taken by another node"};
     static const struct move_status arrived = {.state = MOVE_STATE_ARRIVED};
     const struct node_pool *pool = move->flows->pool;
     struct node_member member;
@@ -606,7 +606,8 @@ static void on_unsaved(void *work, const struct ppn_failure *failure)
 static bool open_move(void *work, struct node_task *task, void *context)
 {
     const struct node_flows *flows = context;
-    struct ppn_failure failure = {PPN_ERROR_CORRUPT, "the state of the move is damaged"};
+    struct ppn_failure failure = {.code = PPN_ERROR_CORRUPT,
+                                  .text = "the state of the move is damaged"};
     char scratch[PPN_FINGERPRINT_TEXT];
     struct move *move = work;
     if (!node_move_state_read(node_task_state(task), &move->stored)) {
@@ -635,7 +636,8 @@ static bool open_move(void *work, struct node_task *task, void *context)
 
 static void cancel(void *work)
 {
-    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the move was cancelled"};
+    static const struct ppn_failure cancelled = {.code = PPN_ERROR_CANCELLED,
+                                                 .text = "the move was cancelled"};
     struct move *move = work;
     if (!move_source_cancel(&move->core, &cancelled))
         node_task_note(move->task, "It is too late to cancel: the VM is being handed over.");

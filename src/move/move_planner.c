@@ -147,7 +147,8 @@ static void answer_probe(struct node_move_question *question)
 static void answer_with_task(void *context, struct node_task *task,
                              const struct ppn_failure *failure)
 {
-    static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY,
+                                                 .text = "out of memory"};
     struct node_move_question *question = context;
     json_t *json = failure == NULL ? node_task_json(task) : NULL;
     char *text = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
@@ -163,8 +164,8 @@ static void answer_with_task(void *context, struct node_task *task,
 /* Answers with the existing task if this node has one with that id, and then returns true. */
 static bool answer_again(struct node_move_question *question)
 {
-    static const struct ppn_failure other = {PPN_ERROR_CONFLICT,
-                                             "this id names other work: use a new one"};
+    static const struct ppn_failure other = {.code = PPN_ERROR_CONFLICT,
+                                             .text = "this id names other work: use a new one"};
     struct node_task *task = node_tasks_find(question->flows->tasks, &question->asked.id);
     if (task == NULL)
         return false;
@@ -443,9 +444,10 @@ static bool lacks_key(const struct node_move_question *question)
 
 static void make_plan(struct node_move_question *question)
 {
-    static const struct ppn_failure no_key = {PPN_ERROR_REFUSED,
-                                              "its machine does not have its key any more"};
-    static const struct ppn_failure asked_for = {PPN_ERROR_REFUSED, "a restart was asked for"};
+    static const struct ppn_failure no_key = {.code = PPN_ERROR_REFUSED,
+                                              .text = "its machine does not have its key any more"};
+    static const struct ppn_failure asked_for = {.code = PPN_ERROR_REFUSED,
+                                                 .text = "a restart was asked for"};
     const struct wire_move *asked = &question->asked;
     const struct ppn_node_id *target =
         asked->kind == WIRE_MOVE_START ? &asked->grant.record.node : &asked->params.target;
@@ -510,7 +512,8 @@ void node_move_planner_ask(struct node_move_planner *planner, const struct ppn_n
 
 void node_move_planner_close(struct node_move_planner *planner)
 {
-    static const struct ppn_failure stopped = {PPN_ERROR_CLOSED, "ppn-node stops; try again"};
+    static const struct ppn_failure stopped = {.code = PPN_ERROR_CLOSED,
+                                               .text = "ppn-node stops; try again"};
     for (struct node_move_question *at = LIST_FIRST(&planner->questions), *next; at != NULL;
          at = next) {
         next = LIST_NEXT(at, link);

@@ -15,7 +15,8 @@ enum { PACK_BYTES_MAX = 256 << 20, TABLES_SHARE = 8, TABLES_MIN_BYTES = 16 << 20
 
 static void proceed(void *context, const struct ppn_failure *failure)
 {
-    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the move was called off"};
+    static const struct ppn_failure cancelled = {.code = PPN_ERROR_CANCELLED,
+                                                 .text = "the move was called off"};
     struct node_move_pull *pull = context;
     struct ppn_failure named;
     pull->file = NULL;
@@ -107,8 +108,8 @@ static struct vm_replica *replica_of(const struct node_move_pull *pull)
 
 static void on_checked(void *context, const struct ppn_failure *failure)
 {
-    static const struct ppn_failure gone = {PPN_ERROR_NOT_FOUND,
-                                            "the copy is gone; ask for the move again"};
+    static const struct ppn_failure gone = {.code = PPN_ERROR_NOT_FOUND,
+                                            .text = "the copy is gone; ask for the move again"};
     struct node_move_pull *pull = context;
     struct vm_replica *replica = replica_of(pull);
     struct ppn_failure own;
@@ -169,10 +170,11 @@ static void await_key(struct node_move_pull *pull)
 static void check_source(struct node_move_pull *pull)
 {
     static const struct ppn_failure unproven = {
-        PPN_ERROR_UNAUTHORIZED, "no guest is taken from a machine that lacks the VM's key"};
+        .code = PPN_ERROR_UNAUTHORIZED,
+        .text = "no guest is taken from a machine that lacks the VM's key"};
     static const struct ppn_failure unsealed = {
-        PPN_ERROR_UNAUTHORIZED,
-        "a sealed guest is taken only from a sealed machine; see ppn nodes"};
+        .code = PPN_ERROR_UNAUTHORIZED,
+        .text = "a sealed guest is taken only from a sealed machine; see ppn nodes"};
     if (ppn_config_sealed(&vm_arrival_record(pull->arrival)->config) &&
         !node_keys_sealed(pull->flows->keys, &pull->move->from)) {
         proceed(pull, &unsealed);

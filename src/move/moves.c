@@ -138,8 +138,8 @@ static void ask_source(struct request *request)
 
 static void deliver(struct request *request, const struct wire_move *message)
 {
-    static const struct ppn_failure bad = {PPN_ERROR_INVALID,
-                                           "the VM's node gave an answer that is not understood"};
+    static const struct ppn_failure bad = {
+        .code = PPN_ERROR_INVALID, .text = "the VM's node gave an answer that is not understood"};
     struct node_move_answer answer = {.source = request->asked};
     if (!ppn_node_id_is_zero(&message->plan.target))
         answer.plan = &message->plan;
@@ -153,7 +153,8 @@ static void deliver(struct request *request, const struct wire_move *message)
 static void on_answer(void *context, const struct wire_move *answer,
                       const struct ppn_failure *failure)
 {
-    static const struct ppn_failure over = {PPN_ERROR_EXISTS, "this move is done: see ppn ps"};
+    static const struct ppn_failure over = {.code = PPN_ERROR_EXISTS,
+                                            .text = "this move is done: see ppn ps"};
     struct request *request = context;
     struct ppn_vm_grant grant;
     struct ppn_failure refusal;
@@ -328,7 +329,8 @@ enum ppn_error node_moves_open(const struct node_flows *flows, struct node_moves
 
 void node_moves_close(struct node_moves *moves)
 {
-    static const struct ppn_failure stopped = {PPN_ERROR_CLOSED, "ppn-node stops; try again"};
+    static const struct ppn_failure stopped = {.code = PPN_ERROR_CLOSED,
+                                               .text = "ppn-node stops; try again"};
     if (moves == NULL)
         return;
     node_move_planner_close(&moves->planner);

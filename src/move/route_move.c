@@ -123,7 +123,7 @@ static void run_move(const struct node_call *call)
 {
     const struct arguments *arguments = call->arguments;
     struct node_moves *moves = call->flows->moves;
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct node_vm vm;
     if (!find(call, &vm))
         return;

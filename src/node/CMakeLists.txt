@@ -14,7 +14,7 @@ ppn_library(node_mesh SOURCES ${sources}
     LINK ppn_node_peers ppn_wg_shell ppn_wg ppn_relay_control ppn_bridge ppn_bridge_control ppn_vm_shell)
 file(GLOB sources CONFIGURE_DEPENDS tasks/*.c)
 ppn_library(node_tasks SOURCES ${sources}
-    LINK ppn_node_pool PkgConfig::JANSSON)
+    LINK ppn_node_pool ppn_advice_json)
 file(GLOB sources CONFIGURE_DEPENDS transfer/*.c)
 ppn_library(node_transfer SOURCES ${sources}
     LINK ppn_node_peers ppn_transfer ppn_os_sha256)

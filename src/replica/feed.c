@@ -356,7 +356,8 @@ static void fetch(struct node_feed *feed, const struct ppn_vm_info *info)
 
 static void cancel(struct node_feed *feed)
 {
-    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the round was given up"};
+    static const struct ppn_failure cancelled = {.code = PPN_ERROR_CANCELLED,
+                                                 .text = "the round was given up"};
     if (feed->pull != NULL) {
         node_pull_cancel(feed->pull);
     } else if (feed->round != NULL) {

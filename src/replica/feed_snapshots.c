@@ -150,7 +150,8 @@ static enum ppn_error offer(struct node_feed_snapshots *snapshots,
 static void on_compared(void *context, const struct vm_checksums_result *result,
                         const struct ppn_failure *failure)
 {
-    static const struct ppn_failure unreadable = {PPN_ERROR_CORRUPT, "a snapshot cannot be read"};
+    static const struct ppn_failure unreadable = {.code = PPN_ERROR_CORRUPT,
+                                                  .text = "a snapshot cannot be read"};
     struct node_feed_snapshots *snapshots = context;
     const struct vm_snapshot *snapshot = snapshot_of(snapshots);
     struct ppn_failure cause;

@@ -80,7 +80,8 @@ static void end_work(struct node_held *held, const struct ppn_failure *failure)
 
 static void proceed(void *context, const struct ppn_failure *failure)
 {
-    static const struct ppn_failure gone = {PPN_ERROR_CONFLICT, "the copy was removed"};
+    static const struct ppn_failure gone = {.code = PPN_ERROR_CONFLICT,
+                                            .text = "the copy was removed"};
     struct node_held *held = context;
     held->pull = NULL;
     held->fetching = false;
@@ -192,7 +193,8 @@ static void end_stream(struct node_held *held, const struct ppn_failure *failure
 static void on_received(void *context, const struct vm_stream_result *result,
                         const struct ppn_failure *failure)
 {
-    static const struct ppn_failure grown = {PPN_ERROR_BUSY, "the VM's disk has grown meanwhile"};
+    static const struct ppn_failure grown = {.code = PPN_ERROR_BUSY,
+                                             .text = "the VM's disk has grown meanwhile"};
     struct node_held *held = context;
     int64_t now_ms = node_replica_now_ms();
     if (result->progress.position > held->received.progress.position)
@@ -312,7 +314,8 @@ static void apply(struct node_held *held)
 
 static void sum(struct node_held *held)
 {
-    static const struct ppn_failure other = {PPN_ERROR_NOT_FOUND, "the VM has been encrypted"};
+    static const struct ppn_failure other = {.code = PPN_ERROR_NOT_FOUND,
+                                             .text = "the VM has been encrypted"};
     struct vm_replica_status status = vm_replica_status(replica_of(held));
     /* NOT_FOUND asks for the whole disk. A replica whose record is lost may be a plain one. */
     if (status.record != NULL ? !has_key_id(held, status.record)

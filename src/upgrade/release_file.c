@@ -89,7 +89,8 @@ static void give_up(struct release_file *file, const struct ppn_failure *failure
 static void on_checked(void *context, bool cancelled)
 {
     static const struct ppn_failure differs = {
-        PPN_ERROR_CORRUPT, "the file that came differs from the approved hash; upload it again"};
+        .code = PPN_ERROR_CORRUPT,
+        .text = "the file that came differs from the approved hash; upload it again"};
     struct release_file *file = context;
     file->checking = false;
     file->facts = file->found;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/advice_json.h"
 #include "base/assert.h"
 
 enum { POLICY_MAX = 512 };
@@ -114,9 +115,9 @@ void web_refuse(struct web_exchange *exchange, unsigned status, enum ppn_error c
 enum MHD_Result web_answer_refusal(struct web_exchange *exchange)
 {
     const struct ppn_failure *failure = &exchange->verdict.failure;
-    return web_answer_json(exchange, exchange->verdict.status,
-                           json_pack("{s:i, s:{s:s, s:s}}", "schema", 1, "error", "code",
-                                     ppn_error_name(failure->code), "message", failure->text));
+    return web_answer_json(
+        exchange, exchange->verdict.status,
+        json_pack("{s:i, s:o}", "schema", 1, "error", ppn_failure_json(failure)));
 }
 
 const char *web_no_daemon_text(enum ppn_error reason)

@@ -124,8 +124,8 @@ static int upload(struct cli *cli, const char *path, struct ppn_hash *hash)
 /* Gets as much of the approved hash as the log has, which is all that an approval needs. */
 static int approved_hash(struct cli *cli, struct ppn_hash *hash)
 {
-    static const struct ppn_failure none = {PPN_ERROR_NOT_FOUND,
-                                            "no release is approved; give one: ppn upgrade FILE"};
+    static const struct ppn_failure none = {
+        .code = PPN_ERROR_NOT_FOUND, .text = "no release is approved; give one: ppn upgrade FILE"};
     int code = CLI_OK;
     json_auto_t *answer = cli_call(cli, API_GET, "/v1/upgrade", NULL, NULL, &code);
     if (answer != NULL && ppn_unhex(cli_text(json_object_get(answer, "approved"), "release"),
@@ -179,7 +179,8 @@ static int take_sha256(const struct cli_arg *arg)
 static int run(struct cli *cli)
 {
     static const struct ppn_failure differs = {
-        PPN_ERROR_CORRUPT, "the file has another SHA-256, and was not approved; get it again"};
+        .code = PPN_ERROR_CORRUPT,
+        .text = "the file has another SHA-256, and was not approved; get it again"};
     struct ppn_hash hash = {{0}};
     const char *path = cli->args[0];
     if ((path != NULL) + withdraw + again > 1 || (checks && path == NULL))

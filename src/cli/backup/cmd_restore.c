@@ -185,9 +185,9 @@ static int restore_in_place(const struct restore *restore, const char *text)
         vm = vm_with(restore, "id", text);
     if (vm == NULL)
         return cli_admin_failed(restore->cli, PPN_ERROR_NOT_FOUND,
-                                &(struct ppn_failure){PPN_ERROR_NOT_FOUND,
-                                                      "the pool has no such VM; without --in-place "
-                                                      "a new one is made from its backup"});
+                                &PPN_FAILURE(PPN_ERROR_NOT_FOUND,
+                                             "the pool has no such VM; without --in-place "
+                                             "a new one is made from its backup"));
     const json_t *backup = newest(restore, "vm", cli_text(vm, "id"));
     if (backup == NULL)
         return none_found(restore, text);

@@ -122,7 +122,7 @@ static bool finish_export(struct decrypt *decrypt)
 static bool decrypt_tpm(struct decrypt *decrypt)
 {
     struct decrypt_source *source = &decrypt->source;
-    struct ppn_failure failure = {PPN_ERROR_IO, "it is missing or cut off"};
+    struct ppn_failure failure = {.code = PPN_ERROR_IO, .text = "it is missing or cut off"};
     uint8_t *ciphertext = source->firmware[VM_FIRMWARE_STATE_TPM], *clear = NULL;
     size_t size = 0;
     if (decrypt->disk_only || !source->file.manifest.config.demand.tpm)

@@ -104,7 +104,7 @@ static bool add_layer(struct decrypt_source *source, const char *name)
 static bool read_record(struct decrypt_source *source, struct vm_record *record)
 {
     const char *folder = source->file.work.source;
-    struct ppn_failure failure = {PPN_ERROR_IO, VM_FILE_NAME " cannot be read"};
+    struct ppn_failure failure = {.code = PPN_ERROR_IO, .text = VM_FILE_NAME " cannot be read"};
     enum ppn_error error = vm_file_read(folder, VM_FILE_NAME, record, &failure);
     if (error == PPN_OK)
         return true;
@@ -156,7 +156,8 @@ static void keep_firmware_state(struct decrypt_source *source, enum vm_firmware_
 static bool read_pack(struct decrypt_source *source, const char *name)
 {
     static struct vm_record record;
-    struct ppn_failure failure = {PPN_ERROR_INVALID, "it is missing, damaged or cut off"};
+    struct ppn_failure failure = {.code = PPN_ERROR_INVALID,
+                                  .text = "it is missing, damaged or cut off"};
     struct ppn_slice pack, content;
     bool whole = read_inside(source, name, PACK_BYTES_MAX, &pack) &&
                  vm_pack_find(pack, VM_FILE_NAME, &content) &&

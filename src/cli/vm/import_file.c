@@ -131,7 +131,7 @@ static bool check_disk(struct import_file *file)
     struct ppn_slice head =
         ppn_slice(header, size < sizeof(header) ? (size_t)size : sizeof(header));
     struct image_reader reader = {.read = read_disk, .context = file, .size_bytes = size};
-    struct ppn_failure failure = {PPN_ERROR_IO, "it cannot be read"};
+    struct ppn_failure failure = {.code = PPN_ERROR_IO, .text = "it cannot be read"};
     struct image_qcow2_cluster last;
     struct image_facts facts;
     if (!read_disk(file, 0, header, head.size) ||

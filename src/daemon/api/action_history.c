@@ -148,7 +148,7 @@ static enum ppn_error read_filter(const struct node_call *call, struct reading *
 
 static void run_history(const struct node_call *call)
 {
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct store_batch nothing;
     struct reading *reading = calloc(1, sizeof(*reading));
     if (reading == NULL || read_filter(call, reading, &failure) != PPN_OK) {

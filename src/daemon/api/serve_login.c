@@ -173,7 +173,7 @@ static void on_setting_gone(void *context, struct api_request *request)
 
 static void begin_setting(const struct node_call *call, const struct vm_guest *guest)
 {
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct setting *setting = calloc(1, sizeof(*setting));
     char input[PPN_USER_MAX + PPN_PASSWORD_HASH_MAX + 3];
     (void)snprintf(input, sizeof(input), "%s:%s\n", guest->user,
@@ -322,7 +322,7 @@ static void watch_person(struct session *session)
 
 void node_serve_socket(struct os_loop *loop, struct api_request *request, int fd)
 {
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct session *session = calloc(1, sizeof(*session));
     struct os_stream_config config = {.handler = &handler, .context = session};
     if (session == NULL)

@@ -92,7 +92,7 @@ static void block(const struct node_call *call)
     const struct node_pool *pool = call->flows->pool;
     const char *id = api_request_segment(call->request, 0);
     char name[sizeof(PREFIX) + PPN_HEX_MAX] = PREFIX;
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct node_device device;
     if (ppn_unhex(id, device.id.bytes, sizeof(device.id.bytes)) == PPN_OK &&
         node_device_is_blocked(pool, &device.id)) {

@@ -141,7 +141,8 @@ static void start(void *context)
     static const char *const environment[] = {"PATH=/usr/local/bin:/usr/bin:/bin", "LANG=C.UTF-8",
                                               "HOME=/", "TMPDIR=/var/tmp", NULL};
     struct node_page *page = context;
-    struct ppn_failure failure = {PPN_ERROR_NOT_FOUND, "ppn-web is missing; install PPN again"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NOT_FOUND,
+                                  .text = "ppn-web is missing; install PPN again"};
     char program[OS_PROGRAM_MAX], above[OS_PROGRAM_MAX], text[OS_ENDPOINT_TEXT];
     uint8_t address[16];
     int listener = -1, tls_listener = -1;

@@ -55,7 +55,8 @@ static void finish(struct running *running, const struct ppn_failure *failure)
 }
 
 static const struct ppn_failure broke_off = {
-    PPN_ERROR_CLOSED, "the answer broke off; look under Activity before you try again"};
+    .code = PPN_ERROR_CLOSED,
+    .text = "the answer broke off; look under Activity before you try again"};
 
 /* ---- a route ---- */
 

@@ -174,7 +174,7 @@ static bool find_admin(const struct node_pool *pool, struct node_member *member)
 bool passkey_pass_on(const struct node_call *call, const struct node_device *device, bool required)
 {
     const struct node_pool *pool = call->flows->pool;
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct node_member admin;
     char id[PPN_HEX_MAX];
     if (pool->load.admin_key)

@@ -196,7 +196,7 @@ static void read_approval_fields(struct api_fields *fields, void *arguments)
 
 static void approve(const struct node_call *call)
 {
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct node_device device;
     const json_t *passkey = accept_here(call, &device);
     if (passkey == NULL)

@@ -133,7 +133,7 @@ static enum ppn_error configure(const struct setup *setup, const struct node_lan
 
 static void finish(struct setup *setup, const struct node_lan *found)
 {
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct vpn_config config;
     json_t *value =
         configure(setup, found, &config, &failure) == PPN_OK ? vpn_config_json(&config) : NULL;
@@ -188,7 +188,7 @@ static enum ppn_error check_node(const struct node_flows *flows, struct ppn_fail
 static void set_up(const struct node_call *call, const struct asked *asked)
 {
     const struct node_pool *pool = call->flows->pool;
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct setup *setup =
         check_node(call->flows, &failure) == PPN_OK ? malloc(sizeof(*setup)) : NULL;
     if (setup == NULL) {

@@ -51,7 +51,8 @@ static void switch_failed(struct move_source *source, const struct ppn_failure *
 void move_source_init(struct move_source *source, const struct move_source_record *record,
                       bool released, struct ppn_instant now)
 {
-    static const struct ppn_failure restarted = {PPN_ERROR_CLOSED, "its node restarted"};
+    static const struct ppn_failure restarted = {.code = PPN_ERROR_CLOSED,
+                                                 .text = "its node restarted"};
     *source = (struct move_source){.record = *record};
     enter(source, released ? MOVE_STEP_RELEASED : record->step, now);
     source->saved = true;

@@ -4,21 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "node/pool/flows.h"
-
-bool node_failure_read(const json_t *object, const char *code_key, const char *text_key,
-                       struct ppn_failure *failure)
-{
-    const char *name = json_string_value(json_object_get(object, code_key));
-    const char *text = json_string_value(json_object_get(object, text_key));
-    if (name == NULL)
-        return false;
-    (void)ppn_fail(failure, PPN_ERROR_IO, "%s", text != NULL ? text : name);
-    for (enum ppn_error code = PPN_OK + 1; code < PPN_ERROR_COUNT; code++)
-        if (strcmp(name, ppn_error_name(code)) == 0)
-            failure->code = code;
-    return true;
-}
 
 static void drop_text(struct node_rpc *call)
 {
@@ -50,7 +37,7 @@ static void finish(struct node_rpc *call, bool whole)
     json_t *answer = whole && call->size > 0 ? json_loadb(call->text, call->size, 0, NULL) : NULL;
     struct ppn_failure failure;
     end_request(call, !whole);
-    bool failed = node_failure_read(json_object_get(answer, "error"), "code", "message", &failure);
+    bool failed = ppn_failure_read(json_object_get(answer, "error"), "code", "message", &failure);
     call->answered(call->context, answer, failed ? &failure : NULL);
     json_decref(answer);
 }

@@ -49,7 +49,3 @@ void node_rpc_give_credit(struct node_rpc *call);
 void node_rpc_close(struct node_rpc *call);
 /* Like node_rpc_close, but the member still handles the request. */
 void node_rpc_detach(struct node_rpc *call);
-
-/* Reads an error's name and its text from these keys. False: there is no error. */
-bool node_failure_read(const json_t *object, const char *code_key, const char *text_key,
-                       struct ppn_failure *failure);

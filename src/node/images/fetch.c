@@ -140,7 +140,8 @@ static void on_chunks_done(void *context, const struct ppn_failure *failure)
 
 static void start_chunks(struct node_fetch *fetch, uint64_t have_bytes)
 {
-    static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY,
+                                                 .text = "out of memory"};
     struct node_chunk_client_config config = {.loop = fetch->fetches->pool->loop,
                                               .peers = fetch->fetches->peers,
                                               .fetch = {.hash = fetch->hash,
@@ -335,8 +336,8 @@ bool node_fetches_want(const struct node_fetches *fetches, const struct ppn_hash
 
 void node_fetches_cancel(struct node_fetches *fetches, const void *context)
 {
-    static const struct ppn_failure unwanted = {PPN_ERROR_CANCELLED,
-                                                "nobody waits for it any more"};
+    static const struct ppn_failure unwanted = {.code = PPN_ERROR_CANCELLED,
+                                                .text = "nobody waits for it any more"};
     for (struct node_fetch *fetch = fetches->first; fetch != NULL; fetch = fetch->next) {
         bool wanted = false;
         for (struct waiter *waiter = fetch->waiters; waiter != NULL; waiter = waiter->next) {

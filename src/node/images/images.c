@@ -220,7 +220,7 @@ void node_images_resolve(struct node_images *images, const char *name, node_imag
     }
     struct resolving *resolving = calloc(1, sizeof(*resolving));
     if (resolving == NULL) {
-        struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+        struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
         found(context, NULL, &failure);
         return;
     }

@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 
-static const struct ppn_failure no_memory = {PPN_ERROR_NO_MEMORY, "out of memory"};
+static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
 struct node_files_fetch {
     struct node_image_pin pin; /* first member, so that its pointer can be cast back */

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "node/tasks/task_record.h"
+#include "base/advice_json.h"
 
 #include <string.h>
 
@@ -78,9 +79,7 @@ json_t *task_record_json(const struct task_record *record)
     if (made && !ppn_request_id_equal(&record->vm, &none))
         made = put(json, "vm_id", id_json(&record->vm));
     if (made && record->failure.code != PPN_OK)
-        made = put(json, "error",
-                   json_pack("{s:s, s:s}", "code", ppn_error_name(record->failure.code), "message",
-                             record->failure.text));
+        made = put(json, "error", ppn_failure_json(&record->failure));
     if (made)
         return json;
     json_decref(json);
@@ -142,6 +141,7 @@ static bool read_failure(const json_t *error, struct ppn_failure *failure)
         if (strcmp(code, ppn_error_name((enum ppn_error)i)) == 0)
             failure->code = (enum ppn_error)i;
     }
+    failure->advice = ppn_advice_read(error);
     return read_text(error, "message", failure->text, sizeof(failure->text));
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "base/assert.h"
 #include "node/pool/pool.h"
 #include "node/tasks/tasks_internal.h"
@@ -80,16 +81,12 @@ json_t *node_task_add_failure(json_t *state, const struct ppn_failure *failure)
 {
     (void)json_object_set_new(state, "error", json_string(ppn_error_name(failure->code)));
     (void)json_object_set_new(state, "text", json_string(failure->text));
-    return state;
+    return ppn_advice_add(state, &failure->advice);
 }
 
 void node_task_read_failure(const struct node_task *task, const char *fallback,
                             struct ppn_failure *failure)
 {
-    const char *text = json_string_value(json_object_get(node_task_state(task), "text"));
-    (void)ppn_fail(failure, PPN_ERROR_IO, "%s", text != NULL ? text : fallback);
-    for (enum ppn_error code = PPN_OK + 1; code < PPN_ERROR_COUNT; code++) {
-        if (strcmp(node_task_state_text(task, "error"), ppn_error_name(code)) == 0)
-            failure->code = code;
-    }
+    if (!ppn_failure_read(node_task_state(task), "error", "text", failure))
+        (void)ppn_fail(failure, PPN_ERROR_IO, "%s", fallback);
 }

@@ -78,7 +78,8 @@ static enum replica_holder_work fail(struct replica_holder *holder,
 
 static enum replica_holder_work begin(struct replica_holder *holder, enum replica_holder_work work)
 {
-    static const struct ppn_failure changed = {PPN_ERROR_CONFLICT, "the copy changed meanwhile"};
+    static const struct ppn_failure changed = {.code = PPN_ERROR_CONFLICT,
+                                               .text = "the copy changed meanwhile"};
     if (holder->order.kind == REPLICA_UPDATE && !fits(holder, &holder->order))
         return fail(holder, &changed);
     holder->work = work;
@@ -164,8 +165,8 @@ enum replica_holder_work replica_holder_void(struct replica_holder *holder)
 
 struct replica_state replica_holder_state(const struct replica_holder *holder, uint64_t round)
 {
-    static const struct ppn_failure seized = {PPN_ERROR_REFUSED,
-                                              "the VM is being started from its copy"};
+    static const struct ppn_failure seized = {.code = PPN_ERROR_REFUSED,
+                                              .text = "the VM is being started from its copy"};
     struct replica_state state = {.answer = REPLICA_IDLE,
                                   .round = round,
                                   .point = holder->point,

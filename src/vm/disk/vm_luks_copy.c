@@ -367,8 +367,9 @@ static void check(struct vm_script *script)
 static void on_done(void *context, const struct ppn_failure *failure)
 {
     static const struct ppn_failure differs = {
-        PPN_ERROR_CORRUPT, "the encrypted disk differs from the original; the disk or the memory "
-                           "of this machine may be failing"};
+        .code = PPN_ERROR_CORRUPT,
+        .text = "the encrypted disk differs from the original; the disk or the memory "
+                "of this machine may be failing"};
     struct vm_luks_copy *copy = context;
     struct vm_luks_copy_config config = copy->config;
     if (failure && copy->comparing && copy->script.exit_code == EXIT_DIFFERENT)

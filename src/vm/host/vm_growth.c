@@ -119,7 +119,7 @@ static void abandon_volume(struct vm_script *script)
 
 static void grow_volume(struct job *job, const struct vm_luks_nodes *nodes, uint64_t file_bytes)
 {
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct vm_luks_live_config config = {.loop = job->script.loop,
                                          .qmp = vm_script_qmp(&job->script),
                                          .nodes = *nodes,

@@ -5,8 +5,8 @@
 
 static bool find_instance(struct vm_script *script)
 {
-    static const struct ppn_failure gone = {PPN_ERROR_NOT_FOUND,
-                                            "the VM is no longer on this node"};
+    static const struct ppn_failure gone = {.code = PPN_ERROR_NOT_FOUND,
+                                            .text = "the VM is no longer on this node"};
     struct vm_scope *scope = script->scope;
     scope->instance = scope->on_instance ? vm_instance_find(scope->host, &scope->id) : NULL;
     if (scope->instance)

@@ -233,7 +233,8 @@ static void commit(struct vm_script *script)
 
 static void on_frozen(void *context, bool frozen)
 {
-    static const struct ppn_failure not_frozen = {PPN_ERROR_REFUSED, "the guest is not frozen"};
+    static const struct ppn_failure not_frozen = {.code = PPN_ERROR_REFUSED,
+                                                  .text = "the guest is not frozen"};
     vm_script_resume(context, frozen ? NULL : &not_frozen);
 }
 

@@ -65,10 +65,13 @@ struct vm_increments {
     uint64_t turns;
 };
 
-static const struct ppn_failure gave_way = {PPN_ERROR_CANCELLED, "other work goes first"};
-static const struct ppn_failure removed = {PPN_ERROR_NOT_FOUND, "the VM is no longer on this node"};
+static const struct ppn_failure gave_way = {.code = PPN_ERROR_CANCELLED,
+                                            .text = "other work goes first"};
+static const struct ppn_failure removed = {.code = PPN_ERROR_NOT_FOUND,
+                                           .text = "the VM is no longer on this node"};
 static const struct ppn_failure occupied = {
-    PPN_ERROR_TIMEOUT, "the VM is still being moved or changed, or it hangs; see ppn tasks"};
+    .code = PPN_ERROR_TIMEOUT,
+    .text = "the VM is still being moved or changed, or it hangs; see ppn tasks"};
 
 static void look_soon(struct vm_increments *increments)
 {

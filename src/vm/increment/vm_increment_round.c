@@ -209,9 +209,11 @@ static void claim_room(struct vm_script *script)
 void vm_session_watch(struct vm_session *session)
 {
     static const struct ppn_failure full = {
-        PPN_ERROR_NO_SPACE, "the VM's node needs more free disk space to send its changes; make "
-                            "room there, or move a VM away"};
-    static const struct ppn_failure unread = {PPN_ERROR_TIMEOUT, "nobody fetched the VM's changes"};
+        .code = PPN_ERROR_NO_SPACE,
+        .text = "the VM's node needs more free disk space to send its changes; make "
+                "room there, or move a VM away"};
+    static const struct ppn_failure unread = {.code = PPN_ERROR_TIMEOUT,
+                                              .text = "nobody fetched the VM's changes"};
     struct ppn_instant limit = ppn_after(session->idle_since, ppn_seconds(VM_INCREMENT_IDLE_S));
     if (session->promised_bytes > 0 && lacking_bytes(session, 0) > 0)
         vm_session_stop(session, &full);

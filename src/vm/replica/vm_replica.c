@@ -326,7 +326,8 @@ enum ppn_error vm_replica_open(struct vm_replicas *replicas, const struct ppn_re
 
 static void on_sweep(void *context)
 {
-    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "the copy was removed"};
+    static const struct ppn_failure cancelled = {.code = PPN_ERROR_CANCELLED,
+                                                 .text = "the copy was removed"};
     struct vm_replicas *replicas = context;
     for (uint32_t i = replicas->count; i-- > 0;) {
         struct vm_replica *replica = replicas->all[i];

@@ -75,7 +75,7 @@ int main(int argc, char **argv)
 {
     struct vm_stream_order order;
     struct vm_stream_answer answer = {0};
-    struct ppn_failure failure = {PPN_ERROR_NO_MEMORY, "out of memory"};
+    struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     (void)argv;
     vm_helper_begin(argc, &order, sizeof(order), VM_STREAM_PROTOCOL);
     unpack_confine();

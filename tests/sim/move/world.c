@@ -50,9 +50,10 @@ struct world {
     struct outcome outcome;
 };
 
-static const struct ppn_failure full = {PPN_ERROR_NO_SPACE, "full"},
-                                busy = {PPN_ERROR_BUSY, "busy"},
-                                conflict = {PPN_ERROR_CONFLICT, "runs"}, io = {PPN_ERROR_IO, "I/O"};
+static const struct ppn_failure full = {.code = PPN_ERROR_NO_SPACE, .text = "full"},
+                                busy = {.code = PPN_ERROR_BUSY, .text = "busy"},
+                                conflict = {.code = PPN_ERROR_CONFLICT, .text = "runs"},
+                                io = {.code = PPN_ERROR_IO, .text = "I/O"};
 
 static bool chance(struct world *w, uint32_t in_thousand)
 {
@@ -348,7 +349,7 @@ static void deliver(struct world *w, struct letter *slot)
 
 static void disturb(struct world *w)
 {
-    static const struct ppn_failure cancelled = {PPN_ERROR_CANCELLED, "cancelled"};
+    static const struct ppn_failure cancelled = {.code = PPN_ERROR_CANCELLED, .text = "cancelled"};
     struct source *s = &w->source;
     if (fault(w, 3))
         restart_source(w);

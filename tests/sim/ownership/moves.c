@@ -5,8 +5,8 @@
 /* Drives the two cores of src/move/core. A disk is one number, so layers need no more than a count;
  * tests/sim/move looks inside them. */
 
-static const struct ppn_failure failed = {PPN_ERROR_CLOSED, "it failed"};
-static const struct ppn_failure conflict = {PPN_ERROR_CONFLICT, "it does not fit"};
+static const struct ppn_failure failed = {.code = PPN_ERROR_CLOSED, .text = "it failed"};
+static const struct ppn_failure conflict = {.code = PPN_ERROR_CONFLICT, .text = "it does not fit"};
 
 /* The asker takes any copy for the VM, as after an old list. */
 void ask_to_move(struct node *asker)

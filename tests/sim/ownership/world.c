@@ -28,7 +28,7 @@ static void power_on(struct node *node)
 
 static void finish_write(struct node *node)
 {
-    static const struct ppn_failure full = {PPN_ERROR_NO_SPACE, "the disk is full"};
+    static const struct ppn_failure full = {.code = PPN_ERROR_NO_SPACE, .text = "the disk is full"};
     struct world *world = node->world;
     struct memory *memory = &node->memory;
     enum purpose purpose = memory->writing;

@@ -90,7 +90,8 @@ static void take(struct world *world, struct machine *machine, int64_t clock_ms)
 
 static void end_work(struct world *world, struct machine *machine, int64_t clock_ms)
 {
-    static const struct ppn_failure full = {PPN_ERROR_NO_SPACE, ""}, late = {PPN_ERROR_TIMEOUT, ""};
+    static const struct ppn_failure full = {.code = PPN_ERROR_NO_SPACE, .text = ""},
+                                    late = {.code = PPN_ERROR_TIMEOUT, .text = ""};
     struct replica_source *source = &machine->source;
     int holder = machine_of(&source->holder);
     /* A former owner's disk is not modelled: it offers what it has, and takes nothing new. */

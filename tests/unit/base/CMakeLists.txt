@@ -1,1 +1,1 @@
-ppn_test(unit_base SOURCES base_test.c retry_test.c LINK ppn_base)
+ppn_test(unit_base SOURCES base_test.c retry_test.c step_test.c LINK ppn_advice_json)

@@ -115,7 +115,7 @@ static void on_step_failure(void *work, const struct ppn_failure *failure)
 
 static void on_step(void *work)
 {
-    on_step_failure(work, &(struct ppn_failure){PPN_OK, ""});
+    on_step_failure(work, &(struct ppn_failure){0});
 }
 
 static bool runs_when_resumed;
@@ -146,7 +146,7 @@ static void on_done(void *counter, struct node_task *task, const struct ppn_fail
 {
     (void)task;
     (*(unsigned *)counter)++;
-    told.failure = failure != NULL ? *failure : (struct ppn_failure){PPN_OK, ""};
+    told.failure = failure != NULL ? *failure : (struct ppn_failure){0};
 }
 
 static const struct node_step_row steps[STEPS] = {
@@ -406,7 +406,7 @@ Test(tasks, a_cancellation_waits_for_the_step_and_survives_a_restart)
     settle();
     cr_assert(told.resumes == 1 && told.cancels == 2);
     task = node_tasks_find(tasks, id(1));
-    node_task_end(task, &(struct ppn_failure){PPN_ERROR_CANCELLED, "undone"}, NULL);
+    node_task_end(task, &PPN_FAILURE(PPN_ERROR_CANCELLED, "undone"), NULL);
     settle();
     cr_expect_str_eq(shown(1, "state"), "\"cancelled\"");
     cr_expect_eq(node_task_cancel(task, NULL), PPN_OK);

@@ -73,7 +73,7 @@ static struct move_source after_failed_switch(enum ppn_error code, bool may_rest
         .record = {.step = MOVE_STEP_SWITCH, .layer = 1, .live = true, .may_restart = may_restart},
         .work = MOVE_SOURCE_MIGRATE,
         .working = true};
-    move_source_done(&source, &(struct ppn_failure){code, "too busy"}, (struct ppn_instant){0});
+    move_source_done(&source, &PPN_FAILURE(code, "too busy"), (struct ppn_instant){0});
     return source;
 }
 

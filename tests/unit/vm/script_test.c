@@ -132,7 +132,7 @@ Test(script, an_abort_stops_the_operation_and_passes_an_attempt)
     begin_and_run((vm_script_step *const[]){attempt_to_pause, b, NULL});
     vm_script_resume(&script, NULL);
     os_loop_run(loop);
-    vm_script_abort(&script, &(struct ppn_failure){PPN_ERROR_CANCELLED, "cancelled"});
+    vm_script_abort(&script, &PPN_FAILURE(PPN_ERROR_CANCELLED, "cancelled"));
     os_loop_run(loop);
     cr_assert_str_eq(trace, "bau");
     cr_assert_eq(outcome.code, PPN_ERROR_CANCELLED);

@@ -114,8 +114,8 @@ static void begin(enum vm_snapshot_verb verb, uint8_t id, const char *name)
 /* False: the daemon is gone. */
 static bool act(enum vm_snapshot_action action, enum fault fault)
 {
-    static const struct ppn_failure full = {PPN_ERROR_NO_SPACE, "full"},
-                                    closed = {PPN_ERROR_CLOSED, ""};
+    static const struct ppn_failure full = {.code = PPN_ERROR_NO_SPACE, .text = "full"},
+                                    closed = {.code = PPN_ERROR_CLOSED, .text = ""};
     bool changes = action >= VM_SNAPSHOT_DO_CREATE, was_frozen = world.frozen;
     if (fault == FULL && !changes && action != VM_SNAPSHOT_DO_WRITE)
         fault = NONE;
@@ -263,7 +263,7 @@ Test(snapshot_plan, a_snapshot_that_does_not_apply_is_undone)
 {
     revert_until(VM_SNAPSHOT_DO_APPLY);
     world.content = TORN;
-    vm_snapshot_plan_done(&world.plan, &(struct ppn_failure){PPN_ERROR_IO, "bad table"});
+    vm_snapshot_plan_done(&world.plan, &PPN_FAILURE(PPN_ERROR_IO, "bad table"));
     cr_expect_eq(go_on(), PPN_ERROR_IO);
     cr_expect_eq(world.content, 7);
 }
@@ -274,7 +274,7 @@ Test(snapshot_plan, a_disk_that_is_left_half_reverted_is_called_corrupt)
     revert_until(VM_SNAPSHOT_DO_APPLY);
     do {
         if (world.plan.action == VM_SNAPSHOT_DO_APPLY)
-            vm_snapshot_plan_done(&world.plan, &(struct ppn_failure){PPN_ERROR_IO, "bad sector"});
+            vm_snapshot_plan_done(&world.plan, &PPN_FAILURE(PPN_ERROR_IO, "bad sector"));
         else
             cr_assert(act(world.plan.action, NONE));
     } while (vm_snapshot_plan_next(&world.plan, &facts) != VM_SNAPSHOT_DO_END);

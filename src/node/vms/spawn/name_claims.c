@@ -230,15 +230,16 @@ void node_name_claim(struct node_name_claims *claims, const struct ppn_vm_spec *
                      node_name_claimed_fn *done, void *context)
 {
     if (is_new && strcmp(spec->config.name, NODE_PAGE_NAME) == 0) {
-        done(context, &(struct ppn_failure){PPN_ERROR_INVALID,
-                                            "a VM cannot be named " NODE_PAGE_NAME
-                                            ", because devices find the page at " NODE_PAGE_NAME
-                                            ".ppn; choose another name"});
+        done(context,
+             &(struct ppn_failure){.code = PPN_ERROR_INVALID,
+                                   .text = "a VM cannot be named " NODE_PAGE_NAME
+                                           ", because devices find the page at " NODE_PAGE_NAME
+                                           ".ppn; choose another name"});
         return;
     }
     struct node_name_claim *claim = malloc(sizeof(*claim));
     if (claim == NULL) {
-        done(context, &(struct ppn_failure){PPN_ERROR_NO_MEMORY, "out of memory"});
+        done(context, &PPN_FAILURE(PPN_ERROR_NO_MEMORY, "out of memory"));
         return;
     }
     *claim = (struct node_name_claim){.claims = claims,

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Gives failures and other messages a next step. A message never spells out a command. Its format
+ * has {next} or {other} in that place, and the words come from base/steps.def:
+ *
+ *   return ppn_fail_with(failure, PPN_ERROR_REFUSED, PPN_NEXT(UNCORDON, name),
+ *                        "%s takes no new VMs until: {next}", name);
+ *
+ * A client gets the step beside the sentence, and shows a command, a button or a key. So the
+ * sentence must read well with any of the three. */
+
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "base/advice.h"
+#include "base/error.h"
+
+/* The numbers are neither sent nor stored; the names are. */
+enum ppn_action {
+    PPN_ACTION_NONE,
+#define STEP(id, name, arguments, command, without_shell) PPN_ACTION_##id,
+#include "base/steps.def"
+#undef STEP
+    PPN_ACTIONS
+};
+
+enum ppn_cause {
+    PPN_CAUSE_NONE,
+#define CAUSE(id, name) PPN_CAUSE_##id,
+#include "base/causes.def"
+#undef CAUSE
+    PPN_CAUSES
+};
+
+/* PPN_STEP(MOVE, vm, node) takes the arguments that its row names. Those at the end may be left
+ * out, and any may be NULL. One that is too long is left out, because a part of a name may be the
+ * name of something else. */
+#define PPN_STEP(...)                           PPN_STEP_OF(PPN_ACTION_##__VA_ARGS__, NULL, NULL, NULL)
+#define PPN_STEP_OF(action, first, second, ...) ppn_step(action, first, second)
+#define PPN_NEXT(...)                                                                              \
+    ((struct ppn_advice){.next = PPN_STEP_OF(PPN_ACTION_##__VA_ARGS__, NULL, NULL, NULL)})
+#define PPN_NEXT_OR(first, second) ((struct ppn_advice){.next = (first), .other = (second)})
+#define PPN_CAUSE(id)              ((struct ppn_advice){.cause = PPN_CAUSE_##id})
+
+struct ppn_step ppn_step(enum ppn_action action, const char *first, const char *second);
+
+/* The stable words for programs. A name that only a newer version knows is parsed as NONE. */
+const char *ppn_action_name(enum ppn_action action);
+enum ppn_action ppn_action_parse(const char *name);
+const char *ppn_cause_name(enum ppn_cause cause);
+enum ppn_cause ppn_cause_parse(const char *name);
+
+enum { PPN_STEP_NAME_MAX = 23, PPN_STEP_TEXT = 256 };
+
+/* Copies the name of an argument, such as "vm". False: the action has no such argument. */
+bool ppn_action_argument(enum ppn_action action, unsigned index,
+                         char name[static PPN_STEP_NAME_MAX + 1]);
+
+enum ppn_reader { PPN_READER_SHELL, PPN_READER_NO_SHELL };
+
+/* Words a step. False, and "": the table has no words for this reader. */
+bool ppn_step_text(const struct ppn_step *step, enum ppn_reader reader,
+                   char text[static PPN_STEP_TEXT]);
+
+/* snprintf, with the commands of `advice` for {next} and {other} in the format. The same words in
+ * an argument stay as they are. */
+void ppn_advise(char *text, size_t capacity, const struct ppn_advice *advice, const char *format,
+                ...) __attribute__((format(printf, 4, 5)));
+void ppn_vadvise(char *text, size_t capacity, const struct ppn_advice *advice, const char *format,
+                 va_list arguments) __attribute__((format(printf, 4, 0)));
+
+/* ppn_fail with advice. To add to another failure's text, pass on its advice too. */
+enum ppn_error ppn_fail_with(struct ppn_failure *failure, enum ppn_error code,
+                             struct ppn_advice advice, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
