@@ -300,7 +300,7 @@ void admission_device_for(const struct admission *log, struct admission_device *
 /* The same for a single entry: restores its `node`, if that is a member, and returns the person. */
 uint64_t admission_device_person(const struct admission *log, struct admission_device *device);
 
-/* The `node` of a device of the pool's VPN (vpn/vpn.h), which is no member. Such a device has its
+/* The `node` of a device of the pool's VPN (devices/vpn/vpn.h), which is no member. Such a device has its
  * addresses in block 0, so it keeps them whichever machines are revoked. */
 struct ppn_node_id admission_vpn_node(void);
 bool admission_device_is_vpn(const struct admission_device *device);

@@ -4,7 +4,7 @@
 /* Identifies the user of a local request, for the history: "cli:anna", "web:anna", "device:phone".
  * The kernel names the user. The header PPN-Actor only says that the user came through the web
  * page. It may name a device only on the socket that is reserved for the devices' ppn-web, or in a
- * command that ppn-node itself runs for one (passkey/approved.h). */
+ * command that ppn-node itself runs for one (devices/passkey/approved.h). */
 
 #include <stdbool.h>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 /* The key of an encrypted VM, wrapped so that it may be stored and sent: only the pool's key opens
- * it. keys/vm_key.h makes and opens it. */
+ * it. encryption/keys/core/vm_key.h makes and opens it. */
 
 #include <stdbool.h>
 #include <stdint.h>

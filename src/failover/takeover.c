@@ -109,7 +109,7 @@ static void end(const struct takeover *takeover, const struct ppn_failure *failu
 {
     struct node_takeovers *takeovers = takeover->takeovers;
     struct ppn_request_id vm = *node_task_vm(takeover->task);
-    struct ppn_failure cause = failure != NULL ? *failure : (struct ppn_failure){PPN_OK, ""};
+    struct ppn_failure cause = failure != NULL ? *failure : (struct ppn_failure){0};
     node_task_end(takeover->task, failure != NULL ? &cause : NULL, result);
     tell_caller(takeovers, &vm, failure != NULL ? &cause : NULL);
 }

@@ -24,7 +24,7 @@ static void on_judged(void *context, const struct ppn_publication *answer,
 {
     struct ppn_failure *result = context;
     (void)answer;
-    *result = failure != NULL ? *failure : (struct ppn_failure){PPN_OK, ""};
+    *result = failure != NULL ? *failure : (struct ppn_failure){0};
 }
 
 /* This can be synchronous, because a node answers a question about its own ports at once. */

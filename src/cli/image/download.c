@@ -146,7 +146,7 @@ static bool holds_web_page(const struct cli_download *part)
 
 static bool may_be_disk(struct transfer *transfer)
 {
-    uint8_t head[DISK_HEAD_MAX];
+    uint8_t head[DISK_HEAD_MAX] = {0};
     struct disk_sample sample = {ppn_slice(head, sizeof(head)), ppn_slice("", 0), sizeof(head)};
     if (pread(transfer->part->fd, head, sizeof(head), 0) != sizeof(head))
         return true; /* the next reader reports the error */

@@ -13,6 +13,7 @@
 #include "encryption/keys/rotation.h"
 #include "encryption/keys/sealing.h"
 #include "node/api/action.h"
+#include "node/api/find.h"
 #include "node/api/remote.h"
 #include "node/api/sealed.h"
 #include "node/pool/shared_settings.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The daemon's side of the pool key: the shell of keys/keys_core.h (docs/internals/encryption.md).
+/* The daemon's side of the pool key: the shell of encryption/keys/core/keys_core.h (docs/internals/encryption.md).
  * It does not check who asks; the API does. Secrets are copied, and the caller wipes its own. */
 
 #include "base/error.h"

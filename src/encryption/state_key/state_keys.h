@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The shell of state_key/core/requests.h. The member that a locked machine reaches passes its
+/* The shell of encryption/state_key/core/requests.h. The member that a locked machine reaches passes its
  * request on to all others, and keeps their decision for the machine's next try. */
 
 #include "admission/crypto.h"

@@ -78,11 +78,11 @@ struct node_pool {
     bool log_latest;              /* node_log_latest */
     struct admission_loan *loans; /* loans.h */
     uint32_t loan_count;
-    const struct ppn_node_id *blocked_devices; /* by daemon/api/device_blocks.c */
+    const struct ppn_node_id *blocked_devices; /* by devices/api/device_blocks.c */
     uint32_t blocked_device_count;
     const struct ownership_table *owners;       /* owners.h; by node/vms/ownership.c */
     const struct gossip *gossip;                /* who is alive; NULL while there is no mesh */
-    struct ppn_node_id vpn_server;              /* by vpn/vpn.c; zero: no member is that */
+    struct ppn_node_id vpn_server;              /* by devices/vpn/vpn.c; zero: no member is that */
     struct ppn_profile profile;                 /* of this machine, as measured: by host_facts.c */
     struct ppn_load load;                       /* likewise */
     bool disk_low;                              /* likewise: its disk is full, or nearly */
@@ -166,7 +166,7 @@ struct node_device {
     uint8_t guests4[16], guests6[16]; /* its addresses, among that member's guests; zero: none */
     char name[PPN_NAME_MAX + 1];
     uint32_t may;    /* enum admission_may */
-    uint64_t person; /* people/people.h; 0: it is nobody's, and reaches all VMs */
+    uint64_t person; /* devices/people/people.h; 0: it is nobody's, and reaches all VMs */
     bool vpn;        /* its `node` is the pool's vpn_server, and its addresses are no member's */
 };
 /* Whether this node serves it the page: it has a right or is a person's, it has an IPv4 address,

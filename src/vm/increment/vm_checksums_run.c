@@ -125,7 +125,7 @@ enum ppn_error vm_checksums_run(const struct vm_checksums_config *config, struct
     PPN_ASSERT(config->layer_count >= 1 && config->layer_count <= VM_IMG_LAYERS_MAX);
     PPN_ASSERT(config->block_bits >= VM_CHECKSUMS_BITS_MIN &&
                config->block_bits <= VM_CHECKSUMS_BITS_MAX);
-    struct vm_checksums_request request;
+    struct vm_checksums_request request = {0};
     struct os_child_config child = {.input = ppn_slice(&request, sizeof(request)),
                                     .timeout = ppn_seconds(PATIENCE_S)};
     struct vm_checksums *checksums = calloc(1, sizeof(*checksums));

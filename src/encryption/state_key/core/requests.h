@@ -33,7 +33,7 @@ enum {
     STATE_KEY_BOX_SIZE = 128
 };
 
-/* A state key and the id of its machine, sealed to one recipient (state_key/wrap/wrap.h). */
+/* A state key and the id of its machine, sealed to one recipient (encryption/state_key/wrap/wrap.h). */
 struct state_key_box {
     uint8_t bytes[STATE_KEY_BOX_SIZE];
 };
