@@ -2,7 +2,8 @@
 find_program(NPM npm REQUIRED)
 set(copy ${CMAKE_CURRENT_BINARY_DIR}/copy)
 set(page ${CMAKE_BINARY_DIR}/share/ppn/web)
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS src/* scripts/*)
+set(docs ${PROJECT_SOURCE_DIR}/docs)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS src/* scripts/* ${docs}/*.md ${docs}/*.png ${docs}/*.yaml)
 file(MAKE_DIRECTORY ${copy})
 
 add_custom_command(OUTPUT ${copy}/installed
@@ -14,7 +15,7 @@ add_custom_command(OUTPUT ${copy}/installed
 add_custom_command(OUTPUT ${page}/index.html
     COMMAND ${CMAKE_COMMAND} -E rm -rf ${copy}/src ${copy}/scripts
     COMMAND cp -R src scripts tsconfig.json ${copy}
-    COMMAND ${NPM} --prefix ${copy} --silent run build -- ${page}
+    COMMAND ${NPM} --prefix ${copy} --silent run build -- ${page} ${docs}
     DEPENDS ${copy}/installed ${sources} tsconfig.json WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
     COMMENT "Building the page")
 add_custom_target(ppn-page ALL DEPENDS ${page}/index.html)

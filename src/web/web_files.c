@@ -16,6 +16,7 @@ static const char *type_of(const char *path)
                                            {".js", "text/javascript; charset=utf-8"},
                                            {".css", "text/css; charset=utf-8"},
                                            {".txt", "text/plain; charset=utf-8"},
+                                           {".yaml", "text/plain; charset=utf-8"},
                                            {".json", "application/json"},
                                            {".map", "application/json"},
                                            {".webmanifest", "application/manifest+json"},

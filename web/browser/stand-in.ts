@@ -8,7 +8,7 @@ import type { Right } from "../src/api/types";
 import { ANSWERS, COMMANDS, firstEvents, stamped } from "./answers";
 import type { Scene } from "./scenes";
 
-const TYPES: Partial<Record<string, string>> = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml" };
+const TYPES: Partial<Record<string, string>> = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml", ".png": "image/png" };
 const POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; font-src 'self'; connect-src 'self'";
 const HEARTBEAT_MS = 5000;
 

@@ -1,9 +1,10 @@
-// Builds the page into the folder that is named, and replaces an earlier build there.
+// Builds the page and its help into the folder that is named, and replaces an earlier build there.
 import { build } from "esbuild";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
+import { helpFiles } from "./help.js";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const HASHED = /-[A-Z0-9]{8}\.(js|css|woff2)(\.gz)?$/;
@@ -25,9 +26,9 @@ function licenses(inputs) {
   return `The page of PPN contains these works of others.\n\n${parts.join("\n\n\n")}\n`;
 }
 
-const target = process.argv[2];
+const [target, docs = join(root, "../docs")] = process.argv.slice(2);
 if (target === undefined) {
-  console.error("usage: npm run build -- OUTDIR");
+  console.error("usage: npm run build -- OUTDIR [DOCS]");
   process.exit(2);
 }
 // npm runs scripts in the package's folder; INIT_CWD is where the person stood.
@@ -36,7 +37,7 @@ const assets = join(out, "assets");
 
 const { metafile, outputFiles } = await build({
   absWorkingDir: root,
-  entryPoints: ["src/main.tsx"],
+  entryPoints: ["src/main.tsx", "src/help/help.css"],
   outdir: assets,
   entryNames: "[name]-[hash]",
   chunkNames: "[name]-[hash]",
@@ -52,22 +53,29 @@ const { metafile, outputFiles } = await build({
   write: false,
 });
 
-const main = Object.entries(metafile.outputs).find(([, output]) => output.entryPoint === "src/main.tsx");
+/** @param {string} entry */
+const outputOf = (entry) => Object.entries(metafile.outputs).find(([, output]) => output.entryPoint === entry);
+const main = outputOf("src/main.tsx");
 const style = main?.[1].cssBundle;
-if (main === undefined || style === undefined) throw new Error("esbuild made no script or no style sheet");
+const helpStyle = outputOf("src/help/help.css")?.[0];
+if (!main || !style || !helpStyle) throw new Error("esbuild made no script or no style sheet");
 
 /** @param {string} path @param {string | Uint8Array} content */
 function write(path, content) {
+  mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, content);
-  if (!path.endsWith(".woff2")) writeFileSync(`${path}.gz`, gzipSync(content, { level: 9 }));
+  if (!/\.(woff2|png)$/.test(path)) writeFileSync(`${path}.gz`, gzipSync(content, { level: 9 }));
 }
 
 mkdirSync(assets, { recursive: true });
 for (const file of readdirSync(assets).filter((name) => HASHED.test(name))) rmSync(join(assets, file));
 for (const file of outputFiles) {
   // The main style sheet has the rules of the lazy chunks too.
-  if (!file.path.endsWith(".css") || basename(file.path) === basename(style)) write(file.path, file.contents);
+  const linked = [style, helpStyle].some((sheet) => basename(sheet) === basename(file.path));
+  if (linked || !file.path.endsWith(".css")) write(file.path, file.contents);
 }
+rmSync(join(out, "help"), { recursive: true, force: true });
+for (const [name, content] of helpFiles(docs, `/assets/${basename(helpStyle)}`)) write(join(out, "help", name), content);
 const page = readFileSync(join(root, "src/index.html"), "utf8");
 write(join(out, "index.html"), page.replace("main.js", basename(main[0])).replace("main.css", basename(style)));
 write(join(out, "icon.svg"), readFileSync(join(root, "src/icon.svg")));

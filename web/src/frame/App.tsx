@@ -48,6 +48,7 @@ function Sidebar({ first }: { first: string }) {
             </a>
           );
         })}
+        <a href="/help/index.html"><Icon name="help" />Help</a>
       </nav>
       <div class="view">
         <Badge tone={live ? "good" : "warn"} word={live ? "Live" : "Not live"} />
