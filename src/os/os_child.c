@@ -49,7 +49,7 @@ struct os_child {
     bool (*interrupts)(void *context, struct ppn_slice errors);
     void *interrupts_context;
     size_t output_max;
-    bool truncated;
+    bool truncated, keeps_end;
     int status_fd; /* the read end of the exec failure pipe; -1 if adopted */
     char name[48]; /* of the program, for texts */
     os_child_exit_fn *on_exit;
@@ -81,13 +81,12 @@ static void release(struct os_child *child)
 /* The child of a failed exec tells which step failed. */
 static void describe(struct os_child *child, struct os_child_result *result)
 {
-    struct os_exec_failure failed;
+    struct ppn_failure failure;
     if (child->status_fd >= 0 &&
-        read(child->status_fd, &failed, sizeof failed) == (ssize_t)sizeof failed) {
-        result->error = os_errno(failed.number);
+        os_exec_failed(child->status_fd, child->name, &failure) != PPN_OK) {
+        result->error = failure.code;
         result->exit_code = -1;
-        snprintf(result->text, sizeof result->text, "cannot start %s: %s: %s", child->name,
-                 os_exec_stage_text(failed.stage), strerror(failed.number));
+        snprintf(result->text, sizeof result->text, "%.159s", failure.text);
     } else if (child->timed_out) {
         result->error = PPN_ERROR_TIMEOUT;
         snprintf(result->text, sizeof result->text, "%s took too long and was ended", child->name);
@@ -188,8 +187,14 @@ static void keep(struct capture *capture, const uint8_t *bytes, size_t size)
     struct os_child *child = capture->child;
     size_t room = child->output_max - capture->size;
     if (size > room) {
+        size_t excess = child->keeps_end ? size - room : 0;
+        size_t dropped = excess < capture->size ? excess : capture->size;
         child->truncated = true;
-        size = room;
+        capture->size -= dropped;
+        if (dropped > 0)
+            memmove(capture->bytes, capture->bytes + dropped, capture->size);
+        bytes += excess - dropped;
+        size = room + dropped;
     }
     if (capture->size + size + 1 > capture->capacity) {
         size_t capacity = (capture->size + size) * 2 + 1;
@@ -324,41 +329,19 @@ static void watch(struct os_child *child, struct ppn_duration timeout)
         os_timer_after(&child->timer, timeout);
 }
 
-/* Forks with all signals blocked, so that no handler of ours ever runs in the child. */
 static bool start(struct os_child *child, const struct os_exec_plan *plan)
 {
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    child->pid = fork();
-    if (child->pid == 0)
-        os_exec_run(plan);
-    int number = errno;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    errno = number;
+    child->pid = os_exec_fork(plan);
     if (child->pid < 0)
         return false;
     child->pidfd = pidfd_open(child->pid, 0);
     if (child->pidfd >= 0)
         return true;
-    number = errno;
+    int number = errno;
     kill(child->pid, SIGKILL);
     waitpid(child->pid, NULL, 0);
     errno = number;
     return false;
-}
-
-static enum ppn_error check(const struct os_child_config *config, struct ppn_failure *failure)
-{
-    PPN_ASSERT(config->argv && config->argv[0] && config->fd_count <= OS_CHILD_FDS_MAX);
-    PPN_ASSERT(config->group_count <= OS_CHILD_GROUPS_MAX);
-    for (uint32_t i = 0; i < config->fd_count; i++)
-        PPN_ASSERT((config->fds[i].child_fd >= 3 || config->fds[i].child_fd == STDOUT_FILENO) &&
-                   config->fds[i].child_fd < OS_CHILD_FD_NUMBER_MAX);
-    if (config->input.size > OS_CHILD_STDIN_MAX)
-        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the input of %s is too large",
-                        config->argv[0]);
-    return PPN_OK;
 }
 
 enum ppn_error os_child_spawn(struct os_loop *loop, const struct os_child_config *config,
@@ -369,9 +352,10 @@ enum ppn_error os_child_spawn(struct os_loop *loop, const struct os_child_config
     struct ends ends = {-1, -1, -1, -1};
     if (out)
         *out = NULL;
-    enum ppn_error error = check(config, failure);
-    if (error == PPN_OK)
-        error = os_exec_find(config, program, sizeof program, failure);
+    if (config->input.size > OS_CHILD_STDIN_MAX && !config->foreground)
+        return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the input of %s is too large",
+                        config->argv[0]);
+    enum ppn_error error = os_exec_find(config, program, sizeof program, failure);
     if (error != PPN_OK)
         return error;
     struct os_child *child = make(loop, on_exit, context);
@@ -381,12 +365,13 @@ enum ppn_error os_child_spawn(struct os_loop *loop, const struct os_child_config
     snprintf(child->name, sizeof child->name, "%.40s", slash ? slash + 1 : program);
     child->output_max = config->output_max ? config->output_max : OS_CHILD_OUTPUT_MAX;
     child->interrupts = config->interrupts;
-    child->interrupts_context = config->interrupts_context;
+    child->interrupts_context = config->context;
+    child->keeps_end = config->keeps_end;
     child->grace = config->grace.ns > 0 ? config->grace : ppn_ms(GRACE_MS);
     bool started = make_ends(child, config, &ends);
     if (started) {
-        struct os_exec_plan plan = {config,      program,    ends.input,
-                                    ends.output, ends.error, ends.status};
+        struct os_exec_plan plan = {
+            config, program, {ends.input, ends.output, ends.error}, ends.status, child->status_fd};
         started = start(child, &plan);
     }
     int number = errno;

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Runs child processes from an argument vector, never through a shell. A pidfd watches each child,
- * so that no other child is reaped and a reused pid is never signalled. A child gets an empty
- * signal mask, default signal handlers, its own process group and an optional timeout. It inherits
- * only the descriptors that its config names (close_range). */
+/* The only place that forks. It runs child processes from an argument vector, never through a shell.
+ * Unless its config says otherwise, a child gets an empty signal mask, default signal handlers, its
+ * own process group, and only the descriptors that the config names.
+ *
+ * With an event loop use os_child_spawn. A pidfd watches each such child, so that no other child is
+ * reaped and a reused pid is never signalled. Without a loop, os_child_run_sync captures the output
+ * within a timeout, and os_child_start and os_child_fork leave reading and waiting to the caller. */
 
+#include <pwd.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -21,7 +25,8 @@ enum {
     OS_CHILD_FDS_MAX = 16,
     OS_CHILD_FD_NUMBER_MAX = 64, /* child_fd is below it */
     OS_CHILD_GROUPS_MAX = 8,
-    OS_CHILD_STDIN_MAX = 2048 * 1024
+    OS_CHILD_STDIN_MAX = 2048 * 1024, /* a larger write would block the loop; not for `foreground` */
+    OS_CHILD_DEV_NULL = -2            /* as the fd of a struct os_child_fd */
 };
 
 enum os_child_output {
@@ -33,7 +38,7 @@ enum os_child_output {
 
 struct os_child_fd {
     int fd;       /* in this process; the caller still owns it */
-    int child_fd; /* its number in the child: >= 3, or 1 to replace only its standard output */
+    int child_fd; /* its number in the child: 0, 1 and 2 take the place of `input` and `output` */
 };
 
 /* Everything is copied or used before os_child_spawn returns. Zero is a sensible default. */
@@ -45,8 +50,16 @@ struct os_child_config {
     enum os_child_output output;
     int output_fd;     /* OS_CHILD_FD only */
     size_t output_max; /* of each captured stream; 0: OS_CHILD_OUTPUT_MAX */
+    bool keeps_end;    /* of a longer stream the end is captured, not the start */
     struct os_child_fd fds[OS_CHILD_FDS_MAX];
     uint32_t fd_count;
+    /* As from a shell: it stays in our process group, so it can ask the terminal, and Ctrl-C ends it.
+     * It inherits ignored signals, descriptors without close-on-exec, and by default our environment
+     * and directory. */
+    bool foreground;
+    bool closes_fds; /* although in the foreground, it inherits no descriptor above 2 but `fds` */
+    /* Foreground only: become this user, with his groups, HOME, USER and LOGNAME. */
+    const struct passwd *account;
     bool set_user; /* become uid, gid and groups, with no capability left */
     uid_t uid;
     gid_t gid;
@@ -54,6 +67,7 @@ struct os_child_config {
     uint32_t group_count;
     bool no_new_privileges;
     bool ends_with_us;           /* it gets SIGTERM when this process dies for any reason */
+    int death_signal;            /* with ends_with_us: this signal instead */
     bool drop_bounding_set;      /* no capability can ever come back by exec */
     bool new_session;            /* setsid: survives a terminal's hang-up and outlives the daemon */
     int cgroup_fd;               /* > 0: an open cgroup.procs which the child enters before exec */
@@ -63,7 +77,8 @@ struct os_child_config {
     struct ppn_duration grace;   /* after SIGTERM, then SIGKILL; 0: 2 s */
     /* Gets all captured errors whenever more have come. True: SIGINT, and SIGKILL after `grace`. */
     bool (*interrupts)(void *context, struct ppn_slice errors);
-    void *interrupts_context;
+    void (*on_tick)(void *context); /* os_child_run_sync calls it several times a second */
+    void *context;                  /* of these two */
 };
 
 /* How the child ended. Values of `error`: OK: it ran to its end, with any exit code. TIMEOUT: it
@@ -121,9 +136,22 @@ enum ppn_error os_process_open(pid_t pid, uint64_t start_ticks, int *pidfd) PPN_
 enum ppn_error os_process_start_ticks(pid_t pid, uint64_t *start_ticks) PPN_CHECK;
 
 /* Runs a child and blocks until it ends. It is for start-up, tools, worker threads and tests. Any
- * thread may call it, but never from the running loop. The default timeout is 30 s. The caller
- * frees the result. */
+ * thread may call it, but never from the running loop. The default timeout is 30 s, and none in
+ * the foreground. The caller frees the result. */
 enum ppn_error os_child_run_sync(const struct os_child_config *config,
                                  struct os_child_result *result,
                                  struct ppn_failure *failure) PPN_CHECK;
 void os_child_result_free(struct os_child_result *result);
+
+/* Starts a child, and blocks until its program runs. Returns its pid, or -1 if any step failed. It
+ * has our standard descriptors unless `fds` replaces them; `input`, `output` and `timeout` are not
+ * used. The caller reaps it. */
+pid_t os_child_start(const struct os_child_config *config, struct ppn_failure *failure);
+/* The same without a program: like fork, it returns 0 in the child, which must end with _exit or an
+ * exec. Until then that has all our descriptors, and in the foreground our signal handlers and mask.
+ * It can wait for ever for a lock that another thread held at the fork. A failure sets errno, too. */
+pid_t os_child_fork(const struct os_child_config *config, struct ppn_failure *failure);
+/* Waits for a child of these two, through any signal. Returns the status of waitpid. */
+int os_child_wait(pid_t pid);
+/* Such a status as a shell gives it: the exit code, or 128 plus the signal. */
+int os_child_exit_code(int status);

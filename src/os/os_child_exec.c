@@ -4,21 +4,23 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <limits.h>
 #include <linux/close_range.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "os/os_file.h"
+#include "os/os_process.h"
 
-/* Descriptors that the child keeps are first copied above this number, so that moving one to its
- * final number cannot overwrite another one. */
-enum { FD_NUMBER_MAX = OS_CHILD_FD_NUMBER_MAX, CAPABILITY_MAX = 64 };
+enum { CAPABILITY_MAX = 64, STANDARD_FDS = 3 };
 
 static const char default_path[] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 static char *const default_environment[] = {
@@ -46,10 +48,10 @@ static const char *const stage_texts[STAGE_COUNT] = {
     [STAGE_EXEC] = "executing it",
 };
 
-const char *os_exec_stage_text(int stage)
-{
-    return stage >= 0 && stage < STAGE_COUNT ? stage_texts[stage] : "an unknown step";
-}
+struct failed_step {
+    enum stage stage;
+    int number;
+};
 
 static bool executable(const char *path)
 {
@@ -62,8 +64,9 @@ enum ppn_error os_exec_find(const struct os_child_config *config, char *program,
 {
     const char *name = config->argv[0], *path = default_path;
     PPN_ASSERT(name && name[0]);
-    if (strchr(name, '/')) {
-        if (snprintf(program, capacity, "%s", name) < (int)capacity && executable(program))
+    if (config->foreground || strchr(name, '/')) {
+        if (snprintf(program, capacity, "%s", name) < (int)capacity &&
+            (config->foreground || executable(program)))
             return PPN_OK;
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "cannot run %s: no such program", name);
     }
@@ -83,18 +86,19 @@ enum ppn_error os_exec_find(const struct os_child_config *config, char *program,
 
 _Noreturn static void give_up(int status, enum stage stage)
 {
-    struct os_exec_failure failure = {(int)stage, errno};
+    struct failed_step failure = {stage, errno};
     ssize_t written = write(status, &failure, sizeof failure);
     (void)written;
     _exit(127);
 }
 
-static void reset_signals(void)
+static void reset_signals(bool keep_ignored)
 {
-    struct sigaction action = {.sa_handler = SIG_DFL};
+    struct sigaction action = {.sa_handler = SIG_DFL}, before;
     sigset_t none;
     for (int number = 1; number < NSIG; number++)
-        sigaction(number, &action, NULL); /* fails for SIGKILL and SIGSTOP; that is harmless */
+        if (!keep_ignored || sigaction(number, NULL, &before) != 0 || before.sa_handler != SIG_IGN)
+            sigaction(number, &action, NULL); /* fails for SIGKILL and SIGSTOP; that is harmless */
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
@@ -117,33 +121,66 @@ static bool write_small(const char *path, int value)
     return ok;
 }
 
+static int copy_above(int fd, int lowest)
+{
+    int from = fd == OS_CHILD_DEV_NULL ? open("/dev/null", O_RDWR | O_CLOEXEC) : fd;
+    int copy = fcntl(from, F_DUPFD_CLOEXEC, lowest);
+    if (from != fd && copy >= 0)
+        close(from);
+    return copy;
+}
+
+static void close_others_on_exec(void)
+{
+    if (close_range(STANDARD_FDS, ~0U, CLOSE_RANGE_CLOEXEC) == 0)
+        return;
+    for (long fd = sysconf(_SC_OPEN_MAX); fd >= STANDARD_FDS; fd--) /* before Linux 5.11 */
+        fcntl((int)fd, F_SETFD, FD_CLOEXEC);
+}
+
+/* Each descriptor is first copied above all final numbers, so that moving one to its final number
+ * cannot overwrite another one. */
 static bool pass_files(struct os_exec_plan *plan)
 {
     const struct os_child_config *config = plan->config;
-    int high[OS_CHILD_FDS_MAX];
-    int *standard[] = {&plan->input, &plan->output, &plan->error};
-    for (int i = 0; i < 3; i++)
-        if ((*standard[i] = fcntl(*standard[i], F_DUPFD_CLOEXEC, FD_NUMBER_MAX)) < 0)
-            return false;
-    for (uint32_t i = 0; i < config->fd_count; i++)
-        if ((high[i] = fcntl(config->fds[i].fd, F_DUPFD_CLOEXEC, FD_NUMBER_MAX)) < 0)
-            return false;
-    if (close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) != 0)
+    struct os_child_fd moves[STANDARD_FDS + OS_CHILD_FDS_MAX];
+    uint32_t count = 0;
+    int lowest = STANDARD_FDS;
+    for (int i = 0; i < STANDARD_FDS; i++)
+        if (plan->standard[i] != -1)
+            moves[count++] = (struct os_child_fd){plan->standard[i], i};
+    for (uint32_t i = 0; i < config->fd_count; i++) {
+        moves[count++] = config->fds[i];
+        lowest = config->fds[i].child_fd < lowest ? lowest : config->fds[i].child_fd + 1;
+    }
+    int status = copy_above(plan->status, lowest);
+    if (status < 0)
         return false;
-    for (int i = 0; i < 3; i++)
-        if (dup2(*standard[i], i) < 0)
+    close(plan->status);
+    plan->status = status;
+    for (uint32_t i = 0; i < count; i++)
+        if ((moves[i].fd = copy_above(moves[i].fd, lowest)) < 0)
             return false;
-    for (uint32_t i = 0; i < config->fd_count; i++)
-        if (dup2(high[i], config->fds[i].child_fd) < 0)
+    if (!config->foreground || config->closes_fds)
+        close_others_on_exec();
+    for (uint32_t i = 0; i < count; i++)
+        if (dup2(moves[i].fd, moves[i].child_fd) < 0 || close(moves[i].fd) != 0)
             return false;
     return true;
 }
 
 static bool become_user(const struct os_child_config *config)
 {
-    return setgroups(config->group_count, config->groups) == 0 &&
-           setresgid(config->gid, config->gid, config->gid) == 0 &&
-           setresuid(config->uid, config->uid, config->uid) == 0;
+    const struct passwd *user = config->account;
+    if (!user)
+        return !config->set_user ||
+               os_process_set_user(config->uid, config->gid, config->groups, config->group_count);
+    static gid_t groups[NGROUPS_MAX];
+    int count = NGROUPS_MAX;
+    return getgrouplist(user->pw_name, user->pw_gid, groups, &count) >= 0 &&
+           os_process_set_user(user->pw_uid, user->pw_gid, groups, (size_t)count) &&
+           setenv("HOME", user->pw_dir, 1) == 0 && setenv("USER", user->pw_name, 1) == 0 &&
+           setenv("LOGNAME", user->pw_name, 1) == 0;
 }
 
 static bool drop_bounding_set(void)
@@ -164,13 +201,30 @@ static int open_folder(const char *program)
     return open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
 }
 
-_Noreturn void os_exec_run(const struct os_exec_plan *const_plan)
+static void execute(const struct os_exec_plan *plan, int folder)
 {
-    struct os_exec_plan plan = *const_plan;
+    const struct os_child_config *config = plan->config;
+    char *const *environment = (char *const *)(uintptr_t)config->environment;
+    char *const *argv = (char *const *)(uintptr_t)config->argv;
+    if (config->foreground) {
+        execvpe(plan->program, argv, environment ? environment : environ);
+        return;
+    }
+    environment = environment ? environment : default_environment;
+    execve(plan->program, argv, environment);
+    /* The new user may be allowed to run the program but not to search its path, for example below
+     * a home directory. */
+    if (errno == EACCES && folder >= 0)
+        execveat(folder, strrchr(plan->program, '/') + 1, argv, environment, 0);
+}
+
+/* In the child. It returns only if the plan has no program. */
+static void set_up(struct os_exec_plan plan, pid_t parent)
+{
     const struct os_child_config *config = plan.config;
-    reset_signals();
-    plan.status = fcntl(plan.status, F_DUPFD_CLOEXEC, FD_NUMBER_MAX);
-    if (config->new_session ? setsid() < 0 : setpgid(0, 0) != 0)
+    const char *directory = config->directory ? config->directory : config->foreground ? NULL : "/";
+    close(plan.status_reader);
+    if (config->new_session ? setsid() < 0 : !config->foreground && setpgid(0, 0) != 0)
         give_up(plan.status, STAGE_SESSION);
     if (config->cgroup_fd > 0 && write(config->cgroup_fd, "0", 1) != 1)
         give_up(plan.status, STAGE_CGROUP);
@@ -179,28 +233,114 @@ _Noreturn void os_exec_run(const struct os_exec_plan *const_plan)
         give_up(plan.status, STAGE_CGROUP);
     if (!pass_files(&plan))
         give_up(plan.status, STAGE_FILES);
-    if (chdir(config->directory ? config->directory : "/") != 0)
+    if (directory && chdir(directory) != 0)
         give_up(plan.status, STAGE_DIRECTORY);
     if (config->drop_bounding_set && !drop_bounding_set())
         give_up(plan.status, STAGE_PRIVILEGES);
     struct rlimit tasks = {config->tasks_max, config->tasks_max};
     if (config->tasks_max > 0 && setrlimit(RLIMIT_NPROC, &tasks) != 0)
         give_up(plan.status, STAGE_PRIVILEGES);
-    int folder = config->set_user ? open_folder(plan.program) : -1;
-    if (config->set_user && !become_user(config))
+    int folder =
+        config->set_user && plan.program && !config->foreground ? open_folder(plan.program) : -1;
+    if (!become_user(config))
         give_up(plan.status, STAGE_USER);
-    /* This must follow the change of user, because that resets the signal. */
-    if (config->ends_with_us && prctl(PR_SET_PDEATHSIG, SIGTERM, 0, 0, 0) != 0)
+    if (config->ends_with_us &&
+        !os_process_end_with(parent, config->death_signal ? config->death_signal : SIGTERM))
         give_up(plan.status, STAGE_PRIVILEGES);
     if (config->no_new_privileges && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
         give_up(plan.status, STAGE_PRIVILEGES);
-    char *const *environment =
-        config->environment ? (char *const *)(uintptr_t)config->environment : default_environment;
-    char *const *argv = (char *const *)(uintptr_t)config->argv;
-    execve(plan.program, argv, environment);
-    /* The new user may be allowed to run the program but not to search its path, for example below
-     * a home directory. */
-    if (errno == EACCES && folder >= 0)
-        execveat(folder, strrchr(plan.program, '/') + 1, argv, environment, 0);
-    give_up(plan.status, STAGE_EXEC);
+    if (plan.program) {
+        execute(&plan, folder);
+        give_up(plan.status, STAGE_EXEC);
+    }
+    close(plan.status);
+}
+
+/* Forks with all signals blocked, so that no handler of ours runs in a child that is not to have it. */
+pid_t os_exec_fork(const struct os_exec_plan *plan)
+{
+    const struct os_child_config *config = plan->config;
+    sigset_t all, before;
+    PPN_ASSERT(config->fd_count <= OS_CHILD_FDS_MAX && config->group_count <= OS_CHILD_GROUPS_MAX);
+    PPN_ASSERT(config->foreground || !config->account);
+    for (uint32_t i = 0; i < config->fd_count; i++)
+        PPN_ASSERT(config->fds[i].child_fd >= 0 && config->fds[i].child_fd < OS_CHILD_FD_NUMBER_MAX);
+    if (config->foreground)
+        fflush(NULL);         /* what we have printed comes before what it prints */
+    signal(SIGCHLD, SIG_DFL); /* if our parent left it ignored, no exit code would arrive */
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pid_t parent = getpid(), pid = fork();
+    int number = errno;
+    if (pid == 0 && (plan->program || !config->foreground))
+        reset_signals(config->foreground);
+    else
+        pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (pid == 0)
+        set_up(*plan, parent);
+    errno = number;
+    return pid;
+}
+
+enum ppn_error os_exec_failed(int status, const char *name, struct ppn_failure *failure)
+{
+    struct failed_step step;
+    if (TEMP_FAILURE_RETRY(read(status, &step, sizeof step)) != (ssize_t)sizeof step)
+        return PPN_OK;
+    enum ppn_error error = ppn_fail(failure, os_errno(step.number), "cannot start %s: %s: %s", name,
+                                    step.stage < STAGE_COUNT ? stage_texts[step.stage] : "?",
+                                    strerror(step.number));
+    errno = step.number;
+    return error;
+}
+
+static pid_t start(const struct os_child_config *config, const char *program,
+                   struct ppn_failure *failure)
+{
+    const char *name = config->argv ? config->argv[0] : "a process";
+    int ends[2] = {-1, -1};
+    pid_t pid = -1;
+    if (pipe2(ends, O_CLOEXEC) == 0)
+        pid = os_exec_fork(&(struct os_exec_plan){config, program, {-1, -1, -1}, ends[1], ends[0]});
+    if (pid == 0)
+        return 0;
+    int number = errno;
+    close(ends[1]);
+    if (pid < 0) {
+        (void)ppn_fail(failure, os_errno(number), "cannot start %s: %s", name, strerror(number));
+    } else if (os_exec_failed(ends[0], name, failure) != PPN_OK) {
+        number = errno;
+        os_child_wait(pid);
+        pid = -1;
+    }
+    close(ends[0]);
+    errno = number;
+    return pid;
+}
+
+pid_t os_child_start(const struct os_child_config *config, struct ppn_failure *failure)
+{
+    char program[OS_PATH_MAX];
+    if (os_exec_find(config, program, sizeof program, failure) != PPN_OK)
+        return -1;
+    return start(config, program, failure);
+}
+
+pid_t os_child_fork(const struct os_child_config *config, struct ppn_failure *failure)
+{
+    return start(config, NULL, failure);
+}
+
+int os_child_wait(pid_t pid)
+{
+    int status;
+    PPN_ASSERT(pid > 0);
+    while (waitpid(pid, &status, 0) < 0)
+        PPN_ASSERT(errno == EINTR);
+    return status;
+}
+
+int os_child_exit_code(int status)
+{
+    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }

@@ -10,10 +10,12 @@
 #include "os/os_child.h"
 #include "os/os_file.h"
 
-enum { SYNC_TIMEOUT_S = 30 };
+enum { SYNC_TIMEOUT_S = 30, TICK_MS = 100 };
 
 struct sync_run {
     struct os_loop *loop;
+    const struct os_child_config *config;
+    struct os_timer tick;
     struct os_child_result *result;
     bool no_memory;
 };
@@ -38,20 +40,31 @@ static void on_exit_sync(void *context, const struct os_child_result *result)
     os_loop_stop(run->loop);
 }
 
+static void on_tick(void *context)
+{
+    struct sync_run *run = context;
+    run->config->on_tick(run->config->context);
+    os_timer_after(&run->tick, ppn_ms(TICK_MS));
+}
+
 enum ppn_error os_child_run_sync(const struct os_child_config *config,
                                  struct os_child_result *result, struct ppn_failure *failure)
 {
-    struct sync_run run = {.result = result};
+    struct sync_run run = {.config = config, .result = result};
     struct os_child_config bounded = *config;
     *result = (struct os_child_result){.error = PPN_ERROR_IO, .exit_code = -1};
-    if (bounded.timeout.ns <= 0)
+    if (bounded.timeout.ns <= 0 && !config->foreground)
         bounded.timeout = ppn_seconds(SYNC_TIMEOUT_S);
     enum ppn_error error = os_loop_open(&run.loop, failure);
     if (error != PPN_OK)
         return error;
     error = os_child_spawn(run.loop, &bounded, on_exit_sync, &run, NULL, failure);
+    os_timer_init(&run.tick, run.loop, on_tick, &run);
+    if (config->on_tick)
+        os_timer_after(&run.tick, ppn_ms(TICK_MS));
     if (error == PPN_OK)
         os_loop_run(run.loop);
+    os_timer_stop(&run.tick);
     os_loop_close(run.loop);
     if (error == PPN_OK && run.no_memory)
         error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "no memory for the output of %s",

@@ -27,13 +27,23 @@ void os_process_harden(void)
     umask(077);
 }
 
+bool os_process_set_user(uid_t uid, gid_t gid, const gid_t *groups, size_t group_count)
+{
+    return setgroups(group_count, groups) == 0 && setresgid(gid, gid, gid) == 0 &&
+           setresuid(uid, uid, uid) == 0;
+}
+
+bool os_process_end_with(pid_t parent, int number)
+{
+    return prctl(PR_SET_PDEATHSIG, number, 0, 0, 0) == 0 && getppid() == parent;
+}
+
 /* Leaving user id 0 clears all capability sets except the bounding set. Only an exec could regain
  * capabilities from that set, and no_new_privs prevents it. */
 enum ppn_error os_process_become(uid_t uid, struct ppn_failure *failure)
 {
     PPN_ASSERT(uid != 0);
-    if (setgroups(0, NULL) != 0 || setresgid(uid, uid, uid) != 0 || setresuid(uid, uid, uid) != 0 ||
-        prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
+    if (!os_process_set_user(uid, uid, NULL, 0) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
         return ppn_fail(failure, PPN_ERROR_PERMISSION, "cannot become user %u: %s", (unsigned)uid,
                         strerror(errno));
     PPN_ASSERT(geteuid() == uid && setuid(0) != 0);

@@ -13,6 +13,11 @@
 
 /* No core dumps and no ptrace by the same user, since keys are in memory; umask 077. */
 void os_process_harden(void);
+/* The only place that changes the user; false with errno. Safe between fork and exec. */
+bool os_process_set_user(uid_t uid, gid_t gid, const gid_t *groups, size_t group_count);
+/* Asks for this signal when the parent dies. False: it has died already. Call it after a change of
+ * user, which cancels the request. */
+bool os_process_end_with(pid_t parent, int number);
 /* Changes to this user and permanently drops all groups and capabilities. Open everything that
  * needs them first. PERMISSION: the change failed, and the process should end. */
 enum ppn_error os_process_become(uid_t uid, struct ppn_failure *failure) PPN_CHECK;

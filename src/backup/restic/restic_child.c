@@ -234,7 +234,7 @@ static enum ppn_error run_once(struct restic_job *job, const struct restic_call 
         .fd_count = job->folder >= 0 ? 2 : 1,
         .ends_with_us = true,
         .interrupts = is_final,
-        .interrupts_context = &watch,
+        .context = &watch,
         .grace = ppn_seconds(UNLOCK_S),
         .timeout = ppn_seconds(call->patience == RESTIC_QUICK ? QUICK_S : LONG_S)};
     if (call->output > 0)

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
-#include <grp.h>
 #include <netdb.h>
 #include <pwd.h>
 #include <signal.h>
@@ -96,12 +95,10 @@ static enum ppn_error open_files(struct restic_job *job)
 static enum ppn_error give_up_root(struct restic_job *job, uid_t user, gid_t group)
 {
     pid_t daemon = getppid();
-    if (os_process_is_root() && (setgroups(0, NULL) != 0 || setresgid(group, group, group) != 0 ||
-                                 setresuid(user, user, user) != 0))
+    if (os_process_is_root() && !os_process_set_user(user, group, NULL, 0))
         return restic_local_failure(job, "run restic as a user of its own");
     os_process_harden();
-    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ||
-        prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) != 0 || getppid() != daemon)
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 || !os_process_end_with(daemon, SIGKILL))
         return restic_local_failure(job, "run restic as a user of its own");
     (void)setpriority(PRIO_PROCESS, 0, NICENESS);
     return PPN_OK;

@@ -292,6 +292,79 @@ Test(child, runs_synchronously)
     cr_assert_eq(count_open_files(), files);
 }
 
+static void count_tick(void *ticks)
+{
+    ++*(int *)ticks;
+}
+
+Test(child, in_the_foreground_inherits_as_from_a_shell)
+{
+    struct os_child_result result;
+    char expected[64];
+    int ticks = 0, inherited = fcntl(STDERR_FILENO, F_DUPFD, 50);
+    cr_assert(inherited == 50 && setenv("WORD", "ours", 1) == 0 && chdir("/usr") == 0);
+    signal(SIGHUP, SIG_IGN);
+    signal(SIGCHLD, SIG_IGN);
+    struct os_child_config config = {
+        .argv = SHELL("kill -HUP $$; echo $WORD $(pwd) $(cut -d' ' -f5 /proc/$$/stat); sleep 0.3; "
+                      "test -e /proc/$$/fd/50"),
+        .foreground = true,
+        .on_tick = count_tick,
+        .context = &ticks};
+    cr_assert_eq(os_child_run_sync(&config, &result, NULL), PPN_OK);
+    snprintf(expected, sizeof expected, "ours /usr %d\n", (int)getpgrp());
+    cr_assert_str_eq((const char *)result.out.data, expected);
+    cr_assert(os_child_ok(&result) && ticks > 0);
+    os_child_result_free(&result);
+    config.closes_fds = true;
+    cr_assert_eq(os_child_run_sync(&config, &result, NULL), PPN_OK);
+    cr_assert_eq(result.exit_code, 1);
+    os_child_result_free(&result);
+}
+
+Test(child, keeps_the_end_of_a_long_output)
+{
+    static const size_t limits[] = {7, 5000};
+    for (size_t i = 0; i < 2; i++) {
+        struct os_child_result result;
+        struct os_child_config config = {
+            .argv = ARGV("seq", "100000"), .output_max = limits[i], .keeps_end = true};
+        cr_assert_eq(os_child_run_sync(&config, &result, NULL), PPN_OK);
+        cr_assert(result.truncated && result.out.size == limits[i]);
+        cr_assert_str_eq((const char *)result.out.data + limits[i] - 7, "100000\n");
+        os_child_result_free(&result);
+    }
+}
+
+Test(child, starts_without_a_loop)
+{
+    struct ppn_failure failure;
+    char text[8] = "";
+    int ends[2];
+    uint32_t files = count_open_files();
+    cr_assert_eq(pipe2(ends, O_CLOEXEC), 0);
+    struct os_child_config config = {
+        .argv = SHELL("cat; echo hi >&2; kill $$"),
+        .foreground = true,
+        .fds = {{OS_CHILD_DEV_NULL, STDIN_FILENO}, {ends[1], STDERR_FILENO}},
+        .fd_count = 2};
+    cr_assert_eq(os_child_exit_code(os_child_wait(os_child_start(&config, NULL))), 128 + SIGTERM);
+    cr_assert_eq(read(ends[0], text, sizeof text), 3);
+    config.argv = ARGV("no-such-program");
+    cr_assert_eq(os_child_start(&config, &failure), -1);
+    cr_assert_eq(failure.code, PPN_ERROR_NOT_FOUND);
+    cr_assert(waitpid(-1, NULL, WNOHANG) < 0, "it is reaped");
+    config.new_session = true;
+    pid_t pid = os_child_fork(&config, NULL);
+    if (pid == 0)
+        _exit(getsid(0) == getpid() && write(STDERR_FILENO, "x", 1) == 1 ? 5 : 1);
+    cr_assert_eq(os_child_exit_code(os_child_wait(pid)), 5);
+    cr_assert(read(ends[0], text, sizeof text) == 1 && text[0] == 'x');
+    close(ends[0]);
+    close(ends[1]);
+    cr_assert_eq(count_open_files(), files);
+}
+
 /* Many at once: nothing is lost, mixed up or leaked. */
 Test(child, fifty_at_once)
 {
