@@ -149,8 +149,10 @@ json_t *api_json_node(const struct api_node_view *node)
     }
     if (node->sealing != NULL)
         add(&m, "sealing",
-            json_pack("{ss ss ss sb}", "state", node->sealing, "cause", node->sealing_cause, "fix",
-                      node->sealing_fix, "pinned", node->sealing_pinned));
+            ppn_advice_add(json_pack("{ss ss ss sb}", "state", node->sealing, "cause",
+                                     node->sealing_cause, "fix", node->sealing_fix, "pinned",
+                                     node->sealing_pinned),
+                           &node->sealing_advice));
     add_profile(&m, profile);
     add_u64(&m, "memory_free_bytes", node->load != NULL ? node->memory_free_bytes : 0);
     if (node->load != NULL)
@@ -368,8 +370,10 @@ json_t *api_json_path(const struct api_path_view *path)
         add_i64(&m, "loss_per_mille", path->loss_per_mille);
     add_u64(&m, "received_bytes", path->received_bytes);
     add_u64(&m, "sent_bytes", path->sent_bytes);
-    add_text(&m, "reason", HOST_ADVICE_POOL(path->reason));
-    add_text(&m, "advice", HOST_ADVICE_POOL(path->advice));
+    add_text(&m, "reason", path->reason);
+    add_text(&m, "advice", path->advice);
+    if (path->steps.next.action != PPN_ACTION_NONE)
+        add(&m, "advice_advice", ppn_advice_add(json_object(), &path->steps));
     if (path->since_ms_ago >= 0)
         add_i64(&m, "since_ms_ago", path->since_ms_ago);
     if (path->mtu != 0)

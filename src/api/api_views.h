@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "api/api_image.h"
+#include "base/advice.h"
 #include "base/error.h"
 #include "base/facts.h"
 #include "base/finding.h"
@@ -43,6 +44,7 @@ struct api_node_view {
     const char *path; /* "lan", "public", "punched", "relayed", "tcp", "relayed-tcp", "direct" (not
                          probed), "plain" */
     const char *sealing, *sealing_cause, *sealing_fix; /* node_sealing_state; NULL: left out */
+    struct ppn_advice sealing_advice;
     bool sealing_pinned;
 };
 
@@ -205,6 +207,7 @@ struct api_path_view {
     uint64_t received_bytes, sent_bytes;
     const char *reason;   /* why this path, in words */
     const char *advice;   /* what the person can do; or NULL */
+    struct ppn_advice steps; /* of that advice */
     int64_t since_ms_ago; /* since the path is in use; -1: not probed, or not proven */
     uint32_t mtu;         /* of packets inside the mesh to that node; 0: as the interface has */
     const char *relay;    /* name; or NULL */

@@ -15,6 +15,7 @@
 #include "backup/usb_client.h"
 #include "base/features.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "encryption/keys/core/keys_view.h"
 #include "node/transfer/tunnel.h"
 #include "node/vms/directory.h"
@@ -459,8 +460,7 @@ static bool read_taken(struct node_backup *backup, const json_t *answer)
 /* After a reboot this machine gets no encrypted VM until it has shown that it is at home. */
 static bool is_too_early(const struct node_backup *backup, const struct ppn_failure *failure)
 {
-    return node_task_row(backup->task) == TAKE &&
-           strstr(failure->text, KEYS_NOT_HOME_YET) != NULL &&
+    return node_task_row(backup->task) == TAKE && failure->advice.cause == PPN_CAUSE_NOT_HOME_YET &&
            !node_task_waited(backup->task, ppn_seconds(NODE_BACKUP_PATIENCE_S));
 }
 

@@ -82,6 +82,19 @@ bool ppn_action_argument(enum ppn_action action, unsigned index,
     return name[0] != '\0';
 }
 
+/* A command that names its node is given anywhere. */
+const char *ppn_step_machine(const struct ppn_step *step)
+{
+    char name[PPN_STEP_NAME_MAX + 1];
+    for (unsigned i = 0; i < PPN_STEP_ARGUMENTS && ppn_action_argument(step->action, i, name);
+         i++) {
+        if (strcmp(name, "node") == 0 &&
+            strstr(actions[step->action].words[PPN_READER_SHELL], "{node}") == NULL)
+            return step->arguments[i];
+    }
+    return "";
+}
+
 /* The length of "{name}" if the text begins with that, and else 0. */
 static size_t placeholder(const char *text, const char *name)
 {

@@ -58,6 +58,10 @@ enum { PPN_STEP_NAME_MAX = 23, PPN_STEP_TEXT = 256 };
 bool ppn_action_argument(enum ppn_action action, unsigned index,
                          char name[static PPN_STEP_NAME_MAX + 1]);
 
+/* The name of the machine at which somebody has to do the step. "": any machine will do, or this
+ * one is meant. */
+const char *ppn_step_machine(const struct ppn_step *step);
+
 enum ppn_reader { PPN_READER_SHELL, PPN_READER_NO_SHELL };
 
 /* Words a step. False, and "": the table has no words for this reader. */

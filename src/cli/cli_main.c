@@ -9,18 +9,19 @@
 #include "cli/cli_help.h"
 #include "cli/common/cli.h"
 #include "cli/sign/cli_tunnel.h"
-#include "host/advice.h"
+#include "host/os_release.h"
 
 static void look_around(struct cli *cli)
 {
     const char *socket = getenv("PPN_SOCKET"), *no_colour = getenv("NO_COLOR");
-    const char *kind = getenv("TERM");
+    const char *kind = getenv("TERM"), *failures = getenv("PPN_FAILURES");
     bool dumb = kind != NULL && strcmp(kind, "dumb") == 0;
     cli->socket = socket != NULL && socket[0] != '\0' ? socket : CLI_DEFAULT_SOCKET;
     cli->own_socket = cli->socket;
     cli->terminal = isatty(STDOUT_FILENO) == 1;
     cli->progress = isatty(STDERR_FILENO) == 1 && !dumb;
     cli->colour = cli->terminal && !dumb && (no_colour == NULL || no_colour[0] == '\0');
+    cli->json_failures = failures != NULL && strcmp(failures, "json") == 0;
     cli->exit = -1;
 }
 
@@ -106,7 +107,7 @@ int cli_main(int argc, char **argv)
         (void)fputs("ppn: libsodium does not start\n", stderr);
         return CLI_FAILED;
     }
-    host_advice_open(cli.socket);
+    host_os_detect(cli.socket);
     code = cli_tunnel_open(&cli);
     if (code != CLI_OK)
         return code;

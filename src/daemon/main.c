@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "host/advice.h"
-#include "node/membership/gossip.h"
 #include "daemon/node.h"
 #include "daemon/ports.h"
 #include "daemon/rejoin.h"
+#include "host/os_release.h"
+#include "node/membership/gossip.h"
 #include "os/os_process.h"
 
 enum { BIG_BLOCK = 128 * 1024 };
@@ -74,7 +74,7 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "ppn-node: %s\n", failure.text);
         return EXIT_USAGE;
     }
-    host_advice_open(node.pool.options.socket);
+    host_os_detect(node.pool.options.socket);
     if (node.pool.options.help || node.pool.options.version) {
         (void)fputs(node.pool.options.help ? node_options_usage() : "ppn-node " PPN_VERSION "\n",
                     stdout);

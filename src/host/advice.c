@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "host/os_release.h"
 #include "input/text.h"
 
 #define LOGS    "the logs (key l on its screen)"
@@ -82,20 +81,7 @@ static const char page_verbs[] =
     "sealing "
     "show start takeover tasks thaw trash uncordon unlock unpublish upgrade vpn why";
 
-static bool on_os, pool_is_mixed;
-
-void host_advice_open(const char *socket)
-{
-    char folder[HOST_PATH_MAX];
-    struct host_os_release release;
-    host_os_folder(socket, folder);
-    on_os = host_os_release(folder, &release);
-}
-
-bool host_advice_on_os(void)
-{
-    return on_os;
-}
+static bool pool_is_mixed;
 
 void host_advice_set_mixed(bool mixed)
 {
@@ -104,7 +90,9 @@ void host_advice_set_mixed(bool mixed)
 
 enum host_advice_reader host_advice_about_pool(void)
 {
-    return pool_is_mixed ? HOST_ADVICE_BOTH : on_os ? HOST_ADVICE_PAGE : HOST_ADVICE_DEBIAN;
+    return pool_is_mixed    ? HOST_ADVICE_BOTH
+           : host_runs_os() ? HOST_ADVICE_PAGE
+                            : HOST_ADVICE_DEBIAN;
 }
 
 static bool begins(const char *text, const char *start)

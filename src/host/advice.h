@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "host/os_release.h"
+
 enum { HOST_ADVICE_MAX = 1024 };
 
 enum host_advice_reader {
@@ -16,9 +18,7 @@ enum host_advice_reader {
     HOST_ADVICE_PLAIN   /* the screen, or an alert */
 };
 
-/* Finds out, once at the program's start, whether the node with this socket runs on PPN OS. */
-void host_advice_open(const char *socket);
-bool host_advice_on_os(void);
+#define host_advice_on_os host_runs_os
 /* The daemon says whether the pool has a member of the other kind than this machine. */
 void host_advice_set_mixed(bool mixed);
 enum host_advice_reader host_advice_about_pool(void);

@@ -93,3 +93,18 @@ bool host_os_release(const char *folder, struct host_os_release *release)
     *release = (struct host_os_release){0};
     return false;
 }
+
+static bool runs_os;
+
+void host_os_detect(const char *socket)
+{
+    char folder[HOST_PATH_MAX];
+    struct host_os_release release;
+    host_os_folder(socket, folder);
+    runs_os = host_os_release(folder, &release);
+}
+
+bool host_runs_os(void)
+{
+    return runs_os;
+}

@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/advice_json.h"
 #include "base/name.h"
 #include "input/secret.h"
 #include "web/core/web_route.h"
@@ -32,7 +33,9 @@ enum {
 
 static json_t *failed(const struct ppn_failure *failure)
 {
-    return web_ppn_error(ppn_error_name(failure->code), failure->text);
+    json_t *answer = web_ppn_error(ppn_error_name(failure->code), failure->text);
+    (void)ppn_advice_add(json_object_get(answer, "error"), &failure->advice);
+    return answer;
 }
 
 static bool read_all(void *bytes, size_t size)
@@ -254,7 +257,8 @@ int web_command_run(const struct web_command_call *call)
     if ((!is_upload && strncmp(call->target, COMMANDS, strlen(COMMANDS)) != 0) ||
         fcntl(WEB_COMMAND_FD, F_SETFL, 0) != 0 || fcntl(WEB_COMMAND_FD, F_SETFD, FD_CLOEXEC) != 0 ||
         setenv("PPN_SOCKET", call->socket_path, 1) != 0 ||
-        setenv("PPN_ACTOR", call->actor, 1) != 0 || setenv("PPN_PROGRESS", "json", 1) != 0)
+        setenv("PPN_ACTOR", call->actor, 1) != 0 || setenv("PPN_PROGRESS", "json", 1) != 0 ||
+        setenv("PPN_FAILURES", "json", 1) != 0)
         return EXIT_FAILURE;
     web_ppn_tell(is_upload ? upload(call) : command(call));
     return EXIT_SUCCESS;

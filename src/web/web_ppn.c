@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/advice_json.h"
 #include "base/slice.h"
 #include "os/os_process.h"
 #include "web/web_command.h"
@@ -65,8 +66,9 @@ static void tell_progress(const json_t *progress)
     web_ppn_tell(json_pack("{s:O, s:O*}", "progress", text, "percent", counts ? percent : NULL));
 }
 
-/* Returns the last line that is no progress, or NULL. */
-static json_t *read_output(FILE *output)
+/* Returns the last line that is neither progress nor a failure, or NULL. `advice` gets that of the
+ * last failure. */
+static json_t *read_output(FILE *output, struct ppn_advice *advice)
 {
     json_t *last = NULL;
     char *text = NULL;
@@ -75,6 +77,8 @@ static json_t *read_output(FILE *output)
         json_t *line = json_loads(text, 0, NULL);
         if (json_is_object(json_object_get(line, "progress"))) {
             tell_progress(json_object_get(line, "progress"));
+        } else if (json_is_object(json_object_get(line, "failure"))) {
+            *advice = ppn_advice_read(json_object_get(line, "failure"));
         } else if (line != NULL) {
             json_decref(last);
             last = json_incref(line);
@@ -101,42 +105,40 @@ static void write_line(struct ppn_writer *writer, const char *line, const char *
     ppn_write(writer, ppn_slice(line, strlen(line)));
 }
 
-/* Reads the end of ppn's stderr, without hints for a terminal. True: it asks for --yes.
- * Indented lines are a guest's, and so may be a line whose start is cut off. */
-static bool read_stderr(int fd, const char *file_name, char said[static STDERR_MAX + 1])
+/* Reads the end of ppn's stderr, in whole lines. */
+static void read_stderr(int fd, const char *file_name, char said[static STDERR_MAX + 1])
 {
     char text[STDERR_MAX + 1] = "", *rest = NULL;
     struct ppn_writer writer = ppn_writer(said, STDERR_MAX);
     off_t size = lseek(fd, 0, SEEK_END);
-    bool asks = false;
     if (pread(fd, text, STDERR_MAX, size > STDERR_MAX ? size - STDERR_MAX : 0) < 0)
         text[0] = '\0';
     char *first = size > STDERR_MAX ? text + strcspn(text, "\n") : text;
     for (char *line = strtok_r(first, "\n", &rest); line != NULL;
-         line = strtok_r(NULL, "\n", &rest)) {
-        bool question = strstr(line, "no terminal to ask; add --yes") != NULL;
-        asks = asks || (line[0] != ' ' && strstr(line, "--yes") != NULL);
-        if (!question && strncmp(line, "Usage: ", strlen("Usage: ")) != 0)
-            write_line(&writer, line, file_name);
-    }
+         line = strtok_r(NULL, "\n", &rest))
+        write_line(&writer, line, file_name);
     said[writer.size] = '\0';
-    return asks;
 }
 
-static json_t *conclude(int status, json_t *last, int errors, const char *file_name)
+static json_t *conclude(int status, json_t *last, const struct ppn_advice *advice, int errors,
+                        const char *file_name)
 {
     /* By the exit codes of ppn(1). */
     static const char *const codes[] = {"io",      "io",        "invalid", "unreachable",
                                         "refused", "not_found", "timeout", "unsupported"};
     char said[STDERR_MAX + 1];
-    bool asks = read_stderr(errors, file_name, said);
+    bool asks = advice->cause == PPN_CAUSE_NEEDS_CONFIRMATION;
+    read_stderr(errors, file_name, said);
     size_t code = WIFEXITED(status) ? (size_t)WEXITSTATUS(status) : SIZE_MAX;
     if (code == EXIT_SUCCESS || code == EXIT_PROBLEMS)
         return web_ppn_done(json_incref(last), said);
     const char *word = json_string_value(json_object_get(json_object_get(last, "error"), "code"));
     if (word == NULL)
         word = asks ? "confirm" : codes[code < sizeof(codes) / sizeof(codes[0]) ? code : 0];
-    return web_ppn_error(word, said[0] != '\0' ? said : "ppn ended without a reason. Try again.");
+    json_t *answer =
+        web_ppn_error(word, said[0] != '\0' ? said : "ppn ended without a reason. Try again.");
+    (void)ppn_advice_add(json_object_get(answer, "error"), advice);
+    return answer;
 }
 
 /* ---- the child ---- */
@@ -162,6 +164,7 @@ static int start(const struct web_arguments *arguments, int output, int errors, 
 json_t *web_ppn_run(const struct web_arguments *arguments, const char *file_name)
 {
     struct ppn_failure failure;
+    struct ppn_advice advice = {0};
     int ends[2] = {-1, -1}, status = -1;
     pid_t pid = 0;
     int errors = memfd_create("ppn-errors", MFD_CLOEXEC);
@@ -169,9 +172,9 @@ json_t *web_ppn_run(const struct web_arguments *arguments, const char *file_name
     int number = output != NULL ? start(arguments, ends[1], errors, &pid) : errno;
     if (ends[1] >= 0)
         (void)close(ends[1]);
-    json_t *last = output != NULL ? read_output(output) : NULL, *answer;
+    json_t *last = output != NULL ? read_output(output, &advice) : NULL, *answer;
     if (output != NULL && number == 0 && waitpid(pid, &status, 0) == pid) {
-        answer = conclude(status, last, errors, file_name);
+        answer = conclude(status, last, &advice, errors, file_name);
     } else {
         (void)ppn_fail(&failure, PPN_ERROR_IO, "ppn cannot be started: %s.", strerror(number));
         answer = web_ppn_error(ppn_error_name(failure.code), failure.text);

@@ -7,6 +7,7 @@
 #include "cli/admin/cli_encryption.h"
 #include "cli/admin/cli_revoked.h"
 #include "cli/common/cli_print.h"
+#include "cli/common/cli_task.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
 
@@ -146,7 +147,7 @@ static int confirm(struct cli *cli, const char *who, const char *question)
                       cli_flag(node, "self") && cli->tunnel == NULL ? ", this machine," : "", state,
                       seen, strcmp(seen, "now") == 0 ? "" : " ago", question);
         if (cli->json || isatty(STDIN_FILENO) != 1)
-            (void)fprintf(stderr, "\nAdd --yes to do it anyway.\n");
+            (void)fputs(cli_needs_yes(cli) ? "\n" : "\nAdd --yes to do it anyway.\n", stderr);
         else if (fgets(typed, sizeof(typed), stdin) != NULL && (typed[0] == 'y' || typed[0] == 'Y'))
             break;
         code = CLI_REFUSED;

@@ -11,7 +11,7 @@
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_ask.h"
 #include "cli/sign/cli_phrase.h"
-#include "host/advice.h"
+#include "host/os_release.h"
 
 struct rotation {
     struct cli_phrase next, present;
@@ -84,7 +84,7 @@ static int send_papers(struct cli *cli, const struct rotation *rotation, json_t 
 {
     struct keys_pool_secret body[] = {rotation->next.secret, rotation->next.sealing,
                                       rotation->present.secret, rotation->present.sealing};
-    if (!host_advice_on_os())
+    if (!host_runs_os())
         body[1] = body[3] = (struct keys_pool_secret){0};
     int code = cli_phrase_send_keys(cli, body, rotation->has_present ? 4 : 2,
                                     "/v1/encryption/new-key", answer);
@@ -138,7 +138,7 @@ static int offer_recovery(struct cli *cli, const struct rotation *rotation)
                 "can still replace your admin keys, admit his own machines, and open locked disks "
                 "of PPN OS. Ending that takes the old words, and makes this machine's admin key "
                 "the only root key.\n");
-    if (!host_advice_on_os())
+    if (!host_runs_os())
         (void)fprintf(stderr, "  sudo ppn recover --here --next %s\n", key);
     if (cli->json || count > 1 || !cli_ask("Do that now? [y/N] ", false, answer) ||
         (answer[0] != 'y' && answer[0] != 'Y'))

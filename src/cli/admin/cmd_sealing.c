@@ -4,14 +4,14 @@
 
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_phrase.h"
-#include "host/advice.h"
+#include "host/os_release.h"
 
 /* The words are asked for only where they can be of use, because root elsewhere would read them. */
 static int seal_this_machine(struct cli *cli)
 {
     struct cli_phrase phrase = {0};
     json_auto_t *answer = NULL;
-    if (!host_advice_on_os()) {
+    if (!host_runs_os()) {
         (void)fputs("ppn sealing: only a machine with PPN OS can be sealed, on its own screen. "
                     "Never type the paper of sealed VMs here\n",
                     stderr);

@@ -36,6 +36,7 @@ struct cli {
     const char *node_key;      /* the admin key of --key before the command */
     struct cli_tunnel *tunnel; /* to that node */
     bool json;
+    bool json_failures;     /* PPN_FAILURES=json: see cli_fail */
     bool force;             /* --force: see cli_own_key */
     bool colour;            /* on standard output */
     bool progress;          /* standard error is a terminal */

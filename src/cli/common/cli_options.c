@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/id.h"
 #include "cli/common/cli.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "input/size.h"
 
@@ -20,9 +21,9 @@ int cli_usage(struct cli *cli, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
-    cli_clean(text);
-    (void)fprintf(stderr, "ppn %s: %s", cli->command->name, text);
-    (void)fprintf(stderr, "\nUsage: ppn %s %s\n", cli->command->name, cli->command->synopsis);
+    (void)cli_fail(cli, PPN_ERROR_INVALID, CLI_NO_ADVICE, "%s", text);
+    if (!cli->json_failures)
+        (void)fprintf(stderr, "Usage: ppn %s %s\n", cli->command->name, cli->command->synopsis);
     cli->exit = CLI_USAGE;
     return CLI_USAGE;
 }

@@ -2,13 +2,11 @@
 #include "cli/common/cli_request.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
-#include "base/name.h"
+#include "cli/common/cli_advice.h"
+#include "cli/common/cli_older.h"
 #include "cli/common/cli_print.h"
-#include "encryption/keys/core/keys_view.h"
-#include "host/advice.h"
 
 enum { HOME_TRIES = 10, HOME_PAUSE_S = 1 };
 
@@ -46,13 +44,9 @@ int cli_exit_code(enum ppn_error error)
 
 int cli_failed(struct cli *cli, const struct api_client_failure *failure)
 {
-    char text[PPN_FAILURE_TEXT_MAX];
-    (void)ppn_text_copy(text, sizeof(text), failure->failure.text);
-    cli_clean(text);
-    (void)fflush(stdout);
-    (void)fprintf(stderr, "ppn %s: %s\n", cli->command->name,
-                  HOST_ADVICE(cli->progress ? HOST_ADVICE_PLAIN : HOST_ADVICE_PAGE, text));
-    return failure->no_daemon ? CLI_NO_DAEMON : cli_exit_code(failure->failure.code);
+    const struct ppn_failure *why = &failure->failure;
+    int code = cli_fail(cli, why->code, why->advice, "%s", why->text);
+    return failure->no_daemon ? CLI_NO_DAEMON : code;
 }
 
 enum ppn_error cli_request(struct cli *cli, const struct api_client_call *call, char **text,
@@ -60,8 +54,8 @@ enum ppn_error cli_request(struct cli *cli, const struct api_client_call *call, 
 {
     for (int tries = 1;; tries++) {
         enum ppn_error error = api_client_do(cli_api(cli), call, text, failure);
-        if (error == PPN_OK || tries == HOME_TRIES ||
-            strstr(failure->failure.text, KEYS_NOT_HOME_YET) == NULL)
+        cli_older_failure(&failure->failure);
+        if (tries == HOME_TRIES || failure->failure.advice.cause != PPN_CAUSE_NOT_HOME_YET)
             return error;
         (void)nanosleep(&(struct timespec){.tv_sec = HOME_PAUSE_S}, NULL);
     }

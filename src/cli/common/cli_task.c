@@ -8,8 +8,10 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/advice_json.h"
 #include "base/name.h"
 #include "base/task_id.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
 
@@ -21,6 +23,12 @@ enum {
     POST_TRIES = 60, /* bounds the retries, so that no task starts long after its command */
     HINT_MAX = 256
 };
+
+bool cli_needs_yes(const struct cli *cli)
+{
+    return cli_failure_line(cli, &(struct ppn_failure){.code = PPN_ERROR_REFUSED,
+                                                       .advice = PPN_CAUSE(NEEDS_CONFIRMATION)});
+}
 
 int cli_confirm(struct cli *cli, bool yes, const char *format, ...)
 {
@@ -34,10 +42,12 @@ int cli_confirm(struct cli *cli, bool yes, const char *format, ...)
     cli_clean(question);
     (void)fflush(stdout);
     if (isatty(STDIN_FILENO) != 1) {
-        (void)fprintf(
-            stderr,
-            "%s\nppn %s: nothing was done, because there is no terminal to ask; add --yes\n",
-            question, cli->command->name);
+        (void)fprintf(stderr, "%s\n", question);
+        if (!cli_needs_yes(cli))
+            (void)fprintf(
+                stderr,
+                "ppn %s: nothing was done, because there is no terminal to ask; add --yes\n",
+                cli->command->name);
         return CLI_USAGE;
     }
     (void)fprintf(stderr, "%s [y/N] ", question);
@@ -204,9 +214,8 @@ static int print_end(struct cli *cli, const struct cli_task *options, json_t *ta
         print_clean(stdout, message);
     if (error == NULL)
         return CLI_OK;
-    (void)ppn_fail(&failure.failure, api_error_parse(cli_text(error, "code")), "%s",
-                   cli_text(error, "message"));
-    return cli_failed(cli, &failure);
+    return cli_fail(cli, api_error_parse(cli_text(error, "code")), ppn_advice_read(error), "%s",
+                    cli_text(error, "message"));
 }
 
 static void print_detached(const struct cli *cli, const json_t *task)

@@ -41,3 +41,6 @@ int cli_task_run_on(struct cli *cli, const struct cli_task *task, const char *vm
  * restarts or a link is cut. Ctrl-C ends the program and leaves the task running. */
 int cli_task_follow(struct cli *cli, const struct cli_task *task, const json_t *begun,
                     json_t **finished);
+
+/* Tells the program that runs ppn that --yes would do it. False: a person has to be told. */
+bool cli_needs_yes(const struct cli *cli);

@@ -8,7 +8,7 @@
 #include "cli/common/cli_print.h"
 #include "cli/setup/program.h"
 #include "cli/setup/settings.h"
-#include "host/advice.h"
+#include "host/os_release.h"
 #include "input/address.h"
 #include "input/text.h"
 
@@ -116,7 +116,7 @@ void setup_next_steps(struct cli *cli, struct ppn_slice file)
     (void)fputc('\n', setup_out(cli));
     (void)cli_status.run(cli);
     (void)fputc('\n', setup_out(cli));
-    if (host_advice_on_os()) { /* there the screen leads on */
+    if (host_runs_os()) { /* there the screen leads on */
         json_decref(status);
         return;
     }

@@ -11,7 +11,7 @@
 #include "cli/setup/next_steps.h"
 #include "cli/setup/program.h"
 #include "cli/setup/swap.h"
-#include "host/advice.h"
+#include "host/os_release.h"
 #include "host/swap.h"
 
 enum { NOTICE_MS = 12000 /* ppn-node looks at the swap every 10 s */, POLL_MS = 250 };
@@ -136,6 +136,6 @@ int setup_encryption_apply(struct cli *cli, const struct setup_encryption *wish,
         code = set_default(cli, by_default);
     if (code != CLI_OK && sets)
         (void)fprintf(stderr, "The rest is set up. To try that again: %s\n",
-                      host_advice_on_os() ? "the keys p, e" : "sudo ppn setup");
+                      host_runs_os() ? "the keys p, e" : "sudo ppn setup");
     return code;
 }

@@ -10,7 +10,7 @@
 
 #include "cli/setup/program.h"
 #include "cli/setup/settings.h"
-#include "host/advice.h"
+#include "host/os_release.h"
 #include "input/text.h"
 #include "os/os_file.h"
 
@@ -32,7 +32,7 @@ enum ppn_error setup_allow_state_dir(const char *path, struct ppn_failure *failu
 {
     char text[2 * SETUP_VALUE_MAX + 128];
     if (strcmp(path, SETUP_STATE_DIR) == 0)
-        return host_advice_on_os() ? PPN_OK : os_file_remove(DROP_IN, failure);
+        return host_runs_os() ? PPN_OK : os_file_remove(DROP_IN, failure);
     enum ppn_error error =
         os_file_exists(path) ? PPN_OK : os_directory_make_all(path, 0700, failure);
     if (error == PPN_OK && !os_file_exists(DROP_IN_FOLDER))
@@ -112,7 +112,7 @@ static bool run_loudly(const char *const *argv)
 /* The root of PPN OS is read-only, and all of this was done when it was built. */
 static enum ppn_error enable_service(struct ppn_failure *failure)
 {
-    if (host_advice_on_os())
+    if (host_runs_os())
         return PPN_OK;
     if (getgrnam("ppn") == NULL)
         (void)setup_try(SETUP_ARGV("systemd-sysusers", "ppn.conf"));

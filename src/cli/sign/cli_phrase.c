@@ -12,7 +12,7 @@
 #include "admission/paper.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_ask.h"
-#include "host/advice.h"
+#include "host/os_release.h"
 
 enum { STACK_WIPE_BYTES = 64 * 1024, PROMPT_MAX = 1024 };
 
@@ -212,7 +212,7 @@ int cli_phrase_send(struct cli *cli, const struct cli_phrase *phrase, const char
                     json_t **answer)
 {
     struct keys_pool_secret keys[] = {phrase->secret, phrase->sealing};
-    int code = cli_phrase_send_keys(cli, keys, host_advice_on_os() ? 2 : 1, target, answer);
+    int code = cli_phrase_send_keys(cli, keys, host_runs_os() ? 2 : 1, target, answer);
     sodium_memzero(keys, sizeof(keys));
     return code;
 }

@@ -7,12 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/pool/flows.h"
+#include "base/step.h"
 #include "daemon/api/serve_internal.h"
 #include "node/membership/gossip.h"
 #include "node/mesh/mesh.h"
 #include "node/peers/peers.h"
 #include "node/peers/refusals.h"
+#include "node/pool/flows.h"
 #include "os/os_address.h"
 #include "wg/wg.h"
 
@@ -239,6 +240,17 @@ static bool knows_relay(const struct answer *answer)
     return false;
 }
 
+static void __attribute__((format(printf, 3, 4)))
+give_advice(struct answer *answer, struct ppn_advice steps, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    ppn_vadvise(answer->advice, sizeof(answer->advice), &steps, format, arguments);
+    va_end(arguments);
+    answer->view.advice = answer->advice;
+    answer->view.steps = steps;
+}
+
 /* True: the machine is up but its daemon is stopped, so no other path would help. */
 static bool advise_start(struct answer *answer)
 {
@@ -247,10 +259,8 @@ static bool advise_start(struct answer *answer)
         (seen.state != GOSSIP_LEFT &&
          (seen.state != GOSSIP_DEAD || seen.cause != GOSSIP_CAUSE_REFUSED)))
         return false;
-    (void)snprintf(answer->advice, sizeof(answer->advice),
-                   "ppn-node does not run on %s; start it there: sudo systemctl start ppn-node",
-                   answer->member->name);
-    answer->view.advice = answer->advice;
+    give_advice(answer, PPN_NEXT(START_DAEMON, answer->member->name),
+                "ppn-node does not run on %s; start it there: {next}", answer->member->name);
     return true;
 }
 
@@ -262,47 +272,40 @@ static void advise(struct answer *answer, const struct wg_peer_status *status)
         answer->core != NULL ? path_current(answer->core) : NULL;
     unsigned port = flows->pool->options.listen.port;
     bool proven = candidate != NULL && candidate->proven;
-    char *text = answer->advice;
+    struct ppn_advice advertise = PPN_NEXT(ADVERTISE_PUBLIC, answer->member->name), none = {0};
     bool stuck = answer->core != NULL || status->state == WG_PEER_CONNECTING ||
                  status->state == WG_PEER_NO_CANDIDATE;
     if (proven && path_candidate_mtu(candidate) == 1)
-        (void)snprintf(text, SENTENCE_MAX,
-                       "large packets get lost: raise the MTU of the connection to %d, or make "
-                       "another path work",
-                       PATH_MTU_MIN + PATH_MTU_HEADER + 48);
+        give_advice(answer, none,
+                    "large packets get lost: raise the MTU of the connection to %d, or make "
+                    "another path work",
+                    PATH_MTU_MIN + PATH_MTU_HEADER + 48);
     else if (proven && candidate->class >= PATH_TCP && node_mesh_udp_blocked(flows->mesh))
-        (void)snprintf(text, SENTENCE_MAX,
-                       "allow UDP from this network to the relays: ports %u and those of their "
-                       "relay-ports, %u and above",
-                       PPN_PORT_PUBLIC, PPN_PORT_RELAY);
+        give_advice(answer, none,
+                    "allow UDP from this network to the relays: ports %u and those of their "
+                    "relay-ports, %u and above",
+                    PPN_PORT_PUBLIC, PPN_PORT_RELAY);
     else if (proven && candidate->class >= PATH_RELAY)
-        (void)snprintf(text, SENTENCE_MAX,
-                       "for a direct path: open UDP %u towards %s or %s, and run there: sudo "
-                       "ppn setup advertise=PUBLIC-ADDRESS",
-                       port, flows->pool->name, answer->member->name);
+        give_advice(answer, advertise,
+                    "for a direct path: open UDP %u towards %s or %s, and then there: {next}", port,
+                    flows->pool->name, answer->member->name);
     else if (!proven && stuck && knows_relay(answer))
-        (void)snprintf(
-            text, SENTENCE_MAX,
-            "check that %s is on and that a relay's UDP ports are open; or open UDP %u towards one "
-            "of the two, and run there: sudo ppn setup advertise=PUBLIC-ADDRESS",
-            answer->member->name, port);
+        give_advice(answer, advertise,
+                    "check that %s is on and that a relay's UDP ports are open; or open UDP %u "
+                    "towards one of the two, and then there: {next}",
+                    answer->member->name, port);
     else if (!proven && stuck)
-        (void)snprintf(
-            text, SENTENCE_MAX,
-            "check that %s is on and has a network; if the two are in different places: open UDP "
-            "%u towards one, and run there: sudo ppn setup advertise=PUBLIC-ADDRESS",
-            answer->member->name, port);
-    if (text[0] != '\0')
-        answer->view.advice = text;
+        give_advice(answer, advertise,
+                    "check that %s is on and has a network; if the two are in different places: "
+                    "open UDP %u towards one, and then there: {next}",
+                    answer->member->name, port);
 }
 
 /* Packets arrive, but a firewall refuses them. This is more urgent than a better path. */
 static void advise_firewall(struct answer *answer)
 {
-    (void)snprintf(answer->advice, sizeof(answer->advice),
-                   NODE_REFUSED_TEXT "; on %s: " NODE_REFUSED_FIX, PPN_PORT_PEER,
-                   answer->member->name, answer->flows->pool->options.interface);
-    answer->view.advice = answer->advice;
+    give_advice(answer, (struct ppn_advice){0}, NODE_REFUSED_TEXT "; on %s: " NODE_REFUSED_FIX,
+                PPN_PORT_PEER, answer->member->name, answer->flows->pool->options.interface);
 }
 
 /* After an outage gossip may pass again before the next ping proves the path. */

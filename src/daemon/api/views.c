@@ -107,6 +107,7 @@ bool node_view_node(const struct node_flows *flows, const struct ppn_node_id *id
         .sealing = sealing.word,
         .sealing_cause = sealing.cause,
         .sealing_fix = sealing.fix,
+        .sealing_advice = sealing.advice,
         .sealing_pinned = sealing.pinned,
         .id = *id,
         .name = buffer->member.name,

@@ -7,6 +7,7 @@
 
 #include "admission/admission.h"
 #include "base/endpoint.h"
+#include "base/step.h"
 #include "devices/api/device_locks.h"
 #include "devices/api/page.h"
 #include "devices/people/people.h"
@@ -109,7 +110,8 @@ static enum ppn_error check_asker(const struct node_call *call, struct ppn_failu
             "--paper",
             name);
     if (!node_keys_at_home(flows->keys, &call->asker))
-        return ppn_fail(failure, PPN_ERROR_BUSY, "%s " KEYS_NOT_HOME_YET, name);
+        return ppn_fail_with(failure, PPN_ERROR_BUSY, PPN_CAUSE(NOT_HOME_YET),
+                             "%s " KEYS_NOT_HOME_YET, name);
     return PPN_OK;
 }
 

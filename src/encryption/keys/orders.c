@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "encryption/keys/keys_internal.h"
 #include "node/pool/pool.h"
 
@@ -69,10 +70,12 @@ enum ppn_error node_keys_allows(const struct node_keys *keys, const struct ppn_n
                         "the VM is encrypted, and the PPN of %s is too old to show that it is at "
                         "home: upgrade it, or use another machine",
                         name);
-    return ppn_fail(
-        failure, PPN_ERROR_UNAUTHORIZED,
-        "the VM is encrypted, and %s %s. On a machine at home: ppn unlock %s", name,
-        place == KEYS_AWAY ? "is on another network" : KEYS_NOT_HOME_YET " (try again soon)", name);
+    struct ppn_advice advice = PPN_NEXT(UNLOCK, name);
+    advice.cause = place == KEYS_AWAY ? PPN_CAUSE_NONE : PPN_CAUSE_NOT_HOME_YET;
+    return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, advice,
+                         "the VM is encrypted, and %s %s. On a machine at home: {next}", name,
+                         place == KEYS_AWAY ? "is on another network"
+                                            : KEYS_NOT_HOME_YET " (try again soon)");
 }
 
 enum ppn_error node_keys_explain(const struct node_keys *keys, enum ppn_error error,

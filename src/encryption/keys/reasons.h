@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Tells people why a VM cannot get its key: the cause, and the command that helps. */
+/* Tells people why a VM cannot get its key: the cause, and the step that helps, which is also
+ * returned. */
 
+#include "base/advice.h"
 #include "base/vm.h"
 #include "encryption/keys/core/keys_core.h"
 
 struct node_pool;
 
-void node_keys_reason(const struct node_pool *pool, enum keys_why why, const struct keys_view *view,
-                      char text[static PPN_REASON_MAX + 1]);
+struct ppn_advice node_keys_reason(const struct node_pool *pool, enum keys_why why,
+                                   const struct keys_view *view,
+                                   char text[static PPN_REASON_MAX + 1]);
 /* For a key that is sealed to another pool. `holds`: a typed recovery phrase does not fit either. */
-void node_keys_reason_foreign(const struct node_pool *pool, bool holds,
-                              char text[static PPN_REASON_MAX + 1]);
+struct ppn_advice node_keys_reason_foreign(const struct node_pool *pool, bool holds,
+                                           char text[static PPN_REASON_MAX + 1]);

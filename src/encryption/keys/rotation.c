@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "encryption/keys/keys_internal.h"
 #include "encryption/keys/sealing.h"
-#include "host/advice.h"
+#include "host/os_release.h"
 #include "node/pool/pool.h"
 #include "node/pool/shared_settings.h"
 #include "os/os_clock.h"
@@ -65,8 +65,7 @@ uint32_t node_rotation_allowed_s(const struct node_keys *keys)
 
 bool node_rotation_needs_paper(const struct node_keys *keys)
 {
-    return (host_advice_on_os() || node_sealing_confirmed(keys)) &&
-           node_rotation_allowed_s(keys) == 0;
+    return (host_runs_os() || node_sealing_confirmed(keys)) && node_rotation_allowed_s(keys) == 0;
 }
 
 void node_rotation_allow(struct node_keys *keys)

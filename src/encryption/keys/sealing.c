@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "encryption/keys/keys_internal.h"
 #include "host/os_release.h"
 #include "node/pool/pool.h"
@@ -15,8 +16,8 @@
 static enum ppn_error fail_unsealed(const struct node_keys *keys, struct ppn_failure *failure)
 {
     struct node_sealing_state state = node_sealing_state(keys, &keys->config.pool->identity.id);
-    return ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "this machine is not sealed: %s. Next: %s",
-                    state.cause, state.fix);
+    return ppn_fail_with(failure, PPN_ERROR_UNSUPPORTED, state.advice,
+                         "this machine is not sealed: %s. Next: %s", state.cause, state.fix);
 }
 
 bool node_sealing_lost(const struct node_keys *keys)

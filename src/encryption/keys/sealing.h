@@ -17,6 +17,7 @@ struct node_sealing_state {
     const char *word;  /* for JSON: sealed, off, unsealed, rented, no-tpm, other-firmware ... */
     const char *cause; /* completes "NAME is not sealed: "; "" if it is */
     const char *fix;   /* what would change that */
+    struct ppn_advice advice; /* the steps of `fix` */
 };
 
 struct node_sealing_state node_sealing_state(const struct node_keys *keys,
@@ -27,6 +28,10 @@ bool node_sealing_alarm(const struct node_keys *keys, const struct ppn_node_id *
                         struct node_sealing_state *state);
 /* The words of a verdict, also for a quote that came in another way. */
 struct node_sealing_state node_sealing_verdict(enum attest_verdict verdict);
+/* Puts the member's name into the steps of such a state. */
+struct node_sealing_state node_sealing_about(const struct node_pool *pool,
+                                             const struct ppn_node_id *member,
+                                             struct node_sealing_state state);
 
 /* Empty if no machine is sealed. It is valid until the loop's next turn. */
 const struct attest_policy *node_sealing_policy(const struct node_keys *keys);

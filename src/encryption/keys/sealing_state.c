@@ -2,6 +2,7 @@
 
 /* Whether a machine is sealed, and what people are told if it is not. */
 
+#include "base/step.h"
 #include "encryption/keys/keys_internal.h"
 #include "encryption/keys/sealing.h"
 #include "node/pool/pool.h"
@@ -11,53 +12,75 @@
 #define IF_IT_WAS_YOU                                                                              \
     "if you know why, accept that in the page, or " SEAL_AGAIN ". If not, revoke the machine"
 
+#define ADVISE(first, second)                                                                      \
+    {.next.action = PPN_ACTION_##first, .other.action = PPN_ACTION_##second}
+
 static const struct node_sealing_state verdicts[] = {
-    [ATTEST_UNPINNED] = {false, false, "unsealed", "nobody has sealed it yet", SEAL_AGAIN},
+    [ATTEST_UNPINNED] = {false, false, "unsealed", "nobody has sealed it yet", SEAL_AGAIN,
+                         ADVISE(SEAL_AT_SCREEN, NONE)},
     [ATTEST_NO_QUOTE] = {false, true, "no-quote", "its TPM has not shown what it runs",
-                         "wait a minute. If that stays, " REPAIR},
+                         "wait a minute. If that stays, " REPAIR, ADVISE(SEAL_AT_SCREEN, NONE)},
     [ATTEST_BAD_QUOTE] = {false, true, "bad-quote",
-                          "its TPM does not confirm what it claims to run", REPAIR},
+                          "its TPM does not confirm what it claims to run", REPAIR,
+                          ADVISE(SEAL_AT_SCREEN, NONE)},
     [ATTEST_OLD_QUOTE] = {false, true, "old-quote", "it shows only an old quote of its TPM",
-                          "wait a minute. If that stays, " REPAIR},
+                          "wait a minute. If that stays, " REPAIR, ADVISE(SEAL_AT_SCREEN, NONE)},
     [ATTEST_OTHER_TPM] = {false, true, "other-tpm", "it has another TPM than when it was sealed",
                           "if you have put its disk into another machine, " SEAL_AGAIN
-                          ". If not, revoke it"},
+                          ". If not, revoke it",
+                          ADVISE(SEAL_AT_SCREEN, REVOKE)},
     [ATTEST_COMMAND_LINE] = {false, true, "other-command-line",
-                             "its kernel's command line was changed", REPAIR},
+                             "its kernel's command line was changed", REPAIR,
+                             ADVISE(SEAL_AT_SCREEN, NONE)},
     [ATTEST_OTHER_SYSTEM] = {false, true, "other-system",
                              "its root, kernel or initrd was changed, or its release is withdrawn",
-                             REPAIR},
+                             REPAIR, ADVISE(SEAL_AT_SCREEN, NONE)},
     [ATTEST_OTHER_STATE] = {false, true, "other-state", "its disk has been replaced by another one",
-                            "type no paper there. Revoke it, and take its VMs over"},
+                            "type no paper there. Revoke it, and take its VMs over",
+                            ADVISE(REVOKE, TAKEOVER)},
     [ATTEST_OTHER_LOADER] = {false, true, "other-loader", "its boot loader was changed",
                              "if you have repaired it with a stick, " SEAL_AGAIN
-                             ". If not, " REPAIR},
+                             ". If not, " REPAIR,
+                             ADVISE(SEAL_AT_SCREEN, NONE)},
     [ATTEST_OTHER_FIRMWARE] = {false, true, "other-firmware", "its firmware has changed",
-                               IF_IT_WAS_YOU},
+                               IF_IT_WAS_YOU, ADVISE(ACCEPT_FIRMWARE, REVOKE)},
     [ATTEST_OTHER_OPTION_ROMS] = {false, true, "other-option-roms",
                                   "a card or a dock has changed, or a driver was put on its disk",
-                                  IF_IT_WAS_YOU},
-    [ATTEST_GOOD] = {true, true, "sealed", "", ""}};
+                                  IF_IT_WAS_YOU, ADVISE(ACCEPT_FIRMWARE, REVOKE)},
+    [ATTEST_GOOD] = {true, true, "sealed", "", "", {0}}};
 
 static const struct node_sealing_state obstacles[] = {
     [PPN_SEALABLE_NO_OS] = {false, false, "no-os", "it runs Debian, where root can log in",
-                            "move its VMs away, and install PPN OS"},
-    [PPN_SEALABLE_NO_UEFI] = {false, false, "no-uefi", "it boots by BIOS, which measures nothing",
-                              "switch its firmware to UEFI, if it has that"},
-    [PPN_SEALABLE_NO_TPM] = {false, false, "no-tpm", "it has no TPM 2.0 that works",
-                             "look in its firmware's settings for TPM, PTT or fTPM, and SHA-256"},
-    [PPN_SEALABLE_NO_IOMMU] = {false, false, "no-iommu",
+                            "move its VMs away, and install PPN OS", ADVISE(DRAIN, NONE)},
+    [PPN_SEALABLE_NO_UEFI] = {false,
+                              false,
+                              "no-uefi",
+                              "it boots by BIOS, which measures nothing",
+                              "switch its firmware to UEFI, if it has that",
+                              {0}},
+    [PPN_SEALABLE_NO_TPM] = {false,
+                             false,
+                             "no-tpm",
+                             "it has no TPM 2.0 that works",
+                             "look in its firmware's settings for TPM, PTT or fTPM, and SHA-256",
+                             {0}},
+    [PPN_SEALABLE_NO_IOMMU] = {false,
+                               false,
+                               "no-iommu",
                                "it has no IOMMU, so a device could read its memory",
-                               "switch on VT-d or AMD-Vi in its firmware's settings"},
+                               "switch on VT-d or AMD-Vi in its firmware's settings",
+                               {0}},
     [PPN_SEALABLE_NO_UKI] = {false, false, "no-uki", "its TPM does not measure its initrd",
-                             "restart it. With Secure Boot, first press b on its screen"},
-    [PPN_SEALABLE_OTHER] = {false, false, "unknown", "this PPN is too old to know why",
-                            "ask on another machine"}};
+                             "restart it. With Secure Boot, first press b on its screen",
+                             ADVISE(REBOOT, NONE)},
+    [PPN_SEALABLE_OTHER] = {
+        false, false, "unknown", "this PPN is too old to know why", "ask on another machine", {0}}};
 
 static const struct node_sealing_state rented = {
-    false, false, "rented", "it is rented, and nothing stops its provider", "use one of your own"};
-static const struct node_sealing_state off = {false, true, "off", "it does not run",
-                                              "switch it on"};
+    false, false, "rented", "it is rented, and nothing stops its provider", "use one of your own",
+    {0}};
+static const struct node_sealing_state off = {
+    false, true, "off", "it does not run", "switch it on", ADVISE(SWITCH_ON, NONE)};
 
 struct node_sealing_state node_sealing_verdict(enum attest_verdict verdict)
 {
@@ -79,8 +102,8 @@ bool node_keys_sealed(const struct node_keys *keys, const struct ppn_node_id *me
     return verdict_on(keys, member, NULL) == ATTEST_GOOD;
 }
 
-struct node_sealing_state node_sealing_state(const struct node_keys *keys,
-                                             const struct ppn_node_id *member)
+static struct node_sealing_state judge(const struct node_keys *keys,
+                                       const struct ppn_node_id *member)
 {
     static struct ppn_profile profile;
     const struct node_pool *pool = keys->config.pool;
@@ -98,6 +121,23 @@ struct node_sealing_state node_sealing_state(const struct node_keys *keys,
         sealable == PPN_SEALABLE_YES ? verdicts[verdict] : obstacles[sealable];
     state.pinned = verdicts[verdict].pinned;
     return state;
+}
+
+struct node_sealing_state node_sealing_about(const struct node_pool *pool,
+                                             const struct ppn_node_id *member,
+                                             struct node_sealing_state state)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    const char *name = node_member_name(pool, member, scratch);
+    state.advice.next = ppn_step(state.advice.next.action, name, NULL);
+    state.advice.other = ppn_step(state.advice.other.action, name, NULL);
+    return state;
+}
+
+struct node_sealing_state node_sealing_state(const struct node_keys *keys,
+                                             const struct ppn_node_id *member)
+{
+    return node_sealing_about(keys->config.pool, member, judge(keys, member));
 }
 
 const struct attest_policy *node_sealing_policy(const struct node_keys *keys)

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "encryption/sealing/policy.h"
 #include "node/api/sealed.h"
 #include "upgrade/upgrade.h"
@@ -26,17 +27,18 @@ static const struct attest_release *release_on(const struct node_flows *flows,
 
 static json_t *machine_json(const struct node_flows *flows, const struct ppn_node_id *id)
 {
-    static const struct node_sealing_state gone = {false, true, "gone", "it is no member any more",
-                                                   "remove it from this list"};
+    static const struct node_sealing_state gone = {
+        false, true, "gone", "it is no member any more", "remove it from this list", {0}};
     const struct attest_release *release = release_on(flows, id);
     char scratch[PPN_FINGERPRINT_TEXT];
     struct node_member member;
     const struct node_sealing_state state =
         node_member_by_id(flows->pool, id, &member) ? node_sealing_state(flows->keys, id) : gone;
-    return json_pack("{ss so sb ss ss ss so*}", "name", node_member_name(flows->pool, id, scratch),
-                     "id", hash_json(id->bytes), "pinned", state.pinned, "state", state.word,
-                     "cause", state.cause, "fix", state.fix, "release",
-                     release != NULL ? hash_json(release->file.bytes) : NULL);
+    json_t *json = json_pack(
+        "{ss so sb ss ss ss so*}", "name", node_member_name(flows->pool, id, scratch), "id",
+        hash_json(id->bytes), "pinned", state.pinned, "state", state.word, "cause", state.cause,
+        "fix", state.fix, "release", release != NULL ? hash_json(release->file.bytes) : NULL);
+    return ppn_advice_add(json, &state.advice);
 }
 
 static json_t *machines_json(const struct node_flows *flows, const struct attest_policy *policy)
@@ -135,9 +137,9 @@ static void accept_firmware(const struct node_call *call)
         attest_pin(&policy, &node, boot) == PPN_OK)
         sealing_store(call, &policy);
     else
-        api_reply_error(call->request, PPN_ERROR_CONFLICT,
-                        "only changed firmware can be accepted, but %s. Next: %s", state.cause,
-                        state.fix);
+        api_reply_with(call->request, PPN_ERROR_CONFLICT, state.advice,
+                       "only changed firmware can be accepted, but %s. Next: %s", state.cause,
+                       state.fix);
 }
 
 const struct node_action node_action_sealing_accept = {.no_vm = true, .run = accept_firmware};

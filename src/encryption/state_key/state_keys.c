@@ -8,6 +8,7 @@
 #include "admission/words.h"
 #include "base/features.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "encryption/attest/ecdsa.h"
 #include "encryption/state_key/recovery_keys.h"
 #include "encryption/state_key/wrap/wrap.h"
@@ -145,12 +146,16 @@ struct node_sealing_state node_state_keys_cause(const struct node_state_keys *ke
     state.sealed |= is_new_firmware(verdict);
     if (verdict == ATTEST_GOOD)
         state.cause = "its TPM was cleared, or the header of its disk was changed";
-    if (verdict == ATTEST_NO_QUOTE || verdict == ATTEST_OLD_QUOTE)
+    if (verdict == ATTEST_NO_QUOTE || verdict == ATTEST_OLD_QUOTE) {
         state.fix = "its screen may say what has changed. Undo that, or repair it with a stick";
-    if (verdict == ATTEST_OTHER_TPM || verdict == ATTEST_OTHER_LOADER)
+        state.advice = (struct ppn_advice){0};
+    }
+    if (verdict == ATTEST_OTHER_TPM || verdict == ATTEST_OTHER_LOADER) {
         state.fix = "only if you have changed that yourself, type the paper on its screen, and "
                     "seal it again. If not, revoke it";
-    return state;
+        state.advice = PPN_NEXT(REVOKE);
+    }
+    return node_sealing_about(keys->flows->pool, &request->machine, state);
 }
 
 static void repin(struct node_state_keys *keys)
@@ -222,9 +227,11 @@ static enum ppn_error agree(struct node_state_keys *keys, struct state_key_reque
     admission_keypair_wipe(&own);
     sodium_memzero(&key, sizeof(key));
     if (guarded && !state.sealed)
-        return ppn_fail(failure, PPN_ERROR_REFUSED, "that machine gets no key: %s. Next: %s",
-                        state.pinned ? state.cause : "it was sealed, and is not any more",
-                        state.pinned ? state.fix : "type the paper on its screen");
+        return ppn_fail_with(failure, PPN_ERROR_REFUSED,
+                             state.pinned ? state.advice : (struct ppn_advice){0},
+                             "that machine gets no key: %s. Next: %s",
+                             state.pinned ? state.cause : "it was sealed, and is not any more",
+                             state.pinned ? state.fix : "type the paper on its screen");
     if (guarded && !by_sealed)
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
                         "that machine is sealed: agree on a device that sealed machines trust, or "

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/advice_json.h"
+#include "node/api/older.h"
 #include "node/pool/flows.h"
 
 static void drop_text(struct node_rpc *call)
@@ -38,6 +39,8 @@ static void finish(struct node_rpc *call, bool whole)
     struct ppn_failure failure;
     end_request(call, !whole);
     bool failed = ppn_failure_read(json_object_get(answer, "error"), "code", "message", &failure);
+    if (failed)
+        node_older_failure(&failure);
     call->answered(call->context, answer, failed ? &failure : NULL);
     json_decref(answer);
 }

@@ -11,8 +11,7 @@
 #include "base/vm_lock.h"
 #include "encryption/attest/attest.h"
 
-/* `ppn` retries a refusal that contains this text. Earlier releases send it too, so it must not
- * change. */
+/* The words for PPN_CAUSE_NOT_HOME_YET. Earlier releases retry by them, so they must not change. */
 #define KEYS_NOT_HOME_YET "has not shown yet that it is at home"
 
 enum {

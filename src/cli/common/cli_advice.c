@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: ISC
+#include "cli/common/cli_advice.h"
+
+#include <string.h>
+
+#include "base/advice_json.h"
+#include "base/name.h"
+#include "cli/common/cli_print.h"
+#include "host/os_release.h"
+
+enum { KEY_MAX = 64 };
+
+/* A machine that is not listed is taken to be like this one. */
+static bool runs_os(struct cli *cli, const char *machine)
+{
+    json_auto_t *nodes = machine[0] != '\0' ? cli_fetch_list(cli, "/v1/nodes") : NULL;
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+        if (strcmp(cli_text(node, "name"), machine) == 0 && !cli_flag(node, "self"))
+            return json_object_get(node, "os") != NULL;
+    }
+    return host_runs_os();
+}
+
+/* "ppn encryption" is not found in "ppn encryption on", if that is the other step's command. */
+static const char *find_command(const char *text, const char *command, const char *longer)
+{
+    const char *at = strstr(text, command);
+    bool is_part = strlen(longer) > strlen(command);
+    while (at != NULL && is_part && strncmp(at, longer, strlen(longer)) == 0)
+        at = strstr(at + 1, command);
+    return at;
+}
+
+static void word_step(struct cli *cli, const struct ppn_step *step, const struct ppn_step *second,
+                      char text[static CLI_ADVISED_MAX])
+{
+    char command[PPN_STEP_TEXT], words[PPN_STEP_TEXT], longer[PPN_STEP_TEXT], was[CLI_ADVISED_MAX];
+    (void)ppn_step_text(step, PPN_READER_SHELL, command);
+    (void)ppn_step_text(second, PPN_READER_SHELL, longer);
+    bool has_words = ppn_step_text(step, PPN_READER_NO_SHELL, words);
+    if (strcmp(command, words) == 0) /* no step, or one that is no command */
+        return;
+    bool no_shell = has_words && runs_os(cli, ppn_step_machine(step));
+    (void)ppn_text_copy(was, sizeof(was), text);
+    const char *found = find_command(was, command, longer);
+    size_t size = strlen(was), end = size - (size > 0 && was[size - 1] == '.');
+    if (found == NULL)
+        (void)snprintf(text + end, CLI_ADVISED_MAX - end, " (%s)%s", no_shell ? words : command,
+                       was + end);
+    else if (no_shell && host_runs_os())
+        (void)snprintf(text + (found - was), CLI_ADVISED_MAX - (size_t)(found - was), "%s%s", words,
+                       found + strlen(command));
+    else if (no_shell)
+        (void)snprintf(text + end, CLI_ADVISED_MAX - end, "; on PPN OS: %s%s", words, was + end);
+}
+
+const char *cli_advised(struct cli *cli, const char *text, const struct ppn_advice *advice,
+                        char out[static CLI_ADVISED_MAX])
+{
+    (void)ppn_text_copy(out, CLI_ADVISED_MAX, text);
+    /* The program that asks for failures as data words the steps itself. */
+    if (!cli->json_failures && text[0] != '\0') {
+        word_step(cli, &advice->next, &advice->other, out);
+        word_step(cli, &advice->other, &advice->next, out);
+    }
+    return out;
+}
+
+const char *cli_advised_field(struct cli *cli, const json_t *object, const char *key,
+                              char out[static CLI_ADVISED_MAX])
+{
+    char field[KEY_MAX];
+    bool is_main =
+        strcmp(key, "message") == 0 || strcmp(key, "text") == 0 || strcmp(key, "fix") == 0;
+    (void)snprintf(field, sizeof(field), "%s_advice", key);
+    struct ppn_advice advice = ppn_advice_read(is_main ? object : json_object_get(object, field));
+    (void)cli_advised(cli, cli_text(object, key), &advice, out);
+    cli_clean(out);
+    return out;
+}
+
+void cli_advise(struct cli *cli, FILE *out, struct ppn_advice advice, const char *format, ...)
+{
+    char text[CLI_ADVISED_MAX], worded[CLI_ADVISED_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    ppn_vadvise(text, sizeof(text), &advice, format, arguments);
+    va_end(arguments);
+    (void)fprintf(out, "%s\n", cli_advised(cli, text, &advice, worded));
+}
+
+bool cli_failure_line(const struct cli *cli, const struct ppn_failure *failure)
+{
+    if (cli->json_failures)
+        cli_print_json(json_pack("{so}", "failure", ppn_failure_json(failure)));
+    return cli->json_failures;
+}
+
+int cli_fail(struct cli *cli, enum ppn_error error, struct ppn_advice advice, const char *format,
+             ...)
+{
+    char text[CLI_ADVISED_MAX], worded[CLI_ADVISED_MAX];
+    struct ppn_failure failure = {.code = error, .advice = advice};
+    va_list arguments;
+    va_start(arguments, format);
+    ppn_vadvise(text, sizeof(text), &advice, format, arguments);
+    va_end(arguments);
+    cli_clean(text);
+    (void)ppn_text_copy(failure.text, sizeof(failure.text), text);
+    (void)cli_failure_line(cli, &failure);
+    (void)fflush(stdout);
+    (void)fprintf(stderr, "ppn %s: %s\n", cli->command->name,
+                  cli_advised(cli, text, &advice, worded));
+    return cli_exit_code(error);
+}

@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Nodes without PPN_FEATURE_PROBLEMS say some things only in sentences. This is the one place where
+ * ppn reads those. An older ppn reads ours too, so the words matched here must stay. */
+
+#include "base/error.h"
+
+/* Gives a node's failure its cause, if it has none. cli_request does that by itself. */
+void cli_older_failure(struct ppn_failure *failure);

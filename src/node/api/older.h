@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Members without PPN_FEATURE_PROBLEMS say some things only in sentences. This is the one place
+ * where the daemon reads those. Such members read ours too, so the words matched here must stay. */
+
+#include "base/error.h"
+
+/* Gives another member's failure its cause, if it has none. */
+void node_older_failure(struct ppn_failure *failure);
