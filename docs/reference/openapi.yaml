@@ -696,6 +696,10 @@ paths:
                   safe: { type: boolean }
                   sentence: { type: string }
                   fix: { type: string }
+                  code: { type: string, description: "safe; unknown; silent: a machine with VMs is down; or the code of the effect" }
+                  cause_code: { type: string }
+                  next: { $ref: '#/components/schemas/Step' }
+                  other: { $ref: '#/components/schemas/Step' }
                   node: { type: string, description: that the sentence is about }
                   unknown: { type: string, description: why this node cannot tell }
                   effect: { $ref: '#/components/schemas/Effect' }
@@ -710,6 +714,10 @@ paths:
                         needs_paper: { type: boolean, description: "without it, some encrypted VM opens only with the paper" }
                         sentence: { type: string }
                         effect: { $ref: '#/components/schemas/Effect' }
+                        code: { type: string }
+                        cause_code: { type: string }
+                        next: { $ref: '#/components/schemas/Step' }
+                        other: { $ref: '#/components/schemas/Step' }
                         fix: { type: string }
         default: { $ref: '#/components/responses/Failure' }
   /v1/what-if/{who}:
@@ -741,6 +749,12 @@ paths:
                         id: { type: string }
                         name: { type: string }
                         fate: { type: string, enum: [restarts, takeover, no-room, no-operator, sealed, backup, lost] }
+                        code: { type: string, description: the same as fate }
+                        values: { type: object, description: "those of vm, holder and count that apply" }
+                        plain_text: { type: string, description: the text without its commands }
+                        cause_code: { type: string, description: "first-copy: it is on its way, and nobody has to act" }
+                        next: { $ref: '#/components/schemas/Step' }
+                        other: { $ref: '#/components/schemas/Step' }
                         needs_paper: { type: boolean, description: "it is encrypted, and no helper would be left" }
                         node: { type: string, description: "where its copy is; empty: nowhere" }
                         data_age_ms: { type: integer, description: of the copy or the backup }
@@ -754,6 +768,12 @@ paths:
                       required: [kind, blocks, text, fix]
                       properties:
                         kind: { type: string, enum: [orphans, admin-key, relay, tunnels, ports, copies, backups, keys, vpn] }
+                        code: { type: string, description: the same as kind }
+                        values: { type: object, description: "those of vm, holder and count that apply" }
+                        plain_text: { type: string, description: the text without its commands }
+                        cause_code: { type: string }
+                        next: { $ref: '#/components/schemas/Step' }
+                        other: { $ref: '#/components/schemas/Step' }
                         needs_paper: { type: boolean }
                         blocks: { type: boolean }
                         text: { type: string }
@@ -804,6 +824,11 @@ paths:
                         problem: { type: string, description: why it cannot come back; empty if it can }
                         fix: { type: string }
                         warning: { type: string }
+                        code: { type: string, description: "ready, or the problem: no-copy, only-backup, copy-away, no-copy-there, other-key, no-machine, copy-unusable, no-room" }
+                        cause_code: { type: string }
+                        next: { $ref: '#/components/schemas/Step' }
+                        other: { $ref: '#/components/schemas/Step' }
+                        warnings: { type: array, items: { type: object }, description: "each with text, perhaps next, and a code: address-lost, name-taken, plain-copy, needs-paper, away, needs-helper" }
                         lost: { type: array, items: { type: string }, description: "settings that the copy lacks, for people" }
                         node: { type: string, description: that has the copy }
                         encrypted: { type: boolean }
@@ -3196,6 +3221,13 @@ components:
         cause_code: { type: string, description: "a stable word, where a program needs more than the code" }
         next: { $ref: '#/components/schemas/Step' }
         other: { $ref: '#/components/schemas/Step' }
+    Advice:
+      type: object
+      description: A field X_advice has what the sentence in the field X advises.
+      properties:
+        cause_code: { type: string, description: "such as frozen or copy-cannot-start" }
+        next: { $ref: '#/components/schemas/Step' }
+        other: { $ref: '#/components/schemas/Step' }
     Step:
       type: object
       description: Something that the owner can do. As `other` it is what to do instead of `next`, or after it.
@@ -3580,6 +3612,13 @@ components:
         update_unix_ms: { type: integer, description: "when its last update ended; 0: never" }
         update_result: { type: string, enum: [none, done, reverted, failed], description: "also failed if the packages were installed, but the download of the recipe failed" }
         update_note: { type: string, description: why that update was reverted or failed }
+        reason_advice: { $ref: '#/components/schemas/Advice' }
+        problem_advice: { $ref: '#/components/schemas/Advice' }
+        copy_note_advice: { $ref: '#/components/schemas/Advice' }
+        keeper_note_advice: { $ref: '#/components/schemas/Advice' }
+        backup_note_advice: { $ref: '#/components/schemas/Advice' }
+        proof_note_advice: { $ref: '#/components/schemas/Advice' }
+        update_note_advice: { $ref: '#/components/schemas/Advice' }
         lan: { type: boolean }
         user: { type: string }
         pending:

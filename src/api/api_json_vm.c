@@ -4,6 +4,7 @@
 
 #include "api/api_json.h"
 #include "api/api_json_maker.h"
+#include "base/advice_json.h"
 #include "vm/json/vm_json.h"
 
 static void add_mac(struct maker *m, const char *key, const uint8_t mac[static 6])
@@ -17,6 +18,13 @@ static void add_mac(struct maker *m, const char *key, const uint8_t mac[static 6
     add_text(m, key, text);
 }
 
+static void add_advice(struct maker *m, const char *key, struct ppn_advice advice)
+{
+    json_auto_t *object = ppn_advice_add(json_object(), &advice);
+    if (object == NULL || json_object_size(object) > 0)
+        add(m, key, json_incref(object));
+}
+
 static void add_fields(struct maker *m, const struct ppn_fields *fields, const void *owner,
                        bool partial)
 {
@@ -24,7 +32,9 @@ static void add_fields(struct maker *m, const struct ppn_fields *fields, const v
         const struct ppn_field *field = &fields->rows[i];
         if ((field->flags & PPN_FIELD_SHOWN) == 0 || (partial && field->tag != 0))
             continue;
-        if (field->type == PPN_FIELD_TEXT)
+        if ((field->flags & PPN_FIELD_ADVICE) != 0)
+            add_advice(m, field->key, ppn_advice_unpack(ppn_field_at(field, owner)));
+        else if (field->type == PPN_FIELD_TEXT)
             add_text(m, field->key, ppn_field_at(field, owner));
         else
             add(m, field->key, vm_json_value(field, owner));
@@ -57,7 +67,7 @@ static void add_pending(struct maker *m, const struct ppn_vm_info *info)
 json_t *api_json_vm(const struct api_vm_view *vm)
 {
     const struct ppn_vm_status *status = &vm->info.status;
-    char id[PPN_UUID_TEXT];
+    char id[PPN_UUID_TEXT], problem[PPN_REASON_MAX + 1];
     struct maker m = maker();
     if (m.failed)
         return NULL;
@@ -84,7 +94,9 @@ json_t *api_json_vm(const struct api_vm_view *vm)
     add_mac(&m, "lan_mac", status->address.lan_mac);
     if (status->state == PPN_VM_TRASHED)
         add_u64(&m, "trash_hours", status->trash_hours);
-    add_text(&m, "problem", ppn_vm_problem_text(status->problem));
+    add_advice(&m, "problem_advice",
+               ppn_vm_problem_text(status->problem, vm->info.config.name, problem));
+    add_text(&m, "problem", problem);
     if (status->state == PPN_VM_DAMAGED)
         (void)json_object_del(m.object, "firmware");
     char url[PPN_APP_URL_TEXT];

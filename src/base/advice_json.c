@@ -30,15 +30,6 @@ json_t *ppn_advice_add(json_t *object, const struct ppn_advice *advice)
     return object;
 }
 
-/* An argument becomes part of a command that somebody may paste into a shell, and it may come from
- * another member. So only the characters of names, ids, ports and lists are taken. */
-static bool is_plain_word(const char *text)
-{
-    static const char allowed[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:/,@=+";
-    return text != NULL && text[0] != '-' && text[strspn(text, allowed)] == '\0';
-}
-
 static struct ppn_step read_step(const json_t *json)
 {
     enum ppn_action action = ppn_action_parse(json_string_value(json_object_get(json, "action")));
@@ -47,7 +38,7 @@ static struct ppn_step read_step(const json_t *json)
     for (unsigned i = 0; i < PPN_STEP_ARGUMENTS && ppn_action_argument(action, i, name); i++) {
         const char *value =
             json_string_value(json_object_get(json_object_get(json, "arguments"), name));
-        values[i] = is_plain_word(value) ? value : NULL;
+        values[i] = ppn_step_argument_valid(value) ? value : NULL;
     }
     return ppn_step(action, values[0], values[1]);
 }

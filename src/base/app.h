@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/advice_packed.h"
 #include "base/name.h"
 
 enum { PPN_APP_ADDRESS_MAX = 15, PPN_APP_URL_TEXT = 96, PPN_UPDATE_NOTE_MAX = 159 };
@@ -31,6 +32,7 @@ struct ppn_last_update {
     int64_t unix_ms; /* when it ended; 0: never */
     enum ppn_update_result result;
     char note[PPN_UPDATE_NOTE_MAX + 1]; /* why it was reverted or failed */
+    struct ppn_packed_advice advice;
 };
 
 static inline bool ppn_app_is_set(const struct ppn_app *app)

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/advice_packed.h"
 #include "base/name.h"
 
 enum { PPN_PROTECTION_NOTE_MAX = 119 };
@@ -51,4 +52,6 @@ struct ppn_protection_status {
     uint32_t restore_test_boot_s;
     bool restore_test_app; /* in that test its app answered */
     char restore_test_note[PPN_PROTECTION_NOTE_MAX + 1];
+    /* What each of these notes advises. */
+    struct ppn_packed_advice replica_advice, voter_advice, backup_advice, restore_test_advice;
 };

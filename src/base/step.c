@@ -32,11 +32,19 @@ struct ppn_step ppn_step(enum ppn_action action, const char *first, const char *
     const char *given[PPN_STEP_ARGUMENTS] = {first, second};
     struct ppn_step step = {.action = (uint8_t)action};
     PPN_ASSERT(action < PPN_ACTIONS);
-    for (unsigned i = 0; i < PPN_STEP_ARGUMENTS; i++) {
+    char name[PPN_STEP_NAME_MAX + 1];
+    for (unsigned i = 0; i < PPN_STEP_ARGUMENTS && ppn_action_argument(action, i, name); i++) {
         if (given[i] != NULL && strlen(given[i]) <= PPN_STEP_ARGUMENT_MAX)
             memcpy(step.arguments[i], given[i], strlen(given[i]));
     }
     return step;
+}
+
+bool ppn_step_argument_valid(const char *text)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:/,@=+";
+    return text != NULL && text[0] != '-' && text[strspn(text, allowed)] == '\0';
 }
 
 const char *ppn_action_name(enum ppn_action action)

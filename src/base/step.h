@@ -46,6 +46,10 @@ enum ppn_cause {
 
 struct ppn_step ppn_step(enum ppn_action action, const char *first, const char *second);
 
+/* An argument becomes part of a command that somebody may paste into a shell, and it may come from
+ * another member. So only the characters of names, ids, ports and lists are taken. */
+bool ppn_step_argument_valid(const char *text);
+
 /* The stable words for programs. A name that only a newer version knows is parsed as NONE. */
 const char *ppn_action_name(enum ppn_action action);
 enum ppn_action ppn_action_parse(const char *name);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 
 const char *const ppn_vm_state_words[] = {"prepared", "starting", "running", "paused",
                                           "stopping", "stopped",  "waiting", "failed",
@@ -47,54 +48,70 @@ const char *ppn_vm_state_name(enum ppn_vm_state state)
     return ppn_vm_state_words[state < PPN_VM_UNKNOWN ? state : PPN_VM_UNKNOWN];
 }
 
-enum ppn_vm_state ppn_vm_state_parse(const char *name)
+struct ppn_advice ppn_vm_problem_text(enum ppn_vm_problem problem, const char *vm,
+                                      char text[static PPN_REASON_MAX + 1])
 {
-    uint32_t state = 0;
-    while (state < PPN_VM_UNKNOWN && strcmp(ppn_vm_state_words[state], name) != 0)
-        state++;
-    return (enum ppn_vm_state)state;
-}
-
-const char *ppn_vm_problem_text(enum ppn_vm_problem problem)
-{
-    static const char *const texts[PPN_PROBLEMS] = {
-        [PPN_PROBLEM_NONE] = "",
-        [PPN_PROBLEM_CLOUD_INIT] =
-            "cloud-init failed: see ppn logs, or cloud-init status --long in the guest",
-        [PPN_PROBLEM_INTERRUPTED] = "its first boot was interrupted: check that its user-data took "
-                                    "effect. Its next start clears this note",
-        [PPN_PROBLEM_NO_LOADER] = "it does not boot: its disk has no BIOS boot loader. The image "
-                                  "may need ppn run --uefi, or be for another CPU than x86-64",
+    static const struct {
+        const char *before;
+        enum ppn_action action;
+        const char *after;
+    } rows[PPN_PROBLEMS] = {
+        [PPN_PROBLEM_NONE] = {.before = ""},
+        [PPN_PROBLEM_CLOUD_INIT] = {"cloud-init failed: see ", PPN_ACTION_LOGS,
+                                    ", or cloud-init status --long in the guest"},
+        [PPN_PROBLEM_INTERRUPTED] = {.before =
+                                         "its first boot was interrupted: check that its user-data "
+                                         "took effect. Its next start clears this note"},
+        [PPN_PROBLEM_NO_LOADER] =
+            {"it does not boot: its disk has no BIOS boot loader. The image may need ",
+             PPN_ACTION_RUN_UEFI, ", or be for another CPU than x86-64"},
         [PPN_PROBLEM_HUNG] =
-            "it does not boot: it seems to hang in its boot loader or kernel; see ppn logs. If "
-            "they are empty, it may need a larger --memory",
-        [PPN_PROBLEM_MEMORY] =
-            "it does not boot: the guest ran out of memory; this image needs a larger --memory",
-        [PPN_PROBLEM_CPU] = "it does not boot: the image needs a newer CPU than it got; "
-                            "give it --cpu-type host, on a newer machine if need be",
-        [PPN_PROBLEM_FILE_SYSTEM] = "it does not boot: the guest cannot mount a file system, or "
-                                    "lacks virtio drivers; see ppn console",
-        [PPN_PROBLEM_PANIC] = "it does not boot: the guest's kernel panicked; see ppn logs",
-        [PPN_PROBLEM_RESTARTS] = "it does not boot: the guest keeps restarting, perhaps for lack "
-                                 "of memory; see ppn logs",
+            {"it does not boot: it seems to hang in its boot loader or kernel; see ",
+             PPN_ACTION_LOGS, ". If they are empty, it may need a larger --memory"},
+        [PPN_PROBLEM_MEMORY] = {.before = "it does not boot: the guest ran out of memory; this "
+                                          "image needs a larger --memory"},
+        [PPN_PROBLEM_CPU] = {.before = "it does not boot: the image needs a newer CPU than it got; "
+                                       "give it --cpu-type host, on a newer machine if need be"},
+        [PPN_PROBLEM_FILE_SYSTEM] = {"it does not boot: the guest cannot mount a file system, or "
+                                     "lacks virtio drivers; see ",
+                                     PPN_ACTION_CONSOLE, ""},
+        [PPN_PROBLEM_PANIC] = {"it does not boot: the guest's kernel panicked; see ",
+                               PPN_ACTION_LOGS, ""},
+        [PPN_PROBLEM_RESTARTS] =
+            {"it does not boot: the guest keeps restarting, perhaps for lack of memory; see ",
+             PPN_ACTION_LOGS, ""},
         [PPN_PROBLEM_NO_UEFI_LOADER] =
-            "it does not boot: its disk has no UEFI boot loader. The image may be for BIOS only, "
-            "or for another CPU than x86-64; see ppn console",
+            {"it does not boot: its disk has no UEFI boot loader. The image may be for BIOS only, "
+             "or for another CPU than x86-64; see ",
+             PPN_ACTION_CONSOLE, ""},
     };
-    return problem < PPN_PROBLEMS ? texts[problem] : "";
+    size_t row = problem < PPN_PROBLEMS ? problem : PPN_PROBLEM_NONE;
+    struct ppn_advice advice = {.next = ppn_step(rows[row].action, vm, NULL)};
+    ppn_advise(text, PPN_REASON_MAX + 1, &advice, "%s{next}%s", rows[row].before,
+               rows[row].after != NULL ? rows[row].after : "");
+    return advice;
 }
 
-const char *ppn_restart_name(enum ppn_restart restart)
+void ppn_vm_explain(struct ppn_vm_status *status, struct ppn_advice advice, const char *format, ...)
 {
-    return ppn_restart_words[restart == PPN_RESTART_NEVER];
+    char text[sizeof(status->reason)] = ""; /* an argument may be the present reason */
+    va_list arguments;
+    va_start(arguments, format);
+    ppn_vadvise(text, sizeof(text), &advice, format, arguments);
+    va_end(arguments);
+    /* QEMU's messages may contain any byte. Only printable ASCII is stored and sent. */
+    for (char *at = text; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~')
+            *at = '?';
+    memcpy(status->reason, text, sizeof(text));
+    status->reason_advice = ppn_advice_pack(advice);
 }
 
-enum ppn_error ppn_restart_parse(const char *name, enum ppn_restart *restart)
+struct ppn_advice ppn_vm_state_advice(enum ppn_vm_state state)
 {
-    bool never = strcmp(name, ppn_restart_words[PPN_RESTART_NEVER]) == 0;
-    *restart = never ? PPN_RESTART_NEVER : PPN_RESTART_ALWAYS;
-    return never || strcmp(name, ppn_restart_words[PPN_RESTART_ALWAYS]) == 0 ? PPN_OK
-                                                                             : PPN_ERROR_INVALID;
+    if (state == PPN_VM_STOPPING)
+        return PPN_CAUSE(VM_STOPPING);
+    return state == PPN_VM_FAILED ? PPN_CAUSE(VM_FAILED) : PPN_CAUSE(NONE);
 }
 
 enum ppn_error ppn_firmware_parse(const char *name, enum ppn_firmware *firmware)
@@ -107,13 +124,4 @@ enum ppn_error ppn_firmware_parse(const char *name, enum ppn_firmware *firmware)
 const char *ppn_isolation_name(enum ppn_isolation isolation)
 {
     return isolation <= PPN_ISOLATION_TDX ? ppn_isolation_words[isolation] : "unknown";
-}
-
-enum ppn_error ppn_isolation_parse(const char *name, enum ppn_isolation *isolation)
-{
-    uint32_t level = 0;
-    while (level <= PPN_ISOLATION_TDX && strcmp(ppn_isolation_words[level], name) != 0)
-        level++;
-    *isolation = (enum ppn_isolation)level;
-    return level <= PPN_ISOLATION_TDX ? PPN_OK : PPN_ERROR_INVALID;
 }

@@ -175,6 +175,7 @@ struct ppn_vm_status {
     uint32_t trash_hours;            /* TRASHED: until its files are deleted; not stored */
     enum ppn_vm_problem problem;     /* not stored */
     char reason[PPN_REASON_MAX + 1]; /* why it is in a state that nobody asked for */
+    struct ppn_packed_advice reason_advice;
     struct vm_address address;
     struct ppn_vm_hardware hardware;
     /* What the guest still has after a resize; 0: as in the config. See ppn_vm_sizes_now. */
@@ -197,19 +198,21 @@ struct ppn_vm_info {
     bool partial;
 };
 
-/* The cause and the next step, at most PPN_REASON_MAX long; "" for NONE. */
-const char *ppn_vm_problem_text(enum ppn_vm_problem problem);
+/* Words the cause and the next step for the VM of this name; "" for NONE. */
+struct ppn_advice ppn_vm_problem_text(enum ppn_vm_problem problem, const char *vm,
+                                      char text[static PPN_REASON_MAX + 1]);
+
+/* Sets the reason, in printable ASCII, and its advice. The format may have {next} and {other}. */
+void ppn_vm_explain(struct ppn_vm_status *status, struct ppn_advice advice, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* The advice for a request that does not fit this state. */
+struct ppn_advice ppn_vm_state_advice(enum ppn_vm_state state);
 
 extern const char *const ppn_vm_state_words[], *const ppn_restart_words[],
                                                    *const ppn_isolation_words[];
 
-/* "running", "always": the words in JSON and in stored records. Never NULL. */
+/* "running", "kvm": the words in JSON and in stored records. Never NULL. */
 const char *ppn_vm_state_name(enum ppn_vm_state state);
-const char *ppn_restart_name(enum ppn_restart restart);
 const char *ppn_isolation_name(enum ppn_isolation isolation);
-/* PPN_VM_UNKNOWN for any other word. */
-enum ppn_vm_state ppn_vm_state_parse(const char *name);
 /* PPN_ERROR_INVALID for any other word. */
-enum ppn_error ppn_restart_parse(const char *name, enum ppn_restart *restart) PPN_CHECK;
 enum ppn_error ppn_firmware_parse(const char *name, enum ppn_firmware *firmware) PPN_CHECK;
-enum ppn_error ppn_isolation_parse(const char *name, enum ppn_isolation *isolation) PPN_CHECK;

@@ -17,7 +17,8 @@ enum {
     SHOWN = PPN_FIELD_SHOWN,
     EMPTY = PPN_FIELD_EMPTY,
     IN_SPEC = PPN_FIELD_IN_SPEC,
-    RARE = ADDED | PPN_FIELD_RARE
+    RARE = ADDED | PPN_FIELD_RARE,
+    ADVICE = PPN_FIELD_ADVICE | SHOWN | EMPTY
 };
 
 const char ppn_name_rule[] =
@@ -169,6 +170,12 @@ static const struct ppn_field status_rows[] = {
     {STATUS(last_update.result, "update_result", WORD), .flags = RARE | SHOWN, .tag = 25,
      .max = PPN_UPDATE_FAILED, .words = update_results},
     {STATUS(last_update.note, "update_note", TEXT), .flags = RARE | SHOWN | EMPTY, .tag = 26},
+    {STATUS(reason_advice, "reason_advice", TEXT), .flags = RARE | ADVICE, .tag = 31},
+    {STATUS(protection.replica_advice, "copy_note_advice", TEXT), .flags = ADVICE, .tag = 32},
+    {STATUS(protection.voter_advice, "keeper_note_advice", TEXT), .flags = ADVICE, .tag = 33},
+    {STATUS(protection.backup_advice, "backup_note_advice", TEXT), .flags = ADVICE, .tag = 34},
+    {STATUS(protection.restore_test_advice, "proof_note_advice", TEXT), .flags = ADVICE, .tag = 35},
+    {STATUS(last_update.advice, "update_note_advice", TEXT), .flags = RARE | ADVICE, .tag = 36},
 };
 
 const struct ppn_fields ppn_vm_config_fields = {config_rows,

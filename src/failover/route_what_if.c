@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "devices/vpn/settings.h"
 #include "encryption/keys/keys.h"
 #include "failover/takeover.h"
 #include "failover/takeover_orphans.h"
-#include "host/advice.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
 #include "node/membership/time.h"
@@ -273,12 +273,24 @@ static const char *blindness(const struct survey *s)
 
 /* ---- one machine ---- */
 
+static json_t *values_json(const struct what_if_effect *e)
+{
+    json_t *values = json_pack("{ss* ss*}", "vm", e->vm != NULL ? e->vm->config.name : NULL,
+                               "holder", e->node[0] != '\0' ? e->node : NULL);
+    if (e->count > 0)
+        (void)json_object_set_new(values, "count", json_integer(e->count));
+    return values;
+}
+
 static json_t *effect_json(const struct what_if_effect *e)
 {
     char id[PPN_UUID_TEXT];
-    json_t *json = json_pack("{ss sb ss ss}", e->vm != NULL ? "fate" : "kind",
-                             what_if_kind_name(e->kind), "blocks", e->blocks, "text",
-                             HOST_ADVICE_POOL(e->text), "fix", HOST_ADVICE_POOL(e->fix));
+    const char *code = what_if_kind_name(e->kind);
+    json_t *json =
+        json_pack("{ss ss so sb ss ss* ss}", e->vm != NULL ? "fate" : "kind", code, "code", code,
+                  "values", values_json(e), "blocks", e->blocks, "text", e->text, "plain_text",
+                  e->plain[0] != '\0' ? e->plain : NULL, "fix", e->fix);
+    (void)ppn_advice_add(json, &e->advice);
     if (e->needs_recovery_phrase)
         (void)json_object_set_new(json, "needs_paper", json_true());
     if (e->vm == NULL)
@@ -333,77 +345,135 @@ static int weight(const struct placement_node *node, const struct what_if_effect
 }
 
 /* Silence proves nothing: the machine may run behind a broken network, or this one is cut off. */
-static json_t *silence_json(const struct survey *s, const char *name)
+static void say_silent(const struct survey *s, struct node_what_if_verdict *verdict)
 {
+    const char *name = verdict->node;
     uint32_t heard = 0;
     for (uint32_t i = 0; i < s->pool.node_count; i++)
         heard += !is_down(&s->nodes[i]);
-    return json_pack(
-        "{so so}", "sentence", json_sprintf("%s does not answer, and neither do its VMs.", name),
-        "fix",
-        json_sprintf("%sswitch %s on, or see what comes back: ppn takeover %s",
-                     heard == 1 ? "check this machine's network: it reaches no other. Then " : "",
-                     name, name));
+    verdict->result = NODE_WHAT_IF_SILENT;
+    verdict->code = "silent";
+    verdict->advice = PPN_NEXT(TAKEOVER, name);
+    (void)snprintf(verdict->sentence, sizeof(verdict->sentence),
+                   "%s does not answer, and neither do its VMs.", name);
+    ppn_advise(verdict->fix, sizeof(verdict->fix), &verdict->advice,
+               "%sswitch %s on, or see what comes back: {next}",
+               heard == 1 ? "check this machine's network: it reaches no other. Then " : "", name);
 }
 
-/* Returns the weight of the machine's worst effect, and its row in *row. */
-static int judge(struct survey *s, uint32_t index, json_t **row)
+/* One machine in the summary. `worst` is NULL if it can be lost, and lasts until the next lose(). */
+struct row {
+    struct node_what_if_verdict verdict;
+    const struct what_if_effect *worst;
+    int weight;
+    bool needs_recovery_phrase;
+};
+
+static void judge(struct survey *s, uint32_t index, struct row *row)
 {
     const struct placement_node *node = &s->nodes[index];
-    const struct what_if_effect *worst = NULL;
+    struct node_what_if_verdict *verdict = &row->verdict;
     uint32_t count = lose(s, index);
-    char sentence[WHAT_IF_SENTENCE];
-    bool needs_recovery_phrase = false;
-    for (uint32_t i = 0; i < count; i++) {
-        const struct what_if_effect *effect = &s->effects[i];
-        needs_recovery_phrase |= effect->needs_recovery_phrase;
-        if (weight(node, effect) > (worst != NULL ? weight(node, worst) : 0))
-            worst = effect;
+    *row = (struct row){.verdict = {.code = "safe", .node_id = node->id}};
+    (void)ppn_text_copy(verdict->node, sizeof(verdict->node), node->name);
+    for (const struct what_if_effect *effect = s->effects; effect < s->effects + count; effect++) {
+        row->needs_recovery_phrase |= effect->needs_recovery_phrase;
+        if (weight(node, effect) > row->weight) {
+            row->worst = effect;
+            row->weight = weight(node, effect);
+        }
     }
-    *row = json_pack("{ss sb}", "node", node->name, "safe", worst == NULL);
-    if (needs_recovery_phrase)
-        (void)json_object_set_new(*row, "needs_paper", json_true());
-    if (worst == NULL)
-        return 0;
-    what_if_sentence(node->name, s->effects, count, worst, sentence);
-    (void)json_object_update_new(*row, worst->vm != NULL && is_down(node)
-                                           ? silence_json(s, node->name)
-                                           : json_pack("{ss ss so}", "sentence", sentence, "fix",
-                                                       HOST_ADVICE_POOL(worst->fix), "effect",
-                                                       effect_json(worst)));
-    return weight(node, worst);
+    if (row->worst == NULL)
+        return;
+    verdict->kind = row->worst->kind;
+    if (row->worst->vm != NULL)
+        memcpy(verdict->vm, row->worst->vm->config.name, sizeof(verdict->vm));
+    if (row->worst->vm != NULL && is_down(node)) {
+        say_silent(s, verdict);
+        return;
+    }
+    verdict->result = NODE_WHAT_IF_AT_RISK;
+    verdict->code = what_if_kind_name(verdict->kind);
+    verdict->advice = row->worst->advice;
+    memcpy(verdict->fix, row->worst->fix, sizeof(verdict->fix));
+    what_if_sentence(node->name, s->effects, count, row->worst, verdict->sentence);
+}
+
+static json_t *verdict_json(const struct node_what_if_verdict *verdict)
+{
+    return ppn_advice_add(json_pack("{sb ss ss ss}", "safe", verdict->result == NODE_WHAT_IF_SAFE,
+                                    "code", verdict->code, "sentence", verdict->sentence, "fix",
+                                    verdict->fix),
+                          &verdict->advice);
+}
+
+static json_t *row_json(const struct row *row)
+{
+    json_t *json = row->worst != NULL ? verdict_json(&row->verdict)
+                                      : json_pack("{sb ss}", "safe", true, "code", "safe");
+    (void)json_object_set_new(json, "node", json_string(row->verdict.node));
+    if (row->needs_recovery_phrase)
+        (void)json_object_set_new(json, "needs_paper", json_true());
+    if (row->verdict.result == NODE_WHAT_IF_AT_RISK)
+        (void)json_object_set_new(json, "effect", effect_json(row->worst));
+    return json;
+}
+
+/* Appends a row for each machine to `rows`, unless that is NULL. Returns the index of the worst. */
+static uint32_t judge_pool(struct survey *s, struct node_what_if_verdict *verdict, json_t *rows)
+{
+    const char *blind = blindness(s), *phrase_without = NULL;
+    uint32_t worst = WHAT_IF_NOWHERE;
+    struct row row;
+    int most = 0;
+    *verdict =
+        (struct node_what_if_verdict){.code = "safe", .sentence = "You can lose any one machine."};
+    for (uint32_t i = 0; blind == NULL && i < s->pool.node_count; i++) {
+        judge(s, i, &row);
+        if (phrase_without == NULL && row.needs_recovery_phrase)
+            phrase_without = s->nodes[i].name;
+        if (row.weight > most) {
+            most = row.weight;
+            worst = i;
+            *verdict = row.verdict;
+        }
+        if (rows != NULL)
+            (void)json_array_append_new(rows, row_json(&row));
+    }
+    if (blind != NULL) {
+        verdict->result = NODE_WHAT_IF_UNKNOWN;
+        verdict->code = "unknown";
+        (void)snprintf(verdict->sentence, sizeof(verdict->sentence),
+                       "Whether you can lose a machine is not known: %s.", blind);
+    } else if (most == 0 && phrase_without != NULL) {
+        (void)snprintf(verdict->sentence, sizeof(verdict->sentence),
+                       "You can lose any one machine. Without %s, encrypted VMs need the paper.",
+                       phrase_without);
+    }
+    return worst;
 }
 
 static json_t *pool_json(struct survey *s)
 {
-    const char *blind = blindness(s);
-    json_t *rows = json_array(), *worst = NULL;
-    const char *phrase_without = NULL;
-    int most = 0;
-    for (uint32_t i = 0; blind == NULL && i < s->pool.node_count; i++) {
-        json_t *row;
-        int weighs = judge(s, i, &row);
-        if (phrase_without == NULL && json_object_get(row, "needs_paper") != NULL)
-            phrase_without = s->nodes[i].name;
-        worst = weighs > most ? row : worst;
-        most = weighs > most ? weighs : most;
-        (void)json_array_append_new(rows, row);
-    }
-    json_t *answer = json_pack("{sb ss ss so}", "safe", blind == NULL && worst == NULL, "sentence",
-                               "You can lose any one machine.", "fix", "", "nodes", rows);
-    if (phrase_without != NULL)
-        (void)json_object_set_new(
-            answer, "sentence",
-            json_sprintf("You can lose any one machine. Without %s, encrypted VMs need the paper.",
-                         phrase_without));
-    if (worst != NULL)
-        (void)json_object_update(answer, worst);
-    if (blind != NULL)
-        (void)json_object_update_new(
-            answer,
-            json_pack("{ss so}", "unknown", blind, "sentence",
-                      json_sprintf("Whether you can lose a machine is not known: %s.", blind)));
+    struct node_what_if_verdict verdict;
+    json_t *rows = json_array();
+    uint32_t worst = judge_pool(s, &verdict, rows);
+    json_t *answer = verdict_json(&verdict);
+    (void)json_object_update(answer, json_array_get(rows, worst));
+    (void)json_object_set_new(answer, "nodes", rows);
+    if (verdict.result == NODE_WHAT_IF_UNKNOWN)
+        (void)json_object_set_new(answer, "unknown", json_string(blindness(s)));
     return answer;
+}
+
+bool node_what_if(const struct node_flows *flows, struct node_what_if_verdict *verdict)
+{
+    struct survey s;
+    bool made = survey(flows, &s);
+    if (made)
+        (void)judge_pool(&s, verdict, NULL);
+    survey_free(&s);
+    return made;
 }
 
 json_t *node_what_if_pool(const struct node_flows *flows)

@@ -3,7 +3,31 @@
 
 #include <jansson.h>
 
+#include "placement/what_if.h"
+
 struct node_flows;
+
+enum node_what_if_result {
+    NODE_WHAT_IF_SAFE,
+    NODE_WHAT_IF_UNKNOWN, /* this node cannot tell, and the sentence says why */
+    NODE_WHAT_IF_SILENT,  /* a machine with VMs is down already */
+    NODE_WHAT_IF_AT_RISK
+};
+
+/* Whether the pool can lose any one machine. If not, it tells of the machine whose loss is worst. */
+struct node_what_if_verdict {
+    enum node_what_if_result result;
+    const char *code; /* "safe", "unknown", "silent", or the name of `kind` */
+    struct ppn_node_id node_id;
+    char node[PPN_NAME_MAX + 1];
+    enum what_if_kind kind;    /* of the worst effect */
+    char vm[PPN_NAME_MAX + 1]; /* that this effect is about, or "" */
+    char sentence[WHAT_IF_SENTENCE], fix[WHAT_IF_TEXT];
+    struct ppn_advice advice;
+};
+
+/* False: out of memory. */
+bool node_what_if(const struct node_flows *flows, struct node_what_if_verdict *verdict);
 
 /* The answer of GET /v1/what-if. NULL: out of memory. */
 json_t *node_what_if_pool(const struct node_flows *flows);

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "base/endpoint.h"
 #include "failover/takeover.h"
 #include "failover/takeover_key.h"
 #include "failover/takeover_losses.h"
 #include "failover/takeover_offer.h"
-#include "host/advice.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
 #include "vm/replica/vm_replica.h"
@@ -161,29 +161,57 @@ static json_t *row_for(struct planning *planning, const char *id, const char *na
     return wished ? json_object_get(planning->rows, id) : NULL;
 }
 
-static void refuse(json_t *row, const char *problem, const char *fix)
+/* Says why the VM cannot come back, with a code for programs. The format is that of the fix. */
+__attribute__((format(printf, 5, 6))) static void refuse(json_t *row, const char *code,
+                                                         const char *problem,
+                                                         struct ppn_advice advice,
+                                                         const char *format, ...)
 {
+    char fix[TEXT_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    ppn_vadvise(fix, sizeof(fix), &advice, format, arguments);
+    va_end(arguments);
     (void)json_object_update_new(
-        row, json_pack("{ss ss}", "problem", problem, "fix", HOST_ADVICE_POOL(fix)));
+        row, ppn_advice_add(json_pack("{ss ss ss}", "code", code, "problem", problem, "fix", fix),
+                            &advice));
+}
+
+/* "warning" has all warnings as one text, and "warnings" each with its code and its step. */
+__attribute__((format(printf, 4, 5))) static void
+warn(json_t *row, const char *code, struct ppn_advice advice, const char *format, ...)
+{
+    char text[TEXT_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    ppn_vadvise(text, sizeof(text), &advice, format, arguments);
+    va_end(arguments);
+    (void)json_array_append_new(
+        json_object_get(row, "warnings"),
+        ppn_advice_add(json_pack("{ss ss}", "code", code, "text", text), &advice));
+    (void)json_object_set_new(
+        row, "warning",
+        json_sprintf("%s%s%s", text_of(row, "warning"), has(row, "warning") ? "; and " : "", text));
 }
 
 static void explain_lack(json_t *row, const struct ppn_vm_info *info)
 {
     const struct ppn_protection_status *status = &info->status.protection;
-    char problem[TEXT_MAX] = "it has no copy", fix[TEXT_MAX];
-    (void)snprintf(fix, sizeof(fix),
-                   status->backup_unix_ms != 0
-                       ? "it has a backup: ppn restore %s"
-                       : "%s runs again when its machine, or that machine's disk, is back",
-                   info->config.name);
+    const char *name = info->config.name, *holder = status->replica_node;
+    char problem[TEXT_MAX];
     if (status->replica_state == PPN_REPLICA_CURRENT ||
         status->replica_state == PPN_REPLICA_BEHIND) {
         (void)snprintf(problem, sizeof(problem),
-                       "its copy was on %s, which is away or cannot read it", status->replica_node);
-        (void)snprintf(fix, sizeof(fix), "try again when %s is on, or see ppn copies there",
-                       status->replica_node);
+                       "its copy was on %s, which is away or cannot read it", holder);
+        refuse(row, "copy-away", problem, PPN_NEXT(LIST_COPIES, holder),
+               "try again when %s is on, or see {next}", holder);
+    } else if (status->backup_unix_ms != 0) {
+        refuse(row, "only-backup", "it has no copy", PPN_NEXT(RESTORE, name),
+               "it has a backup: {next}");
+    } else {
+        refuse(row, "no-copy", "it has no copy", PPN_CAUSE(NONE),
+               "%s runs again when its machine, or that machine's disk, is back", name);
     }
-    refuse(row, problem, fix);
 }
 
 static bool add_listed(void *context, const struct node_vm *vm)
@@ -236,50 +264,39 @@ static void add_offer(struct planning *planning, json_t *offer)
         return;
     const json_t *other = json_object_get(row, "offer");
     if (node[0] != '\0' && strcmp(node, text_of(offer, "node")) != 0)
-        refuse(row, "the machine that you named has no copy of it", "leave out @NODE");
+        refuse(row, "no-copy-there", "the machine that you named has no copy of it",
+               PPN_CAUSE(NONE), "leave out @NODE");
     else if (other == NULL || is_better(offer, other))
         (void)json_object_set(row, "offer", offer);
 }
 
-static const char *warning_for(const struct node_flows *flows, const struct ppn_vm_info *offered,
-                               const struct ppn_vm_info *validated)
+static void warn_of_identity(const struct node_flows *flows, json_t *row,
+                             const struct ppn_vm_info *offered, const struct ppn_vm_info *validated)
 {
     struct node_vm other;
     if (!ppn_address_is_zero(offered->status.address.ipv6) &&
         ppn_address_is_zero(validated->status.address.ipv6))
-        return "other machines will not reach it, because its addresses are not its own any more; "
-               "a clone gets new ones";
-    if (node_vm_by_name(flows->directory, offered->config.name, &other) == PPN_OK &&
-        !ppn_request_id_equal(&other.info.id, &offered->id))
-        return "another VM has its name by now; afterwards, give one of them a new one: ppn rename";
-    return "";
-}
-
-static void add_warning(json_t *row, const char *text)
-{
-    (void)json_object_set_new(
-        row, "warning",
-        json_sprintf("%s%s%s", text_of(row, "warning"), has(row, "warning") ? "; and " : "", text));
+        warn(row, "address-lost", PPN_CAUSE(NONE),
+             "other machines will not reach it, because its addresses are not its own any more; a "
+             "clone gets new ones");
+    else if (node_vm_by_name(flows->directory, offered->config.name, &other) == PPN_OK &&
+             !ppn_request_id_equal(&other.info.id, &offered->id))
+        warn(row, "name-taken", PPN_NEXT(RENAME),
+             "another VM has its name by now; afterwards, give one of them a new one: {next}");
 }
 
 static void warn_of_key(json_t *row, enum node_key_outlook outlook, const char *runner)
 {
-    char text[TEXT_MAX];
-    if (outlook == NODE_KEY_PHRASE)
-        (void)snprintf(text, sizeof(text),
-                       "it is encrypted, and starts only with the paper. On %s: ppn unlock --paper",
-                       runner);
-    else if (outlook == NODE_KEY_AWAY)
-        (void)snprintf(text, sizeof(text),
-                       "it is encrypted, and %s is away from home, so it waits for: ppn unlock %s",
-                       runner, runner);
-    else
-        (void)snprintf(text, sizeof(text),
-                       "it is encrypted, and waits until a helper of %s is on; see ppn encryption",
-                       runner);
     (void)json_object_set_new(row, "needs_paper", json_boolean(outlook == NODE_KEY_PHRASE));
-    if (outlook != NODE_KEY_COMES)
-        add_warning(row, HOST_ADVICE_POOL(text));
+    if (outlook == NODE_KEY_PHRASE)
+        warn(row, "needs-paper", PPN_NEXT(UNLOCK_PAPER, runner),
+             "it is encrypted, and starts only with the paper. On %s: {next}", runner);
+    else if (outlook == NODE_KEY_AWAY)
+        warn(row, "away", PPN_NEXT(UNLOCK, runner),
+             "it is encrypted, and %s is away from home, so it waits for: {next}", runner);
+    else if (outlook != NODE_KEY_COMES)
+        warn(row, "needs-helper", PPN_NEXT(SHOW_ENCRYPTION),
+             "it is encrypted, and waits until a helper of %s is on; see {next}", runner);
 }
 
 /* Returns false if it refused the row. */
@@ -295,22 +312,24 @@ static bool judge_encryption(const struct planning *planning, json_t *row,
     struct node_member runner;
     (void)json_object_set_new(row, "encrypted", json_boolean(info->config.demand.encrypted));
     if (verdict == VM_REPLICA_REFUSED) {
-        refuse(row,
+        refuse(row, "other-key",
                rented ? "its copy is not encrypted as the VM was, and a rented machine may have "
                         "changed it"
                       : "its copy is not encrypted as the VM was: it is older than the VM's key, "
                         "or somebody has changed it",
-               "see ppn backups");
+               PPN_NEXT(LIST_BACKUPS), "see {next}");
         return false;
     }
     if (verdict == VM_REPLICA_PLAIN)
-        add_warning(row, "its copy is from before it was encrypted: repeat ppn encrypt afterwards");
+        warn(row, "plain-copy", PPN_NEXT(ENCRYPT, info->config.name),
+             "its copy is from before it was encrypted: repeat {next} afterwards");
     if (!info->config.demand.encrypted)
         return true;
     if (!node_member_by_name(flows->pool, text_of(offer, moves ? "onward" : "node"), &runner) ||
         (runner.rights & PPN_RIGHT_RENTED) != 0) {
-        refuse(row, has(offer, "problem") ? text_of(offer, "problem") : "no machine can run it",
-               "its copy stays. Try again when a machine of your own can take it");
+        refuse(row, "no-machine",
+               has(offer, "problem") ? text_of(offer, "problem") : "no machine can run it",
+               PPN_CAUSE(NONE), "its copy stays. Try again when a machine of your own can take it");
         return false;
     }
     if (info->config.demand.sealed && has(offer, "problem"))
@@ -353,7 +372,7 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
     const char *node = text_of(offer, "node"), *no_room = text_of(offer, "no_room");
     bool start = json_is_true(json_object_get(offer, "wanted")) && !planning->params->stopped;
     int64_t need = number_of(offer, "need_bytes");
-    char problem[TEXT_MAX], fix[TEXT_MAX];
+    char problem[TEXT_MAX];
     struct ppn_vm_info offered, info;
     struct ppn_node_id source;
     struct ppn_failure failure;
@@ -363,10 +382,11 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
     enum ppn_error error = node_takeover_validate(planning->flows, &source, &info, &failure);
     (void)json_object_update_new(
         row,
-        json_pack("{ss sO sO sI sb ss ss ss}", "node", node, "node_id",
+        json_pack("{ss sO sO sI sb ss s[] ss ss ss}", "node", node, "node_id",
                   json_object_get(offer, "node_id"), "rented", json_object_get(offer, "rented"),
                   "data_age_ms", (json_int_t)number_of(offer, "age_ms"), "start", start, "warning",
-                  warning_for(planning->flows, &offered, &info), "problem", "", "fix", ""));
+                  "", "warnings", "code", "ready", "problem", "", "fix", ""));
+    warn_of_identity(planning->flows, row, &offered, &info);
     (void)json_object_set_new(row, "lost", losses(planning, &info.id, offer));
     if (!judge_encryption(planning, row, &info))
         return;
@@ -377,14 +397,15 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
     if (has(offer, "problem") || error != PPN_OK) {
         (void)snprintf(problem, sizeof(problem), "on %s: %s", node,
                        has(offer, "problem") ? text_of(offer, "problem") : failure.text);
-        refuse(row, problem, "if that cannot be mended, see ppn backups");
+        refuse(row, "copy-unusable", problem, PPN_NEXT(LIST_BACKUPS),
+               "if that cannot be mended, see {next}");
     } else if (start && no_room[0] != '\0') {
         (void)snprintf(problem, sizeof(problem), "%s cannot start it: %s", runner, no_room);
-        (void)snprintf(fix, sizeof(fix),
-                       "stop other VMs on %s. Or take it without a start, and then resize or move "
-                       "it: ppn takeover %s %s --stopped",
-                       runner, planning->params->dead_name, info.config.name);
-        refuse(row, problem, fix);
+        refuse(
+            row, "no-room", problem,
+            PPN_NEXT(TAKEOVER_STOPPED, planning->params->dead_name, info.config.name),
+            "stop other VMs on %s. Or take it without a start, and then resize or move it: {next}",
+            runner);
     } else if (start) {
         (void)json_object_set_new(used, runner, json_integer(taken + need));
     }
@@ -430,10 +451,11 @@ static enum ppn_error check_requested(const struct planning *planning, const jso
             found = names(word, text_of(json_array_get(rows, k), "id"),
                           text_of(json_array_get(rows, k), "name"), &node);
         if (!found)
-            return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
-                            "%s has no VM %.*s, or it was taken over already; see ppn ps",
-                            planning->params->dead_name, (int)strcspn(json_string_value(word), "@"),
-                            json_string_value(word));
+            return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_VMS),
+                                 "%s has no VM %.*s, or it was taken over already; see {next}",
+                                 planning->params->dead_name,
+                                 (int)strcspn(json_string_value(word), "@"),
+                                 json_string_value(word));
     }
     return PPN_OK;
 }

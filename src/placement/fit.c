@@ -296,6 +296,38 @@ enum placement_reason placement_start(const struct placement_node *node,
     return verdict->reason;
 }
 
+enum placement_reason placement_standby(const struct placement_node *node,
+                                        const struct placement_request *request,
+                                        struct placement_verdict *verdict)
+{
+    const struct ppn_profile *profile = node->profile;
+    struct ppn_load load = *node->load;
+    struct placement_node idle = *node;
+    load.memory_reserved_bytes = 0;
+    load.memory_available_bytes = UINT64_MAX;
+    idle.load = &load;
+    if (placement_start(&idle, request, verdict) == PLACEMENT_MEMORY)
+        verdict->reason = PLACEMENT_MEMORY_TOTAL;
+    if (verdict->reason != PLACEMENT_FITS)
+        return verdict->reason;
+    if (load.disk_failed)
+        verdict->reason = PLACEMENT_DISK_FAILED;
+    else if ((verdict->emulated ? PPN_ISOLATION_TCG : profile->isolation_max) <
+             request->demand->isolation_min)
+        verdict->reason = PLACEMENT_ISOLATION;
+    else if (request->demand->lan && profile->link != PPN_LINK_CABLE)
+        verdict->reason = PLACEMENT_CABLE;
+    else if (placement_features_lacking(profile, request) != 0)
+        verdict->reason = PLACEMENT_FEATURE;
+    return verdict->reason;
+}
+
+bool placement_gets_no_key(const struct placement_node *node, const struct ppn_demand *demand)
+{
+    return demand->encrypted && ((node->rights & PPN_RIGHT_RENTED) != 0 || node->load->clear_swap ||
+                                 (demand->sealed && !node->sealed));
+}
+
 enum placement_reason placement_room(const struct placement_node *node,
                                      const struct placement_request *request,
                                      struct placement_verdict *verdict)

@@ -180,6 +180,15 @@ enum placement_reason placement_start(const struct placement_node *node,
                                       const struct placement_request *request,
                                       struct placement_verdict *verdict);
 
+/* Whether a node that has a VM's replica could start it if its other VMs made room. It adds to
+ * placement_start what a VM needs to be of use there: FEATURE, DISK_FAILED, ISOLATION and CABLE. The
+ * note of a replica and what-if both ask this, so that they agree. Returns verdict->reason. */
+enum placement_reason placement_standby(const struct placement_node *node,
+                                        const struct placement_request *request,
+                                        struct placement_verdict *verdict);
+/* Whether a node gets no key for this VM. A takeover then passes the VM on to one that does. */
+bool placement_gets_no_key(const struct placement_node *node, const struct ppn_demand *demand);
+
 /* Only the sizes, for a VM that grows where it is. The node has a profile and a load. */
 enum placement_reason placement_room(const struct placement_node *node,
                                      const struct placement_request *request,
@@ -187,10 +196,15 @@ enum placement_reason placement_room(const struct placement_node *node,
 
 /* Writes one sentence for the user: the cause with its numbers, and the next step if there is one.
  * For a node that fits, it lists the missing merits. The text is cut to capacity and always ends
- * with NUL. */
-void placement_verdict_text(const struct placement_node *node,
-                            const struct placement_request *request,
-                            const struct placement_verdict *verdict, char *text, size_t capacity);
+ * with NUL. Returns that step. */
+struct ppn_advice placement_verdict_text(const struct placement_node *node,
+                                         const struct placement_request *request,
+                                         const struct placement_verdict *verdict, char *text,
+                                         size_t capacity);
+
+/* The same as a failure with the code REFUSED. */
+void placement_refuse(const struct placement_node *node, const struct placement_request *request,
+                      const struct placement_verdict *verdict, struct ppn_failure *failure);
 
 /* Fills rows[0..count) : first the nodes that fit, best first, then the rejected ones, nearest to
  * fitting first. Returns how many fit. The order of `nodes` does not matter; ids must be distinct.
@@ -200,9 +214,10 @@ size_t placement_rank(const struct placement_node *nodes, size_t count,
 
 /* Explains why no node fits; no row may be FITS. It lists each reason once, with one of its nodes
  * and the next step. Nodes that almost fit come first. Reasons that exceed the capacity are left
- * out. */
-void placement_none_text(const struct placement_row *rows, size_t count,
-                         const struct placement_request *request, char *text, size_t capacity);
+ * out. Returns the step for the first. */
+struct ppn_advice placement_none_text(const struct placement_row *rows, size_t count,
+                                      const struct placement_request *request, char *text,
+                                      size_t capacity);
 
 /* What to append to those texts if the node lacks disk space; else "". */
 const char *placement_way_out(const struct placement_verdict *verdict);

@@ -3,8 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/ovmf.h"
-#include "base/swtpm.h"
+#include "base/step.h"
 #include "placement/placement.h"
 
 enum { SIZE_TEXT = 32 };
@@ -44,6 +43,22 @@ static const char *isolation_text(enum ppn_isolation isolation)
     return (unsigned)isolation < sizeof(names) / sizeof(*names) ? names[isolation] : "unknown";
 }
 
+static struct ppn_advice advice_for(enum placement_reason reason, const char *node)
+{
+    static const enum ppn_action actions[PLACEMENT_REASON_COUNT] = {
+        [PLACEMENT_DEAD] = PPN_ACTION_WHY,
+        [PLACEMENT_UNREACHABLE] = PPN_ACTION_WHY,
+        [PLACEMENT_NO_HOST] = PPN_ACTION_SHOW_RIGHTS,
+        [PLACEMENT_UNSEALED] = PPN_ACTION_SHOW_SEALING,
+        [PLACEMENT_KVM] = PPN_ACTION_DOCTOR,
+        [PLACEMENT_SWAP] = PPN_ACTION_SETUP,
+        [PLACEMENT_AWAY] = PPN_ACTION_UNLOCK,
+        [PLACEMENT_CORDONED] = PPN_ACTION_UNCORDON};
+    if (reason == PLACEMENT_OVMF || reason == PLACEMENT_SWTPM)
+        return PPN_NEXT(INSTALL, reason == PLACEMENT_OVMF ? "ovmf" : "swtpm", node);
+    return (struct ppn_advice){.next = ppn_step(actions[reason], node, NULL)};
+}
+
 /* Reasons that depend on the request: a different request could fit. */
 static void text_of_kind(const struct placement_node *node, const struct ppn_demand *demand,
                          const struct placement_verdict *verdict, char *text, size_t capacity)
@@ -78,17 +93,19 @@ static void text_of_lack(const struct placement_node *node, const struct placeme
                          const struct placement_verdict *verdict, char *text, size_t capacity)
 {
     const struct ppn_profile *profile = node->profile;
+    struct ppn_advice advice = advice_for(verdict->reason, node->name);
     switch ((int)verdict->reason) { /* other functions handle the other reasons */
     case PLACEMENT_UNSEALED:
-        snprintf(text, capacity, "it is not sealed; `ppn sealing` says why, and what would seal it");
+        ppn_advise(text, capacity, &advice,
+                   "it is not sealed; `{next}` says why, and what would seal it");
         return;
     case PLACEMENT_ARCH:
         snprintf(text, capacity, "it is %s, the image is for %s", profile->arch, request->arch);
         return;
     case PLACEMENT_KVM:
-        snprintf(text, capacity,
-                 "%s; see `ppn doctor` there, or --allow-emulation (slow, not isolated)",
-                 kvm_text(profile->kvm));
+        ppn_advise(text, capacity, &advice,
+                   "%s; see `{next}` there, or --allow-emulation (slow, not isolated)",
+                   kvm_text(profile->kvm));
         return;
     case PLACEMENT_CABLE:
         snprintf(text, capacity, "it is not on the LAN by cable%s",
@@ -99,18 +116,17 @@ static void text_of_lack(const struct placement_node *node, const struct placeme
                  ppn_feature_text(placement_features_lacking(profile, request)), node->name);
         return;
     case PLACEMENT_OVMF:
-        snprintf(text, capacity, "it lacks the UEFI firmware; run there: " PPN_OVMF_INSTALL);
+        ppn_advise(text, capacity, &advice, "it lacks the UEFI firmware; run there: {next}");
         return;
     case PLACEMENT_SWTPM:
-        snprintf(text, capacity, "it lacks swtpm for the VM's TPM; run there: " PPN_SWTPM_INSTALL);
+        ppn_advise(text, capacity, &advice, "it lacks swtpm for the VM's TPM; run there: {next}");
         return;
     case PLACEMENT_SWAP:
-        snprintf(text, capacity,
-                 "its swap is not encrypted, and could keep the VM's key; run there: sudo ppn setup");
+        ppn_advise(text, capacity, &advice,
+                   "its swap is not encrypted, and could keep the VM's key; run there: {next}");
         return;
     case PLACEMENT_AWAY:
-        snprintf(text, capacity, "it has not shown that it is at home; see `ppn unlock %s`",
-                 node->name);
+        ppn_advise(text, capacity, &advice, "it has not shown that it is at home; see `{next}`");
         return;
     default:
         PPN_ASSERT(verdict->reason == PLACEMENT_ISOLATION);
@@ -124,15 +140,16 @@ static void text_of_lack(const struct placement_node *node, const struct placeme
 static void text_of_node(const struct placement_node *node, const struct placement_request *request,
                          const struct placement_verdict *verdict, char *text, size_t capacity)
 {
+    struct ppn_advice advice = advice_for(verdict->reason, node->name);
     switch ((int)verdict->reason) { /* other functions handle the other reasons */
     case PLACEMENT_LEFT:
         snprintf(text, capacity, "it left the pool; start ppn-node on it again");
         return;
     case PLACEMENT_DEAD:
-        snprintf(text, capacity, "it is dead; see `ppn why %s`", node->name);
+        ppn_advise(text, capacity, &advice, "it is dead; see `{next}`");
         return;
     case PLACEMENT_UNREACHABLE:
-        snprintf(text, capacity, "it cannot be reached from here; see `ppn why %s`", node->name);
+        ppn_advise(text, capacity, &advice, "it cannot be reached from here; see `{next}`");
         return;
     case PLACEMENT_SUSPECT:
         snprintf(text, capacity, "it does not answer just now (suspect)");
@@ -141,7 +158,7 @@ static void text_of_node(const struct placement_node *node, const struct placeme
         snprintf(text, capacity, "it has not reported its resources yet; try again in a moment");
         return;
     case PLACEMENT_NO_HOST:
-        snprintf(text, capacity, "it is not allowed to run VMs; see `ppn rights %s`", node->name);
+        ppn_advise(text, capacity, &advice, "it is not allowed to run VMs; see `{next}`");
         return;
     case PLACEMENT_RENTED:
         snprintf(text, capacity, "it is rented: %s",
@@ -167,10 +184,11 @@ static void text_of_room(const struct placement_node *node, const struct placeme
                          const struct placement_verdict *verdict, char *text, size_t capacity)
 {
     char need[SIZE_TEXT], have[SIZE_TEXT];
+    struct ppn_advice advice = advice_for(verdict->reason, node->name);
     switch ((int)verdict->reason) { /* other functions handle the other reasons */
     case PLACEMENT_CORDONED:
-        snprintf(text, capacity, "it is cordoned (takes no new VMs); `ppn uncordon %s` ends that",
-                 node->name);
+        ppn_advise(text, capacity, &advice,
+                   "it is cordoned (takes no new VMs); `{next}` ends that");
         return;
     case PLACEMENT_BATTERY:
         snprintf(text, capacity, "it runs on battery; plug it in, or choose it with --node %s",
@@ -227,9 +245,10 @@ static void text_of_class(uint32_t class, char *text, size_t capacity)
             used += (size_t)snprintf(text + used, capacity - used, "%s", merits[i].lacks);
 }
 
-void placement_verdict_text(const struct placement_node *node,
-                            const struct placement_request *request,
-                            const struct placement_verdict *verdict, char *text, size_t capacity)
+struct ppn_advice placement_verdict_text(const struct placement_node *node,
+                                         const struct placement_request *request,
+                                         const struct placement_verdict *verdict, char *text,
+                                         size_t capacity)
 {
     PPN_ASSERT(capacity > 0);
     if (verdict->reason == PLACEMENT_FITS)
@@ -240,6 +259,15 @@ void placement_verdict_text(const struct placement_node *node,
         text_of_node(node, request, verdict, text, capacity);
     else
         text_of_room(node, request, verdict, text, capacity);
+    return advice_for(verdict->reason, node->name);
+}
+
+void placement_refuse(const struct placement_node *node, const struct placement_request *request,
+                      const struct placement_verdict *verdict, struct ppn_failure *failure)
+{
+    failure->code = PPN_ERROR_REFUSED;
+    failure->advice =
+        placement_verdict_text(node, request, verdict, failure->text, sizeof(failure->text));
 }
 
 /* Appends "; m3 and 2 more: REASON" to the text. If that is too long, the first reason is cut, and
@@ -259,10 +287,12 @@ static void add_reason(const struct placement_row *row, uint32_t others, bool fi
 
 /* Lists every reason once. The most common reason alone may not help: for example, the user
  * cordoned those nodes on purpose. */
-void placement_none_text(const struct placement_row *rows, size_t count,
-                         const struct placement_request *request, char *text, size_t capacity)
+struct ppn_advice placement_none_text(const struct placement_row *rows, size_t count,
+                                      const struct placement_request *request, char *text,
+                                      size_t capacity)
 {
     uint32_t counts[PLACEMENT_REASON_COUNT] = {0};
+    struct ppn_advice advice = PPN_NEXT(LIST_NODES);
     size_t reasons = 0;
     PPN_ASSERT(capacity > 0);
     for (size_t i = 0; i < count; i++) {
@@ -281,13 +311,17 @@ void placement_none_text(const struct placement_row *rows, size_t count,
         if (*alike == 0)
             continue;
         add_reason(&rows[i], *alike - 1, reasons == 0, request, text, capacity);
+        if (reasons == 0)
+            advice = advice_for(rows[i].verdict.reason, rows[i].node->name);
         *alike = 0;
         reasons++;
     }
     if (reasons == 0 && request->demand->node[0] != '\0')
-        snprintf(text, capacity, "no node is named %s; see `ppn nodes`", request->demand->node);
+        ppn_advise(text, capacity, &advice, "no node is named %s; see `{next}`",
+                   request->demand->node);
     else if (reasons == 0)
-        snprintf(text, capacity, "no node is known; see `ppn nodes`");
+        ppn_advise(text, capacity, &advice, "no node is known; see `{next}`");
+    return advice;
 }
 
 const char *placement_way_out(const struct placement_verdict *verdict)

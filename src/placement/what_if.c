@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 
 enum { AGE_TEXT = 32, VMS_NAMED_MAX = 4 };
 
@@ -46,17 +47,34 @@ static struct what_if_effect *add(struct loss *c, enum what_if_kind kind, bool b
     return effect;
 }
 
+__attribute__((format(printf, 3, 0))) static void word(char text[static WHAT_IF_TEXT],
+                                                       const struct ppn_advice *advice,
+                                                       const char *format, va_list arguments)
+{
+    ppn_vadvise(text, WHAT_IF_TEXT, advice, format, arguments);
+    /* Notes come from members, and a cut may split a character. */
+    for (char *at = text; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~')
+            *at = '?';
+}
+
 __attribute__((format(printf, 2, 3))) static void say(char text[static WHAT_IF_TEXT],
                                                       const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(text, WHAT_IF_TEXT, format, arguments);
+    word(text, &PPN_CAUSE(NONE), format, arguments);
     va_end(arguments);
-    /* Notes come from members, and a cut may split a character. */
-    for (char *at = text; *at != '\0'; at++)
-        if (*at < ' ' || *at > '~')
-            *at = '?';
+}
+
+__attribute__((format(printf, 3, 4))) static void
+advise(struct what_if_effect *effect, struct ppn_advice advice, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    effect->advice = advice;
+    word(effect->fix, &advice, format, arguments);
+    va_end(arguments);
 }
 
 /* Rounded up, so that the data is never older than said. */
@@ -153,12 +171,6 @@ static bool stays_off(const struct ppn_vm_info *info)
     return info->status.state == PPN_VM_STOPPED || info->status.state == PPN_VM_FAILED;
 }
 
-static bool gets_no_key(const struct placement_node *node, const struct ppn_demand *demand)
-{
-    return (node->rights & PPN_RIGHT_RENTED) != 0 || node->load->clear_swap ||
-           (demand->sealed && !node->sealed);
-}
-
 /* Returns where a VM with a replica would run. A takeover moves an encrypted VM on if its holder
  * gets no key. WHAT_IF_NOWHERE: no machine is left for it. */
 static uint32_t destination(const struct loss *c, const struct what_if_vm *vm)
@@ -168,10 +180,10 @@ static uint32_t destination(const struct loss *c, const struct what_if_vm *vm)
         .arch = "", .demand = &vm->info->config.demand, .asker_rights = vm->requester_rights};
     struct placement_verdict verdict;
     uint32_t found = WHAT_IF_NOWHERE;
-    if (!request.demand->encrypted || !gets_no_key(&nodes[vm->replica_node], request.demand))
+    if (!placement_gets_no_key(&nodes[vm->replica_node], request.demand))
         return vm->replica_node;
     for (uint32_t i = 0; i < c->pool->node_count; i++) {
-        if (!remains(c, i) || gets_no_key(&nodes[i], request.demand))
+        if (!remains(c, i) || placement_gets_no_key(&nodes[i], request.demand))
             continue;
         if (placement_start(&nodes[i], &request, &verdict) == PLACEMENT_FITS)
             return i;
@@ -180,7 +192,8 @@ static uint32_t destination(const struct loss *c, const struct what_if_vm *vm)
     return found;
 }
 
-/* Whether the VM starts at its destination, after the VMs before it. */
+/* Whether the VM starts at its destination, after the VMs before it. One that is off takes no
+ * memory there, but must be able to start. */
 static bool has_room(const struct loss *c, const struct what_if_vm *last,
                      char why[static PPN_REASON_MAX + 1])
 {
@@ -188,9 +201,12 @@ static bool has_room(const struct loss *c, const struct what_if_vm *last,
     struct placement_node node = c->pool->nodes[target];
     struct ppn_load load = *node.load;
     struct placement_verdict verdict = {0};
-    struct placement_request request = {.arch = ""};
+    struct placement_request request = {
+        .arch = "", .demand = &last->info->config.demand, .asker_rights = last->requester_rights};
     node.load = &load;
-    for (const struct what_if_vm *vm = c->pool->vms; vm <= last; vm++) {
+    bool competes =
+        placement_standby(&node, &request, &verdict) == PLACEMENT_FITS && !stays_off(last->info);
+    for (const struct what_if_vm *vm = c->pool->vms; competes && vm <= last; vm++) {
         if (vm->node != c->lost || !has_replica(c, vm) || destination(c, vm) != target ||
             stays_off(vm->info))
             continue;
@@ -217,7 +233,7 @@ static void from_locked_replica(const struct loss *c, const struct what_if_vm *v
             "%s would survive on %s, with data %s old, but no sealed machine would be left "
             "to run it",
             vm->info->config.name, e->node, age);
-        say(e->fix, "seal a second machine; ppn nodes says what each one lacks");
+        advise(e, PPN_NEXT(LIST_NODES), "seal a second machine; {next} says what each one lacks");
         return;
     }
     say(e->text, "%s would survive on %s, with data %s old, but %s%s", vm->info->config.name,
@@ -226,9 +242,25 @@ static void from_locked_replica(const struct loss *c, const struct what_if_vm *v
                : "could not start there: its swap is not encrypted",
         rented && e->needs_recovery_phrase ? ", and the paper" : "");
     if (rented)
-        say(e->fix, "add a second machine of your own: sudo ppn enroll USER@HOST");
+        advise(e, PPN_NEXT(ENROLL), "add a second machine of your own: {next}");
     else
-        say(e->fix, "on %s: sudo ppn setup --swap encrypt", e->node);
+        advise(e, PPN_NEXT(ENCRYPT_SWAP, e->node), "on %s: {next}", e->node);
+}
+
+/* The commands here tell what would follow the loss. They are no advice for now. */
+static void say_start(const struct loss *c, const char *place, bool itself, const char *age,
+                      struct what_if_effect *e)
+{
+    struct ppn_advice then = PPN_NEXT_OR(PPN_STEP(TAKEOVER, c->name), PPN_STEP(UNLOCK_PAPER));
+    const char *name = e->vm->config.name, *verb = stays_off(e->vm) ? "be, stopped," : "start";
+    const char *paper = e->needs_recovery_phrase ? " once you type the paper there" : "";
+    char takeover[WHAT_IF_TEXT], unlock[WHAT_IF_TEXT];
+    ppn_advise(takeover, sizeof(takeover), &then, "after {next}");
+    ppn_advise(unlock, sizeof(unlock), &then, " ({other})");
+    say(e->text, "%s would %s on %s %s%s%s, with data %s old", name, verb, place,
+        itself ? "by itself" : takeover, paper, e->needs_recovery_phrase ? unlock : "", age);
+    say(e->plain, "%s would %s on %s %s%s, with data %s old", name, verb, place,
+        itself ? "by itself" : "after a takeover", paper, age);
 }
 
 static void from_replica(struct loss *c, const struct what_if_vm *vm)
@@ -252,51 +284,57 @@ static void from_replica(struct loss *c, const struct what_if_vm *vm)
         e->kind = WHAT_IF_NO_OPERATOR;
         say(e->text, "%s has a copy on %s, but no machine of yours would be left to start it", name,
             e->node);
-        say(e->fix, "add a second machine of your own: sudo ppn enroll USER@HOST");
-    } else if (!stays_off(vm->info) && !has_room(c, vm, why)) {
+        advise(e, PPN_NEXT(ENROLL), "add a second machine of your own: {next}");
+    } else if (!has_room(c, vm, why)) {
         e->kind = WHAT_IF_NO_ROOM;
         say(e->text, "%s has a copy on %s, but could not start %s%s: %s", name, e->node,
             target == vm->replica_node ? "there" : "on ", target == vm->replica_node ? "" : place,
             why);
-        say(e->fix, "make room on %s, or keep the copy elsewhere: ppn protect %s --on NODE", place,
-            name);
+        advise(e, PPN_NEXT(PROTECT_ON, name), "make room on %s, or keep the copy elsewhere: {next}",
+               place);
     } else {
         bool itself = status->automatic && !stays_off(vm->info) && target == vm->replica_node;
         e->kind = itself && !e->needs_recovery_phrase ? WHAT_IF_RESTARTS : WHAT_IF_TAKEOVER;
         e->blocks = status->replica_state == PPN_REPLICA_BEHIND;
-        say(e->text, "%s would %s on %s %s%s%s, with data %s old", name,
-            stays_off(vm->info) ? "be, stopped," : "start", place,
-            itself ? "by itself" : "after ppn takeover ", itself ? "" : c->name,
-            e->needs_recovery_phrase ? " once you type the paper there (ppn unlock --paper)" : "",
-            age);
+        say_start(c, place, itself, age, e);
         if (e->blocks)
-            say(e->fix, "see why its copy is behind: ppn show %s", name);
+            advise(e, PPN_NEXT(SHOW_VM, name), "see why its copy is behind: {next}");
     }
 }
 
 static void say_how_to_replicate(const struct loss *c, const struct what_if_vm *vm,
-                                 char fix[static WHAT_IF_TEXT])
+                                 struct what_if_effect *e)
 {
     const struct ppn_protection_status *status = &vm->info->status.protection;
     const char *name = vm->info->config.name;
-    if (vm->node != c->lost)
-        say(fix, "its machine is down; switch that on, or: ppn takeover %s",
-            c->pool->nodes[vm->node].name);
-    else if (c->pool->node_count == 1)
-        say(fix, "add a second machine: sudo ppn enroll USER@HOST");
-    else if (vm->info->partial)
-        say(fix, "upgrade %s, then: ppn protect %s", c->name, name);
-    else if (status->replica_state == PPN_REPLICA_FIRST && status->replica_note[0] != '\0')
-        say(fix, "its first copy is held up: %s", status->replica_note);
-    else if (status->replica_state == PPN_REPLICA_FIRST)
-        say(fix, "wait for its first copy: ppn protect %s", name);
-    else if (status->replica_state != PPN_REPLICA_DAMAGED && vm->replica_node != WHAT_IF_NOWHERE &&
-             !remains(c, vm->replica_node))
-        say(fix, "switch on %s, which has its copy", status->replica_node);
-    else if (vm->info->config.protection.copy != PPN_REPLICA_OFF && status->replica_note[0] != '\0')
-        say(fix, "%s; see ppn protect %s", status->replica_note, name);
-    else
-        say(fix, "ppn protect %s", name);
+    struct ppn_advice protect = PPN_NEXT(PROTECT, name),
+                      noted = ppn_advice_unpack(&status->replica_advice);
+    bool wanted = vm->info->config.protection.copy != PPN_REPLICA_OFF;
+    if (noted.next.action == PPN_ACTION_NONE)
+        noted.next = PPN_STEP(SHOW_VM, name);
+    if (vm->node != c->lost) {
+        advise(e, PPN_NEXT(TAKEOVER, c->pool->nodes[vm->node].name),
+               "its machine is down; switch that on, or: {next}");
+    } else if (c->pool->node_count == 1) {
+        advise(e, PPN_NEXT(ENROLL), "add a second machine: {next}");
+    } else if (vm->info->partial) {
+        advise(e, PPN_NEXT_OR(PPN_STEP(UPGRADE), protect.next), "upgrade %s, then: {other}",
+               c->name);
+    } else if (status->replica_state == PPN_REPLICA_FIRST && status->replica_note[0] != '\0') {
+        advise(e, noted, "its first copy is held up: %s", status->replica_note);
+    } else if (status->replica_state == PPN_REPLICA_FIRST) {
+        protect.cause = PPN_CAUSE_FIRST_COPY;
+        advise(e, protect, "wait for its first copy: {next}");
+    } else if (status->replica_state != PPN_REPLICA_DAMAGED &&
+               vm->replica_node != WHAT_IF_NOWHERE && !remains(c, vm->replica_node)) {
+        advise(e, PPN_NEXT(SWITCH_ON, status->replica_node), "{next}, which has its copy");
+    } else if (wanted && status->replica_note[0] != '\0') {
+        advise(e, PPN_NEXT_OR(noted.next, protect.next), "%s; see {other}", status->replica_note);
+    } else {
+        /* A VM that is to have a replica gets it by itself, also after a move. */
+        protect.cause = wanted ? PPN_CAUSE_FIRST_COPY : PPN_CAUSE_NONE;
+        advise(e, protect, "{next}");
+    }
 }
 
 static void without_replica(struct loss *c, const struct what_if_vm *vm)
@@ -305,7 +343,7 @@ static void without_replica(struct loss *c, const struct what_if_vm *vm)
     char age[AGE_TEXT];
     struct what_if_effect *e = add(c, WHAT_IF_LOST, true);
     e->vm = vm->info;
-    say_how_to_replicate(c, vm, e->fix);
+    say_how_to_replicate(c, vm, e);
     if (status->backup_unix_ms == 0) {
         say(e->text, "%s would be gone", vm->info->config.name);
     } else if (vm->backup_node == c->lost) {
@@ -368,9 +406,10 @@ static void judge_orphans(struct loss *c)
     say(e->text, "the only copy of %s, whose machine is revoked, would be gone",
         duties->orphan != NULL ? duties->orphan : "a VM");
     if (duties->revoked != NULL)
-        say(e->fix, "ppn takeover %s", duties->revoked);
+        advise(e, PPN_NEXT(TAKEOVER, duties->revoked), "{next}");
     else
-        say(e->fix, "see which with ppn copies --node %s; then: ppn takeover NODE", c->name);
+        advise(e, PPN_NEXT_OR(PPN_STEP(LIST_COPIES, c->name), PPN_STEP(TAKEOVER)),
+               "see which with {next}; then: {other}");
 }
 
 static void judge_roles(struct loss *c)
@@ -381,18 +420,21 @@ static void judge_roles(struct loss *c)
         if (e->blocks) {
             say(e->text,
                 "the only admin key would be gone, so no machine could join or be revoked");
-            say(e->fix, "make a second root key: ppn key new FILE, then ppn admin add NAME KEY "
-                        "--may admit,revoke,admin,seal,root");
+            advise(e, PPN_NEXT_OR(PPN_STEP(NEW_ADMIN_KEY), PPN_STEP(ADD_ROOT_KEY)),
+                   "make a second root key: {next}, then {other}");
         } else {
-            say(e->text, "its admin key would be gone; another root key or the paper (ppn recover) "
-                         "replaces it");
+            ppn_advise(
+                e->text, sizeof(e->text), &PPN_NEXT(RECOVER),
+                "its admin key would be gone; another root key or the paper ({next}) replaces it");
+            say(e->plain, "its admin key would be gone; another root key or the paper replaces it");
         }
     }
     if (is_relay(node) && another(c, is_relay) == NULL && needs_relay(c)) {
         struct what_if_effect *e = add(c, WHAT_IF_RELAY, true);
         say(e->text, "the only relay would be gone, so machines behind different routers may lose "
                      "each other");
-        say(e->fix, "give a second machine with a public address the right relay: see ppn rights");
+        advise(e, PPN_NEXT(LIST_RIGHTS),
+               "give a second machine with a public address the right relay: see {next}");
     }
 }
 
@@ -412,14 +454,15 @@ static void judge_vpn(struct loss *c)
         struct what_if_effect *e = add(c, WHAT_IF_VPN, true);
         say(e->text, "phones and laptops would lose their tunnels, because no other machine in its "
                      "network can serve the VPN");
-        say(e->fix, "start or upgrade a second machine of your own in that network, or add one: "
-                    "ppn enroll");
+        advise(e, PPN_NEXT(ENROLL),
+               "start or upgrade a second machine of your own in that network, or add one: {next}");
     } else if (c->pool->vpn_router != NULL) {
         struct what_if_effect *e = add(c, WHAT_IF_VPN, true);
         say(e->text, "phones and laptops may not connect, because none has come through your "
                      "router to the VPN yet");
-        say(e->fix, "in your router, %s. Then connect a device from outside the office",
-            c->pool->vpn_router);
+        advise(e, PPN_NEXT(SHOW_VPN),
+               "in your router, %s. Then connect a device from outside the office",
+               c->pool->vpn_router);
     }
 }
 
@@ -434,18 +477,23 @@ static void judge_duties(struct loss *c)
         say(e->text, "%u %s would lose %s tunnel", duties->tunnels,
             duties->tunnels == 1 ? "phone or laptop" : "phones or laptops",
             duties->tunnels == 1 ? "its" : "their");
-        say(e->fix, "%s",
-            c->pool->vpn_on ? "add each again under a new name, so that it uses the VPN, and then "
-                              "remove the old one: see ppn devices"
-                            : "switch the VPN on, set your router as it says, and add the devices "
-                              "again: ppn vpn on");
+        e->count = duties->tunnels;
+        if (c->pool->vpn_on)
+            advise(e, PPN_NEXT(LIST_DEVICES),
+                   "add each again under a new name, so that it uses the VPN, and then remove the "
+                   "old one: see {next}");
+        else
+            advise(
+                e, PPN_NEXT(VPN_ON),
+                "switch the VPN on, set your router as it says, and add the devices again: {next}");
     }
     judge_vpn(c);
     if (duties->ports > 0) {
         struct what_if_effect *e = add(c, WHAT_IF_PORTS, false);
         say(e->text, "published ports or domains at its address would be silent: %u",
             duties->ports);
-        say(e->fix, "publish them at another machine too: see ppn publish");
+        e->count = duties->ports;
+        advise(e, PPN_NEXT(LIST_PUBLISHED), "publish them at another machine too: see {next}");
     }
 }
 
@@ -457,9 +505,12 @@ static void judge_stores(struct loss *c)
             c->pool->vms[i].replica_node == c->lost && !has_only_this_replica(c, &c->pool->vms[i]);
         backups += c->pool->vms[i].backup_node == c->lost;
     }
-    if (replicas > 0)
-        say(add(c, WHAT_IF_REPLICAS, false)->text,
-            "copies of other machines' VMs would be made again where there is room: %u", replicas);
+    if (replicas > 0) {
+        struct what_if_effect *e = add(c, WHAT_IF_REPLICAS, false);
+        e->count = replicas;
+        say(e->text, "copies of other machines' VMs would be made again where there is room: %u",
+            replicas);
+    }
     if (backups > 0)
         say(add(c, WHAT_IF_BACKUPS, false)->text,
             "backups would stop, because only %s reaches their place", c->name);
@@ -483,7 +534,9 @@ static void judge_keys(struct loss *c)
     say(e->text, "no helper would be left for %s: after a reboot, %s%s would wait for the paper",
         c->pool->nodes[first->node].name, first->info->config.name,
         count > 1 ? " and other encrypted VMs" : "");
-    say(e->fix, "keep the paper at hand (ppn unlock --paper), or add a helper: see ppn encryption");
+    e->count = count;
+    advise(e, PPN_NEXT_OR(PPN_STEP(SHOW_ENCRYPTION), PPN_STEP(UNLOCK_PAPER)),
+           "keep the paper at hand ({other}), or add a helper: see {next}");
 }
 
 /* Names what a blocking effect puts at risk. */
@@ -512,7 +565,8 @@ void what_if_sentence(const char *node, const struct what_if_effect *effects, ui
                       const struct what_if_effect *worst, char text[static WHAT_IF_SENTENCE])
 {
     uint32_t named = 0, more_vms = 0;
-    (void)snprintf(text, WHAT_IF_SENTENCE, "If %s fails, %s.", node, worst->text);
+    (void)snprintf(text, WHAT_IF_SENTENCE, "If %s fails, %s.", node,
+                   worst->plain[0] != '\0' ? worst->plain : worst->text);
     for (const struct what_if_effect *e = effects; e < effects + count; e++) {
         if (!e->blocks || e == worst)
             continue;

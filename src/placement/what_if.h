@@ -76,8 +76,11 @@ struct what_if_effect {
     const struct ppn_vm_info *vm; /* NULL: it is about the pool */
     const char *node;             /* where its replica is, or "" */
     int64_t data_age_ms;          /* -1: no data is left, or it is about the pool */
+    uint32_t count;               /* of the tunnels, ports, replicas or VMs that it is about */
     char text[WHAT_IF_TEXT];      /* a sentence without its full stop */
     char fix[WHAT_IF_TEXT];       /* how to prevent it; "" if nothing is needed */
+    char plain[WHAT_IF_TEXT];     /* `text` without its commands, if it has any; else "" */
+    struct ppn_advice advice;     /* of `fix` */
 };
 
 /* The order in which VMs start elsewhere: those with voters, then the smallest. For qsort. */

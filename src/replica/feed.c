@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "encryption/keys/keys.h"
 #include "node/membership/time.h"
 #include "node/tasks/tasks.h"
@@ -456,8 +457,8 @@ static void choose(struct node_feed *feed, const struct ppn_vm_info *info, int64
                                       survey.degraded || feed->slow);
     replica_choose(core, survey.candidates, survey.count, now_ms);
     free(survey.candidates);
-    memcpy(feed->why_none, survey.why_none, sizeof(feed->why_none));
-    memcpy(feed->cannot_run, survey.cannot_run, sizeof(feed->cannot_run));
+    feed->why_none = survey.why_none;
+    feed->cannot_run = survey.cannot_run;
     feed->choose_ms = now_ms + CHOOSE_MS;
     if (ppn_node_id_equal(&before, &core->holder))
         return;
@@ -477,26 +478,31 @@ static bool waits_for_unlock(const struct node_feed *feed)
            vm_host_find(flows->host, &feed->vm, &info) && info.config.demand.encrypted;
 }
 
-static void note(const struct node_feed *feed, char text[static PPN_PROTECTION_NOTE_MAX + 1])
+static void note(const struct node_feed *feed, struct ppn_protection_status *status)
 {
     const struct replica_source *core = &feed->core;
-    char scratch[PPN_FINGERPRINT_TEXT], whole[PPN_FAILURE_TEXT_MAX] = "";
+    char scratch[PPN_FINGERPRINT_TEXT], *text = status->replica_note;
     const char *holder = node_member_name(feed->flows->pool, &core->holder, scratch);
+    struct ppn_advice cannot_start = feed->cannot_run.advice;
+    struct ppn_failure why = {0};
+    cannot_start.cause = PPN_CAUSE_COPY_CANNOT_START;
     if (ppn_node_id_is_zero(&core->holder))
-        (void)ppn_text_copy(whole, sizeof(whole), feed->why_none);
+        why = feed->why_none;
     else if (core->fault == REPLICA_SILENT)
-        (void)snprintf(whole, sizeof(whole), "%s does not answer", holder);
+        (void)ppn_fail(&why, PPN_ERROR_TIMEOUT, "%s does not answer", holder);
     else if (waits_for_unlock(feed))
-        (void)snprintf(whole, sizeof(whole), "its machine is on another network; see ppn unlock %s",
-                       feed->flows->pool->name);
+        (void)ppn_fail_with(&why, PPN_ERROR_BUSY, PPN_NEXT(UNLOCK, feed->flows->pool->name),
+                            "its machine is on another network; see {next}");
     else if (core->failures > 0)
-        (void)ppn_text_copy(whole, sizeof(whole), core->failure.text);
-    else if (feed->cannot_run[0] != '\0' && core->confirmed)
-        (void)snprintf(whole, sizeof(whole), "%s could not start it: %s", holder, feed->cannot_run);
+        why = core->failure;
+    else if (feed->cannot_run.code != PPN_OK && core->confirmed)
+        (void)ppn_fail_with(&why, PPN_ERROR_REFUSED, cannot_start, "%s could not start it: %s",
+                            holder, feed->cannot_run.text);
     else if (node_feed_snapshots_problem(&feed->snapshots)[0] != '\0')
-        (void)snprintf(whole, sizeof(whole), "it lacks a snapshot: %s",
+        (void)ppn_fail(&why, PPN_ERROR_IO, "it lacks a snapshot: %s",
                        node_feed_snapshots_problem(&feed->snapshots));
-    (void)ppn_text_copy(text, PPN_PROTECTION_NOTE_MAX + 1, whole);
+    status->replica_advice = ppn_advice_pack(why.advice);
+    (void)ppn_text_copy(text, sizeof(status->replica_note), why.text);
     for (; *text != '\0'; text++)
         if (*text < ' ' || *text > '~')
             *text = '?';
@@ -509,6 +515,7 @@ void node_feed_describe(const struct node_feed *feed, struct ppn_protection_stat
     status->replica_left_s = feed->shown.replica_left_s;
     memcpy(status->replica_node, feed->shown.replica_node, sizeof(status->replica_node));
     memcpy(status->replica_note, feed->shown.replica_note, sizeof(status->replica_note));
+    status->replica_advice = feed->shown.replica_advice;
 }
 
 /* Corrects for a clock that was set back since stamp(). Whole seconds keep the result steady. */
@@ -535,7 +542,7 @@ static void show(struct node_feed *feed, bool wanted, int64_t now_ms)
     if (next.replica_state == PPN_REPLICA_FIRST && core->filled_bytes > 0)
         next.replica_left_s = feed->left_s;
     if (wanted)
-        note(feed, next.replica_note);
+        note(feed, &next);
     bool noted = strcmp(next.replica_note, feed->shown.replica_note) != 0;
     bool only_time = next.replica_state == feed->shown.replica_state && !noted &&
                      next.replica_left_s == feed->shown.replica_left_s &&

@@ -33,7 +33,7 @@ struct node_feed {
     int64_t choose_ms, first_choice_ms;
     bool slow;
     int64_t awaited_unix_ms; /* somebody waits for data from this time; 0: nobody */
-    char why_none[PPN_PROTECTION_NOTE_MAX + 1], cannot_run[PPN_PROTECTION_NOTE_MAX + 1];
+    struct ppn_failure why_none, cannot_run;
     int64_t stamped_ms, data_unix_ms; /* core.data_ms, and the same by the wall clock */
     struct ppn_protection_status shown;
     struct node_feed_snapshots snapshots;

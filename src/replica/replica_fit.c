@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/disk.h"
+#include "base/step.h"
 #include "node/images/images.h"
 #include "node/pool/owners.h"
 #include "node/vms/spawn/placement_view.h"
@@ -99,6 +100,13 @@ static enum ppn_error refuse(const char *node, const char *why, struct ppn_failu
     return ppn_fail(failure, PPN_ERROR_REFUSED, "%s takes no copy: %s", node, why);
 }
 
+static enum ppn_error refuse_with(const char *node, const struct ppn_failure *why,
+                                  struct ppn_failure *failure)
+{
+    return ppn_fail_with(failure, PPN_ERROR_REFUSED, why->advice, "%s takes no copy: %s", node,
+                         why->text);
+}
+
 /* ---- at the source ---- */
 
 struct rating {
@@ -125,11 +133,9 @@ static struct rating rate(struct placement_node *node, const struct wish *wish, 
     bool if_idle = reason == PLACEMENT_FITS || reason == PLACEMENT_CORDONED;
     rating.tier = now ? RUNS_NOW : if_idle ? RUNS_IF_IDLE : ONLY_STORES;
     /* This is no fault: a takeover passes an encrypted VM on to a machine that gets its key. */
-    bool only_stores =
-        (wish->runs.encrypted && is_rented(node)) || (wish->runs.sealed && !node->sealed);
-    if (is_holder && !if_idle && !only_stores)
-        placement_verdict_text(node, &wish->to_run, &verdict, survey->cannot_run,
-                               sizeof(survey->cannot_run));
+    if (is_holder && !placement_gets_no_key(node, &wish->runs) &&
+        placement_standby(node, &wish->to_run, &verdict) != PLACEMENT_FITS)
+        placement_refuse(node, &wish->to_run, &verdict, &survey->cannot_run);
     return rating;
 }
 
@@ -147,19 +153,17 @@ static enum replica_fit fit_of(const struct ppn_vm_config *config, const struct 
 static void explain(const struct ppn_vm_config *config, const struct wish *wish,
                     const struct placement_row *row, struct node_replica_survey *survey)
 {
-    char why[PPN_REASON_MAX + 1];
-    struct ppn_failure whole;
+    struct ppn_failure why;
     if (is_forbidden(config, row->node) && config->demand.private_only)
-        (void)snprintf(why, sizeof(why), "it is rented, and the VM is private");
+        why = PPN_FAILURE(PPN_ERROR_REFUSED, "it is rented, and the VM is private");
     else if (is_forbidden(config, row->node))
-        (void)snprintf(why, sizeof(why),
-                       "it is rented; to allow that: ppn protect %s --allow-rented", config->name);
+        (void)ppn_fail_with(&why, PPN_ERROR_REFUSED, PPN_NEXT(PROTECT_RENTED, config->name),
+                            "it is rented; to allow that: {next}");
     else if (row->verdict.reason == PLACEMENT_FITS)
-        (void)snprintf(why, sizeof(why), "it does not answer");
+        why = PPN_FAILURE(PPN_ERROR_REFUSED, "it does not answer");
     else
-        placement_verdict_text(row->node, &wish->to_store, &row->verdict, why, sizeof(why));
-    (void)refuse(row->node->name, why, &whole);
-    (void)ppn_text_copy(survey->why_none, sizeof(survey->why_none), whole.text);
+        placement_refuse(row->node, &wish->to_store, &row->verdict, &why);
+    (void)refuse_with(row->node->name, &why, &survey->why_none);
 }
 
 static void list(const struct ppn_vm_config *config, const struct wish *wish,
@@ -175,19 +179,19 @@ static void list(const struct ppn_vm_config *config, const struct wish *wish,
             enum replica_fit fit = fit_of(config, row);
             survey->candidates[listed++] =
                 (struct replica_candidate){row->node->id, fit, rating.alive};
-            if (survey->why_none[0] == '\0' && !is_other_than_named(config, row->node))
+            if (survey->why_none.code == PPN_OK && !is_other_than_named(config, row->node))
                 explain(config, wish, row, survey);
         }
     }
-    if (survey->why_none[0] != '\0')
+    if (survey->why_none.code != PPN_OK)
         return;
     if (config->protection.replica_on[0] == '\0')
-        (void)snprintf(survey->why_none, sizeof(survey->why_none),
-                       "the pool has no second machine; see ppn help invite");
+        (void)ppn_fail_with(&survey->why_none, PPN_ERROR_NO_CANDIDATE, PPN_NEXT(INVITE),
+                            "the pool has no second machine; add one with {next}");
     else
-        (void)snprintf(survey->why_none, sizeof(survey->why_none),
-                       "no other machine is named %s; see ppn help protect",
-                       config->protection.replica_on);
+        (void)ppn_fail_with(
+            &survey->why_none, PPN_ERROR_NO_CANDIDATE, PPN_NEXT(PROTECT_ON, config->name),
+            "no other machine is named %s; see {next}", config->protection.replica_on);
 }
 
 bool node_replica_survey(const struct node_flows *flows, const struct ppn_vm_info *info,
@@ -264,7 +268,7 @@ enum ppn_error node_replica_admit(const struct node_flows *flows,
     struct placement_node self;
     struct placement_verdict verdict;
     struct wish wish;
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why;
     if (!pool->options.copies)
         return refuse(pool->name, "it has the setting copies = no", failure);
     if (demand->disk_bytes == 0 || demand->disk_bytes > VM_DISK_MAX ||
@@ -289,8 +293,8 @@ enum ppn_error node_replica_admit(const struct node_flows *flows,
     as_if_idle_on_mains(&load);
     profile.cordoned &= offer->held_bytes == 0;
     if (placement_fit(&self, &wish.to_store, &verdict) != PLACEMENT_FITS) {
-        placement_verdict_text(&self, &wish.to_store, &verdict, why, sizeof(why));
-        return refuse(pool->name, why, failure);
+        placement_refuse(&self, &wish.to_store, &verdict, &why);
+        return refuse_with(pool->name, &why, failure);
     }
     if (!is_within_share(pool, offer, verdict.disk_need_bytes))
         return refuse(pool->name,

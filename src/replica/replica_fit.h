@@ -10,10 +10,10 @@
 struct node_replica_survey {
     struct replica_candidate *candidates; /* the best first; the caller frees them */
     uint32_t count;
-    char why_none[PPN_PROTECTION_NOTE_MAX + 1];
+    struct ppn_failure why_none;
     /* These three describe the member that was passed as `holder`. */
     bool battery, degraded;
-    char cannot_run[PPN_PROTECTION_NOTE_MAX + 1]; /* why it could not start the VM, or "" */
+    struct ppn_failure cannot_run; /* why it could not start the VM, or zeros */
 };
 
 /* At the source: ranks all other members. `holder` may be zero. False: out of memory. */

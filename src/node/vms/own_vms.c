@@ -9,21 +9,22 @@
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/step.h"
+#include "encryption/keys/keys.h"
 #include "host/swap.h"
 #include "node/images/images.h"
-#include "encryption/keys/keys.h"
 #include "node/peers/peers.h"
 #include "node/pool/loans.h"
 #include "node/pool/pool.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/assignment.h"
-#include "node/vms/reconcile.h"
 #include "node/vms/ownership.h"
+#include "node/vms/reconcile.h"
 #include "node/vms/vm_owner.h"
 #include "os/os_file.h"
 #include "vm/guest/vm_legacy.h"
-#include "vm/migrate/vm_moves.h"
 #include "vm/increment/vm_increment.h"
+#include "vm/migrate/vm_moves.h"
 #include "wire/vm.h"
 
 enum { TOLD_MAX = 64, OBEY_AGAIN_S = 1, DESCRIBERS_MAX = 4, TIMES_EVERY_S = 15 };
@@ -109,7 +110,7 @@ static void forget_lost_address(const struct node_pool *pool, struct ppn_vm_info
     /* A guest's problem has a field of its own, so it need not hide a lost address. */
     if (info->status.state == PPN_VM_TRASHED ||
         (info->status.reason[0] != '\0' &&
-         strcmp(info->status.reason, ppn_vm_problem_text(info->status.problem)) != 0))
+         ppn_advice_unpack(&info->status.reason_advice).cause != PPN_CAUSE_GUEST_PROBLEM))
         return;
     if (!ppn_address_is_zero(had.status.address.ipv6) &&
         ppn_address_is_zero(info->status.address.ipv6))

@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "vm/core/vm_internal.h"
 
@@ -20,24 +21,27 @@ static enum ppn_vm_problem problem_of(const struct vm *vm)
 }
 
 /* A problem is the reason too, because 0.2.0 shows only that. */
-static const char *reason_of(const struct vm *vm)
+static void explain_boot(const struct vm *vm, struct ppn_vm_status *status)
 {
-    const struct vm_record *record = &vm->record;
-    if (vm->tpm_lost && record->status.state == PPN_VM_RUNNING)
-        return "its TPM does not answer, because swtpm has ended; ppn restart brings it back with "
-               "all that it had stored";
-    if (record->status.reason[0] || record->status.state != PPN_VM_RUNNING)
-        return record->status.reason;
-    if (vm->boot.silent && !record->status.ready && problem_of(vm) == PPN_PROBLEM_NONE)
-        return "the guest asks for no address: its network card is enp0s5 here; set that to DHCP "
-               "before the export, see /usr/share/doc/ppn/manual/images.md";
-    if (problem_of(vm) != PPN_PROBLEM_NONE || record->status.ready || !vm->boot.slow)
-        return ppn_vm_problem_text(problem_of(vm));
-    if (record->setup == VM_SETUP_NONE)
-        return "the guest has not reported: its image may lack cloud-init; see ppn logs";
-    /* A seed of 0.2.0 reports only in the first boot, which the user-data may have cut short. */
-    return "cloud-init has not reported its end: the guest is still booting, or PPN 0.2.0 made it "
-           "and it restarted during its first boot; see ppn logs";
+    const char *name = vm->record.config.name;
+    char text[PPN_REASON_MAX + 1];
+    if (status->problem != PPN_PROBLEM_NONE) {
+        struct ppn_advice advice = ppn_vm_problem_text(status->problem, name, text);
+        advice.cause = PPN_CAUSE_GUEST_PROBLEM;
+        ppn_vm_explain(status, advice, "%s", text);
+    } else if (!status->ready && vm->boot.silent) {
+        ppn_vm_explain(status, PPN_CAUSE(NONE),
+                       "the guest asks for no address: its network card is enp0s5 here; set that "
+                       "to DHCP before the export, see /usr/share/doc/ppn/manual/images.md");
+    } else if (!status->ready && vm->boot.slow && vm->record.setup == VM_SETUP_NONE) {
+        ppn_vm_explain(status, PPN_NEXT(LOGS, name),
+                       "the guest has not reported: its image may lack cloud-init; see {next}");
+    } else if (!status->ready && vm->boot.slow) {
+        /* A seed of 0.2.0 reports only in the first boot, which the user-data may have cut short. */
+        ppn_vm_explain(status, PPN_NEXT(LOGS, name),
+                       "cloud-init has not reported its end: the guest is still booting, or PPN "
+                       "0.2.0 made it and it restarted during its first boot; see {next}");
+    }
 }
 
 struct ppn_vm_info vm_info(const struct vm *vm)
@@ -52,7 +56,12 @@ struct ppn_vm_info vm_info(const struct vm *vm)
     info.status.health = vm->health.shown;
     if (record->status.state == PPN_VM_TRASHED && record->trash_hours < vm->config.trash_hours)
         info.status.trash_hours = vm->config.trash_hours - record->trash_hours;
-    (void)ppn_text_copy(info.status.reason, sizeof(info.status.reason), reason_of(vm));
+    if (record->status.state == PPN_VM_RUNNING && vm->tpm_lost)
+        ppn_vm_explain(&info.status, PPN_NEXT(RESTART, record->config.name),
+                       "its TPM does not answer, because swtpm has ended; {next} brings it back "
+                       "with all that it had stored");
+    else if (record->status.state == PPN_VM_RUNNING && record->status.reason[0] == '\0')
+        explain_boot(vm, &info.status);
     return info;
 }
 

@@ -16,14 +16,6 @@
 
 enum { FIRST_MAINTENANCE_MS = 100 };
 
-const char *vm_replica_state_name(enum vm_replica_state state)
-{
-    static const char *const names[] = {"empty",      "good",  "damaged",
-                                        "unreadable", "newer", "partial"};
-    _Static_assert(sizeof(names) / sizeof(names[0]) == VM_REPLICA_PARTIAL + 1, "a word for each");
-    return names[state];
-}
-
 struct vm_replica *vm_replicas_at(const struct vm_replicas *replicas, uint32_t index)
 {
     for (uint32_t i = 0; i < replicas->count; i++)

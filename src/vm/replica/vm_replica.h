@@ -115,7 +115,6 @@ struct vm_replica_status {
     const char *problem;      /* for people: what is damaged or delays it, or "" */
 };
 struct vm_replica_status vm_replica_status(const struct vm_replica *replica);
-const char *vm_replica_state_name(enum vm_replica_state state);
 
 /* Finds the replica, or makes an EMPTY one, and reserves the base image and disk space that this
  * config needs. FULL: too many. VERSION: it is NEWER. BUSY: it was removed a moment ago. */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/advice_json.h"
+#include "base/advice_packed.h"
 
 Test(step, a_message_gets_its_commands_from_the_table)
 {
@@ -60,4 +61,33 @@ Test(step, a_peer_cannot_put_a_second_command_into_a_step)
     cr_assert(ppn_failure_read(json, "code", "message", &failure));
     cr_assert_eq(failure.code, PPN_ERROR_IO);
     cr_assert_arr_eq(&failure.advice, &PPN_NEXT(MOVE), sizeof(failure.advice));
+}
+
+Test(step, packed_advice_keeps_whole_steps_or_none)
+{
+    char name[PPN_STEP_ARGUMENT_MAX + 1] = "";
+    for (enum ppn_action action = 0; action < PPN_ACTIONS; action++) {
+        struct ppn_advice advice = {(uint8_t)(action % PPN_CAUSES), ppn_step(action, NULL, "n2"),
+                                    ppn_step(action, "shop", NULL)};
+        struct ppn_packed_advice packed = ppn_advice_pack(advice);
+        struct ppn_advice read = ppn_advice_unpack(&packed);
+        cr_assert_arr_eq(&read, &advice, sizeof(read), "%s", packed.text);
+    }
+    for (size_t size = 0; size < PPN_STEP_ARGUMENT_MAX; size++) {
+        name[size] = 'x';
+        struct ppn_advice advice = PPN_NEXT_OR(PPN_STEP(MOVE, name, name), PPN_STEP(START, name));
+        struct ppn_packed_advice packed = ppn_advice_pack(advice);
+        struct ppn_advice read = ppn_advice_unpack(&packed);
+        cr_assert(read.next.action != PPN_ACTION_NONE || read.other.action != PPN_ACTION_NONE);
+        cr_assert(read.next.action == PPN_ACTION_NONE || strcmp(read.next.arguments[1], name) == 0);
+        cr_assert(read.other.action == PPN_ACTION_NONE ||
+                  strcmp(read.other.arguments[0], name) == 0);
+    }
+}
+
+Test(step, packed_advice_of_a_newer_or_a_bad_peer_is_dropped)
+{
+    struct ppn_advice read =
+        ppn_advice_unpack(&(struct ppn_packed_advice){"new|move a;b --yes c|new d|e"});
+    cr_assert_arr_eq(&read, &PPN_NEXT(MOVE), sizeof(read));
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "placement/what_if.h"
 #include "pool.h"
 
@@ -132,6 +133,57 @@ Test(what_if, vms_compete_for_the_memory_at_their_copies)
     expect(2, WHAT_IF_NO_ROOM, true);
     infos[0].status.state = PPN_VM_STOPPED;
     expect(2, WHAT_IF_TAKEOVER, false);
+}
+
+/* The note of the replica says "could not start it" whenever placement_standby refuses. */
+static void expect_agreement(bool starts)
+{
+    struct placement_request request = {.arch = "", .demand = &infos[0].config.demand};
+    struct placement_verdict verdict;
+    cr_assert_eq(placement_standby(&machines.nodes[1], &request, &verdict) == PLACEMENT_FITS,
+                 starts);
+    expect(0, starts ? WHAT_IF_TAKEOVER : WHAT_IF_NO_ROOM, !starts);
+}
+
+Test(what_if, it_agrees_with_the_note_of_the_copy)
+{
+    struct ppn_demand *demand = &infos[0].config.demand;
+    (void)add_vm(GIB, 1);
+    demand->vcpus = 4; /* a takeover starts it on two CPUs */
+    expect_agreement(true);
+    demand->lan = true;
+    machines.profiles[1].link = PPN_LINK_WIFI;
+    expect_agreement(false);
+    machines.profiles[1].link = PPN_LINK_CABLE;
+    expect_agreement(true);
+    machines.loads[1].disk_failed = true;
+    expect_agreement(false);
+    machines.loads[1].disk_failed = false;
+    infos[0].status.state = PPN_VM_STOPPED;
+    demand->memory_bytes = 8 * GIB;
+    expect_agreement(false);
+    cr_assert_eq(effects[0].advice.next.action, PPN_ACTION_PROTECT_ON);
+}
+
+Test(what_if, a_program_tells_the_fixes_apart_without_their_words)
+{
+    struct ppn_protection_status *status = add_vm(GIB, WHAT_IF_NOWHERE);
+    const struct ppn_advice *advice = &expect(0, WHAT_IF_LOST, true)->advice;
+    cr_assert(advice->next.action == PPN_ACTION_PROTECT && advice->cause == PPN_CAUSE_NONE);
+    cr_assert_str_eq(advice->next.arguments[0], "vm0");
+    infos[0].config.protection.copy = PPN_REPLICA_OWN;
+    cr_assert_eq(expect(0, WHAT_IF_LOST, true)->advice.cause, PPN_CAUSE_FIRST_COPY);
+    *status = (struct ppn_protection_status){.replica_state = PPN_REPLICA_FIRST,
+                                             .replica_note = "x",
+                                             .replica_advice = {"|uncordon n2"}};
+    cr_assert_eq(expect(0, WHAT_IF_LOST, true)->advice.next.action, PPN_ACTION_UNCORDON);
+    *status =
+        (struct ppn_protection_status){.replica_state = PPN_REPLICA_CURRENT, .replica_node = "n2"};
+    vms[0].replica_node = 1;
+    cr_assert_null(strstr(expect(0, WHAT_IF_TAKEOVER, false)->plain, "ppn"));
+    machines.nodes[1].state = PLACEMENT_STATE_DEAD;
+    cr_assert_eq(expect(0, WHAT_IF_LOST, true)->advice.next.action, PPN_ACTION_SWITCH_ON);
+    cr_assert_str_eq(advice->next.arguments[0], "n2");
 }
 
 Test(what_if, a_vm_with_keepers_takes_its_memory_before_a_person_acts)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+#include "base/step.h"
 #include "core_rig.h"
 
 /* What people are told of a guest's boot, and the hardware that it keeps. */
@@ -58,7 +59,12 @@ Test(boot, likely_causes)
         sample(table[i].quiet_s, table[i].read, table[i].written, table[i].console);
         struct ppn_vm_info info = vm_info(&vm);
         cr_expect_eq(info.status.problem, table[i].problem, "row %zu", i);
-        cr_expect_str_eq(info.status.reason, ppn_vm_problem_text(table[i].problem));
+        char text[PPN_REASON_MAX + 1];
+        struct ppn_advice advice = ppn_vm_problem_text(table[i].problem, info.config.name, text);
+        struct ppn_advice listed = ppn_advice_unpack(&info.status.reason_advice);
+        cr_expect_str_eq(info.status.reason, text);
+        cr_expect_eq(listed.next.action, advice.next.action);
+        cr_expect_eq(listed.cause == PPN_CAUSE_GUEST_PROBLEM, table[i].problem != PPN_PROBLEM_NONE);
         step(VM_EVENT_READY);
         PROBLEM(PPN_PROBLEM_NONE);
     }

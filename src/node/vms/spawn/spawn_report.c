@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "node/pool/pool.h"
 #include "node/vms/vm_owner.h"
 
@@ -95,11 +96,14 @@ enum ppn_error node_spawn_report_boot(const struct node_pool *pool, struct api_r
     wait->listed = true;
     const char *note = vm->info.status.reason;
     if (vm->info.status.state == PPN_VM_FAILED || vm->info.status.state == PPN_VM_STOPPED)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s",
-                        note[0] != '\0' ? note : "the VM stopped before its first boot finished");
+        return ppn_fail_with(
+            failure, PPN_ERROR_CONFLICT, ppn_advice_unpack(&vm->info.status.reason_advice), "%s",
+            note[0] != '\0' ? note : "the VM stopped before its first boot finished");
+    char problem[PPN_REASON_MAX + 1];
+    struct ppn_advice advice =
+        ppn_vm_problem_text(vm->info.status.problem, vm->info.config.name, problem);
     if (vm->info.status.problem != PPN_PROBLEM_NONE)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s",
-                        ppn_vm_problem_text(vm->info.status.problem));
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, advice, "%s", problem);
     struct api_progress line = {
         .stage = fleet_news_name(FLEET_NEWS_WAITING), .node = where, .text = note, .percent = -1};
     bool is_new = note[0] != '\0' && strcmp(note, wait->note) != 0;

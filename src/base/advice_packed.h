@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Advice as one short text, for messages between members, lists of VMs and stored records:
+ *
+ *   CAUSE|ACTION ARGUMENT ARGUMENT|ACTION ARGUMENT ARGUMENT        "frozen|thaw shop"
+ *
+ * It has the names of causes and actions, because their numbers differ between releases. */
+
+#include "base/advice.h"
+
+enum { PPN_PACKED_ADVICE_MAX = 95 };
+
+/* "" means no advice. */
+struct ppn_packed_advice {
+    char text[PPN_PACKED_ADVICE_MAX + 1];
+};
+
+/* A step that has no room is left out whole. */
+struct ppn_packed_advice ppn_advice_pack(struct ppn_advice advice);
+
+/* Takes any text. What is malformed or unknown here is left as zeros. */
+struct ppn_advice ppn_advice_unpack(const struct ppn_packed_advice *packed);
