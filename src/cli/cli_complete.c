@@ -4,13 +4,13 @@
 #include <sodium.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/name.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/catalog.h"
 #include "cli/vm/cli_ssh.h"
+#include "os/os_child.h"
 
 enum { PATIENCE_S = 2, KEY_MAX = 64 };
 
@@ -54,17 +54,17 @@ static json_t *printed_list(struct cli *cli, const char *name)
     int file = memfd_create("list", MFD_CLOEXEC);
     if (file < 0)
         return NULL;
-    (void)fflush(stdout);
-    pid_t child = fork();
+    struct os_child_config config = {
+        .fds = {{file, STDOUT_FILENO}, {file, STDERR_FILENO}}, .fd_count = 2, .foreground = true};
+    pid_t child = os_child_fork(&config, NULL);
     if (child == 0) {
-        (void)dup2(file, STDOUT_FILENO);
-        (void)dup2(file, STDERR_FILENO);
         (void)alarm(PATIENCE_S);
         cli->command = cli_find(name);
         _exit(sodium_init() < 0 ? CLI_FAILED : cli_execute(cli, cli->command, 2, argv));
     }
-    bool ended = child > 0 && waitpid(child, NULL, 0) == child && lseek(file, 0, SEEK_SET) == 0;
-    json_t *answer = ended ? json_loadfd(file, 0, NULL) : NULL;
+    if (child > 0)
+        (void)os_child_wait(child);
+    json_t *answer = lseek(file, 0, SEEK_SET) == 0 ? json_loadfd(file, 0, NULL) : NULL;
     json_t *list = json_incref(json_object_get(answer, name));
     json_decref(answer);
     (void)close(file);

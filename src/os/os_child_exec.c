@@ -63,7 +63,7 @@ enum ppn_error os_exec_find(const struct os_child_config *config, char *program,
                             struct ppn_failure *failure)
 {
     const char *name = config->argv[0], *path = default_path;
-    PPN_ASSERT(name && name[0]);
+    PPN_ASSERT(name);
     if (config->foreground || strchr(name, '/')) {
         if (snprintf(program, capacity, "%s", name) < (int)capacity &&
             (config->foreground || executable(program)))

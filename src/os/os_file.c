@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
@@ -79,9 +80,11 @@ enum ppn_error os_errno(int number)
 }
 
 /* "cannot VERB PATH: why", from errno. */
-static enum ppn_error fail_path(struct ppn_failure *failure, const char *verb, const char *path)
+enum ppn_error os_fail_path(struct ppn_failure *failure, const char *verb, const char *path)
 {
     int number = errno;
+    if (!verb)
+        return ppn_fail(failure, os_errno(number), "%s: %s", path, strerror(number));
     return ppn_fail(failure, os_errno(number), "cannot %s %s: %s", verb, path, strerror(number));
 }
 
@@ -108,17 +111,43 @@ static ssize_t read_all(int fd, uint8_t *bytes, size_t capacity)
     return (ssize_t)size;
 }
 
-static bool write_all(int fd, struct ppn_slice bytes)
+bool os_read_all(int fd, void *bytes, size_t size)
 {
-    while (bytes.size > 0) {
-        ssize_t put = write(fd, bytes.data, bytes.size);
-        if (put < 0 && errno == EINTR)
-            continue;
-        if (put < 0)
+    return read_all(fd, bytes, size) == (ssize_t)size;
+}
+
+static bool put_all(int fd, const uint8_t *bytes, size_t size, bool is_socket)
+{
+    for (size_t done = 0; done < size;) {
+        ssize_t put = is_socket ? send(fd, bytes + done, size - done, MSG_NOSIGNAL)
+                                : write(fd, bytes + done, size - done);
+        if (put == 0)
+            errno = ENOSPC;
+        if (put > 0)
+            done += (size_t)put;
+        else if (errno != EINTR)
             return false;
-        bytes = ppn_slice(bytes.data + put, bytes.size - (size_t)put);
     }
     return true;
+}
+
+bool os_write_all(int fd, const void *bytes, size_t size)
+{
+    return put_all(fd, bytes, size, false);
+}
+
+bool os_send_all(int fd, const void *bytes, size_t size)
+{
+    return put_all(fd, bytes, size, true);
+}
+
+void os_close(int *fd)
+{
+    int number = errno;
+    if (*fd >= 0)
+        close(*fd);
+    *fd = -1;
+    errno = number;
 }
 
 /* Grows as needed, because files of /proc say that their size is zero. */
@@ -140,7 +169,7 @@ static enum ppn_error read_growing(int fd, const char *path, size_t max, uint8_t
         capacity = next;
         ssize_t got = read_all(fd, bytes + size, capacity - 1 - size);
         if (got < 0) {
-            enum ppn_error error = fail_path(failure, "read", path);
+            enum ppn_error error = os_fail_path(failure, "read", path);
             free(bytes);
             return error;
         }
@@ -165,7 +194,7 @@ enum ppn_error os_file_read(const char *path, size_t max, uint8_t **bytes, size_
     *size = 0;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
     if (fd < 0)
-        return fail_path(failure, "open", path);
+        return os_fail_path(failure, "open", path);
     enum ppn_error error = read_growing(fd, path, max, bytes, size, failure);
     close(fd);
     return error;
@@ -217,14 +246,14 @@ enum ppn_error os_file_replace(const char *path, struct ppn_slice bytes, mode_t 
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path %.100s... is too long", path);
     int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, mode);
     if (fd < 0)
-        return fail_path(failure, "make", temporary);
+        return os_fail_path(failure, "make", temporary);
     enum ppn_error error = PPN_OK;
-    if (fchmod(fd, mode) != 0 || !write_all(fd, bytes) || fsync(fd) != 0)
-        error = fail_path(failure, "write", temporary);
+    if (fchmod(fd, mode) != 0 || !os_write_all(fd, bytes.data, bytes.size) || fsync(fd) != 0)
+        error = os_fail_path(failure, "write", temporary);
     if (close(fd) != 0 && error == PPN_OK)
-        error = fail_path(failure, "write", temporary);
+        error = os_fail_path(failure, "write", temporary);
     if (error == PPN_OK && rename(temporary, path) != 0)
-        error = fail_path(failure, "replace", path);
+        error = os_fail_path(failure, "replace", path);
     if (error != PPN_OK) {
         unlink(temporary);
         return error;
@@ -238,13 +267,13 @@ static enum ppn_error write_over(const char *path, struct ppn_slice bytes, mode_
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, mode);
     if (fd < 0)
-        return fail_path(failure, "make", path);
+        return os_fail_path(failure, "make", path);
     enum ppn_error error = PPN_OK;
-    if (fchmod(fd, mode) != 0 || !write_all(fd, bytes) || ftruncate(fd, (off_t)bytes.size) != 0 ||
-        fsync(fd) != 0)
-        error = fail_path(failure, "write", path);
+    if (fchmod(fd, mode) != 0 || !os_write_all(fd, bytes.data, bytes.size) ||
+        ftruncate(fd, (off_t)bytes.size) != 0 || fsync(fd) != 0)
+        error = os_fail_path(failure, "write", path);
     if (close(fd) != 0 && error == PPN_OK)
-        error = fail_path(failure, "write", path);
+        error = os_fail_path(failure, "write", path);
     return error;
 }
 
@@ -258,10 +287,10 @@ enum ppn_error os_file_exchange(const char *path, const char *other, struct ppn_
         return sync_parent(path, failure);
     bool first = errno == ENOENT;
     if (!first && errno != EINVAL && errno != ENOSYS)
-        return fail_path(failure, "replace", path);
+        return os_fail_path(failure, "replace", path);
     /* The file does not exist yet, or the file system cannot exchange names. */
     if (rename(other, path) != 0)
-        return fail_path(failure, "replace", path);
+        return os_fail_path(failure, "replace", path);
     error = write_over(other, bytes, mode, failure);
     return error != PPN_OK ? error : sync_parent(path, failure);
 }
@@ -271,10 +300,10 @@ enum ppn_error os_file_write_control(const char *path, const char *text,
 {
     int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
     if (fd < 0)
-        return fail_path(failure, "open", path);
+        return os_fail_path(failure, "open", path);
     enum ppn_error error = PPN_OK;
     if (write(fd, text, strlen(text)) != (ssize_t)strlen(text))
-        error = fail_path(failure, "write to", path);
+        error = os_fail_path(failure, "write to", path);
     close(fd);
     return error;
 }
@@ -289,7 +318,7 @@ enum ppn_error os_file_remove(const char *path, struct ppn_failure *failure)
 {
     if (os_unlink_gently(AT_FDCWD, path) == 0 || errno == ENOENT)
         return PPN_OK;
-    return fail_path(failure, "remove", path);
+    return os_fail_path(failure, "remove", path);
 }
 
 enum ppn_error os_file_open_beneath(const char *directory, const char *path, int flags, mode_t mode,
@@ -302,7 +331,7 @@ enum ppn_error os_file_open_beneath(const char *directory, const char *path, int
     *fd = -1;
     int root = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (root < 0)
-        return fail_path(failure, "open", directory);
+        return os_fail_path(failure, "open", directory);
     long result = syscall(SYS_openat2, root, path, &how, sizeof how);
     int number = errno;
     close(root);
@@ -319,7 +348,7 @@ enum ppn_error os_file_lock(const char *path, int *out, struct ppn_failure *fail
     *out = -1;
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
-        return fail_path(failure, "open", path);
+        return os_fail_path(failure, "open", path);
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         int number = errno;
         ssize_t size = pread(fd, owner, sizeof owner - 1, 0);
@@ -347,7 +376,7 @@ enum ppn_error os_file_space(const char *path, struct os_space *space, struct pp
     struct statvfs info;
     *space = (struct os_space){0};
     if (statvfs(path, &info) != 0)
-        return fail_path(failure, "look at the file system of", path);
+        return os_fail_path(failure, "look at the file system of", path);
     space->total_bytes = (uint64_t)info.f_blocks * info.f_frsize;
     space->free_bytes = (uint64_t)info.f_bavail * info.f_frsize;
     return PPN_OK;

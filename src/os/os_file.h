@@ -40,6 +40,16 @@ enum ppn_error os_file_exchange(const char *path, const char *other, struct ppn_
 enum ppn_error os_file_write_control(const char *path, const char *text,
                                      struct ppn_failure *failure) PPN_CHECK;
 
+/* Closes a descriptor unless it is negative, and sets it to -1. errno stays. */
+void os_close(int *fd);
+/* These go on after a signal and after a part, until all is done. False: errno says why. The end of
+ * the file sets none. os_send_all is for a socket, and raises no SIGPIPE. */
+bool os_read_all(int fd, void *bytes, size_t size);
+bool os_write_all(int fd, const void *bytes, size_t size);
+bool os_send_all(int fd, const void *bytes, size_t size);
+/* Fails with errno, as "cannot VERB PATH: ..." or, if `verb` is NULL, as "PATH: ...". */
+enum ppn_error os_fail_path(struct ppn_failure *failure, const char *verb, const char *path);
+
 bool os_file_exists(const char *path);
 /* Succeeds also if the file does not exist. */
 enum ppn_error os_file_remove(const char *path, struct ppn_failure *failure) PPN_CHECK;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "os/os_child.h"
 #include "os/os_file.h"
 #include "store/store_legacy.h"
 #include "store/store_value.h"
@@ -205,8 +206,6 @@ _Noreturn static void visit_in_child(const char *directory, bool durable, uint64
     signal(SIGTERM, SIG_DFL);
     setrlimit(RLIMIT_CPU, &cpu);
     setrlimit(RLIMIT_CORE, &core);
-    int null = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    dup2(null, STDERR_FILENO); /* hide the messages of LMDB's assertions */
     _exit(visit_all(directory, durable, max_bytes));
 }
 
@@ -248,15 +247,15 @@ static enum ppn_error explain(int status, const char *path, struct ppn_failure *
 static enum ppn_error check_pages(const char *directory, const char *path, bool durable,
                                   uint64_t max_bytes, struct ppn_failure *failure)
 {
-    int status;
-    pid_t pid = fork();
+    /* Its standard error would show the messages of LMDB's assertions. */
+    struct os_child_config config = {
+        .fds = {{OS_CHILD_DEV_NULL, STDERR_FILENO}}, .fd_count = 1, .foreground = true};
+    pid_t pid = os_child_fork(&config, NULL);
     if (pid == 0)
         visit_in_child(directory, durable, max_bytes);
     if (pid < 0)
         return ppn_fail(failure, os_errno(errno), "cannot check %s: %s", path, strerror(errno));
-    while (waitpid(pid, &status, 0) < 0)
-        PPN_ASSERT(errno == EINTR);
-    return explain(status, path, failure);
+    return explain(os_child_wait(pid), path, failure);
 }
 
 enum ppn_error store_check(const char *directory, bool durable, uint64_t max_bytes,

@@ -2,7 +2,7 @@ ppn_core(wg SOURCES path.c path_answer.c path_mtu.c path_candidates.c path_repla
 ppn_library(wg_shell SOURCES device.c device_system.c device_tools.c LINK ppn_wg ppn_os PkgConfig::SODIUM)
 
 add_executable(ppn-hold hold_main.c)
-target_link_libraries(ppn-hold PRIVATE ppn_flags)
+target_link_libraries(ppn-hold PRIVATE ppn_os)
 set_target_properties(ppn-hold PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-hold RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 

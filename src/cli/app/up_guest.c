@@ -5,12 +5,12 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_ssh.h"
 #include "input/text.h"
+#include "os/os_child.h"
 #include "vm/host/vm_command.h"
 
 enum { SSH_FAILED = 255, SIGNALLED = 128, REVERTED = 90 };
@@ -34,7 +34,7 @@ static int start_writer(const struct up_files *files, pid_t *child)
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0)
         return -1;
-    *child = fork();
+    *child = os_child_fork(&(struct os_child_config){.foreground = true}, NULL);
     if (*child <= 0)
         (void)close(ends[0]);
     if (*child == 0) {
@@ -51,14 +51,13 @@ static int run(struct cli *cli, const json_t *vm, const struct up_files *files,
 {
     const char *name = cli_text(vm, "name");
     pid_t writer = -1;
-    (void)fflush(stdout);
     command.input = start_writer(files, &writer);
     if (command.input < 0)
         return cli_ssh_error(cli, "fork");
     int code = cli_ssh_command(cli, cli_text(vm, "id"), &command);
     (void)close(command.input);
     (void)kill(writer, SIGKILL);
-    (void)waitpid(writer, NULL, 0);
+    (void)os_child_wait(writer);
     if (code >= SIGNALLED)
         (void)fprintf(stderr,
                       "ppn up: the connection to %s has ended. What has begun there goes on. To "

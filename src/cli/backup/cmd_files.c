@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include "cli/common/cli_request.h"
 #include "cli/vm/cli_ssh.h"
 #include "input/file_name.h"
+#include "os/os_child.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
 
@@ -239,36 +239,40 @@ static int refuse(const struct source *source, const char *path, const char *why
     return cli_admin_failed(source->cli, failure.code, &failure);
 }
 
-static _Noreturn void become_unpacker(int input, const char *folder)
+static pid_t start_unpacker(int input, const char *folder)
 {
     char program[OS_PROGRAM_MAX];
+    struct ppn_failure failure;
     os_process_helper("ppn-files", PPN_HELPERS_FROM_BIN, program);
-    if (dup2(input, STDIN_FILENO) >= 0 && chdir(folder) == 0)
-        execl(program, program, "unpack", NULL);
-    perror("ppn-files");
-    _exit(1);
+    struct os_child_config config = {.argv = (const char *const[]){program, "unpack", NULL},
+                                     .directory = folder,
+                                     .fds = {{input, STDIN_FILENO}},
+                                     .fd_count = 1,
+                                     .foreground = true};
+    pid_t pid = os_child_start(&config, &failure);
+    if (pid < 0)
+        (void)fprintf(stderr, "%s\n", failure.text);
+    return pid;
 }
 
 /* These two set source->error if the fault is on this machine. */
 static bool fetch_folder(struct source *source, const char *path, int64_t skip)
 {
     char more[CLI_TEXT_MAX];
-    int ends[2], status = 0;
+    int ends[2];
     if (mkdir(path, 0700) != 0 || pipe2(ends, O_CLOEXEC) != 0) {
         source->error = errno;
         return false;
     }
     (void)snprintf(more, sizeof(more), "&skip=%lld", (long long)skip);
     (void)signal(SIGPIPE, SIG_IGN);
-    pid_t unpacker = fork();
-    source->error = unpacker < 0 ? errno : 0;
-    if (unpacker == 0)
-        become_unpacker(ends[0], path);
+    pid_t unpacker = start_unpacker(ends[0], path);
+    source->error = unpacker < 0 ? EPIPE : 0;
     close(ends[0]);
     source->fd = ends[1];
     bool came = unpacker > 0 && ask(source, skip > 0 ? more : "", NULL) == PPN_OK;
     close(ends[1]);
-    if (unpacker > 0 && (waitpid(unpacker, &status, 0) != unpacker || status != 0) && came)
+    if (unpacker > 0 && os_child_wait(unpacker) != 0 && came)
         source->error = EPIPE;
     return came && source->error == 0;
 }

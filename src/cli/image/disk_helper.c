@@ -3,13 +3,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <signal.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "os/os_child.h"
+#include "os/os_file.h"
 #include "os/os_process.h"
 
 enum {
@@ -17,13 +17,6 @@ enum {
     MEMORY_MIB = 2048,
     CPU_SECONDS = 3600, /* and one for each MiB of input; a few KiB can unpack to many GiB */
     PIPE_BYTES = 1024 * 1024
-};
-
-struct child {
-    int program; /* ppn-unpack, or ppn-confine.so for qemu-img */
-    bool qemu;
-    int out[2], err[2];
-    pid_t parent;
 };
 
 /* The parent opens the program, because the user nobody may be unable to reach its folder. */
@@ -58,108 +51,97 @@ static bool set_limits(const struct disk_helper *helper)
            limit(RLIMIT_FSIZE, helper->output_bytes) && signal(SIGXFSZ, SIG_IGN) != SIG_ERR;
 }
 
-static bool set_descriptors(const struct disk_helper *helper, const struct child *child)
+/* Its standard error is read only after it has ended, so a write there must not block. */
+static bool set_descriptors(const struct disk_helper *helper, int preloaded)
 {
-    int input = helper->input >= 0 ? helper->input : open("/dev/null", O_RDWR | O_CLOEXEC);
-    /* Its standard error is read only after it has ended, so a write there must not block. */
-    if (input < 0 || dup2(input, STDIN_FILENO) < 0 || dup2(child->out[1], STDOUT_FILENO) < 0 ||
-        dup2(child->err[1], STDERR_FILENO) < 0 || fcntl(STDERR_FILENO, F_SETFL, O_NONBLOCK) != 0)
-        return false;
-    if (close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC) != 0) {
-        for (long fd = sysconf(_SC_OPEN_MAX); fd > STDERR_FILENO; fd--) /* before Linux 5.11 */
-            (void)fcntl((int)fd, F_SETFD, FD_CLOEXEC);
-    }
-    if (fcntl(STDIN_FILENO, F_SETFD, 0) != 0) /* dup2 does nothing if the file was there already */
-        return false;
     for (size_t i = 0; i < helper->fd_count; i++) {
         if (fcntl(helper->fds[i], F_SETFD, 0) != 0)
             return false;
     }
-    return !child->qemu || fcntl(child->program, F_SETFD, 0) == 0;
+    return fcntl(STDERR_FILENO, F_SETFL, O_NONBLOCK) == 0 &&
+           (preloaded < 0 || fcntl(preloaded, F_SETFD, 0) == 0);
 }
 
-static bool drop_privileges(const struct child *child)
-{
-    if (geteuid() == 0 && (setgroups(0, NULL) != 0 || setresgid(NOBODY, NOBODY, NOBODY) != 0 ||
-                           setresuid(NOBODY, NOBODY, NOBODY) != 0))
-        return false;
-    return prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0 &&
-           prctl(PR_SET_PDEATHSIG, (long)SIGKILL, 0L, 0L, 0L) == 0 && getppid() == child->parent;
-}
-
-static _Noreturn void become(const struct disk_helper *helper, const struct child *child)
+/* program: ppn-unpack, or ppn-confine.so for qemu-img. */
+static _Noreturn void execute(const struct disk_helper *helper, int program, bool qemu)
 {
     char preload[64], one_arena[] = "MALLOC_ARENA_MAX=1"; /* each takes 64 MiB of the limit */
-    char *environment[] = {one_arena, child->qemu ? preload : NULL, NULL};
+    char *environment[] = {one_arena, qemu ? preload : NULL, NULL};
     char *const *argv = (char *const *)helper->argv;
-    (void)snprintf(preload, sizeof(preload), "LD_PRELOAD=/proc/self/fd/%d", child->program);
-    if (!set_descriptors(helper, child) || !set_limits(helper) || !drop_privileges(child)) {
+    (void)snprintf(preload, sizeof(preload), "LD_PRELOAD=/proc/self/fd/%d", program);
+    if (!set_descriptors(helper, qemu ? program : -1) || !set_limits(helper)) {
         (void)dprintf(STDERR_FILENO, "cannot take the privileges from %s: %s", argv[0],
                       strerror(errno));
         _exit(1);
     }
-    if (child->qemu) {
+    if (qemu) {
         /* Not by PATH: a wrapper script could not start anything once it is confined. */
         (void)execve("/usr/bin/qemu-img", argv, environment);
         (void)execve("/usr/local/bin/qemu-img", argv, environment);
     } else {
-        (void)fexecve(child->program, argv, environment);
+        (void)fexecve(program, argv, environment);
     }
     (void)dprintf(STDERR_FILENO, "cannot start %s: %s; %s", argv[0], strerror(errno),
-                  child->qemu ? "run: sudo apt install qemu-utils" : "install PPN again");
+                  qemu ? "run: sudo apt install qemu-utils" : "install PPN again");
     _exit(1);
 }
 
-static void close_if_open(int fd)
+static pid_t fork_as_nobody(const struct disk_helper *helper, int out, int err)
 {
-    if (fd >= 0)
-        (void)close(fd);
+    struct os_child_config config = {
+        .fds = {{helper->input >= 0 ? helper->input : OS_CHILD_DEV_NULL, STDIN_FILENO},
+                {out, STDOUT_FILENO},
+                {err, STDERR_FILENO}},
+        .fd_count = 3,
+        .foreground = true,
+        .closes_fds = true,
+        .set_user = os_process_is_root(),
+        .uid = NOBODY,
+        .gid = NOBODY,
+        .no_new_privileges = true,
+        .ends_with_us = true,
+        .death_signal = SIGKILL};
+    return os_child_fork(&config, NULL);
 }
 
 bool disk_helper_start(struct disk_work *work, struct disk_helper *helper)
 {
-    struct child child = {.qemu = strcmp(helper->argv[0], "qemu-img") == 0,
-                          .out = {-1, -1},
-                          .err = {-1, -1},
-                          .parent = getpid()};
-    child.program = open_own(work, child.qemu ? "ppn-confine.so" : "ppn-unpack");
-    if (child.program < 0)
+    bool qemu = strcmp(helper->argv[0], "qemu-img") == 0;
+    int out[2] = {-1, -1}, err[2] = {-1, -1};
+    int program = open_own(work, qemu ? "ppn-confine.so" : "ppn-unpack");
+    if (program < 0)
         return false;
-    (void)signal(SIGCHLD, SIG_DFL); /* if it is ignored, the exit code is lost */
     helper->out = NULL;
     helper->pid = -1;
-    if (pipe2(child.out, O_CLOEXEC) == 0 && pipe2(child.err, O_CLOEXEC) == 0)
-        helper->out = fdopen(child.out[0], "r");
+    if (pipe2(out, O_CLOEXEC) == 0 && pipe2(err, O_CLOEXEC) == 0)
+        helper->out = fdopen(out[0], "r");
     if (helper->out != NULL) {
-        (void)fcntl(child.out[0], F_SETPIPE_SZ, PIPE_BYTES);
-        helper->pid = fork();
+        (void)fcntl(out[0], F_SETPIPE_SZ, PIPE_BYTES);
+        helper->pid = fork_as_nobody(helper, out[1], err[1]);
     }
     if (helper->pid == 0)
-        become(helper, &child);
+        execute(helper, program, qemu);
     if (helper->pid < 0) {
-        disk_say(work, "cannot start %s: %s", helper->argv[0], strerror(errno));
+        disk_say(work, "cannot start %s without privileges: %s", helper->argv[0], strerror(errno));
         if (helper->out != NULL)
             (void)fclose(helper->out);
         else
-            close_if_open(child.out[0]);
-        close_if_open(child.err[0]);
+            os_close(&out[0]);
+        os_close(&err[0]);
     }
-    helper->err = child.err[0];
-    close_if_open(child.out[1]);
-    close_if_open(child.err[1]);
-    (void)close(child.program);
+    helper->err = err[0];
+    os_close(&out[1]);
+    os_close(&err[1]);
+    (void)close(program);
     return helper->pid > 0;
 }
 
 int disk_helper_end(struct disk_helper *helper, bool stop)
 {
-    int status = 0;
-    pid_t ended;
     if (stop)
         (void)kill(helper->pid, SIGKILL);
     (void)fclose(helper->out);
-    while ((ended = waitpid(helper->pid, &status, 0)) < 0 && errno == EINTR)
-        continue;
+    int status = os_child_wait(helper->pid);
     ssize_t size = read(helper->err, helper->said, DISK_HELPER_SAID_MAX);
     (void)close(helper->err);
     while (size > 0 && helper->said[size - 1] == '\n')
@@ -167,7 +149,7 @@ int disk_helper_end(struct disk_helper *helper, bool stop)
     helper->said[size > 0 ? size : 0] = '\0';
     for (char *at = helper->said; (at = strchr(at, '\n')) != NULL;)
         *at = ' ';
-    if (ended > 0 && WIFEXITED(status))
+    if (WIFEXITED(status))
         return WEXITSTATUS(status);
     (void)snprintf(helper->said, sizeof(helper->said),
                    "%s ended with \"%s\"; the file may be damaged, or need more than the limits "

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Runs a program and waits for it. Unlike with os_child, it stays in the terminal's process group
- * and keeps the environment: ssh may ask for a password, and Ctrl-C ends it. It also ends when this
- * process dies. */
+/* Runs a program in the foreground (os/os_child.h) and waits for it: ssh may ask for a password, and
+ * Ctrl-C ends it. It also ends when this process dies. */
 
 #include <pwd.h>
 #include <stdbool.h>
@@ -38,9 +37,6 @@ struct setup_result {
 
 /* Its exit code, 128 plus the signal that ended it, SETUP_NOT_STARTED or SETUP_TIMED_OUT. */
 int setup_run(const struct setup_program *program, struct setup_result *result);
-
-/* Starts it and does not wait; all its output goes to our standard error. -1: it failed. */
-pid_t setup_start(const struct setup_program *program);
 
 #define SETUP_ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
 

@@ -18,6 +18,7 @@
 #include "input/address.h"
 #include "input/text.h"
 #include "os/os_address.h"
+#include "os/os_child.h"
 #include "os/os_file.h"
 
 enum {
@@ -141,8 +142,17 @@ static const char *const *login_argv(const struct enroll_ssh *ssh, const char *m
 /* ssh makes the socket when the login has succeeded. */
 static bool connect_master(struct enroll_ssh *ssh)
 {
-    struct setup_program master = {.argv = login_argv(ssh, "-N"), .user = ssh->user};
-    ssh->master = setup_start(&master);
+    struct ppn_failure failure;
+    struct os_child_config master = {
+        .argv = login_argv(ssh, "-N"),
+        .fds = {{OS_CHILD_DEV_NULL, STDIN_FILENO}, {STDERR_FILENO, STDOUT_FILENO}},
+        .fd_count = 2,
+        .foreground = true,
+        .account = ssh->user,
+        .ends_with_us = true};
+    ssh->master = os_child_start(&master, &failure);
+    if (ssh->master < 0)
+        (void)fprintf(stderr, "%s\n", failure.text);
     while (ssh->master > 0 && !os_file_exists(control)) {
         if (waitpid(ssh->master, NULL, WNOHANG) != 0)
             ssh->master = 0;
@@ -400,7 +410,7 @@ bool enroll_ssh_forward(struct enroll_ssh *ssh, const char *target, uint16_t *po
 void enroll_ssh_close(struct enroll_ssh *ssh)
 {
     if (ssh->master > 0 && kill(ssh->master, SIGTERM) == 0)
-        (void)waitpid(ssh->master, NULL, 0);
+        (void)os_child_wait(ssh->master);
     if (control[0] != '\0')
         remove_folder();
     explicit_bzero(ssh->password, sizeof(ssh->password));

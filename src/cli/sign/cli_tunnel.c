@@ -9,7 +9,6 @@
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "admission/admin/admin_key.h"
@@ -18,6 +17,7 @@
 #include "base/limits.h"
 #include "base/name.h"
 #include "cli/sign/cli_ask.h"
+#include "os/os_child.h"
 
 enum { HOST_MAX = 255, PORT_TEXT = 6, QUEUE = 8 };
 
@@ -119,7 +119,7 @@ static bool start_pump(struct cli_tunnel *tunnel)
     if (listener < 0 || tunnel->seen == MAP_FAILED ||
         socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
         return false;
-    tunnel->pump = fork();
+    tunnel->pump = os_child_fork(&(struct os_child_config){.foreground = true}, NULL);
     if (tunnel->pump == 0) {
         (void)close(ends[0]);
         (void)signal(SIGINT, SIG_IGN); /* the command decides what an interrupt means */
@@ -176,9 +176,9 @@ void cli_tunnel_close(struct cli_tunnel *tunnel)
         return;
     if (tunnel->alive >= 0)
         (void)close(tunnel->alive);
-    while (tunnel->pump > 0 && waitpid(tunnel->pump, NULL, 0) < 0 && errno == EINTR)
-        continue;
-    if (tunnel->pump <= 0 && tunnel->directory[0] != '\0') {
+    if (tunnel->pump > 0) {
+        (void)os_child_wait(tunnel->pump);
+    } else if (tunnel->directory[0] != '\0') {
         (void)unlink(tunnel->socket);
         (void)rmdir(tunnel->directory);
     }

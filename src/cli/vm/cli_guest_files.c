@@ -15,6 +15,7 @@
 #include "input/ssh_key.h"
 #include "input/text.h"
 #include "input/user_data.h"
+#include "os/os_child.h"
 
 enum { BAD_LINES_TOLD_MAX = 10 };
 
@@ -161,15 +162,14 @@ static void add_folder(const char *home, json_t *keys)
 static void add_agent(json_t *keys)
 {
     struct source source = {.name = "ssh-add -L", .found = true};
-    char *bytes = malloc(INPUT_SSH_FILE_MAX);
-    /* NOLINTNEXTLINE(cert-env33-c): the command is a constant */
-    FILE *agent = bytes != NULL ? popen("ssh-add -L 2>/dev/null", "re") : NULL;
-    if (agent != NULL) {
-        size_t size = fread(bytes, 1, INPUT_SSH_FILE_MAX, agent);
-        if (pclose(agent) == 0) /* else it printed that it has no keys */
-            add_bytes(&source, ppn_slice(bytes, size), keys);
-    }
-    free(bytes);
+    struct os_child_config config = {.argv = (const char *const[]){"ssh-add", "-L", NULL},
+                                     .output_max = INPUT_SSH_FILE_MAX,
+                                     .foreground = true};
+    struct os_child_result listed;
+    /* If it fails, it has printed that it has no keys. */
+    if (os_child_run_sync(&config, &listed, NULL) == PPN_OK && os_child_ok(&listed))
+        add_bytes(&source, listed.out, keys);
+    os_child_result_free(&listed);
 }
 
 void cli_keys_of_person(json_t *keys)

@@ -15,9 +15,10 @@
 #include "base/limits.h"
 #include "cli/common/cli_print.h"
 #include "input/name.h"
+#include "os/os_child.h"
 
 enum { FILE_MAX = CLI_SSH_FOLDER_MAX + 32, TARGET_MAX = 512 };
-enum { OUTPUT_LINE_MAX = 2048, OUTPUT_MIB_MAX = 4, EXIT_SSH = 255 };
+enum { OUTPUT_LINE_MAX = 2048, OUTPUT_MIB_MAX = 4, EXIT_NOT_STARTED = 127, EXIT_SSH = 255 };
 
 static const char *const names[] = {"key", "key.pub", "key-cert.pub", "known", "config", "new"};
 
@@ -117,32 +118,30 @@ static int run_program(char *const *arguments, const struct cli_ssh_command *com
     int status;
     bool ready = command == NULL ||
                  (pipe2(outputs[0].ends, O_CLOEXEC) == 0 && pipe2(outputs[1].ends, O_CLOEXEC) == 0);
-    pid_t child = ready ? fork() : -1;
-    if (child == 0) {
-        if (command != NULL && (dup2(command->input, STDIN_FILENO) < 0 ||
-                                dup2(outputs[0].ends[1], STDOUT_FILENO) < 0 ||
-                                dup2(outputs[1].ends[1], STDERR_FILENO) < 0))
-            _exit(127);
-        (void)execvp(arguments[0], arguments);
+    struct ppn_failure failure = {0};
+    struct os_child_config config = {.argv = (const char *const *)arguments,
+                                     .fds = {{command ? command->input : -1, STDIN_FILENO},
+                                             {outputs[0].ends[1], STDOUT_FILENO},
+                                             {outputs[1].ends[1], STDERR_FILENO}},
+                                     .fd_count = command ? 3 : 0,
+                                     .foreground = true};
+    pid_t child = ready ? os_child_start(&config, &failure) : -1;
+    if (failure.code != PPN_OK)
         (void)fprintf(stderr, "ppn: %s: %s; install it: sudo apt install openssh-client\n",
                       arguments[0], strerror(errno));
-        _exit(127);
-    }
     for (size_t i = 0; i < 2 && outputs[i].ends[1] >= 0; i++)
         (void)close(outputs[i].ends[1]);
     bool whole = command == NULL || child < 0 || pass_lines(outputs, command->context);
     for (size_t i = 0; i < 2 && outputs[i].ends[0] >= 0; i++)
         (void)close(outputs[i].ends[0]);
     if (child < 0)
-        return -1;
+        return ready ? EXIT_NOT_STARTED : -1;
     if (ended_by != 0 || !whole)
         (void)kill(child, SIGTERM);
     while (waitpid(child, &status, 0) < 0)
         if (errno == EINTR && ended_by != 0)
             (void)kill(child, SIGTERM);
-    if (!whole && ended_by == 0)
-        return EXIT_SSH;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+    return !whole && ended_by == 0 ? EXIT_SSH : os_child_exit_code(status);
 }
 
 static const char *path_of(const char *folder, const char *name, char path[static FILE_MAX])
@@ -357,7 +356,6 @@ static int run_with_key(struct cli *cli, const char *vm, const char *program, in
         return cli_ssh_error(cli, folder);
     for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
         (void)sigaction(signals[i], &action, &before[i]);
-    (void)signal(SIGCHLD, SIG_DFL); /* waitpid fails if the parent left it ignored */
     (void)path_of(folder, "config", config);
     int code = cli_ssh_prepare(cli, folder, vm, "*");
     if (code == CLI_SSH_NO_KEYS) {

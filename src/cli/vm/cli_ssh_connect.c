@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: ISC
 #include <signal.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "cli/vm/cli_ssh.h"
+#include "os/os_child.h"
 
 enum {
     TARGET_MAX = 512,
@@ -30,7 +30,7 @@ static bool copy(int from, int to)
 /* Each direction has a process of its own, so that neither waits for the other. */
 static int carry(int fd)
 {
-    pid_t child = fork();
+    pid_t child = os_child_fork(&(struct os_child_config){.foreground = true}, NULL);
     if (child < 0)
         return CLI_FAILED;
     if (child == 0) {
@@ -42,7 +42,7 @@ static int carry(int fd)
     while (copy(fd, STDOUT_FILENO))
         continue;
     (void)kill(child, SIGKILL);
-    (void)waitpid(child, NULL, 0);
+    (void)os_child_wait(child);
     return CLI_OK;
 }
 

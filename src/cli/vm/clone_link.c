@@ -12,6 +12,7 @@
 #include "base/name.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_fields.h"
+#include "os/os_child.h"
 
 enum {
     PAUSE_MS = 500,
@@ -66,10 +67,6 @@ static bool clean_once(struct api_client *client, const char *id)
 _Noreturn static void guard(const struct clone_link *link, int fd)
 {
     char byte = 0;
-    (void)setsid();
-    int nothing = open("/dev/null", O_RDWR);
-    for (int standard = 0; nothing >= 0 && standard <= STDERR_FILENO; standard++)
-        (void)dup2(nothing, standard);
     if (read(fd, &byte, 1) == 1)
         _exit(0);
     struct api_client *client = api_client_open(link->cli->socket);
@@ -89,7 +86,13 @@ void clone_link_open(struct clone_link *link, struct cli *cli, json_t *body)
     (void)json_object_set_new(body, "id", json_string(link->id));
     if (pipe2(ends, O_CLOEXEC) != 0) /* without a guard the node cleans up later */
         return;
-    link->guard = fork();
+    struct os_child_config config = {.fds = {{OS_CHILD_DEV_NULL, STDIN_FILENO},
+                                             {OS_CHILD_DEV_NULL, STDOUT_FILENO},
+                                             {OS_CHILD_DEV_NULL, STDERR_FILENO}},
+                                     .fd_count = 3,
+                                     .foreground = true,
+                                     .new_session = true};
+    link->guard = os_child_fork(&config, NULL);
     if (link->guard == 0) {
         (void)close(ends[1]);
         guard(link, ends[0]);

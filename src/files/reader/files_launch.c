@@ -9,12 +9,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
 #include "files/reader/files_guest.h"
+#include "os/os_child.h"
 #include "os/os_file.h"
 
 enum { MEMORY_MIB = 512, LISTEN_FD = 3, BACKLOG = 4 };
@@ -42,12 +42,11 @@ static void allow_only_sockets_of(int family)
 }
 
 /* It gets its socket as from systemd, so the socket is ready before qemu-nbd is. */
-static _Noreturn void become_qemu_nbd(int listener, bool encrypted)
+static _Noreturn void become_qemu_nbd(bool encrypted)
 {
     char pid[sizeof("-2147483648")];
     (void)snprintf(pid, sizeof(pid), "%d", (int)getpid());
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || dup2(listener, LISTEN_FD) < 0 ||
-        setenv("LISTEN_FDS", "1", 1) != 0 || setenv("LISTEN_PID", pid, 1) != 0)
+    if (setenv("LISTEN_FDS", "1", 1) != 0 || setenv("LISTEN_PID", pid, 1) != 0)
         give_up("qemu-nbd", strerror(errno));
     allow_only_sockets_of(AF_UNSPEC);
     if (encrypted)
@@ -70,11 +69,16 @@ static void start_qemu_nbd(const char *path, bool encrypted)
     if (listener < 0 || bind(listener, (struct sockaddr *)&address, sizeof(address)) != 0 ||
         listen(listener, BACKLOG) != 0)
         give_up(path, strerror(errno));
-    pid_t pid = fork();
+    struct os_child_config config = {.fds = {{listener, LISTEN_FD}},
+                                     .fd_count = 1,
+                                     .foreground = true,
+                                     .ends_with_us = true,
+                                     .death_signal = SIGKILL};
+    pid_t pid = os_child_fork(&config, NULL);
     if (pid < 0)
         give_up("qemu-nbd", strerror(errno));
     if (pid == 0)
-        become_qemu_nbd(listener, encrypted);
+        become_qemu_nbd(encrypted);
     close(listener);
     close(FILES_FD_DISK);
     if (encrypted)
