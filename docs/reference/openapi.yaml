@@ -3473,6 +3473,7 @@ components:
         address: { type: string, description: in the mesh }
         state: { type: string, enum: [alive, suspect, dead, left] }
         state_detail: { type: string }
+        unsteady: { type: boolean, description: "absent if false: it answers, but was down repeatedly or loses packets" }
         revocation_pending: { type: boolean, description: "only in the list of nodes, and absent if false: it has not confirmed the last revocation of a node or device to this node" }
         epoch: { type: integer, description: rises with each start of the node }
         incarnation: { type: integer, description: rises within an epoch when the node refutes a suspicion }

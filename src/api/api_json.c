@@ -132,6 +132,8 @@ json_t *api_json_node(const struct api_node_view *node)
     add_address(&m, "address", node->mesh_address);
     add_text(&m, "state", api_node_state_name(node->state));
     add_text(&m, "state_detail", node->state_detail);
+    if (node->unsteady)
+        add_bool(&m, "unsteady", true);
     add_u64(&m, "epoch", node->epoch);
     add_u64(&m, "incarnation", node->incarnation);
     add_bool(&m, "self", node->self);

@@ -28,6 +28,7 @@ struct api_node_view {
     const uint8_t *mesh_address; /* 16 bytes, or NULL */
     enum api_node_state state;
     const char *state_detail; /* "daemon gone, machine reachable", in words; or NULL */
+    bool unsteady;            /* it answers, and is not counted as alive yet */
     uint32_t epoch, incarnation;
     bool self;
     bool revocation_pending;           /* it has not confirmed the last revocation */

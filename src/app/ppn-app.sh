@@ -536,12 +536,13 @@ show_plan() { # FOLDER
     plan "$1"
 }
 
-# Tells ppn up how much room there is, and which lines of the manifest it must send.
+# Tells ppn up how much room there is, which lines of the manifest it must send, and the first of the files that would go.
 show_needs() { # with $changes
     df -Pk "$state/" /var/lib 2>/dev/null | awk 'NR == 2 && $2 > 0 { print "=free", $4 }'
     lines "$changes" | awk '
         $1 == "write" || $1 == "copy" { if (last && $2 > last + 1) { print "=need", first, last; last = 0 } if (!last) first = $2; last = $2 }
         END { if (last) print "=need", first, last }'
+    changed 'remove|unlink' | awk 'NR <= 100 || /compose\/\.env$/ { print "=gone", $0 }'
 }
 
 need_files() { # FOLDER

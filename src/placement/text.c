@@ -50,10 +50,13 @@ static struct ppn_advice advice_for(enum placement_reason reason, const char *no
         [PLACEMENT_UNREACHABLE] = PPN_ACTION_WHY,
         [PLACEMENT_NO_HOST] = PPN_ACTION_SHOW_RIGHTS,
         [PLACEMENT_UNSEALED] = PPN_ACTION_SHOW_SEALING,
-        [PLACEMENT_KVM] = PPN_ACTION_DOCTOR,
+        [PLACEMENT_BATTERY] = PPN_ACTION_CHOOSE_NODE,
+        [PLACEMENT_LID] = PPN_ACTION_CHOOSE_NODE,
         [PLACEMENT_SWAP] = PPN_ACTION_SETUP,
         [PLACEMENT_AWAY] = PPN_ACTION_UNLOCK,
         [PLACEMENT_CORDONED] = PPN_ACTION_UNCORDON};
+    if (reason == PLACEMENT_KVM)
+        return PPN_NEXT_OR(PPN_STEP(DOCTOR), PPN_STEP(ALLOW_EMULATION));
     if (reason == PLACEMENT_OVMF || reason == PLACEMENT_SWTPM)
         return PPN_NEXT(INSTALL, reason == PLACEMENT_OVMF ? "ovmf" : "swtpm", node);
     return (struct ppn_advice){.next = ppn_step(actions[reason], node, NULL)};
@@ -103,8 +106,7 @@ static void text_of_lack(const struct placement_node *node, const struct placeme
         snprintf(text, capacity, "it is %s, the image is for %s", profile->arch, request->arch);
         return;
     case PLACEMENT_KVM:
-        ppn_advise(text, capacity, &advice,
-                   "%s; see `{next}` there, or --allow-emulation (slow, not isolated)",
+        ppn_advise(text, capacity, &advice, "%s; see `{next}` there, or {other} (slow, not isolated)",
                    kvm_text(profile->kvm));
         return;
     case PLACEMENT_CABLE:
@@ -191,14 +193,13 @@ static void text_of_room(const struct placement_node *node, const struct placeme
                    "it is cordoned (takes no new VMs); `{next}` ends that");
         return;
     case PLACEMENT_BATTERY:
-        snprintf(text, capacity, "it runs on battery; plug it in, or choose it with --node %s",
-                 node->name);
+        ppn_advise(text, capacity, &advice,
+                   "it runs on battery; plug it in, or choose it with {next}");
         return;
     case PLACEMENT_LID:
-        snprintf(
-            text, capacity,
-            "its lid is closed and it is not plugged in; plug it in, or choose it with --node %s",
-            node->name);
+        ppn_advise(
+            text, capacity, &advice,
+            "its lid is closed and it is not plugged in; plug it in, or choose it with {next}");
         return;
     case PLACEMENT_VCPUS:
         snprintf(text, capacity,

@@ -251,11 +251,11 @@ static void print_result(const struct up *up, const json_t *logins)
     char url[PPN_APP_URL_TEXT];
     ppn_app_url(&up->app, vm_name(up), url);
     if (up->cli->json) {
-        cli_print_json(json_pack("{s:i, s:s, s:s, s:s, s:b, s:O, s:s, s:O, s:O, s:i}", "schema", 1,
-                                 "name", vm_name(up), "id", cli_text(up->vm, "id"), "app",
-                                 up->source.recipe.name, "dry_run", up->ask.dry_run, "changes",
-                                 up->changes, "url", url, "logins", logins, "files",
-                                 up->files.summary, "web_port", up->source.recipe.web));
+        cli_print_json(json_pack(
+            "{s:i, s:s, s:s, s:s, s:b, s:O, s:s, s:O, s:O, s:i, s:O}", "schema", 1, "name",
+            vm_name(up), "id", cli_text(up->vm, "id"), "app", up->source.recipe.name, "dry_run",
+            up->ask.dry_run, "changes", up->changes, "url", url, "logins", logins, "files",
+            up->files.summary, "web_port", up->source.recipe.web, "removed", up->files.removed));
         return;
     }
     if (!up->ask.dry_run)

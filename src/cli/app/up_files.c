@@ -381,6 +381,7 @@ int up_files_list(struct up_files *files, const struct up_source *source)
                               json_object(), .document = &source->recipe_file};
     files->room_bytes = UINT64_MAX;
     files->summary = json_array();
+    files->removed = json_array();
     for (size_t i = 0; i < source->recipe.file_count; i++) {
         const struct app_file *file = &source->recipe.files[i];
         listing.line = file->line;
@@ -433,4 +434,5 @@ void up_files_free(struct up_files *files)
     free(files->all);
     free(files->wanted);
     json_decref(files->summary);
+    json_decref(files->removed);
 }

@@ -26,6 +26,7 @@ struct up_files {
     size_t lines;
     uint64_t room_bytes; /* on the guest's disk; UINT64_MAX: unknown */
     json_t *summary;     /* for each path that the person's file names: path, files, bytes, data */
+    json_t *removed;     /* the paths of files in the guest that would go */
 };
 
 /* `files` must be all zeros. Returns an exit code, and has printed its error. Always call

@@ -65,13 +65,13 @@ static int run(struct cli *cli, const json_t *vm, const struct up_files *files,
                       name);
     else if (code == REVERTED)
         (void)fprintf(stderr,
-                      "ppn up: %s runs as before, without your change. Mend what is said above, "
-                      "and repeat this command.\n",
+                      "ppn up: %s runs as before, without your change. Mend what the VM has "
+                      "reported, and try again.\n",
                       name);
     else if (code != CLI_OK)
         (void)fprintf(stderr,
-                      "ppn up: %s is not set up, and keeps its data. Mend what is said above, and "
-                      "repeat this command. To look inside: ppn ssh %s\n",
+                      "ppn up: %s is not set up, and keeps its data. Mend what the VM has "
+                      "reported, and try again. To look inside, use its console or ppn ssh %s\n",
                       name, name);
     return code == CLI_OK || (code > SIGNALLED && code < SSH_FAILED) ? code : CLI_FAILED;
 }
@@ -101,7 +101,8 @@ struct plan {
     json_t *changes;
 };
 
-/* After its changes the guest writes "=free KIB", and "=need FIRST LAST" for lines of the manifest. */
+/* After its changes the guest writes "=free KIB", "=need FIRST LAST" for lines of the manifest, and
+ * "=gone PATH". */
 static void collect_plan(void *context, char *line)
 {
     struct plan *plan = context;
@@ -111,6 +112,8 @@ static void collect_plan(void *context, char *line)
         size_t first = strtoul(strchr(line, ' '), &line, 10), last = strtoul(line, NULL, 10);
         if (first <= last && last <= plan->files->lines)
             memset(plan->files->wanted + first, true, last - first + 1);
+    } else if (input_begins(input_string(line), "=gone ")) {
+        collect(plan->files->removed, strchr(line, ' ') + 1);
     } else {
         collect(plan->changes, line);
     }

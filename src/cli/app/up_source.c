@@ -173,6 +173,9 @@ static int read_recipe(struct up_source *source)
 static int parse_env(struct app_env *env, const char *path, struct up_text text)
 {
     struct app_mistake mistake;
+    if (strcmp(path, "-") == 0)
+        path =
+            ".env"; /* The page sends it on standard input, and its reader knows no such thing. */
     if (!app_env_read(env, ppn_slice(text.bytes, text.size), &mistake))
         return tell_mistake(path, &mistake);
     if (env->warning.why.code != PPN_OK)

@@ -136,6 +136,8 @@ bool node_view_node(const struct node_flows *flows, const struct ppn_node_id *id
         if (!view->self) {
             view->state = node_state(member.state);
             view->state_detail = state_detail(&member);
+            view->unsteady = member.cause == GOSSIP_CAUSE_DEGRADED &&
+                             (member.state == GOSSIP_SUSPECT || member.state == GOSSIP_DEAD);
             view->profile =
                 node_member_profile(&member, &buffer->profile) ? &buffer->profile : NULL;
             view->load = node_member_load(&member, &buffer->load) ? &buffer->load : NULL;
