@@ -3370,6 +3370,8 @@ components:
         version: { type: string }
         address: { type: string }
         phase: { type: string, description: 'member, or what it is doing to become one; never empty' }
+        phase_code: { type: string, enum: [starting, joining, waiting, admitted, refused, member, revoked], description: 'the phase for programs' }
+        phase_advice: { $ref: '#/components/schemas/Advice' }
         words: { type: string, description: 'while it waits to be admitted: the six words that `ppn joins` shows on a member' }
         mesh: { type: string, enum: [starting, kernel, userspace, plain] }
         interface: { type: string }
@@ -3731,6 +3733,7 @@ components:
         sent_bytes: { type: integer }
         reason: { type: string }
         advice: { type: string }
+        advice_advice: { $ref: '#/components/schemas/Advice' }
         since_ms_ago: { type: integer, description: time since this path is used; absent if no path is proven }
         mtu: { type: integer, description: of packets inside the mesh to that node }
         relay: { type: string, description: name of the relay }

@@ -4,6 +4,7 @@
 #include "admission/author.h"
 #include "admission/state.h"
 #include "base/assert.h"
+#include "base/step.h"
 
 /* Makes the entries that one key signs. Each function refuses an entry that would have no effect,
  * and says why. */
@@ -21,9 +22,9 @@ static enum ppn_error may(const struct admission *log, const struct admission_si
         return ppn_fail(why, PPN_ERROR_NOT_FOUND, "the log is empty: it has no genesis yet");
     uint32_t powers = powers_of(log, &admin->key);
     if (powers == 0)
-        return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
-                        "this key is not an admin of %s; ppn admins lists those that are",
-                        admission_network_name(log));
+        return ppn_fail_with(why, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_ADMINS),
+                             "this key is not an admin of %s; {next} lists those that are",
+                             admission_network_name(log));
     if ((powers & admission_power_needed(kind)) == 0)
         return ppn_fail(why, PPN_ERROR_UNAUTHORIZED, "this key does not have the power to %s",
                         admission_kind_name(kind));
@@ -79,10 +80,10 @@ enum ppn_error admission_make_admit(const struct admission *log,
     if (error != PPN_OK)
         return error;
     if (admission_membership(log, &admit->node) == ADMISSION_REVOKED)
-        return ppn_fail(why, PPN_ERROR_CONFLICT,
-                        "%s was revoked and cannot join again with this key; for a new key, run "
-                        "there: ppn-node --rejoin",
-                        admit->name);
+        return ppn_fail_with(
+            why, PPN_ERROR_CONFLICT, PPN_NEXT(REJOIN, admit->name),
+            "%s was revoked and cannot join again with this key; for a new key, there: {next}",
+            admit->name);
     error = claims_free(log, &admit->node, admit->wg_key, why);
     if (error != PPN_OK)
         return error;
@@ -134,7 +135,8 @@ enum ppn_error admission_make_rights(const struct admission *log,
     if (error != PPN_OK)
         return error;
     if (member == NULL)
-        return ppn_fail(why, PPN_ERROR_NOT_FOUND, "it is not a member: ppn admit gives rights");
+        return ppn_fail_with(why, PPN_ERROR_NOT_FOUND, PPN_NEXT(ADMIT),
+                             "it is not a member: {next} gives rights");
     if (member->rights == rights->rights)
         return ppn_fail(why, PPN_ERROR_EXISTS, "it has exactly these rights already");
     return make(log, admin, now, &entry, made, why);
@@ -184,11 +186,11 @@ enum ppn_error admission_check_lease(const struct admission_request *request, st
     int64_t ahead_ms = request->time_unix_ms - now.unix_ms;
     if (lease_ms == 0 || ahead_ms < 0 || (uint64_t)ahead_ms < lease_ms)
         return PPN_OK;
-    return ppn_fail(why, PPN_ERROR_CONFLICT,
-                    "by the clock of %s the lease would be over already: its clock is %lld h ahead "
-                    "of the one here. Set the one that is wrong (sudo apt install "
-                    "systemd-timesyncd), then try again",
-                    request->name, (long long)(ahead_ms / 3600000));
+    return ppn_fail_with(
+        why, PPN_ERROR_CONFLICT, PPN_NEXT(INSTALL_TIME_SERVICE),
+        "by the clock of %s the lease would be over already: its clock is %lld h ahead of the one "
+        "here. Set the one that is wrong ({next}), then try again",
+        request->name, (long long)(ahead_ms / 3600000));
 }
 
 enum ppn_error admission_make_redeem(const struct admission *log,
@@ -256,9 +258,10 @@ enum ppn_error admission_make_vm(const struct admission *log, const struct admis
     const struct admission_member *self = admission_member_by_id(log, &id);
     if (self == NULL || (self->rights & PPN_RIGHT_OPERATE) == 0 ||
         (self->rights & PPN_RIGHT_RENTED) != 0)
-        return ppn_fail(why, PPN_ERROR_UNAUTHORIZED,
-                        "only a machine of your own with the right `operate` decides this; ppn "
-                        "nodes shows the machines, and ppn rights NODE what one may do");
+        return ppn_fail_with(why, PPN_ERROR_UNAUTHORIZED,
+                             PPN_NEXT_OR(PPN_STEP(LIST_NODES), PPN_STEP(SHOW_RIGHTS)),
+                             "only a machine of your own with the right `operate` decides this; "
+                             "{next} shows the machines, and {other} what one may do");
     return make(log, member, now, &entry, made, why);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 
 void join_limits_init(struct join_limits *limits, struct ppn_instant now, uint64_t seed)
 {
@@ -347,28 +348,30 @@ struct ppn_instant join_limits_deadline(const struct join_limits *limits)
     return at;
 }
 
-enum ppn_error join_denial(enum join_denial why, const char **text)
+enum ppn_error join_denial(enum join_denial why, struct ppn_failure *failure)
 {
-    static const struct {
-        enum ppn_error error;
-        const char *text;
-    } words[] = {
-        [JOIN_DENIED_REVOKED] = {PPN_ERROR_REFUSED,
-                                 "this machine was revoked; to come back with a new identity and "
-                                 "keep its VMs: sudo ppn-node --rejoin"},
-        [JOIN_DENIED_BY_ADMIN] = {PPN_ERROR_REFUSED,
-                                  "an admin denied this machine; if that was a mistake, ask again "
-                                  "with a new identity: sudo ppn-node --rejoin"},
-        [JOIN_DENIED_INVITE] = {PPN_ERROR_REFUSED, "the invite does not admit this machine: it was "
-                                                   "used up or closed elsewhere"},
-        [JOIN_DENIED_FULL] =
-            {PPN_ERROR_BUSY,
-             "too many machines wait here for approval; this machine will try again"},
-        [JOIN_DENIED_NO_ADMIN] = {PPN_ERROR_UNAUTHORIZED,
-                                  "this key is not an admin of the network; ppn admins on a member "
-                                  "lists those that are"},
-        [JOIN_DENIED_ADMINS] = {PPN_ERROR_BUSY, "too many admins ask here at once; try again"},
-    };
-    *text = words[why].text;
-    return words[why].error;
+    switch (why) {
+    case JOIN_DENIED_REVOKED:
+        return ppn_fail_with(
+            failure, PPN_ERROR_REFUSED, PPN_NEXT(REJOIN),
+            "this machine was revoked; to come back with a new identity and keep its VMs: {next}");
+    case JOIN_DENIED_BY_ADMIN:
+        return ppn_fail_with(failure, PPN_ERROR_REFUSED, PPN_NEXT(REJOIN),
+                             "an admin denied this machine; if that was a mistake, ask again with "
+                             "a new identity: {next}");
+    case JOIN_DENIED_INVITE:
+        return ppn_fail(
+            failure, PPN_ERROR_REFUSED,
+            "the invite does not admit this machine: it was used up or closed elsewhere");
+    case JOIN_DENIED_FULL:
+        return ppn_fail(failure, PPN_ERROR_BUSY,
+                        "too many machines wait here for approval; this machine will try again");
+    case JOIN_DENIED_NO_ADMIN:
+        return ppn_fail_with(
+            failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_ADMINS),
+            "this key is not an admin of the network; {next} on a member lists those that are");
+    case JOIN_DENIED_ADMINS:
+        return ppn_fail(failure, PPN_ERROR_BUSY, "too many admins ask here at once; try again");
+    }
+    PPN_UNREACHABLE();
 }

@@ -109,8 +109,8 @@ enum join_denial {
     JOIN_DENIED_NO_ADMIN,
     JOIN_DENIED_ADMINS /* too many admin sessions */
 };
-/* The error and the text that the denied machine and its owner get. */
-enum ppn_error join_denial(enum join_denial why, const char **text) PPN_CHECK;
+/* The failure that the denied machine and its owner get. */
+enum ppn_error join_denial(enum join_denial why, struct ppn_failure *failure);
 
 struct join_update {
     enum join_act act;

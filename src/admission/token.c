@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/slice.h"
+#include "base/step.h"
 
 enum { TOKEN_VERSION = 1, CHECKSUM = 4, ENDPOINT = 18, PREFIX = 5 };
 
@@ -97,9 +98,9 @@ enum ppn_error admission_token_parse(const char *text, struct admission_token *t
     while (length > 0 && strchr(blanks, text[length - 1]) != NULL)
         length--;
     if (!has_prefix(text, length))
-        return ppn_fail(
-            why, PPN_ERROR_INVALID,
-            "this is not a token: a token starts with %s. Paste everything that ppn invite printed",
+        return ppn_fail_with(
+            why, PPN_ERROR_INVALID, PPN_NEXT(INVITE),
+            "this is not a token: a token starts with %s. Paste everything that {next} printed",
             prefix);
     struct ppn_writer writer = ppn_writer(bytes, sizeof bytes);
     bool decoded = from_text(text + PREFIX, length - PREFIX, &writer);

@@ -12,6 +12,7 @@
 #include "api/api_internal.h"
 #include "base/advice_json.h"
 #include "base/assert.h"
+#include "base/step.h"
 
 enum { LINE_MAX_BYTES = 1024 * 1024, HEAD_MAX = 8192, URL_MAX = 2048, ACTOR_MAX = 128 };
 
@@ -152,19 +153,19 @@ static enum ppn_error no_daemon(const struct api_client *client, long number,
     const char *path = client->socket_path;
     failure->no_daemon = true;
     if (number == EACCES || number == EPERM)
-        return ppn_fail(&failure->failure, PPN_ERROR_PERMISSION,
-                        "not allowed to open %s: run this with sudo, or join the group once with "
-                        "\"sudo usermod -aG ppn $USER\" and log in again",
-                        path);
+        return ppn_fail_with(&failure->failure, PPN_ERROR_PERMISSION, PPN_NEXT(JOIN_GROUP),
+                             "not allowed to open %s: run this with sudo, or join the group once "
+                             "with \"{next}\" and log in again",
+                             path);
     if (number == ENOENT)
-        return ppn_fail(&failure->failure, PPN_ERROR_UNREACHABLE,
-                        "ppn-node is not running (no socket %s): on a new machine run \"sudo ppn "
-                        "setup\"; else start it with \"sudo systemctl start ppn-node\"",
-                        path);
-    return ppn_fail(&failure->failure, PPN_ERROR_UNREACHABLE,
-                    "ppn-node does not answer on %s: look at \"systemctl status ppn-node\" and "
-                    "start it with \"sudo systemctl start ppn-node\"",
-                    path);
+        return ppn_fail_with(
+            &failure->failure, PPN_ERROR_UNREACHABLE,
+            PPN_NEXT_OR(PPN_STEP(FIRST_SETUP), PPN_STEP(START_DAEMON)),
+            "ppn-node is not running (no socket %s): on a new machine use {next}; else try {other}",
+            path);
+    return ppn_fail_with(&failure->failure, PPN_ERROR_UNREACHABLE,
+                         PPN_NEXT_OR(PPN_STEP(DAEMON_STATUS), PPN_STEP(START_DAEMON)),
+                         "ppn-node does not answer on %s: look at {next}, and try {other}", path);
 }
 
 /* Reads the error from the daemon's answer, or makes a general one. */
@@ -207,9 +208,9 @@ static enum ppn_error conclude(const struct api_client *client, struct transfer 
     if (result == CURLE_COULDNT_CONNECT && sent == 0)
         return no_daemon(client, number, failure);
     if (result == CURLE_OPERATION_TIMEDOUT)
-        return ppn_fail(&failure->failure, PPN_ERROR_TIMEOUT,
-                        "no answer from ppn-node in %u seconds; look at \"ppn status\"",
-                        client->timeout_seconds);
+        return ppn_fail_with(&failure->failure, PPN_ERROR_TIMEOUT, PPN_NEXT(STATUS),
+                             "no answer from ppn-node in %u seconds; look at {next}",
+                             client->timeout_seconds);
     return ppn_fail(&failure->failure, PPN_ERROR_CLOSED,
                     "the connection to ppn-node ended early: %s; is it being restarted?",
                     curl_easy_strerror(result));

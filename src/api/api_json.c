@@ -232,7 +232,10 @@ json_t *api_json_status(const struct api_status *status)
     add_text(&m, "name", status->name);
     add_text(&m, "version", status->version);
     add_address(&m, "address", status->mesh_address);
-    add_text(&m, "phase", HOST_ADVICE(HOST_ADVICE_PAGE, status->phase));
+    add_text(&m, "phase", status->phase);
+    add_text(&m, "phase_code", status->phase_code);
+    if (status->phase_advice.next.action != PPN_ACTION_NONE)
+        add(&m, "phase_advice", ppn_advice_add(json_object(), &status->phase_advice));
     add_text(&m, "words", status->words);
     add_text(&m, "mesh", api_mesh_name(status->mesh));
     add_text(&m, "interface", status->mesh_interface);

@@ -6,6 +6,7 @@
 #include "api/api_internal.h"
 #include "base/assert.h"
 #include "base/publication.h"
+#include "base/step.h"
 #include "input/name.h"
 #include "input/text.h"
 
@@ -68,8 +69,8 @@ enum ppn_error api_vm_ref_parse(const char *text, struct api_vm_ref *vm,
     vm->is_id = ppn_request_id_parse(text, &vm->id) == PPN_OK;
     if (vm->is_id ? !ppn_text_copy(vm->text, sizeof(vm->text), text)
                   : !input_known_name(text, vm->text))
-        return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "this is not the name or id of a VM; see ppn ps");
+        return ppn_fail_with(failure, PPN_ERROR_INVALID, PPN_NEXT(LIST_VMS),
+                             "this is not the name or id of a VM; see {next}");
     return PPN_OK;
 }
 

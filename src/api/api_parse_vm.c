@@ -8,6 +8,7 @@
 #include "api/api_fields.h"
 #include "api/api_internal.h"
 #include "base/assert.h"
+#include "base/step.h"
 #include "input/ssh_key.h"
 #include "input/text.h"
 #include "vm/json/vm_json.h"
@@ -126,9 +127,10 @@ static bool take_sealed_level(struct api_fields *fields)
 
 void api_field_vm_change(struct api_fields *fields, struct ppn_vm_change *change)
 {
-    if (take_sealed_level(fields))
-        api_fields_fail(fields, "an existing VM needs a new key to become sealed, and then stays "
-                                "sealed: ppn encrypt VM --isolation sealed");
+    if (take_sealed_level(fields) && fields->error == PPN_OK)
+        fields->error = ppn_fail_with(
+            fields->failure, PPN_ERROR_INVALID, PPN_NEXT(SEAL_VM),
+            "an existing VM needs a new key to become sealed, and then stays sealed: {next}");
     for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++) {
         const struct ppn_field *field = &ppn_vm_config_fields.rows[i];
         if (field->change != PPN_CHANGE_NEVER)

@@ -196,8 +196,9 @@ static enum ppn_error check_socket(const struct api_request *request, struct ppn
     bool personal = request->question.asker.actor.personal;
     bool closed = request->route->no_devices && !(personal && request->route->people);
     if (request->backend->socket == API_SOCKET_DEVICES && (as_owner || closed))
-        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
-                        "a device cannot do that; use ppn or ppn web on a machine of the pool");
+        return ppn_fail(
+            failure, PPN_ERROR_UNSUPPORTED,
+            "a device cannot do that; use ppn, or its web page, on a machine of the pool");
     if (personal && !(request->route->people && request->backend->allows_person != NULL &&
                       request->backend->allows_person(request->backend->context, request)))
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,

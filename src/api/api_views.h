@@ -117,6 +117,8 @@ struct api_status {
     const char *version;
     const uint8_t *mesh_address; /* 16 bytes, or NULL */
     const char *phase;           /* "starting", "joining", "waiting for approval", "member", ... */
+    const char *phase_code;      /* the same in one word, for programs */
+    struct ppn_advice phase_advice;
     const char *words;           /* people compare them while it waits; NULL: left out */
     enum api_mesh_mode mesh;
     const char *mesh_interface;

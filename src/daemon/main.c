@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+#include <jansson.h>
 #include <malloc.h>
 #include <signal.h>
 #include <sodium.h>
@@ -44,10 +45,21 @@ static int run(struct node *node)
     return error != PPN_OK && node->pool.exit_code == 0 ? 1 : node->pool.exit_code;
 }
 
+/* ppn setup checks a text that it has merged, and needs the number of the line as data. */
+static void print_finding(const struct node_options *options, bool warning, uint32_t line,
+                          const char *text)
+{
+    json_auto_t *json = json_pack("{sb si ss}", "warning", warning, "line", line, "message", text);
+    if (options->json && json_dumpf(json, stderr, JSON_COMPACT) == 0)
+        (void)fputc('\n', stderr);
+    else
+        (void)fprintf(stderr, "ppn-node: %s%s\n", warning ? "warning: " : "", text);
+}
+
 static void print_warnings(const struct node_options *options)
 {
     for (uint32_t i = 0; i < options->warning_count && i < NODE_WARNINGS_MAX; i++)
-        (void)fprintf(stderr, "ppn-node: warning: %s\n", options->warnings[i].text);
+        print_finding(options, true, options->warning_lines[i], options->warnings[i].text);
     if (options->warning_count > NODE_WARNINGS_MAX)
         (void)fprintf(stderr, "ppn-node: these are the first %d of %u warnings\n",
                       NODE_WARNINGS_MAX, options->warning_count);
@@ -58,7 +70,7 @@ static int check_config(const struct node_options *options)
 {
     struct ppn_failure failure;
     if (node_options_can_join(options, &failure) != PPN_OK) {
-        (void)fprintf(stderr, "ppn-node: %s\n", failure.text);
+        print_finding(options, false, 0, failure.text);
         return EXIT_USAGE;
     }
     (void)puts(options->warning_count == 0 ? "the configuration is right"
@@ -71,7 +83,7 @@ int main(int argc, char **argv)
     static struct node node;
     struct ppn_failure failure = {0};
     if (node_options_parse(argc, argv, &node.pool.options, &failure) != PPN_OK) {
-        (void)fprintf(stderr, "ppn-node: %s\n", failure.text);
+        print_finding(&node.pool.options, false, node.pool.options.line, failure.text);
         return EXIT_USAGE;
     }
     host_os_detect(node.pool.options.socket);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "devices/people/people.h"
 #include "https/authority.h"
 #include "https/core/request.h"
@@ -135,8 +136,9 @@ static enum ppn_error certify(struct https_client *client, struct ppn_failure *f
                         "this VM's machine is rented or may not operate, so it cannot sign; move "
                         "the VM to a machine of your own");
     if (!find_vm(flows, client->address, &vm) || !has_its_name(flows, &vm))
-        return ppn_fail(failure, PPN_ERROR_REFUSED,
-                        "this VM has no name in .ppn that is its own; give it one with ppn rename");
+        return ppn_fail_with(
+            failure, PPN_ERROR_REFUSED, PPN_NEXT(RENAME),
+            "this VM has no name in .ppn that is its own; give it one with {next}");
     ppn_hex(client->key, sizeof(client->key), key);
     return https_certify(flows,
                          json_pack("{sO ss ss}", "authority", authority, "name",
@@ -165,14 +167,22 @@ static void send_people(struct https_client *client)
         answer(client, "503 Service Unavailable", "the people of this VM are not known", "\n");
 }
 
+static enum ppn_error check_on(const struct node_flows *flows, struct ppn_failure *failure)
+{
+    if (https_is_on(flows))
+        return PPN_OK;
+    return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(HTTPS_ON),
+                         "this pool has no HTTPS; first: {next}");
+}
+
 static void on_timer(void *context)
 {
     struct https_client *client = context;
     struct ppn_failure failure;
     if (client->request == HTTPS_REQUEST_PEOPLE)
         send_people(client);
-    else if (!https_is_on(client->guests->flows))
-        answer(client, "404 Not Found", "this pool has no HTTPS; first: ppn https on", "\n");
+    else if (check_on(client->guests->flows, &failure) != PPN_OK)
+        answer(client, "404 Not Found", failure.text, "\n");
     else if (client->request != HTTPS_REQUEST_CERTIFICATE)
         answer(client, "400 Bad Request", "POST a public key of P-256 in PEM to /certificate",
                "\n");

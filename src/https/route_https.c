@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "admission/admission.h"
+#include "base/step.h"
 #include "https/authority.h"
 #include "node/api/action.h"
 #include "node/api/set_shared.h"
@@ -93,10 +94,10 @@ static void switch_on(const struct node_call *call)
     if (https_is_on(call->flows))
         api_reply_done(call->request, NULL);
     else if (!node_shared_synced(call->flows->shared))
-        api_reply_error(call->request, PPN_ERROR_BUSY,
-                        "%s has not heard from your other machines whether the pool has a root. "
-                        "Start one of them; or, if no device trusts a root yet: ppn https new-root",
-                        call->flows->pool->name);
+        api_reply_with(call->request, PPN_ERROR_BUSY, PPN_NEXT(NEW_HTTPS_ROOT),
+                       "%s has not heard from your other machines whether the pool has a root. "
+                       "Start one of them; or, if no device trusts a root yet: {next}",
+                       call->flows->pool->name);
     else
         make_root(call, false);
 }
@@ -120,7 +121,8 @@ static enum ppn_error check_devices(const struct node_flows *flows, struct ppn_f
     struct node_member machine;
     struct node_vm vm;
     if (!https_is_on(flows))
-        return ppn_fail(failure, PPN_ERROR_CONFLICT, "switch HTTPS on first: ppn https on");
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(HTTPS_ON),
+                             "switch HTTPS on first: {next}");
     if (node_member_by_name(pool, NODE_PAGE_NAME, &machine) ||
         node_vm_by_name(flows->directory, NODE_PAGE_NAME, &vm) != PPN_ERROR_NOT_FOUND)
         return ppn_fail(

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/slice.h"
+#include "base/step.h"
 
 /* The layouts are in the UEFI specification, chapter 5, and in Microsoft's FAT specification. */
 enum {
@@ -366,12 +367,13 @@ enum ppn_error image_boot_check(const struct image_boot *boot, struct ppn_failur
     static const char anyway[] = "To add it anyway: --no-boot-check (API: boot=unchecked)";
     const char *cause = cause_and_advice(boot->kind);
     if (boot->table_bytes > boot->disk_bytes)
-        return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "the image is incomplete: its partition table needs %llu bytes, and the "
-                        "disk has %llu. Download or copy it again. %s",
-                        (unsigned long long)boot->table_bytes, (unsigned long long)boot->disk_bytes,
-                        anyway);
+        return ppn_fail_with(failure, PPN_ERROR_INVALID, PPN_CAUSE(CANNOT_BOOT),
+                             "the image is incomplete: its partition table needs %llu bytes, and "
+                             "the disk has %llu. Download or copy it again. %s",
+                             (unsigned long long)boot->table_bytes,
+                             (unsigned long long)boot->disk_bytes, anyway);
     if (cause != NULL)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "this disk cannot boot: %s. %s", cause, anyway);
+        return ppn_fail_with(failure, PPN_ERROR_INVALID, PPN_CAUSE(CANNOT_BOOT),
+                             "this disk cannot boot: %s. %s", cause, anyway);
     return PPN_OK;
 }

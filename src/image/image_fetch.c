@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 
 enum { CHUNK_WAIT_S = 10, CORRUPT_MAX = IMAGE_PEERS_MAX };
 
@@ -24,13 +25,14 @@ static void fail(struct image_fetch *fetch, struct image_fetch_updates *updates)
 {
     struct image_fetch_update update = {.kind = IMAGE_FETCH_FAILED};
     enum ppn_error code = fetch->last_error != PPN_OK ? fetch->last_error : PPN_ERROR_UNREACHABLE;
-    (void)ppn_fail(
-        &update.failure, code,
-        code == PPN_ERROR_CORRUPT
-            ? "every node that has the image sent damaged bytes; add it again: ppn image "
-              "add"
-            : "no node that has the image sends it now; try again when one can be "
-              "reached");
+    if (code == PPN_ERROR_CORRUPT)
+        (void)ppn_fail_with(
+            &update.failure, code, PPN_NEXT(ADD_IMAGE),
+            "every node that has the image sent damaged bytes; add it again: {next}");
+    else
+        (void)ppn_fail(
+            &update.failure, code,
+            "no node that has the image sends it now; try again when one can be reached");
     fetch->over = true;
     add(updates, update);
 }

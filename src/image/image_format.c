@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 #include "image/image_iso.h"
 #include "image/image_qcow2_layout.h"
 
@@ -63,49 +64,54 @@ static const char *text_kind(struct ppn_slice header)
 }
 
 #define MAGIC(text) text, sizeof(text) - 1
-#define CONVERT     "; ppn image add FILE converts it"
-#define UNPACK      "; ppn image add FILE unpacks it"
 
-/* Recognises unsupported formats that users often give by mistake. */
-static const char *foreign(struct ppn_slice header)
+/* Recognises unsupported formats that users often give by mistake. `*remedy` is what the command
+ * line does with such a file, or NULL. */
+static const char *foreign(struct ppn_slice header, const char **remedy)
 {
     static const struct {
         size_t at;
         const char *magic;
         size_t size;
-        const char *name;
+        const char *name, *remedy;
     } table[] = {
-        {0, MAGIC("KDMV"), "VMDK" CONVERT},
-        {0, MAGIC("COWD"), "VMDK" CONVERT},
+        {0, MAGIC("KDMV"), "VMDK", "converts"},
+        {0, MAGIC("COWD"), "VMDK", "converts"},
         {0, MAGIC("# Disk DescriptorFile"),
-         "a VMDK descriptor; add the file with the data that it names"},
-        {64, MAGIC("\x7f\x10\xda\xbe"), "VDI" CONVERT},
-        {0, MAGIC("vhdxfile"), "VHDX" CONVERT},
-        {0, MAGIC("conectix"), "VHD" CONVERT},
-        {0, MAGIC("QED\0"), "QED; convert it: qemu-img convert -O qcow2"},
-        {0, MAGIC("\x1f\x8b"), "compressed with gzip" UNPACK},
-        {0, MAGIC("\3757zXZ"), "compressed with xz" UNPACK},
-        {0, MAGIC("\x28\xb5\x2f\xfd"), "compressed with zstd" UNPACK},
-        {0, MAGIC("\x50\x2a\x4d\x18"), "compressed with zstd" UNPACK},
-        {0, MAGIC("BZh"), "compressed with bzip2" UNPACK},
-        {0, MAGIC("PK\3\4"), "a zip archive" UNPACK},
-        {257, MAGIC("ustar"), "a tar archive or an OVA" UNPACK},
-        {0, MAGIC("\x04\x22\x4d\x18"), "compressed with lz4; unpack it first"},
-        {0, MAGIC("7z\xbc\xaf\x27\x1c"), "a 7z archive; unpack it first"},
-        {0, MAGIC("Rar!\x1a\x07"), "a RAR archive; unpack it first"},
+         "a VMDK descriptor; add the file with the data that it names", NULL},
+        {64, MAGIC("\x7f\x10\xda\xbe"), "VDI", "converts"},
+        {0, MAGIC("vhdxfile"), "VHDX", "converts"},
+        {0, MAGIC("conectix"), "VHD", "converts"},
+        {0, MAGIC("QED\0"), "QED; convert it: qemu-img convert -O qcow2", NULL},
+        {0, MAGIC("\x1f\x8b"), "compressed with gzip", "unpacks"},
+        {0, MAGIC("\3757zXZ"), "compressed with xz", "unpacks"},
+        {0, MAGIC("\x28\xb5\x2f\xfd"), "compressed with zstd", "unpacks"},
+        {0, MAGIC("\x50\x2a\x4d\x18"), "compressed with zstd", "unpacks"},
+        {0, MAGIC("BZh"), "compressed with bzip2", "unpacks"},
+        {0, MAGIC("PK\3\4"), "a zip archive", "unpacks"},
+        {257, MAGIC("ustar"), "a tar archive or an OVA", "unpacks"},
+        {0, MAGIC("\x04\x22\x4d\x18"), "compressed with lz4; unpack it first", NULL},
+        {0, MAGIC("7z\xbc\xaf\x27\x1c"), "a 7z archive; unpack it first", NULL},
+        {0, MAGIC("Rar!\x1a\x07"), "a RAR archive; unpack it first", NULL},
     };
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
-        if (has_at(header, table[i].at, table[i].magic, table[i].size))
+        if (has_at(header, table[i].at, table[i].magic, table[i].size)) {
+            *remedy = table[i].remedy;
             return table[i].name;
+        }
     }
     return text_kind(header);
 }
 
 enum ppn_error image_inspect_kind(struct ppn_slice header, struct ppn_failure *failure)
 {
-    const char *name = is_qcow2(header) ? NULL : foreign(header);
+    const char *remedy = NULL, *name = is_qcow2(header) ? NULL : foreign(header, &remedy);
     if (name == NULL)
         return PPN_OK;
+    if (remedy != NULL)
+        return ppn_fail_with(failure, PPN_ERROR_INVALID, PPN_NEXT(CONVERT_IMAGE),
+                             "this is not a qcow2 or raw disk: it is %s; {next} %s it", name,
+                             remedy);
     return ppn_fail(failure, PPN_ERROR_INVALID, "this is not a qcow2 or raw disk: it is %s", name);
 }
 

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/step.h"
+
 enum {
     BLOCK = 2048,
     FIRST_DESCRIPTOR = 16 * BLOCK,
@@ -167,7 +169,7 @@ enum ppn_error image_iso_firmware(const struct image_reader *iso, enum ppn_firmw
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the ISO boots only on another kind of CPU; take the one for x86-64, also "
                         "named amd64 or x64");
-    return ppn_fail(failure, PPN_ERROR_INVALID,
-                    "the ISO's boot catalog is damaged or empty; download it again. With "
-                    "--no-boot-check it is added anyway");
+    return ppn_fail_with(failure, PPN_ERROR_INVALID, PPN_CAUSE(CANNOT_BOOT),
+                         "the ISO's boot catalog is damaged or empty; download it again. With "
+                         "--no-boot-check it is added anyway");
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/disk.h"
+#include "base/step.h"
 #include "os/os_delete.h"
 #include "os/os_file.h"
 #include "os/os_sha256.h"
@@ -45,10 +46,11 @@ enum ppn_error image_check_space(const char *directory, uint64_t needed,
     if (error != PPN_OK ||
         ppn_disk_spare(space.total_bytes, space.free_bytes + os_delete_pending_bytes()) >= needed)
         return error;
-    return ppn_fail(failure, PPN_ERROR_NO_SPACE,
-                    "the image's data do not fit: %s is down to %" PRIu64 " MiB free, and %" PRIu64
-                    " MiB stay in reserve for running VMs; make room, see ppn image ls",
-                    directory, space.free_bytes >> 20, ppn_disk_reserve(space.total_bytes) >> 20);
+    return ppn_fail_with(
+        failure, PPN_ERROR_NO_SPACE, PPN_NEXT(LIST_IMAGES),
+        "the image's data do not fit: %s is down to %" PRIu64 " MiB free, and %" PRIu64
+        " MiB stay in reserve for running VMs; make room, see {next}",
+        directory, space.free_bytes >> 20, ppn_disk_reserve(space.total_bytes) >> 20);
 }
 
 static void free_pieces(struct piece *piece)

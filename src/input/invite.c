@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "input/invite.h"
 
+#include "base/step.h"
 #include "input/text.h"
 
 static const char prefix[] = "ppn1-";
@@ -55,6 +56,6 @@ enum ppn_error input_invite(struct ppn_slice text, input_invite_check *check,
     if (first != PPN_OK)
         return first;
     *line = 0;
-    return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
-                    "holds no invite; save in it what \"ppn invite\" printed, from %s on", prefix);
+    return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(INVITE),
+                         "holds no invite; save in it what \"{next}\" printed, from %s on", prefix);
 }

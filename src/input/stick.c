@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "input/address.h"
 #include "input/name.h"
 #include "input/setting.h"
@@ -38,7 +39,9 @@ static bool is_key(const char *value)
 
 static enum ppn_error check_key(char *value, struct ppn_failure *failure)
 {
-    return is_key(value) ? PPN_OK : REFUSE("give the 64 digits that \"ppn key\" prints");
+    return is_key(value) ? PPN_OK
+                         : ppn_fail_with(failure, PPN_ERROR_INVALID, PPN_NEXT(SHOW_ADMIN_KEY),
+                                         "give the 64 digits that \"{next}\" prints");
 }
 
 static enum ppn_error check_keyboard(char *value, struct ppn_failure *failure)

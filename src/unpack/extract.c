@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include <zlib.h>
 
+#include "base/step.h"
 #include "unpack/unpack.h"
 
 enum {
@@ -144,10 +145,9 @@ static void check_entry(struct job *job, struct archive_entry *entry)
     if (strcmp(path, UNPACK_XVA_FIRST) == 0)
         (void)ppn_fail(&job->failure, PPN_ERROR_UNSUPPORTED, UNPACK_XVA_REFUSAL);
     else if (strcmp(path, "./etc/vzdump/pct.conf") == 0)
-        (void)ppn_fail(
-            &job->failure, PPN_ERROR_UNSUPPORTED,
-            "it is the backup of a Proxmox container, which has files but no disk and no "
-            "kernel; make a VM with ppn run, and copy the files into it");
+        (void)ppn_fail_with(&job->failure, PPN_ERROR_UNSUPPORTED, PPN_NEXT(RUN),
+                            "it is the backup of a Proxmox container, which has files but no disk "
+                            "and no kernel; make a VM with {next}, and copy the files into it");
     else if (archive_entry_is_encrypted(entry))
         fault = "is encrypted";
     else if (strlen(path) > UNPACK_NAME_MAX)

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/advice_json.h"
 #include "base/features.h"
 #include "node/api/survey.h"
 #include "upgrade/record_json.h"
@@ -77,6 +78,7 @@ static bool on_answer(void *context, const struct ppn_node_id *member, json_t *a
         upgrade_text_copy(progress->text, state);
         (void)ppn_text_copy(progress->state, sizeof(progress->state), progress->text);
         upgrade_text_copy(progress->text, text);
+        progress->advice = ppn_advice_read(answer);
         progress->approval = (uint64_t)approval;
         progress->file_bytes = (uint64_t)bytes;
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "encryption/keys/sealing.h"
 #include "upgrade/upgrade_state.h"
 
@@ -80,13 +81,13 @@ enum ppn_error upgrade_policy_add(struct node_upgrade *upgrade, struct attest_po
     if (index_of(policy, hash->bytes) < policy->release_count)
         return PPN_OK;
     if (!admission_release_is(&upgrade->approved, hash))
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
-                        "the pool is not upgrading to that release; first give it the file: ppn "
-                        "upgrade FILE");
+        return ppn_fail_with(
+            failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(UPGRADE_TO),
+            "the pool is not upgrading to that release; first give it the file: {next}");
     if (facts == NULL || !is_same(&facts->release.hash, hash->bytes))
-        return ppn_fail(failure, PPN_ERROR_BUSY,
-                        "%s does not have the file yet; see ppn upgrade, and try again",
-                        upgrade->flows->pool->name);
+        return ppn_fail_with(failure, PPN_ERROR_BUSY, PPN_NEXT(UPGRADE),
+                             "%s does not have the file yet; see {next}, and try again",
+                             upgrade->flows->pool->name);
     const struct attest_release release = {facts->release.hash, facts->release.uki,
                                            facts->release.kernel};
     if (ppn_hash_is_zero(&release.uki) || ppn_hash_is_zero(&release.kernel))
@@ -97,9 +98,9 @@ enum ppn_error upgrade_policy_add(struct node_upgrade *upgrade, struct attest_po
             remove_at(policy, i);
     }
     if (attest_approve(policy, &release) != PPN_OK)
-        return ppn_fail(failure, PPN_ERROR_FULL,
-                        "sealed machines take at most %d releases; withdraw one: ppn sealing",
-                        ATTEST_RELEASES_MAX);
+        return ppn_fail_with(failure, PPN_ERROR_FULL, PPN_NEXT(SHOW_SEALING),
+                             "sealed machines take at most %d releases; withdraw one: {next}",
+                             ATTEST_RELEASES_MAX);
     return PPN_OK;
 }
 

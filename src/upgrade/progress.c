@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "encryption/keys/sealing.h"
 #include "node/api/action.h"
 #include "upgrade/record_json.h"
@@ -27,6 +28,7 @@ static void say(struct upgrade_progress *progress, const char *state, const char
 {
     (void)ppn_text_copy(progress->state, sizeof(progress->state), state);
     upgrade_text_copy(progress->text, text);
+    progress->advice = (struct ppn_advice){0};
 }
 
 static void describe_wait(const struct node_upgrade *upgrade, struct upgrade_progress *progress)
@@ -53,10 +55,13 @@ static bool describe_preparation(const struct node_upgrade *upgrade,
     }
     if (facts != NULL && !upgrade_policy_allows(upgrade, &facts->release.hash)) {
         say(progress, "unapproved",
-            node_sealing_lost(upgrade->flows->keys)
-                ? "was sealed, and takes no release until it is sealed or installed again"
-                : "is sealed, and waits for the owner: if you know the release, approve it on a "
-                  "trusted device, or with ppn sealing approve SHA256");
+            "was sealed, and takes no release until it is sealed or installed again");
+        if (node_sealing_lost(upgrade->flows->keys))
+            return false;
+        progress->advice = PPN_NEXT(APPROVE_RELEASE);
+        ppn_advise(progress->text, sizeof(progress->text), &progress->advice,
+                   "is sealed, and waits for the owner: if you know the release, approve it on a "
+                   "trusted device, or with {next}");
         return false;
     }
     if (error != NULL) {
@@ -114,10 +119,10 @@ static void answer_member(const struct node_call *call)
     if (api_request_parameter(call->request, "wake") != NULL)
         upgrade_members_wake(upgrade);
     release_file_offer(&upgrade->file, &call->asker);
-    api_reply_json(call->request,
-                   json_pack("{so ss ss sI sI}", "record", upgrade_record_json(&upgrade->record),
-                             "state", own.state, "text", own.text, "approval",
-                             (json_int_t)own.approval, "file_bytes", (json_int_t)own.file_bytes));
+    json_t *answer = json_pack("{so ss ss sI sI}", "record", upgrade_record_json(&upgrade->record),
+                               "state", own.state, "text", own.text, "approval",
+                               (json_int_t)own.approval, "file_bytes", (json_int_t)own.file_bytes);
+    api_reply_json(call->request, ppn_advice_add(answer, &own.advice));
 }
 
 const struct node_action node_action_host_upgrade = {.no_vm = true, .run = answer_member};
@@ -154,10 +159,10 @@ static json_t *nodes_json(const struct node_upgrade *upgrade)
             continue;
         member_progress(upgrade, &member.id, &profile, &progress);
         ppn_hex(profile.os_release.bytes, PPN_IMAGE_TAG_SIZE, release);
-        (void)json_array_append_new(
-            nodes, json_pack("{ss ss sI ss ss}", "name", member.name, "release", release,
-                             "packages_unix_ms", (json_int_t)profile.os_packages_day * 86400000,
-                             "state", progress.state, "text", progress.text));
+        json_t *row = json_pack("{ss ss sI ss ss}", "name", member.name, "release", release,
+                                "packages_unix_ms", (json_int_t)profile.os_packages_day * 86400000,
+                                "state", progress.state, "text", progress.text);
+        (void)json_array_append_new(nodes, ppn_advice_add(row, &progress.advice));
     }
     return nodes;
 }

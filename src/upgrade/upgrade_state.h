@@ -13,6 +13,7 @@
 struct upgrade_progress {
     char state[16];
     char text[UPGRADE_CAUSE_MAX + 1];
+    struct ppn_advice advice;
     uint64_t approval;
     uint64_t file_bytes; /* of the release that it can pass on; 0: none */
 };

@@ -97,7 +97,7 @@ const char *wg_address_advice(const struct wg_device_config *config,
     if (!wg_tool_mentions(result, WG_PORT_TAKEN))
         return "see whether other software manages this interface";
     snprintf(text, sizeof(text),
-             "UDP port %u is taken, perhaps by another WireGuard (sudo wg): free it, or write "
+             "UDP port %u is taken, perhaps by another WireGuard: free it, or write "
              "listen = PORT into /etc/ppn/ppn-node.conf",
              config->listen_port);
     return text;

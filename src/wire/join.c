@@ -28,7 +28,7 @@ static uint32_t field_count(enum wire_join_kind kind)
 {
     switch (kind) {
     case WIRE_JOIN_STATUS:
-        return 7;
+        return 8;
     case WIRE_JOIN_KEEPALIVE:
     case WIRE_JOIN_DONE:
     case WIRE_JOIN_ADMIN:
@@ -50,6 +50,8 @@ static void status_fields(struct wire_codec *c, struct wire_join_status *status)
     wire_u32(c, &status->position);
     wire_enum(c, &status->error, PPN_ERROR_COUNT - 1, PPN_ERROR_REFUSED);
     wire_str(c, &status->reason, WIRE_JOIN_REASON_MAX);
+    if (wire_more(c))
+        wire_name(c, status->action, true);
 }
 
 static void message_fields(struct wire_codec *c, struct wire_join_message *message)

@@ -56,6 +56,7 @@ struct wire_join_status {
     uint32_t position;                   /* PENDING: 1 is next; 0 unknown */
     enum ppn_error error;                /* DENIED: the error code */
     struct ppn_slice reason;             /* DENIED: the reason as printable text */
+    char action[PPN_NAME_MAX + 1];       /* DENIED: the name of the step in that text, or "" */
 };
 
 /* Where a member was last seen, so that the joiner's WireGuard can reach it. Keys come from the

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 #include "input/secret.h"
 #include "input/text.h"
 
@@ -63,7 +64,8 @@ static enum ppn_error peek(const char *path, const char *text, bool *locked,
     if (error == PPN_ERROR_VERSION)
         return ppn_fail(failure, error, "%s was written by a newer ppn; use that one", path);
     if (error != PPN_OK)
-        return ppn_fail(failure, error, "%s is not an admin key; make one: ppn key new FILE", path);
+        return ppn_fail_with(failure, error, PPN_NEXT(NEW_ADMIN_KEY),
+                             "%s is not an admin key; make one: {next}", path);
     return PPN_OK;
 }
 

@@ -2,6 +2,7 @@
 #include "admission/admin/admin_log.h"
 
 #include "base/assert.h"
+#include "base/step.h"
 
 static enum ppn_error add_all(struct admission *log, struct ppn_slice left, struct ppn_wall now,
                               struct ppn_failure *failure)
@@ -57,5 +58,6 @@ enum ppn_error admin_log_add(struct admission *log, struct ppn_wall now, struct 
     case ADMISSION_REFUSED:
         break;
     }
-    return ppn_fail(failure, why.code != PPN_OK ? why.code : PPN_ERROR_REFUSED, "%s", why.text);
+    return ppn_fail_with(failure, why.code != PPN_OK ? why.code : PPN_ERROR_REFUSED, why.advice,
+                         "%s", why.text);
 }

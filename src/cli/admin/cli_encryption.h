@@ -21,8 +21,6 @@ int cli_encryption_rotate(struct cli *cli, bool yes);
 json_t *cli_encryption_await(struct cli *cli, json_t *state,
                              bool (*settled)(const json_t *state, const char *who),
                              const char *who);
-/* Prints the error, and returns its exit code. */
-int cli_encryption_refuse(const struct cli *cli, const char *why);
 /* Reads the hashes of the log's recovery keys that count now. Returns an exit code. */
 int cli_encryption_recovery_hashes(struct cli *cli,
                                    struct ppn_hash hashes[static ADMISSION_RECOVERY_MAX],
@@ -40,10 +38,11 @@ void cli_encryption_joined(struct cli *cli, const char *who);
 
 void cli_encryption_print(const struct cli *cli, const json_t *state);
 /* What is left of the keys from before a rotation. */
-void cli_encryption_print_rotation(const json_t *state);
+void cli_encryption_print_rotation(const struct cli *cli, const json_t *state);
 /* Prints only those parts of the state that the owner should act on. */
-void cli_encryption_warn(const json_t *state, FILE *out);
-void cli_encryption_warn_of(const json_t *state, const json_t *node, FILE *out);
+void cli_encryption_warn(const struct cli *cli, const json_t *state, FILE *out);
+void cli_encryption_warn_of(const struct cli *cli, const json_t *state, const json_t *node,
+                            FILE *out);
 
 /* Explains what revoking `who` means for keys. `state` is from before that, and may be NULL. */
-void cli_encryption_revoked(const json_t *state, const char *who, FILE *out);
+void cli_encryption_revoked(const struct cli *cli, const json_t *state, const char *who, FILE *out);

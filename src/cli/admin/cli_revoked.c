@@ -38,7 +38,7 @@ int cli_revoked_after(struct cli *cli, struct cli_revoked *revoked, int code, co
                       bool may_ask)
 {
     if (code == CLI_OK)
-        cli_encryption_revoked(revoked->keys, revoked->who, stderr);
+        cli_encryption_revoked(cli, revoked->keys, revoked->who, stderr);
     json_decref(revoked->keys);
     /* A revocation that timed out may be in the log, so its ports are named, but not changed. */
     if (code != CLI_OK) {

@@ -8,6 +8,7 @@
 
 #include "admission/paper.h"
 #include "base/name.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
@@ -288,18 +289,17 @@ static const struct admission_admin *find_admin(struct cli *cli, const struct ad
         bool same = is_key ? admission_key_equal(&admin->key, &key)
                            : strcmp(admin_name(admin), who) == 0 || strcmp(print, who) == 0;
         if (same && found != NULL && found->live && admin->live) {
-            (void)fprintf(stderr,
-                          "ppn admin: several admins are called %s; name one by its "
-                          "fingerprint: ppn admins\n",
-                          who);
+            (void)cli_fail(cli, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_ADMINS),
+                           "several admins are called %s; name one by its fingerprint: {next}",
+                           who);
             return NULL;
         }
         if (same && (found == NULL || admin->live))
             found = admin;
     }
     if (found == NULL)
-        (void)fprintf(stderr, "ppn %s: no admin is called %s; see ppn admins\n", cli->command->name,
-                      who);
+        (void)cli_fail(cli, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_ADMINS),
+                       "no admin is called %s; see {next}", who);
     return found;
 }
 

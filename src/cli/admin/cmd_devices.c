@@ -17,12 +17,13 @@
 #include "cli/admin/cli_device.h"
 #include "cli/admin/cli_people.h"
 #include "cli/admin/device_unlock.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_qr.h"
 #include "cli/common/cli_task.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
-#include "host/advice.h"
+#include "host/os_release.h"
 #include "input/text.h"
 
 /* Phones and laptops without PPN. Their private key is generated here and appears only in the
@@ -214,15 +215,15 @@ static int find_place(struct cli *cli, const struct asked *asked, struct place *
         has_endpoint = true;
     }
     if (node == NULL && asked->via != NULL) {
-        (void)fprintf(stderr, "ppn device: no member is called %s; see ppn nodes\n", asked->via);
+        (void)cli_fail(cli, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_NODES),
+                       "no member is called %s; see {next}", asked->via);
         code = CLI_NOT_FOUND;
     } else if (node == NULL || !has_endpoint) {
-        (void)fprintf(stderr,
-                      "ppn device: %s public address, so no device could connect. Let your "
-                      "router pass UDP port 51820 to a machine of yours, and %s, with the "
-                      "router's public address or name\n",
-                      node == NULL ? "none of your machines has a" : "that machine has no",
-                      HOST_ADVICE(HOST_ADVICE_PLAIN, "run there: sudo ppn setup advertise=ADDRESS"));
+        (void)cli_fail(
+            cli, PPN_ERROR_UNREACHABLE, PPN_NEXT(ADVERTISE),
+            "%s public address, so no device could connect. Let your router pass UDP port 51820 to "
+            "a machine of yours, and use there: {next}, with the router's public address or name",
+            node == NULL ? "none of your machines has a" : "that machine has no");
         code = CLI_REFUSED;
     } else if (!cli_device_endpoint_valid(place->endpoint)) {
         code = refuse_endpoint(cli);
@@ -289,8 +290,9 @@ static void page_text(struct cli *cli, const struct admission *log, char text[st
     struct api_client_failure failure;
     char address[16], *answer = NULL;
     ipv4_text(admission_guest_range(log).address + 1, address);
-    bool taken = api_client_do(cli_api(cli), &call, &answer, &failure) == PPN_OK &&
-                 answer != NULL && strstr(answer, "http://pool.ppn") == NULL;
+    bool answered = api_client_do(cli_api(cli), &call, &answer, &failure) == PPN_OK;
+    json_auto_t *json = answered ? json_loads(answer, 0, NULL) : NULL;
+    bool taken = answered && strcmp(cli_text(json, "page"), "http://pool.ppn") != 0;
     (void)snprintf(text, PAGE_MAX, "http://%s", taken ? address : "pool.ppn");
     free(answer);
 }
@@ -367,9 +369,9 @@ static int hand_over(struct cli *cli, const struct asked *asked, const struct pl
 {
     size_t size = strlen(config);
     if (asked->file != NULL && write(file, config, size) != (ssize_t)size) {
-        (void)fprintf(
-            stderr, "ppn device: cannot write %s: %s. Remove the device again: ppn device rm %s\n",
-            asked->file, strerror(errno), asked->name);
+        (void)cli_fail(cli, PPN_ERROR_IO, PPN_NEXT(REMOVE_DEVICE, asked->name),
+                       "cannot write %s: %s. Remove the device again: {next}", asked->file,
+                       strerror(errno));
         return CLI_FAILED;
     }
     if (cli->json) {
@@ -379,10 +381,12 @@ static int hand_over(struct cli *cli, const struct asked *asked, const struct pl
             admission_may_name(place->page[0] != '\0' ? asked->may : ADMISSION_MAY_NOTHING), "page",
             place->page[0] != '\0' ? place->page : NULL));
     } else if (asked->file != NULL) {
-        (void)printf("%s connects through %s. Its settings, with its private key, are in %s: %s\n",
-                     asked->name, place->name, asked->file,
-                     HOST_ADVICE(HOST_ADVICE_PLAIN,
-                                 "bring the file there, delete it here, then: wg-quick up ./FILE"));
+        (void)printf(
+            "%s connects through %s. Its settings, with its private key, are in %s: %s\n",
+            asked->name, place->name, asked->file,
+            host_runs_os()
+                ? "import the file into the WireGuard app there, and delete it from the stick"
+                : "bring the file there, delete it here, then: wg-quick up ./FILE");
         check_file_name(asked->file);
     } else if (cli_qr_print(config, stdout)) {
         (void)printf("Scan this with the WireGuard app of %s. It is shown once and kept nowhere.\n",
@@ -449,10 +453,9 @@ static int prepare(struct cli *cli, const struct asked *asked, const struct admi
     struct admission_device_state known;
     const struct admission_member *member = admission_member_by_name(log, place->name);
     if (find_device(log, asked->name, &known) != CLI_NOT_FOUND) {
-        (void)fprintf(stderr,
-                      "ppn device: there is a device %s already. To replace it: ppn device rm %s, "
-                      "then add it again\n",
-                      asked->name, asked->name);
+        (void)cli_fail(cli, PPN_ERROR_EXISTS, PPN_NEXT(REMOVE_DEVICE, asked->name),
+                       "there is a device %s already. To replace it: {next}, then add it again",
+                       asked->name);
         return CLI_REFUSED;
     }
     if (member == NULL && !place->vpn)
@@ -499,9 +502,10 @@ static int add_right(struct cli *cli, const struct asked *asked, struct cli_admi
     if (code == CLI_OK)
         page_text(cli, admin->log, place->page);
     else
-        (void)fprintf(stderr,
-                      "%s has no right yet. Once ppn devices lists it: ppn device may %s %s\n",
-                      asked->name, asked->name, admission_may_name(asked->may));
+        cli_advise(cli, stderr,
+                   PPN_NEXT_OR(PPN_STEP(LIST_DEVICES),
+                               PPN_STEP(DEVICE_RIGHT, asked->name, admission_may_name(asked->may))),
+                   "%s has no right yet. Once {next} lists it: {other}", asked->name);
     return code;
 }
 
@@ -560,17 +564,16 @@ static int add(struct cli *cli, const struct asked *asked)
 
 /* ---- may, unlock, block, rm ---- */
 
-static int named_device(const struct admission *log, const char *who,
+static int named_device(const struct cli *cli, const struct admission *log, const char *who,
                         struct admission_device_state *found)
 {
     int code = find_device(log, who, found);
-    if (code != CLI_OK)
-        (void)fprintf(stderr,
-                      code == CLI_NOT_FOUND
-                          ? "ppn device: there is no device %s; see ppn devices\n"
-                          : "ppn device: several devices are called %s; name one by its id: "
-                            "ppn devices\n",
-                      who);
+    if (code == CLI_NOT_FOUND)
+        (void)cli_fail(cli, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_DEVICES),
+                       "there is no device %s; see {next}", who);
+    else if (code != CLI_OK)
+        (void)cli_fail(cli, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_DEVICES),
+                       "several devices are called %s; name one by its id: {next}", who);
     return code;
 }
 
@@ -579,7 +582,7 @@ static int open_device(struct cli *cli, const struct asked *asked, struct cli_ad
                        struct admission_device_state *found)
 {
     int code = cli_admin_open(cli, &asked->keys, admin);
-    return code == CLI_OK ? named_device(admin->log, asked->name, found) : code;
+    return code == CLI_OK ? named_device(cli, admin->log, asked->name, found) : code;
 }
 
 static int unlock(struct cli *cli, const struct asked *asked)
@@ -589,7 +592,7 @@ static int unlock(struct cli *cli, const struct asked *asked)
     char id[PPN_HEX_MAX];
     int code = cli_admin_open_log(cli, &admin);
     if (code == CLI_OK)
-        code = named_device(admin.log, asked->name, &found);
+        code = named_device(cli, admin.log, asked->name, &found);
     cli_admin_close(&admin);
     /* A thief with the admin key can remove a device, and give its name to his own. */
     if (code == CLI_OK)
@@ -615,7 +618,7 @@ static int block(struct cli *cli, const struct asked *asked)
     char id[PPN_HEX_MAX], target[API_TARGET_MAX];
     int code = cli_admin_open_log(cli, &admin);
     if (code == CLI_OK)
-        code = named_device(admin.log, asked->name, &found);
+        code = named_device(cli, admin.log, asked->name, &found);
     cli_admin_close(&admin);
     if (code != CLI_OK)
         return code;
@@ -623,9 +626,10 @@ static int block(struct cli *cli, const struct asked *asked)
     (void)snprintf(target, sizeof(target), "/v1/devices/%s/block", id);
     code = cli_simple(cli, API_POST, target, NULL, NULL);
     if (code == CLI_OK && !cli->json)
-        (void)printf("%s is blocked on each machine that hears this one. Remove it too, where the "
-                     "admin key is: ppn device rm %s\n",
-                     found.device.name, found.device.name);
+        cli_advise(cli, stdout, PPN_NEXT(REMOVE_DEVICE, found.device.name),
+                   "%s is blocked on each machine that hears this one. Remove it too, where the "
+                   "admin key is: {next}",
+                   found.device.name);
     return code;
 }
 
@@ -636,13 +640,12 @@ static int set_right(struct cli *cli, const struct asked *asked)
     bool locked = false;
     int code = open_device(cli, asked, &admin, &found);
     if (code == CLI_OK && found.person != 0) {
-        (void)fprintf(stderr,
-                      "ppn device: %s has the rights of its person; see ppn person change\n",
-                      asked->name);
+        (void)cli_fail(cli, PPN_ERROR_CONFLICT, PPN_NEXT(CHANGE_PERSON),
+                       "%s has the rights of its person; see {next}", asked->name);
         code = CLI_REFUSED;
     } else if (code == CLI_OK && !found.live) {
-        (void)fprintf(stderr, "ppn device: %s is not in force; ppn devices says why\n",
-                      asked->name);
+        (void)cli_fail(cli, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_DEVICES),
+                       "%s is not in force; {next} says why", asked->name);
         code = CLI_REFUSED;
     }
     if (code == CLI_OK)
@@ -855,9 +858,9 @@ static void print_devices(struct cli *cli, const struct admission *log)
     cli_table_print(cli, &table, stdout);
     (void)fflush(stdout);
     if (tied && admission_member_count(log) > 1)
-        (void)fprintf(stderr, "A device with a machine under VIA stops when that is off. To change "
-                              "that: ppn vpn on, add it again under a new name, and then remove the "
-                              "old one\n");
+        cli_advise(cli, stderr, PPN_NEXT(VPN_ON),
+                   "A device with a machine under VIA stops when that is off. To change that: "
+                   "{next}, add it again under a new name, and then remove the old one");
 }
 
 static int cmd_devices(struct cli *cli)

@@ -5,11 +5,12 @@
 
 #include "cli/admin/cli_encryption.h"
 #include "cli/admin/device_unlock.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_phrase.h"
 #include "encryption/keys/core/keys_view.h"
-#include "host/advice.h"
+#include "host/os_release.h"
 
 enum { SECONDS_A_MINUTE = 60 };
 
@@ -32,15 +33,15 @@ void cli_encryption_joined(struct cli *cli, const char *who)
     json_auto_t *state =
         cli_encryption_await(cli, cli_encryption_state(cli), key_status_is_known, who);
     if (cli_flag(state, "on") && cli_flag(find_node(state, who), "known"))
-        cli_encryption_warn_of(state, find_node(state, who), stderr);
+        cli_encryption_warn_of(cli, state, find_node(state, who), stderr);
 }
 
 static int check_not_rented(struct cli *cli, const json_t *state)
 {
     if (strcmp(cli_text(cli_encryption_self(state), "opens"), "rented") == 0)
-        return cli_encryption_refuse(
-            cli, "this machine is rented: its provider could read the words, and with "
-                 "them every VM. Type them on a machine of your own");
+        return cli_fail(cli, PPN_ERROR_REFUSED, CLI_NO_ADVICE,
+                        "this machine is rented: its provider could read the words, and with "
+                        "them every VM. Type them on a machine of your own");
     return CLI_OK;
 }
 
@@ -56,9 +57,9 @@ static int take_phrase(struct cli *cli, bool new_phrase, struct cli_phrase *phra
         return code;
     if (new_phrase || count == 0)
         return cli_phrase_new(cli, phrase);
-    (void)fputs("The recovery key that was shown when this pool was founded will also open its "
-                "disks.\nIf you do not have it on paper: ppn encryption on --new-paper\n",
-                stderr);
+    cli_advise(cli, stderr, PPN_NEXT(ENCRYPTION_NEW_PAPER),
+               "The recovery key that was shown when this pool was founded will also open its "
+               "disks.\nIf you do not have it on paper: {next}");
     code = cli_phrase_ask(cli, phrase);
     if (code != CLI_OK)
         return code;
@@ -66,9 +67,9 @@ static int take_phrase(struct cli *cli, bool new_phrase, struct cli_phrase *phra
     for (uint32_t i = 0; i < count; i++)
         if (memcmp(&hash, &hashes[i], sizeof(hash)) == 0)
             return CLI_OK;
-    return cli_encryption_refuse(
-        cli, "these words are not the recovery key of this pool; nothing was changed. If "
-             "that paper is gone: ppn encryption on --new-paper");
+    return cli_fail(cli, PPN_ERROR_REFUSED, PPN_NEXT(ENCRYPTION_NEW_PAPER),
+                    "these words are not the recovery key of this pool; nothing was changed. If "
+                    "that paper is gone: {next}");
 }
 
 static int create_pool_key(struct cli *cli, const json_t *state, bool by_default, bool new_phrase,
@@ -76,14 +77,15 @@ static int create_pool_key(struct cli *cli, const json_t *state, bool by_default
 {
     struct cli_phrase phrase = {0};
     if (cli_encryption_self(state) == NULL)
-        return cli_encryption_refuse(cli, "this machine is in no pool yet; see ppn status");
+        return cli_fail(cli, PPN_ERROR_REFUSED, PPN_NEXT(STATUS),
+                        "this machine is in no pool yet; see {next}");
     int code = check_not_rented(cli, state);
     /* A second key would split the pool, and would open none of its disks. */
     if (code == CLI_OK && !new_phrase && cli_encryption_other_key(state) != NULL)
-        return cli_encryption_refuse(
-            cli, "another member says that this pool has a key already. Type its paper "
-                 "here: ppn unlock --paper. Only if the pool never had one: ppn "
-                 "encryption on --new-paper");
+        return cli_fail(cli, PPN_ERROR_REFUSED,
+                        PPN_NEXT_OR(PPN_STEP(UNLOCK_PAPER), PPN_STEP(ENCRYPTION_NEW_PAPER)),
+                        "another member says that this pool has a key already. Type its paper "
+                        "here: {next}. Only if the pool never had one: {other}");
     (void)sodium_mlock(&phrase, sizeof(phrase));
     if (code == CLI_OK)
         code = take_phrase(cli, new_phrase, &phrase);
@@ -107,23 +109,24 @@ int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase)
     if (!cli_flag(state, "on"))
         code = create_pool_key(cli, state, by_default, new_phrase, &answer);
     else if (new_phrase)
-        code = cli_encryption_refuse(
-            cli, "this pool has its key already. For a new paper: ppn encryption rotate");
+        code = cli_fail(cli, PPN_ERROR_REFUSED, PPN_NEXT(ROTATE_KEY),
+                        "this pool has its key already. For a new paper: {next}");
     else
         code = cli_simple(cli, API_POST, "/v1/encryption", json_pack("{sb}", "default", by_default),
                           &answer);
     if (answer != NULL && !cli_flag(state, "on"))
         cli_devices_unlock_or_warn(cli);
     if (answer != NULL && !cli->json) {
-        (void)printf("Encryption is on. %s\n",
-                     HOST_ADVICE(HOST_ADVICE_PLAIN,
-                                 by_default
-                                     ? "New VMs are encrypted, unless you say --no-encrypt."
-                                     : "A new VM is encrypted if you say: ppn run --encrypt"));
+        if (!by_default)
+            cli_advise(cli, stdout, PPN_NEXT(RUN_ENCRYPTED),
+                       "Encryption is on. A new VM is encrypted if you say: {next}");
+        else
+            (void)printf("Encryption is on. New VMs are encrypted, unless you %s.\n",
+                         host_runs_os() ? "choose otherwise" : "say --no-encrypt");
         if (cli_number(answer, "plain_vms", 0) > 0)
-            (void)puts(HOST_ADVICE(HOST_ADVICE_PLAIN,
-                                   "The VMs that you have stay readable until: ppn encrypt VM"));
-        cli_encryption_warn(answer, stdout);
+            cli_advise(cli, stdout, PPN_NEXT(ENCRYPT),
+                       "The VMs that you have stay readable until: {next}");
+        cli_encryption_warn(cli, answer, stdout);
     }
     return code;
 }
@@ -244,12 +247,11 @@ static int unlock_with_phrase(struct cli *cli, const json_t *state, const char *
     if (answer != NULL && cli->json)
         cli_print_json(json_incref(answer));
     else if (answer != NULL)
-        (void)printf(
-            "%s\nIt forgets the paper in %lld min.\n",
-            own ? "This machine is unlocked. VMs that wait for their key start; see ppn ps."
-                : "These words are not the key of this pool. They open only VMs, exports "
-                  "and backups\nof the pool, or of the time, that they were made for.",
-            (long long)((held_s + SECONDS_A_MINUTE - 1) / SECONDS_A_MINUTE));
+        (void)printf("%s\nIt forgets the paper in %lld min.\n",
+                     own ? "This machine is unlocked. VMs that wait for their key start."
+                         : "These words are not the key of this pool. They open only VMs, exports "
+                           "and backups\nof the pool, or of the time, that they were made for.",
+                     (long long)((held_s + SECONDS_A_MINUTE - 1) / SECONDS_A_MINUTE));
     return code;
 }
 
@@ -260,9 +262,10 @@ static int unlock_node(struct cli *cli, const char *who)
         return cli_usage(cli, "give the name of a node");
     int code = cli_simple(cli, API_POST, target, NULL, NULL);
     if (code == CLI_OK && !cli->json)
-        (void)printf("%s is at home where it is now. Its VMs that wait for their key start; see "
-                     "ppn ps.\n",
-                     who);
+        cli_advise(
+            cli, stdout, PPN_NEXT(LIST_VMS),
+            "%s is at home where it is now. Its VMs that wait for their key start; see {next}.",
+            who);
     return code;
 }
 
@@ -277,7 +280,8 @@ static int unlock_disk(struct cli *cli, const char *who, const char *words)
     if (code == CLI_OK && !cli->json && words != NULL)
         (void)printf("%s gets the key of its disk in a few seconds, and restarts.\n", who);
     else if (code == CLI_OK && !cli->json)
-        (void)printf("Refused. It may ask again; if it was stolen: ppn revoke %s\n", who);
+        cli_advise(cli, stdout, PPN_NEXT(REVOKE, who),
+                   "Refused. It may ask again; if it was stolen: {next}");
     return code;
 }
 
@@ -295,7 +299,7 @@ static int run_unlock(struct cli *cli)
     if (state != NULL && given.phrase) {
         code = unlock_with_phrase(cli, state, who);
     } else if (state != NULL) {
-        cli_encryption_warn(state, stderr);
+        cli_encryption_warn(cli, state, stderr);
         code = cli_usage(cli, "name the machine that is away, or say --paper for this one");
     }
     return cli_finish(code);

@@ -4,6 +4,7 @@
 
 #include "admission/explain.h"
 #include "base/name.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 
@@ -194,7 +195,8 @@ static bool meant(const struct shown *shown, const char *who)
            (strlen(who) >= 8 && strncmp(entry, who, strlen(who)) == 0);
 }
 
-static int find(const struct admission *log, const char *who, struct shown *found)
+static int find(const struct cli *cli, const struct admission *log, const char *who,
+                struct shown *found)
 {
     static struct shown shown;
     uint32_t count = 0;
@@ -206,10 +208,9 @@ static int find(const struct admission *log, const char *who, struct shown *foun
     }
     if (count == 1)
         return CLI_OK;
-    (void)fprintf(stderr,
-                  count == 0 ? "ppn revoke: there is no invite %s; see ppn invites\n"
-                             : "ppn revoke: several invites begin with %s; see ppn invites\n",
-                  who);
+    (void)cli_fail(cli, count == 0 ? PPN_ERROR_NOT_FOUND : PPN_ERROR_CONFLICT,
+                   PPN_NEXT(LIST_INVITES), "%s %s; see {next}",
+                   count == 0 ? "there is no invite" : "several invites begin with", who);
     return CLI_NOT_FOUND;
 }
 
@@ -225,8 +226,9 @@ static void tell(const struct cli *cli, const struct admission *log, const struc
         (void)printf("Invite %s is closed: nobody can join with it any more\n", found->id);
         json_array_foreach(names, index, name)
         {
-            (void)printf("%s joined with it and stays a member; ppn revoke %s removes it\n",
-                         json_string_value(name), json_string_value(name));
+            cli_advise(cli, stdout, PPN_NEXT(REVOKE, json_string_value(name)),
+                       "%s joined with it and stays a member; {next} removes it",
+                       json_string_value(name));
         }
     }
     json_decref(names);
@@ -242,7 +244,7 @@ int cli_close_invite(struct cli *cli, const struct cli_keys *keys, const char *w
         return cli_usage(cli, "--reason: at most %d bytes", ADMISSION_REASON_MAX);
     int code = cli_admin_open(cli, keys, &admin);
     if (code == CLI_OK)
-        code = find(admin.log, who, &found);
+        code = find(cli, admin.log, who, &found);
     if (code == CLI_OK && !found.state.open) {
         (void)fprintf(stderr, "ppn revoke: the invite %s lets nobody in: it is %s\n", found.id,
                       found.text);
@@ -284,10 +286,9 @@ int cli_close_invites_of(struct cli *cli, struct cli_admin *admin, const struct 
         if (now && code == CLI_OK)
             code = cli_admin_sign(cli, admin, &entry);
         if (!now || code != CLI_OK)
-            (void)fprintf(stderr,
-                          "Its invite %s still lets machines in. With a key that may revoke: ppn "
-                          "revoke --invite %s\n",
-                          shown.id, shown.id);
+            cli_advise(cli, stderr, PPN_NEXT(CLOSE_INVITE, shown.id),
+                       "Its invite %s still lets machines in. With a key that may revoke: {next}",
+                       shown.id);
         else if (!cli->json)
             (void)printf("Its invite %s is closed\n", shown.id);
     }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/admin/cli_people.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
@@ -168,10 +169,11 @@ static int remove_person(struct cli *cli, const struct cli_keys *keys, const cha
     if (json_array_size(json_object_get(person, "devices")) > 0)
         code = revoke_devices(cli, keys, cli_person_id(person));
     if (code != CLI_OK)
-        (void)fprintf(stderr,
-                      "ppn person: %s is removed, and reaches nothing. But ppn devices still "
-                      "lists the devices; remove each with the admin key: ppn device rm NAME\n",
-                      cli_text(person, "name"));
+        (void)cli_fail(cli, PPN_ERROR_UNAUTHORIZED,
+                       PPN_NEXT_OR(PPN_STEP(LIST_DEVICES), PPN_STEP(REMOVE_DEVICE)),
+                       "%s is removed, and reaches nothing. But {next} still lists the devices; "
+                       "remove each with the admin key: {other}",
+                       cli_text(person, "name"));
     else if (cli->json)
         cli_print_json(json_incref(answer));
     else

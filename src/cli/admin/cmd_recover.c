@@ -5,6 +5,7 @@
 #include "admission/admin/admin_key.h"
 #include "admission/paper.h"
 #include "cli/admin/cli_encryption.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_effects.h"
@@ -208,9 +209,9 @@ static void keep_paper(struct cli *cli)
 {
     json_auto_t *state = cli_encryption_state(cli);
     if (state == NULL || cli_flag(state, "on"))
-        (void)fputs("Keep the old paper if you have encrypted VMs: only ppn encryption rotate "
-                    "changes their key, and earlier backups keep theirs.\n",
-                    stderr);
+        cli_advise(cli, stderr, PPN_NEXT(ROTATE_KEY),
+                   "Keep the old paper if you have encrypted VMs: only {next} changes their key, "
+                   "and earlier backups keep theirs.");
 }
 
 static int cmd_recover(struct cli *cli)
@@ -235,10 +236,11 @@ static int cmd_recover(struct cli *cli)
         cli_ports_name(cli, ports);
     }
     if (code == CLI_OK && !cli->json)
-        (void)printf("The root key%s of this network %s new; the old keys are removed, and their "
-                     "entries that this node had not seen are invalid. See ppn admins\n",
-                     given.recover.root_count == 1 ? "" : "s",
-                     given.recover.root_count == 1 ? "is" : "are");
+        cli_advise(cli, stdout, PPN_NEXT(LIST_ADMINS),
+                   "The root key%s of this network %s new; the old keys are removed, and their "
+                   "entries that this node had not seen are invalid. See {next}",
+                   given.recover.root_count == 1 ? "" : "s",
+                   given.recover.root_count == 1 ? "is" : "are");
     if (code == CLI_OK)
         cli_name_open_invites(&admin);
     if (code == CLI_OK)

@@ -5,7 +5,9 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "cli/admin/cli_encryption.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/sign/cli_admin.h"
@@ -109,7 +111,7 @@ static bool has_all_keys(const json_t *state, const char *who)
     return true;
 }
 
-static void report(const json_t *state)
+static void report(const struct cli *cli, const json_t *state)
 {
     const json_t *nodes = json_object_get(state, "nodes");
     (void)fputs("The new paper is in force. These machines have its key:", stdout);
@@ -119,7 +121,7 @@ static void report(const json_t *state)
             (void)printf(" %s", cli_text(node, "name"));
     }
     (void)putchar('\n');
-    cli_encryption_print_rotation(state);
+    cli_encryption_print_rotation(cli, state);
     (void)puts("The old paper also opens the locked disk of a PPN OS machine, until that has run "
                "for ten minutes with the new key.");
 }
@@ -161,7 +163,9 @@ int cli_encryption_rotate(struct cli *cli, bool yes)
     if (state == NULL)
         return code;
     if (cli_text(state, "rotate_refusal")[0] != '\0')
-        code = cli_encryption_refuse(cli, cli_text(state, "rotate_refusal"));
+        code = cli_fail(cli, PPN_ERROR_REFUSED,
+                        ppn_advice_read(json_object_get(state, "rotate_refusal_advice")), "%s",
+                        cli_text(state, "rotate_refusal"));
     (void)sodium_mlock(&rotation, sizeof(rotation));
     if (code == CLI_OK)
         code = take_papers(cli, state, yes, &rotation);
@@ -172,7 +176,7 @@ int cli_encryption_rotate(struct cli *cli, bool yes)
         if (cli->json)
             cli_print_json(json_incref(later != NULL ? later : answer));
         else
-            report(later != NULL ? later : answer);
+            report(cli, later != NULL ? later : answer);
         json_decref(later);
         (void)fflush(stdout);
         code = offer_recovery(cli, &rotation);

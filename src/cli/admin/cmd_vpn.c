@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
-#include "host/advice.h"
 
 static void print_machines(const json_t *state)
 {
@@ -19,12 +19,12 @@ static void print_machines(const json_t *state)
                    : " (it takes two in that network to survive a failure)");
 }
 
-static void print_state(const json_t *state)
+static void print_state(const struct cli *cli, const json_t *state)
 {
     const char *address = cli_text(state, "address"), *router = cli_text(state, "router");
     if (!cli_flag(state, "on")) {
-        (void)puts(
-            "The VPN is off, so each device depends on one machine. To change that: ppn vpn on");
+        cli_advise(cli, stdout, PPN_NEXT(VPN_ON),
+                   "The VPN is off, so each device depends on one machine. To change that: {next}");
         return;
     }
     if (address[0] == '\0') {
@@ -32,17 +32,16 @@ static void print_state(const json_t *state)
             "The VPN is on. This machine is rented or may not operate, so it takes no part.");
         return;
     }
-    (void)puts(HOST_ADVICE(HOST_ADVICE_PLAIN, "The VPN is on, and ppn device add uses it."));
+    (void)puts("The VPN is on, and new devices use it.");
     (void)printf("endpoint  %s\naddress   %s\n", cli_text(state, "endpoint"), address);
     print_machines(state);
     (void)printf("Your router must give %s to nobody else", address);
     if (router[0] != '\0')
         (void)printf(", and must %s.\n", router);
     else
-        (void)puts(HOST_ADVICE(
-            HOST_ADVICE_PLAIN,
-            ".\nNew devices connect only in your office. For everywhere, name the router's "
-            "public address: ppn vpn on --endpoint HOST"));
+        cli_advise(cli, stdout, PPN_NEXT(VPN_ENDPOINT),
+                   ".\nNew devices connect only in your office. For everywhere, name the router's "
+                   "public address: {next}");
 }
 
 static int show(struct cli *cli)
@@ -50,7 +49,7 @@ static int show(struct cli *cli)
     json_auto_t *state = NULL;
     int code = cli_simple(cli, API_GET, "/v1/vpn", NULL, &state);
     if (state != NULL && !cli->json)
-        print_state(state);
+        print_state(cli, state);
     return code;
 }
 

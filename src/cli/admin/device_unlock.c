@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "cli/admin/cli_encryption.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
-#include "host/advice.h"
 
 /* The pauses between tries add up to the time that a change needs to reach the device's node. They
  * double, because each try adds a line to the history. */
@@ -42,10 +42,11 @@ bool cli_device_unlock_or_warn(struct cli *cli, const char *id, const char *name
     if (unknown)
         (void)fprintf(stderr, "If encryption is on, %s only looks for now.\n", name);
     else if (locked)
-        (void)fprintf(stderr, "%s only looks for now: %s.\n", name, failure.failure.text);
+        cli_advise(cli, stderr, failure.failure.advice, "%s only looks for now: %s.", name,
+                   failure.failure.text);
     if (unknown || locked)
-        (void)fprintf(stderr, "Later, on a machine at home: %s %s\n",
-                      HOST_ADVICE(HOST_ADVICE_PLAIN, "ppn device unlock"), name);
+        cli_advise(cli, stderr, PPN_NEXT(UNLOCK_DEVICE, name),
+                   "Later, on a machine at home: {next}");
     return !unknown && !locked;
 }
 

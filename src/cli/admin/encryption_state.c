@@ -6,7 +6,6 @@
 #include "cli/admin/cli_encryption.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
-#include "host/advice.h"
 
 enum { POLL_NS = 250000000 };
 enum { PATIENCE_MS = 16000 /* the pool learns a member's key status within this */ };
@@ -42,12 +41,6 @@ json_t *cli_encryption_await(struct cli *cli, json_t *state,
         state = cli_encryption_state(cli);
     }
     return state;
-}
-
-int cli_encryption_refuse(const struct cli *cli, const char *why)
-{
-    (void)fprintf(stderr, "ppn %s: %s\n", cli->command->name, HOST_ADVICE(HOST_ADVICE_PLAIN, why));
-    return CLI_REFUSED;
 }
 
 /* The hashes of the recovery keys that count now. */

@@ -4,21 +4,22 @@
 #include <time.h>
 
 #include "cli/admin/cli_encryption.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
-#include "host/advice.h"
 
 enum { LINE_MAX_BYTES = 640, SECONDS_A_MINUTE = 60, MS_A_SECOND = 1000 };
 
-__attribute__((format(printf, 2, 3))) static void say(FILE *out, const char *format, ...)
+__attribute__((format(printf, 4, 5))) static void
+say(const struct cli *cli, FILE *out, struct ppn_advice advice, const char *format, ...)
 {
     char line[LINE_MAX_BYTES];
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(line, sizeof(line), format, arguments);
+    ppn_vadvise(line, sizeof(line), &advice, format, arguments);
     va_end(arguments);
     cli_clean(line);
-    (void)fprintf(out, "%s\n", HOST_ADVICE(HOST_ADVICE_PLAIN, line));
+    cli_advise(cli, out, advice, "%s", line);
 }
 
 static const char *joined(const json_t *names, char text[static CLI_CELL_MAX])
@@ -77,64 +78,73 @@ const char *cli_encryption_other_key(const json_t *state)
     return another_with(state, "other_key");
 }
 
-static const char *way_to_a_helper(const json_t *state)
+static void warn_of_no_helper(const struct cli *cli, const json_t *state, const char *name,
+                              FILE *out)
 {
-    if (json_array_size(json_object_get(state, "helpers")) > 0)
-        return "Name one more helper: ppn encryption helpers NODE...";
-    if (json_array_size(json_object_get(state, "nodes")) > 1)
-        return "Another machine helps once it is on, upgraded and at home (ppn unlock NODE)";
-    return "A second machine ends that, also a rented one: sudo ppn enroll USER@HOST";
+    struct ppn_advice advice = PPN_NEXT_OR(PPN_STEP(UNLOCK_PAPER, name), PPN_STEP(ENROLL));
+    char way[PPN_FAILURE_TEXT_MAX];
+    if (json_array_size(json_object_get(state, "helpers")) > 0) {
+        advice.other = PPN_STEP(NAME_HELPERS);
+        ppn_advise(way, sizeof(way), &advice, "Name one more helper: {other}");
+    } else if (json_array_size(json_object_get(state, "nodes")) > 1) {
+        advice.other = PPN_STEP(UNLOCK);
+        ppn_advise(way, sizeof(way), &advice,
+                   "Another machine helps once it is on, upgraded and at home ({other})");
+    } else {
+        ppn_advise(way, sizeof(way), &advice,
+                   "A second machine ends that, also a rented one: {other}");
+    }
+    say(cli, out, advice,
+        "No other machine can help %s: after each reboot its encrypted VMs wait until you type the "
+        "paper there ({next}). %s",
+        name, way);
 }
 
-void cli_encryption_warn_of(const json_t *state, const json_t *node, FILE *out)
+void cli_encryption_warn_of(const struct cli *cli, const json_t *state, const json_t *node,
+                            FILE *out)
 {
     const char *name = cli_text(node, "name");
     if (cli_flag(node, "other_key"))
-        say(out,
+        say(cli, out, PPN_NEXT(UNLOCK_PAPER, name),
             "%s has the key of another paper, so it and this machine do not help each other. Type "
-            "the right paper on the one that is wrong: ppn unlock --paper. Keep both papers",
+            "the right paper on the one that is wrong: {next}. Keep both papers",
             name);
     else if (opens(node, "rented") && cli_flag(node, "away"))
-        say(out,
+        say(cli, out, PPN_NEXT(UNLOCK, name),
             "%s does not help: it is new, or at another address. If it is your server, on a "
-            "machine of your own: ppn unlock %s",
-            name, name);
+            "machine of your own: {next}",
+            name);
     else if (opens(node, "away"))
-        say(out,
+        say(cli, out, PPN_NEXT_OR(PPN_STEP(UNLOCK, name), PPN_STEP(REVOKE, name)),
             "%s is on another network than before. If it is in your hands, on another machine: "
-            "ppn unlock %s. If it was stolen: ppn revoke %s",
-            name, name, name);
+            "{next}. If it was stolen: {other}",
+            name);
     else if (opens(node, "old"))
-        say(out,
-            "%s has an older PPN: it helps nobody, and a ppn run there makes a VM that is not "
+        say(cli, out, PPN_NEXT(RUN),
+            "%s has an older PPN: it helps nobody, and a {next} there makes a VM that is not "
             "encrypted. Upgrade it",
             name);
     else if (opens(node, "swap"))
-        say(out,
-            "%s runs no encrypted VM, because its swap is not encrypted. There: sudo ppn setup "
-            "--swap encrypt",
-            name);
+        say(cli, out, PPN_NEXT(ENCRYPT_SWAP, name),
+            "%s runs no encrypted VM, because its swap is not encrypted. There: {next}", name);
     else if (opens(node, "paper") && cli_flag(node, "alive"))
-        say(out,
-            "No other machine can help %s: after each reboot its encrypted VMs wait until you type "
-            "the paper there (ppn unlock --paper). %s",
-            name, way_to_a_helper(state));
+        warn_of_no_helper(cli, state, name, out);
 }
 
-void cli_encryption_warn(const json_t *state, FILE *out)
+void cli_encryption_warn(const struct cli *cli, const json_t *state, FILE *out)
 {
     const json_t *nodes = json_object_get(state, "nodes");
     const json_t *waiting = json_object_get(state, "waiting");
     for (size_t i = 0; cli_flag(state, "on") && i < json_array_size(nodes); i++)
-        cli_encryption_warn_of(state, json_array_get(nodes, i), out);
+        cli_encryption_warn_of(cli, state, json_array_get(nodes, i), out);
     for (size_t i = 0; i < json_array_size(waiting); i++) {
         const json_t *vm = json_array_get(waiting, i);
-        say(out, "%s on %s: %s", cli_text(vm, "name"), cli_text(vm, "node"),
-            cli_text(vm, "reason"));
+        say(cli, out, CLI_NO_ADVICE, "%s on %s: %s", cli_text(vm, "name"), cli_text(vm, "node"),
+            CLI_ADVISED(cli, vm, "reason"));
     }
 }
 
-void cli_encryption_print_rotation(const json_t *state)
+void cli_encryption_print_rotation(const struct cli *cli, const json_t *state)
 {
     const json_t *nodes = json_object_get(state, "nodes"),
                  *vms = json_object_get(state, "old_key_vms");
@@ -144,33 +154,35 @@ void cli_encryption_print_rotation(const json_t *state)
     if (rotated > 0 && localtime_r(&rotated, &parts) != NULL)
         (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M %Z", &parts);
     if (cli_text(state, "next_key_id")[0] != '\0')
-        say(stdout, "The last rotation is not finished, so keep both papers. Begin it again on the "
-                    "screen of a sealed machine, and type the new paper there.");
+        say(cli, stdout, CLI_NO_ADVICE,
+            "The last rotation is not finished, so keep both papers. Begin it again on the "
+            "screen of a sealed machine, and type the new paper there.");
     if (cli_number(state, "rotations", 0) == 0)
         return;
     for (size_t i = 0; i < json_array_size(nodes); i++)
         if (cli_flag(json_array_get(nodes, i), "behind"))
-            say(stdout,
+            say(cli, stdout, CLI_NO_ADVICE,
                 "%s has not confirmed the new key yet. It takes it when it runs on its usual "
                 "network.",
                 cli_text(json_array_get(nodes, i), "name"));
     for (size_t i = 0; i < json_array_size(vms); i++) {
         const json_t *vm = json_array_get(vms, i);
-        say(stdout,
+        say(cli, stdout, CLI_NO_ADVICE,
             "%s%s on %s still has its key wrapped for an old paper, until that machine opens it.",
             cli_text(vm, "name"), cli_flag(vm, "trashed") ? " in the trash" : "",
             cli_text(vm, "node"));
     }
-    say(stdout,
+    say(cli, stdout, CLI_NO_ADVICE,
         "Keep the old paper for backups and exports from before %s%s, and for copies that have not "
         "been updated since. This pool opens them by itself; without it they need that paper.",
         when, json_array_size(vms) > 0 ? ", for later ones of the VMs above" : "");
     if (cli_flag(state, "was_sealed"))
-        say(stdout, "But if the new paper was not made on a sealed machine, nothing but the old "
-                    "one opens those of sealed VMs.");
-    say(stdout,
+        say(cli, stdout, CLI_NO_ADVICE,
+            "But if the new paper was not made on a sealed machine, nothing but the old "
+            "one opens those of sealed VMs.");
+    say(cli, stdout, PPN_NEXT(NEW_VM_KEY),
         "The old paper or key still opens those. Each has the key of its VM, which also opens what "
-        "that VM writes from now on. This ends that for one VM: ppn encrypt VM --new-key");
+        "that VM writes from now on. This ends that for one VM: {next}");
 }
 
 void cli_encryption_print(const struct cli *cli, const json_t *state)
@@ -182,9 +194,9 @@ void cli_encryption_print(const struct cli *cli, const json_t *state)
     char names[CLI_CELL_MAX];
     struct cli_table table;
     if (!cli_flag(state, "on") && cli_encryption_other_key(state) != NULL) {
-        say(stdout,
+        say(cli, stdout, PPN_NEXT(UNLOCK_PAPER),
             "%s says that this pool has a key, and this machine does not know it yet. "
-            "If no other machine of yours is left, type the paper here: ppn unlock --paper",
+            "If no other machine of yours is left, type the paper here: {next}",
             cli_encryption_other_key(state));
     } else if (!cli_flag(state, "on")) {
         (void)puts("Encryption is off: whoever takes a machine can read its VMs and its copies.\n"
@@ -211,11 +223,11 @@ void cli_encryption_print(const struct cli *cli, const json_t *state)
             add_node(&table, json_array_get(nodes, i));
         cli_table_print(cli, &table, stdout);
     }
-    cli_encryption_print_rotation(state);
-    cli_encryption_warn(state, stdout);
+    cli_encryption_print_rotation(cli, state);
+    cli_encryption_warn(cli, state, stdout);
 }
 
-void cli_encryption_revoked(const json_t *state, const char *who, FILE *out)
+void cli_encryption_revoked(const struct cli *cli, const json_t *state, const char *who, FILE *out)
 {
     const json_t *nodes = json_object_get(state, "nodes");
     const char *name = who;
@@ -224,21 +236,23 @@ void cli_encryption_revoked(const json_t *state, const char *who, FILE *out)
     for (size_t i = 0; i < json_array_size(nodes); i++)
         if (cli_node_meant(json_array_get(nodes, i), who))
             name = cli_text(json_array_get(nodes, i), "name");
-    say(out,
+    say(cli, out, PPN_NEXT(DECRYPT),
         "A machine that has this revocation never helps %s again, so its encrypted disks stay shut "
         "once it was off. What runs or sleeps there still has its keys in memory. The paper still "
-        "opens those disks: ppn decrypt",
+        "opens those disks: {next}",
         name);
-    say(out,
-        "If it was stolen while it ran or slept, give the pool a new key: ppn encryption rotate");
+    say(cli, out, PPN_NEXT(ROTATE_KEY),
+        "If it was stolen while it ran or slept, give the pool a new key: {next}");
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
         const json_t *helpers = json_object_get(node, "helped_by");
         const char *only = json_string_value(json_array_get(helpers, 0));
         if (json_array_size(helpers) == 1 && only != NULL && strcmp(only, name) == 0)
-            say(out,
+            say(cli, out,
+                PPN_NEXT_OR(PPN_STEP(UNLOCK_PAPER, cli_text(node, "name")),
+                            PPN_STEP(SHOW_ENCRYPTION)),
                 "%s was the only helper of %s: after a reboot its encrypted VMs wait for the paper "
-                "(ppn unlock --paper). See ppn encryption",
+                "({next}). See {other}",
                 name, cli_text(node, "name"));
     }
 }

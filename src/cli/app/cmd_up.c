@@ -7,9 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "cli/app/up_guest.h"
 #include "cli/app/up_tar.h"
 #include "cli/app/up_vm.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/sign/cli_ask.h"
@@ -80,9 +82,9 @@ static int check_existing(struct up *up)
     }
     if (strcmp(state, "running") == 0 || strcmp(state, "starting") == 0)
         return CLI_OK;
-    (void)ppn_fail(&why, PPN_ERROR_CONFLICT,
-                   "%s is %s, and its recipe is on its disk. First: ppn start %s", vm_name(up),
-                   state, vm_name(up));
+    (void)ppn_fail_with(&why, PPN_ERROR_CONFLICT, PPN_NEXT(START, vm_name(up)),
+                        "%s is %s, and its recipe is on its disk. First: {next}", vm_name(up),
+                        state);
     return cli_admin_failed(up->cli, why.code, &why);
 }
 
@@ -239,7 +241,8 @@ static int publish(struct up *up)
         json_t *port = json_array_get(up->ports, i);
         int one = cli_publish(up->cli, vm_name(up), json_incref(port));
         if (one != CLI_OK)
-            (void)fputs("The app runs all the same. To try again, use ppn publish.\n", stderr);
+            cli_advise(up->cli, stderr, PPN_NEXT(PUBLISH, vm_name(up)),
+                       "The app runs all the same. To try again, use {next}.");
         if (json_object_get(port, "domain") != NULL)
             code = one;
     }
@@ -265,12 +268,15 @@ static void print_result(const struct up *up, const json_t *logins)
         (void)printf("  user %s, password %s\n", cli_text(json_array_get(logins, i), "user"),
                      cli_text(json_array_get(logins, i), "password"));
     (void)fflush(stdout);
-    if (!up->ask.dry_run)
-        (void)fprintf(stderr, "That name works on devices with their tunnel on: ppn device add\n%s",
-                      strcmp(up->app.address, "smb") != 0 ? ""
-                      : cli_flag(up->vm, "lan")
-                          ? "In the office, Windows also lists it under Network.\n"
-                          : "In the office, open \\\\ADDRESS from ppn publish, without :445.\n");
+    if (up->ask.dry_run)
+        return;
+    cli_advise(up->cli, stderr, PPN_NEXT(ADD_DEVICE),
+               "That name works on devices with their tunnel on: {next}");
+    if (strcmp(up->app.address, "smb") == 0 && cli_flag(up->vm, "lan"))
+        (void)fputs("In the office, Windows also lists it under Network.\n", stderr);
+    else if (strcmp(up->app.address, "smb") == 0)
+        cli_advise(up->cli, stderr, PPN_NEXT(LIST_PORTS),
+                   "In the office, open \\\\ADDRESS from {next}, without :445.");
 }
 
 static int bring_up(struct up *up, const char *typed)

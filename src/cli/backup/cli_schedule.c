@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "backup/core/backup_plan.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_task.h"
 
 #define TARGET "/v1/backup-schedule"
@@ -277,7 +278,8 @@ static int set(struct cli *cli, const struct cli_schedule *given, const struct c
         code = cli_simple(cli, API_GET, TARGET, NULL, &answer);
     if (code == CLI_OK && !cli->json) {
         print_setting(cli, json_object_get(answer, "schedule"));
-        (void)puts("VMs without a recent backup there get one now. See: ppn backups");
+        cli_advise(cli, stdout, PPN_NEXT(LIST_BACKUPS),
+                   "VMs without a recent backup there get one now. See: {next}");
     }
     return code;
 }

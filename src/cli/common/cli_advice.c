@@ -10,10 +10,13 @@
 
 enum { KEY_MAX = 64 };
 
-/* A machine that is not listed is taken to be like this one. */
-static bool runs_os(struct cli *cli, const char *machine)
+/* A machine that is not listed is taken to be like this one. The question has a connection of its
+ * own, because the command's may be without a timeout. */
+static bool runs_os(const struct cli *cli, const char *machine)
 {
-    json_auto_t *nodes = machine[0] != '\0' ? cli_fetch_list(cli, "/v1/nodes") : NULL;
+    struct cli asker = {.socket = cli->socket};
+    json_auto_t *nodes = machine[0] != '\0' ? cli_fetch_list(&asker, "/v1/nodes") : NULL;
+    api_client_close(asker.api);
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
         if (strcmp(cli_text(node, "name"), machine) == 0 && !cli_flag(node, "self"))
@@ -32,8 +35,8 @@ static const char *find_command(const char *text, const char *command, const cha
     return at;
 }
 
-static void word_step(struct cli *cli, const struct ppn_step *step, const struct ppn_step *second,
-                      char text[static CLI_ADVISED_MAX])
+static void word_step(const struct cli *cli, const struct ppn_step *step,
+                      const struct ppn_step *second, char text[static CLI_ADVISED_MAX])
 {
     char command[PPN_STEP_TEXT], words[PPN_STEP_TEXT], longer[PPN_STEP_TEXT], was[CLI_ADVISED_MAX];
     (void)ppn_step_text(step, PPN_READER_SHELL, command);
@@ -55,19 +58,18 @@ static void word_step(struct cli *cli, const struct ppn_step *step, const struct
         (void)snprintf(text + end, CLI_ADVISED_MAX - end, "; on PPN OS: %s%s", words, was + end);
 }
 
-const char *cli_advised(struct cli *cli, const char *text, const struct ppn_advice *advice,
+const char *cli_advised(const struct cli *cli, const char *text, const struct ppn_advice *advice,
                         char out[static CLI_ADVISED_MAX])
 {
     (void)ppn_text_copy(out, CLI_ADVISED_MAX, text);
-    /* The program that asks for failures as data words the steps itself. */
-    if (!cli->json_failures && text[0] != '\0') {
+    if (text[0] != '\0') {
         word_step(cli, &advice->next, &advice->other, out);
         word_step(cli, &advice->other, &advice->next, out);
     }
     return out;
 }
 
-const char *cli_advised_field(struct cli *cli, const json_t *object, const char *key,
+const char *cli_advised_field(const struct cli *cli, const json_t *object, const char *key,
                               char out[static CLI_ADVISED_MAX])
 {
     char field[KEY_MAX];
@@ -80,7 +82,7 @@ const char *cli_advised_field(struct cli *cli, const json_t *object, const char 
     return out;
 }
 
-void cli_advise(struct cli *cli, FILE *out, struct ppn_advice advice, const char *format, ...)
+void cli_advise(const struct cli *cli, FILE *out, struct ppn_advice advice, const char *format, ...)
 {
     char text[CLI_ADVISED_MAX], worded[CLI_ADVISED_MAX];
     va_list arguments;
@@ -97,8 +99,8 @@ bool cli_failure_line(const struct cli *cli, const struct ppn_failure *failure)
     return cli->json_failures;
 }
 
-int cli_fail(struct cli *cli, enum ppn_error error, struct ppn_advice advice, const char *format,
-             ...)
+int cli_fail(const struct cli *cli, enum ppn_error error, struct ppn_advice advice,
+             const char *format, ...)
 {
     char text[CLI_ADVISED_MAX], worded[CLI_ADVISED_MAX];
     struct ppn_failure failure = {.code = error, .advice = advice};
@@ -108,9 +110,9 @@ int cli_fail(struct cli *cli, enum ppn_error error, struct ppn_advice advice, co
     va_end(arguments);
     cli_clean(text);
     (void)ppn_text_copy(failure.text, sizeof(failure.text), text);
-    (void)cli_failure_line(cli, &failure);
+    bool as_data = cli_failure_line(cli, &failure); /* then its reader words the steps */
     (void)fflush(stdout);
     (void)fprintf(stderr, "ppn %s: %s\n", cli->command->name,
-                  cli_advised(cli, text, &advice, worded));
+                  as_data ? text : cli_advised(cli, text, &advice, worded));
     return cli_exit_code(error);
 }

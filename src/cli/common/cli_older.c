@@ -4,12 +4,14 @@
 #include <string.h>
 
 #include "base/step.h"
+#include "cli/common/cli_print.h"
 
 static const struct {
     const char *words;
     enum ppn_cause cause;
 } refusals[] = {
     {"has not shown yet that it is at home", PPN_CAUSE_NOT_HOME_YET},
+    {"--no-boot-check", PPN_CAUSE_CANNOT_BOOT},
 };
 
 void cli_older_failure(struct ppn_failure *failure)
@@ -19,4 +21,11 @@ void cli_older_failure(struct ppn_failure *failure)
             strstr(failure->text, refusals[i].words) != NULL)
             failure->advice.cause = (uint8_t)refusals[i].cause;
     }
+}
+
+bool cli_in_phase(const json_t *status, const char *code)
+{
+    if (json_object_get(status, "phase_code") != NULL)
+        return strcmp(cli_text(status, "phase_code"), code) == 0;
+    return strncmp(cli_text(status, "phase"), code, strlen(code)) == 0;
 }

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "base/name.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "input/text.h"
 
@@ -20,9 +21,7 @@ int cli_http_fail(const struct cli *cli, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
-    cli_clean(text);
-    (void)fprintf(stderr, "ppn %s: %s\n", cli->command->name, text);
-    return CLI_FAILED;
+    return cli_fail(cli, PPN_ERROR_IO, CLI_NO_ADVICE, "%s", text);
 }
 
 bool cli_is_url(const char *text)
@@ -182,32 +181,37 @@ static bool uses_proxy(void)
            getenv("ALL_PROXY") != NULL;
 }
 
-static void explain_certificate(const struct cli_http *http, char *text, size_t capacity)
+static struct ppn_advice explain_certificate(const struct cli_http *http, char *text,
+                                             size_t capacity)
 {
     char today[CLI_TEXT_MAX] = "";
     time_t now = time(NULL);
     struct tm date;
     (void)strftime(today, sizeof(today), "%F %R UTC", gmtime_r(&now, &date));
-    if (strstr(http->why, "expired") != NULL || strstr(http->why, "not yet valid") != NULL)
-        (void)snprintf(text, capacity,
-                       "its certificate is not valid now (%s). This machine's clock says %s; if "
-                       "that is wrong, run: sudo timedatectl set-ntp true",
-                       http->why, today);
-    else
+    if (strstr(http->why, "expired") == NULL && strstr(http->why, "not yet valid") == NULL) {
         (void)snprintf(text, capacity,
                        "its certificate is not trusted (%s). A Wi-Fi login page or a proxy may be "
                        "in the way. For a server of your own, set SSL_CERT_FILE to its certificate",
                        http->why);
+        return CLI_NO_ADVICE;
+    }
+    struct ppn_advice advice = PPN_NEXT(SET_CLOCK);
+    ppn_advise(text, capacity, &advice,
+               "its certificate is not valid now (%s). This machine's clock says %s; if that is "
+               "wrong: {next}",
+               http->why, today);
+    return advice;
 }
 
-static void explain(const struct cli_http *http, CURLcode result, char *text, size_t capacity)
+static struct ppn_advice explain(const struct cli_http *http, CURLcode result, char *text,
+                                 size_t capacity)
 {
     const char *why = http->why[0] != '\0' ? http->why : curl_easy_strerror(result);
     long status = cli_http_status(http);
+    if (result == CURLE_PEER_FAILED_VERIFICATION)
+        return explain_certificate(http, text, capacity);
     if (result == CURLE_HTTP_RETURNED_ERROR)
         (void)snprintf(text, capacity, "the server answers %ld: %s", status, status_advice(status));
-    else if (result == CURLE_PEER_FAILED_VERIFICATION)
-        explain_certificate(http, text, capacity);
     else if (result == CURLE_SSL_CACERT_BADFILE)
         (void)snprintf(text, capacity,
                        "its certificate cannot be checked (%s); run: sudo apt install "
@@ -230,22 +234,25 @@ static void explain(const struct cli_http *http, CURLcode result, char *text, si
     else
         (void)snprintf(text, capacity, "%s. Check the network%s, and try again", why,
                        uses_proxy() ? " and the proxy" : "");
+    return CLI_NO_ADVICE;
 }
 
 int cli_http_failed(const struct cli *cli, const struct cli_http *http, CURLcode result)
 {
     char text[LINE_SIZE], server[CLI_URL_SHOWN_MAX] = "";
-    explain(http, result, text, sizeof(text));
+    struct ppn_advice advice = explain(http, result, text, sizeof(text));
     if (cli_http_was_redirected(http, result))
         last_server(http, server);
     /* The first server's certificate has passed, so the clock and the network are not at fault. */
     if (server[0] != '\0' && input_begins(input_string(http->shown), "https:") &&
         (result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_COULDNT_CONNECT ||
-         result == CURLE_COULDNT_RESOLVE_HOST))
+         result == CURLE_COULDNT_RESOLVE_HOST)) {
         (void)snprintf(text, sizeof(text), "%s. Try again later, or use another mirror", http->why);
-    (void)cli_http_fail(cli, "cannot download %s%s%s: %s", http->shown,
-                        server[0] != '\0' ? ", which redirects to " : "", server, text);
-    return result == CURLE_OPERATION_TIMEDOUT ? CLI_TIMEOUT : CLI_FAILED;
+        advice = CLI_NO_ADVICE;
+    }
+    return cli_fail(cli, result == CURLE_OPERATION_TIMEDOUT ? PPN_ERROR_TIMEOUT : PPN_ERROR_IO,
+                    advice, "cannot download %s%s%s: %s", http->shown,
+                    server[0] != '\0' ? ", which redirects to " : "", server, text);
 }
 
 static size_t on_text(char *bytes, size_t one, size_t count, void *context)

@@ -6,6 +6,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/step.h"
+#include "cli/common/cli_advice.h"
+#include "cli/common/cli_older.h"
 #include "cli/image/disk_convert.h"
 #include "cli/image/disk_folder.h"
 #include "cli/image/disk_snapshots.h"
@@ -46,7 +49,8 @@ static int upload(struct cli *cli, struct disk_work *work, const struct disk_fil
     (void)lseek(file->fd, (off_t)file->start, SEEK_SET);
     struct ppn_failure why = {0};
     int code = cli_image_stream(cli, API_PUT, target, file->fd, file->size, &why);
-    work->curable = why.code != PPN_ERROR_INVALID || strstr(why.text, "--no-boot-check") != NULL;
+    cli_older_failure(&why);
+    work->curable = why.code != PPN_ERROR_INVALID || why.advice.cause == PPN_CAUSE_CANNOT_BOOT;
     return code;
 }
 
@@ -154,9 +158,8 @@ static int prepare_and_upload(struct cli *cli, struct disk_work *work, enum disk
     if (qcow2.fd >= 0)
         (void)close(qcow2.fd);
     if (code == CLI_OK && work->windows)
-        (void)fprintf(stderr,
-                      "It holds Windows, which needs devices of its own: ppn run %s --windows\n",
-                      request.name);
+        cli_advise(cli, stderr, PPN_NEXT(RUN_WINDOWS, request.name),
+                   "It holds Windows, which needs devices of its own: {next}");
     return code;
 }
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "api/api_views.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/catalog.h"
 #include "cli/image/download_cache.h"
@@ -35,10 +36,10 @@ static int locate(const struct cli *cli, const char *base, const char *link, cha
     char *folder = cli_url_follow(*url, "./");
     int code = cli_http_text(cli, folder != NULL ? folder : "", &listing);
     if (code == CLI_OK && !cli_find_newest(input_string(listing), pattern, name))
-        code = cli_http_fail(cli,
-                             "the publisher lists no file like %s. Upgrade ppn, or find the file "
-                             "in a browser and use \"ppn image add URL\"",
-                             pattern);
+        code = cli_fail(cli, PPN_ERROR_IO, PPN_NEXT(ADD_IMAGE_URL),
+                        "the publisher lists no file like %s. Upgrade ppn, or find the file "
+                        "in a browser and use {next}",
+                        pattern);
     curl_free(*url);
     *url = code == CLI_OK ? cli_url_follow(folder, name) : NULL;
     curl_free(folder);
@@ -63,10 +64,10 @@ static int read_checksum(const struct cli *cli, const char *link, struct release
                              "want a login first?",
                              file);
     else if (code == CLI_OK && !cli_find_checksum(input_string(list), file, release->checksum))
-        code = cli_http_fail(cli,
-                             "the publisher's checksum file does not name %s. Upgrade ppn, or find "
-                             "the file in a browser and use \"ppn image add URL\"",
-                             file);
+        code = cli_fail(cli, PPN_ERROR_IO, PPN_NEXT(ADD_IMAGE_URL),
+                        "the publisher's checksum file does not name %s. Upgrade ppn, or find "
+                        "the file in a browser and use {next}",
+                        file);
     curl_free(url);
     free(list);
     return code;
@@ -233,14 +234,15 @@ static int unknown(const struct cli *cli, const json_t *catalog, const char *nam
     if (cli_is_url(name))
         (void)cli_http_fail(cli, "pull takes a name; for a URL use \"ppn image add URL\"");
     else if (json_array_size(catalog) == 0)
-        (void)cli_http_fail(cli, "the image catalog is empty or missing. Unset PPN_IMAGE_CATALOG, "
-                                 "or install ppn again; or use \"ppn image add URL\"");
+        (void)cli_fail(cli, PPN_ERROR_IO, PPN_NEXT(ADD_IMAGE_URL),
+                       "the image catalog is empty or missing. Unset PPN_IMAGE_CATALOG, "
+                       "or install ppn again; or use {next}");
     else
-        (void)cli_http_fail(cli,
-                            "\"%s\" is not known here. %s%s%s\"ppn image pull\" lists the names; "
-                            "\"ppn image add URL\" takes any other image",
-                            name, nearest != NULL ? "Did you mean " : "",
-                            nearest != NULL ? nearest : "", nearest != NULL ? "? " : "");
+        (void)cli_fail(
+            cli, PPN_ERROR_NOT_FOUND, PPN_NEXT_OR(PPN_STEP(LIST_CATALOG), PPN_STEP(ADD_IMAGE_URL)),
+            "\"%s\" is not known here. %s%s%s{next} lists the names; {other} takes any other image",
+            name, nearest != NULL ? "Did you mean " : "", nearest != NULL ? nearest : "",
+            nearest != NULL ? "? " : "");
     return CLI_NOT_FOUND;
 }
 

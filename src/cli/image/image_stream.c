@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/advice_json.h"
 #include "cli/common/cli_print.h"
 
 enum { RESTART_WAIT_MS = 60000, RESTART_POLL_US = 500000 };
@@ -54,8 +55,8 @@ static bool on_line(void *context, json_t *line, struct ppn_slice text)
     if (error != NULL) {
         upload->error_line = true;
         enum ppn_error code = api_error_parse(cli_text(error, "code"));
-        (void)ppn_fail(&upload->failure, code != PPN_OK ? code : PPN_ERROR_IO, "%s",
-                       cli_text(error, "message"));
+        (void)ppn_fail_with(&upload->failure, code != PPN_OK ? code : PPN_ERROR_IO,
+                            ppn_advice_read(error), "%s", cli_text(error, "message"));
     }
     return true;
 }

@@ -4,6 +4,7 @@
 
 #include "base/name.h"
 #include "base/rights.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 
@@ -172,7 +173,7 @@ static int cmd_nodes(struct cli *cli)
     if (!cli->json && json_array_size(nodes) == 0)
         (void)fprintf(stderr, "This machine is in no network yet; \"ppn status\" says why.\n");
     if (!cli->json && cli->terminal && json_array_size(nodes) == 1)
-        (void)fprintf(stderr, "Alone so far. Add a machine: sudo ppn enroll USER@HOST\n");
+        cli_advise(cli, stderr, PPN_NEXT(ENROLL), "Alone so far. Add a machine: {next}");
     json_decref(answer);
     return cli_finish(CLI_OK);
 }
@@ -182,7 +183,7 @@ CLI_COMMAND(cli_nodes, "nodes", "", "Lists all nodes of the network", .run = cmd
 
 static void line(const struct cli *cli, const char *name, const char *value)
 {
-    char clean[CLI_CELL_MAX + 1];
+    char clean[CLI_ADVISED_MAX];
     if (value[0] == '\0')
         return;
     (void)snprintf(clean, sizeof(clean), "%s", value);
@@ -270,7 +271,7 @@ static int cmd_why(struct cli *cli)
         line(cli, "mtu", text);
     }
     line(cli, "why", cli_text(answer, "reason"));
-    line(cli, "to do", cli_text(answer, "advice"));
+    line(cli, "to do", CLI_ADVISED(cli, answer, "advice"));
     print_candidates(cli, json_object_get(answer, "candidates"));
 out:
     json_decref(answer);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/endpoint.h"
+#include "cli/common/cli_older.h"
 #include "cli/setup/enroll.h"
 #include "cli/setup/invite.h"
 #include "input/address.h"
@@ -108,7 +109,7 @@ static int wait_for_member(struct enroll *enroll)
         const char *phase = enroll->there != NULL ? cli_text(enroll->there, "phase") : "no answer";
         if (enroll_is_member(enroll))
             return CLI_OK;
-        if (input_begins(input_string(phase), "refused") || strcmp(phase, "revoked") == 0)
+        if (cli_in_phase(enroll->there, "refused") || cli_in_phase(enroll->there, "revoked"))
             return enroll_fail(enroll, CLI_REFUSED, "%s cannot join. It says: %s", enroll->host,
                                phase);
         if (setup_clock_ms() > end_ms)

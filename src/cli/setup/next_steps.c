@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/common/cli_older.h"
 #include "cli/common/cli_print.h"
 #include "cli/setup/program.h"
 #include "cli/setup/settings.h"
@@ -28,11 +29,6 @@ json_t *setup_status(struct cli *cli)
     json_t *status = answered ? json_loads(text, 0, NULL) : NULL;
     free(text);
     return status;
-}
-
-static bool in_phase(const json_t *status, const char *start)
-{
-    return input_begins(input_string(cli_text(status, "phase")), start);
 }
 
 /* Leaves `text` alone if the file does not have the key. */
@@ -78,11 +74,11 @@ static void print_steps(FILE *out, const json_t *status, struct ppn_slice file)
     char seed[ADDRESS_MAX] = "";
     struct input_setting found;
     copy_setting(file, "seed", seed);
-    if (in_phase(status, "member") && setup_find(file, "found", &found))
+    if (cli_in_phase(status, "member") && setup_find(file, "found", &found))
         founder_steps(out, status, file);
-    else if (in_phase(status, "member"))
+    else if (cli_in_phase(status, "member"))
         (void)fputs("This machine is a member. Next:  sudo ppn nodes\n", out);
-    else if (in_phase(status, "waiting"))
+    else if (cli_in_phase(status, "waiting"))
         (void)fprintf(out,
                       "Next, on the first machine:  sudo ppn joins\n"
                       "If it shows the same words:  sudo ppn admit %s\n"
@@ -90,7 +86,7 @@ static void print_steps(FILE *out, const json_t *status, struct ppn_slice file)
                       "With an admin key in a file: run both as \"ppn --node %s --key FILE\", on "
                       "any machine\n",
                       cli_text(status, "name"), seed[0] != '\0' ? seed : "HOST");
-    else if (in_phase(status, "joining"))
+    else if (cli_in_phase(status, "joining"))
         (void)fprintf(out,
                       "%s does not answer yet. If PPN is not set up there, continue with the next "
                       "step:\nthis machine keeps asking by itself.\n",
@@ -106,8 +102,8 @@ void setup_next_steps(struct cli *cli, struct ppn_slice file)
     json_t *status = setup_status(cli);
     glob_t lids;
     for (int64_t end_ms = setup_clock_ms() + WAIT_MS; setup_clock_ms() < end_ms;) {
-        if (in_phase(status, "member") || in_phase(status, "waiting") ||
-            in_phase(status, "refused") || in_phase(status, "revoked"))
+        if (cli_in_phase(status, "member") || cli_in_phase(status, "waiting") ||
+            cli_in_phase(status, "refused") || cli_in_phase(status, "revoked"))
             break;
         json_decref(status);
         setup_pause_ms(POLL_MS);

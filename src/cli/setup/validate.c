@@ -11,8 +11,6 @@
 #include "cli/setup/settings.h"
 #include "input/text.h"
 
-#define STDIN_PATH "/dev/stdin"
-
 enum { MESSAGE_MAX = 1024 };
 
 /* Finds ppn-node beside this program (a build folder), else in ../sbin, else by PATH. */
@@ -35,23 +33,17 @@ static void find_node(char path[static PATH_MAX])
 static void print_finding(const char *command, struct ppn_slice old, struct ppn_slice merged,
                           struct ppn_slice line)
 {
-    static const char program[] = "ppn-node: ", place[] = STDIN_PATH ":";
-    char text[MESSAGE_MAX], *rest;
+    char text[MESSAGE_MAX], place[MESSAGE_MAX] = "";
+    json_auto_t *finding = json_loadb((const char *)line.data, line.size, 0, NULL);
     (void)input_copy(text, sizeof(text),
-                     input_after(line, input_begins(line, program) ? strlen(program) : 0));
+                     finding != NULL ? input_string(cli_text(finding, "message")) : line);
     cli_clean(text);
-    char *at = strstr(text, place);
-    if (at == NULL) {
-        (void)fprintf(stderr, "ppn %s: %s\n", command, text);
-        return;
-    }
-    uint32_t number = (uint32_t)strtoul(at + strlen(place), &rest, 10);
-    number = setup_origin(old, merged, number);
-    *at = '\0';
+    int64_t merged_line = cli_number(finding, "line", 0);
+    uint32_t number = merged_line > 0 ? setup_origin(old, merged, (uint32_t)merged_line) : 0;
     if (number > 0)
-        (void)fprintf(stderr, "ppn %s: %s" SETUP_CONFIG ":%u%s\n", command, text, number, rest);
-    else
-        (void)fprintf(stderr, "ppn %s: %s%s\n", command, text, rest + strspn(rest, ": "));
+        (void)snprintf(place, sizeof(place), SETUP_CONFIG ":%u: ", number);
+    (void)fprintf(stderr, "ppn %s: %s%s%s\n", command,
+                  cli_flag(finding, "warning") ? "warning: " : "", place, text);
 }
 
 int setup_validate(const char *command, struct ppn_slice old, struct ppn_slice merged)
@@ -59,8 +51,9 @@ int setup_validate(const char *command, struct ppn_slice old, struct ppn_slice m
     static struct setup_result result;
     char node[PATH_MAX];
     find_node(node);
-    struct setup_program check = {
-        .argv = SETUP_ARGV(node, "--check-config", "--config", STDIN_PATH), .input = merged};
+    struct setup_program check = {.argv = SETUP_ARGV("env", "PPN_FAILURES=json", node,
+                                                     "--check-config", "--config", "/dev/stdin"),
+                                  .input = merged};
     int code = setup_run(&check, &result);
     struct ppn_slice said = ppn_slice(result.err.text, result.err.size);
     while (said.size > 0)

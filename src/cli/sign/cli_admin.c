@@ -10,6 +10,7 @@
 #include "admission/admin/last_signed.h"
 #include "base/assert.h"
 #include "base/name.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_authority.h"
 #include "cli/sign/cli_cosign.h"
@@ -150,9 +151,9 @@ static int open_key(struct cli *cli, struct cli_admin *admin, const char *path)
         struct ppn_node_id id = admission_key_node(&pair->key);
         ppn_fingerprint(&id, print);
         admission_keypair_wipe(pair);
-        (void)fprintf(stderr, "ppn %s: the key in %s (%s) is %s of this network; see ppn admins\n",
-                      cli->command->name, path, print,
-                      known == NULL ? "not an admin" : "no longer an admin");
+        (void)cli_fail(cli, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_ADMINS),
+                       "the key in %s (%s) is %s of this network; see {next}", path, print,
+                       known == NULL ? "not an admin" : "no longer an admin");
         return CLI_REFUSED;
     }
     admin->signers[admin->count++] = admission_keypair_signer(pair);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/rights.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 
@@ -26,6 +27,18 @@ static void tell(const char *format, ...)
     cli_clean(text);
     (void)fflush(stdout);
     (void)fprintf(stderr, "%s\n", text);
+}
+
+/* The same for a line with a step. */
+static void __attribute__((format(printf, 3, 4)))
+advise(const struct cli *cli, struct ppn_advice advice, const char *format, ...)
+{
+    char text[TEXT_MAX], worded[CLI_ADVISED_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    ppn_vadvise(text, sizeof(text), &advice, format, arguments);
+    va_end(arguments);
+    tell("%s", cli_advised(cli, text, &advice, worded));
 }
 
 /* ---- published ports ---- */
@@ -201,12 +214,12 @@ static enum cli_ports ask(const struct effects *effects, const json_t *port, enu
     return answer[0] == 'y' || answer[0] == 'Y' ? CLI_PORTS_KEEP : CLI_PORTS_CLOSE;
 }
 
-static void tell_how_to_end(const json_t *port)
+static void tell_how_to_end(const struct cli *cli, const json_t *port)
 {
     char key[TEXT_MAX];
     port_key(port, key);
-    tell("    to end it, on a member: ppn unpublish %s %s",
-         cli_text(port, cli_text(port, "vm")[0] != '\0' ? "vm" : "vm_id"), key);
+    advise(cli, PPN_NEXT(UNPUBLISH_ANY), "    to end it, on a member: {next} %s %s",
+           cli_text(port, cli_text(port, "vm")[0] != '\0' ? "vm" : "vm_id"), key);
 }
 
 static bool end_port(struct effects *effects, json_t *port, bool open)
@@ -222,7 +235,7 @@ static bool end_port(struct effects *effects, json_t *port, bool open)
     }
     tell("  %s, and not unpublished (%s): %s", open ? "still open" : "closed for now",
          effects->cli->tunnel != NULL ? "--node cannot do that" : failure.failure.text, text);
-    tell_how_to_end(port);
+    tell_how_to_end(effects->cli, port);
     return !open;
 }
 
@@ -235,16 +248,18 @@ static void leave_port(const struct effects *effects, const json_t *port, bool o
     if (open && !ended) {
         tell("  still open, because its machine was replaced: %s", text);
         if (!wanted)
-            tell_how_to_end(port);
+            tell_how_to_end(effects->cli, port);
     } else if (!placed && !ended && is_answered(port)) {
-        tell("  closed until a machine replaces %s, or: ppn publish %s", cli_text(port, "node"),
-             text);
+        advise(effects->cli, PPN_NEXT(REPUBLISH),
+               "  closed until a machine replaces %s, or: {next} %s", cli_text(port, "node"), text);
     } else if (!placed || !wanted || effects->cli->tunnel != NULL) {
-        tell("  closed; to open it, on a member: ppn publish %s", text);
+        advise(effects->cli, PPN_NEXT(REPUBLISH), "  closed; to open it, on a member: {next} %s",
+               text);
     } else if (publish_again(effects->cli, port, &failure)) {
         tell("  published again from here: %s", text);
     } else {
-        tell("  closed (%s); to open it: ppn publish %s", failure.failure.text, text);
+        advise(effects->cli, PPN_NEXT(REPUBLISH), "  closed (%s); to open it: {next} %s",
+               failure.failure.text, text);
     }
 }
 

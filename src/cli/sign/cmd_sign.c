@@ -9,6 +9,7 @@
 #include "admission/words.h"
 #include "base/name.h"
 #include "base/rights.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_admin.h"
 #include "cli/sign/cli_authority.h"
@@ -265,8 +266,8 @@ static int may_revoke(struct cli *cli, const struct cli_admin *admin)
     if (all && signers >= needed)
         return CLI_OK;
     if (!all)
-        (void)fprintf(stderr, "ppn %s: a key does not have the power to revoke; see ppn admins\n",
-                      cli->command->name);
+        (void)cli_fail(cli, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_ADMINS),
+                       "a key does not have the power to revoke; see {next}");
     else
         (void)fprintf(stderr,
                       "ppn %s: %u keys must sign, %u did: add --key FILE, or --key at:KEY\n",
@@ -284,7 +285,8 @@ int cli_sign_revoke(struct cli *cli, const struct cli_keys *keys, const char *wh
         return cli_usage(cli, "--reason: at most %d bytes", ADMISSION_REASON_MAX);
     int code = cli_admin_open(cli, keys, &admin);
     if (code == CLI_OK && !admission_node_find(admin.log, who, &id)) {
-        (void)fprintf(stderr, "ppn revoke: no member is called %s; see ppn nodes\n", who);
+        (void)cli_fail(cli, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_NODES),
+                       "no member is called %s; see {next}", who);
         code = CLI_NOT_FOUND;
     }
     if (code == CLI_OK)
@@ -395,7 +397,7 @@ static void name_asked_for(const json_t *vms, const char *node)
 }
 
 /* They leave all lists with their machine, so this is the last time that they are named here. */
-static void name_copied(const json_t *vms, const char *node)
+static void name_copied(const struct cli *cli, const json_t *vms, const char *node)
 {
     size_t index;
     json_t *vm;
@@ -404,10 +406,13 @@ static void name_copied(const json_t *vms, const char *node)
     {
         if (strcmp(cli_text(vm, "node"), node) != 0 || cli_text(vm, "copy_node")[0] == '\0')
             continue;
-        if (!any)
-            (void)fprintf(stderr,
-                          "Once %s is off, \"ppn takeover %s\" starts these VMs from their copies:",
-                          node, node);
+        if (!any) {
+            struct ppn_advice advice = PPN_NEXT(TAKEOVER, node);
+            char text[PPN_FAILURE_TEXT_MAX], worded[CLI_ADVISED_MAX];
+            ppn_advise(text, sizeof(text), &advice,
+                       "Once %s is off, {next} starts these VMs from their copies:", node);
+            (void)fputs(cli_advised(cli, text, &advice, worded), stderr);
+        }
         (void)fprintf(stderr, " %s", cli_text(vm, "name"));
         any = true;
     }
@@ -449,7 +454,7 @@ int cli_settle_vms(struct cli *cli, const char *who, const char *how)
     const json_t *vms = json_object_get(answer, "vms");
     json_array_foreach(vms, index, vm) any = any || runs_there(vm, node);
     name_asked_for(vms, node);
-    name_copied(vms, node);
+    name_copied(cli, vms, node);
     if (!all)
         (void)fprintf(stderr,
                       "Ports that were published from %s will close, but count again for a "

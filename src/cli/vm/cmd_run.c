@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/advice_json.h"
 #include "base/disk.h"
 #include "base/features.h"
 #include "base/limits.h"
@@ -78,12 +79,8 @@ static bool on_line(void *context, json_t *line, struct ppn_slice text)
         show_progress(running, progress);
     if (vm != NULL && running->vm == NULL)
         running->vm = json_incref(vm);
-    if (error != NULL)
-        (void)ppn_fail(&running->failure,
-                       api_error_parse(cli_text(error, "code")) != PPN_OK
-                           ? api_error_parse(cli_text(error, "code"))
-                           : PPN_ERROR_IO,
-                       "%s", cli_text(error, "message"));
+    if (error != NULL && !ppn_failure_read(error, "code", "message", &running->failure))
+        (void)ppn_fail(&running->failure, PPN_ERROR_IO, "%s", cli_text(error, "message"));
     return true;
 }
 

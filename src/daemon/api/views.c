@@ -265,20 +265,27 @@ void node_view_entry(const struct node_flows *flows, uint32_t index,
     view->author_name = author != NULL ? author->name : NULL;
 }
 
-static const char *phase_text(const struct node_flows *flows)
+static void set_phase(const struct node_flows *flows, struct api_status *view)
 {
+    const struct node_join_phase *join;
     switch (flows->pool->phase) {
     case NODE_STARTING:
-        return "starting";
+        view->phase = view->phase_code = "starting";
+        return;
     case NODE_JOINING:
     case NODE_DENIED:
-        return node_join_client_phase(flows->join_client);
+        join = node_join_client_phase(flows->join_client);
+        view->phase = join->text;
+        view->phase_code = join->code;
+        view->phase_advice = join->advice;
+        return;
     case NODE_MEMBER:
-        return "member";
+        view->phase = view->phase_code = "member";
+        return;
     case NODE_REVOKED:
-        return "revoked";
+        view->phase = view->phase_code = "revoked";
+        return;
     }
-    return "starting";
 }
 
 static enum api_mesh_mode mesh_mode(const struct node_flows *flows)
@@ -380,7 +387,6 @@ void node_view_status(const struct node_flows *flows, struct node_view_buffer *b
         .version = PPN_VERSION,
         .findings = flows->pool->findings,
         .finding_count = NODE_FINDINGS,
-        .phase = phase_text(flows),
         .mesh = mesh_mode(flows),
         .mesh_interface = flows->pool->options.interface,
         .listen_port = flows->pool->options.listen.port,
@@ -396,6 +402,7 @@ void node_view_status(const struct node_flows *flows, struct node_view_buffer *b
         .uptime_ms = ppn_to_ms(ppn_between(flows->pool->started, os_now(flows->pool->loop))),
         .gossip = gossip_view(flows),
     };
+    set_phase(flows, view);
     view->endpoint_count = flows->pool->profile.candidate_count;
     view->endpoints = flows->pool->profile.candidates;
     if (!ppn_address_is_zero(flows->pool->mesh_address))

@@ -86,13 +86,14 @@ static enum ppn_error find_unlockable(const struct node_call *call, struct node_
     if (!api_request_asker(call->request).local)
         return ppn_fail(failure, PPN_ERROR_BUSY, "%s has not heard of this change yet", pool->name);
     if (!found)
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such device works; see ppn devices");
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_DEVICES),
+                             "no such device works; see {next}");
     if (!has_key)
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "encryption is off in this pool, so no device is locked");
-    return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                    "%s may not operate, so it is not locked. To let it: ppn device may %s operate",
-                    device->name, device->name);
+    return ppn_fail_with(
+        failure, PPN_ERROR_CONFLICT, PPN_NEXT(DEVICE_RIGHT, device->name, "operate"),
+        "%s may not operate, so it is not locked. To let it: {next}", device->name);
 }
 
 static enum ppn_error check_asker(const struct node_call *call, struct ppn_failure *failure)
@@ -104,11 +105,9 @@ static enum ppn_error check_asker(const struct node_call *call, struct ppn_failu
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
                         "%s is rented or may not operate; use another machine", name);
     if (node_keys_away(flows->keys, &call->asker))
-        return ppn_fail(
-            failure, PPN_ERROR_UNAUTHORIZED,
-            "%s is on another network; use a machine at home, or first run on it: ppn unlock "
-            "--paper",
-            name);
+        return ppn_fail_with(
+            failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(UNLOCK_PAPER, name),
+            "%s is on another network; use a machine at home, or first, on it: {next}", name);
     if (!node_keys_at_home(flows->keys, &call->asker))
         return ppn_fail_with(failure, PPN_ERROR_BUSY, PPN_CAUSE(NOT_HOME_YET),
                              "%s " KEYS_NOT_HOME_YET, name);
@@ -137,8 +136,8 @@ static void on_unlocked(void *context, enum ppn_error error)
     const struct node_flows *flows = unlocking->flows;
     struct ppn_failure failure;
     if (error != PPN_OK) {
-        (void)ppn_fail(&failure, error, "%s cannot write to its disk; see ppn doctor there",
-                       flows->pool->name);
+        (void)ppn_fail_with(&failure, error, PPN_NEXT(DOCTOR),
+                            "%s cannot write to its disk; see {next} there", flows->pool->name);
         on_shared(unlocking, &failure);
     } else if (!unlocking->device.vpn || flows->pool->stopping) {
         on_shared(unlocking, NULL);

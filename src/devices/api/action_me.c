@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/endpoint.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "devices/api/device_locks.h"
 #include "devices/people/people.h"
@@ -87,8 +88,8 @@ static void run(const struct node_call *call)
     struct node_vm vm;
     bool locked = true;
     if (!find_asker(flows, call->request, &person, &locked)) {
-        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
-                        "only the device of a person asks this; see ppn people");
+        api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_PEOPLE),
+                       "only the device of a person asks this; see {next}");
         return;
     }
     json_t *vms = json_array();

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "node/api/action.h"
 #include "node/api/set_shared.h"
 #include "node/pool/shared_settings.h"
@@ -80,11 +81,11 @@ static enum ppn_error check_server(const struct node_flows *flows, const struct 
     const struct ppn_node_id *legacy = node_shared_legacy_member(flows->shared, &device->node);
     if (legacy == NULL || node_shared_count(flows->shared) < WIRE_SHARED_LEGACY_NAMES_MAX)
         return node_check_features(flows->pool, &device->node, PPN_FEATURE_HTTPS, failure);
-    return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
-                    "%s serves this device, and its older version of PPN is at its limit of %d "
-                    "settings; upgrade that machine and block it again, or with the admin key: ppn "
-                    "device rm NAME",
-                    node_member_name(flows->pool, legacy, scratch), WIRE_SHARED_LEGACY_NAMES_MAX);
+    return ppn_fail_with(
+        failure, PPN_ERROR_UNSUPPORTED, PPN_NEXT(REMOVE_DEVICE),
+        "%s serves this device, and its older version of PPN is at its limit of %d settings; "
+        "upgrade that machine and block it again, or with the admin key: {next}",
+        node_member_name(flows->pool, legacy, scratch), WIRE_SHARED_LEGACY_NAMES_MAX);
 }
 
 static void block(const struct node_call *call)
@@ -100,8 +101,8 @@ static void block(const struct node_call *call)
         return;
     }
     if (!node_device_by_id(pool, id, &device)) {
-        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
-                        "no such device works; see ppn devices");
+        api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_DEVICES),
+                       "no such device works; see {next}");
         return;
     }
     ppn_hex(device.id.bytes, sizeof(device.id.bytes), name + strlen(name));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "admission/passkeys.h"
+#include "base/step.h"
 #include "encryption/keys/keys.h"
 #include "node/api/remote.h"
 #include "node/pool/shared_settings.h"
@@ -59,9 +60,13 @@ bool passkey_caller(const struct node_call *call, struct node_device *device)
     const char *id = json_string_value(json_object_get(call->body, "device"));
     const char *why = NULL;
     if (api_request_asker(call->request).local) {
-        if (!passkey_asker(flows, call->request, device))
-            why = "only a device with the right `owner` has a passkey; see ppn devices";
-    } else if (!may_pass_on(flows, &call->asker)) {
+        if (passkey_asker(flows, call->request, device))
+            return true;
+        api_reply_with(call->request, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_DEVICES),
+                       "only a device with the right `owner` has a passkey; see {next}");
+        return false;
+    }
+    if (!may_pass_on(flows, &call->asker)) {
         why = "the machine that serves this page is rented, or is not at home";
     } else if (id == NULL || !node_device_by_id(flows->pool, id, device) ||
                device->may != ADMISSION_MAY_OWNER) {
@@ -91,10 +96,10 @@ const json_t *passkey_of(const struct node_flows *flows, const struct node_devic
         ppn_slice(json_is_string(key) ? json_string_value(key) : "", json_string_length(key)));
     if (ppn_node_id_equal(&mark, &passkey.mark))
         return setting;
-    (void)ppn_fail(failure, PPN_ERROR_CONFLICT,
-                   "%s lacks the passkey that the log names. Try again; or, for a new one: ppn "
-                   "device may %s owner",
-                   flows->pool->name, device->name);
+    (void)ppn_fail_with(
+        failure, PPN_ERROR_CONFLICT, PPN_NEXT(DEVICE_RIGHT, device->name, "owner"),
+        "%s lacks the passkey that the log names. Try again; or, for a new one: {next}",
+        flows->pool->name);
     return NULL;
 }
 
@@ -181,10 +186,10 @@ bool passkey_pass_on(const struct node_call *call, const struct node_device *dev
         return false;
     if (!api_request_asker(call->request).local || !find_admin(pool, &admin)) {
         if (required)
-            api_reply_error(call->request, PPN_ERROR_UNREACHABLE,
-                            "this needs the admin key, and no machine that runs has it. Switch on "
-                            "the one that has, usually the first. If that is gone for good, take "
-                            "your paper to another machine, and run there: ppn recover --here");
+            api_reply_with(call->request, PPN_ERROR_UNREACHABLE, PPN_NEXT(RECOVER_HERE),
+                           "this needs the admin key, and no machine that runs has it. Switch on "
+                           "the one that has, usually the first. If that is gone for good, take "
+                           "your paper to another machine, and there: {next}");
         return required;
     }
     ppn_hex(device->id.bytes, sizeof(device->id.bytes), id);

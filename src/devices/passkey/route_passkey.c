@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "admission/passkeys.h"
+#include "base/step.h"
 #include "devices/passkey/passkey.h"
 #include "node/api/set_shared.h"
 #include "node/membership/log.h"
@@ -22,10 +23,9 @@ static enum ppn_error check_addable(const struct node_flows *flows,
     int64_t age_ms = node_time_now(flows->time).unix_ms - passkey.right_unix_ms;
     if (!passkey.exists && age_ms < (int64_t)PASSKEY_ADDING_HOURS * HOUR_MS)
         return PPN_OK;
-    return ppn_fail(
-        failure, PPN_ERROR_CONFLICT,
-        "%s %s. To allow a new one, give it its right again: ppn device may %s owner", device->name,
-        passkey.exists ? "has a passkey already" : "made no passkey within a day", device->name);
+    return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(DEVICE_RIGHT, device->name, "owner"),
+                         "%s %s. To allow a new one, give it its right again: {next}", device->name,
+                         passkey.exists ? "has a passkey already" : "made no passkey within a day");
 }
 
 static void show(const struct node_call *call)

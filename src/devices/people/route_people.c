@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "base/step.h"
 #include "devices/people/people.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
@@ -249,8 +250,8 @@ static bool find(const struct node_call *call, struct person *person)
     uint64_t id = people_id_parse(api_request_segment(call->request, 0));
     bool found = people_find(call->flows->shared, id, person);
     if (!found)
-        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
-                        "there is no person with this id; see ppn people --json");
+        api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_PEOPLE_IDS),
+                       "there is no person with this id; see {next}");
     return found;
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/endpoint.h"
+#include "base/step.h"
 #include "devices/vpn/settings.h"
 #include "node/api/action.h"
 #include "node/api/set_shared.h"
@@ -233,9 +234,9 @@ const struct node_action node_action_vpn_change = {
 static void switch_off(const struct node_call *call)
 {
     if (vpn_device_count(call->flows->pool) > 0)
-        api_reply_error(call->request, PPN_ERROR_CONFLICT,
-                        "devices use the VPN, and would never connect again. First remove them: "
-                        "see ppn devices");
+        api_reply_with(
+            call->request, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_DEVICES),
+            "devices use the VPN, and would never connect again. First remove them: see {next}");
     else
         node_serve_set_shared(call->flows->shared, call->request, VPN_CONFIG_SETTING, NULL,
                               NODE_SHARED_PRIVATE);

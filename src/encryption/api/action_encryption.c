@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "encryption/api/encryption_view.h"
 #include "encryption/keys/rotation.h"
 #include "encryption/keys/sealing.h"
@@ -303,9 +304,10 @@ static void read_settings(struct api_fields *fields, void *arguments)
                 api_who_parse(name, &settings->named[change->named_count++], &unused) == PPN_OK;
     }
     json_decref(names);
-    if (!valid)
-        api_fields_fail(fields, "field \"helpers\" must list at most %d nodes; see ppn nodes",
-                        KEYS_NAMED_MAX);
+    if (!valid && fields->error == PPN_OK)
+        fields->error = ppn_fail_with(fields->failure, PPN_ERROR_INVALID, PPN_NEXT(LIST_NODES),
+                                      "field \"helpers\" must list at most %d nodes; see {next}",
+                                      KEYS_NAMED_MAX);
     else if (!change->sets_default && !change->sets_helpers)
         api_fields_fail(fields, "give the field \"default\", \"helpers\", or both");
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "encryption/keys/keys.h"
 #include "encryption/keys/rotation.h"
 #include "node/pool/shared_settings.h"
@@ -118,7 +119,9 @@ static void add_rotation(json_t *state, const struct node_flows *flows,
                   "rotate_needs_paper", node_rotation_needs_paper(flows->keys), "new_paper_seconds",
                   (json_int_t)node_rotation_allowed_s(flows->keys)));
     if (node_rotation_check(flows->keys, &refusal) != PPN_OK)
-        (void)json_object_set_new(state, "rotate_refusal", json_string(refusal.text));
+        (void)json_object_update_new(
+            state, json_pack("{ss so}", "rotate_refusal", refusal.text, "rotate_refusal_advice",
+                             ppn_advice_add(json_object(), &refusal.advice)));
     if (counting->view->on)
         add_key_id(state, "key_id", counting->view->pool_key_id);
     if (counting->sealing->on)

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "encryption/keys/core/vm_key.h"
 #include "encryption/keys/keys_internal.h"
 #include "node/peers/peers.h"
@@ -139,15 +140,15 @@ static void finish_order(struct node_keys *keys, const struct keys_update *updat
     char scratch[PPN_FINGERPRINT_TEXT];
     keys->done = NULL;
     if (update->error == PPN_ERROR_UNAUTHORIZED)
-        (void)ppn_fail(
-            &failure, update->error,
-            "this takes the pool's key, and %s. With the paper: sudo ppn unlock --paper; "
-            "then run this again",
+        (void)ppn_fail_with(
+            &failure, update->error, PPN_NEXT(UNLOCK_PAPER, keys->config.pool->name),
+            "this takes the pool's key, and %s. With the paper: {next}; then run this again",
             update->why == KEYS_WHY_AWAY ? "this machine is on another network"
                                          : "no helper answers");
     else if (update->error == PPN_ERROR_UNREACHABLE)
-        (void)ppn_fail(&failure, update->error, "%s does not answer; see ppn nodes, and try again",
-                       node_member_name(keys->config.pool, &keys->unlocking, scratch));
+        (void)ppn_fail_with(&failure, update->error, PPN_NEXT(LIST_NODES),
+                            "%s does not answer; see {next}, and try again",
+                            node_member_name(keys->config.pool, &keys->unlocking, scratch));
     else if (update->error == PPN_ERROR_BUSY)
         (void)node_keys_explain(keys, update->error, &failure);
     if (done != NULL)
@@ -251,7 +252,7 @@ static enum ppn_error load(struct node_keys *keys, struct ppn_failure *failure)
     if (error == PPN_ERROR_CORRUPT)
         ppn_log(PPN_LOG_ERROR, "keys-damaged", "text=\"%s\"", why.text);
     else if (error != PPN_OK && error != PPN_ERROR_NOT_FOUND)
-        return ppn_fail(failure, error, "%s", why.text);
+        return ppn_fail_with(failure, error, why.advice, "%s", why.text);
     return PPN_OK;
 }
 

@@ -88,11 +88,13 @@ enum ppn_error node_keys_explain(const struct node_keys *keys, enum ppn_error er
                         "this machine is rented, and must never see the paper or the pool's key: "
                         "do this on a machine of your own");
     if (error == PPN_ERROR_EXISTS)
-        return ppn_fail(failure, error,
-                        "the pool has a key already, from another paper; see ppn encryption");
+        return ppn_fail_with(failure, error, PPN_NEXT(SHOW_ENCRYPTION),
+                             "the pool has a key already, from another paper; see {next}");
     if (keys->config.pool->phase != NODE_MEMBER)
-        return ppn_fail(failure, error, "this machine is no member of a pool; see ppn status");
-    return ppn_fail(failure, error, "the pool has no key yet: sudo ppn encryption on");
+        return ppn_fail_with(failure, error, PPN_NEXT(STATUS),
+                             "this machine is no member of a pool; see {next}");
+    return ppn_fail_with(failure, error, PPN_NEXT(ENCRYPTION_ON),
+                         "the pool has no key yet: {next}");
 }
 
 enum ppn_error node_keys_await(struct node_keys *keys, enum ppn_error error,
@@ -143,11 +145,11 @@ enum ppn_error node_keys_change(struct node_keys *keys, const struct node_keys_c
     if (is_old(keys, id))
         return ppn_fail(failure, error, "the PPN of %s is too old to help: upgrade it first", name);
     if (node_keys_away(keys, id))
-        return ppn_fail(failure, error, "%s is on another network; first run: ppn unlock %s", name,
-                        name);
-    return ppn_fail(failure, error,
-                    "%s must run and have room on its disk to become a helper; see ppn nodes",
-                    name);
+        return ppn_fail_with(failure, error, PPN_NEXT(UNLOCK, name),
+                             "%s is on another network; first: {next}", name);
+    return ppn_fail_with(failure, error, PPN_NEXT(LIST_NODES),
+                         "%s must run and have room on its disk to become a helper; see {next}",
+                         name);
 }
 
 enum ppn_error node_keys_unlock(struct node_keys *keys, const struct ppn_node_id *member,
@@ -160,18 +162,17 @@ enum ppn_error node_keys_unlock(struct node_keys *keys, const struct ppn_node_id
                         "the PPN of %s is too old for encrypted VMs: upgrade it first", name);
     enum ppn_error error = keys_unlock(keys->core, member, node_keys_refreshed(keys));
     if (error == PPN_ERROR_INVALID)
-        return ppn_fail(
-            failure, error,
-            "a machine cannot unlock itself. Run ppn unlock %s on a machine at home, or "
-            "here: sudo ppn unlock --paper",
-            name);
+        return ppn_fail_with(
+            failure, error, PPN_NEXT_OR(PPN_STEP(UNLOCK, name), PPN_STEP(UNLOCK_PAPER, name)),
+            "a machine cannot unlock itself. Use {next} on a machine at home, or here: {other}");
     if (error == PPN_ERROR_UNAUTHORIZED)
-        return ppn_fail(failure, error,
-                        "this machine is on another network itself. Use a machine at home, or on "
-                        "%s: sudo ppn unlock --paper",
-                        name);
+        return ppn_fail_with(
+            failure, error, PPN_NEXT(UNLOCK_PAPER, name),
+            "this machine is on another network itself. Use a machine at home, or on %s: {next}",
+            name);
     if (error == PPN_ERROR_UNREACHABLE)
-        return ppn_fail(failure, error, "%s does not run: switch it on first; see ppn nodes", name);
+        return ppn_fail_with(failure, error, PPN_NEXT(LIST_NODES),
+                             "%s does not run: switch it on first; see {next}", name);
     if (error == PPN_ERROR_NOT_FOUND)
         return ppn_fail(failure, error, "%s is not among the %d members that share the pool's key",
                         name, KEYS_MEMBERS_MAX);

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "wire/keys.h"
 
 enum {
@@ -63,10 +64,9 @@ static enum ppn_error take_halves(struct node_release_file *file,
         return ppn_fail(failure, error, "a later release of PPN wrote %.150s: install that again",
                         file->path);
     if (error != PPN_OK)
-        return ppn_fail(failure, PPN_ERROR_CORRUPT,
-                        "%.100s is damaged. Another member makes it anew, or else: sudo ppn unlock "
-                        "--paper",
-                        file->path);
+        return ppn_fail_with(failure, PPN_ERROR_CORRUPT, PPN_NEXT(UNLOCK_PAPER),
+                             "%.100s is damaged. Another member makes it anew, or else: {next}",
+                             file->path);
     return PPN_OK;
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/features.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "encryption/keys/keys_internal.h"
 #include "encryption/keys/sealing.h"
 #include "host/os_release.h"
@@ -45,9 +46,9 @@ enum ppn_error node_rotation_check(const struct node_keys *keys, struct ppn_fail
     if ((node_rights(pool) & PPN_RIGHT_RENTED) != 0)
         return node_keys_explain(keys, PPN_ERROR_UNSUPPORTED, failure);
     if (has_sealing_key(keys) && !node_keys_sealed(keys, NULL))
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                        "the paper also opens sealed VMs, and this machine is not sealed. Make the "
-                        "new one on the screen of a sealed machine; see ppn nodes");
+        return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_NODES),
+                             "the paper also opens sealed VMs, and this machine is not sealed. "
+                             "Make the new one on the screen of a sealed machine; see {next}");
     if (!node_shared_trusted(pool, &pool->identity.id) || node_keys_away(keys, &pool->identity.id))
         return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
                         "the others take a new key only from a machine that is on its usual "

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "base/step.h"
 #include "encryption/sealing/policy.h"
 #include "node/api/find.h"
 #include "node/api/remote.h"
@@ -97,10 +98,11 @@ static bool serves_here(const struct node_call *call, const struct ppn_node_id *
     if (api_request_asker(call->request).local && node_keys_sealed(flows->keys, node))
         node_remote_forward(flows->remote, call->request, node);
     else
-        api_reply_error(call->request, PPN_ERROR_CONFLICT,
-                        "a trusted device must connect through a sealed machine, and not through "
-                        "%s. Add it with: ppn device add NAME --may owner --via %s",
-                        node_member_name(flows->pool, node, scratch), flows->pool->name);
+        api_reply_with(call->request, PPN_ERROR_CONFLICT,
+                       PPN_NEXT(ADD_TRUSTED_DEVICE, flows->pool->name),
+                       "a trusted device must connect through a sealed machine, and not through "
+                       "%s. Add it with: {next}",
+                       node_member_name(flows->pool, node, scratch));
     return false;
 }
 
@@ -148,7 +150,8 @@ static bool find_device(const struct node_call *call, struct node_device *device
             *device = one;
     }
     if (count == 0)
-        api_reply_error(call->request, PPN_ERROR_NOT_FOUND, "no device %s; see ppn devices", named);
+        api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_DEVICES),
+                       "no device %s; see {next}", named);
     else if (count > 1)
         api_reply_error(call->request, PPN_ERROR_CONFLICT,
                         "several devices are called %s; remove those that are not yours", named);
@@ -194,8 +197,8 @@ static void distrust(const struct node_call *call)
     if (remove_named(call->flows, &policy, named))
         sealing_store(call, &policy);
     else
-        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
-                        "no device %s is trusted; see ppn sealing", named);
+        api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(SHOW_SEALING),
+                       "no device %s is trusted; see {next}", named);
 }
 
 const struct node_action node_action_sealing_distrust = {.no_vm = true, .run = distrust};

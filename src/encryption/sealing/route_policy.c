@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/advice_json.h"
+#include "base/step.h"
 #include "encryption/sealing/policy.h"
 #include "node/api/sealed.h"
 #include "upgrade/upgrade.h"
@@ -102,8 +103,8 @@ static bool find_pinned(const struct node_call *call, const struct attest_policy
             strcmp(named, node_member_name(call->flows->pool, node, scratch)) == 0)
             return true;
     }
-    api_reply_error(call->request, PPN_ERROR_NOT_FOUND, "no machine %s was sealed; see ppn sealing",
-                    named);
+    api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(SHOW_SEALING),
+                   "no machine %s was sealed; see {next}", named);
     return false;
 }
 
@@ -183,8 +184,8 @@ static void withdraw(const struct node_call *call)
     if (upgrade_policy_remove(call->flows->upgrade, &policy, &hash))
         sealing_store(call, &policy);
     else
-        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
-                        "sealed machines take no such release; see ppn sealing");
+        api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(SHOW_SEALING),
+                       "sealed machines take no such release; see {next}");
 }
 
 const struct node_action node_action_sealing_withdraw = {.no_vm = true, .run = withdraw};

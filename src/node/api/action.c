@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "node/api/find.h"
 #include "node/vms/moved.h"
 
@@ -21,8 +22,8 @@ enum ppn_error node_check_features(const struct node_pool *pool, const struct pp
         return PPN_OK;
     const char *name = node_member_name(pool, member, scratch);
     if (!node_profile_by_id(pool, member, &profile))
-        return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
-                        "%s was not heard yet; try again when ppn nodes shows it alive", name);
+        return ppn_fail_with(failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(LIST_NODES),
+                             "%s was not heard yet; try again when {next} shows it alive", name);
     uint64_t missing = features & ~profile.features;
     if (missing != 0)
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
@@ -181,8 +182,8 @@ static enum ppn_error check_asker(const struct call *call, struct ppn_failure *f
     if (api_request_route(call->shown.request)->scope != API_SCOPE_OPERATORS ||
         node_member_operates(pool, &call->shown.asker))
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                    "only machines with the right `operate` may do that; see ppn rights");
+    return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
+                         "only machines with the right `operate` may do that; see {next}");
 }
 
 void node_serve_action(const struct node_flows *flows, struct api_request *request,

@@ -2,6 +2,7 @@
 #include "node/api/find.h"
 
 #include "admission/admission.h"
+#include "base/step.h"
 #include "encryption/keys/keys.h"
 #include "node/api/remote.h"
 #include "node/api/sealed.h"
@@ -29,8 +30,8 @@ bool node_serve_is_here(const struct node_flows *flows, struct api_request *requ
     char scratch[PPN_FINGERPRINT_TEXT];
     bool here = ppn_node_id_equal(&vm->node, &flows->pool->identity.id);
     if (!asker.local && (!here || !node_vm_allows(flows->pool, &vm->info, &asker.member))) {
-        api_reply_error(request, PPN_ERROR_NOT_FOUND, "no VM %s of yours on %s; see ppn ps", name,
-                        flows->pool->name);
+        api_reply_with(request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_VMS),
+                       "no VM %s of yours on %s; see {next}", name, flows->pool->name);
         return false;
     }
     if (here)
@@ -40,15 +41,16 @@ bool node_serve_is_here(const struct node_flows *flows, struct api_request *requ
         member.state == GOSSIP_LEFT) {
         const char *on = node_member_name(flows->pool, &vm->node, scratch);
         if (node_vm_has_copy(vm))
-            api_reply_error(request, PPN_ERROR_UNREACHABLE,
-                            "VM %s is on %s, which cannot be reached. If it is dead, start the VM "
-                            "from its copy: ppn takeover %s. To give the VM up: ppn rm --lost %s",
-                            name, on, on, name);
+            api_reply_with(request, PPN_ERROR_UNREACHABLE,
+                           PPN_NEXT_OR(PPN_STEP(TAKEOVER, on), PPN_STEP(REMOVE_LOST, name)),
+                           "VM %s is on %s, which cannot be reached. If it is dead, start the VM "
+                           "from its copy: {next}. To give the VM up: {other}",
+                           name, on);
         else
-            api_reply_error(request, PPN_ERROR_UNREACHABLE,
-                            "VM %s is on %s, which cannot be reached; try again when it is back. "
-                            "If it is gone permanently, remove the VM: ppn rm --lost %s",
-                            name, on, name);
+            api_reply_with(request, PPN_ERROR_UNREACHABLE, PPN_NEXT(REMOVE_LOST, name),
+                           "VM %s is on %s, which cannot be reached; try again when it is back. If "
+                           "it is gone permanently, remove the VM: {next}",
+                           name, on);
         return false;
     }
     node_remote_forward(flows->remote, request, &vm->node);
@@ -65,12 +67,10 @@ static void refuse_foreign(const struct node_flows *flows, struct api_request *r
     ppn_request_id_text(&vm->info.id, id);
     if (!node_member_now(flows->pool, ppn_vm_requester(&vm->info.ownership), &requester) ||
         node_member_operates(flows->pool, &requester.id)) {
-        api_reply_error(
-            request, PPN_ERROR_CONFLICT,
-            "the name of the VM %s on %s was signed by a machine that was revoked, or "
-            "may not handle all VMs; if you mean that VM, sign it anew: ppn rename %s %s",
-            vm->info.config.name, node_member_name(flows->pool, &vm->node, scratch), id,
-            vm->info.config.name);
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(RENAME, id, vm->info.config.name),
+                       "the name of the VM %s on %s was signed by a machine that was revoked, or "
+                       "may not handle all VMs; if you mean that VM, sign it anew: {next}",
+                       vm->info.config.name, node_member_name(flows->pool, &vm->node, scratch));
         return;
     }
     api_reply_error(request, PPN_ERROR_CONFLICT,
@@ -95,10 +95,10 @@ bool node_serve_which(const struct node_flows *flows, struct api_request *reques
         }
     }
     if (error == PPN_ERROR_CONFLICT)
-        api_reply_error(request, error,
-                        "several VMs are named %s; use the id that ppn ps --json shows", ref->text);
+        api_reply_with(request, error, PPN_NEXT(LIST_VM_IDS),
+                       "several VMs are named %s; use the id that {next} shows", ref->text);
     else if (error != PPN_OK)
-        api_reply_error(request, error, "no VM %s; see ppn ps", ref->text);
+        api_reply_with(request, error, PPN_NEXT(LIST_VMS), "no VM %s; see {next}", ref->text);
     return error == PPN_OK;
 }
 
@@ -111,8 +111,8 @@ bool node_serve_find(const struct node_flows *flows, struct api_request *request
                node_serve_is_here(flows, request, ref->text, vm);
     if (node_vm_of(flows->directory, &asker.member, ref, vm) == PPN_OK)
         return may_handle(flows, request, vm);
-    api_reply_error(request, PPN_ERROR_NOT_FOUND, "no VM %s of yours on %s; see ppn ps", ref->text,
-                    flows->pool->name);
+    api_reply_with(request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_VMS),
+                   "no VM %s of yours on %s; see {next}", ref->text, flows->pool->name);
     return false;
 }
 
@@ -132,7 +132,8 @@ bool node_serve_member(const struct node_flows *flows, struct api_request *reque
         return false;
     }
     if (member == NULL || !node_member_by_id(flows->pool, &member->id, out)) {
-        api_reply_error(request, PPN_ERROR_NOT_FOUND, "no node %s; see ppn nodes", who->text);
+        api_reply_with(request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_NODES), "no node %s; see {next}",
+                       who->text);
         return false;
     }
     return true;

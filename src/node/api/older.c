@@ -20,3 +20,10 @@ void node_older_failure(struct ppn_failure *failure)
             failure->advice.cause = (uint8_t)refusals[i].cause;
     }
 }
+
+void node_older_denial(struct ppn_failure *denial)
+{
+    if (denial->advice.next.action == PPN_ACTION_NONE &&
+        strstr(denial->text, "sudo ppn-node --rejoin") != NULL)
+        denial->advice.next = PPN_STEP(REJOIN);
+}

@@ -8,3 +8,6 @@
 
 /* Gives another member's failure its cause, if it has none. */
 void node_older_failure(struct ppn_failure *failure);
+
+/* Gives a seed's denial of this machine its step, if it has none. */
+void node_older_denial(struct ppn_failure *denial);

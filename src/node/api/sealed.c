@@ -4,11 +4,12 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "base/step.h"
 #include "base/vm.h"
 #include "encryption/keys/sealing.h"
 #include "node/vms/directory.h"
 
-#define NEXT "Use the page on the owner's device that is trusted; see ppn sealing"
+#define NEXT "Use the page on the owner's device that is trusted; see {next}"
 
 /* ---- devices ---- */
 
@@ -116,8 +117,8 @@ static enum ppn_error guard_machine(void *context, struct api_request *request,
     const char *doubt = doubt_asker(flows, request);
     if (doubt == NULL)
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "%s is sealed, and %s. " NEXT,
-                    flows->pool->name, doubt);
+    return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(SHOW_SEALING),
+                         "%s is sealed, and %s. " NEXT, flows->pool->name, doubt);
 }
 
 static enum ppn_error guard_sealed(void *context, struct api_request *request,
@@ -126,9 +127,10 @@ static enum ppn_error guard_sealed(void *context, struct api_request *request,
     const struct node_flows *flows = context;
     if (node_keys_sealed(flows->keys, NULL))
         return guard_machine(context, request, failure);
-    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                    "this needs a sealed machine, and %s is none: %s. " NEXT, flows->pool->name,
-                    node_sealing_state(flows->keys, &flows->pool->identity.id).cause);
+    return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(SHOW_SEALING),
+                         "this needs a sealed machine, and %s is none: %s. " NEXT,
+                         flows->pool->name,
+                         node_sealing_state(flows->keys, &flows->pool->identity.id).cause);
 }
 
 static enum ppn_error pass(const struct node_flows *flows, struct api_request *request,
@@ -195,10 +197,10 @@ enum ppn_error node_sealed_check_key(const struct node_flows *flows,
             listed.status.state != PPN_VM_TRASHED && ppn_vm_lock_sealed(&listed.config.lock) &&
             memcmp(listed.config.lock.key_id, config->lock.key_id, PPN_KEY_ID_SIZE) != 0 &&
             node_sealing_state(flows->keys, &member.id).pinned)
-            return ppn_fail(failure, PPN_ERROR_REFUSED,
-                            "%s was sealed with another key on %s; somebody may have changed it. "
-                            "See ppn backups",
-                            config->name, member.name);
+            return ppn_fail_with(
+                failure, PPN_ERROR_REFUSED, PPN_NEXT(LIST_BACKUPS),
+                "%s was sealed with another key on %s; somebody may have changed it. See {next}",
+                config->name, member.name);
     return PPN_OK;
 }
 

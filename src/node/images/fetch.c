@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/features.h"
+#include "base/step.h"
 #include "node/images/chunk_client.h"
 #include "node/pool/pool.h"
 #include "node/transfer/transfer.h"
@@ -220,10 +221,10 @@ static void start_round(struct node_fetch *fetch)
     if (image_store_by_hash(fetches->store, &fetch->hash) != NULL) {
         finish(fetch, NULL);
     } else if (waits && ppn_due(fetch->give_up_at, os_now(fetches->pool->loop))) {
-        (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT,
-                       "no node that has the image sent any of it for %d minutes; see ppn nodes, "
-                       "and try again when one can be reached",
-                       NODE_FETCH_PATIENCE_S / 60);
+        (void)ppn_fail_with(&failure, PPN_ERROR_TIMEOUT, PPN_NEXT(LIST_NODES),
+                            "no node that has the image sent any of it for %d minutes; see {next}, "
+                            "and try again when one can be reached",
+                            NODE_FETCH_PATIENCE_S / 60);
         finish(fetch, &failure);
     } else if (choose_way(fetch)) {
         close_round(fetch, true);
@@ -238,9 +239,8 @@ static void start_round(struct node_fetch *fetch)
         os_timer_after(&fetch->timer, ppn_ms(ROUND_PAUSE_MS));
     } else {
         if (failure.code == PPN_OK)
-            (void)ppn_fail(
-                &failure, PPN_ERROR_NOT_FOUND,
-                "no node that can be reached has this image; add it with: ppn image add");
+            (void)ppn_fail_with(&failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(ADD_IMAGE),
+                                "no node that can be reached has this image; add it with: {next}");
         finish(fetch, &failure);
     }
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "node/images/chunk_server.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
@@ -188,16 +189,20 @@ static void resolve_end(void *context)
     struct resolving *resolving = context;
     struct ppn_failure failure = {0};
     if (!resolving->hit)
-        (void)ppn_fail(&failure, PPN_ERROR_NOT_FOUND,
-                       "no image %s on any node that can be reached%s; see ppn image ls. To "
-                       "download one: ppn image pull %s; a file: ppn image add FILE --name %s",
-                       resolving->name, resolving->unheeded ? " and has the right operate" : "",
-                       resolving->name, resolving->name);
+        (void)ppn_fail_with(&failure, PPN_ERROR_NOT_FOUND,
+                            PPN_NEXT_OR(PPN_STEP(PULL_IMAGE, resolving->name),
+                                        PPN_STEP(ADD_IMAGE_FILE, resolving->name)),
+                            "no image %s on any node that can be reached%s. To download one: "
+                            "{next}; a file: {other}",
+                            resolving->name,
+                            resolving->unheeded ? " and has the right operate" : "");
     else if (resolving->ambiguous)
-        (void)ppn_fail(&failure, PPN_ERROR_CONFLICT,
-                       "several nodes have different images named %s; see ppn image ls. Give this "
-                       "node its own: ppn image pull %s, or ppn image add FILE --name %s",
-                       resolving->name, resolving->name, resolving->name);
+        (void)ppn_fail_with(&failure, PPN_ERROR_CONFLICT,
+                            PPN_NEXT_OR(PPN_STEP(PULL_IMAGE, resolving->name),
+                                        PPN_STEP(ADD_IMAGE_FILE, resolving->name)),
+                            "several nodes have different images named %s. Give this node its own: "
+                            "{next}, or {other}",
+                            resolving->name);
     bool fine = failure.code == PPN_OK;
     resolving->found(resolving->context, fine ? &resolving->image : NULL, fine ? NULL : &failure);
     free(resolving);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 
 static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
 
@@ -154,14 +155,13 @@ static void on_found(void *context, const struct node_image_found *image,
         return;
     }
     if (image != NULL)
-        (void)ppn_fail(&failure, PPN_ERROR_INVALID,
-                       "%s is a disk, not an ISO; to start a VM from it: ppn run %s", cd->name,
-                       cd->name);
+        (void)ppn_fail_with(&failure, PPN_ERROR_INVALID, PPN_NEXT(RUN_IMAGE, cd->name),
+                            "%s is a disk, not an ISO; to start a VM from it: {next}", cd->name);
     else if (cause->code == PPN_ERROR_NOT_FOUND)
-        (void)ppn_fail(&failure, cause->code,
-                       "no ISO %s on any node that can be reached; see ppn image ls. To add one: "
-                       "ppn image add FILE --name %s",
-                       cd->name, cd->name);
+        (void)ppn_fail_with(
+            &failure, cause->code,
+            PPN_NEXT_OR(PPN_STEP(LIST_IMAGES), PPN_STEP(ADD_IMAGE_FILE, cd->name)),
+            "no ISO %s on any node that can be reached; see {next}. To add one: {other}", cd->name);
     else
         failure = *cause;
     resolved(resolving, &failure);

@@ -13,6 +13,8 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/random.h"
+#include "base/step.h"
+#include "node/api/older.h"
 #include "node/membership/log.h"
 #include "node/pool/pool.h"
 #include "node/pool/settings.h"
@@ -55,28 +57,44 @@ struct node_join_client {
     struct ppn_random random;
     struct wire_channel channel;
     uint8_t cookie[WIRE_CHANNEL_COOKIE_SIZE];
-    char phase[256], refusal[256];
+    struct node_join_phase phase;
+    struct ppn_failure refusal;
     uint8_t buffer[WIRE_CHANNEL_RECORD_MAX];
 };
 
-const char *node_join_client_phase(const struct node_join_client *client)
+const struct node_join_phase *node_join_client_phase(const struct node_join_client *client)
 {
-    return client->up ? client->phase : "joining";
+    static const struct node_join_phase not_up = {.code = "joining", .text = "joining"};
+    return client->up ? &client->phase : &not_up;
 }
 
 const char *node_join_client_refusal(const struct node_join_client *client)
 {
-    return client->up ? client->refusal : "";
+    return client->up ? client->refusal.text : "";
 }
 
-static void show(struct node_join_client *client, const char *event, const char *text)
+struct ppn_advice node_join_client_refusal_advice(const struct node_join_client *client)
 {
-    char status[sizeof(client->phase) + 8];
-    if ((client->quiet && client->pool->phase == NODE_MEMBER) || strcmp(client->phase, text) == 0)
+    return client->refusal.advice;
+}
+
+static void __attribute__((format(printf, 5, 6))) show(struct node_join_client *client,
+                                                       const char *event, const char *code,
+                                                       struct ppn_advice advice, const char *format,
+                                                       ...)
+{
+    struct node_join_phase phase = {.code = code, .advice = advice};
+    char status[sizeof(phase.text) + 8];
+    va_list arguments;
+    va_start(arguments, format);
+    ppn_vadvise(phase.text, sizeof(phase.text), &advice, format, arguments);
+    va_end(arguments);
+    if ((client->quiet && client->pool->phase == NODE_MEMBER) ||
+        strcmp(client->phase.text, phase.text) == 0)
         return;
-    (void)ppn_text_copy(client->phase, sizeof(client->phase), text);
-    ppn_log(PPN_LOG_INFO, event, "text=\"%s\"", text);
-    (void)snprintf(status, sizeof(status), "STATUS=%s", text);
+    client->phase = phase;
+    ppn_log(PPN_LOG_INFO, event, "text=\"%s\"", phase.text);
+    (void)snprintf(status, sizeof(status), "STATUS=%s", phase.text);
     os_notify(status);
 }
 
@@ -102,11 +120,9 @@ static void retry(struct node_join_client *client)
 
 static void fail(struct node_join_client *client, const char *cause)
 {
-    char text[sizeof(client->phase)];
     const struct node_host *seed = &client->seeds[client->seed];
-    (void)snprintf(text, sizeof(text), "joining: %.100s port %u: %.100s; trying again", seed->host,
-                   seed->port, cause);
-    show(client, "join-retry", text);
+    show(client, "join-retry", "joining", (struct ppn_advice){0},
+         "joining: %.100s port %u: %.100s; trying again", seed->host, seed->port, cause);
     retry(client);
 }
 
@@ -230,7 +246,7 @@ static void on_settled(void *context, const struct ppn_failure *failure)
             node_log_may_vouch(pool, &client->server) &&
             !ppn_node_id_equal(&client->server, &pool->identity.id))
             node_log_set_latest(client->log);
-        show(client, "joined", "member");
+        show(client, "joined", "member", (struct ppn_advice){0}, "member");
         os_timer_stop(&client->timer);
         client->done = true;
         client->hooks.joined(client->hooks.context);
@@ -239,50 +255,61 @@ static void on_settled(void *context, const struct ppn_failure *failure)
     retry(client);
 }
 
-static void note_refusal(struct node_join_client *client, const struct wire_join_status *status)
+static struct ppn_failure read_denial(const struct wire_join_status *status)
+{
+    struct ppn_failure why = {.code = status->error,
+                              .advice.next =
+                                  ppn_step(ppn_action_parse(status->action), NULL, NULL)};
+    (void)snprintf(why.text, sizeof(why.text), "%.*s", (int)status->reason.size,
+                   (const char *)status->reason.data);
+    node_older_denial(&why);
+    return why;
+}
+
+static void note_refusal(struct node_join_client *client, const struct ppn_failure *why)
 {
     struct node_member member;
-    if (client->refusal[0] != '\0' || !node_member_by_id(client->pool, &client->server, &member))
+    if (client->refusal.text[0] != '\0' ||
+        !node_member_by_id(client->pool, &client->server, &member))
         return;
-    (void)snprintf(client->refusal, sizeof(client->refusal), "%s says: %.*s", member.name,
-                   (int)status->reason.size, (const char *)status->reason.data);
-    ppn_log(PPN_LOG_WARN, "join-refused", "text=\"%s\"", client->refusal);
+    (void)ppn_fail_with(&client->refusal, PPN_ERROR_REFUSED, why->advice, "%s says: %s",
+                        member.name, why->text);
+    ppn_log(PPN_LOG_WARN, "join-refused", "text=\"%s\"", client->refusal.text);
 }
 
 static void take_status(struct node_join_client *client, const struct wire_join_status *status)
 {
     struct node_pool *pool = client->pool;
-    char text[sizeof(client->phase)];
     if (status->network_name[0] != '\0')
         (void)ppn_text_copy(pool->network_name, sizeof(pool->network_name), status->network_name);
     if (status->state == WIRE_JOIN_ADMITTED) {
-        client->refusal[0] = '\0';
+        client->refusal = (struct ppn_failure){0};
         /* The seed counts this machine as a member, and the log here does not. */
-        bool over = admission_membership(pool->log, &pool->identity.id) == ADMISSION_EXPIRED;
-        show(client, "join-admitted",
-             over ? "admitted, but the lease is over by the clock here: set the clock of this "
-                    "machine (date shows it; sudo apt install systemd-timesyncd keeps it right)"
-                  : "admitted: fetching the network's log");
+        if (admission_membership(pool->log, &pool->identity.id) == ADMISSION_EXPIRED)
+            show(client, "join-admitted", "admitted", PPN_NEXT(INSTALL_TIME_SERVICE),
+                 "admitted, but the lease is over by the clock here: set the clock of this machine "
+                 "({next})");
+        else
+            show(client, "join-admitted", "admitted", (struct ppn_advice){0},
+                 "admitted: fetching the network's log");
         return;
     }
     if (status->state == WIRE_JOIN_PENDING) {
         client->attempts = 0;
-        (void)snprintf(text, sizeof(text),
-                       "waiting for approval: an admin there runs `ppn admit %s`", pool->name);
-        show(client, "join-waiting", text);
+        show(client, "join-waiting", "waiting", PPN_NEXT(ADMIT, pool->name),
+             "waiting for approval: an admin there uses {next}");
         return;
     }
+    struct ppn_failure why = read_denial(status);
     /* A seed cannot end a membership; only the log can. */
     if (pool->phase == NODE_MEMBER) {
-        note_refusal(client, status);
+        note_refusal(client, &why);
         return;
     }
     pool->phase = NODE_DENIED;
     if (status->error != PPN_ERROR_BUSY) /* the answer will not change soon */
         client->attempts = client->seed_count + PATIENT_ATTEMPTS;
-    (void)snprintf(text, sizeof(text), "refused: %.*s", (int)status->reason.size,
-                   (const char *)status->reason.data);
-    show(client, "join-refused", text);
+    show(client, "join-refused", "refused", why.advice, "refused: %s", why.text);
 }
 
 static void take_message(struct node_join_client *client, struct ppn_slice bytes, bool last)
@@ -553,7 +580,8 @@ enum ppn_error node_join_client_start(struct node_join_client *client, bool was_
         node_join_client_stop(client);
         return error;
     }
-    (void)snprintf(client->phase, sizeof(client->phase), "joining: asking %.200s port %u",
+    client->phase.code = "joining";
+    (void)snprintf(client->phase.text, sizeof(client->phase.text), "joining: asking %.200s port %u",
                    client->seeds[0].host, client->seeds[0].port);
     os_timer_after(&client->timer, ppn_ms((int64_t)ppn_random_below(&client->random, 100)));
     return PPN_OK;

@@ -47,9 +47,17 @@ void node_join_client_free(struct node_join_client *client);
  * attempt. It does nothing while the client still waits for an answer, or if there is no seed. */
 void node_join_client_ask(struct node_join_client *client);
 
-/* The progress of the join, as text for `ppn status`. */
-const char *node_join_client_phase(const struct node_join_client *client);
+enum { NODE_JOIN_TEXT = 256 };
+
+/* The progress of the join, for `ppn status`. */
+struct node_join_phase {
+    const char *code; /* "joining", "waiting", "admitted", "refused" or "member" */
+    char text[NODE_JOIN_TEXT];
+    struct ppn_advice advice;
+};
+const struct node_join_phase *node_join_client_phase(const struct node_join_client *client);
 /* The reason why another member refused this member, or "". It is only shown, because the log
  * decides who is a member. A machine that was revoked while it was offline never gets that entry,
  * so this text is its only notice. */
 const char *node_join_client_refusal(const struct node_join_client *client);
+struct ppn_advice node_join_client_refusal_advice(const struct node_join_client *client);

@@ -10,6 +10,7 @@
 #include "admission/request.h"
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "node/membership/admin_pipe.h"
 #include "node/membership/join_hints.h"
 #include "node/membership/joins.h"
@@ -114,12 +115,18 @@ static bool send_message(struct session *session, const struct wire_join_message
            os_stream_write(session->stream, ppn_written(&record)) == PPN_OK;
 }
 
-static bool send_status(struct session *session, enum wire_join_state state, enum ppn_error error,
-                        const char *reason)
+/* `why` is the reason of a denial, and else NULL. */
+static bool send_status(struct session *session, enum wire_join_state state,
+                        const struct ppn_failure *why)
 {
     struct wire_join_message message = {.kind = WIRE_JOIN_STATUS,
-                                        .status = {.state = state, .error = error}};
-    message.status.reason = ppn_slice(reason, strnlen(reason, WIRE_JOIN_REASON_MAX));
+                                        .status = {.state = state, .reason = ppn_slice("", 0)}};
+    if (why != NULL) {
+        message.status.error = why->code;
+        message.status.reason = ppn_slice(why->text, strnlen(why->text, WIRE_JOIN_REASON_MAX));
+        (void)ppn_text_copy(message.status.action, sizeof(message.status.action),
+                            ppn_action_name(why->advice.next.action));
+    }
     if (state == WIRE_JOIN_ADMITTED) /* strangers do not get the network's name */
         (void)ppn_text_copy(message.status.network_name, sizeof(message.status.network_name),
                             session->server->pool->network_name);
@@ -127,11 +134,10 @@ static bool send_status(struct session *session, enum wire_join_state state, enu
 }
 
 /* Sends the reason of the denial and ends the session. */
-static void deny(struct session *session, enum ppn_error error, const char *reason)
+static void deny(struct session *session, const struct ppn_failure *why)
 {
     struct wire_join_message done = {.kind = WIRE_JOIN_DONE};
-    bool told =
-        send_status(session, WIRE_JOIN_DENIED, error, reason) && send_message(session, &done);
+    bool told = send_status(session, WIRE_JOIN_DENIED, why) && send_message(session, &done);
     end_session(session, told);
 }
 
@@ -177,7 +183,7 @@ static void send_log(struct session *session)
 
 static void admit(struct session *session)
 {
-    if (send_status(session, WIRE_JOIN_ADMITTED, PPN_OK, ""))
+    if (send_status(session, WIRE_JOIN_ADMITTED, NULL))
         send_log(session);
     else
         end_session(session, false);
@@ -229,8 +235,8 @@ static void serve_admin(struct session *session)
     struct ppn_failure why = {0};
     enum ppn_error error = node_admin_pipe_open(&config, &session->pipe, &why);
     if (error != PPN_OK)
-        deny(session, error, why.text);
-    else if (!send_status(session, WIRE_JOIN_ADMITTED, PPN_OK, ""))
+        deny(session, &why);
+    else if (!send_status(session, WIRE_JOIN_ADMITTED, NULL))
         end_session(session, false);
 }
 
@@ -247,7 +253,7 @@ static void on_redeemed(void *context, const struct ppn_failure *failure)
     if (session == NULL)
         return;
     if (failure != NULL) {
-        deny(session, failure->code, failure->text);
+        deny(session, failure);
         return;
     }
     struct join_event event = {
@@ -273,7 +279,8 @@ static void redeem(struct session *session)
     admission_keypair_wipe(&pair);
     if (error != PPN_OK) {
         free(redemption);
-        deny(session, error, why.text);
+        why.code = error;
+        deny(session, &why);
         return;
     }
     *redemption = (struct redemption){server, session->id};
@@ -284,8 +291,7 @@ static void redeem(struct session *session)
 static void handle_event(struct session *session, struct join_event *event)
 {
     struct join_update update;
-    enum ppn_error error;
-    const char *why;
+    struct ppn_failure why;
     event->session = session->id;
     step(session->server, event, &update);
     switch (update.act) {
@@ -303,13 +309,13 @@ static void handle_event(struct session *session, struct join_event *event)
         redeem(session);
         return;
     case JOIN_DENY:
-        error = join_denial(update.denial, &why);
-        deny(session, error, why);
+        (void)join_denial(update.denial, &why);
+        deny(session, &why);
         return;
     case JOIN_WAIT:
         if (update.tell)
             tell_members(session);
-        if (!send_status(session, WIRE_JOIN_PENDING, PPN_OK, ""))
+        if (!send_status(session, WIRE_JOIN_PENDING, NULL))
             end_session(session, false);
         return;
     case JOIN_TELL:
@@ -329,11 +335,11 @@ static void take_request(struct session *session, const struct wire_join_message
     if (bytes.size > sizeof(session->request_bytes) ||
         admission_request_decode(admission_crypto_sodium(), bytes, &session->request) != PPN_OK ||
         !ppn_node_id_equal(&session->request.node, &session->peer)) {
-        deny(session, PPN_ERROR_INVALID, "the join request is malformed");
+        deny(session, &PPN_FAILURE(PPN_ERROR_INVALID, "the join request is malformed"));
         return;
     }
     if (!ppn_hash_equal(&session->request.network, &pool->network)) {
-        deny(session, PPN_ERROR_CONFLICT, "this machine asks for another network");
+        deny(session, &PPN_FAILURE(PPN_ERROR_CONFLICT, "this machine asks for another network"));
         return;
     }
     memcpy(session->request_bytes, bytes.data, bytes.size);
@@ -351,11 +357,11 @@ static void take_state_key(struct session *session, struct ppn_slice request)
     struct wire_join_message answer = {.kind = WIRE_JOIN_DATA}, done = {.kind = WIRE_JOIN_DONE};
     struct ppn_failure why = {0};
     if (hooks->state_key(hooks->context, &session->peer, request, &answer.data, &why) != PPN_OK) {
-        deny(session, why.code, why.text);
+        deny(session, &why);
         return;
     }
     bool sent = answer.data.size > 0 ? send_message(session, &answer)
-                                     : send_status(session, WIRE_JOIN_PENDING, PPN_OK, "");
+                                     : send_status(session, WIRE_JOIN_PENDING, NULL);
     end_session(session, sent && send_message(session, &done));
 }
 

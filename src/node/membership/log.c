@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "node/membership/time.h"
 #include "node/pool/pool.h"
 #include "os/os_random.h"
@@ -258,18 +259,18 @@ static bool load_entry(void *context, struct ppn_slice key, struct ppn_slice val
         return false;
     }
     if (error != PPN_OK || key.size != LOG_KEY_SIZE) {
-        load->error = ppn_fail(load->failure, PPN_ERROR_CORRUPT,
-                               "the stored admission log is damaged. This gives the machine a new "
-                               "identity, and keeps its VMs and their disks: ppn-node --rejoin");
+        load->error = ppn_fail_with(load->failure, PPN_ERROR_CORRUPT, PPN_NEXT(REJOIN),
+                                    "the stored admission log is damaged. This gives the machine a "
+                                    "new identity, and keeps its VMs and their disks: {next}");
         return false;
     }
     load->log->next_key = ppn_read_u64(key.data) + 1;
     if (admission_ingest(load->log->core, node_time_now(load->log->time), NULL, value,
                          &load->log->update, &why) == ADMISSION_REFUSED) {
-        load->error = ppn_fail(load->failure, PPN_ERROR_CORRUPT,
-                               "a stored entry of the admission log does not verify (%.100s); take "
-                               "a new identity and keep the VMs: ppn-node --rejoin",
-                               why.text);
+        load->error = ppn_fail_with(load->failure, PPN_ERROR_CORRUPT, PPN_NEXT(REJOIN),
+                                    "a stored entry of the admission log does not verify (%.100s); "
+                                    "take a new identity and keep the VMs: {next}",
+                                    why.text);
         return false;
     }
     return true;

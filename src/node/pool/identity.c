@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
 
@@ -45,10 +46,10 @@ static enum ppn_error read_key(const char *path, uint8_t key[static SEED_SIZE],
         memcpy(key, bytes, SEED_SIZE);
     else
         error =
-            ppn_fail(failure, PPN_ERROR_CORRUPT,
-                     "%s is damaged (%zu bytes, not %d). Copy this one file from a backup, or take "
-                     "a new identity: sudo ppn-node --rejoin. The VMs and their disks stay",
-                     path, size, SEED_SIZE);
+            ppn_fail_with(failure, PPN_ERROR_CORRUPT, PPN_NEXT(REJOIN),
+                          "%s is damaged (%zu bytes, not %d). Copy this one file from a backup, or "
+                          "take a new identity: {next}. The VMs and their disks stay",
+                          path, size, SEED_SIZE);
     sodium_memzero(bytes, size);
     free(bytes);
     return error;

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 #include "input/address.h"
 #include "input/name.h"
 #include "input/size.h"
@@ -151,8 +152,8 @@ static enum ppn_error parse_key(const char *key, const char *value,
     if (strlen(value) != 2 * NODE_PUBLIC_KEY_SIZE ||
         sodium_hex2bin(bytes, NODE_PUBLIC_KEY_SIZE, value, strlen(value), NULL, &size, NULL) != 0 ||
         size != NODE_PUBLIC_KEY_SIZE)
-        return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "%s: give the 64 digits that \"ppn key\" prints", key);
+        return ppn_fail_with(failure, PPN_ERROR_INVALID, PPN_NEXT(SHOW_ADMIN_KEY),
+                             "%s: give the 64 digits that \"{next}\" prints", key);
     return PPN_OK;
 }
 
@@ -172,8 +173,8 @@ static enum ppn_error parse_token(const char *value, struct node_options *option
                                   struct ppn_failure *failure)
 {
     if (value[0] == '\0')
-        return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "token: it is empty; give what \"ppn invite\" printed");
+        return ppn_fail_with(failure, PPN_ERROR_INVALID, PPN_NEXT(INVITE),
+                             "token: it is empty; give what \"{next}\" printed");
     if (!ppn_text_copy(options->token, sizeof(options->token), value))
         return ppn_fail(failure, PPN_ERROR_INVALID, "token: too long to be a PPN invite");
     return PPN_OK;
@@ -306,9 +307,11 @@ enum ppn_error node_options_set(struct node_options *o, const char *key, const c
 
 static void warn(struct node_options *options, const char *place, const char *key, const char *text)
 {
-    if (options->warning_count < NODE_WARNINGS_MAX)
+    if (options->warning_count < NODE_WARNINGS_MAX) {
         (void)ppn_fail(&options->warnings[options->warning_count], PPN_ERROR_INVALID, "%s%s: %s",
                        place, key, text);
+        options->warning_lines[options->warning_count] = options->line;
+    }
     options->warning_count++;
 }
 
@@ -403,12 +406,16 @@ static enum ppn_error read_config(const char *path, bool must_exist, struct node
     if (file.regular && !ppn_text_copy(options->config, sizeof(options->config), path))
         error = ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path %.100s... is too long", path);
     struct ppn_slice rest = ppn_slice(file.bytes, file.size);
-    for (int number = 1; error == PPN_OK && rest.size > 0; number++) {
-        char place[PLACE_MAX];
+    while (error == PPN_OK && rest.size > 0) {
+        char place[PLACE_MAX] = "";
         struct ppn_slice before = ppn_slice(file.bytes, file.size - rest.size);
-        (void)snprintf(place, sizeof(place), "%.*s:%d: ", NODE_PATH_MAX, path, number);
+        options->line++;
+        if (!options->json)
+            (void)snprintf(place, sizeof(place), "%.*s:%u: ", NODE_PATH_MAX, path, options->line);
         error = read_line(before, input_line(&rest), place, options, failure);
     }
+    if (error == PPN_OK)
+        options->line = 0;
     free(file.bytes);
     return error;
 }
@@ -549,9 +556,10 @@ static enum ppn_error read_arguments(int argc, char **argv, struct node_options 
 enum ppn_error node_options_parse(int argc, char **argv, struct node_options *options,
                                   struct ppn_failure *failure)
 {
-    const char *config = NULL;
+    const char *config = NULL, *failures = getenv("PPN_FAILURES");
     int index = 0, option;
     set_defaults(options);
+    options->json = failures != NULL && strcmp(failures, "json") == 0;
     opterr = 0;
     optind = 1;
     while ((option = getopt_long(argc, argv, "", long_options, &index)) != -1) {

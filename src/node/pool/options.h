@@ -65,6 +65,10 @@ struct node_options {
     bool found_in_file; /* `found` comes from the file: it works only once (founded.h) */
     uint32_t warning_count; /* of values that are taken, but hardly meant; it may pass the limit */
     struct ppn_failure warnings[NODE_WARNINGS_MAX];
+    /* The line of the file that the failure, or a warning, is about; 0: none. With `json`, which
+     * PPN_FAILURES=json sets, their texts do not name it. */
+    uint32_t line, warning_lines[NODE_WARNINGS_MAX];
+    bool json;
     bool check_config;
     bool guard_ports, free_ports; /* ports.h */
     bool rejoin;

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "admission/token.h"
+#include "base/step.h"
 #include "input/text.h"
 
 static enum ppn_error read_stream(FILE *stream, const char *path, size_t max,
@@ -123,9 +124,9 @@ enum ppn_error node_options_invite(const char *token, char invite[static INPUT_I
         return invite_of_file(token + 1, NULL, invite, failure);
     enum ppn_error error = input_invite(input_string(token), check_invite, invite, &line, failure);
     if (error == PPN_ERROR_NOT_FOUND)
-        return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "this is not a token: give what \"ppn invite\" printed, from ppn1- on, or "
-                        "@FILE for a file that holds it");
+        return ppn_fail_with(failure, PPN_ERROR_INVALID, PPN_NEXT(INVITE),
+                             "this is not a token: give what \"{next}\" printed, from ppn1- on, or "
+                             "@FILE for a file that holds it");
     return error;
 }
 

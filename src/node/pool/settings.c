@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "node/pool/pool.h"
 #include "os/os_address.h"
 #include "os/os_file.h"
@@ -33,10 +34,10 @@ enum ppn_error node_settings_read(struct store *store, struct wire_settings *set
                         "the stored settings were written by a newer ppn-node (this is " PPN_VERSION
                         "): upgrade ppn-node on this machine. Nothing was changed");
     if (error != PPN_OK)
-        return ppn_fail(failure, error,
-                        "the stored settings cannot be read (%s). Take a new identity: sudo "
-                        "ppn-node --rejoin. The VMs and their disks stay",
-                        ppn_error_text(error));
+        return ppn_fail_with(failure, error, PPN_NEXT(REJOIN),
+                             "the stored settings cannot be read (%s). Take a new identity: "
+                             "{next}. The VMs and their disks stay",
+                             ppn_error_text(error));
     return PPN_OK;
 }
 

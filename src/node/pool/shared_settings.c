@@ -9,6 +9,7 @@
 #include "admission/admission.h"
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "node/pool/pool.h"
 #include "os/os_clock.h"
 
@@ -229,12 +230,16 @@ static enum ppn_error check_room(const struct node_shared *shared, const char *n
     bool block = begins(name, NODE_SHARED_BLOCK_PREFIX);
     uint32_t limit = ordinary ? NODE_SHARED_ORDINARY_MAX
                               : NODE_SHARED_NAMES_MAX - (block ? 0 : NODE_SHARED_RESERVE);
+    if (shared->count >= limit && block)
+        return ppn_fail_with(failure, PPN_ERROR_FULL, PPN_NEXT(REMOVE_DEVICE),
+                             "the pool has reached its limit of %u settings, and removed ones "
+                             "count too; remove the device with the admin key: {next}",
+                             limit);
     if (shared->count >= limit)
-        return ppn_fail(
-            failure, PPN_ERROR_FULL,
-            "the pool has reached its limit of %u settings, and removed ones count too; %s", limit,
-            block ? "remove the device with the admin key: ppn device rm NAME"
-                  : "you can still change those that it has");
+        return ppn_fail(failure, PPN_ERROR_FULL,
+                        "the pool has reached its limit of %u settings, and removed ones count "
+                        "too; you can still change those that it has",
+                        limit);
     if (ordinary && legacy != NULL && shared->count >= NODE_SHARED_LEGACY_ORDINARY_MAX)
         return ppn_fail(failure, PPN_ERROR_FULL,
                         "the pool has reached the limit of %d settings that holds while %s runs an "
@@ -396,10 +401,10 @@ enum ppn_error node_shared_set(struct node_shared *shared, const char *name, con
                                  .signer = pool->identity.id};
     size_t size = value != NULL ? json_dumpb(value, NULL, 0, JSON_COMPACT) : 0;
     if (!node_shared_trusted(pool, &pool->identity.id))
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                        "%s may not change settings of the pool; use a machine of your own that "
-                        "has the right operate (ppn nodes shows them)",
-                        pool->name);
+        return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_NODES),
+                             "%s may not change settings of the pool; use a machine of your own "
+                             "that has the right operate ({next} shows them)",
+                             pool->name);
     if (size > NODE_SHARED_VALUE_MAX)
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the setting %s has more than %d bytes", name,
                         NODE_SHARED_VALUE_MAX);

@@ -11,6 +11,7 @@
 #include "base/publication.h"
 #include "base/retry.h"
 #include "base/rights.h"
+#include "base/step.h"
 #include "node/pool/pool.h"
 #include "os/os_file.h"
 #include "os/os_port.h"
@@ -225,9 +226,9 @@ enum ppn_error node_domains_check(const struct node_domains *domains, struct ppn
 {
     const struct node_pool *pool = domains->pool;
     if (access(HAPROXY, X_OK) != 0)
-        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
-                        "haproxy is missing on %s; run there: sudo apt install haproxy",
-                        pool->name);
+        return ppn_fail_with(failure, PPN_ERROR_UNSUPPORTED,
+                             PPN_NEXT(INSTALL, "haproxy", pool->name),
+                             "haproxy is missing on %s; there: {next}", pool->name);
     for (uint32_t i = 0; i < 2; i++) {
         uint16_t port = i == 0 ? PPN_PORT_HTTPS : PPN_PORT_HTTP;
         int own = i == 0 ? domains->https : domains->http;

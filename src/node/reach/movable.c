@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/endpoint.h"
 #include "base/features.h"
+#include "base/step.h"
 #include "node/pool/pool.h"
 #include "node/reach/answering.h"
 #include "node/vms/vm_owner.h"
@@ -136,12 +137,13 @@ static enum ppn_error check_lan_port(const struct move *move,
     os_address_text(publication->address, address);
     if (!node_publication_place(move->pool, publication, &move->source.id, &before))
         return PPN_OK; /* the port is not served before the move either */
+    char port[sizeof("65535/udp")];
+    (void)snprintf(port, sizeof(port), "%u%s", publication->port, udp);
     if (!node_publication_place(move->pool, publication, &move->target.id, &after))
-        return ppn_fail(move->failure, PPN_ERROR_CONFLICT,
-                        "port %u%s of %s would be lost: several of your networks have addresses "
-                        "like %s, and %s is in none. First: ppn unpublish %s %u%s",
-                        publication->port, udp, name, address, move->target.name, name,
-                        publication->port, udp);
+        return ppn_fail_with(move->failure, PPN_ERROR_CONFLICT, PPN_NEXT(UNPUBLISH, name, port),
+                             "port %s of %s would be lost: several of your networks have addresses "
+                             "like %s, and %s is in none. First: {next}",
+                             port, name, address, move->target.name);
     if (!node_lan_in(&lan, &before, &after))
         note(move,
              "port %u%s at %s goes to another network with the same addresses; see ppn publish",
@@ -188,12 +190,13 @@ enum ppn_error node_reach_movable(const struct node_pool *pool, const struct nod
     notes->count = 0;
     if (!node_member_by_id(pool, &vm->node, &move.source) ||
         !node_member_by_id(pool, target, &move.target))
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "that machine is no member; see ppn nodes");
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_NODES),
+                             "that machine is no member; see {next}");
     if (has_foreign_address(&move, &vm->info))
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "%s has an address that is not its own, so it cannot move; a clone gets "
-                        "new addresses: see ppn help clone",
-                        config->name);
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(CLONE, config->name),
+                             "%s has an address that is not its own, so it cannot move; a clone "
+                             "gets new addresses: see {next}",
+                             config->name);
     if (config->no_network)
         return PPN_OK;
     if (config->demand.lan && is_rented(&move.target))

@@ -7,6 +7,7 @@
 
 #include "base/endpoint.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "node/pool/pool.h"
 #include "node/reach/answering.h"
 #include "node/reach/domains.h"
@@ -296,14 +297,17 @@ static enum ppn_error check_vms(const struct node_publish *publish,
         return domain[0] != '\0' ? taken(pool, publication, "the domain ", domain, failure)
                                  : taken(pool, publication, what, who, failure);
     (void)snprintf(port, sizeof(port), "%u", search.taken.port);
-    if (known)
-        (void)snprintf(end, sizeof(end), "; this frees it: ppn unpublish %s %s", who,
-                       domain[0] != '\0' ? domain : port);
+    struct ppn_advice advice = {0};
+    if (known) {
+        advice = PPN_NEXT(UNPUBLISH, who, domain[0] != '\0' ? domain : port);
+        ppn_advise(end, sizeof(end), &advice, "; this frees it: {next}");
+    }
     if (domain[0] != '\0')
-        return ppn_fail(failure, PPN_ERROR_EXISTS, "%s is taken by %s%s%s", domain, what, who, end);
-    return ppn_fail(failure, PPN_ERROR_EXISTS,
-                    "a domain needs TCP port %s of %s, and %s%s has it%s", port,
-                    node_member_name(pool, &search.taken.node, scratch), what, who, end);
+        return ppn_fail_with(failure, PPN_ERROR_EXISTS, advice, "%s is taken by %s%s%s", domain,
+                             what, who, end);
+    return ppn_fail_with(failure, PPN_ERROR_EXISTS, advice,
+                         "a domain needs TCP port %s of %s, and %s%s has it%s", port,
+                         node_member_name(pool, &search.taken.node, scratch), what, who, end);
 }
 
 /* EXISTS if the port is in use on this node; the failure says by whom. */
@@ -382,10 +386,9 @@ static enum ppn_error keep(struct node_publish *publish, const struct ppn_public
                         pool->name);
     enum ppn_error error = vm_host_publish(host, publication);
     if (error == PPN_ERROR_FULL)
-        return ppn_fail(failure, error,
-                        "%s has %d published ports already, which is the most; see ppn "
-                        "publish",
-                        info.config.name, PPN_PUBLICATIONS_OF_VM_MAX);
+        return ppn_fail_with(failure, error, PPN_NEXT(LIST_PORTS),
+                             "%s has %d published ports already, which is the most; see {next}",
+                             info.config.name, PPN_PUBLICATIONS_OF_VM_MAX);
     return error == PPN_OK
                ? PPN_OK
                : ppn_fail(failure, error, "VM %s: %s", info.config.name, ppn_error_text(error));
@@ -448,9 +451,9 @@ static void judge(struct judging *judging, const struct ppn_node_id *asker)
     }
     publication->signer = *asker;
     if (!node_publication_counts(pool, publication, &pool->identity.id))
-        (void)ppn_fail(&failure, PPN_ERROR_UNAUTHORIZED,
-                       "only machines with the right `operate` open ports on %s; see ppn rights",
-                       pool->name);
+        (void)ppn_fail_with(&failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
+                            "only machines with the right `operate` open ports on %s; see {next}",
+                            pool->name);
     else if (ppn_node_id_is_zero(&publication->node)) {
         find_address(judging);
         return;

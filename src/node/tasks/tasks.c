@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "node/pool/pool.h"
 #include "node/tasks/tasks_internal.h"
 #include "os/os_clock.h"
@@ -458,8 +459,9 @@ static enum ppn_error begin_new(struct node_tasks *tasks, const struct node_task
     if (error != PPN_OK)
         return error;
     if (count(tasks, false) >= NODE_TASKS_UNFINISHED_MAX)
-        return ppn_fail(failure, PPN_ERROR_FULL, "%s has %d unfinished tasks; see ppn tasks",
-                        tasks->config.pool->name, NODE_TASKS_UNFINISHED_MAX);
+        return ppn_fail_with(failure, PPN_ERROR_FULL, PPN_NEXT(LIST_TASKS),
+                             "%s has %d unfinished tasks; see {next}", tasks->config.pool->name,
+                             NODE_TASKS_UNFINISHED_MAX);
     (void)ppn_text_copy(record.kind, sizeof(record.kind), request->kind->name);
     task_text_copy(record.subject, sizeof(record.subject),
                    request->subject != NULL ? request->subject : "");

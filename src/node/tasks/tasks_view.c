@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
+#include "base/step.h"
 #include "base/task_id.h"
 #include "base/vm.h"
 #include "node/pool/pool.h"
@@ -172,11 +173,14 @@ enum ppn_error node_tasks_check_free(const struct node_tasks *tasks,
         return PPN_OK;
     ppn_request_id_text(&task->record.id, id);
     const char *shown = ppn_task_short_id(id);
-    bool cancellable = is_cancellable(task);
-    return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                    "VM %s is busy with a task (%s); wait for it: ppn tasks wait %s%s%s",
-                    task->record.subject, task->record.kind, shown,
-                    cancellable ? ", or end it: ppn tasks cancel " : "", cancellable ? shown : "");
+    if (!is_cancellable(task))
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(WAIT_TASK, shown),
+                             "VM %s is busy with a task (%s); wait for it: {next}",
+                             task->record.subject, task->record.kind);
+    return ppn_fail_with(failure, PPN_ERROR_CONFLICT,
+                         PPN_NEXT_OR(PPN_STEP(WAIT_TASK, shown), PPN_STEP(CANCEL_TASK, shown)),
+                         "VM %s is busy with a task (%s); wait for it: {next}, or end it: {other}",
+                         task->record.subject, task->record.kind);
 }
 
 static bool put(json_t *object, const char *key, json_t *value)

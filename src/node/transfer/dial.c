@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/step.h"
 #include "node/peers/peer_proof.h"
 #include "os/os_random.h"
 #include "wire/peer.h"
@@ -26,8 +27,8 @@ enum ppn_error node_dial_target(const struct node_pool *pool, const struct ppn_n
     if (ppn_node_id_equal(id, &pool->identity.id))
         return ppn_fail(failure, PPN_ERROR_INVALID, "%s is this node itself", target->name);
     if (!node_member_address(pool, id, target->to.address))
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "%s is not a member; see ppn nodes",
-                        target->name);
+        return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_NODES),
+                             "%s is not a member; see {next}", target->name);
     return PPN_OK;
 }
 

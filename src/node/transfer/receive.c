@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "os/os_clock.h"
 
 _Static_assert((int)NODE_PULL_SOURCES_MAX <= (int)TRANSFER_SOURCES_MAX, "each source has a bit");
@@ -40,9 +41,9 @@ static enum outcome disk_failed(struct node_receive *receive, int number)
                        "the data do not fit: the disk of the receiving node is full, but for the "
                        "reserve for running VMs; make room there, and try again");
     else
-        (void)ppn_fail(&receive->failure, PPN_ERROR_IO,
-                       "the receiving node cannot write %.120s: %s; see sudo dmesg there",
-                       receive->path, strerror(number));
+        (void)ppn_fail_with(&receive->failure, PPN_ERROR_IO, PPN_NEXT(KERNEL_LOG),
+                            "the receiving node cannot write %.120s: %s; see {next} there",
+                            receive->path, strerror(number));
     return FATAL;
 }
 
@@ -60,8 +61,11 @@ static enum outcome give_up_on(struct node_receive *receive, enum ppn_error erro
 
 static enum outcome refused(struct node_receive *receive, enum ppn_error error)
 {
-    if (error == PPN_ERROR_IO)
-        return give_up_on(receive, error, "cannot read the file; see sudo dmesg there");
+    if (error == PPN_ERROR_IO) {
+        (void)ppn_fail_with(&receive->failure, error, PPN_NEXT(KERNEL_LOG, source_name(receive)),
+                            "%s cannot read the file; see {next} there", source_name(receive));
+        return ELSEWHERE;
+    }
     if (error == PPN_ERROR_CONFLICT)
         return give_up_on(receive, error, "changed the file while it sent it; try again");
     if (error == PPN_ERROR_TOO_BIG)
@@ -206,9 +210,9 @@ static enum outcome try_next(struct node_receive *receive)
 static void time_out(struct node_receive *receive)
 {
     struct ppn_failure last = receive->failure;
-    (void)ppn_fail(
-        &receive->failure, PPN_ERROR_TIMEOUT,
-        "the transfer made no progress for %lld s (%.150s); see ppn nodes, and try again",
+    (void)ppn_fail_with(
+        &receive->failure, PPN_ERROR_TIMEOUT, PPN_NEXT(LIST_NODES),
+        "the transfer made no progress for %lld s (%.150s); see {next}, and try again",
         (long long)(ppn_to_ms(receive->patience) / 1000), last.text);
 }
 

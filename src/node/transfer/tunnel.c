@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "node/transfer/dial.h"
 #include "node/transfer/jobs.h"
 #include "node/transfer/pacer.h"
@@ -188,9 +189,10 @@ static enum ppn_error open_tunnel(struct node_transfers *transfers,
     os_timer_init(&tunnel->timer, jobs->pool->loop, on_timer, tunnel);
     node_transfer_job_add(jobs, &tunnel->job);
     enum ppn_error error = node_dial_target(jobs->pool, &config->peer, &tunnel->target, failure);
-    (void)ppn_fail(&tunnel->failure, PPN_ERROR_TIMEOUT,
-                   "no connection with %s came about in %lld s; see ppn nodes", tunnel->target.name,
-                   (long long)(ppn_to_ms(tunnel->config.patience) / 1000));
+    (void)ppn_fail_with(&tunnel->failure, PPN_ERROR_TIMEOUT, PPN_NEXT(LIST_NODES),
+                        "no connection with %s came about in %lld s; see {next}",
+                        tunnel->target.name,
+                        (long long)(ppn_to_ms(tunnel->config.patience) / 1000));
     if (error == PPN_OK && state == DIALLING) {
         node_dialler_init(&tunnel->dialler, jobs->pool);
         error = node_transfer_job_run(&tunnel->job, dial, on_dialled, failure);

@@ -591,7 +591,7 @@ static void add_joins(struct samples *samples, bool maximal)
          .request = ppn_slice(filler, maximal ? WIRE_JOIN_REQUEST_BYTES_MAX : 9)},
         {.kind = WIRE_JOIN_STATUS,
          .status = {WIRE_JOIN_DENIED, "office", UINT32_MAX, PPN_ERROR_REFUSED,
-                    ppn_slice("nobody knows it", maximal ? 15 : 0)}},
+                    ppn_slice("nobody knows it", maximal ? 15 : 0), "rejoin"}},
         {.kind = WIRE_JOIN_LOG_BATCH, .batch = ppn_slice(filler, maximal ? WIRE_LOG_BATCH_MAX : 8)},
         {.kind = WIRE_JOIN_PEER_HINTS,
          .hints = ppn_slice(filler, maximal ? WIRE_JOIN_HINTS_BYTES_MAX : 8)},
