@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: ISC
 #include "api/api_fields.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "api/api_internal.h"
-#include "base/assert.h"
 #include "base/name.h"
 #include "vm/json/vm_json.h"
 
@@ -41,10 +41,9 @@ static enum ppn_error bounded(struct ppn_slice body, struct ppn_failure *failure
     return PPN_OK;
 }
 
-enum ppn_error api_body_object(struct ppn_slice body, json_t **object, struct ppn_failure *failure)
+static enum ppn_error parse(struct ppn_slice body, json_t **object, struct ppn_failure *failure)
 {
     json_error_t why;
-    *object = NULL;
     if (body.size == 0) {
         *object = json_object();
         return *object != NULL ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
@@ -56,18 +55,15 @@ enum ppn_error api_body_object(struct ppn_slice body, json_t **object, struct pp
     if (*object == NULL)
         return ppn_fail(failure, PPN_ERROR_INVALID, "the body is not valid JSON: line %d: %s",
                         why.line, why.text);
-    if (!json_is_object(*object)) {
-        json_decref(*object);
-        *object = NULL;
+    if (!json_is_object(*object))
         return ppn_fail(failure, PPN_ERROR_INVALID, "the body must be a JSON object");
-    }
     return PPN_OK;
 }
 
 struct api_fields api_fields_open(struct ppn_slice body, struct ppn_failure *failure)
 {
     struct api_fields fields = {NULL, PPN_OK, failure};
-    fields.error = api_body_object(body, &fields.object, failure);
+    fields.error = parse(body, &fields.object, failure);
     return fields;
 }
 
@@ -124,105 +120,63 @@ void api_fields_read(struct api_fields *fields, const struct api_field *table, v
 {
     for (const struct api_field *row = table; row != NULL && row->value.key != NULL; row++) {
         struct ppn_failure cause;
-        json_t *json = api_field_take(fields, row->value.key);
+        json_auto_t *json = api_field_take(fields, row->value.key);
         if (json == NULL && row->required)
             api_fields_fail(fields, "field \"%s\" is missing", row->value.key);
+        if (json == NULL && row->fallback != 0)
+            ppn_field_set_number(&row->value, owner, row->fallback);
         if (json != NULL && vm_json_read_value(&row->value, json, owner, &cause) != PPN_OK)
             api_fields_fail(fields, "%s", cause.text);
-        json_decref(json);
     }
 }
 
 void api_field_bool(struct api_fields *fields, const char *key, bool *value)
 {
-    json_t *json = api_field_take(fields, key);
+    const struct api_field table[] = {
+        {.value = {.key = key, .type = PPN_FIELD_BOOL, .size = sizeof(*value)}}, API_FIELDS_END};
+    api_fields_read(fields, table, value);
+}
+
+void api_field_id(struct api_fields *fields, struct ppn_request_id *id)
+{
+    static const struct ppn_request_id zero;
+    json_auto_t *json = api_field_take(fields, "id");
     if (json == NULL)
-        return;
-    if (json_is_boolean(json))
-        *value = json_is_true(json);
-    else
-        api_fields_fail(fields, "field \"%s\" must be true or false", key);
-    json_decref(json);
+        api_fields_fail(fields, "field \"id\" is missing: choose a UUID (version 7) for this "
+                                "request, so that sending it again is safe");
+    else if (!json_is_string(json) || ppn_request_id_parse(json_string_value(json), id) != PPN_OK ||
+             ppn_request_id_equal(id, &zero))
+        api_fields_fail(fields, "field \"id\" must be a UUID");
 }
 
-void api_field_u64(struct api_fields *fields, const char *key, uint64_t min, uint64_t max,
-                   uint64_t *value)
+/* What a body would have for this parameter. A malformed number or bool stays a text. */
+static json_t *parameter_json(enum ppn_field_type type, const char *text)
 {
-    PPN_ASSERT(min <= max && max <= INT64_MAX);
-    json_t *json = api_field_take(fields, key);
-    if (json == NULL)
-        return;
-    json_int_t number = json_integer_value(json);
-    if (json_is_integer(json) && number >= (json_int_t)min && number <= (json_int_t)max)
-        *value = (uint64_t)number;
-    else
-        api_fields_fail(fields, "field \"%s\" must be a whole number from %llu to %llu", key,
-                        (unsigned long long)min, (unsigned long long)max);
-    json_decref(json);
+    bool yes = text[0] == '\0' || strcmp(text, "1") == 0 || strcmp(text, "true") == 0;
+    if (type == PPN_FIELD_BOOL && (yes || strcmp(text, "0") == 0 || strcmp(text, "false") == 0))
+        return json_boolean(yes);
+    if (type == PPN_FIELD_NUMBER && text[0] != '\0' && text[strspn(text, "0123456789")] == '\0')
+        return json_integer(strtoll(text, NULL, 10));
+    return json_string(text);
 }
 
-void api_field_u32(struct api_fields *fields, const char *key, uint32_t min, uint32_t max,
-                   uint32_t *value)
+enum ppn_error api_parameters_read(const struct api_request *request, const struct api_field *table,
+                                   void *owner, struct ppn_failure *failure)
 {
-    uint64_t wide = *value;
-    api_field_u64(fields, key, min, max, &wide);
-    *value = (uint32_t)wide;
-}
-
-void api_field_text(struct api_fields *fields, const char *key, char *text, size_t capacity)
-{
-    json_t *json = api_field_take(fields, key);
-    if (json == NULL)
-        return;
-    if (!json_is_string(json))
-        api_fields_fail(fields, "field \"%s\" must be a text", key);
-    else if (!ppn_text_copy(text, capacity, json_string_value(json)))
-        api_fields_fail(fields, "field \"%s\" is over %zu bytes", key, capacity - 1);
-    json_decref(json);
-}
-
-void api_field_name(struct api_fields *fields, const char *key, bool image, char *text,
-                    size_t capacity)
-{
-    bool there = api_fields_has(fields, key);
-    api_field_text(fields, key, text, capacity);
-    if (!there || fields->error != PPN_OK)
-        return;
-    if (!(image ? ppn_image_name_valid(text) : ppn_name_valid(text)))
-        api_fields_fail(fields,
-                        "field \"%s\": a name is 1 to %d of a-z, 0-9 and '-'%s, and does not "
-                        "begin or end with '-'",
-                        key, PPN_NAME_MAX, image ? " (or '.')" : "");
-}
-
-void api_field_labels(struct api_fields *fields, const char *key, struct ppn_label *labels,
-                      uint32_t *count)
-{
-    const char *name;
-    json_t *value;
-    json_t *json = api_field_take(fields, key);
-    if (json == NULL)
-        return;
-    *count = 0;
-    if (!json_is_object(json))
-        api_fields_fail(fields, "field \"%s\" must be an object {\"key\":\"value\"}", key);
-    else if (json_object_size(json) > PPN_LABELS_MAX)
-        api_fields_fail(fields, "field \"%s\" has over %d labels", key, PPN_LABELS_MAX);
-    json_object_foreach(json, name, value)
-    {
-        if (fields->error != PPN_OK)
-            break;
-        struct ppn_label *label = &labels[*count];
-        if (!ppn_name_valid(name) || !ppn_text_copy(label->key, sizeof(label->key), name))
-            api_fields_fail(fields, "label \"%.70s\": a key is 1 to 63 of a-z, 0-9 and '-'", name);
-        else if (!json_is_string(value) || !ppn_label_value_valid(json_string_value(value)) ||
-                 !ppn_text_copy(label->value, sizeof(label->value), json_string_value(value)))
-            api_fields_fail(fields,
-                            "label \"%s\": a value is up to 63 printable characters without "
-                            "space, quote, backslash, comma or '='",
-                            name);
-        else
-            (*count)++;
+    for (const struct api_field *row = table; row != NULL && row->value.key != NULL; row++) {
+        const struct ppn_field *field = &row->value;
+        const char *text = api_request_parameter(request, field->key);
+        json_auto_t *json = text != NULL ? parameter_json(field->type, text) : NULL;
+        if (row->fallback != 0)
+            ppn_field_set_number(field, owner, row->fallback);
+        if (text == NULL ? !row->required : vm_json_read_value(field, json, owner, NULL) == PPN_OK)
+            continue;
+        if (field->type == PPN_FIELD_NUMBER)
+            return ppn_fail(failure, PPN_ERROR_INVALID,
+                            "parameter \"%s\" must be a number from %" PRIu64 " to %" PRIu64,
+                            field->key, field->min, field->max);
+        return ppn_fail(failure, PPN_ERROR_INVALID, "parameter \"%s\" must be %s", field->key,
+                        field->type == PPN_FIELD_BOOL ? "true or false" : field->rule);
     }
-    json_decref(json);
+    return PPN_OK;
 }

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reading the fields of a JSON body, strictly: each function checks one field and removes it. A
- * field that is left at the end is unknown, which is an error. Absent fields leave the value as it
- * was. Errors name the field and what it should be. */
+/* Reading a JSON body and a query, strictly, by tables. A field that was read is removed. One that
+ * is left at the end is unknown, which is an error. Absent fields leave the value as it was. Errors
+ * name the field and what it should be. */
 
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "api/api_backend.h"
 #include "base/error.h"
 #include "base/facts.h"
 #include "base/field.h"
@@ -32,39 +33,47 @@ enum ppn_error api_fields_close(struct api_fields *fields) PPN_CHECK;
 void api_fields_fail(struct api_fields *fields, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* One row of a table that describes a body: {API_TEXT(struct arguments, vm, "vm")}. */
+/* One row of a table that describes a body or a query: {API_TEXT(struct arguments, vm, "vm")}. */
 struct api_field {
     struct ppn_field value;
     bool required;
+    uint32_t fallback; /* for a number that is absent */
 };
 
-#define API_BOOL(owner, member, key) .value = {PPN_FIELD(owner, member, key, BOOL)}
-#define API_NUMBER(owner, member, key, most)                                                       \
-    .value = {PPN_FIELD(owner, member, key, NUMBER), .max = (most)}
-#define API_TEXT(owner, member, key)                                                               \
-    .value = {PPN_FIELD(owner, member, key, TEXT), .flags = PPN_FIELD_EMPTY}
-#define API_NAME(owner, member, key)                                                               \
-    .value = {PPN_FIELD(owner, member, key, TEXT), .valid = ppn_name_valid, .rule = ppn_name_rule}
-#define API_FIELDS_END {.value.key = NULL}
+/* The last arguments set further members of the struct ppn_field. */
+#define API_FIELD(owner, member, key, kind, ...)                                                   \
+    .value = {PPN_FIELD(owner, member, key, kind), __VA_ARGS__}
+#define API_BOOL(owner, member, key)         .value = {PPN_FIELD(owner, member, key, BOOL)}
+#define API_NUMBER(owner, member, key, most) API_FIELD(owner, member, key, NUMBER, .max = (most))
+#define API_POSITIVE(owner, member, key, most)                                                     \
+    API_FIELD(owner, member, key, NUMBER, .min = 1, .max = (most))
+#define API_TEXT(owner, member, key) API_FIELD(owner, member, key, TEXT, .flags = PPN_FIELD_EMPTY)
+/* A text that is not empty, and for which `check` is true. */
+#define API_CHECKED(owner, member, key, check, text)                                               \
+    API_FIELD(owner, member, key, TEXT, .valid = (check), .rule = (text))
+#define API_NAME(owner, member, key) API_CHECKED(owner, member, key, ppn_name_valid, ppn_name_rule)
+#define API_FIELDS_END               {.value.key = NULL}
 
 /* Reads the rows in their order into the struct that they describe. `table` may be NULL. */
 void api_fields_read(struct api_fields *fields, const struct api_field *table, void *owner);
 
+/* The same for the query. "?follow", "?follow=1" and "?follow=true" mean yes. A row that is neither
+ * a number nor a bool needs a `rule` that can follow the words "must be". */
+enum ppn_error api_parameters_read(const struct api_request *request, const struct api_field *table,
+                                   void *owner, struct ppn_failure *failure) PPN_CHECK;
+
 bool api_fields_has(const struct api_fields *fields, const char *key);
 void api_field_bool(struct api_fields *fields, const char *key, bool *value);
-void api_field_u64(struct api_fields *fields, const char *key, uint64_t min, uint64_t max,
-                   uint64_t *value);
-void api_field_u32(struct api_fields *fields, const char *key, uint32_t min, uint32_t max,
-                   uint32_t *value);
-/* At most capacity - 1 bytes. */
-void api_field_text(struct api_fields *fields, const char *key, char *text, size_t capacity);
-/* By ppn_name_valid, or ppn_image_name_valid. */
-void api_field_name(struct api_fields *fields, const char *key, bool image, char *text,
-                    size_t capacity);
-/* {"key":"value"}, at most PPN_LABELS_MAX. */
-void api_field_labels(struct api_fields *fields, const char *key, struct ppn_label *labels,
-                      uint32_t *count);
-/* The fields of a VM's config that can be changed. */
-void api_field_vm_change(struct api_fields *fields, struct ppn_vm_change *change);
 /* The value itself, taken out of the object (caller releases), or NULL. */
 json_t *api_field_take(struct api_fields *fields, const char *key);
+/* The field "id", by which a request that is sent again is recognized. It is required. */
+void api_field_id(struct api_fields *fields, struct ppn_request_id *id);
+/* The fields of a VM's config that can be changed. */
+void api_field_vm_change(struct api_fields *fields, struct ppn_vm_change *change);
+
+/* The bodies of POST /v1/vms and POST /v1/placement, each into a zeroed struct api_run. */
+void api_read_run(struct api_fields *fields, void *run);
+void api_read_placement(struct api_fields *fields, void *run);
+
+bool api_password_hash_valid(const char *text);
+#define API_PASSWORD_HASH_RULE "as crypt(5) writes it"

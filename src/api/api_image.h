@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The arguments and answers of the routes for images. See api_args.h and api_views.h. */
+/* The answers of the routes for images. See api_views.h. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -9,20 +9,6 @@
 #include "base/firmware.h"
 #include "base/id.h"
 #include "base/name.h"
-
-struct api_image_put {
-    char name[PPN_NAME_MAX + 1];
-    uint64_t size_bytes; /* announced; 0: unknown. A backend checks the real size */
-    bool has_sha256;
-    uint8_t sha256[PPN_HASH_SIZE]; /* the file must have it */
-    bool has_firmware;             /* false: the disk's content decides */
-    enum ppn_firmware firmware;
-    bool boot_unchecked; /* take a disk that seems unable to boot */
-};
-
-struct api_image_ref {
-    char name[PPN_NAME_MAX + 1];
-};
 
 struct api_image_view {
     const char *name;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Shared by the files of src/api: the request struct, routes, and the checks of bodies. */
+/* Shared by the files of src/api: the request struct, and routes. */
 
 #include <jansson.h>
 #include <sys/queue.h>
@@ -30,24 +30,11 @@ struct api_query {
     char path[API_TARGET_MAX]; /* the value of "path", which alone may be longer */
 };
 
-/* The input of a handler's parser. argument: the path segment that matched "*". */
-struct api_call {
-    const char *argument;
-    const struct api_query *query;
-    struct ppn_slice body;
-    const struct api_question *question;
-};
-
 /* The route of a question, or NULL with *failure. It decodes the query, and the segments that stand
  * for the pattern's stars. */
 const struct api_route *api_route_find(const struct api_question *question,
                                        char stars[static API_STARS_MAX][API_SEGMENT_MAX + 1],
                                        struct api_query *query, struct ppn_failure *failure);
-
-/* A JSON object of bounded depth and size, without duplicate keys; an empty body is {}. The caller
- * releases *object. */
-enum ppn_error api_body_object(struct ppn_slice body, json_t **object,
-                               struct ppn_failure *failure) PPN_CHECK;
 
 struct api_request {
     const struct api_backend *backend;
@@ -56,9 +43,7 @@ struct api_request {
     char target[API_TARGET_MAX + 1];
     char stars[API_STARS_MAX][API_SEGMENT_MAX + 1];
     struct api_query query;
-    const struct api_route *route;     /* NULL: the request was invalid */
-    const struct api_handler *handler; /* set once the caller is allowed */
-    void *arguments;
+    const struct api_route *route; /* NULL: the request was invalid */
     uint8_t *body;
     size_t body_size, body_capacity;
     bool body_whole;

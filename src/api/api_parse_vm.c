@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: ISC
-#include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "api/api_fields.h"
-#include "api/api_internal.h"
 #include "base/assert.h"
 #include "base/step.h"
 #include "input/ssh_key.h"
@@ -21,11 +18,6 @@ static const uint64_t memory_bytes_default = 1ULL << 30, disk_bytes_min = 1ULL <
 static const uint64_t iso_memory_bytes = 2ULL << 30;
 static const struct ppn_vm_sizes windows_sizes = {
     .memory_bytes = 4ULL << 30, .disk_bytes = 64ULL << 30, .vcpus = 2};
-
-void api_run_release(void *run)
-{
-    free(((struct api_run *)run)->spec.user_data);
-}
 
 static enum ppn_error read_key(const char *text, struct input_ssh_key *key,
                                struct ppn_failure *failure)
@@ -64,41 +56,35 @@ static void read_keys(struct api_fields *fields, struct ppn_vm_spec *spec)
 }
 
 /* As text, or as base64 where it is no UTF-8 (compressed user data). */
-static void read_user_data(struct api_fields *fields, struct ppn_vm_spec *spec)
+static void read_user_data(struct api_fields *fields, struct api_run *run)
 {
-    json_t *plain = api_field_take(fields, "user_data");
-    json_t *coded = api_field_take(fields, "user_data_base64");
+    json_auto_t *plain = api_field_take(fields, "user_data");
+    json_auto_t *coded = api_field_take(fields, "user_data_base64");
     json_t *json = plain != NULL ? plain : coded;
     if (plain != NULL && coded != NULL)
         api_fields_fail(fields, "give \"user_data\" or \"user_data_base64\", not both");
     else if (json != NULL && !json_is_string(json))
         api_fields_fail(fields, "field \"user_data\" must be a text");
     if (json == NULL || fields->error != PPN_OK)
-        goto out;
-    size_t size = json_string_length(json), made = size;
-    spec->user_data = malloc(size + 1);
-    if (spec->user_data == NULL)
-        api_fields_fail(fields, "out of memory");
-    else if (json == plain)
-        memcpy(spec->user_data, json_string_value(json), size);
-    else if (sodium_base642bin(spec->user_data, size + 1, json_string_value(json), size, NULL,
-                               &made, NULL, sodium_base64_VARIANT_ORIGINAL) != 0)
-        api_fields_fail(fields, "field \"user_data_base64\" is not valid base64");
-    if (made > PPN_USER_DATA_MAX)
-        api_fields_fail(fields, "field \"user_data\" is over %d bytes", PPN_USER_DATA_MAX);
-    else
-        spec->user_data_size = (uint32_t)made;
-out:
-    json_decref(plain);
-    json_decref(coded);
+        return;
+    size_t size = json_string_length(json);
+    if (json == plain && size <= sizeof(run->user_data))
+        memcpy(run->user_data, json_string_value(json), size);
+    else if (json == plain ||
+             sodium_base642bin(run->user_data, sizeof(run->user_data), json_string_value(json),
+                               size, NULL, &size, NULL, sodium_base64_VARIANT_ORIGINAL) != 0)
+        api_fields_fail(fields,
+                        json == plain ? "field \"user_data\" is over %d bytes"
+                                      : "field \"user_data_base64\" is not valid base64, or is "
+                                        "over %d bytes",
+                        PPN_USER_DATA_MAX);
+    run->spec.user_data = run->user_data;
+    run->spec.user_data_size = (uint32_t)size;
 }
 
-static void read_password(struct api_fields *fields, struct ppn_vm_spec *spec)
+bool api_password_hash_valid(const char *text)
 {
-    api_field_text(fields, "password_hash", spec->password_hash, sizeof(spec->password_hash));
-    if (spec->password_hash[0] != '\0' &&
-        (spec->password_hash[0] != '$' || strpbrk(spec->password_hash, ": \n") != NULL))
-        api_fields_fail(fields, "field \"password_hash\": as crypt(5) writes it");
+    return text[0] == '$' && strpbrk(text, ": \n") == NULL;
 }
 
 /* Returns the bit of the field if the body has it. */
@@ -174,23 +160,6 @@ static void read_network(struct api_fields *fields, struct ppn_vm_spec *spec)
                                 "VM's console is its way in");
 }
 
-static void read_id(struct api_fields *fields, struct ppn_request_id *id, bool needed)
-{
-    static const struct ppn_request_id zero;
-    char text[PPN_UUID_TEXT] = "";
-    bool there = api_fields_has(fields, "id");
-    api_field_text(fields, "id", text, sizeof(text));
-    if (fields->error != PPN_OK)
-        return;
-    if (!there && needed)
-        api_fields_fail(fields, "field \"id\" is missing: choose a UUID (version 7) for this "
-                                "request, so that sending it again is safe");
-    else if (!there)
-        randombytes_buf(id->bytes, sizeof(id->bytes));
-    else if (ppn_request_id_parse(text, id) != PPN_OK || ppn_request_id_equal(id, &zero))
-        api_fields_fail(fields, "field \"id\" must be a UUID");
-}
-
 /* "debian-12" becomes "debian-12-3f9ac": unique enough to try, and derived from the id, so that a
  * repeated request asks for the same name. */
 static void default_name(struct ppn_vm_spec *spec)
@@ -237,50 +206,56 @@ static void settle_by_hand(struct api_fields *fields, struct ppn_vm_spec *spec, 
     demand->tpm |= (given & ppn_vm_field_bit("tpm")) == 0;
 }
 
-static enum ppn_error parse(const struct api_call *call, struct api_run *run, bool question,
-                            struct ppn_failure *failure)
+/* The fields of a request that base/vm_fields.c does not describe. */
+static const struct api_field run_fields[] = {
+    {API_NAME(struct api_run, spec.config.demand.node, "node")},
+    {API_FIELD(struct api_run, spec.password_hash, "password_hash", TEXT, .flags = PPN_FIELD_EMPTY,
+               .valid = api_password_hash_valid, .rule = API_PASSWORD_HASH_RULE)},
+    {API_BOOL(struct api_run, fresh, "fresh")},
+    {API_BOOL(struct api_run, wait_ready, "wait_ready")},
+    API_FIELDS_END};
+
+static void read_run(struct api_fields *fields, struct api_run *run)
 {
     struct ppn_vm_spec *spec = &run->spec;
     struct ppn_demand *demand = &spec->config.demand;
-    struct api_fields fields = api_fields_open(call->body, failure);
     struct ppn_failure cause;
     demand->memory_bytes = memory_bytes_default;
     demand->vcpus = 1;
     spec->config.protection.copy = PPN_REPLICA_OWN;
     (void)ppn_text_copy(spec->config.user, sizeof(spec->config.user), "ppn");
-    read_id(&fields, &spec->id, !question);
-    if (!api_fields_has(&fields, "image") && !api_fields_has(&fields, "iso"))
-        api_fields_fail(&fields, "field \"image\" is missing: name one of GET /v1/images");
-    uint64_t given = read_config(&fields, &spec->config);
+    if (!api_fields_has(fields, "image") && !api_fields_has(fields, "iso"))
+        api_fields_fail(fields, "field \"image\" is missing: name one of GET /v1/images");
+    uint64_t given = read_config(fields, &spec->config);
     demand->has_firmware = (given & ppn_vm_field_bit("firmware")) != 0;
     run->has_encrypted = (given & ppn_vm_field_bit("encrypted")) != 0;
     run->has_copy = (given & ppn_vm_field_bit("copy")) != 0;
     if (demand->disk_bytes != 0 && demand->disk_bytes < disk_bytes_min)
-        api_fields_fail(&fields, "field \"disk_bytes\" must be 0 (the image's own size) or at "
-                                 "least 1 MiB");
-    api_field_name(&fields, "node", false, demand->node, sizeof(demand->node));
-    read_password(&fields, spec);
-    read_keys(&fields, spec);
-    read_user_data(&fields, spec);
-    read_network(&fields, spec);
-    settle_by_hand(&fields, spec, given);
+        api_fields_fail(fields, "field \"disk_bytes\" must be 0 (the image's own size) or at "
+                                "least 1 MiB");
+    api_fields_read(fields, run_fields, run);
+    read_keys(fields, spec);
+    read_user_data(fields, run);
+    read_network(fields, spec);
+    settle_by_hand(fields, spec, given);
     if (ppn_vm_config_settle(&spec->config, given, &cause) != PPN_OK)
-        api_fields_fail(&fields, "%s", cause.text);
-    api_field_bool(&fields, "fresh", &run->fresh);
-    api_field_bool(&fields, "wait_ready", &run->wait_ready);
-    enum ppn_error error = api_fields_close(&fields);
-    if (error == PPN_OK && spec->config.name[0] == '\0')
+        api_fields_fail(fields, "%s", cause.text);
+    if (fields->error == PPN_OK && spec->config.name[0] == '\0')
         default_name(spec);
-    return error;
 }
 
-enum ppn_error api_parse_run(const struct api_call *call, void *run, struct ppn_failure *failure)
+void api_read_run(struct api_fields *fields, void *run)
 {
-    return parse(call, run, false, failure);
+    api_field_id(fields, &((struct api_run *)run)->spec.id);
+    read_run(fields, run);
 }
 
-enum ppn_error api_parse_placement(const struct api_call *call, void *run,
-                                   struct ppn_failure *failure)
+void api_read_placement(struct api_fields *fields, void *run)
 {
-    return parse(call, run, true, failure);
+    struct ppn_request_id *id = &((struct api_run *)run)->spec.id;
+    if (api_fields_has(fields, "id"))
+        api_field_id(fields, id);
+    else
+        randombytes_buf(id->bytes, sizeof(id->bytes));
+    read_run(fields, run);
 }

@@ -53,9 +53,19 @@ enum api_socket api_request_socket(const struct api_request *request)
     return request->backend->socket;
 }
 
-const void *api_request_arguments(const struct api_request *request)
+const char *api_request_parameter(const struct api_request *request, const char *key)
 {
-    return request->arguments;
+    const struct api_query *query = &request->query;
+    for (uint32_t i = 0; i < query->count; i++) {
+        if (strcmp(query->keys[i], key) == 0)
+            return strcmp(key, "path") == 0 ? query->path : query->values[i];
+    }
+    return NULL;
+}
+
+uint64_t api_request_announced_bytes(const struct api_request *request)
+{
+    return request->question.body_size == UINT64_MAX ? 0 : request->question.body_size;
 }
 
 bool api_request_is_stream(const struct api_request *request)
@@ -154,9 +164,6 @@ static void destroy(struct api_request *request)
     end_note(request, 0);
     if (request->guard != NULL)
         LIST_REMOVE(request, guarded);
-    if (request->arguments != NULL && request->handler->release != NULL)
-        request->handler->release(request->arguments);
-    free(request->arguments);
     free(request->body);
     api_queue_free(&request->queue);
     free(request);
@@ -206,36 +213,21 @@ static enum ppn_error check_socket(const struct api_request *request, struct ppn
     return PPN_OK;
 }
 
-static enum ppn_error prepare(struct api_request *request, struct ppn_failure *failure)
-{
-    if (request->backend->check_sealed != NULL &&
-        request->backend->check_sealed(request->backend->context, request, failure) != PPN_OK)
-        return failure->code;
-    const struct api_handler *handler = request->backend->handler(request->route);
-    request->handler = handler;
-    if (handler->parse == NULL)
-        return PPN_OK;
-    request->arguments = calloc(1, handler->size);
-    if (request->arguments == NULL)
-        return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "ppn-node is out of memory");
-    struct api_call call = {request->stars[0], &request->query, api_request_body_bytes(request),
-                            &request->question};
-    return handler->parse(&call, request->arguments, failure);
-}
-
 static void dispatch(struct api_request *request)
 {
+    const struct api_backend *backend = request->backend;
     struct ppn_failure failure = {0};
     PPN_ASSERT(!request->dispatched);
     request->dispatched = true;
     request->owed = true;
-    if (request->backend->began != NULL)
-        request->note = request->backend->began(request->backend->context, request);
-    if (check_socket(request, &failure) != PPN_OK || prepare(request, &failure) != PPN_OK) {
+    if (backend->began != NULL)
+        request->note = backend->began(backend->context, request);
+    if (check_socket(request, &failure) != PPN_OK ||
+        (backend->check_sealed != NULL &&
+         backend->check_sealed(backend->context, request, &failure) != PPN_OK))
         api_reply_failure(request, &failure);
-        return;
-    }
-    request->handler->serve(request->backend->context, request);
+    else
+        backend->serve(backend->context, request);
 }
 
 /* An answer before any backend was asked. */
@@ -272,7 +264,7 @@ static enum ppn_error check_question(struct api_request *request, struct ppn_fai
                         "\"Connection: Upgrade\" and \"Upgrade: ppn-console\"");
     if (request->route->shape == API_SHAPE_UPLOAD)
         return PPN_OK;
-    uint64_t size = question->body_size == UINT64_MAX ? 0 : question->body_size;
+    uint64_t size = api_request_announced_bytes(request);
     if (size > 0 && !takes_body(request->route))
         return ppn_fail(failure, PPN_ERROR_INVALID, "this request takes no body");
     if (size > API_BODY_MAX)

@@ -6,7 +6,7 @@
  * later. This object keeps a bounded queue of bytes between them, so neither knows the other.
  *
  * The transport opens the request, feeds the body, pulls the answer and releases the request. The
- * router calls the backend once with checked arguments. The backend must finish exactly once: it
+ * router calls the backend once, if the asker is allowed. The backend must finish exactly once: it
  * replies, or ends its stream or upgrade. Its pointer is invalid after that. If the asker
  * disconnects first, `gone` (if set) is called once, and the pointer is invalid after it. One
  * thread only. Calls may nest: a backend may answer inside the router's call. */

@@ -39,16 +39,17 @@ struct restore {
     struct ppn_vm_spec named;
 };
 
-static void read_restore(struct api_fields *fields, void *context)
+static const struct api_field restore_fields[] = {
+    {API_TEXT(struct arguments, repo, "place")},
+    {API_CHECKED(struct arguments, backup, "backup", restic_id_valid, RESTIC_ID_RULE),
+     .required = true},
+    {API_BOOL(struct arguments, stopped, "stopped")},
+    {API_BOOL(struct arguments, as_it_was, "as_it_was")},
+    API_FIELDS_END};
+
+static void read_restore(struct api_fields *fields, void *arguments)
 {
-    struct arguments *arguments = context;
-    api_field_text(fields, "place", arguments->repo, sizeof(arguments->repo));
-    api_field_text(fields, "backup", arguments->backup, sizeof(arguments->backup));
-    if (strspn(arguments->backup, "0123456789abcdef") != RESTIC_ID_TEXT - 1)
-        api_fields_fail(fields, "field \"backup\" must be the whole id of a backup");
-    api_field_bool(fields, "stopped", &arguments->stopped);
-    api_field_bool(fields, "as_it_was", &arguments->as_it_was);
-    api_field_vm_change(fields, &arguments->change);
+    api_field_vm_change(fields, &((struct arguments *)arguments)->change);
 }
 
 static void on_gone(void *context, struct api_request *request)
@@ -245,5 +246,6 @@ static void run_restore(const struct node_call *call)
 const struct node_action node_action_restore = {.task = true,
                                                 .no_vm = true,
                                                 .arguments_size = sizeof(struct arguments),
+                                                .fields = restore_fields,
                                                 .read = read_restore,
                                                 .run = run_restore};

@@ -135,14 +135,12 @@ const struct node_action node_action_revert = {.feature = PPN_FEATURE_VM_CHANGES
                                                .fields = grace_fields,
                                                .run = run_revert};
 
-static void read_restore(struct api_fields *fields, void *context)
-{
-    struct arguments *arguments = context;
-    api_field_text(fields, "place", arguments->place, sizeof(arguments->place));
-    api_field_text(fields, "backup", arguments->backup, sizeof(arguments->backup));
-    if (strspn(arguments->backup, "0123456789abcdef") != RESTIC_ID_TEXT - 1)
-        api_fields_fail(fields, "field \"backup\" must be the whole id of a backup");
-}
+static const struct api_field restore_fields[] = {
+    {API_NUMBER(struct arguments, grace_seconds, "grace_seconds", API_GRACE_SECONDS_MAX)},
+    {API_TEXT(struct arguments, place, "place")},
+    {API_CHECKED(struct arguments, backup, "backup", restic_id_valid, RESTIC_ID_RULE),
+     .required = true},
+    API_FIELDS_END};
 
 static void run_restore_into(const struct node_call *call)
 {
@@ -171,6 +169,5 @@ const struct node_action node_action_restore_into = {.feature = PPN_FEATURE_REST
                                                      .task = true,
                                                      .kind = &node_restore_into_kind,
                                                      .arguments_size = sizeof(struct arguments),
-                                                     .fields = grace_fields,
-                                                     .read = read_restore,
+                                                     .fields = restore_fields,
                                                      .run = run_restore_into};

@@ -40,7 +40,7 @@ enum ppn_error node_open_api(struct node *node, struct ppn_failure *failure)
     flows->poller = node_event_poller_open(flows);
     if (flows->history == NULL || flows->requests == NULL || flows->poller == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    enum ppn_error error = node_serve_open(flows, node_action_handler, &node->serve, failure);
+    enum ppn_error error = node_serve_open(flows, node_action_serve, &node->serve, failure);
     if (error != PPN_OK)
         return error;
     flows->page = node_page_open(flows);

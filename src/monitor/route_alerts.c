@@ -5,8 +5,6 @@
 #include "monitor/alerts.h"
 #include "monitor/core/message.h"
 #include "node/api/action.h"
-#include "node/api/find.h"
-#include "node/api/remote.h"
 #include "node/api/set_shared.h"
 
 enum { SETTING_TEXT = sizeof(NODE_ALERTS_PREFIX) + PPN_NAME_MAX };
@@ -147,37 +145,12 @@ static void remove_channel(const struct node_call *call)
 
 const struct node_action node_action_alert_remove = {.no_vm = true, .run = remove_channel};
 
-/* True: this node sends it. Otherwise the request got an error, or was forwarded. */
-static bool is_for_this_node(const struct node_call *call)
-{
-    const struct node_pool *pool = call->flows->pool;
-    const char *node = api_request_parameter(call->request, "node");
-    struct ppn_failure failure;
-    struct node_member member;
-    struct api_who who;
-    if (node == NULL || !api_request_asker(call->request).local)
-        return true;
-    if (api_who_parse(node, &who, &failure) != PPN_OK) {
-        api_reply_failure(call->request, &failure);
-        return false;
-    }
-    if (!node_serve_member(call->flows, call->request, &who, &member))
-        return false;
-    if (ppn_node_id_equal(&member.id, &pool->identity.id))
-        return true;
-    if (node_check_features(pool, &member.id, PPN_FEATURE_ALERTS, &failure) != PPN_OK)
-        api_reply_failure(call->request, &failure);
-    else
-        node_remote_forward(call->flows->remote, call->request, &member.id);
-    return false;
-}
-
 static void test(const struct node_call *call)
 {
     const char *name = api_request_segment(call->request, 0);
     char setting[SETTING_TEXT];
     struct ppn_failure failure;
-    if (!find_existing(call, setting) || !is_for_this_node(call))
+    if (!find_existing(call, setting) || !node_call_is_for_here(call, PPN_FEATURE_ALERTS))
         return;
     struct node_channel *channel = node_alerts_channel(call->flows->alerts, name);
     api_request_watch(call->request, &(struct api_watch){.context = NULL});

@@ -8,7 +8,6 @@
 
 #include "node/api/action.h"
 #include "node/api/find.h"
-#include "node/api/remote.h"
 #include "node/pool/shared_settings.h"
 #include "os/os_child.h"
 #include "os/os_process.h"
@@ -29,26 +28,23 @@ struct job {
 static unsigned running;
 
 /* False: the request was refused, or forwarded to the machine that it names. */
-static bool is_for_here(const struct node_flows *flows, struct api_request *request)
+static bool is_for_here(const struct node_call *call)
 {
-    const struct node_pool *pool = flows->pool;
-    struct api_asker asker = api_request_asker(request);
-    struct ppn_failure failure;
+    const struct node_pool *pool = call->flows->pool;
     struct node_member member;
-    if (!node_serve_member(flows, request, api_request_arguments(request), &member))
+    if (!node_serve_member(call->flows, call->request, &call->who, &member))
         return false;
     bool here = ppn_node_id_equal(&member.id, &pool->identity.id);
-    if (!asker.local && (!here || !node_shared_trusted(pool, &asker.member)))
-        api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
-                        "only your own machines with the right `operate` may look into %s; see ppn "
-                        "rights",
-                        pool->name);
+    if (!api_request_asker(call->request).local &&
+        (!here || !node_shared_trusted(pool, &call->asker)))
+        api_reply_with(call->request, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
+                       "only your own machines with the right `operate` may look into %s; see "
+                       "{next}",
+                       pool->name);
     else if (here)
         return true;
-    else if (node_check_features(pool, &member.id, PPN_FEATURE_MAINTENANCE, &failure) != PPN_OK)
-        api_reply_failure(request, &failure);
     else
-        node_remote_forward(flows->remote, request, &member.id);
+        node_call_forward(call, &member.id, PPN_FEATURE_MAINTENANCE);
     return false;
 }
 
@@ -125,27 +121,32 @@ static void on_journal(void *context, const struct os_child_result *result)
     api_reply_json(request, json_pack("{s:o}", "lines", lines));
 }
 
-static void serve_journal(void *context, struct api_request *request)
+struct journal {
+    uint32_t lines;
+};
+
+static const struct api_field journal_parameters[] = {
+    {API_POSITIVE(struct journal, lines, "lines", LINES_MAX), .fallback = LINES_DEFAULT},
+    API_FIELDS_END};
+
+static void serve_journal(const struct node_call *call)
 {
-    const char *asked = api_request_parameter(request, "lines");
-    unsigned long count = LINES_DEFAULT;
-    char lines[sizeof("--lines=18446744073709551615")];
-    if (asked != NULL)
-        count = asked[strspn(asked, "0123456789")] == '\0' ? strtoul(asked, NULL, 10) : 0;
-    (void)snprintf(lines, sizeof(lines), "--lines=%lu", count);
-    if (count < 1 || count > LINES_MAX)
-        api_reply_error(request, PPN_ERROR_INVALID,
-                        "parameter \"lines\" must be a number from 1 to %d", LINES_MAX);
-    else if (is_for_here(context, request))
-        run_program(context, request,
+    const struct journal *asked = call->arguments;
+    char lines[sizeof("--lines=4294967295")];
+    (void)snprintf(lines, sizeof(lines), "--lines=%u", asked->lines);
+    if (is_for_here(call))
+        run_program(call->flows, call->request,
                     (const char *const[]){"journalctl", "--unit=ppn-node.service", lines,
                                           "--reverse", "--output=short-iso", "--no-hostname",
                                           "--quiet", NULL},
                     on_journal);
 }
 
-const struct node_action node_action_node_journal = {
-    .direct = {.serve = serve_journal, .parse = api_parse_who, .size = sizeof(struct api_who)}};
+const struct node_action node_action_node_journal = {.no_vm = true,
+                                                     .star = NODE_STAR_NODE,
+                                                     .arguments_size = sizeof(struct journal),
+                                                     .parameters = journal_parameters,
+                                                     .run = serve_journal};
 
 /* ---- the checks ---- */
 
@@ -162,17 +163,17 @@ static void on_checked(void *context, const struct os_child_result *result)
     json_decref(answer);
 }
 
-static void serve_checks(void *context, struct api_request *request)
+static void serve_checks(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
+    const struct node_flows *flows = call->flows;
     char program[OS_PROGRAM_MAX];
     os_process_program("ppn", program);
-    if (is_for_here(flows, request))
-        run_program(flows, request,
+    if (is_for_here(call))
+        run_program(flows, call->request,
                     (const char *const[]){program, "doctor", "--json", "--socket",
                                           flows->pool->options.socket, NULL},
                     on_checked);
 }
 
 const struct node_action node_action_node_checks = {
-    .direct = {.serve = serve_checks, .parse = api_parse_who, .size = sizeof(struct api_who)}};
+    .no_vm = true, .star = NODE_STAR_NODE, .run = serve_checks};

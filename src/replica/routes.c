@@ -116,30 +116,6 @@ const struct node_action node_action_replica_update = {
 
 /* ---- GET /v1/copies, DELETE /v1/copies/VM ---- */
 
-/* Returns false if the request was answered with an error, or forwarded to the node it names. */
-static bool is_for_this_node(const struct node_call *call)
-{
-    const struct node_pool *pool = call->flows->pool;
-    const char *named = api_request_parameter(call->request, "node");
-    struct ppn_failure failure;
-    struct api_who who;
-    struct node_member member;
-    if (named == NULL || !api_request_asker(call->request).local)
-        return true;
-    if (api_who_parse(named, &who, &failure) == PPN_OK) {
-        if (!node_serve_member(call->flows, call->request, &who, &member))
-            return false;
-        if (ppn_node_id_equal(&member.id, &pool->identity.id))
-            return true;
-        if (node_check_features(pool, &member.id, PPN_FEATURE_REPLICAS, &failure) == PPN_OK) {
-            node_remote_forward(call->flows->remote, call->request, &member.id);
-            return false;
-        }
-    }
-    api_reply_failure(call->request, &failure);
-    return false;
-}
-
 static bool may_see(const struct node_call *call, const struct node_replica *replica)
 {
     const struct node_pool *pool = call->flows->pool;
@@ -178,7 +154,7 @@ static void list(const struct node_call *call)
     const struct node_pool *pool = call->flows->pool;
     struct node_replica replica;
     uint32_t cursor = 0;
-    if (!is_for_this_node(call))
+    if (!node_call_is_for_here(call, PPN_FEATURE_REPLICAS))
         return;
     json_t *copies = json_array();
     while (copies != NULL && node_replicas_next(call->flows->replicas, &cursor, &replica)) {
@@ -221,7 +197,7 @@ static void discard(const struct node_call *call)
 {
     struct ppn_request_id vm;
     struct ppn_failure failure;
-    if (!is_for_this_node(call))
+    if (!node_call_is_for_here(call, PPN_FEATURE_REPLICAS))
         return;
     if (find(call, &vm, &failure) != PPN_OK ||
         node_replicas_discard(call->flows->replicas, &vm, &failure) != PPN_OK)

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "api/api_internal.h"
 #include "node/api/action.h"
 #include "upgrade/release_check.h"
 #include "upgrade/upgrade_state.h"
@@ -152,18 +151,16 @@ static void on_gone(void *context, struct api_request *request)
         finish(upload);
 }
 
-static enum ppn_error parse_size(const struct api_call *call, void *arguments,
-                                 struct ppn_failure *failure)
+static void receive(const struct node_call *call)
 {
-    uint64_t *bytes = arguments;
-    *bytes = call->question->body_size == UINT64_MAX ? 0 : call->question->body_size;
-    return check_size(*bytes, failure);
-}
-
-static void receive(void *context, struct api_request *request)
-{
-    const struct node_flows *flows = context;
+    const struct node_flows *flows = call->flows;
+    struct api_request *request = call->request;
     struct release_file *file = &flows->upgrade->file;
+    struct ppn_failure failure;
+    if (check_size(api_request_announced_bytes(request), &failure) != PPN_OK) {
+        api_reply_failure(request, &failure);
+        return;
+    }
     struct upload *upload = file->uploading ? NULL : calloc(1, sizeof(*upload));
     if (upload == NULL) {
         api_reply_error(request, PPN_ERROR_BUSY,
@@ -172,7 +169,7 @@ static void receive(void *context, struct api_request *request)
     }
     file->uploading = true;
     upload->file = file;
-    upload->announced_bytes = *(const uint64_t *)api_request_arguments(request);
+    upload->announced_bytes = api_request_announced_bytes(request);
     upload->request = request;
     (void)snprintf(upload->path, sizeof(upload->path), "%s/incoming", file->folder);
     api_request_watch(
@@ -180,5 +177,4 @@ static void receive(void *context, struct api_request *request)
                      .context = upload, .body = on_body, .body_end = on_body_end, .gone = on_gone});
 }
 
-const struct node_action node_action_release_put = {
-    .direct = {.serve = receive, .parse = parse_size, .size = sizeof(uint64_t)}};
+const struct node_action node_action_release_put = {.no_vm = true, .run = receive};

@@ -67,3 +67,9 @@ void restic_repository_key(const char *location, char key[static RESTIC_REPOSITO
     (void)snprintf(key, RESTIC_REPOSITORY_KEY_TEXT, "%016" PRIx64,
                    ppn_hash64((struct ppn_hash_key){0}, ppn_slice(location, strlen(location))));
 }
+
+bool restic_id_valid(const char *text)
+{
+    return strspn(text, "0123456789abcdef") == RESTIC_ID_TEXT - 1 &&
+           text[RESTIC_ID_TEXT - 1] == '\0';
+}

@@ -18,6 +18,9 @@ enum {
     RESTIC_ID_TEXT = 65 /* of a repository or a snapshot: 64 hexadecimal digits and NUL */
 };
 
+bool restic_id_valid(const char *text);
+#define RESTIC_ID_RULE "it must be the whole id of a backup"
+
 struct restic_repository {
     struct restic_location location;
     struct ppn_node_id node;         /* the machine that has the folder */

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/api/action_table.h"
 
-#include "base/assert.h"
-
 #define ROUTE(action, ...) extern const struct node_action action;
 #include "routes.def"
 #undef ROUTE
@@ -19,19 +17,9 @@ const struct node_action *node_action_of(const struct api_route *route)
     return actions[route - api_routes(&count)];
 }
 
-static void serve_action(void *flows, struct api_request *request)
+void node_action_serve(void *flows, struct api_request *request)
 {
     node_serve_action(flows, request, node_action_of(api_request_route(request)));
-}
-
-const struct api_handler *node_action_handler(const struct api_route *route)
-{
-    static const struct api_handler common = {.serve = serve_action};
-    const struct node_action *action = node_action_of(route);
-    if (action->direct.serve == NULL)
-        return &common;
-    PPN_ASSERT(route->scope != API_SCOPE_OPERATORS); /* only the common work checks that right */
-    return &action->direct;
 }
 
 void node_actions_register(struct node_flows *flows)

@@ -39,30 +39,15 @@ enum destination { ANSWERED, HERE, ANYWHERE };
 /* Forwards the request if its parameter "node" names another member. */
 static enum destination find_destination(const struct node_call *call)
 {
-    const struct node_flows *flows = call->flows;
     const char *named = api_request_parameter(call->request, "node");
-    struct ppn_failure failure;
-    struct node_member member;
-    struct api_who who;
-    if (!api_request_asker(call->request).local)
-        return HERE;
+    struct ppn_node_id id;
     if (named == NULL)
-        return ANYWHERE;
-    if (api_who_parse(named, &who, &failure) != PPN_OK) {
-        api_reply_failure(call->request, &failure);
-        return ANSWERED;
-    }
-    if (who.kind == API_WHO_ID && ppn_node_id_equal(&who.id, &flows->pool->identity.id))
+        return api_request_asker(call->request).local ? ANYWHERE : HERE;
+    /* This machine answers to its own id even while it is no member. */
+    if (ppn_unhex(named, id.bytes, sizeof(id.bytes)) == PPN_OK &&
+        ppn_node_id_equal(&id, &call->flows->pool->identity.id))
         return HERE;
-    if (!node_serve_member(flows, call->request, &who, &member))
-        return ANSWERED;
-    if (ppn_node_id_equal(&member.id, &flows->pool->identity.id))
-        return HERE;
-    if (node_check_features(flows->pool, &member.id, PPN_FEATURE_VM_CHANGES, &failure) != PPN_OK)
-        api_reply_failure(call->request, &failure);
-    else
-        node_remote_forward(flows->remote, call->request, &member.id);
-    return ANSWERED;
+    return node_call_is_for_here(call, PPN_FEATURE_VM_CHANGES) ? HERE : ANSWERED;
 }
 
 /* ---- asking all members ---- */
@@ -206,7 +191,8 @@ static void on_searched(void *context)
                         json_string_value(json_array_get(gathering->silent, 0)),
                         silent > 1 ? " and others" : "");
     else
-        api_reply_error(request, PPN_ERROR_NOT_FOUND, "there is no such task; see ppn tasks");
+        api_reply_with(request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_TASKS),
+                       "there is no such task; see {next}");
     free_gathering(gathering);
 }
 
@@ -228,8 +214,8 @@ static struct node_task *find_task(const struct node_call *call)
         return task;
     (void)snprintf(path, sizeof(path), "/v1/tasks/%s", text);
     if (destination == HERE)
-        api_reply_error(call->request, PPN_ERROR_NOT_FOUND, "%s has no such task; see ppn tasks",
-                        call->flows->pool->name);
+        api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_TASKS),
+                       "%s has no such task; see {next}", call->flows->pool->name);
     else
         gather(call,
                (struct node_survey_config){

@@ -41,33 +41,33 @@ struct node_serve {
 /* Views point into this buffer until they are written. */
 static struct node_view_buffer view_buffer;
 
-static void serve_status(void *context, struct api_request *request)
+static void serve_status(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
+    const struct node_flows *flows = call->flows;
     struct api_status status;
     node_view_status(flows, &view_buffer, &status);
-    api_reply_status(request, &status);
+    api_reply_status(call->request, &status);
 }
 
-const struct node_action node_action_status = {.direct = {.serve = serve_status}};
+const struct node_action node_action_status = {.no_vm = true, .run = serve_status};
 
-static void serve_nodes(void *context, struct api_request *request)
+static void serve_nodes(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
+    const struct node_flows *flows = call->flows;
     struct node_member member;
     uint32_t cursor = 0;
-    api_list_begin(request, API_LIST_NODES);
+    api_list_begin(call->request, API_LIST_NODES);
     while (node_member_next(flows->pool, &cursor, &member)) {
         struct api_node_view view;
         if (!node_view_node(flows, &member.id, &view_buffer, &view))
             continue;
         view.revocation_pending = node_log_sync_pending(flows->log_sync, &member.id);
-        api_list_add_node(request, &view);
+        api_list_add_node(call->request, &view);
     }
-    api_list_end(request);
+    api_list_end(call->request);
 }
 
-const struct node_action node_action_nodes = {.direct = {.serve = serve_nodes}};
+const struct node_action node_action_nodes = {.no_vm = true, .run = serve_nodes};
 
 struct listing {
     const struct node_flows *flows;
@@ -112,64 +112,50 @@ static void list_more(void *context, struct api_request *request)
     api_list_end(request);
 }
 
-static void list_vms(const struct node_flows *flows, struct api_request *request, bool trash)
+static void serve_vms(const struct node_call *call)
 {
-    struct listing *listing = malloc(sizeof(*listing));
-    if (listing == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    struct listing *listing = node_call_allocate(call, sizeof(*listing));
+    if (listing == NULL)
         return;
-    }
-    *listing = (struct listing){.flows = flows, .request = request, .trash = trash};
+    bool trash = strcmp(api_request_route(call->request)->pattern, "trash") == 0;
+    *listing = (struct listing){.flows = call->flows, .request = call->request, .trash = trash};
     api_request_watch(
-        request,
+        call->request,
         &(struct api_watch){.context = listing, .writable = list_more, .gone = free_listing});
-    api_list_begin(request, API_LIST_VMS);
-    list_more(listing, request);
+    api_list_begin(call->request, API_LIST_VMS);
+    list_more(listing, call->request);
 }
 
-static void serve_vms(void *context, struct api_request *request)
+const struct node_action node_action_vms = {.no_vm = true, .run = serve_vms};
+const struct node_action node_action_trash = {.no_vm = true, .run = serve_vms};
+
+static void serve_events(const struct node_call *call)
 {
-    list_vms(context, request, false);
-}
-
-const struct node_action node_action_vms = {.direct = {.serve = serve_vms}};
-
-static void serve_trash(void *context, struct api_request *request)
-{
-    list_vms(context, request, true);
-}
-
-const struct node_action node_action_trash = {.direct = {.serve = serve_trash}};
-
-static void serve_events(void *context, struct api_request *request)
-{
-    const struct node_flows *flows = context;
-    const char *all = api_request_parameter(request, "all");
+    const struct node_flows *flows = call->flows;
+    const char *all = api_request_parameter(call->request, "all");
     bool is_all = all != NULL && strcmp(all, "0") != 0 && strcmp(all, "false") != 0;
-    node_events_subscribe(flows->events, request, is_all ? NODE_WATCH_ALL : NODE_WATCH_PLAIN);
+    node_events_subscribe(flows->events, call->request, is_all ? NODE_WATCH_ALL : NODE_WATCH_PLAIN);
 }
 
-const struct node_action node_action_events = {.direct = {.serve = serve_events}};
+const struct node_action node_action_events = {.no_vm = true, .run = serve_events};
 
-static void serve_run(void *context, struct api_request *request)
+static void serve_run(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    node_spawn_origin_run(flows->spawn_origin, request, api_request_arguments(request));
+    node_spawn_origin_run(call->flows->spawn_origin, call->request, call->arguments);
 }
 
 const struct node_action node_action_run = {
-    .direct = {.serve = serve_run, .parse = api_parse_run,
-               .size = sizeof(struct api_run), .release = api_run_release}};
+    .no_vm = true, .arguments_size = sizeof(struct api_run), .read = api_read_run,
+    .run = serve_run};
 
-static void serve_placement(void *context, struct api_request *request)
+static void serve_placement(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    node_spawn_origin_placement(flows->spawn_origin, request, api_request_arguments(request));
+    node_spawn_origin_placement(call->flows->spawn_origin, call->request, call->arguments);
 }
 
 const struct node_action node_action_placement = {
-    .direct = {.serve = serve_placement, .parse = api_parse_placement,
-               .size = sizeof(struct api_run), .release = api_run_release}};
+    .no_vm = true, .arguments_size = sizeof(struct api_run), .read = api_read_placement,
+    .run = serve_placement};
 
 /* A change of the settings that is being written, and its request. */
 struct change {
@@ -191,83 +177,84 @@ static void on_changed(void *context, enum ppn_error error)
     node_tell_self(flows->pool);
 }
 
-static void change_settings(const struct node_flows *flows, struct api_request *request,
-                            const struct wire_settings *settings)
+static void change_settings(const struct node_call *call, const struct wire_settings *settings)
 {
-    struct change *change = malloc(sizeof(*change));
-    if (change == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    struct change *change = node_call_allocate(call, sizeof(*change));
+    if (change == NULL)
         return;
-    }
-    *change = (struct change){flows, request};
-    flows->pool->settings = *settings;
-    node_settings_save(flows->pool, on_changed, change);
+    *change = (struct change){call->flows, call->request};
+    call->flows->pool->settings = *settings;
+    node_settings_save(call->flows->pool, on_changed, change);
 }
 
-static bool may_operate(const struct node_flows *flows, struct api_asker asker)
+static void serve_cordon(const struct node_call *call)
 {
-    return asker.local || node_member_operates(flows->pool, &asker.member);
-}
-
-static void set_cordon(const struct node_flows *flows, struct api_request *request,
-                       const struct api_who *who, bool cordoned)
-{
+    const struct node_pool *pool = call->flows->pool;
+    struct wire_settings settings = pool->settings;
     struct node_member member;
-    if (!node_serve_member(flows, request, who, &member))
+    if (!node_serve_member(call->flows, call->request, &call->who, &member))
         return;
-    struct api_asker asker = api_request_asker(request);
-    bool here = ppn_node_id_equal(&member.id, &flows->pool->identity.id);
-    if (!may_operate(flows, asker) || (!asker.local && !here)) {
-        api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
-                        "only machines with the right `operate` may do that on %s; see ppn rights",
-                        flows->pool->name);
-        return;
-    }
-    if (!here) {
-        node_remote_forward(flows->remote, request, &member.id);
-        return;
-    }
-    struct wire_settings settings = flows->pool->settings;
-    settings.cordoned = cordoned;
-    change_settings(flows, request, &settings);
-}
-
-static void serve_cordon(void *context, struct api_request *request)
-{
-    set_cordon(context, request, api_request_arguments(request), true);
+    bool here = ppn_node_id_equal(&member.id, &pool->identity.id);
+    settings.cordoned = strcmp(api_request_route(call->request)->pattern, "nodes/*/cordon") == 0;
+    if (!api_request_asker(call->request).local &&
+        (!here || !node_member_operates(pool, &call->asker)))
+        api_reply_with(call->request, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
+                       "only machines with the right `operate` may do that on %s; see {next}",
+                       pool->name);
+    else if (!here)
+        node_remote_forward(call->flows->remote, call->request, &member.id);
+    else
+        change_settings(call, &settings);
 }
 
 const struct node_action node_action_node_cordon = {
-    .direct = {.serve = serve_cordon, .parse = api_parse_who, .size = sizeof(struct api_who)}};
+    .no_vm = true, .star = NODE_STAR_NODE, .run = serve_cordon};
+const struct node_action node_action_node_uncordon = {
+    .no_vm = true, .star = NODE_STAR_NODE, .run = serve_cordon};
 
-static void serve_uncordon(void *context, struct api_request *request)
+/* Each field is a label, which null removes. serve_labels takes them from the call's body. */
+static void read_labels(struct api_fields *fields, void *arguments)
 {
-    set_cordon(context, request, api_request_arguments(request), false);
+    size_t count = json_object_size(fields->object), number = 0;
+    const char *key;
+    json_t *value;
+    (void)arguments;
+    if (count == 0 || count > PPN_LABELS_MAX)
+        api_fields_fail(fields,
+                        "the body must be {\"key\":\"value\"} with 1 to %d labels, null removing",
+                        PPN_LABELS_MAX);
+    json_object_foreach(fields->object, key, value)
+    {
+        const char *text = json_is_null(value) ? "" : json_string_value(value);
+        number++;
+        if (!ppn_name_valid(key) || text == NULL || !ppn_label_value_valid(text))
+            api_fields_fail(fields,
+                            "label %zu: a key is 1 to 63 of a-z, 0-9 and '-'; a value is up to 63 "
+                            "printable characters without space, quote, backslash, comma or '='",
+                            number);
+    }
+    (void)json_object_clear(fields->object);
 }
 
-const struct node_action node_action_node_uncordon = {
-    .direct = {.serve = serve_uncordon, .parse = api_parse_who, .size = sizeof(struct api_who)}};
-
-static void serve_labels(void *context, struct api_request *request)
+static void serve_labels(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_labels *labels = api_request_arguments(request);
+    struct node_pool *pool = call->flows->pool;
+    struct wire_settings settings = pool->settings;
     struct ppn_failure failure = {0};
-    struct wire_settings settings = flows->pool->settings;
-    for (uint32_t i = 0; i < labels->change_count; i++) {
-        const struct api_label_change *change = &labels->changes[i];
-        if (node_labels_set(flows->pool, &settings, change->label.key,
-                            change->remove ? NULL : change->label.value, &failure) != PPN_OK) {
-            api_reply_failure(request, &failure);
+    const char *key;
+    json_t *value;
+    json_object_foreach(call->body, key, value)
+    {
+        if (node_labels_set(pool, &settings, key, json_string_value(value), &failure) != PPN_OK) {
+            api_reply_failure(call->request, &failure);
             return;
         }
     }
-    change_settings(flows, request, &settings);
+    change_settings(call, &settings);
 }
 
 const struct node_action node_action_labels = {
-    .direct = {.serve = serve_labels, .parse = api_parse_labels,
-               .size = sizeof(struct api_labels)}};
+    .no_vm = true, .read = read_labels, .run = serve_labels};
 
 static void on_rekeyed(void *context, const struct ppn_failure *failure)
 {
@@ -277,13 +264,13 @@ static void on_rekeyed(void *context, const struct ppn_failure *failure)
         api_reply_done(context, "this node has a new WireGuard key; its sessions begin again");
 }
 
-static void serve_rekey(void *context, struct api_request *request)
+static void serve_rekey(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    node_rekey_begin(flows->rekey, on_rekeyed, request);
+    const struct node_flows *flows = call->flows;
+    node_rekey_begin(flows->rekey, on_rekeyed, call->request);
 }
 
-const struct node_action node_action_rekey = {.direct = {.serve = serve_rekey}};
+const struct node_action node_action_rekey = {.no_vm = true, .run = serve_rekey};
 
 static void stop_soon(void *context)
 {
@@ -291,22 +278,22 @@ static void stop_soon(void *context)
     os_loop_stop(pool->loop);
 }
 
-static void serve_leave(void *context, struct api_request *request)
+static void serve_leave(const struct node_call *call)
 {
     static struct os_timer end; /* of this process */
-    const struct node_flows *flows = context;
+    const struct node_flows *flows = call->flows;
     if (flows->pool->gossip == NULL) {
-        api_reply_error(request, PPN_ERROR_CONFLICT, "this node is not in a network");
+        api_reply_error(call->request, PPN_ERROR_CONFLICT, "this node is not in a network");
         return;
     }
     node_gossip_leave(flows->gossip);
     node_mesh_leave(flows->mesh);
-    api_reply_done(request, "this node left the pool and stops; start ppn-node to come back");
+    api_reply_done(call->request, "this node left the pool and stops; start ppn-node to come back");
     os_timer_init(&end, flows->pool->loop, stop_soon, flows->pool);
     os_timer_after(&end, ppn_ms(LEAVE_MS));
 }
 
-const struct node_action node_action_leave = {.direct = {.serve = serve_leave}};
+const struct node_action node_action_leave = {.no_vm = true, .run = serve_leave};
 
 const char *node_serve_admin_socket(const struct node_serve *serve)
 {
@@ -314,7 +301,7 @@ const char *node_serve_admin_socket(const struct node_serve *serve)
 }
 
 enum ppn_error node_serve_open(struct node_flows *flows,
-                               const struct api_handler *(*handler)(const struct api_route *),
+                               void (*handler)(void *flows, struct api_request *request),
                                struct node_serve **out, struct ppn_failure *failure)
 {
     struct node_serve *serve = calloc(1, sizeof(*serve));
@@ -325,13 +312,13 @@ enum ppn_error node_serve_open(struct node_flows *flows,
     serve->flows = flows;
     flows->backend = &serve->backend;
     serve->backend = (struct api_backend){.context = flows,
-                                          .handler = handler,
+                                          .serve = handler,
                                           .check_sealed = node_sealed_check_route,
                                           .began = node_requests_began,
                                           .ended = node_requests_ended};
     serve->admin_backend = (struct api_backend){.context = flows,
                                                 .socket = API_SOCKET_ADMINS,
-                                                .handler = handler,
+                                                .serve = handler,
                                                 .check_sealed = node_sealed_check_route};
     *out = serve;
     enum ppn_error error = api_server_open(flows->pool->loop, &config, &serve->server, failure);

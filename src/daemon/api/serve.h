@@ -11,7 +11,7 @@ struct node_serve;
 
 /* `handler` is passed in, because action_table.c needs the actions of this file. */
 enum ppn_error node_serve_open(struct node_flows *flows,
-                               const struct api_handler *(*handler)(const struct api_route *),
+                               void (*handler)(void *flows, struct api_request *request),
                                struct node_serve **serve, struct ppn_failure *failure) PPN_CHECK;
 void node_serve_close(struct node_serve *serve);
 

@@ -24,7 +24,6 @@ enum { LATEST_WAIT_S = 8, LATEST_LOOK_MS = 100 };
 
 /* An entry that is being written, and its request. */
 struct deciding {
-    const struct node_flows *flows;
     struct api_request *request; /* NULL: the asker left; the entry is still written */
     struct ppn_node_id id;       /* of the machine, or the key of the invite */
     char name[PPN_NAME_MAX + 1];
@@ -73,10 +72,10 @@ static void refuse_old(struct api_request *request)
 static bool may_decide(const struct node_flows *flows, struct api_request *request)
 {
     if (!flows->pool->identity.has_admin) {
-        api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
-                        "this machine holds no admin key. Run this on the machine that has it, "
-                        "usually the first one; or where the key's file is: ppn --node HOST --key "
-                        "FILE COMMAND. Never copy that file to a rented machine");
+        api_reply_with(request, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(USE_ADMIN_KEY),
+                       "this machine holds no admin key. Run this on the machine that has it, "
+                       "usually the first one; or where the key's file is: {next}. Never copy that "
+                       "file to a rented machine");
         return false;
     }
     if (!api_request_asker(request).local) {
@@ -91,47 +90,68 @@ static bool may_decide(const struct node_flows *flows, struct api_request *reque
     return true;
 }
 
-static struct admission_signer admin_signer(const struct node_flows *flows,
-                                            struct admission_keypair *pair)
+/* The admin key of this node, and the entry that it signs. */
+struct signing {
+    struct admission_keypair pair;
+    struct admission_signer signer;
+    struct admission_made made;
+    struct ppn_failure why;
+};
+
+/* The result is valid until the next call. end_signing wipes its key. */
+static struct signing *begin_signing(const struct node_pool *pool)
 {
-    memcpy(pair->key.bytes, flows->pool->identity.admin_id.bytes, sizeof(pair->key.bytes));
-    memcpy(pair->secret, flows->pool->identity.admin_secret, sizeof(pair->secret));
-    return admission_keypair_signer(pair);
+    static struct signing signing;
+    memcpy(signing.pair.key.bytes, pool->identity.admin_id.bytes, sizeof(signing.pair.key.bytes));
+    memcpy(signing.pair.secret, pool->identity.admin_secret, sizeof(signing.pair.secret));
+    signing.signer = admission_keypair_signer(&signing.pair);
+    signing.why = (struct ppn_failure){0};
+    return &signing;
 }
 
-static struct deciding *new_deciding(const struct node_flows *flows, struct api_request *request,
-                                     const struct ppn_node_id *id, const char *name)
+/* False: no entry was made, and the request got the reason. */
+static bool end_signing(const struct node_call *call, struct signing *signing, enum ppn_error error)
 {
-    struct deciding *deciding = calloc(1, sizeof(*deciding));
-    struct api_watch watch = {.context = deciding, .gone = on_gone};
-    if (deciding == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
-        return NULL;
-    }
-    deciding->flows = flows;
-    deciding->request = request;
-    if (id != NULL)
-        deciding->id = *id;
+    admission_keypair_wipe(&signing->pair);
+    if (error != PPN_OK)
+        api_reply_failure(call->request, &signing->why);
+    return error == PPN_OK;
+}
+
+/* Writes an entry about a machine or an invite, and answers with that. */
+static void submit(const struct node_call *call, struct ppn_slice entry, struct deciding *deciding)
+{
+    api_request_watch(call->request, &(struct api_watch){.context = deciding, .gone = on_gone});
+    deciding->request = call->request;
+    node_log_submit(call->flows->log, entry, on_done, deciding);
+}
+
+static void submit_about(const struct node_call *call, struct ppn_slice entry,
+                         const struct ppn_node_id *id, const char *name)
+{
+    struct deciding *deciding = node_call_allocate(call, sizeof(*deciding));
+    if (deciding == NULL)
+        return;
+    deciding->id = *id;
     (void)ppn_text_copy(deciding->name, sizeof(deciding->name), name);
-    api_request_watch(request, &watch);
-    return deciding;
+    submit(call, entry, deciding);
 }
 
-static void serve_joins(void *context, struct api_request *request)
+static void serve_joins(const struct node_call *call)
 {
     static struct node_view_buffer buffer;
-    const struct node_flows *flows = context;
+    const struct node_flows *flows = call->flows;
     uint32_t count = node_joins_count(flows->joins);
-    api_list_begin(request, API_LIST_JOINS);
+    api_list_begin(call->request, API_LIST_JOINS);
     for (uint32_t i = 0; i < count; i++) {
         struct api_join_view view;
         node_view_join(flows, node_joins_at(flows->joins, i), &buffer, &view);
-        api_list_add_join(request, &view);
+        api_list_add_join(call->request, &view);
     }
-    api_list_end(request);
+    api_list_end(call->request);
 }
 
-const struct node_action node_action_joins = {.direct = {.serve = serve_joins}};
+const struct node_action node_action_joins = {.no_vm = true, .run = serve_joins};
 
 static bool matches(const struct node_join *join, const struct api_who *who)
 {
@@ -159,17 +179,55 @@ static const struct node_join *find_join(const struct node_flows *flows,
         if (!matches(join, who))
             continue;
         if (found != NULL) {
-            api_reply_error(request, PPN_ERROR_CONFLICT,
-                            "several machines ask as %s; name one by its fingerprint: ppn joins",
-                            who->text);
+            api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_JOINS),
+                           "several machines ask as %s; name one by its fingerprint: {next}",
+                           who->text);
             return NULL;
         }
         found = join;
     }
     if (found == NULL)
-        api_reply_error(request, PPN_ERROR_NOT_FOUND, "nobody asks to join as %s; see ppn joins",
-                        who->text);
+        api_reply_with(request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_JOINS),
+                       "nobody asks to join as %s; see {next}", who->text);
     return found;
+}
+
+/* What an admission, an invite or a change of rights gives to a machine. */
+struct terms {
+    char rights[64];        /* as ppn_rights_parse reads them; "": not given */
+    bool relay, relay_role; /* each adds the right `relay`; 0.1.0 knew only the role */
+    uint32_t lease_seconds; /* how long it is a member, unless renewed; 0: for ever */
+    struct admission_labels labels;
+    char replaces[PPN_NAME_MAX + 2]; /* a node whose VMs it gets, by name or fingerprint; or "" */
+    uint32_t uses, ttl_seconds;      /* of an invite */
+};
+
+static bool rights_valid(const char *text)
+{
+    uint32_t rights;
+    return ppn_rights_parse(text, &rights) == PPN_OK;
+}
+
+static const char *const roles[] = {"node", "relay"};
+
+#define RIGHTS_ROW                                                                                 \
+    API_CHECKED(struct terms, rights, "rights", rights_valid,                                      \
+                "any of host, operate, relay and rented with commas between them, or none")
+
+/* The rows that admissions and invites share. */
+#define TERMS_ROWS                                                                                 \
+    {RIGHTS_ROW},                                                                                  \
+    {API_FIELD(struct terms, relay_role, "role", WORD, .words = roles, .max = 1)},                 \
+    {API_POSITIVE(struct terms, lease_seconds, "lease_seconds", API_LEASE_SECONDS_MAX)},           \
+    {API_FIELD(struct terms, labels.items, "labels", LABELS,                                       \
+               .count_offset = offsetof(struct terms, labels.count))}
+
+static uint32_t rights_of(const struct terms *terms, uint32_t usual)
+{
+    uint32_t rights;
+    if (ppn_rights_parse(terms->rights, &rights) != PPN_OK)
+        rights = usual;
+    return rights | (terms->relay || terms->relay_role ? PPN_RIGHT_RELAY : 0);
 }
 
 static int compare_labels(const void *a, const void *b)
@@ -177,154 +235,141 @@ static int compare_labels(const void *a, const void *b)
     return strcmp(((const struct ppn_label *)a)->key, ((const struct ppn_label *)b)->key);
 }
 
-static void take_labels(struct admission_labels *to, const struct ppn_label *labels, uint32_t count)
+static void sort_labels(struct api_fields *fields, void *arguments)
 {
-    to->count = count;
-    memcpy(to->items, labels, count * sizeof(*labels));
-    qsort(to->items, count, sizeof(to->items[0]), compare_labels);
+    struct admission_labels *labels = &((struct terms *)arguments)->labels;
+    (void)fields;
+    qsort(labels->items, labels->count, sizeof(labels->items[0]), compare_labels);
 }
 
-static void serve_join_admit(void *context, struct api_request *request)
+static const struct api_field admit_fields[] = {TERMS_ROWS,
+                                                {API_TEXT(struct terms, replaces, "replaces")},
+                                                {API_BOOL(struct terms, relay, "relay")},
+                                                API_FIELDS_END};
+
+static void serve_join_admit(const struct node_call *call)
 {
-    static struct admission_made made;
-    const struct node_flows *flows = context;
-    const struct api_admit *asked = api_request_arguments(request);
-    struct ppn_failure why = {0};
-    struct admission_keypair pair;
-    if (!may_decide(flows, request))
-        return;
-    const struct node_join *join = find_join(flows, request, &asked->who);
+    const struct node_flows *flows = call->flows;
+    const struct admission *log = flows->pool->log;
+    const struct terms *asked = call->arguments;
+    const struct node_join *join =
+        may_decide(flows, call->request) ? find_join(flows, call->request, &call->who) : NULL;
     if (join == NULL)
         return;
     struct admission_admit admit = {
         .node = join->request.node,
         .lease_ms = (uint64_t)asked->lease_seconds * 1000,
-        .rights = asked->has_rights
-                      ? asked->rights
-                      : admission_rights_before(flows->pool->log, &join->request.node),
-        .replaces = admission_replaced(flows->pool->log, &join->request.node)};
-    if (asked->replaces[0] != '\0' &&
-        !admission_node_find(flows->pool->log, asked->replaces, &admit.replaces)) {
-        api_reply_error(request, PPN_ERROR_NOT_FOUND,
-                        "no node was ever named %s; the old fingerprint is in ppn log. "
-                        "A machine that never was a member replaces none: leave --replaces out",
-                        asked->replaces);
+        .rights = rights_of(asked, admission_rights_before(log, &join->request.node)),
+        .labels = asked->labels,
+        .replaces = admission_replaced(log, &join->request.node)};
+    if (asked->replaces[0] != '\0' && !admission_node_find(log, asked->replaces, &admit.replaces)) {
+        api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(SHOW_LOG),
+                       "no node was ever named %s; the old fingerprint is in {next}. "
+                       "A machine that never was a member replaces none: leave --replaces out",
+                       asked->replaces);
         return;
     }
-    admit.rights |= asked->relay ? PPN_RIGHT_RELAY : 0;
     memcpy(admit.wg_key, join->request.wg_key, sizeof(admit.wg_key));
     (void)ppn_text_copy(admit.name, sizeof(admit.name), join->request.name);
-    take_labels(&admit.labels, asked->labels, asked->label_count);
-    if (admission_check_lease(&join->request, node_time_now(flows->time), admit.lease_ms, &why) !=
-        PPN_OK) {
-        api_reply_failure(request, &why);
+    struct signing *signing = begin_signing(flows->pool);
+    enum ppn_error error = admission_check_lease(&join->request, node_time_now(flows->time),
+                                                 admit.lease_ms, &signing->why);
+    if (error == PPN_OK)
+        error = admission_make_admit(log, &signing->signer, node_time_now(flows->time), &admit,
+                                     &signing->made, &signing->why);
+    if (!end_signing(call, signing, error))
         return;
-    }
-    struct admission_signer signer = admin_signer(flows, &pair);
-    enum ppn_error error = admission_make_admit(flows->pool->log, &signer,
-                                                node_time_now(flows->time), &admit, &made, &why);
-    admission_keypair_wipe(&pair);
-    struct deciding *deciding =
-        error == PPN_OK ? new_deciding(flows, request, &admit.node, admit.name) : NULL;
-    if (deciding != NULL)
-        node_keys_admitted(flows->keys, &admit.node);
-    if (error != PPN_OK)
-        api_reply_failure(request, &why);
-    else if (deciding != NULL)
-        node_log_submit(flows->log, admission_made_slice(&made), on_done, deciding);
+    node_keys_admitted(flows->keys, &admit.node);
+    submit_about(call, admission_made_slice(&signing->made), &admit.node, admit.name);
 }
 
 const struct node_action node_action_join_admit = {
-    .direct = {.serve = serve_join_admit, .parse = api_parse_admit,
-               .size = sizeof(struct api_admit)}};
+    .no_vm = true, .star = NODE_STAR_NODE, .arguments_size = sizeof(struct terms),
+    .fields = admit_fields, .read = sort_labels, .run = serve_join_admit};
 
-static void serve_join_deny(void *context, struct api_request *request)
+static void serve_join_deny(const struct node_call *call)
 {
-    static struct admission_made made;
-    const struct node_flows *flows = context;
-    const struct api_who *who = api_request_arguments(request);
-    struct ppn_failure why = {0};
-    struct admission_keypair pair;
-    if (!may_decide(flows, request))
-        return;
-    const struct node_join *join = find_join(flows, request, who);
+    const struct node_flows *flows = call->flows;
+    const struct node_join *join =
+        may_decide(flows, call->request) ? find_join(flows, call->request, &call->who) : NULL;
     if (join == NULL)
         return;
-    struct ppn_node_id id = join->request.node;
-    char name[PPN_NAME_MAX + 1];
-    (void)ppn_text_copy(name, sizeof(name), join->request.name);
-    struct admission_signer signer = admin_signer(flows, &pair);
-    enum ppn_error error = admission_make_deny(flows->pool->log, &signer,
-                                               node_time_now(flows->time), &id, "", &made, &why);
-    admission_keypair_wipe(&pair);
-    struct deciding *deciding = error == PPN_OK ? new_deciding(flows, request, &id, name) : NULL;
-    if (error != PPN_OK)
-        api_reply_failure(request, &why);
-    else if (deciding != NULL)
-        node_log_submit(flows->log, admission_made_slice(&made), on_done, deciding);
+    struct signing *signing = begin_signing(flows->pool);
+    enum ppn_error error =
+        admission_make_deny(flows->pool->log, &signing->signer, node_time_now(flows->time),
+                            &join->request.node, "", &signing->made, &signing->why);
+    if (end_signing(call, signing, error))
+        submit_about(call, admission_made_slice(&signing->made), &join->request.node,
+                     join->request.name);
 }
 
 const struct node_action node_action_join_deny = {
-    .direct = {.serve = serve_join_deny, .parse = api_parse_who, .size = sizeof(struct api_who)}};
+    .no_vm = true, .star = NODE_STAR_NODE, .run = serve_join_deny};
 
-static void serve_node_revoke(void *context, struct api_request *request)
+struct revocation {
+    bool dry_run; /* only check whether it is possible */
+    char reason[PPN_REASON_MAX + 1];
+};
+
+static bool is_one_line(const char *text)
 {
-    static struct admission_made made;
-    const struct node_flows *flows = context;
-    const struct api_revoke *revoke = api_request_arguments(request);
+    while ((unsigned char)*text >= ' ' && *text != 0x7f)
+        text++;
+    return *text == '\0';
+}
+
+static const struct api_field revoke_fields[] = {
+    {API_BOOL(struct revocation, dry_run, "dry_run")},
+    {API_FIELD(struct revocation, reason, "reason", TEXT, .flags = PPN_FIELD_EMPTY,
+               .valid = is_one_line, .rule = "it must be one line of text")},
+    API_FIELDS_END};
+
+static void serve_node_revoke(const struct node_call *call)
+{
+    const struct node_flows *flows = call->flows;
+    const struct revocation *asked = call->arguments;
     struct node_member member;
-    struct ppn_failure why = {0};
-    struct admission_keypair pair;
-    if (!may_decide(flows, request) || !node_serve_member(flows, request, &revoke->who, &member))
+    if (!may_decide(flows, call->request) ||
+        !node_serve_member(flows, call->request, &call->who, &member))
         return;
     struct admission_key subject = admission_node_key(&member.id);
-    struct admission_signer signer = admin_signer(flows, &pair);
+    struct signing *signing = begin_signing(flows->pool);
     enum ppn_error error =
-        admission_make_revoke(flows->pool->log, &signer, node_time_now(flows->time), &subject,
-                              revoke->reason, &made, &why);
-    admission_keypair_wipe(&pair);
-    if (error == PPN_OK && revoke->dry_run) {
-        api_reply_done(request, NULL);
+        admission_make_revoke(flows->pool->log, &signing->signer, node_time_now(flows->time),
+                              &subject, asked->reason, &signing->made, &signing->why);
+    if (!end_signing(call, signing, error))
         return;
-    }
-    struct deciding *deciding =
-        error == PPN_OK ? new_deciding(flows, request, &member.id, member.name) : NULL;
-    if (error != PPN_OK)
-        api_reply_failure(request, &why);
-    else if (deciding != NULL)
-        node_log_submit(flows->log, admission_made_slice(&made), on_done, deciding);
+    if (asked->dry_run)
+        api_reply_done(call->request, NULL);
+    else
+        submit_about(call, admission_made_slice(&signing->made), &member.id, member.name);
 }
 
 const struct node_action node_action_node_revoke = {
-    .direct = {.serve = serve_node_revoke, .parse = api_parse_revoke,
-               .size = sizeof(struct api_revoke)}};
+    .no_vm = true, .star = NODE_STAR_NODE, .arguments_size = sizeof(struct revocation),
+    .fields = revoke_fields, .run = serve_node_revoke};
 
-static void serve_node_rights(void *context, struct api_request *request)
+static const struct api_field rights_fields[] = {{RIGHTS_ROW, .required = true}, API_FIELDS_END};
+
+static void serve_node_rights(const struct node_call *call)
 {
-    static struct admission_made made;
-    const struct node_flows *flows = context;
-    const struct api_rights *asked = api_request_arguments(request);
+    const struct node_flows *flows = call->flows;
     struct node_member member;
-    struct ppn_failure why = {0};
-    struct admission_keypair pair;
-    if (!may_decide(flows, request) || !node_serve_member(flows, request, &asked->who, &member))
+    if (!may_decide(flows, call->request) ||
+        !node_serve_member(flows, call->request, &call->who, &member))
         return;
-    struct admission_rights rights = {member.id, asked->rights};
-    struct admission_signer signer = admin_signer(flows, &pair);
-    enum ppn_error error = admission_make_rights(flows->pool->log, &signer,
-                                                 node_time_now(flows->time), &rights, &made, &why);
-    admission_keypair_wipe(&pair);
-    struct deciding *deciding =
-        error == PPN_OK ? new_deciding(flows, request, &member.id, member.name) : NULL;
-    if (error != PPN_OK)
-        api_reply_failure(request, &why);
-    else if (deciding != NULL)
-        node_log_submit(flows->log, admission_made_slice(&made), on_done, deciding);
+    struct admission_rights rights = {member.id, rights_of(call->arguments, 0)};
+    struct signing *signing = begin_signing(flows->pool);
+    enum ppn_error error =
+        admission_make_rights(flows->pool->log, &signing->signer, node_time_now(flows->time),
+                              &rights, &signing->made, &signing->why);
+    if (end_signing(call, signing, error))
+        submit_about(call, admission_made_slice(&signing->made), &member.id, member.name);
 }
 
 const struct node_action node_action_node_rights = {
-    .direct = {.serve = serve_node_rights, .parse = api_parse_rights,
-               .size = sizeof(struct api_rights)}};
+    .no_vm = true, .star = NODE_STAR_NODE, .arguments_size = sizeof(struct terms),
+    .fields = rights_fields, .run = serve_node_rights};
 
 struct approval {
     char release[PPN_HEX_MAX];
@@ -338,12 +383,9 @@ static const struct api_field approval_fields[] = {
 
 static void approve_release(const struct node_call *call)
 {
-    static struct admission_made made;
     const struct node_flows *flows = call->flows;
     const struct approval *asked = call->arguments;
     struct ppn_hash hash = {{0}};
-    struct ppn_failure why = {0};
-    struct admission_keypair pair;
     bool named = ppn_unhex(asked->release, hash.bytes, PPN_HASH_SIZE) == PPN_OK ||
                  ppn_unhex(asked->release, hash.bytes, ADMISSION_RELEASE_SIZE) == PPN_OK;
     if (asked->withdraw ? asked->release[0] != '\0' : !named) {
@@ -355,18 +397,18 @@ static void approve_release(const struct node_call *call)
         return;
     struct admission_entry entry = {.kind = ADMISSION_RIGHTS,
                                     .as.rights.node = admission_release_mark(&hash)};
-    struct admission_signer signer = admin_signer(flows, &pair);
-    enum ppn_error error = admission_make(flows->pool->log, (struct admission_authors){&signer, 1},
-                                          node_time_now(flows->time), &entry, &made, &why);
-    admission_keypair_wipe(&pair);
+    struct signing *signing = begin_signing(flows->pool);
+    enum ppn_error error =
+        admission_make(flows->pool->log, (struct admission_authors){&signing->signer, 1},
+                       node_time_now(flows->time), &entry, &signing->made, &signing->why);
+    if (!end_signing(call, signing, error))
+        return;
     /* Fewer digits are what "try again" has read from the log, where any admin key can put them. */
-    if (error == PPN_OK && node_request_is_sealed(flows, call->request) &&
+    if (node_request_is_sealed(flows, call->request) &&
         (asked->withdraw || strlen(asked->release) == 2 * sizeof(hash.bytes)))
         node_upgrade_authorize(flows->upgrade, &hash);
-    if (error != PPN_OK)
-        api_reply_failure(call->request, &why);
-    else
-        node_log_submit(flows->log, admission_made_slice(&made), node_serve_done, call->request);
+    node_log_submit(flows->log, admission_made_slice(&signing->made), node_serve_done,
+                    call->request);
 }
 
 const struct node_action node_action_release_approve = {.no_vm = true,
@@ -383,17 +425,20 @@ static void token_endpoints(const struct node_flows *flows, struct admission_tok
         token->endpoints[token->endpoint_count++] = profile->candidates[i].endpoint;
 }
 
-static void serve_invite(void *context, struct api_request *request)
+static const struct api_field invite_fields[] = {
+    TERMS_ROWS,
+    {API_POSITIVE(struct terms, uses, "uses", API_INVITE_USES_MAX), .fallback = 1},
+    {API_POSITIVE(struct terms, ttl_seconds, "ttl_seconds", API_TTL_SECONDS_MAX), .fallback = 3600},
+    API_FIELDS_END};
+
+static void serve_invite(const struct node_call *call)
 {
-    static struct admission_made made;
-    const struct node_flows *flows = context;
-    const struct api_invite *asked = api_request_arguments(request);
-    struct ppn_failure why = {0};
-    struct admission_keypair pair, once;
+    const struct node_flows *flows = call->flows;
+    const struct terms *asked = call->arguments;
+    struct admission_keypair once;
     struct admission_token token = {.network = flows->pool->network};
-    if (!may_decide(flows, request))
-        return;
-    struct deciding *deciding = new_deciding(flows, request, NULL, "");
+    struct deciding *deciding =
+        may_decide(flows, call->request) ? node_call_allocate(call, sizeof(*deciding)) : NULL;
     if (deciding == NULL)
         return;
     randombytes_buf(token.seed, sizeof(token.seed));
@@ -403,55 +448,54 @@ static void serve_invite(void *context, struct api_request *request)
         .key = once.key,
         .uses = asked->uses,
         .expires_unix_ms = node_time_now(flows->time).unix_ms + (int64_t)asked->ttl_seconds * 1000,
-        .rights = asked->rights,
+        .rights = rights_of(asked, PPN_RIGHTS_OWN),
         .lease_ms = (uint64_t)asked->lease_seconds * 1000,
+        .labels = asked->labels,
     };
-    take_labels(&invite.labels, asked->labels, asked->label_count);
     admission_keypair_wipe(&once);
-    struct admission_signer signer = admin_signer(flows, &pair);
-    enum ppn_error error = admission_make_invite(flows->pool->log, &signer,
-                                                 node_time_now(flows->time), &invite, &made, &why);
-    admission_keypair_wipe(&pair);
+    struct signing *signing = begin_signing(flows->pool);
+    enum ppn_error error =
+        admission_make_invite(flows->pool->log, &signing->signer, node_time_now(flows->time),
+                              &invite, &signing->made, &signing->why);
     if (error == PPN_OK)
         error = admission_token_text(&token, deciding->token);
-    if (error != PPN_OK && why.code == PPN_OK)
+    if (error != PPN_OK && signing->why.code == PPN_OK)
         (void)ppn_fail(
-            &why, error,
+            &signing->why, error,
             "this node has no address that a joiner could try; start it with --advertise");
     sodium_memzero(token.seed, sizeof(token.seed));
-    if (error != PPN_OK) {
+    if (!end_signing(call, signing, error)) {
         free(deciding);
-        api_reply_failure(request, &why);
         return;
     }
     deciding->invite = true;
     deciding->id = admission_key_node(&invite.key);
     deciding->uses = asked->uses;
     deciding->expires_unix_ms = invite.expires_unix_ms;
-    node_log_submit(flows->log, admission_made_slice(&made), on_done, deciding);
+    submit(call, admission_made_slice(&signing->made), deciding);
 }
 
 const struct node_action node_action_invite = {
-    .direct = {.serve = serve_invite, .parse = api_parse_invite,
-               .size = sizeof(struct api_invite)}};
+    .no_vm = true, .arguments_size = sizeof(struct terms), .fields = invite_fields,
+    .read = sort_labels, .run = serve_invite};
 
 /* ---- the log ---- */
 
-static void serve_log(void *context, struct api_request *request)
+static void serve_log(const struct node_call *call)
 {
     static struct node_view_buffer buffer;
-    const struct node_flows *flows = context;
+    const struct node_flows *flows = call->flows;
     uint32_t count = admission_entry_count(flows->pool->log);
-    api_list_begin(request, API_LIST_LOG);
+    api_list_begin(call->request, API_LIST_LOG);
     for (uint32_t i = 0; i < count; i++) {
         struct api_log_entry_view view;
         node_view_entry(flows, i, &buffer, &view);
-        api_list_add_entry(request, &view);
+        api_list_add_entry(call->request, &view);
     }
-    api_list_end(request);
+    api_list_end(call->request);
 }
 
-const struct node_action node_action_log = {.direct = {.serve = serve_log}};
+const struct node_action node_action_log = {.no_vm = true, .run = serve_log};
 
 /* The export format: the length of each envelope (4 bytes, big-endian), then the envelope. */
 struct exporting {
@@ -483,21 +527,19 @@ static void export_gone(void *context, struct api_request *request)
     free(context);
 }
 
-static void serve_log_export(void *context, struct api_request *request)
+static void serve_log_export(const struct node_call *call)
 {
-    struct exporting *exporting = calloc(1, sizeof(*exporting));
+    struct exporting *exporting = node_call_allocate(call, sizeof(*exporting));
     struct api_watch watch = {.context = exporting, .writable = export_on, .gone = export_gone};
-    if (exporting == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    if (exporting == NULL)
         return;
-    }
-    exporting->flows = context;
-    api_request_watch(request, &watch);
-    api_stream_begin(request, API_STREAM_BYTES);
-    export_on(exporting, request);
+    exporting->flows = call->flows;
+    api_request_watch(call->request, &watch);
+    api_stream_begin(call->request, API_STREAM_BYTES);
+    export_on(exporting, call->request);
 }
 
-const struct node_action node_action_log_export = {.direct = {.serve = serve_log_export}};
+const struct node_action node_action_log_export = {.no_vm = true, .run = serve_log_export};
 
 /* A request that waits until the log has been compared with another member's. */
 struct comparing {
@@ -530,40 +572,44 @@ static void look_again(void *context)
     free(comparing);
 }
 
+struct latest {
+    bool force; /* a person confirms that no other member is left */
+};
+
+static const struct api_field latest_parameters[] = {{API_BOOL(struct latest, force, "force")},
+                                                     API_FIELDS_END};
+
 /* Answers when the log has been compared with another member's since the start, or refuses
  * after some seconds. The admin key of this node signs nothing before that comparison. */
-static void serve_log_latest(void *context, struct api_request *request)
+static void serve_log_latest(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_latest *asked = api_request_arguments(request);
-    struct comparing *comparing = NULL;
+    const struct node_flows *flows = call->flows;
+    const struct latest *asked = call->arguments;
     if (asked->force && !node_log_latest(flows->log)) {
         ppn_log(PPN_LOG_WARN, "log-latest", "text=\"a person says that no other log is left\"");
         node_log_set_latest(flows->log);
     }
     if (!flows->pool->identity.has_admin || node_log_latest(flows->log)) {
-        api_reply_done(request, NULL);
+        api_reply_done(call->request, NULL);
         return;
     }
-    comparing = calloc(1, sizeof(*comparing));
-    if (comparing == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    struct comparing *comparing = node_call_allocate(call, sizeof(*comparing));
+    if (comparing == NULL)
         return;
-    }
     *comparing = (struct comparing){
         .flows = flows,
-        .request = request,
+        .request = call->request,
         .until = ppn_after(os_now(flows->pool->loop), ppn_seconds(LATEST_WAIT_S)),
     };
     struct api_watch watch = {.context = comparing, .gone = comparing_gone};
-    api_request_watch(request, &watch);
+    api_request_watch(call->request, &watch);
     os_timer_init(&comparing->timer, flows->pool->loop, look_again, comparing);
     os_timer_after(&comparing->timer, ppn_ms(LATEST_LOOK_MS));
 }
 
 const struct node_action node_action_log_latest = {
-    .direct = {.serve = serve_log_latest, .parse = api_parse_latest,
-               .size = sizeof(struct api_latest)}};
+    .no_vm = true, .arguments_size = sizeof(struct latest), .parameters = latest_parameters,
+    .run = serve_log_latest};
 
 /* Whether the log has another entry of this author with this number. Accepting both would prove a
  * contradiction and remove the author. But the cause may be harmless: the person signed from a
@@ -597,67 +643,61 @@ static bool by_own_key(const struct node_flows *flows, struct ppn_slice envelope
            admission_key_equal(&entry.author, &own);
 }
 
-static void submit_entries(const struct node_flows *flows, struct api_request *request,
-                           const struct api_entries *entries)
+/* For an entry that comes alone. False: the request got an error. */
+static bool may_submit(const struct node_call *call, struct ppn_slice envelope)
 {
-    struct ppn_slice left = entries->bytes;
+    const struct node_flows *flows = call->flows;
+    struct ppn_failure why = {0};
+    if (!node_log_latest(flows->log) && by_own_key(flows, envelope))
+        refuse_old(call->request);
+    else if (overtaken(flows->pool->log, envelope))
+        api_reply_error(call->request, PPN_ERROR_CONFLICT,
+                        "another entry was signed with this key meanwhile; run the command again");
+    else if (node_versions_check(flows->pool, envelope, &why) != PPN_OK)
+        api_reply_failure(call->request, &why);
+    else
+        return true;
+    return false;
+}
+
+static void submit_entries(const struct node_call *call, struct ppn_slice left)
+{
+    const struct node_pool *pool = call->flows->pool;
     uint32_t count = 0;
-    while (left.size >= 4) {
+    for (; left.size >= 4; count++) {
         uint32_t size = ppn_read_u32(left.data);
         if (size > left.size - 4 || size > ADMISSION_ENVELOPE_MAX)
             break;
-        struct deciding *deciding = NULL;
-        bool last = left.size - 4 == size;
-        if (last && count == 0 && !node_log_latest(flows->log) &&
-            by_own_key(flows, ppn_slice(left.data + 4, size))) {
-            refuse_old(request);
-            return;
-        }
-        if (last && count == 0 && overtaken(flows->pool->log, ppn_slice(left.data + 4, size))) {
-            api_reply_error(
-                request, PPN_ERROR_CONFLICT,
-                "another entry was signed with this key meanwhile; run the command again");
-            return;
-        }
-        struct ppn_failure why = {0};
-        if (last && count == 0 &&
-            node_versions_check(flows->pool, ppn_slice(left.data + 4, size), &why) != PPN_OK) {
-            api_reply_failure(request, &why);
-            return;
-        }
-        if (last) {
-            deciding = new_deciding(flows, request, &flows->pool->identity.id, flows->pool->name);
-            if (deciding == NULL)
-                return;
-        }
-        node_log_submit(flows->log, ppn_slice(left.data + 4, size), last ? on_done : NULL,
-                        deciding);
+        struct ppn_slice envelope = ppn_slice(left.data + 4, size);
         left = ppn_slice(left.data + 4 + size, left.size - 4 - size);
-        count++;
-        if (last)
+        if (left.size == 0) {
+            if (count > 0 || may_submit(call, envelope))
+                submit_about(call, envelope, &pool->identity.id, pool->name);
             return;
+        }
+        node_log_submit(call->flows->log, envelope, NULL, NULL);
     }
-    api_reply_error(request, PPN_ERROR_INVALID,
-                    "entry %u is incomplete or malformed; send what ppn log --export wrote",
-                    count + 1);
+    api_reply_with(call->request, PPN_ERROR_INVALID, PPN_NEXT(EXPORT_LOG),
+                   "entry %u is incomplete or malformed; send what {next} wrote", count + 1);
 }
 
-static void serve_log_submit(void *context, struct api_request *request)
+static void serve_log_submit(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_entries *entries = api_request_arguments(request);
-    struct ppn_slice all = entries->bytes;
+    struct ppn_slice all = api_request_body_bytes(call->request);
     struct admission_envelope parts;
     struct admission_entry entry;
     /* A node counts as at home only if a person on this machine admits it. */
-    if (api_request_socket(request) == API_SOCKET_MAIN &&
+    if (api_request_socket(call->request) == API_SOCKET_MAIN &&
         all.size >= 4 && ppn_read_u32(all.data) == all.size - 4 &&
         admission_envelope_decode(ppn_slice(all.data + 4, all.size - 4), &parts) == PPN_OK &&
         admission_body_decode(parts.body, &entry) == PPN_OK && entry.kind == ADMISSION_ADMIT)
-        node_keys_admitted(flows->keys, &entry.as.admit.node);
-    submit_entries(flows, request, entries);
+        node_keys_admitted(call->flows->keys, &entry.as.admit.node);
+    if (all.size == 0)
+        api_reply_error(call->request, PPN_ERROR_INVALID,
+                        "the body is empty: send signed entries as GET /v1/log/export gives them");
+    else
+        submit_entries(call, all);
 }
 
 const struct node_action node_action_log_submit = {
-    .direct = {.serve = serve_log_submit, .parse = api_parse_entries,
-               .size = sizeof(struct api_entries)}};
+    .no_vm = true, .raw_body = true, .run = serve_log_submit};

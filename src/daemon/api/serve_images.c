@@ -90,20 +90,18 @@ static void end(void *context)
     free(listing);
 }
 
-static void serve_images(void *context, struct api_request *request)
+static void serve_images(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
+    const struct node_flows *flows = call->flows;
     struct image_store *store = node_images_store(flows->images);
-    struct listing *listing = calloc(1, sizeof(*listing));
+    struct listing *listing = node_call_allocate(call, sizeof(*listing));
     struct api_watch watch = {.context = listing, .gone = listing_gone};
     uint32_t count;
-    if (listing == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    if (listing == NULL)
         return;
-    }
     listing->flows = flows;
-    listing->request = request;
-    api_request_watch(request, &watch);
+    listing->request = call->request;
+    api_request_watch(call->request, &watch);
     const struct image *images = image_store_list(store, &count);
     for (uint32_t i = 0; i < count; i++) {
         struct node_image_found found = {.hash = images[i].hash,
@@ -124,7 +122,7 @@ static void serve_images(void *context, struct api_request *request)
     node_images_survey(flows->pool, flows->peers, each, end, listing);
 }
 
-const struct node_action node_action_images = {.direct = {.serve = serve_images}};
+const struct node_action node_action_images = {.no_vm = true, .run = serve_images};
 
 /* ---- adding ---- */
 
@@ -222,37 +220,53 @@ static void adding_gone(void *context, struct api_request *request)
     free(adding);
 }
 
-static void serve_image_put(void *context, struct api_request *request)
+struct put {
+    struct ppn_hash sha256; /* the file must have it */
+    enum ppn_firmware firmware;
+    uint32_t boot;
+};
+
+static const char *const firmwares[] = {"bios", "uefi"}, *const boots[] = {"unchecked"};
+
+static const struct api_field put_parameters[] = {
+    {API_FIELD(struct put, sha256, "sha256", BYTES, .rule = "64 hexadecimal digits")},
+    {API_FIELD(struct put, firmware, "firmware", WORD, .words = firmwares, .max = PPN_FIRMWARE_UEFI,
+               .rule = "bios or uefi")},
+    {API_FIELD(struct put, boot, "boot", WORD, .words = boots, .rule = "unchecked")},
+    API_FIELDS_END};
+
+static void serve_image_put(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_image_put *put = api_request_arguments(request);
+    const struct node_flows *flows = call->flows;
+    struct api_request *request = call->request;
+    const struct put *put = call->arguments;
     struct ppn_failure failure = {0};
-    struct adding *adding = calloc(1, sizeof(*adding));
+    struct adding *adding = node_call_allocate(call, sizeof(*adding));
     struct api_watch watch = {
         .context = adding, .body = take_body, .body_end = take_end, .gone = adding_gone};
-    if (adding == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    if (adding == NULL)
         return;
-    }
     *adding = (struct adding){.flows = flows,
                               .request = request,
-                              .has_sha256 = put->has_sha256,
-                              .size_bytes = put->size_bytes};
-    memcpy(adding->sha256.bytes, put->sha256, sizeof(adding->sha256.bytes));
-    if (image_import_begin(node_images_store(flows->images), put->name, put->size_bytes,
-                           &adding->import, &failure) != PPN_OK) {
+                              .has_sha256 = api_request_parameter(request, "sha256") != NULL,
+                              .sha256 = put->sha256,
+                              .size_bytes = api_request_announced_bytes(request)};
+    if (image_import_begin(node_images_store(flows->images), api_request_segment(request, 0),
+                           adding->size_bytes, &adding->import, &failure) != PPN_OK) {
         free(adding);
         api_reply_failure(request, &failure);
         return;
     }
-    struct image_import_options options = {put->has_firmware, put->firmware, put->boot_unchecked};
+    struct image_import_options options = {api_request_parameter(request, "firmware") != NULL,
+                                           put->firmware,
+                                           api_request_parameter(request, "boot") != NULL};
     image_import_set_options(adding->import, &options);
     api_request_watch(request, &watch);
 }
 
 const struct node_action node_action_image_put = {
-    .direct = {.serve = serve_image_put, .parse = api_parse_image_put,
-               .size = sizeof(struct api_image_put)}};
+    .no_vm = true, .star = NODE_STAR_IMAGE, .arguments_size = sizeof(struct put),
+    .parameters = put_parameters, .run = serve_image_put};
 
 static void removed(void *context, const struct ppn_failure *failure)
 {
@@ -270,16 +284,17 @@ static void removing_gone(void *context, struct api_request *request)
     *(struct api_request **)context = NULL;
 }
 
-static void serve_image_remove(void *context, struct api_request *request)
+static void serve_image_remove(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_image_ref *ref = api_request_arguments(request);
+    const struct node_flows *flows = call->flows;
+    struct api_request *request = call->request;
+    const char *name = api_request_segment(request, 0);
     struct image_store *store = node_images_store(flows->images);
-    const struct image *image = image_store_find(store, ref->name);
+    const struct image *image = image_store_find(store, name);
     struct ppn_failure failure = {0};
     if (image == NULL) {
-        api_reply_error(request, PPN_ERROR_NOT_FOUND, "no image %s on this node; see ppn image ls",
-                        ref->name);
+        api_reply_with(request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_IMAGES),
+                       "no image %s on this node; see {next}", name);
         return;
     }
     struct ppn_hash hash = image->hash;
@@ -289,19 +304,16 @@ static void serve_image_remove(void *context, struct api_request *request)
         return;
     }
     node_tell_self(flows->pool);
-    struct api_request **waiting = malloc(sizeof(*waiting));
-    if (waiting == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    struct api_request **waiting = node_call_allocate(call, sizeof(*waiting));
+    if (waiting == NULL)
         return;
-    }
     *waiting = request;
     api_request_watch(request, &(struct api_watch){.context = waiting, .gone = removing_gone});
     image_store_saved(store, removed, waiting);
 }
 
 const struct node_action node_action_image_remove = {
-    .direct = {.serve = serve_image_remove, .parse = api_parse_image,
-               .size = sizeof(struct api_image_ref)}};
+    .no_vm = true, .star = NODE_STAR_IMAGE, .run = serve_image_remove};
 
 /* ---- fetching ---- */
 
@@ -391,21 +403,18 @@ static void found(void *context, const struct node_image_found *image,
                       &caller);
 }
 
-static void serve_image_fetch(void *context, struct api_request *request)
+static void serve_image_fetch(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_image_ref *ref = api_request_arguments(request);
-    struct fetching *fetching = calloc(1, sizeof(*fetching));
+    const struct node_flows *flows = call->flows;
+    const char *name = api_request_segment(call->request, 0);
+    struct fetching *fetching = node_call_allocate(call, sizeof(*fetching));
     struct api_watch watch = {.context = fetching, .gone = fetching_gone};
-    if (fetching == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    if (fetching == NULL)
         return;
-    }
-    *fetching = (struct fetching){.flows = flows, .request = request, .percent = -1};
-    api_request_watch(request, &watch);
-    node_images_resolve(flows->images, ref->name, found, fetching);
+    *fetching = (struct fetching){.flows = flows, .request = call->request, .percent = -1};
+    api_request_watch(call->request, &watch);
+    node_images_resolve(flows->images, name, found, fetching);
 }
 
 const struct node_action node_action_image_fetch = {
-    .direct = {.serve = serve_image_fetch, .parse = api_parse_image,
-               .size = sizeof(struct api_image_ref)}};
+    .no_vm = true, .star = NODE_STAR_IMAGE, .run = serve_image_fetch};

@@ -19,7 +19,7 @@
 #include "vm/net/vm_nic.h"
 
 /* People log in to VMs of this node: a certificate for the key that they made, and a connection to
- * the guest's SSH server. node_serve_find checks that the asker may handle the VM. */
+ * the guest's SSH server. node/api/action.c has checked that the asker may handle the VM. */
 
 enum {
     SSH_PORT = 22,
@@ -41,57 +41,63 @@ static bool is_closed(const struct node_flows *flows, const struct ppn_request_i
 }
 
 /* Finds the login data of the guest, or answers why a login is not possible. */
-static bool find_guest(const struct node_flows *flows, struct api_request *request,
-                       const struct api_vm_ref *ref, struct node_vm *vm, struct vm_guest *guest)
+static bool find_guest(const struct node_call *call, struct vm_guest *guest)
 {
-    if (!node_serve_find(flows, request, ref, vm))
-        return false;
-    const char *name = vm->info.config.name;
+    const struct ppn_vm_info *info = &call->vm.info;
+    const char *name = info->config.name, *state = ppn_vm_state_name(info->status.state);
+    struct api_request *request = call->request;
     struct ppn_failure why = {0};
     enum ppn_error error =
-        vm_host_guest(node_own_vms_host(flows->own_vms), &vm->info.id, guest, &why);
+        vm_host_guest(node_own_vms_host(call->flows->own_vms), &info->id, guest, &why);
     if (error == PPN_ERROR_NOT_FOUND)
-        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is damaged; see ppn ps", name);
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_VMS),
+                       "VM %s is damaged; see {next}", name);
     else if (error != PPN_OK)
-        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s allows no login: %s", name, why.text);
+        api_reply_with(request, PPN_ERROR_CONFLICT, why.advice, "VM %s allows no login: %s", name,
+                       why.text);
     else if (vm_is_legacy(guest->login_secret))
-        api_reply_error(request, PPN_ERROR_CONFLICT,
-                        "VM %s was made by PPN 0.1.0 and knows only the keys that you gave it; "
-                        "use: ssh USER@%s.ppn, or ppn console %s",
-                        name, name, name);
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(CONSOLE, name),
+                       "VM %s was made by PPN 0.1.0 and knows only the keys that you gave it; "
+                       "use: ssh USER@%s.ppn, or {next}",
+                       name, name);
     else if (!vm_address_set(&guest->address))
-        api_reply_error(request, PPN_ERROR_CONFLICT,
-                        "VM %s has no network card; use: ppn console %s", name, name);
-    else if (vm->info.status.state == PPN_VM_STOPPED || vm->info.status.state == PPN_VM_FAILED)
-        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is %s; start it: ppn start %s", name,
-                        ppn_vm_state_name(vm->info.status.state), name);
-    else if (vm->info.status.state != PPN_VM_RUNNING && !comes(vm->info.status.state))
-        api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s is %s; see ppn ps", name,
-                        ppn_vm_state_name(vm->info.status.state));
-    else if (is_closed(flows, &vm->info.id))
-        api_reply_error(request, PPN_ERROR_CONFLICT,
-                        "VM %s is being updated; wait for that: ppn tasks wait %s", name, name);
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(CONSOLE, name),
+                       "VM %s has no network card; use: {next}", name);
+    else if (info->status.state == PPN_VM_STOPPED || info->status.state == PPN_VM_FAILED)
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(START, name),
+                       "VM %s is %s; start it: {next}", name, state);
+    else if (info->status.state != PPN_VM_RUNNING && !comes(info->status.state))
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_VMS), "VM %s is %s; see {next}",
+                       name, state);
+    else if (is_closed(call->flows, &info->id))
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(WAIT_TASK, name),
+                       "VM %s is being updated; wait for that: {next}", name);
     else
         return true;
     return false;
 }
 
+struct login {
+    char public_key[PPN_SSH_KEY_TEXT_MAX + 1]; /* made for this one login */
+};
+
+static const struct api_field login_fields[] = {{API_TEXT(struct login, public_key, "public_key")},
+                                                API_FIELDS_END};
+
 /* Answers with a certificate for the person's key, and the VM's user and host key. */
-static void serve_vm_login(void *context, struct api_request *request)
+static void serve_vm_login(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_login *login = api_request_arguments(request);
-    struct api_asker asker = api_request_asker(request);
+    const struct node_flows *flows = call->flows;
+    struct api_request *request = call->request;
+    const struct login *login = call->arguments;
     char certificate[VM_LOGIN_LINE_MAX], host_key[VM_LOGIN_LINE_MAX], id[PPN_UUID_TEXT];
     char key_id[PPN_NAME_MAX + 16], scratch[PPN_FINGERPRINT_TEXT];
     uint8_t nonce[VM_LOGIN_SECRET];
     struct vm_guest guest;
-    struct node_vm vm;
-    if (!find_guest(flows, request, &login->vm, &vm, &guest))
+    if (!find_guest(call, &guest))
         return;
-    const struct ppn_node_id *from = asker.local ? &flows->pool->identity.id : &asker.member;
     (void)snprintf(key_id, sizeof(key_id), "ppn ssh from %s",
-                   node_member_name(flows->pool, from, scratch));
+                   node_member_name(flows->pool, &call->asker, scratch));
     randombytes_buf(nonce, sizeof(nonce));
     struct vm_login_ask ask = {
         .public_key = login->public_key,
@@ -105,18 +111,18 @@ static void serve_vm_login(void *context, struct api_request *request)
         return;
     }
     vm_login_public(guest.login_secret, VM_LOGIN_HOST, host_key);
-    ppn_request_id_text(&vm.info.id, id);
+    ppn_request_id_text(&call->vm.info.id, id);
     struct api_login_view view = {.id = id,
                                   .user = guest.user,
                                   .host_key = host_key,
                                   .certificate = certificate,
-                                  .no_cloud_init = vm.info.status.no_cloud_init};
+                                  .no_cloud_init = call->vm.info.status.no_cloud_init};
     api_reply_login(request, &view);
 }
 
 const struct node_action node_action_vm_login = {
-    .direct = {.serve = serve_vm_login, .parse = api_parse_login,
-               .size = sizeof(struct api_login)}};
+    .while_held = true, .arguments_size = sizeof(struct login), .fields = login_fields,
+    .run = serve_vm_login};
 
 /* ---- a new password ---- */
 
@@ -126,13 +132,11 @@ struct password {
     char hash[PPN_PASSWORD_HASH_MAX + 1];
 };
 
-static void read_password(struct api_fields *fields, void *arguments)
-{
-    struct password *password = arguments;
-    api_field_text(fields, "password_hash", password->hash, sizeof(password->hash));
-    if (password->hash[0] != '$' || strpbrk(password->hash, ": \n") != NULL)
-        api_fields_fail(fields, "field \"password_hash\": as crypt(5) writes it");
-}
+static const struct api_field password_fields[] = {
+    {API_CHECKED(struct password, hash, "password_hash", api_password_hash_valid,
+                 API_PASSWORD_HASH_RULE),
+     .required = true},
+    API_FIELDS_END};
 
 /* It ends with its request, so the limits of the API also bound the number of these. */
 struct setting {
@@ -198,9 +202,7 @@ static void begin_setting(const struct node_call *call, const struct vm_guest *g
 static void set_password(const struct node_call *call)
 {
     const struct ppn_vm_info *info = &call->vm.info;
-    struct api_vm_ref ref = {.is_id = true, .id = info->id};
     struct vm_guest guest;
-    struct node_vm vm;
     if (ppn_demand_by_hand(&info->config.demand) || info->status.no_cloud_init) {
         api_reply_error(call->request, PPN_ERROR_CONFLICT,
                         "VM %s has no cloud-init, so PPN has no account there; change the password "
@@ -208,7 +210,7 @@ static void set_password(const struct node_call *call)
                         info->config.name);
         return;
     }
-    if (!find_guest(call->flows, call->request, &ref, &vm, &guest))
+    if (!find_guest(call, &guest))
         return;
     /* Until its first boot has finished, cloud-init may set the first password again. */
     if (info->status.ready)
@@ -221,7 +223,7 @@ static void set_password(const struct node_call *call)
 }
 
 const struct node_action node_action_vm_password = {.arguments_size = sizeof(struct password),
-                                                    .read = read_password,
+                                                    .fields = password_fields,
                                                     .feature = PPN_FEATURE_MAINTENANCE,
                                                     .run = set_password};
 
@@ -302,9 +304,9 @@ static void on_close(void *context, enum ppn_error reason, const char *text)
         api_reply_error(session.request, PPN_ERROR_BUSY, "VM %s is still setting itself up",
                         session.name);
     else
-        api_reply_error(session.request, PPN_ERROR_UNREACHABLE,
-                        "the SSH server of VM %s does not answer (%s); use: ppn console %s",
-                        session.name, text, session.name);
+        api_reply_with(session.request, PPN_ERROR_UNREACHABLE, PPN_NEXT(CONSOLE, session.name),
+                       "the SSH server of VM %s does not answer (%s); use: {next}", session.name,
+                       text);
 }
 
 static const struct os_stream_handler handler = {
@@ -338,27 +340,25 @@ void node_serve_socket(struct os_loop *loop, struct api_request *request, int fd
     on_connect(session);
 }
 
-static void serve_vm_ssh(void *context, struct api_request *request)
+static void serve_vm_ssh(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_vm_ref *ref = api_request_arguments(request);
+    const struct node_flows *flows = call->flows;
+    const struct ppn_vm_info *info = &call->vm.info;
     struct ppn_failure failure = {0};
     struct vm_guest guest;
-    struct node_vm vm;
-    if (!find_guest(flows, request, ref, &vm, &guest))
+    if (!find_guest(call, &guest))
         return;
-    if (comes(vm.info.status.state)) {
-        api_reply_error(request, PPN_ERROR_UNREACHABLE, "VM %s is %s; see ppn ps",
-                        vm.info.config.name, ppn_vm_state_name(vm.info.status.state));
-        return;
-    }
-    struct session *session = calloc(1, sizeof(*session));
-    if (session == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    if (comes(info->status.state)) {
+        api_reply_with(call->request, PPN_ERROR_UNREACHABLE, PPN_NEXT(LIST_VMS),
+                       "VM %s is %s; see {next}", info->config.name,
+                       ppn_vm_state_name(info->status.state));
         return;
     }
-    *session = (struct session){.request = request, .ready = vm.info.status.ready};
-    memcpy(session->name, vm.info.config.name, sizeof(session->name));
+    struct session *session = node_call_allocate(call, sizeof(*session));
+    if (session == NULL)
+        return;
+    *session = (struct session){.request = call->request, .ready = info->status.ready};
+    memcpy(session->name, info->config.name, sizeof(session->name));
     struct os_stream_target target = {.to.port = SSH_PORT};
     memcpy(target.to.address,
            ppn_address_is_ipv4(guest.address.ipv4) ? guest.address.ipv4 : guest.address.ipv6,
@@ -368,11 +368,10 @@ static void serve_vm_ssh(void *context, struct api_request *request)
     if (os_stream_connect(flows->pool->loop, &target, &config, &session->stream, &failure) !=
         PPN_OK) {
         free(session);
-        api_reply_failure(request, &failure);
+        api_reply_failure(call->request, &failure);
         return;
     }
     watch_person(session);
 }
 
-const struct node_action node_action_vm_ssh = {
-    .direct = {.serve = serve_vm_ssh, .parse = api_parse_vm, .size = sizeof(struct api_vm_ref)}};
+const struct node_action node_action_vm_ssh = {.while_held = true, .run = serve_vm_ssh};

@@ -60,9 +60,9 @@ static void on_done(void *context, const struct ppn_failure *failure)
     if (request != NULL && failure != NULL)
         api_reply_failure(request, failure);
     else if (request != NULL)
-        api_reply_error(request, PPN_ERROR_CONFLICT,
-                        "the log has another entry about %s, which counts: see ppn log",
-                        giving_up->vm.info.config.name);
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(SHOW_LOG),
+                       "the log has another entry about %s, which counts: see {next}",
+                       giving_up->vm.info.config.name);
     free(giving_up);
 }
 
@@ -77,8 +77,8 @@ static bool is_lost(const struct node_flows *flows, struct api_request *request,
     bool here = ppn_node_id_equal(&vm->node, &pool->identity.id);
     (void)!node_gossip_member(pool, &vm->node, &member);
     if (here || member.state == GOSSIP_ALIVE || member.state == GOSSIP_SUSPECT) {
-        api_reply_error(request, PPN_ERROR_CONFLICT, "%s is on %s, which is online: ppn rm %s",
-                        vm->info.config.name, on, vm->info.config.name);
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(REMOVE, vm->info.config.name),
+                       "%s is on %s, which is online: {next}", vm->info.config.name, on);
         return false;
     }
     if (member.state == GOSSIP_UNKNOWN && !node_settled(pool)) {
@@ -109,29 +109,25 @@ static enum ppn_error sign(const struct node_flows *flows, const struct node_vm 
 }
 
 /* Its machine is gone: the VM belongs to nobody from now on. */
-static void serve_vm_lost(void *context, struct api_request *request)
+static void serve_vm_lost(const struct node_call *call)
 {
     static struct admission_made made;
-    const struct node_flows *flows = context;
-    const struct api_vm_ref *ref = api_request_arguments(request);
+    const struct node_flows *flows = call->flows;
     struct ppn_failure why = {0};
-    struct node_vm vm;
-    if (!node_serve_which(flows, request, ref, &vm) || !is_lost(flows, request, &vm))
+    if (!is_lost(flows, call->request, &call->vm))
         return;
-    if (sign(flows, &vm, &made, &why) != PPN_OK) {
-        api_reply_failure(request, &why);
-        return;
-    }
-    struct giving_up *giving_up = calloc(1, sizeof(*giving_up));
-    if (giving_up == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    if (sign(flows, &call->vm, &made, &why) != PPN_OK) {
+        api_reply_failure(call->request, &why);
         return;
     }
+    struct giving_up *giving_up = node_call_allocate(call, sizeof(*giving_up));
+    if (giving_up == NULL)
+        return;
     struct api_watch watch = {.context = giving_up, .gone = on_gone};
-    *giving_up = (struct giving_up){flows, request, vm};
-    api_request_watch(request, &watch);
+    *giving_up = (struct giving_up){flows, call->request, call->vm};
+    api_request_watch(call->request, &watch);
     node_log_submit(flows->log, admission_made_slice(&made), on_done, giving_up);
 }
 
 const struct node_action node_action_vm_lost = {
-    .direct = {.serve = serve_vm_lost, .parse = api_parse_vm, .size = sizeof(struct api_vm_ref)}};
+    .while_held = true, .no_forward = true, .run = serve_vm_lost};

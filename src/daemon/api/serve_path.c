@@ -362,12 +362,11 @@ static void describe_member(struct answer *answer)
         advise(answer, &status);
 }
 
-static void serve_path(void *context, struct api_request *request)
+static void serve_path(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_who *who = api_request_arguments(request);
+    const struct node_flows *flows = call->flows;
     struct node_member member;
-    if (!node_serve_member(flows, request, who, &member))
+    if (!node_serve_member(flows, call->request, &call->who, &member))
         return;
     struct answer answer = {
         .flows = flows,
@@ -390,8 +389,8 @@ static void serve_path(void *context, struct api_request *request)
         if (node_peers_refused(flows->peers, &member.id))
             advise_firewall(&answer);
     }
-    api_reply_path(request, &answer.view);
+    api_reply_path(call->request, &answer.view);
 }
 
 const struct node_action node_action_node_path = {
-    .direct = {.serve = serve_path, .parse = api_parse_who, .size = sizeof(struct api_who)}};
+    .no_vm = true, .star = NODE_STAR_NODE, .run = serve_path};

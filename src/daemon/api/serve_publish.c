@@ -6,6 +6,7 @@
 #include "api/api_json.h"
 #include "api/api_request.h"
 #include "base/endpoint.h"
+#include "input/text.h"
 #include "node/pool/flows.h"
 #include "daemon/api/serve_internal.h"
 #include "node/reach/answering.h"
@@ -133,15 +134,77 @@ static void list_port(void *context, const struct ppn_publication *publication,
     api_list_add_port(listing->request, &view);
 }
 
-static void serve_ports(void *context, struct api_request *request)
+static void serve_ports(const struct node_call *call)
 {
-    struct listing listing = {context, request};
-    api_list_begin(request, API_LIST_PORTS);
+    struct listing listing = {call->flows, call->request};
+    api_list_begin(call->request, API_LIST_PORTS);
     node_publication_each(listing.flows->directory, list_port, &listing);
-    api_list_end(request);
+    api_list_end(call->request);
 }
 
-const struct node_action node_action_ports = {.direct = {.serve = serve_ports}};
+const struct node_action node_action_ports = {.no_vm = true, .run = serve_ports};
+
+/* ---- requests ---- */
+
+/* A port of a VM at which a machine answers, or a domain. */
+struct asked {
+    char domain[PPN_DOMAIN_MAX + 1]; /* "": a port */
+    uint16_t port, vm_port;
+    bool udp;
+    /* The answering node; "": a machine in the LAN of the VM's node, or for a domain the only
+     * machine with a public address. */
+    char node[PPN_NAME_MAX + 1];
+};
+
+#define DOMAIN_RULE "like shop.example.com, of a-z, 0-9 and '-'; others in their form xn--..."
+
+static const char *const protocols[] = {"tcp", "udp"};
+
+/* Domains are not case-sensitive. */
+static void read_domain(struct api_fields *fields, void *arguments)
+{
+    struct asked *asked = arguments;
+    if (asked->domain[0] == '\0')
+        return;
+    for (char *c = asked->domain; *c != '\0'; c++)
+        *c = input_lower((uint8_t)*c);
+    asked->port = asked->vm_port = PPN_PORT_HTTPS;
+    if (!ppn_domain_valid(asked->domain))
+        api_fields_fail(fields, "a domain is " DOMAIN_RULE);
+}
+
+static const struct api_field publish_fields[] = {
+    {API_CHECKED(struct asked, domain, "domain", NULL, DOMAIN_RULE)},
+    {API_POSITIVE(struct asked, port, "port", UINT16_MAX)},
+    {API_POSITIVE(struct asked, vm_port, "vm_port", UINT16_MAX)},
+    {API_NAME(struct asked, node, "node")},
+    API_FIELDS_END};
+
+static void read_publish(struct api_fields *fields, void *arguments)
+{
+    enum { PROTOCOL_MAX = 7 };
+    struct asked *asked = arguments;
+    json_auto_t *protocol = api_field_take(fields, "protocol");
+    const char *word = protocol != NULL ? json_string_value(protocol) : "tcp";
+    bool is_port = asked->port != 0;
+    if (is_port == (asked->domain[0] != '\0'))
+        api_fields_fail(fields, "give one of \"port\" and \"domain\"");
+    asked->udp = is_port && word != NULL && strcmp(word, "udp") == 0;
+    /* Beside a domain, any short word is accepted and means nothing. */
+    if (word == NULL ||
+        (is_port ? !asked->udp && strcmp(word, "tcp") != 0 : strlen(word) > PROTOCOL_MAX))
+        api_fields_fail(fields, "the protocol must be tcp or udp");
+    if (asked->vm_port == 0)
+        asked->vm_port = asked->port;
+    read_domain(fields, asked);
+}
+
+static const struct api_field unpublish_parameters[] = {
+    {API_NUMBER(struct asked, port, "port", UINT16_MAX)},
+    {API_FIELD(struct asked, udp, "protocol", WORD, .words = protocols, .max = 1,
+               .rule = "tcp or udp")},
+    {API_CHECKED(struct asked, domain, "domain", NULL, DOMAIN_RULE)},
+    API_FIELDS_END};
 
 /* ---- publishing ---- */
 
@@ -220,20 +283,20 @@ static bool find_public(const struct node_pool *pool, struct node_member *found,
     return false;
 }
 
-static void serve_vm_publish(void *context, struct api_request *request)
+static void serve_vm_publish(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_publish *asked = api_request_arguments(request);
+    const struct node_flows *flows = call->flows;
+    struct api_request *request = call->request;
+    const struct asked *asked = call->arguments;
     struct node_member member = {.name = NULL};
-    struct node_vm vm;
-    if (!node_serve_which(flows, request, &asked->vm, &vm))
-        return;
+    const struct node_vm vm = call->vm;
     if (ppn_address_is_zero(vm.info.status.address.ipv6)) {
         api_reply_error(request, PPN_ERROR_CONFLICT, "VM %s has no network", vm.info.config.name);
         return;
     }
     if (asked->node[0] != '\0' && !node_member_by_name(flows->pool, asked->node, &member)) {
-        api_reply_error(request, PPN_ERROR_NOT_FOUND, "no node %s; see ppn nodes", asked->node);
+        api_reply_with(request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_NODES), "no node %s; see {next}",
+                       asked->node);
         return;
     }
     struct ppn_failure failure = {0};
@@ -242,11 +305,9 @@ static void serve_vm_publish(void *context, struct api_request *request)
         api_reply_failure(request, &failure);
         return;
     }
-    struct publishing *publishing = calloc(1, sizeof(*publishing));
-    if (publishing == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    struct publishing *publishing = node_call_allocate(call, sizeof(*publishing));
+    if (publishing == NULL)
         return;
-    }
     *publishing = (struct publishing){.flows = flows, .request = request, .vm = vm};
     struct ppn_publication *publication = &publishing->publication;
     publication->vm = vm.info.id;
@@ -266,31 +327,29 @@ static void serve_vm_publish(void *context, struct api_request *request)
 }
 
 const struct node_action node_action_vm_publish = {
-    .direct = {.serve = serve_vm_publish, .parse = api_parse_publish,
-               .size = sizeof(struct api_publish)}};
+    .while_held = true, .no_forward = true, .arguments_size = sizeof(struct asked),
+    .fields = publish_fields, .read = read_publish, .run = serve_vm_publish};
 
 /* Removes the publications with this `port` and `udp` on any node. */
-static void serve_vm_unpublish(void *context, struct api_request *request)
+static void serve_vm_unpublish(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_publish *asked = api_request_arguments(request);
-    struct ppn_publication publication = {.port = asked->port, .udp = asked->udp};
-    struct node_vm vm;
-    if (!node_serve_find(flows, request, &asked->vm, &vm))
-        return;
-    publication.vm = vm.info.id;
+    const struct node_flows *flows = call->flows;
+    const struct asked *asked = call->arguments;
+    const struct ppn_vm_info *info = &call->vm.info;
+    struct ppn_publication publication = {.vm = info->id, .port = asked->port, .udp = asked->udp};
     memcpy(publication.domain, asked->domain, sizeof(asked->domain));
     enum ppn_error error = vm_host_unpublish(node_own_vms_host(flows->own_vms), &publication);
     if (error == PPN_ERROR_NOT_FOUND && asked->domain[0] != '\0')
-        api_reply_error(request, error, "%s is not published for %s; see ppn publish",
-                        asked->domain, vm.info.config.name);
+        api_reply_with(call->request, error, PPN_NEXT(LIST_PUBLISHED),
+                       "%s is not published for %s; see {next}", asked->domain, info->config.name);
     else if (error == PPN_ERROR_NOT_FOUND)
-        api_reply_error(request, error, "%s port %u is not published for %s; see ppn publish",
-                        asked->udp ? "UDP" : "TCP", asked->port, vm.info.config.name);
+        api_reply_with(call->request, error, PPN_NEXT(LIST_PUBLISHED),
+                       "%s port %u is not published for %s; see {next}", asked->udp ? "UDP" : "TCP",
+                       asked->port, info->config.name);
     else
-        node_serve_outcome(flows, request, &vm, error, "closed");
+        node_serve_outcome(flows, call->request, &call->vm, error, "closed");
 }
 
 const struct node_action node_action_vm_unpublish = {
-    .direct = {.serve = serve_vm_unpublish, .parse = api_parse_unpublish,
-               .size = sizeof(struct api_publish)}};
+    .while_held = true, .arguments_size = sizeof(struct asked), .parameters = unpublish_parameters,
+    .read = read_domain, .run = serve_vm_unpublish};

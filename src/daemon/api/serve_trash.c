@@ -13,36 +13,53 @@
 #include "vm/host/vm_aside.h"
 #include "vm/host/vm_host.h"
 
+struct asked {
+    char node[PPN_NAME_MAX + 1]; /* in the trash of this node, or "" */
+    char name[PPN_NAME_MAX + 1]; /* the new name of a restored VM, or "" */
+};
+
+static const struct api_field trash_parameters[] = {
+    {API_CHECKED(struct asked, node, "node", ppn_name_valid, "the name of a node")},
+    API_FIELDS_END};
+
+static const struct api_field restore_fields[] = {
+    {API_FIELD(struct asked, name, "name", TEXT, .flags = PPN_FIELD_EMPTY, .valid = ppn_name_valid,
+               .rule = ppn_name_rule)},
+    API_FIELDS_END};
+
 /* Finds a VM in the trash. Two nodes may have it if its first attempt failed, and the user must
  * then name a node. After a takeover `newest` picks the newest disk, which a deletion never does. A
  * forwarded request always means this node. */
-static bool find_trashed(const struct node_flows *flows, struct api_request *request,
-                         const struct api_trash_ref *ref, bool newest, struct node_vm *vm)
+static bool find_trashed(const struct node_call *call, bool newest, struct node_vm *vm)
 {
+    const struct node_flows *flows = call->flows;
+    const struct api_vm_ref *ref = &call->ref;
+    const char *node = ((const struct asked *)call->arguments)->node;
+    struct api_request *request = call->request;
     struct node_member member = {.id = flows->pool->identity.id};
-    struct api_asker asker = api_request_asker(request);
-    bool local = asker.local;
-    const struct ppn_node_id *on = local && ref->node[0] == '\0' ? NULL : &member.id;
-    if (local && ref->node[0] != '\0' && !node_member_by_name(flows->pool, ref->node, &member)) {
-        api_reply_error(request, PPN_ERROR_NOT_FOUND, "no node %s; see ppn nodes", ref->node);
+    bool local = api_request_asker(request).local;
+    const struct ppn_node_id *on = local && node[0] == '\0' ? NULL : &member.id;
+    if (local && node[0] != '\0' && !node_member_by_name(flows->pool, node, &member)) {
+        api_reply_with(request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_NODES), "no node %s; see {next}",
+                       node);
         return false;
     }
-    enum ppn_error error =
-        newest && on == NULL
-            ? node_vm_trashed_newest(flows->directory, &ref->vm, vm)
-            : node_vm_trashed(flows->directory, &ref->vm, on, local ? NULL : &asker.member, vm);
-    if (error == PPN_ERROR_CONFLICT && ref->vm.is_id)
+    enum ppn_error error = newest && on == NULL ? node_vm_trashed_newest(flows->directory, ref, vm)
+                                                : node_vm_trashed(flows->directory, ref, on,
+                                                                  local ? NULL : &call->asker, vm);
+    if (error == PPN_ERROR_CONFLICT && ref->is_id)
         api_reply_error(request, error,
                         "several machines have a disk of %s in the trash; name one with --node",
-                        ref->vm.text);
+                        ref->text);
     else if (error == PPN_ERROR_CONFLICT)
-        api_reply_error(request, error,
-                        "several VMs named %s are in the trash; name the machine with --node, or "
-                        "use the id that ppn trash shows",
-                        ref->vm.text);
+        api_reply_with(request, error, PPN_NEXT(LIST_TRASH),
+                       "several VMs named %s are in the trash; name the machine with --node, or "
+                       "use the VM's id; see {next}",
+                       ref->text);
     else if (error != PPN_OK)
-        api_reply_error(request, error, "no VM %s in the trash; see ppn trash", ref->vm.text);
-    return error == PPN_OK && node_serve_is_here(flows, request, ref->vm.text, vm);
+        api_reply_with(request, error, PPN_NEXT(LIST_TRASH), "no VM %s in the trash; see {next}",
+                       ref->text);
+    return error == PPN_OK && node_serve_is_here(flows, request, ref->text, vm);
 }
 
 /* Whether a superseded disk is restored under a new name, as a VM beside its successor. */
@@ -84,19 +101,19 @@ static bool may_restore(const struct node_flows *flows, struct api_request *requ
     if (node_vm_by_id(flows->directory, &vm->info.id, &other) != PPN_ERROR_NOT_FOUND &&
         node_vm_trusted(flows->pool, &other)) {
         char scratch[PPN_FINGERPRINT_TEXT];
-        api_reply_error(request, PPN_ERROR_CONFLICT,
-                        "%s has this VM now, as %s; to go on with the copy here, remove that one "
-                        "first: ppn rm %s%s",
-                        node_member_name(flows->pool, &other.node, scratch), other.info.config.name,
-                        other.info.config.name, beside);
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(REMOVE, other.info.config.name),
+                       "%s has this VM now, as %s; to go on with the copy here, remove that one "
+                       "first: {next}%s",
+                       node_member_name(flows->pool, &other.node, scratch), other.info.config.name,
+                       beside);
         return false;
     }
     if (node_moved_holder(flows->moved, &vm->info, &other.node)) {
         char scratch[PPN_FINGERPRINT_TEXT];
-        api_reply_error(request, PPN_ERROR_CONFLICT,
-                        "%s has this VM now; to go on with the copy here, delete that one first: "
-                        "ppn rm, and ppn trash empty%s",
-                        node_member_name(flows->pool, &other.node, scratch), beside);
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_TRASH),
+                       "%s has this VM now; to go on with the copy here, remove that one first, "
+                       "and delete it from the trash there; see {next}%s",
+                       node_member_name(flows->pool, &other.node, scratch), beside);
         return false;
     }
     return true;
@@ -152,8 +169,8 @@ static bool restore(struct restoring *restoring)
     struct vm_host *host = node_own_vms_host(flows->own_vms);
     /* It may have been deleted or restored while the members were asked. */
     if (!vm_host_find(host, &vm->info.id, &vm->info) || vm->info.status.state != PPN_VM_TRASHED) {
-        api_reply_error(restoring->request, PPN_ERROR_NOT_FOUND,
-                        "no VM %s in the trash; see ppn trash", vm->info.config.name);
+        api_reply_with(restoring->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_TRASH),
+                       "no VM %s in the trash; see {next}", vm->info.config.name);
         return false;
     }
     if (!may_restore(flows, restoring->request, vm, restoring->spec.config.name))
@@ -185,21 +202,20 @@ static void on_name(void *context, const struct ppn_failure *failure)
     free(restoring);
 }
 
-static void serve_trash_restore(void *context, struct api_request *request)
+static void serve_trash_restore(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_trash_ref *ref = api_request_arguments(request);
+    const struct node_flows *flows = call->flows;
+    struct api_request *request = call->request;
+    const struct asked *asked = call->arguments;
     struct node_vm vm;
-    if (!find_trashed(flows, request, ref, true, &vm))
+    if (!find_trashed(call, true, &vm))
         return;
-    const char *name = ref->name[0] != '\0' ? ref->name : vm.info.config.name;
+    const char *name = asked->name[0] != '\0' ? asked->name : vm.info.config.name;
     if (!may_restore(flows, request, &vm, name))
         return;
-    struct restoring *restoring = malloc(sizeof(*restoring));
-    if (restoring == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    struct restoring *restoring = node_call_allocate(call, sizeof(*restoring));
+    if (restoring == NULL)
         return;
-    }
     *restoring =
         (struct restoring){.flows = flows, .request = request, .vm = vm, .spec.id = vm.info.id};
     if (goes_aside(flows, &vm, name))
@@ -210,24 +226,26 @@ static void serve_trash_restore(void *context, struct api_request *request)
                     strcmp(name, vm.info.config.name) != 0, on_name, restoring);
 }
 
-const struct node_action node_action_trash_restore = {
-    .direct = {.serve = serve_trash_restore,
-               .parse = api_parse_trash,
-               .size = sizeof(struct api_trash_ref)}};
+const struct node_action node_action_trash_restore = {.no_vm = true,
+                                                      .star = NODE_STAR_VM,
+                                                      .arguments_size = sizeof(struct asked),
+                                                      .parameters = trash_parameters,
+                                                      .fields = restore_fields,
+                                                      .run = serve_trash_restore};
 
 /* Deletes the VM's disk permanently. */
-static void serve_trash_purge(void *context, struct api_request *request)
+static void serve_trash_purge(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_trash_ref *ref = api_request_arguments(request);
+    const struct node_flows *flows = call->flows;
     struct node_vm vm;
-    if (find_trashed(flows, request, ref, false, &vm))
-        node_serve_outcome(flows, request, &vm,
+    if (find_trashed(call, false, &vm))
+        node_serve_outcome(flows, call->request, &vm,
                            vm_host_purge(node_own_vms_host(flows->own_vms), &vm.info.id),
                            "deleted");
 }
 
-const struct node_action node_action_trash_purge = {
-    .direct = {.serve = serve_trash_purge,
-               .parse = api_parse_trash,
-               .size = sizeof(struct api_trash_ref)}};
+const struct node_action node_action_trash_purge = {.no_vm = true,
+                                                    .star = NODE_STAR_VM,
+                                                    .arguments_size = sizeof(struct asked),
+                                                    .parameters = trash_parameters,
+                                                    .run = serve_trash_purge};

@@ -50,23 +50,21 @@ static void on_off_gone(void *context, struct api_request *request)
 }
 
 /* This machine shuts down: asks its guests to do so too, answers when the last one is off. */
-static void serve_vms_off(void *context, struct api_request *request)
+static void serve_vms_off(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    struct going_off *off = calloc(1, sizeof(*off));
-    if (off == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
+    const struct node_flows *flows = call->flows;
+    struct going_off *off = node_call_allocate(call, sizeof(*off));
+    if (off == NULL)
         return;
-    }
     struct api_watch watch = {.context = off, .gone = on_off_gone};
-    *off = (struct going_off){.flows = flows, .request = request};
+    *off = (struct going_off){.flows = flows, .request = call->request};
     os_timer_init(&off->timer, flows->pool->loop, look_whether_off, off);
-    api_request_watch(request, &watch);
+    api_request_watch(call->request, &watch);
     vm_host_off(node_own_vms_host(flows->own_vms));
     look_whether_off(off);
 }
 
-const struct node_action node_action_vms_off = {.direct = {.serve = serve_vms_off}};
+const struct node_action node_action_vms_off = {.no_vm = true, .run = serve_vms_off};
 
 /* ---- the serial log ---- */
 
@@ -143,23 +141,29 @@ static void on_gone(void *context, struct api_request *request)
     end_reading(context);
 }
 
-static void serve_vm_logs(void *context, struct api_request *request)
+struct logs {
+    bool follow;
+    uint32_t tail_lines; /* 0: from the start */
+};
+
+static const struct api_field logs_parameters[] = {
+    {API_BOOL(struct logs, follow, "follow")},
+    {API_NUMBER(struct logs, tail_lines, "tail", API_TAIL_LINES_MAX)},
+    API_FIELDS_END};
+
+static void serve_vm_logs(const struct node_call *call)
 {
-    const struct node_flows *flows = context;
-    const struct api_logs *logs = api_request_arguments(request);
+    const struct node_flows *flows = call->flows;
+    struct api_request *request = call->request;
+    const struct logs *logs = call->arguments;
     struct vm_host *host = node_own_vms_host(flows->own_vms);
-    struct node_vm vm;
-    if (!node_serve_find(flows, request, &logs->vm, &vm))
+    struct reading *reading = node_call_allocate(call, sizeof(*reading));
+    if (reading == NULL)
         return;
-    struct reading *reading = calloc(1, sizeof(*reading));
-    if (reading == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
-        return;
-    }
     struct api_watch watch = {.context = reading, .writable = on_writable, .gone = on_gone};
     *reading =
         (struct reading){.flows = flows, .host = host, .request = request, .follow = logs->follow};
-    reading->read = (struct vm_log_read){.vm = vm.info.id,
+    reading->read = (struct vm_log_read){.vm = call->vm.info.id,
                                          .tail_lines = logs->tail_lines,
                                          .tail_bytes = TAIL_SCAN_MAX,
                                          .context = reading,
@@ -170,8 +174,10 @@ static void serve_vm_logs(void *context, struct api_request *request)
     read_on(reading);
 }
 
-const struct node_action node_action_vm_logs = {
-    .direct = {.serve = serve_vm_logs, .parse = api_parse_logs, .size = sizeof(struct api_logs)}};
+const struct node_action node_action_vm_logs = {.while_held = true,
+                                                .arguments_size = sizeof(struct logs),
+                                                .parameters = logs_parameters,
+                                                .run = serve_vm_logs};
 
 /* ---- the console ---- */
 
@@ -241,21 +247,17 @@ typedef enum ppn_error attach_fn(struct vm_host *host, const struct ppn_request_
                                  const struct vm_viewer_handler *handler, void *context,
                                  struct vm_viewer **viewer, struct ppn_failure *failure);
 
-static void attach(const struct node_flows *flows, struct api_request *request,
-                   const struct api_vm_ref *ref, attach_fn *to)
+static void attach(const struct node_call *call, attach_fn *to)
 {
+    const struct node_flows *flows = call->flows;
+    struct api_request *request = call->request;
     struct ppn_failure failure = {0};
-    struct node_vm vm;
-    if (!node_serve_find(flows, request, ref, &vm))
+    struct console *console = node_call_allocate(call, sizeof(*console));
+    if (console == NULL)
         return;
-    struct console *console = calloc(1, sizeof(*console));
-    if (console == NULL) {
-        api_reply_error(request, PPN_ERROR_NO_MEMORY, "out of memory");
-        return;
-    }
     console->request = request;
     os_timer_init(&console->retry, flows->pool->loop, offer_again, console);
-    if (to(node_own_vms_host(flows->own_vms), &vm.info.id, &viewer_handler, console,
+    if (to(node_own_vms_host(flows->own_vms), &call->vm.info.id, &viewer_handler, console,
            &console->viewer, &failure) != PPN_OK) {
         free(console);
         api_reply_failure(request, &failure);
@@ -267,20 +269,16 @@ static void attach(const struct node_flows *flows, struct api_request *request,
     api_upgrade(request);
 }
 
-static void serve_vm_console(void *context, struct api_request *request)
+static void serve_vm_console(const struct node_call *call)
 {
-    attach(context, request, api_request_arguments(request), vm_host_console_attach);
+    attach(call, vm_host_console_attach);
 }
 
-const struct node_action node_action_vm_console = {.direct = {.serve = serve_vm_console,
-                                                              .parse = api_parse_vm,
-                                                              .size = sizeof(struct api_vm_ref)}};
+const struct node_action node_action_vm_console = {.while_held = true, .run = serve_vm_console};
 
-static void serve_vm_channel(void *context, struct api_request *request)
+static void serve_vm_channel(const struct node_call *call)
 {
-    attach(context, request, api_request_arguments(request), vm_host_channel_attach);
+    attach(call, vm_host_channel_attach);
 }
 
-const struct node_action node_action_vm_channel = {.direct = {.serve = serve_vm_channel,
-                                                              .parse = api_parse_vm,
-                                                              .size = sizeof(struct api_vm_ref)}};
+const struct node_action node_action_vm_channel = {.while_held = true, .run = serve_vm_channel};

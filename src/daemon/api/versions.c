@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "base/step.h"
 #include "node/membership/log.h"
 #include "node/pool/pool.h"
 
@@ -47,8 +48,8 @@ enum ppn_error node_versions_check(const struct node_pool *pool, struct ppn_slic
     char more[32] = "";
     if (named < behind)
         (void)snprintf(more, sizeof(more), " and %u more", behind - named);
-    return ppn_fail(
-        failure, PPN_ERROR_REFUSED,
-        "%s%s cannot read version %u, or never reported it: upgrade them, or ppn revoke them",
+    return ppn_fail_with(
+        failure, PPN_ERROR_REFUSED, PPN_NEXT(REVOKE),
+        "%s%s cannot read version %u, or never reported it: upgrade them, or revoke them: {next}",
         names, more, wanted);
 }

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/step.h"
 #include "node/api/find.h"
+#include "node/api/remote.h"
 #include "node/vms/moved.h"
 
 struct call {
@@ -23,13 +23,51 @@ enum ppn_error node_check_features(const struct node_pool *pool, const struct pp
     const char *name = node_member_name(pool, member, scratch);
     if (!node_profile_by_id(pool, member, &profile))
         return ppn_fail_with(failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(LIST_NODES),
-                             "%s was not heard yet; try again when {next} shows it alive", name);
+                             "%s was not heard yet; try again when it is alive, see {next}", name);
     uint64_t missing = features & ~profile.features;
     if (missing != 0)
-        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
-                        "%s runs an older version of PPN, so it cannot %s: upgrade %s", name,
-                        ppn_feature_text(missing), name);
+        return ppn_fail_with(failure, PPN_ERROR_UNSUPPORTED, PPN_NEXT(UPGRADE),
+                             "%s runs an older version of PPN, so it cannot %s: upgrade %s", name,
+                             ppn_feature_text(missing), name);
     return PPN_OK;
+}
+
+void node_call_forward(const struct node_call *call, const struct ppn_node_id *member,
+                       uint64_t features)
+{
+    struct ppn_failure failure;
+    if (node_check_features(call->flows->pool, member, features, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        node_remote_forward(call->flows->remote, call->request, member);
+}
+
+bool node_call_is_for_here(const struct node_call *call, uint64_t features)
+{
+    const char *named = api_request_parameter(call->request, "node");
+    struct ppn_failure failure;
+    struct node_member member;
+    struct api_who who;
+    if (named == NULL || !api_request_asker(call->request).local)
+        return true;
+    if (api_who_parse(named, &who, &failure) != PPN_OK) {
+        api_reply_failure(call->request, &failure);
+        return false;
+    }
+    if (!node_serve_member(call->flows, call->request, &who, &member))
+        return false;
+    if (ppn_node_id_equal(&member.id, &call->flows->pool->identity.id))
+        return true;
+    node_call_forward(call, &member.id, features);
+    return false;
+}
+
+void *node_call_allocate(const struct node_call *call, size_t size)
+{
+    void *memory = calloc(1, size);
+    if (memory == NULL)
+        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+    return memory;
 }
 
 static void free_call(struct node_call *call)
@@ -46,34 +84,40 @@ void node_call_fail(struct node_call *call, const struct ppn_failure *failure)
     free_call(call);
 }
 
-static void read_task_id(struct api_fields *fields, struct ppn_request_id *id)
+static enum ppn_error read_star(struct node_call *call, enum node_star star,
+                                struct ppn_failure *failure)
 {
-    static const struct ppn_request_id zero;
-    char text[PPN_UUID_TEXT] = "";
-    if (!api_fields_has(fields, "id"))
-        api_fields_fail(fields, "field \"id\" is missing: choose a UUID (version 7) for this task, "
-                                "so that sending it again is safe");
-    api_field_text(fields, "id", text, sizeof(text));
-    if (ppn_request_id_parse(text, id) != PPN_OK || ppn_request_id_equal(id, &zero))
-        api_fields_fail(fields, "field \"id\" must be a UUID");
+    const char *text = api_request_segment(call->request, 0);
+    if (star == NODE_STAR_VM)
+        return api_vm_ref_parse(text, &call->ref, failure);
+    if (star == NODE_STAR_NODE)
+        return api_who_parse(text, &call->who, failure);
+    if (star == NODE_STAR_IMAGE && !ppn_image_name_valid(text))
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "an image name is 1 to %d of a-z, 0-9, '-' and '.'", PPN_NAME_MAX);
+    return PPN_OK;
 }
 
-static enum ppn_error read_body(struct call *call, struct ppn_failure *failure)
+enum ppn_error node_call_read(struct node_call *call, const struct node_action *action,
+                              struct ppn_failure *failure)
 {
-    const struct node_action *action = call->action;
-    struct node_call *shown = &call->shown;
-    struct api_fields fields = api_fields_open(api_request_body_bytes(shown->request), failure);
-    json_decref(shown->body);
-    shown->body = json_deep_copy(fields.object);
-    if (fields.error == PPN_OK && shown->body == NULL)
+    memset(call->arguments, 0, action->arguments_size);
+    if (api_parameters_read(call->request, action->parameters, call->arguments, failure) != PPN_OK)
+        return failure->code;
+    struct api_fields fields = api_fields_open(
+        action->raw_body ? ppn_slice(NULL, 0) : api_request_body_bytes(call->request), failure);
+    json_decref(call->body);
+    call->body = json_deep_copy(fields.object);
+    if (fields.error == PPN_OK && call->body == NULL)
         fields.error = ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
-    memset(shown->arguments, 0, action->arguments_size);
     if (action->task)
-        read_task_id(&fields, &shown->task);
-    api_fields_read(&fields, action->fields, shown->arguments);
+        api_field_id(&fields, &call->task);
+    api_fields_read(&fields, action->fields, call->arguments);
     if (action->read != NULL && fields.error == PPN_OK)
-        action->read(&fields, shown->arguments);
-    return api_fields_close(&fields);
+        action->read(&fields, call->arguments);
+    enum ppn_error error = api_fields_close(&fields);
+    return error != PPN_OK ? error
+                           : read_star(call, action->no_vm ? action->star : NODE_STAR_VM, failure);
 }
 
 void node_serve_task(struct api_request *request, const struct node_task *task)
@@ -119,7 +163,7 @@ static void run_or_forward(struct call *call)
     struct ppn_failure failure;
     if (check_free(call, &failure) != PPN_OK)
         api_reply_failure(shown->request, &failure);
-    else if (call->action->no_vm ||
+    else if (call->action->no_vm || call->action->no_forward ||
              node_serve_is_here(shown->flows, shown->request,
                                 api_request_segment(shown->request, 0), &shown->vm))
         call->action->run(shown);
@@ -142,7 +186,8 @@ void node_call_proceed(struct node_call *shown)
         return;
     }
     api_request_watch(shown->request, &(struct api_watch){.context = NULL});
-    if (!api_request_set_body(shown->request, shown->body) || read_body(call, &failure) != PPN_OK) {
+    if (!api_request_set_body(shown->request, shown->body) ||
+        node_call_read(shown, call->action, &failure) != PPN_OK) {
         node_call_fail(shown, &failure);
         return;
     }
@@ -161,17 +206,14 @@ static bool find_vm(struct call *call)
 {
     struct node_call *shown = &call->shown;
     struct ppn_failure failure;
-    struct api_vm_ref ref;
     bool local = api_request_asker(shown->request).local;
-    if (api_vm_ref_parse(api_request_segment(shown->request, 0), &ref, &failure) == PPN_OK) {
-        if (!(local ? node_serve_which : node_serve_find)(shown->flows, shown->request, &ref,
-                                                          &shown->vm))
-            return false;
-        if (node_check_features(shown->flows->pool, &shown->vm.node, call->action->feature,
-                                &failure) == PPN_OK &&
-            check_free(call, &failure) == PPN_OK)
-            return true;
-    }
+    if (!(local ? node_serve_which : node_serve_find)(shown->flows, shown->request, &shown->ref,
+                                                      &shown->vm))
+        return false;
+    if (node_check_features(shown->flows->pool, &shown->vm.node, call->action->feature, &failure) ==
+            PPN_OK &&
+        check_free(call, &failure) == PPN_OK)
+        return true;
     api_reply_failure(shown->request, &failure);
     return false;
 }
@@ -204,7 +246,8 @@ void node_serve_action(const struct node_flows *flows, struct api_request *reque
     call->shown.request = request;
     call->shown.asker = asker.local ? flows->pool->identity.id : asker.member;
     call->shown.arguments = arguments;
-    if (read_body(call, &failure) != PPN_OK || check_asker(call, &failure) != PPN_OK) {
+    if (node_call_read(&call->shown, action, &failure) != PPN_OK ||
+        check_asker(call, &failure) != PPN_OK) {
         node_call_fail(&call->shown, &failure);
     } else if (answer_repeated(call) || (!action->no_vm && !find_vm(call))) {
         free_call(&call->shown);

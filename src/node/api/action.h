@@ -5,10 +5,10 @@
  * functions, and named by the route's row in routes.def. The first star in the path names the VM.
  * action.c does the common work in this order:
  *
- *   at the node that is asked   read the body, find the VM, check that its node can do this,
+ *   at the node that is asked   read the request, find the VM, check that its node can do this,
  *                               `prepare`, forward to that node
- *   at the VM's node            read the body, find the VM, check who asks, answer a repeated task,
- *                               refuse if a task holds the VM, `run`
+ *   at the VM's node            read the request, find the VM, check who asks, answer a repeated
+ *                               task, refuse if a task holds the VM, `run`
  *
  * The two may be the same node. Another member may send anything, so `run` cannot trust that
  * `prepare` ran, and must verify the fields that `prepare` adds. */
@@ -16,6 +16,7 @@
 #include "api/api_backend.h"
 #include "api/api_fields.h"
 #include "base/features.h"
+#include "base/step.h"
 #include "node/pool/flows.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/vm_owner.h"
@@ -25,30 +26,35 @@ struct node_call {
     const struct node_flows *flows;
     struct api_request *request;
     struct ppn_node_id asker;   /* the calling member; this node for a local user */
+    struct api_vm_ref ref;      /* the first star, if it stands for a VM */
+    struct api_who who;         /* the first star, with NODE_STAR_NODE */
     struct node_vm vm;          /* not set with `no_vm` */
     struct ppn_request_id task; /* with `task`: the id from the body */
-    void *arguments;            /* filled by the action's `fields` and `read` */
+    void *arguments;            /* filled by the action's tables and `read` */
     json_t *body;               /* `prepare` may change it */
 };
 
-struct node_action {
-    /* For a route that needs none of the common work. Then no other field is set. */
-    struct api_handler direct;
+/* What the first star stands for in an action with `no_vm`. Only its spelling is checked. */
+enum node_star { NODE_STAR_ANY, NODE_STAR_VM, NODE_STAR_NODE, NODE_STAR_IMAGE };
 
+struct node_action {
     uint64_t feature; /* PPN_FEATURE_* that the VM's node needs; 0: none */
     bool task;       /* the body has the field "id"; a repeated request gets the first one's task */
     bool while_held; /* allowed even while a task holds the VM */
     bool no_vm;      /* not about an existing VM: `run` is called at the node that is asked */
+    bool no_forward; /* the VM is looked up, but `run` is called here even if it is elsewhere */
+    bool raw_body;   /* the body is no JSON; `run` takes it from api_request_body_bytes */
+    enum node_star star;
 
     /* May be NULL. A kind of task that needs no service of its own. It is registered with the
      * struct node_flows as its context. */
     const struct node_task_kind *kind;
 
-    /* The body is parsed into `arguments`, which are `arguments_size` zeroed bytes: first by the
-     * table `fields`, then by `read`, for lists, objects and rules that span fields. Either may be
-     * NULL. A field that neither takes is an error. */
+    /* The request is parsed into `arguments`, which are `arguments_size` zeroed bytes: the query by
+     * the table `parameters`, the body by the table `fields`, and then by `read`, for lists, objects
+     * and rules that span fields. Each may be NULL. A field that none takes is an error. */
     size_t arguments_size;
-    const struct api_field *fields;
+    const struct api_field *parameters, *fields;
     void (*read)(struct api_fields *fields, void *arguments);
     /* May be NULL. It must end, now or later, with node_call_proceed or node_call_fail, and must
      * not answer `request` itself. The call lives until then, even if the caller has gone. */
@@ -75,6 +81,22 @@ void node_serve_task(struct api_request *request, const struct node_task *task);
 enum ppn_error node_check_features(const struct node_pool *pool, const struct ppn_node_id *member,
                                    uint64_t features, struct ppn_failure *failure) PPN_CHECK;
 
-/* Does the common work for an action that is not `direct`. */
+/* Whether this node answers. False: the request got an error, or was forwarded to the member that
+ * a local user has named in the parameter "node", which needs these features. */
+bool node_call_is_for_here(const struct node_call *call, uint64_t features);
+
+/* Forwards the request to a member, or answers that it lacks the features. */
+void node_call_forward(const struct node_call *call, const struct ppn_node_id *member,
+                       uint64_t features);
+
+/* Zeroed memory for work that outlives `run`. NULL: the request got an error. */
+void *node_call_allocate(const struct node_call *call, size_t size);
+
+/* The first part of the common work, which needs no daemon. It reads call->request, and fills
+ * `ref`, `who`, `task`, `body` and the bytes at `arguments`. */
+enum ppn_error node_call_read(struct node_call *call, const struct node_action *action,
+                              struct ppn_failure *failure) PPN_CHECK;
+
+/* Does the common work. */
 void node_serve_action(const struct node_flows *flows, struct api_request *request,
                        const struct node_action *action);

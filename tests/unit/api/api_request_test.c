@@ -31,8 +31,6 @@ static struct {
     struct api_run run;
     struct api_who who;
     struct api_vm_ref vm;
-    struct api_labels labels;
-    struct api_admit admit;
     unsigned calls, gone, writable;
 } seen;
 
@@ -45,43 +43,16 @@ static void take_request(void *context, struct api_request *request)
 
 static void take_run(void *context, struct api_request *request)
 {
-    const struct api_run *run = api_request_arguments(request);
+    const struct api_run *run = fake_read_run(request);
+    if (run == NULL)
+        return;
     seen.run = *run;
     take_request(context, request);
 }
 
 static void take_who(void *context, struct api_request *request)
 {
-    const struct api_who *who = api_request_arguments(request);
-    seen.who = *who;
-    take_request(context, request);
-}
-
-static void take_vm(void *context, struct api_request *request)
-{
-    const struct api_vm_ref *vm = api_request_arguments(request);
-    seen.vm = *vm;
-    take_request(context, request);
-}
-
-static void take_labels(void *context, struct api_request *request)
-{
-    const struct api_labels *labels = api_request_arguments(request);
-    seen.labels = *labels;
-    take_request(context, request);
-}
-
-static void take_admit(void *context, struct api_request *request)
-{
-    const struct api_admit *admit = api_request_arguments(request);
-    seen.admit = *admit;
-    take_request(context, request);
-}
-
-static void take_rights(void *context, struct api_request *request)
-{
-    const struct api_rights *rights = api_request_arguments(request);
-    seen.who = rights->who;
+    cr_assert_eq(api_who_parse(api_request_segment(request, 0), &seen.who, NULL), PPN_OK);
     take_request(context, request);
 }
 
@@ -94,29 +65,25 @@ static void take_action(void *context, struct api_request *request)
         api_reply_failure(request, &failure);
 }
 
-static const struct api_handler *handler(const struct api_route *route)
+static void handler(void *context, struct api_request *request)
 {
     static const struct fake_route routes[] = {
-        {API_GET, "nodes", {.serve = take_request}},
-        {API_GET, "vms", {.serve = take_request}},
-        {API_POST, "vms", {.serve = take_run, FAKE_PARSE(api_parse_run, api_run), api_run_release}},
-        {API_GET, "events", {.serve = take_request}},
-        {API_GET, "log/export", {.serve = take_request}},
-        {API_POST, "vms/*/kill", {.serve = take_action}},
-        {API_GET, "tasks/*/files/*", {.serve = take_action}},
-        {API_GET, "vms/*/console", {.serve = take_vm, FAKE_PARSE(api_parse_vm, api_vm_ref)}},
-        {API_POST, "joins/*/admit", {.serve = take_admit, FAKE_PARSE(api_parse_admit, api_admit)}},
-        {API_POST, "joins/*/deny", {.serve = take_who, FAKE_PARSE(api_parse_who, api_who)}},
-        {API_POST,
-         "nodes/*/rights",
-         {.serve = take_rights, FAKE_PARSE(api_parse_rights, api_rights)}},
-        {API_GET, "nodes/*/path", {.serve = take_who, FAKE_PARSE(api_parse_who, api_who)}},
-        {API_PATCH, "labels", {.serve = take_labels, FAKE_PARSE(api_parse_labels, api_labels)}},
+        {API_GET, "nodes", take_request},
+        {API_GET, "vms", take_request},
+        {API_POST, "vms", take_run},
+        {API_GET, "events", take_request},
+        {API_GET, "log/export", take_request},
+        {API_POST, "vms/*/kill", take_action},
+        {API_GET, "tasks/*/files/*", take_action},
+        {API_GET, "vms/*/console", take_action},
+        {API_POST, "joins/*/deny", take_who},
+        {API_GET, "nodes/*/path", take_who},
         {.pattern = NULL}};
-    return fake_handler(routes, route);
+    (void)context;
+    fake_serve(routes, request);
 }
 
-static const struct api_backend backend = {.handler = handler};
+static const struct api_backend backend = {.serve = handler};
 
 static struct api_request *open_as(enum api_method method, const char *target, const char *body,
                                    bool local)
@@ -225,6 +192,9 @@ Test(route, a_long_path_is_refused)
 Test(route, members_get_no_say_in_admission)
 {
     expect_refusal(API_POST, "/v1/joins/n9/deny", NULL, false, 403, "own socket");
+    expect_refusal(API_POST, "/v1/joins/n9/admit", "{}", false, 403, "own socket");
+    expect_refusal(API_POST, "/v1/nodes/n9/rights", "{\"rights\":\"host\"}", false, 403,
+                   "own socket");
     expect_refusal(API_PATCH, "/v1/labels", "{\"a\":\"b\"}", false, 403, "own socket");
     expect_refusal(API_GET, "/v1/nodes", NULL, false, 403, "own socket");
     expect_refusal(API_POST, "/v1/log/latest?force=1", NULL, false, 403, "own socket");
@@ -351,49 +321,6 @@ Test(body, who_is_name_fingerprint_or_id)
         api_request_release(request);
     }
     cr_assert_eq(seen.who.id.bytes[31], 0xbb);
-}
-
-Test(body, labels_set_and_remove)
-{
-    struct api_request *request =
-        open_as(API_PATCH, "/v1/labels", "{\"room\":\"attic\",\"old\":null}", true);
-    cr_assert_eq(seen.labels.change_count, 2);
-    cr_assert_eq(seen.labels.changes[0].remove + seen.labels.changes[1].remove, 1);
-    api_reply_done(request, NULL);
-    api_request_release(request);
-}
-
-Test(body, an_admission_with_rights_lease_and_labels)
-{
-    struct api_request *request = open_as(
-        API_POST, "/v1/joins/n9/admit",
-        "{\"rights\":\"host,relay\",\"lease_seconds\":2592000,\"labels\":{\"room\":\"attic\"}}",
-        true);
-    cr_assert_eq(seen.calls, 1);
-    cr_expect_str_eq(seen.admit.who.text, "n9");
-    cr_expect_eq(seen.admit.rights, PPN_RIGHT_HOST | PPN_RIGHT_RELAY);
-    cr_expect_eq(seen.admit.lease_seconds, 2592000);
-    cr_expect_str_eq(seen.admit.labels[0].value, "attic");
-    api_reply_done(request, NULL);
-    api_request_release(request);
-    request = open_as(API_POST, "/v1/joins/n9/admit", "{\"relay\":true}", true);
-    cr_expect(seen.admit.relay && !seen.admit.has_rights, "relay alone names no other rights");
-    api_reply_done(request, NULL);
-    api_request_release(request);
-    request = open_as(API_POST, "/v1/joins/n9/admit", "{}", true);
-    cr_expect_eq(seen.admit.lease_seconds, 0, "for ever unless said");
-    cr_expect_not(seen.admit.has_rights);
-    api_reply_done(request, NULL);
-    api_request_release(request);
-    expect_refusal(API_POST, "/v1/joins/n9/admit", "{\"rights\":\"root\"}", true, 400, "rights");
-    expect_refusal(API_POST, "/v1/nodes/n9/rights", "{}", true, 400, "rights");
-    expect_refusal(API_POST, "/v1/nodes/n9/rights", "{\"rights\":\"host\"}", false, 403,
-                   "own socket");
-    expect_refusal(API_POST, "/v1/joins/n9/admit", "{\"lease_seconds\":0}", true, 400,
-                   "lease_seconds");
-    expect_refusal(API_POST, "/v1/joins/n9/admit", "{\"lease_seconds\":315360001}", true, 400,
-                   "lease_seconds");
-    expect_refusal(API_POST, "/v1/joins/n9/admit", "{}", false, 403, "own socket");
 }
 
 static void on_writable(void *context, struct api_request *request)

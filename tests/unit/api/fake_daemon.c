@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "api/api_backend.h"
+#include "api/api_fields.h"
 #include "api/api_json.h"
 #include "api/api_server.h"
 #include "os/os_loop.h"
@@ -176,10 +177,28 @@ static void next_step(void *context)
     free(step);
 }
 
+const struct api_run *fake_read_run(struct api_request *request)
+{
+    static struct api_run run;
+    struct ppn_failure failure;
+    struct api_fields fields = api_fields_open(api_request_body_bytes(request), &failure);
+    memset(&run, 0, sizeof(run));
+    if (strcmp(api_request_route(request)->pattern, "placement") == 0)
+        api_read_placement(&fields, &run);
+    else
+        api_read_run(&fields, &run);
+    if (api_fields_close(&fields) == PPN_OK)
+        return &run;
+    api_reply_failure(request, &failure);
+    return NULL;
+}
+
 static void run(void *context, struct api_request *request)
 {
-    const struct api_run *asked = api_request_arguments(request);
+    const struct api_run *asked = fake_read_run(request);
     (void)context;
+    if (asked == NULL)
+        return;
     if (strcmp(asked->spec.config.name, "stuck") == 0) {
         struct api_progress progress = {
             .stage = "placing", .text = "Choosing a node", .percent = -1};
@@ -195,8 +214,10 @@ static void run(void *context, struct api_request *request)
 
 static void placement(void *context, struct api_request *request)
 {
-    const struct api_run *asked = api_request_arguments(request);
+    const struct api_run *asked = fake_read_run(request);
     (void)context;
+    if (asked == NULL)
+        return;
     struct api_placement_row good = {
         .id = {{1}}, .node = "n1", .fits = true, .rank = 1, .reason = "fits"};
     struct api_placement_row bad = {.id = {{2}}, .node = "n2", .reason = "suspect since 3s"};
@@ -207,9 +228,15 @@ static void placement(void *context, struct api_request *request)
     api_list_end(request);
 }
 
-static bool known(struct api_request *request, const struct api_vm_ref *vm)
+static bool known(struct api_request *request)
 {
     static unsigned asked;
+    struct ppn_failure failure;
+    struct api_vm_ref ref, *vm = &ref;
+    if (api_vm_ref_parse(api_request_segment(request, 0), vm, &failure) != PPN_OK) {
+        api_reply_failure(request, &failure);
+        return false;
+    }
     if (strcmp(vm->text, "encrypted") == 0 && asked++ == 0) {
         api_reply_error(request, PPN_ERROR_UNAUTHORIZED,
                         "the VM is encrypted, and n1 has not shown yet that it is at home");
@@ -227,14 +254,10 @@ static bool known(struct api_request *request, const struct api_vm_ref *vm)
 
 static void action(void *context, struct api_request *request)
 {
-    struct ppn_failure failure;
-    struct api_vm_ref vm;
     (void)context;
-    if (api_vm_ref_parse(api_request_segment(request, 0), &vm, &failure) != PPN_OK)
-        api_reply_failure(request, &failure);
-    else if (!known(request, &vm))
+    if (!known(request))
         return;
-    else if (api_request_method(request) == API_POST)
+    if (api_request_method(request) == API_POST)
         api_reply_json(request, json_pack("{so}", "vm", api_json_vm(fake_vm())));
     else
         api_reply_done(request, NULL);
@@ -270,9 +293,8 @@ static void logs_gone(void *context, struct api_request *request)
 
 static void logs(void *context, struct api_request *request)
 {
-    const struct api_logs *asked = api_request_arguments(request);
     (void)context;
-    if (!known(request, &asked->vm))
+    if (!known(request))
         return;
     struct logs *state = calloc(1, sizeof(*state));
     struct api_watch watch = {.context = state, .writable = pour, .gone = logs_gone};
@@ -300,10 +322,9 @@ static size_t echo(void *context, struct api_request *request, struct ppn_slice 
 
 static void console(void *context, struct api_request *request)
 {
-    const struct api_vm_ref *vm = api_request_arguments(request);
     (void)context;
     struct api_watch watch = {.body = echo, .gone = on_gone};
-    if (!known(request, vm))
+    if (!known(request))
         return;
     api_request_watch(request, &watch);
     api_upgrade(request);
@@ -359,16 +380,20 @@ static void put_gone(void *context, struct api_request *request)
 
 static void image_put(void *context, struct api_request *request)
 {
-    const struct api_image_put *asked = api_request_arguments(request);
+    const char *name = api_request_segment(request, 0);
     (void)context;
-    if (strcmp(asked->name, "taken") == 0) {
+    if (!ppn_image_name_valid(name)) {
+        api_reply_error(request, PPN_ERROR_INVALID, "that is not the name of an image");
+        return;
+    }
+    if (strcmp(name, "taken") == 0) {
         api_reply_error(request, PPN_ERROR_EXISTS, "there is an image \"taken\" already");
         return;
     }
     struct put *put = calloc(1, sizeof(*put));
     struct api_watch watch = {put, put_body, put_end, NULL, put_gone};
     put->request = request;
-    (void)strcpy(put->name, asked->name);
+    (void)strcpy(put->name, name);
     os_timer_init(&put->timer, loop, put_more, put);
     api_request_watch(request, &watch);
 }
@@ -380,18 +405,15 @@ static void images(void *context, struct api_request *request)
     api_list_end(request);
 }
 
-static void admit(void *context, struct api_request *request)
+static void decide(void *context, struct api_request *request)
 {
-    const struct api_admit *asked = api_request_arguments(request);
+    struct api_who who = {0};
+    struct ppn_failure failure;
     (void)context;
-    api_reply_node(request, &asked->who.id, asked->who.text);
-}
-
-static void rights(void *context, struct api_request *request)
-{
-    const struct api_rights *asked = api_request_arguments(request);
-    (void)context;
-    api_reply_node(request, &asked->who.id, asked->who.text);
+    if (api_who_parse(api_request_segment(request, 0), &who, &failure) == PPN_OK)
+        api_reply_node(request, &who.id, who.text);
+    else
+        api_reply_failure(request, &failure);
 }
 
 static void joins(void *context, struct api_request *request)
@@ -437,51 +459,46 @@ static void ports(void *context, struct api_request *request)
     api_list_end(request);
 }
 
-static void unsupported(void *context, struct api_request *request)
+void fake_serve(const struct fake_route *routes, struct api_request *request)
 {
-    (void)context;
+    const struct api_route *route = api_request_route(request);
+    for (; routes->pattern != NULL; routes++) {
+        if (routes->method == route->method && strcmp(routes->pattern, route->pattern) == 0) {
+            routes->serve(NULL, request);
+            return;
+        }
+    }
     api_reply_error(request, PPN_ERROR_UNSUPPORTED, "not supported by this version of ppn-node");
 }
 
-const struct api_handler *fake_handler(const struct fake_route *routes,
-                                       const struct api_route *route)
-{
-    static const struct api_handler other = {.serve = unsupported};
-    for (; routes->pattern != NULL; routes++) {
-        if (routes->method == route->method && strcmp(routes->pattern, route->pattern) == 0)
-            return &routes->handler;
-    }
-    return &other;
-}
-
-static const struct api_handler *handler(const struct api_route *route)
+static void handler(void *context, struct api_request *request)
 {
     static const struct fake_route routes[] = {
-        {API_GET, "status", {.serve = status}},
-        {API_GET, "nodes", {.serve = nodes}},
-        {API_GET, "vms", {.serve = vms}},
-        {API_GET, "ports", {.serve = ports}},
-        {API_GET, "trash", {.serve = vms}},
-        {API_GET, "events", {.serve = events}},
-        {API_POST, "vms", {.serve = run, FAKE_PARSE(api_parse_run, api_run), api_run_release}},
-        {API_POST, "placement",
-         {.serve = placement, FAKE_PARSE(api_parse_placement, api_run), api_run_release}},
-        {API_POST, "vms/*/stop", {.serve = action}},
-        {API_DELETE, "vms/*", {.serve = action}},
-        {API_GET, "vms/*/logs", {.serve = logs, FAKE_PARSE(api_parse_logs, api_logs)}},
-        {API_GET, "vms/*/console", {.serve = console, FAKE_PARSE(api_parse_vm, api_vm_ref)}},
-        {API_GET, "images", {.serve = images}},
-        {API_GET, "joins", {.serve = joins}},
-        {API_POST, "invites", {.serve = invite, FAKE_PARSE(api_parse_invite, api_invite)}},
-        {API_POST, "log/latest", {.serve = latest, FAKE_PARSE(api_parse_latest, api_latest)}},
-        {API_PUT, "images/*", {.serve = image_put, FAKE_PARSE(api_parse_image_put, api_image_put)}},
-        {API_POST, "joins/*/admit", {.serve = admit, FAKE_PARSE(api_parse_admit, api_admit)}},
-        {API_POST, "nodes/*/rights", {.serve = rights, FAKE_PARSE(api_parse_rights, api_rights)}},
+        {API_GET, "status", status},
+        {API_GET, "nodes", nodes},
+        {API_GET, "vms", vms},
+        {API_GET, "ports", ports},
+        {API_GET, "trash", vms},
+        {API_GET, "events", events},
+        {API_POST, "vms", run},
+        {API_POST, "placement", placement},
+        {API_POST, "vms/*/stop", action},
+        {API_DELETE, "vms/*", action},
+        {API_GET, "vms/*/logs", logs},
+        {API_GET, "vms/*/console", console},
+        {API_GET, "images", images},
+        {API_GET, "joins", joins},
+        {API_POST, "invites", invite},
+        {API_POST, "log/latest", latest},
+        {API_PUT, "images/*", image_put},
+        {API_POST, "joins/*/admit", decide},
+        {API_POST, "nodes/*/rights", decide},
         {.pattern = NULL}};
-    return fake_handler(routes, route);
+    (void)context;
+    fake_serve(routes, request);
 }
 
-static const struct api_backend backend = {.handler = handler};
+static const struct api_backend backend = {.serve = handler};
 
 static void on_signal(void *context, int number)
 {

@@ -17,14 +17,15 @@ enum { FAKE_LOG_BYTES = 3 * 1024 * 1024, FAKE_LOG_LINE = 64 };
 struct fake_route {
     enum api_method method;
     const char *pattern; /* NULL ends a list */
-    struct api_handler handler;
+    void (*serve)(void *context, struct api_request *request);
 };
 
-#define FAKE_PARSE(parser, type) .parse = parser, .size = sizeof(struct type)
+/* Calls the list's handler for the request's route, or answers "unsupported". */
+void fake_serve(const struct fake_route *routes, struct api_request *request);
 
-/* The list's handler for a route, or one that answers "unsupported". */
-const struct api_handler *fake_handler(const struct fake_route *routes,
-                                       const struct api_route *route);
+/* Reads the body of POST /v1/vms or /v1/placement as the daemon does. The result is valid until the
+ * next call. NULL: the request got an error. */
+const struct api_run *fake_read_run(struct api_request *request);
 
 struct fake_daemon {
     char directory[64];

@@ -86,11 +86,11 @@ Test(actions, each_can_be_forwarded_and_names_its_vm_first)
     for (size_t i = 0; i < count; i++) {
         const struct node_action *action = node_action_of(&routes[i]);
         const char *path = routes[i].pattern;
-        if (node_action_handler(&routes[i]) == &action->direct) {
-            cr_expect_null(action->run, "%s", path);
-            continue;
-        }
-        cr_expect_neq(routes[i].method, API_PATCH, "%s", path);
+        cr_expect(routes[i].method != API_PATCH || routes[i].scope == API_SCOPE_LOCAL, "%s", path);
+        /* A member is answered only about the VMs of this node, so it has no use for these. */
+        cr_expect(!action->no_forward || routes[i].scope == API_SCOPE_LOCAL, "%s", path);
+        cr_expect(action->star == NODE_STAR_ANY || (action->no_vm && strchr(path, '*') != NULL),
+                  "%s", path);
         cr_expect_not_null(action->run, "%s", path);
         cr_expect(action->no_vm || strncmp(path, "vms/*", strlen("vms/*")) == 0, "%s", path);
         cr_expect(action->no_vm || !action->task || action->feature != 0, "%s", path);
@@ -133,20 +133,13 @@ static void note_call(void *called, struct api_request *request)
     api_reply_done(request, NULL);
 }
 
-static const struct api_handler *noting_handler(const struct api_route *route)
-{
-    static const struct api_handler handler = {.serve = note_call};
-    (void)route;
-    return &handler;
-}
-
 /* The route whose handler the router calls for this caller; NULL: it refuses. */
 static const struct api_route *reached(const char *method, const char *target,
                                        enum api_socket socket, bool local)
 {
     const struct api_route *called = NULL;
     const struct api_backend backend = {
-        .context = (void *)&called, .socket = socket, .handler = noting_handler};
+        .context = (void *)&called, .socket = socket, .serve = note_call};
     const struct api_transport transport = {.context = NULL};
     struct api_question question = {.target = target, .upgrade = true, .asker.local = local};
     struct api_request *request;
@@ -204,7 +197,7 @@ Test(actions, the_router_and_the_page_open_only_these_to_people)
         const struct api_route *called = NULL;
         const struct api_backend backend = {.context = (void *)&called,
                                             .socket = API_SOCKET_DEVICES,
-                                            .handler = noting_handler,
+                                            .serve = note_call,
                                             .allows_person = allows_all};
         const struct api_question question = {.method = route->method,
                                               .target = target,
