@@ -3618,7 +3618,6 @@ components:
         reason_advice: { $ref: '#/components/schemas/Advice' }
         problem_advice: { $ref: '#/components/schemas/Advice' }
         copy_note_advice: { $ref: '#/components/schemas/Advice' }
-        keeper_note_advice: { $ref: '#/components/schemas/Advice' }
         backup_note_advice: { $ref: '#/components/schemas/Advice' }
         proof_note_advice: { $ref: '#/components/schemas/Advice' }
         update_note_advice: { $ref: '#/components/schemas/Advice' }

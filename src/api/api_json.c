@@ -331,6 +331,7 @@ json_t *api_json_row(const struct api_placement_row *row)
     if (row->fits)
         add_u64(&m, "rank", row->rank);
     add_text(&m, "reason", row->reason);
+    add_advice(&m, "reason_advice", row->advice);
     return made(&m);
 }
 

@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <jansson.h>
 
+#include "base/advice_json.h"
 #include "base/endpoint.h"
 #include "base/id.h"
 
@@ -47,6 +48,12 @@ static inline void add_text(struct maker *m, const char *key, const char *text)
         return;
     json_t *value = json_string(text);
     add(m, key, value != NULL ? value : json_string("?"));
+}
+
+static inline void add_advice(struct maker *m, const char *key, struct ppn_advice advice)
+{
+    if (ppn_advice_set(m->object, key, &advice) == NULL)
+        m->failed = true;
 }
 
 static inline void add_u64(struct maker *m, const char *key, uint64_t value)

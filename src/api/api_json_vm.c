@@ -18,13 +18,6 @@ static void add_mac(struct maker *m, const char *key, const uint8_t mac[static 6
     add_text(m, key, text);
 }
 
-static void add_advice(struct maker *m, const char *key, struct ppn_advice advice)
-{
-    json_auto_t *object = ppn_advice_add(json_object(), &advice);
-    if (object == NULL || json_object_size(object) > 0)
-        add(m, key, json_incref(object));
-}
-
 static void add_fields(struct maker *m, const struct ppn_fields *fields, const void *owner,
                        bool partial)
 {

@@ -180,6 +180,7 @@ struct api_placement_row {
     bool fits;
     uint32_t rank;      /* 1 is the first choice; 0 when it does not fit */
     const char *reason; /* why it does not fit, or why it ranks lower */
+    struct ppn_advice advice;
 };
 
 enum { API_CANDIDATES_MAX = 16 };

@@ -4,10 +4,10 @@
 
 static void run(const struct node_call *call)
 {
-    const char *why = node_update_obstacle(&call->vm.info);
-    if (why != NULL) {
-        api_reply_error(call->request, PPN_ERROR_CONFLICT, "%s was not updated, because %s",
-                        call->vm.info.config.name, why);
+    struct ppn_failure why;
+    if (node_update_check(&call->vm.info, &why) != PPN_OK) {
+        api_reply_with(call->request, why.code, why.advice, "%s was not updated, because %s",
+                       call->vm.info.config.name, why.text);
         return;
     }
     struct node_task_step first = node_update_first_step(false);

@@ -7,6 +7,7 @@
 
 #include "app/update_scripts.h"
 #include "app/update_work.h"
+#include "base/step.h"
 #include "replica/replicas.h"
 
 enum {
@@ -94,13 +95,15 @@ void update_stop_script(struct update_work *work)
 /* Waits for the firewall, runs sync, and then waits for the replica. */
 void update_flush(struct update_work *work)
 {
-    char warning[NODE_REPLICAS_WARNING_MAX + 1];
+    struct ppn_failure warning;
     if (!work->begun && update_ports_closed(work))
         update_run_script(work);
     else if (!work->begun && node_task_waited(work->task, ppn_seconds(UPDATE_RULES_S)))
-        update_fail(work, PPN_ERROR_TIMEOUT, "its ports cannot be closed; see ppn status");
+        update_advance(work, UPDATE_FAILED,
+                       PPN_ADVISED(PPN_ERROR_TIMEOUT, PPN_NEXT(STATUS),
+                                   "its ports cannot be closed; see {next}"));
     else if (work->begun &&
-             node_replicas_await(work->flows->replicas, node_task_vm(work->task), warning))
+             node_replicas_await(work->flows->replicas, node_task_vm(work->task), &warning))
         update_advance(work, UPDATE_OK, NULL);
     else
         update_poll(work);

@@ -54,7 +54,7 @@ static bool begin_if_due(void *context, const struct node_vm *listed)
     const struct node_flows *flows = search->flows;
     struct ppn_vm_info vm;
     if (listed->info.config.demand.app.update != PPN_UPDATE_NIGHTLY ||
-        !vm_host_find(flows->host, &listed->info.id, &vm) || node_update_obstacle(&vm) != NULL)
+        !vm_host_find(flows->host, &listed->info.id, &vm) || node_update_check(&vm, NULL) != PPN_OK)
         return true;
     int64_t *tried_ms = &search->tried_ms[vm_host_record(flows->host, &vm.id)->slot];
     if (!update_due(&search->backups, search->now, node_update_last_ms(&vm.status)) ||

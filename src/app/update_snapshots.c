@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "app/update_work.h"
+#include "base/step.h"
 #include "node/vms/spawn/share.h"
 #include "node/vms/spawn/spawn.h"
 #include "os/os_file.h"
@@ -97,10 +98,11 @@ static enum ppn_error check_room(const struct update_work *work, struct ppn_fail
                                  .vm = &record->id,
                                  .wanted.disk_bytes = 2 * disk_bytes,
                                  .starts = true};
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     struct os_space space;
-    if (!node_share_fits(flows->pool, flows->host, node_spawn_core(flows->spawn), &ask, why))
-        return ppn_fail(failure, PPN_ERROR_REFUSED, "there is no room for a snapshot: %s", why);
+    if (!node_share_fits(flows->pool, flows->host, node_spawn_core(flows->spawn), &ask, &why))
+        return ppn_fail_with(failure, PPN_ERROR_REFUSED, why.advice,
+                             "there is no room for a snapshot: %s", why.text);
     if (os_file_space(vm_hold_directory(work->hold), &space, failure) != PPN_OK)
         return failure->code;
     needed = (disk_bytes < needed ? disk_bytes : needed) + 2 * vm_room_bytes(space.total_bytes);
@@ -146,7 +148,10 @@ void update_revert(struct update_work *work)
     }
     const char *name = update_snapshot_name(work);
     if (name[0] == '\0')
-        update_fail(work, PPN_ERROR_NOT_FOUND, "its snapshot is gone; see ppn snapshots");
+        update_advance(work, UPDATE_FAILED,
+                       PPN_ADVISED(PPN_ERROR_NOT_FOUND,
+                                   PPN_NEXT(LIST_SNAPSHOTS, node_task_subject(work->task)),
+                                   "its snapshot is gone; see {next}"));
     else
         begin_snapshot(work, VM_SNAPSHOT_REVERT, name);
 }

@@ -2,6 +2,7 @@
 #include "app/update_task.h"
 
 #include "app/update_work.h"
+#include "base/step.h"
 #include "node/membership/time.h"
 #include "vm/core/vm_msg.h"
 #include "vm/host/vm_command.h"
@@ -16,8 +17,10 @@ static bool store_result(const struct update_work *work, enum ppn_update_result 
     const struct ppn_request_id *vm = node_task_vm(work->task);
     struct ppn_last_update last = {.unix_ms = node_time_now(work->flows->time).unix_ms,
                                    .result = result};
-    if (result != PPN_UPDATE_DONE)
+    if (result != PPN_UPDATE_DONE) {
         (void)ppn_text_copy(last.note, sizeof(last.note), failure->text);
+        last.advice = ppn_advice_pack(failure->advice);
+    }
     update_make_printable(last.note);
     /* A guest on a half reverted disk could also damage the snapshots. */
     if (changed && result == PPN_UPDATE_FAILED && failure->code == PPN_ERROR_CORRUPT) {
@@ -189,14 +192,18 @@ int64_t node_update_last_ms(const struct ppn_vm_status *status)
     return status->last_update.unix_ms ? status->last_update.unix_ms : status->created_unix_ms;
 }
 
-const char *node_update_obstacle(const struct ppn_vm_info *vm)
+enum ppn_error node_update_check(const struct ppn_vm_info *vm, struct ppn_failure *why)
 {
     if (ppn_demand_by_hand(&vm->config.demand) || vm->status.no_cloud_init)
-        return "it has no cloud-init, so PPN has no account there; update it from inside";
+        return ppn_fail(why, PPN_ERROR_CONFLICT,
+                        "it has no cloud-init, so PPN has no account there; update it from inside");
     if (!vm_address_set(&vm->status.address))
-        return "it has no network card";
+        return ppn_fail(why, PPN_ERROR_CONFLICT, "it has no network card");
     if (vm->status.state != PPN_VM_RUNNING)
-        return "it does not run; see ppn ps";
-    return vm->status.ready ? NULL
-                            : "it is still setting itself up; try again when it has finished";
+        return ppn_fail_with(why, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_VMS),
+                             "it does not run; see {next}");
+    if (!vm->status.ready)
+        return ppn_fail(why, PPN_ERROR_CONFLICT,
+                        "it is still setting itself up; try again when it has finished");
+    return PPN_OK;
 }

@@ -12,7 +12,7 @@ extern const struct node_task_kind node_update_kind;
 /* A nightly update waits for a guest that still boots, and reports each failure as an alert. */
 struct node_task_step node_update_first_step(bool nightly);
 
-/* Why PPN cannot log in to the guest now, or NULL. The text completes "because". */
-const char *node_update_obstacle(const struct ppn_vm_info *vm);
+/* Fails if PPN cannot log in to the guest now. The text completes "because". */
+enum ppn_error node_update_check(const struct ppn_vm_info *vm, struct ppn_failure *why) PPN_CHECK;
 /* When its last update ended, or else when it was made. */
 int64_t node_update_last_ms(const struct ppn_vm_status *status);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "app/update_work.h"
 
+#include "base/step.h"
 #include "vm/net/vm_nic.h"
 
 enum { POLL_MS = 100 };
@@ -49,11 +50,12 @@ void update_advance(struct update_work *work, enum update_event event,
         return;
     }
     if (event == UPDATE_FAILED) {
-        (void)ppn_fail(&told, cause->code, "%s %s %s", node_task_subject(work->task),
-                       step == UPDATE_REVERT ? "is left half updated, because its revert failed:"
-                       : next.step == UPDATE_REVERT ? "is back as before its update, because"
-                                                    : "was not updated, because",
-                       cause->text);
+        (void)ppn_fail_with(
+            &told, cause->code, cause->advice, "%s %s %s", node_task_subject(work->task),
+            step == UPDATE_REVERT        ? "is left half updated, because its revert failed:"
+            : next.step == UPDATE_REVERT ? "is back as before its update, because"
+                                         : "was not updated, because",
+            cause->text);
         (void)node_task_add_failure(state, &told);
     }
     if (event == UPDATE_ONLY_PACKAGES) {

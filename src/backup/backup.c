@@ -121,7 +121,8 @@ static const char *location_of(const struct node_task *task)
     return text != NULL ? text : "?";
 }
 
-static void end(struct node_backup *backup, const struct ppn_failure *failure, json_t *result)
+static void end(struct node_backup *backup, const struct ppn_failure *failure,
+                const struct ppn_failure *cause, json_t *result)
 {
     struct node_backups *backups = backup->backups;
     struct node_task *task = backup->task;
@@ -129,7 +130,7 @@ static void end(struct node_backup *backup, const struct ppn_failure *failure, j
     char repo[RESTIC_LOCATION_MAX + 1];
     struct node_backup_outcome outcome = {
         *node_task_id(task), made.vm, repo, failure == NULL ? made.id : NULL,
-        made.unix_ms,        failure};
+        made.unix_ms,        failure, cause};
     (void)ppn_text_copy(repo, sizeof(repo), location_of(task));
     node_task_end(task, failure, result);
     if (backups->ended != NULL)
@@ -144,8 +145,10 @@ static void fail(void *work, const struct ppn_failure *cause)
     if (cause->code == PPN_ERROR_CANCELLED)
         (void)ppn_fail(&failure, cause->code, "the backup of %s was cancelled", name);
     else
-        (void)ppn_fail(&failure, cause->code, "the backup of %s failed: %s", name, cause->text);
-    end(backup, &failure, NULL);
+        (void)ppn_fail_with(&failure, cause->code, cause->advice, "the backup of %s failed: %s",
+                            name, cause->text);
+    struct ppn_failure copy = *cause; /* the end of the task frees what may own it */
+    end(backup, &failure, &copy, NULL);
 }
 
 static void wait_or_fail(struct node_backup *backup, const struct ppn_failure *failure)
@@ -277,7 +280,7 @@ static void succeed(struct node_backup *backup, const json_t *answer)
         return;
     }
     *made = listed;
-    end(backup, NULL,
+    end(backup, NULL, NULL,
         json_pack("{s:o, s:{s:s, s:s, s:I, s:I, s:I}}", "message",
                   json_sprintf("%s is backed up to %s: %" PRId64 " of %" PRIu64 " MiB were new.",
                                made->name, repo, (int64_t)stored >> 20, made->data_bytes >> 20),
@@ -534,8 +537,9 @@ static void take(void *work)
     }
     /* Only the first round gives up on a machine that is off; later it may just be restarting. */
     if (backup->rounds == 0 && is_off(flows->pool, &vm.node)) {
-        (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT, "its machine %s is off; see ppn nodes",
-                       node_member_name(flows->pool, &vm.node, scratch));
+        (void)ppn_fail_with(&failure, PPN_ERROR_TIMEOUT, PPN_NEXT(LIST_NODES),
+                            "its machine %s is off; see {next}",
+                            node_member_name(flows->pool, &vm.node, scratch));
         wait_or_fail(backup, &failure);
         return;
     }

@@ -64,6 +64,7 @@ struct node_backup_outcome {
     const char *snapshot;              /* NULL after a failure */
     int64_t unix_ms;                   /* when the data was captured */
     const struct ppn_failure *failure; /* NULL: the backup is complete */
+    const struct ppn_failure *cause;   /* the same without the VM's name */
 };
 /* Sets the one listener for the end of each backup that this node ran. NULL removes it. */
 void node_backups_listen(struct node_backups *backups,

@@ -12,6 +12,7 @@
 #include "backup/restic/restic_pieces.h"
 #include "base/features.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "node/transfer/tunnel.h"
 #include "os/os_file.h"
 #include "vm/host/vm_host.h"
@@ -301,8 +302,9 @@ static enum ppn_error make_room(struct node_backup_sources *sources, const struc
         if (ppn_node_id_equal(&round->runner, &wanted->runner) || (rival && silent))
             end_round(round);
         else if (rival || ++count == NODE_BACKUP_ROUNDS_MAX)
-            return ppn_fail(failure, PPN_ERROR_BUSY, "%s is making a backup; see ppn tasks",
-                            node_member_name(pool, &round->runner, scratch));
+            return ppn_fail_with(failure, PPN_ERROR_BUSY, PPN_NEXT(LIST_TASKS),
+                                 "%s is making a backup; see {next}",
+                                 node_member_name(pool, &round->runner, scratch));
     }
     return PPN_OK;
 }

@@ -6,6 +6,7 @@
 
 #include "backup/backup_source.h"
 #include "base/features.h"
+#include "base/step.h"
 #include "node/api/rpc.h"
 #include "node/transfer/tunnel.h"
 #include "os/os_file.h"
@@ -44,9 +45,10 @@ static void give_up(const struct node_remote_job *remote, const char *what)
 {
     char scratch[PPN_FINGERPRINT_TEXT];
     struct ppn_failure failure;
-    (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT, "%s, which has the backups, %s; see ppn nodes",
-                   node_member_name(remote->config.flows->pool, &remote->call.member, scratch),
-                   what);
+    (void)ppn_fail_with(&failure, PPN_ERROR_TIMEOUT, PPN_NEXT(LIST_NODES),
+                        "%s, which has the backups, %s; see {next}",
+                        node_member_name(remote->config.flows->pool, &remote->call.member, scratch),
+                        what);
     fail(remote, &failure);
 }
 

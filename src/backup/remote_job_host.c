@@ -8,6 +8,7 @@
 #include "backup/backup_source.h"
 #include "backup/remote_job.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "node/transfer/tunnel.h"
 #include "os/os_file.h"
 
@@ -102,7 +103,8 @@ static void on_tunnel(void *context, int fd, const struct ppn_failure *failure)
     struct remote *remote = context;
     struct node_restic_request work = {&remote->repo, remote, on_done, NULL, fd};
     if (failure != NULL) {
-        (void)ppn_fail(&remote->failure, PPN_ERROR_CLOSED, "%s", failure->text);
+        (void)ppn_fail_with(&remote->failure, PPN_ERROR_CLOSED, failure->advice, "%s",
+                            failure->text);
         return;
     }
     remote->job =

@@ -28,6 +28,7 @@ static const struct ppn_field rows[] = {
      .words = vm_boot_verdict_sign_words},
     {EVENT(app, "app", BOOL)},
     {EVENT(note, "note", TEXT)},
+    {EVENT(advice, "advice", TEXT)},
 };
 static const struct ppn_fields fields = {rows, sizeof(rows) / sizeof(rows[0])};
 

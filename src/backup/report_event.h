@@ -41,6 +41,7 @@ struct report_event {
     enum vm_boot_verdict_sign sign;
     bool app; /* in place of the sign APP, which 0.3.0 cannot read */
     char note[PPN_PROTECTION_NOTE_MAX + 1];
+    struct ppn_packed_advice advice; /* of the note */
     bool own; /* this node wrote it; not stored */
 };
 

@@ -10,6 +10,7 @@
 #include "backup/restic.h"
 #include "backup/usb_client.h"
 #include "base/features.h"
+#include "base/step.h"
 #include "input/secret.h"
 #include "input/text.h"
 #include "node/pool/shared_settings.h"
@@ -70,8 +71,8 @@ static enum ppn_error find_only(const struct node_backups *backups, struct resti
             failure, PPN_ERROR_NOT_FOUND,
             "the pool knows no place for backups yet: name one, such as /media/usb/ppn");
     if (node_repository_next(backups, &cursor, &other))
-        return ppn_fail(failure, PPN_ERROR_INVALID,
-                        "the pool has several places for backups: name one; see ppn backups");
+        return ppn_fail_with(failure, PPN_ERROR_INVALID, PPN_NEXT(LIST_BACKUPS),
+                             "the pool has several places for backups: name one; see {next}");
     return PPN_OK;
 }
 
@@ -97,8 +98,9 @@ enum ppn_error node_repository_find(const struct node_backups *backups, const ch
     if (read_repository(backups, node_shared_get(backups->shared, name), repo) &&
         repo->repository[0] != '\0')
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the pool knows no place %s; see ppn backups",
-                    location.text[0] != '\0' ? location.text : text);
+    return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_BACKUPS),
+                         "the pool knows no place %s; see {next}",
+                         location.text[0] != '\0' ? location.text : text);
 }
 
 enum ppn_error node_repository_check_asker(const struct node_pool *pool,
@@ -107,9 +109,9 @@ enum ppn_error node_repository_check_asker(const struct node_pool *pool,
 {
     if (node_shared_trusted(pool, asker))
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                    "only your own machines with the right `operate` handle backups: run this on "
-                    "one of them; see ppn rights");
+    return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
+                         "only your own machines with the right `operate` handle backups: run this "
+                         "on one of them; see {next}");
 }
 
 static enum ppn_error check_member(const struct node_pool *pool,
@@ -122,17 +124,17 @@ static enum ppn_error check_member(const struct node_pool *pool,
     uint64_t needed =
         restic_repository_version(repo) > 1 ? PPN_FEATURE_BACKUP_REPOSITORIES : PPN_FEATURE_BACKUPS;
     if (!node_profile_by_id(pool, member, &profile))
-        return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
-                        "%s was not heard yet; try again when ppn nodes shows it alive", name);
+        return ppn_fail_with(failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(LIST_NODES),
+                             "%s was not heard yet; try again when {next} shows it alive", name);
     if (!ppn_node_id_equal(member, &pool->identity.id) && (profile.features & needed) == 0)
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                         "%s runs an older version of PPN, so it cannot %s: upgrade %s", name,
                         ppn_feature_text(needed), name);
     if (!node_shared_trusted(pool, member))
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                        "%s is rented or lacks the right `operate`, so it may not open backups; "
-                        "see ppn rights",
-                        name);
+        return ppn_fail_with(
+            failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
+            "%s is rented or lacks the right `operate`, so it may not open backups; see {next}",
+            name);
     return PPN_OK;
 }
 
@@ -176,8 +178,8 @@ enum ppn_error node_repository_runner(const struct node_pool *pool,
     *runner = pool->identity.id;
     if (repo->location.kind == RESTIC_FOLDER) {
         if (!node_member_by_name(pool, repo->location.host, &member))
-            return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
-                            "the pool has no machine %s; see ppn nodes", repo->location.host);
+            return ppn_fail_with(failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(LIST_NODES),
+                                 "the pool has no machine %s; see {next}", repo->location.host);
         *runner = member.id;
     } else if (wished != NULL && node_member_alive(pool, wished) &&
                node_repository_check_runner(pool, repo, wished, NULL) == PPN_OK) {
@@ -288,9 +290,10 @@ static void on_wrong_password(struct node_repository_change *change,
     struct ppn_failure own;
     change->create = false;
     if (change->given[0] == '\0' && !take_known_password(change)) {
-        (void)ppn_fail(&own, PPN_ERROR_EXISTS,
-                       "%s has a repository: give the password from its page with --password-file",
-                       change->repo.location.text);
+        (void)ppn_fail_with(
+            &own, PPN_ERROR_EXISTS, PPN_CAUSE(PASSWORD_NEEDED),
+            "%s has a repository: give the password from its page with --password-file",
+            change->repo.location.text);
         end_change(change, &own);
     } else if (change->given[0] != '\0' && !next_spelling(change)) {
         end_change(change, failure);
@@ -306,7 +309,7 @@ static void on_prepared(void *context, const struct node_restic_result *result,
     struct restic_repository *repo = &change->repo;
     struct ppn_failure own;
     change->job = NULL;
-    if (failure != NULL && strstr(failure->text, "wrong password") != NULL) {
+    if (failure != NULL && failure->advice.cause == PPN_CAUSE_PASSWORD_WRONG) {
         on_wrong_password(change, failure);
         return;
     }
@@ -379,7 +382,7 @@ static enum ppn_error settle_keys(struct restic_repository *repo,
     if (given[0] != '\0' && strncmp(repo->location.text, "s3:https:", strlen("s3:https:")) != 0)
         return ppn_fail(failure, PPN_ERROR_INVALID, "only s3:https:// takes a certificate");
     if (given[0] != '\0' && input_certificate(input_string(given), repo->ca, &cause) != PPN_OK)
-        return ppn_fail(failure, PPN_ERROR_INVALID, "\"ca\" %.200s", cause.text);
+        return ppn_fail_with(failure, PPN_ERROR_INVALID, cause.advice, "\"ca\" %.200s", cause.text);
     if (known != NULL && given[0] == '\0')
         memcpy(repo->ca, known->ca, sizeof(repo->ca));
     if (known != NULL && repo->s3_key_id[0] == '\0' && repo->s3_secret[0] == '\0') {
@@ -438,9 +441,9 @@ enum ppn_error node_repository_add(struct node_backups *backups,
     bool stored = read_repository(backups, node_shared_get(backups->shared, name), &known);
     bool ready = stored && known.repository[0] != '\0';
     if (!ready && count_repositories(backups) >= NODE_REPOSITORIES_MAX)
-        return ppn_fail(failure, PPN_ERROR_FULL,
-                        "the pool has %d places: forget one with ppn backups --forget",
-                        NODE_REPOSITORIES_MAX);
+        return ppn_fail_with(failure, PPN_ERROR_FULL, PPN_NEXT(FORGET_PLACE),
+                             "the pool has %d places: forget one with {next}",
+                             NODE_REPOSITORIES_MAX);
     struct node_repository_change *change = new_change(backups, repo, done, context, failure);
     if (change == NULL)
         return failure->code;

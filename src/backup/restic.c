@@ -92,8 +92,8 @@ static enum ppn_error read_manifest(const json_t *object, struct vm_manifest *ma
     struct ppn_failure cause;
     memset(manifest, 0, sizeof(*manifest));
     if (vm_config_from_json(json_object_get(object, "config"), &manifest->config, &cause) != PPN_OK)
-        return ppn_fail(failure, PPN_ERROR_CORRUPT, "the manifest of the backup is damaged: %.160s",
-                        cause.text);
+        return ppn_fail_with(failure, PPN_ERROR_CORRUPT, cause.advice,
+                             "the manifest of the backup is damaged: %.160s", cause.text);
     json_int_t disk_bytes = json_integer_value(json_object_get(object, "disk_bytes"));
     if (disk_bytes <= 0)
         return ppn_fail(failure, PPN_ERROR_CORRUPT, "the manifest of the backup has no disk");

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/step.h"
 #include "os/os_file.h"
 
 static const struct ppn_failure no_memory = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
@@ -59,8 +60,9 @@ static void on_listed(void *context, const struct node_restic_result *result,
     for (size_t i = 0; failure == NULL && i < result->count; i++)
         if (result->snapshots[i].complete && strcmp(result->snapshots[i].id, fetch->backup) == 0)
             found = &result->snapshots[i];
-    (void)ppn_fail(&missing, PPN_ERROR_NOT_FOUND, "%s has no backup %.8s; see ppn backups",
-                   fetch->repo.location.text, fetch->backup);
+    (void)ppn_fail_with(&missing, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_BACKUPS),
+                        "%s has no backup %.8s; see {next}", fetch->repo.location.text,
+                        fetch->backup);
     if (found == NULL)
         fetch->done(fetch->context, failure != NULL ? failure : &missing);
     else if (!ppn_request_id_equal(&found->vm, &fetch->vm))

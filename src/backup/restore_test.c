@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "clone/clone_key.h"
 #include "clone/clone_order.h"
@@ -123,11 +124,13 @@ static void fail(void *work, const struct ppn_failure *cause)
     }
     test->event.kind = REPORT_TEST_INCONCLUSIVE;
     report_note(test->event.note, "no proof was possible: %s", cause->text);
+    test->event.advice = ppn_advice_pack(cause->advice);
     if (cause->code == PPN_ERROR_CANCELLED || cause->code == PPN_ERROR_BUSY ||
         cause->code == PPN_ERROR_NOT_FOUND)
         test->event.repo[0] = '\0';
-    (void)ppn_fail(&test->failure, cause->code, "the backup of %s was not tried: %s",
-                   node_task_subject(test->task), cause->text);
+    (void)ppn_fail_with(&test->failure, cause->code, cause->advice,
+                        "the backup of %s was not tried: %s", node_task_subject(test->task),
+                        cause->text);
     remove_guest(test);
 }
 
@@ -209,14 +212,16 @@ static enum ppn_error make_arrival(struct test *test, const struct vm_manifest *
     if (node_vm_by_id(flows->directory, &test->event.vm, &vm) != PPN_OK)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM is gone");
     if (vm.info.config.demand.encrypted && !manifest->config.demand.encrypted)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "it is from before the VM was encrypted, and would lie on this machine in "
-                        "clear; make a new one with ppn backup");
+        return ppn_fail_with(
+            failure, PPN_ERROR_CONFLICT, PPN_NEXT(BACKUP, vm.info.config.name),
+            "it is from before the VM was encrypted, and would lie on this machine in "
+            "clear; make a new one with {next}");
     if ((vm.info.config.demand.sealed || ppn_config_sealed(&manifest->config)) &&
         memcmp(vm.info.config.lock.key_id, manifest->config.lock.key_id, PPN_KEY_ID_SIZE) != 0)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "it has another key than the sealed VM, so it is older than that key, or "
-                        "somebody has replaced it; make a new one with ppn backup");
+        return ppn_fail_with(
+            failure, PPN_ERROR_CONFLICT, PPN_NEXT(BACKUP, vm.info.config.name),
+            "it has another key than the sealed VM, so it is older than that key, or "
+            "somebody has replaced it; make a new one with {next}");
     order = (struct node_clone_order){.manifest = *manifest,
                                       .assignment.owner = flows->pool->identity.id};
     (void)ppn_text_copy(order.repo, sizeof(order.repo), test->repo.location.text);
@@ -268,9 +273,7 @@ static void on_described(void *context, const struct node_restic_result *result,
 static void on_listed(void *context, const struct node_restic_result *result,
                       const struct ppn_failure *failure)
 {
-    static const struct ppn_failure none = {
-        .code = PPN_ERROR_NO_CANDIDATE,
-        .text = "the place has no backup of this VM; make one with ppn backup"};
+
     struct test *test = context;
     struct node_restic_request request = {&test->repo, test, on_described, NULL, 0};
     const struct restic_snapshot *newest = NULL;
@@ -283,7 +286,11 @@ static void on_listed(void *context, const struct node_restic_result *result,
             newest = snapshot;
     }
     if (newest == NULL) {
-        fail(test, failure != NULL ? failure : &none);
+        fail(test, failure != NULL
+                       ? failure
+                       : PPN_ADVISED(PPN_ERROR_NO_CANDIDATE,
+                                     PPN_NEXT(BACKUP, node_task_subject(test->task)),
+                                     "the place has no backup of this VM; make one with {next}"));
         return;
     }
     memcpy(test->snapshot, newest->id, sizeof(test->snapshot));
@@ -395,16 +402,21 @@ static struct backup_machine judge(const struct node_flows *flows,
                                    const char **way_out)
 {
     struct placement_verdict verdict;
-    char why[PPN_REASON_MAX + 1] = "no member would release the key to it; see ppn encryption";
+    struct ppn_failure why;
     bool fits = placement_fit(node, request, &verdict) == PLACEMENT_FITS;
     if (!fits)
-        placement_verdict_text(node, request, &verdict, why, sizeof(why));
+        placement_refuse(node, request, &verdict, &why);
+    else
+        (void)ppn_fail_with(&why, PPN_ERROR_REFUSED, PPN_NEXT(SHOW_ENCRYPTION),
+                            "no member would release the key to it; see {next}");
     if (**way_out == '\0')
         *way_out = placement_way_out(&verdict);
     if (!fits || !gets_key(flows, &node->id, vm)) {
         size_t size = strlen(reasons->text);
+        if (size == 0)
+            reasons->advice = why.advice;
         (void)snprintf(reasons->text + size, sizeof(reasons->text) - size,
-                       "%s%s cannot boot it: %s", size > 0 ? "; " : "", node->name, why);
+                       "%s%s cannot boot it: %s", size > 0 ? "; " : "", node->name, why.text);
         return (struct backup_machine){0};
     }
     return (struct backup_machine){.id = node->id,
@@ -441,8 +453,9 @@ enum ppn_error node_restore_test_choose(const struct node_backups *backups,
             node_repository_check_runner(flows->pool, repo, &nodes[i].id, NULL) == PPN_OK;
     }
     if (reasons.text[0] != '\0')
-        (void)ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%.*s%s",
-                       (int)(PPN_FAILURE_TEXT_MAX - 1 - strlen(way_out)), reasons.text, way_out);
+        (void)ppn_fail_with(failure, PPN_ERROR_NO_CANDIDATE, reasons.advice, "%.*s%s",
+                            (int)(PPN_FAILURE_TEXT_MAX - 1 - strlen(way_out)), reasons.text,
+                            way_out);
     size_t best = machines != NULL ? backup_choose_tester(machines, count, urge) : count;
     if (best < count)
         *tester = machines[best].id;

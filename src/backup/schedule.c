@@ -85,14 +85,7 @@ static void report(struct node_schedule *schedule, struct report_event event)
     node_own_vms_described(schedule->flows->own_vms, false);
 }
 
-/* Strips the VM's name from the message, since the cause may be shown for other VMs too. */
-static const char *cause_of(const struct ppn_failure *failure)
-{
-    static const char start[] = " failed: ";
-    const char *found = strstr(failure->text, start);
-    return found != NULL ? found + strlen(start) : failure->text;
-}
-
+/* The failure lacks the VM's name, since it may be shown for other VMs too. */
 static void backup_failed(struct node_schedule *schedule, const struct ppn_request_id *vm,
                           const struct ppn_failure *failure)
 {
@@ -103,7 +96,8 @@ static void backup_failed(struct node_schedule *schedule, const struct ppn_reque
         return;
     schedule->full |= error == PPN_ERROR_NO_SPACE;
     memcpy(event.repo, schedule->key, sizeof(event.repo));
-    report_note(event.note, "%s", cause_of(failure));
+    report_note(event.note, "%s", failure->text);
+    event.advice = ppn_advice_pack(failure->advice);
     report(schedule, event);
     if (error != PPN_ERROR_UNREACHABLE && error != PPN_ERROR_UNAUTHORIZED)
         return;
@@ -124,7 +118,7 @@ static void on_backup(void *context, const struct node_backup_outcome *outcome)
     look_soon(schedule);
     if (outcome->failure != NULL) {
         if (scheduled)
-            backup_failed(schedule, &outcome->vm, outcome->failure);
+            backup_failed(schedule, &outcome->vm, outcome->cause);
         return;
     }
     event.data_ms = outcome->unix_ms;
@@ -324,6 +318,7 @@ static void test_restores(struct node_schedule *schedule, struct backup_clock no
         struct report_event event = {.vm = search.vm.info.id, .kind = REPORT_TEST_INCONCLUSIVE};
         memcpy(event.repo, schedule->key, sizeof(event.repo));
         report_note(event.note, "%s", search.failure.text);
+        event.advice = ppn_advice_pack(search.failure.advice);
         on_test_ended(schedule, &event);
     } else if (search.found && !schedule_disks_search(schedule)) {
         node_restore_test_describe(&search.vm.info, &schedule->repo, &request);

@@ -46,6 +46,7 @@ enum { SCHEDULE_NOTICE_TEXT = 240 };
 struct schedule_notice {
     int64_t asked_ms; /* higher for a later change */
     char text[SCHEDULE_NOTICE_TEXT], fix[SCHEDULE_NOTICE_TEXT];
+    struct ppn_advice advice; /* of the fix */
 };
 /* Describes a delayed change that will delete backups of this VM, or with NULL of all VMs. Returns
  * false if there is none. `schedule` may be NULL. */

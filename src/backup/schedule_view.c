@@ -5,6 +5,7 @@
 
 #include "backup/schedule.h"
 #include "backup/schedule_state.h"
+#include "base/advice_json.h"
 #include "node/membership/time.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
@@ -67,9 +68,11 @@ static int64_t change_due_ms(const struct node_schedule *schedule, const struct 
 /* ---- one VM ---- */
 
 static void explain_overdue(const struct node_schedule *schedule, const struct ppn_node_id *node,
-                            char note[static PPN_PROTECTION_NOTE_MAX + 1])
+                            struct ppn_protection_status *status)
 {
     const struct node_pool *pool = schedule->flows->pool;
+    struct ppn_advice tasks = PPN_NEXT(LIST_TASKS);
+    char *note = status->backup_note;
     struct ppn_node_id runner;
     char scratch[PPN_FINGERPRINT_TEXT];
     if (!schedule_runner(schedule, &runner))
@@ -78,9 +81,12 @@ static void explain_overdue(const struct node_schedule *schedule, const struct p
         report_note(note, "overdue: its machine %s is off", node_member_name(pool, node, scratch));
     /* A pool that was off is about to catch up, and that is no fault. */
     else if (ppn_due(ppn_after(pool->started, ppn_seconds(schedule->setting.plan.every_s / 4)),
-                     os_now(pool->loop)))
-        report_note(note, "overdue: %s has not made it yet; see ppn tasks",
-                    node_member_name(pool, &runner, scratch));
+                     os_now(pool->loop))) {
+        ppn_advise(note, sizeof(status->backup_note), &tasks,
+                   "overdue: %s has not made it yet; see {next}",
+                   node_member_name(pool, &runner, scratch));
+        status->backup_advice = ppn_advice_pack(tasks);
+    }
 }
 
 static void explain_backup(const struct node_schedule *schedule, const struct ppn_node_id *node,
@@ -89,17 +95,19 @@ static void explain_backup(const struct node_schedule *schedule, const struct pp
     const struct report_event *made = schedule_disks_find(schedule, &info->id, REPORT_MADE);
     const struct report_event *failed = schedule_disks_find(schedule, &info->id, REPORT_FAILED);
     const struct report_event *away = schedule_disks_find(schedule, NULL, REPORT_FAILED);
-    char *note = info->status.protection.backup_note;
+    struct ppn_protection_status *status = &info->status.protection;
     int64_t since_ms = made->at_ms != 0 ? made->at_ms : info->status.created_unix_ms;
     if (since_ms < schedule->setting.since_ms || since_ms > BACKUP_TIME_MAX_MS)
         since_ms = schedule->setting.since_ms;
     if (away->order > failed->order && away->order > schedule_disks_last_made(schedule))
         failed = away;
-    if (failed->order > made->order)
-        report_note(note, "%s", failed->note);
-    else if (node_settled(schedule->flows->pool) &&
-             backup_overdue(&schedule->setting.plan, schedule_clock(schedule), since_ms))
-        explain_overdue(schedule, node, note);
+    if (failed->order > made->order) {
+        report_note(status->backup_note, "%s", failed->note);
+        status->backup_advice = failed->advice;
+    } else if (node_settled(schedule->flows->pool) &&
+               backup_overdue(&schedule->setting.plan, schedule_clock(schedule), since_ms)) {
+        explain_overdue(schedule, node, status);
+    }
 }
 
 static void describe(const struct node_schedule *schedule, const struct ppn_node_id *node,
@@ -119,7 +127,7 @@ static void describe(const struct node_schedule *schedule, const struct ppn_node
                          schedule->disks.count > 1 ? schedule->key : NULL);
     const struct report_event *verdict = schedule_verdict(schedule, &info->id, NULL);
     status->backup_unix_ms = made->data_ms;
-    status->backup_node[0] = status->backup_note[0] = '\0';
+    status->backup_node[0] = status->backup_note[0] = status->backup_advice.text[0] = '\0';
     for (uint32_t i = 0; i < schedule->folder_count; i++)
         if (strcmp(schedule->folders[i].key, made->repo) == 0 &&
             node_member_now(pool, &schedule->folders[i].node, &member))
@@ -132,6 +140,7 @@ static void describe(const struct node_schedule *schedule, const struct ppn_node
         schedule->setting.plan.restore_test_s != 0)
         verdict = later(verdict, untried);
     report_note(status->restore_test_note, "%s", verdict->note);
+    status->restore_test_advice = verdict->advice;
     if (covered)
         explain_backup(schedule, node, info);
     if (covered && schedule->second->on && status->backup_note[0] == '\0')
@@ -170,18 +179,21 @@ static bool add_vm(void *context, const struct node_vm *vm)
         second->on ? schedule_disks_find(second, &vm->info.id, REPORT_MADE)->data_ms : 0;
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(&vm->info.id, id);
-    if (vm->info.status.state != PPN_VM_TRASHED)
-        (void)json_array_append_new(
-            view->vms,
-            json_pack("{s:s, s:s, s:b, s:I, s:s, s:I, s:I, s:s, s:s, s:I, s:I}", "id", id, "name",
-                      vm->info.config.name, "no_backup", vm->info.config.protection.no_backup,
-                      "backup_unix_ms", (json_int_t)status->backup_unix_ms, "backup_note",
-                      status->backup_note, "proof_unix_ms",
-                      (json_int_t)status->restore_test_unix_ms, "proof_boot_s",
-                      (json_int_t)status->restore_test_boot_s, "proof_sign", sign, "proof_note",
-                      status->restore_test_note, "thinning_unix_ms",
-                      (json_int_t)change_due_ms(view->schedule, &vm->info), "second_backup_unix_ms",
-                      (json_int_t)second_ms));
+    if (vm->info.status.state == PPN_VM_TRASHED)
+        return true;
+    struct ppn_advice backup = ppn_advice_unpack(&status->backup_advice);
+    struct ppn_advice proof = ppn_advice_unpack(&status->restore_test_advice);
+    json_t *row =
+        json_pack("{s:s, s:s, s:b, s:I, s:s, s:I, s:I, s:s, s:s, s:I, s:I}", "id", id, "name",
+                  vm->info.config.name, "no_backup", vm->info.config.protection.no_backup,
+                  "backup_unix_ms", (json_int_t)status->backup_unix_ms, "backup_note",
+                  status->backup_note, "proof_unix_ms", (json_int_t)status->restore_test_unix_ms,
+                  "proof_boot_s", (json_int_t)status->restore_test_boot_s, "proof_sign", sign,
+                  "proof_note", status->restore_test_note, "thinning_unix_ms",
+                  (json_int_t)change_due_ms(view->schedule, &vm->info), "second_backup_unix_ms",
+                  (json_int_t)second_ms);
+    (void)ppn_advice_set(row, "backup_note_advice", &backup);
+    (void)json_array_append_new(view->vms, ppn_advice_set(row, "proof_note_advice", &proof));
     return true;
 }
 
@@ -302,8 +314,8 @@ bool node_schedule_notice(const struct node_schedule *schedule, const struct ppn
                        "old backups of %s will be deleted from %s on: it is in the schedule again, "
                        "which keeps %s",
                        vm->config.name, day, now);
-        (void)snprintf(notice->fix, sizeof(notice->fix), "leave it out again: ppn backup %s --off",
-                       vm->config.name);
+        notice->advice = PPN_NEXT(BACKUP_OFF, vm->config.name);
+        ppn_advise(notice->fix, sizeof(notice->fix), &notice->advice, "leave it out again: {next}");
         return true;
     }
     backup_keep_text(&waiting->keep, then);
@@ -313,8 +325,9 @@ bool node_schedule_notice(const struct node_schedule *schedule, const struct ppn
         notice->text, sizeof(notice->text),
         "old backups will be deleted from %s on: %s asked to back up every %s and keep only %s",
         day, waiting->by, every, then);
-    (void)snprintf(notice->fix, sizeof(notice->fix),
-                   "cancel it in the page, under Backups, or with: ppn backup --keep %s", now);
+    notice->advice = PPN_NEXT(KEEP_BACKUPS, now);
+    ppn_advise(notice->fix, sizeof(notice->fix), &notice->advice,
+               "cancel it in the page, under Backups, or with: {next}");
     return true;
 }
 

@@ -74,9 +74,9 @@ static size_t on_read(void *context, struct ppn_slice bytes)
 static void explain(const struct node_usb *usb, enum ppn_error error, struct ppn_failure *failure)
 {
     bool absent = error == PPN_ERROR_NOT_FOUND || error == PPN_ERROR_REFUSED;
-    (void)ppn_fail(failure, absent ? PPN_ERROR_UNSUPPORTED : PPN_ERROR_IO,
-                   "ppn-usb does not answer on %s: see sudo systemctl status ppn-usb.socket there",
-                   usb->pool->name);
+    (void)ppn_fail_with(failure, absent ? PPN_ERROR_UNSUPPORTED : PPN_ERROR_IO,
+                        PPN_NEXT(USB_STATUS, usb->pool->name),
+                        "ppn-usb does not answer on %s: see {next} there", usb->pool->name);
 }
 
 static void on_close(void *context, enum ppn_error reason, const char *text)

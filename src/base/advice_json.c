@@ -30,6 +30,14 @@ json_t *ppn_advice_add(json_t *object, const struct ppn_advice *advice)
     return object;
 }
 
+json_t *ppn_advice_set(json_t *object, const char *key, const struct ppn_advice *advice)
+{
+    json_auto_t *fields = ppn_advice_add(json_object(), advice);
+    if (json_object_size(fields) > 0)
+        (void)json_object_set(object, key, fields);
+    return object;
+}
+
 static struct ppn_step read_step(const json_t *json)
 {
     enum ppn_action action = ppn_action_parse(json_string_value(json_object_get(json, "action")));

@@ -13,6 +13,9 @@
  * a client word an action that it does not know. */
 json_t *ppn_advice_add(json_t *object, const struct ppn_advice *advice);
 
+/* The same as an object of its own under `key`, such as "reason_advice", unless there is no advice. */
+json_t *ppn_advice_set(json_t *object, const char *key, const struct ppn_advice *advice);
+
 /* Reads these fields. What is missing, malformed or unknown here is left as zeros. */
 struct ppn_advice ppn_advice_read(const json_t *object);
 

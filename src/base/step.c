@@ -193,6 +193,17 @@ void ppn_advise(char *text, size_t capacity, const struct ppn_advice *advice, co
     va_end(arguments);
 }
 
+const struct ppn_failure *ppn_advised(struct ppn_failure *failure, enum ppn_error code,
+                                      struct ppn_advice advice, const char *format, ...)
+{
+    *failure = (struct ppn_failure){.code = code, .advice = advice};
+    va_list arguments;
+    va_start(arguments, format);
+    ppn_vadvise(failure->text, sizeof(failure->text), &advice, format, arguments);
+    va_end(arguments);
+    return failure;
+}
+
 enum ppn_error ppn_fail_with(struct ppn_failure *failure, enum ppn_error code,
                              struct ppn_advice advice, const char *format, ...)
 {

@@ -79,6 +79,12 @@ void ppn_advise(char *text, size_t capacity, const struct ppn_advice *advice, co
 void ppn_vadvise(char *text, size_t capacity, const struct ppn_advice *advice, const char *format,
                  va_list arguments) __attribute__((format(printf, 4, 0)));
 
+/* A pointer to a failure with advice, for an argument. It lasts to the end of the caller's block. */
+#define PPN_ADVISED(code, ...) ppn_advised(&(struct ppn_failure){0}, code, __VA_ARGS__)
+const struct ppn_failure *ppn_advised(struct ppn_failure *failure, enum ppn_error code,
+                                      struct ppn_advice advice, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+
 /* ppn_fail with advice. To add to another failure's text, pass on its advice too. */
 enum ppn_error ppn_fail_with(struct ppn_failure *failure, enum ppn_error code,
                              struct ppn_advice advice, const char *format, ...)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 
 #define CONFIG(member, key, type) PPN_FIELD(struct ppn_vm_config, member, key, type)
 #define STATUS(member, key, type) PPN_FIELD(struct ppn_vm_status, member, key, type)
@@ -172,7 +173,6 @@ static const struct ppn_field status_rows[] = {
     {STATUS(last_update.note, "update_note", TEXT), .flags = RARE | SHOWN | EMPTY, .tag = 26},
     {STATUS(reason_advice, "reason_advice", TEXT), .flags = RARE | ADVICE, .tag = 31},
     {STATUS(protection.replica_advice, "copy_note_advice", TEXT), .flags = ADVICE, .tag = 32},
-    {STATUS(protection.voter_advice, "keeper_note_advice", TEXT), .flags = ADVICE, .tag = 33},
     {STATUS(protection.backup_advice, "backup_note_advice", TEXT), .flags = ADVICE, .tag = 34},
     {STATUS(protection.restore_test_advice, "proof_note_advice", TEXT), .flags = ADVICE, .tag = 35},
     {STATUS(last_update.advice, "update_note_advice", TEXT), .flags = RARE | ADVICE, .tag = 36},
@@ -269,10 +269,9 @@ enum ppn_error ppn_vm_config_change(struct ppn_vm_config *config,
             continue;
         /* Only `ppn change` resolves the name to a hash. Without one the image is never found. */
         if (cd->name[0] != '\0' && ppn_hash_is_zero(&cd->hash))
-            return ppn_fail(failure, PPN_ERROR_INVALID,
-                            "a clone, an import or a restore takes no other CD; insert it "
-                            "afterwards with ppn change VM --iso %s",
-                            cd->name);
+            return ppn_fail_with(failure, PPN_ERROR_INVALID, PPN_NEXT(INSERT_CD, NULL, cd->name),
+                                 "a clone, an import or a restore takes no other CD; insert it "
+                                 "afterwards with {next}");
         next.demand.cds[drive] = *cd;
     }
     if (next.demand.lan && !next.demand.private_only)

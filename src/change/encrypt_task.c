@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/advice_json.h"
+#include "base/step.h"
 #include "node/pool/flows.h"
 #include "replica/replicas.h"
 #include "vm/host/vm_conversion.h"
@@ -53,46 +55,56 @@ static bool had_key(const struct work *work)
 
 /* ---- the final message ---- */
 
-static void add(json_t *list, json_t *text)
+/* The places that may still have the VM's data, and the advice for each. */
+struct remains {
+    json_t *texts, *advice;
+};
+
+__attribute__((format(printf, 3, 4))) static void add(struct remains list, struct ppn_advice advice,
+                                                      const char *format, ...)
 {
-    (void)json_array_append_new(list, text);
+    char text[2 * PPN_FAILURE_TEXT_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    ppn_vadvise(text, sizeof(text), &advice, format, arguments);
+    va_end(arguments);
+    (void)json_array_append_new(list.texts, json_string(text));
+    (void)json_array_append_new(list.advice, ppn_advice_add(json_object(), &advice));
 }
 
-static json_t *list_remains(const struct work *work)
+static struct remains list_remains(const struct work *work)
 {
     const char *vm = node_task_subject(work->task),
                *node = node_task_state_text(work->task, "node");
     const char *holder = node_task_state_text(work->task, "holder"),
                *image = node_task_state_text(work->task, "image");
-    json_t *list = json_array();
-    add(list,
-        json_sprintf("Freed blocks on %s: those of files that were deleted earlier, and on an "
-                     "SSD or a copy-on-write file system also those that were overwritten now. "
-                     "Run there: sudo fstrim --all",
-                     node));
+    struct remains list = {json_array(), json_array()};
+    add(list, PPN_NEXT(TRIM, node),
+        "Freed blocks on %s: those of files that were deleted earlier, and on an SSD or a "
+        "copy-on-write file system also those that were overwritten now. Run there: {next}",
+        node);
     if (!work->wiped)
-        add(list,
-            json_string("Some old files, which could only be deleted: they have a second name, "
-                        "were in use, or could not be overwritten."));
+        add(list, PPN_CAUSE(NONE),
+            "Some old files, which could only be deleted: they have a second name, "
+            "were in use, or could not be overwritten.");
     if (holder[0] != '\0')
-        add(list, json_sprintf("Its copy on %s, until that is replaced, and then the freed blocks "
-                               "there. See: ppn show %s",
-                               holder, vm));
+        add(list, PPN_NEXT(SHOW_VM, vm),
+            "Its copy on %s, until that is replaced, and then the freed blocks there. See: {next}",
+            holder);
     if (image[0] != '\0')
-        add(list,
-            json_sprintf("Its image %s, which it needs no more. If you made that from a disk of "
-                         "your own, see: ppn image rm",
-                         image));
-    add(list,
-        json_string("Machines that had it or its copy before, with their trash (ppn trash)."));
-    add(list, json_string("Earlier backups, exports and clones."));
+        add(list, PPN_NEXT(REMOVE_IMAGE, image),
+            "Its image %s, which it needs no more. If you made that from a disk of your own, see: "
+            "{next}",
+            image);
+    add(list, PPN_NEXT(LIST_TRASH),
+        "Machines that had it or its copy before, with their trash ({next}).");
+    add(list, PPN_CAUSE(NONE), "Earlier backups, exports and clones.");
     if (!had_key(work))
-        add(list,
-            json_string(
-                "The user-data, password hash and SSH keys of its `ppn run`, in the stores of "
-                "the node where that was typed and of its first node."));
+        add(list, PPN_CAUSE(NONE),
+            "The user-data, password hash and SSH keys of its `ppn run`, in the stores of "
+            "the node where that was typed and of its first node.");
     if (!had_key(work))
-        add(list, json_string("Swap that was not encrypted while it ran."));
+        add(list, PPN_CAUSE(NONE), "Swap that was not encrypted while it ran.");
     return list;
 }
 
@@ -121,7 +133,8 @@ static void succeed(void *context)
 {
     const struct work *work = context;
     const char *outcome = had_key(work) ? "has a new key" : "is encrypted";
-    json_t *remains = list_remains(work);
+    struct remains list = list_remains(work);
+    json_t *remains = list.texts;
     json_t *message =
         json_sprintf("%s %s%s. Its old data may remain %s here:", node_task_subject(work->task),
                      state_flag(work, "sealed") ? "is sealed" : outcome, guest_text(work),
@@ -135,7 +148,8 @@ static void succeed(void *context)
         message = longer;
     }
     node_task_end(work->task, NULL,
-                  json_pack("{s:o, s:o}", "message", message, "remains", remains));
+                  json_pack("{s:o, s:o, s:o}", "message", message, "remains", remains,
+                            "remains_advice", list.advice));
 }
 
 /* ---- the steps ---- */
@@ -195,9 +209,9 @@ static void on_done(void *context, bool wiped, const struct ppn_failure *failure
     work->conversion = NULL;
     work->wiped = wiped;
     if (failure != NULL) {
-        (void)ppn_fail(&told, failure->code, "%s stays as it was, %s: %s",
-                       node_task_subject(work->task),
-                       had_key(work) ? "with its old key" : "not encrypted", failure->text);
+        (void)ppn_fail_with(&told, failure->code, failure->advice, "%s stays as it was, %s: %s",
+                            node_task_subject(work->task),
+                            had_key(work) ? "with its old key" : "not encrypted", failure->text);
         let_run(work);
         node_task_end(work->task, &told, NULL);
     } else if (record != NULL && record->want_running &&

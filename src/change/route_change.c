@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/rights.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "node/api/action.h"
 #include "node/images/vm_files.h"
@@ -134,35 +135,34 @@ static enum ppn_error check_place(const struct node_pool *pool, const struct ppn
     const struct ppn_demand *old = &info->config.demand;
     struct node_member member;
     if (next->private_only && !old->private_only && (node_rights(pool) & PPN_RIGHT_RENTED) != 0)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "it is on %s, which is rented; first move it: ppn move %s", pool->name,
-                        info->config.name);
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(MOVE_AWAY, info->config.name),
+                             "it is on %s, which is rented; first move it: {next}", pool->name);
     if (next->isolation_min > old->isolation_min && next->isolation_min > info->status.isolation)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "it has the isolation %s on %s, which is less than %s; first move it: ppn "
-                        "move %s",
-                        ppn_isolation_name(info->status.isolation), pool->name,
-                        ppn_isolation_name(next->isolation_min), info->config.name);
+        return ppn_fail_with(
+            failure, PPN_ERROR_CONFLICT, PPN_NEXT(MOVE_AWAY, info->config.name),
+            "it has the isolation %s on %s, which is less than %s; first move it: {next}",
+            ppn_isolation_name(info->status.isolation), pool->name,
+            ppn_isolation_name(next->isolation_min));
     if (next->node[0] != '\0' && strcmp(next->node, old->node) != 0 &&
         !node_member_by_name(pool, next->node, &member))
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "there is no node %s; see ppn nodes",
-                        next->node);
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_NODES),
+                             "there is no node %s; see {next}", next->node);
     return PPN_OK;
 }
 
 static enum ppn_error check_room(const struct node_flows *flows, const struct ppn_vm_info *info,
                                  const struct ppn_demand *next, struct ppn_failure *failure)
 {
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     if (next->memory_bytes < VM_MEMORY_MIN || next->memory_bytes > VM_MEMORY_MAX ||
         next->vcpus > VM_VCPUS_MAX || next->disk_bytes > VM_DISK_MAX)
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "a VM has from %" PRIu64 " MiB to %" PRIu64 " TiB of memory, at most %d "
                         "CPUs, and a disk of at most %" PRIu64 " TiB",
                         VM_MEMORY_MIN >> 20, VM_MEMORY_MAX >> 40, VM_VCPUS_MAX, VM_DISK_MAX >> 40);
-    if (!node_spawn_target_may_resize(flows->spawn_target, info, next, why))
-        return ppn_fail(failure, PPN_ERROR_REFUSED, "%s has no room for that: %s",
-                        flows->pool->name, why);
+    if (!node_spawn_target_may_resize(flows->spawn_target, info, next, &why))
+        return ppn_fail_with(failure, PPN_ERROR_REFUSED, why.advice, "%s has no room for that: %s",
+                             flows->pool->name, why.text);
     return PPN_OK;
 }
 
@@ -214,9 +214,9 @@ static void look_at_disk(void *context)
     }
     api_request_watch(waiting->request, &(struct api_watch){.context = NULL});
     if (error == PPN_ERROR_IO)
-        api_reply_error(waiting->request, error,
-                        "VM %s is changed, but its disk grows only at its next start: %s",
-                        waiting->vm.info.config.name, failure.text);
+        api_reply_with(waiting->request, error, failure.advice,
+                       "VM %s is changed, but its disk grows only at its next start: %s",
+                       waiting->vm.info.config.name, failure.text);
     else
         node_serve_outcome(flows, waiting->request, &waiting->vm, PPN_OK, NULL);
     end_waiting(waiting, NULL);
@@ -257,8 +257,8 @@ static void store(const struct node_call *call)
         check_place(flows->pool, info, &next.demand, &failure) != PPN_OK ||
         check_room(flows, info, &next.demand, &failure) != PPN_OK ||
         check_naming(call, &next, &ownership, &failure) != PPN_OK) {
-        api_reply_error(call->request, failure.code, "VM %s stays as it is: %s", info->config.name,
-                        failure.text);
+        api_reply_with(call->request, failure.code, failure.advice, "VM %s stays as it is: %s",
+                       info->config.name, failure.text);
         return;
     }
     /* A new signer raises the revision, because the asked node waits until it lists that one. */
@@ -294,8 +294,8 @@ static void on_loaded(void *context, const struct ppn_failure *cause)
     if (cause != NULL)
         api_reply_failure(call->request, cause);
     else if (node_files_lacking(call->flows->images, &loading->arguments.change.to.demand))
-        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
-                        "no node has that ISO any more; see ppn image ls");
+        api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_IMAGES),
+                       "no node has that ISO any more; see {next}");
     else if (!vm_host_find(node_own_vms_host(call->flows->own_vms), &id, &call->vm.info))
         api_reply_error(call->request, PPN_ERROR_CONFLICT, "the VM has moved meanwhile; try again");
     else if (node_tasks_check_free(call->flows->tasks, &id, &failure) != PPN_OK)

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/step.h"
 #include "change/encrypt_task.h"
 #include "encryption/keys/keys.h"
 #include "node/api/action.h"
@@ -20,12 +21,12 @@ static enum ppn_error fail_unsealed(const struct node_call *call, struct ppn_fai
     struct node_member member;
     for (uint32_t cursor = 0; node_member_next(call->flows->pool, &cursor, &member);) {
         if (node_keys_sealed(call->flows->keys, &member.id))
-            return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                            "that machine is not sealed. First run: ppn move %s %s",
-                            call->vm.info.config.name, member.name);
+            return ppn_fail_with(failure, PPN_ERROR_CONFLICT,
+                                 PPN_NEXT(MOVE, call->vm.info.config.name, member.name),
+                                 "that machine is not sealed. First run: {next}");
     }
-    return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                    "that machine is not sealed, and no sealed one runs; ppn sealing says why");
+    return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(SHOW_SEALING),
+                         "that machine is not sealed, and no sealed one runs; {next} says why");
 }
 
 /* Returns false if it answered the request with an error. */
@@ -47,8 +48,9 @@ static bool check(const struct node_call *call, const struct arguments *wish,
                                                      &info->id, plan, &failure);
     if (error == PPN_OK)
         return true;
-    api_reply_error(call->request, failure.code, "VM %s cannot be %s on %s: %s", info->config.name,
-                    wish->sealed ? "sealed" : "encrypted", call->flows->pool->name, failure.text);
+    api_reply_with(call->request, failure.code, failure.advice, "VM %s cannot be %s on %s: %s",
+                   info->config.name, wish->sealed ? "sealed" : "encrypted",
+                   call->flows->pool->name, failure.text);
     return false;
 }
 

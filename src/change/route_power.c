@@ -22,12 +22,12 @@ static void answer(const struct node_call *call, enum ppn_error error)
 /* A frozen guest can neither shut down nor go on. */
 static bool refuse_frozen(const struct node_call *call)
 {
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     bool frozen = call->vm.info.status.state == PPN_VM_PAUSED &&
-                  node_leases_stalled(call->flows->leases, &call->vm.info.id, why);
+                  node_leases_stalled(call->flows->leases, &call->vm.info.id, &why);
     if (frozen)
-        api_reply_error(call->request, PPN_ERROR_CONFLICT, "VM %s is %s", call->vm.info.config.name,
-                        why);
+        api_reply_with(call->request, PPN_ERROR_CONFLICT, why.advice, "VM %s is %s",
+                       call->vm.info.config.name, why.text);
     return frozen;
 }
 
@@ -65,18 +65,18 @@ const struct node_action node_action_kill = {.while_held = true, .run = run_kill
 
 static void run_start(const struct node_call *call)
 {
-    char why[PPN_REASON_MAX + 1] = "";
+    struct ppn_failure why = {0};
     node_startup_wait_skip(call->flows->startup_wait, &call->vm.info.id);
     if (refuse_frozen(call))
         return;
-    enum node_moved_start copy = node_moved_start(call->flows->moved, &call->vm.info, why);
+    enum node_moved_start copy = node_moved_start(call->flows->moved, &call->vm.info, &why);
     if (copy == NODE_MOVED_WAITS)
         answer(call, vm_host_want(host_of(call), &call->vm.info.id));
-    else if (copy == NODE_MOVED_NO_COPY && vm_host_room(host_of(call), &call->vm.info.id, why))
+    else if (copy == NODE_MOVED_NO_COPY && vm_host_room(host_of(call), &call->vm.info.id, &why))
         answer(call, vm_host_start(host_of(call), &call->vm.info.id));
     else
-        api_reply_error(call->request, PPN_ERROR_REFUSED, "VM %s cannot start: %s",
-                        call->vm.info.config.name, why);
+        api_reply_with(call->request, PPN_ERROR_REFUSED, why.advice, "VM %s cannot start: %s",
+                       call->vm.info.config.name, why.text);
 }
 
 const struct node_action node_action_start = {.run = run_start};

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "api/api_json.h"
+#include "base/step.h"
 #include "node/api/action.h"
 #include "node/api/vm_view.h"
 #include "node/vms/own_vms.h"
@@ -46,8 +47,9 @@ static void poll_or_fail(struct node_task *task, const struct ppn_vm_info *info,
         return;
     }
     if (error == PPN_ERROR_CONFLICT)
-        (void)ppn_fail(&failure, error, "VM %s is %s: this cannot be done to it now",
-                       info->config.name, ppn_vm_state_name(info->status.state));
+        (void)ppn_fail_with(&failure, error, ppn_vm_state_advice(info->status.state),
+                            "VM %s is %s: this cannot be done to it now", info->config.name,
+                            ppn_vm_state_name(info->status.state));
     else
         (void)ppn_fail(&failure, error, "VM %s: %s", info->config.name, ppn_error_text(error));
     node_task_end(task, &failure, NULL);
@@ -80,14 +82,14 @@ static void start_guest(void *work)
 {
     struct restart *restart = work;
     struct vm_host *host = restart->flows->host;
-    char why[PPN_REASON_MAX + 1] = "";
+    struct ppn_failure why = {0};
     struct ppn_failure failure;
     struct node_vm vm;
     if (!find_vm(restart, &vm))
         return;
     if (restart->asked && vm_host_written(host, &vm.info.id)) {
         node_task_end(restart->task, NULL, result_of(restart->flows, &vm));
-    } else if (!restart->asked && vm_host_room(host, &vm.info.id, why)) {
+    } else if (!restart->asked && vm_host_room(host, &vm.info.id, &why)) {
         enum ppn_error error = vm_host_start(host, &vm.info.id);
         restart->asked = error == PPN_OK;
         poll_or_fail(restart->task, &vm.info, error);
@@ -95,8 +97,8 @@ static void start_guest(void *work)
                !ppn_due(restart->room_until, os_now(restart->flows->pool->loop))) {
         node_task_repeat(restart->task, ppn_ms(POLL_MS));
     } else {
-        (void)ppn_fail(&failure, PPN_ERROR_REFUSED, "VM %s cannot start: %s", vm.info.config.name,
-                       why);
+        (void)ppn_fail_with(&failure, PPN_ERROR_REFUSED, why.advice, "VM %s cannot start: %s",
+                            vm.info.config.name, why.text);
         node_task_end(restart->task, &failure, NULL);
     }
 }

@@ -53,7 +53,7 @@ const struct node_action node_action_snapshots = {
     .feature = PPN_FEATURE_VM_CHANGES, .while_held = true, .run = run_list};
 
 /* After a snapshot the guest can fill its whole disk once more. */
-static bool fits_share(const struct node_call *call, char why[static PPN_REASON_MAX + 1])
+static bool fits_share(const struct node_call *call, struct ppn_failure *why)
 {
     const struct node_flows *flows = call->flows;
     struct node_share_ask ask = {.member = &call->asker,
@@ -67,11 +67,12 @@ static bool fits_share(const struct node_call *call, char why[static PPN_REASON_
 static bool may_begin(const struct node_call *call, enum vm_snapshot_verb verb, const char *name)
 {
     struct ppn_failure failure;
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     if (vm_host_snapshot_check(host_of(call->flows), &call->vm.info.id, verb, name, &failure))
         api_reply_failure(call->request, &failure);
-    else if (verb != VM_SNAPSHOT_REMOVE && !fits_share(call, why))
-        api_reply_error(call->request, PPN_ERROR_REFUSED, "no room for another snapshot: %s", why);
+    else if (verb != VM_SNAPSHOT_REMOVE && !fits_share(call, &why))
+        api_reply_with(call->request, PPN_ERROR_REFUSED, why.advice,
+                       "no room for another snapshot: %s", why.text);
     else
         return true;
     return false;

@@ -141,11 +141,11 @@ static void let_run(struct work *work)
 {
     const struct vm_record *record = vm_hold_record(work->hold);
     const struct ppn_request_id *vm = node_task_vm(work->task);
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     vm_hold_allow_start(work->hold, true);
     if (record != NULL && node_task_resumed(work->task) && work->ran &&
         record->status.state == PPN_VM_STOPPED && record->status.reason[0] &&
-        vm_host_room(work->host, vm, why))
+        vm_host_room(work->host, vm, &why))
         (void)!vm_host_start(work->host, vm);
 }
 

@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "encryption/keys/keys.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/vm_owner.h"
@@ -24,10 +25,11 @@ bool node_clone_key_is_foreign(const struct node_flows *flows, const struct ppn_
 static enum ppn_error needs_recovery_phrase(const struct node_flows *flows,
                                             struct ppn_failure *failure)
 {
-    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                    "it was encrypted in another pool, and only the paper of that pool opens it. "
-                    "Run ppn unlock --paper on %s, type those words, and try again",
-                    flows->pool->name);
+    return ppn_fail_with(
+        failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(UNLOCK_PAPER, flows->pool->name),
+        "it was encrypted in another pool, and only the paper of that pool opens it. "
+        "Run {next} on %s, type those words, and try again",
+        flows->pool->name);
 }
 
 /* The key is sealed anew even if it is this pool's. That the key is in memory does not show that
@@ -86,12 +88,12 @@ void node_clone_key_notes(struct node_task *task, const struct node_flows *flows
                           const struct ppn_vm_config *config)
 {
     if (!config->demand.encrypted && node_keys_default(flows->keys))
-        node_task_note(task, "%s is not encrypted, since its original was not. Run: ppn encrypt %s",
-                       config->name, config->name);
+        node_task_advise(task, PPN_NEXT(ENCRYPT, config->name),
+                         "%s is not encrypted, since its original was not. Run: {next}",
+                         config->name);
     if (config->demand.encrypted && !node_keys_public(flows->keys, NULL))
-        node_task_note(task,
-                       "This pool has no key, so %s needs the old paper whenever its machine has "
-                       "been off. To end that, run ppn encryption on, and then ppn unlock --paper "
-                       "with the old words.",
-                       config->name);
+        node_task_advise(task, PPN_NEXT_OR(PPN_STEP(ENCRYPTION_ON), PPN_STEP(UNLOCK_PAPER)),
+                         "This pool has no key, so %s needs the old paper whenever its machine has "
+                         "been off. To end that, run {next}, and then {other} with the old words.",
+                         config->name);
 }

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "base/features.h"
+#include "base/step.h"
 #include "clone/clone_key.h"
 #include "node/images/vm_files.h"
 #include "node/tasks/tasks.h"
@@ -93,7 +95,8 @@ void node_clone_explain(const struct node_task *task, const char *node,
                        "away from there, or use another machine",
                        kind, subject, node);
     else
-        (void)ppn_fail(failure, cause->code, "the %s of %s failed: %s", kind, subject, cause->text);
+        (void)ppn_fail_with(failure, cause->code, cause->advice, "the %s of %s failed: %s", kind,
+                            subject, cause->text);
 }
 
 void node_clone_add_notes(struct node_task *task, enum node_clone_kind kind,
@@ -122,11 +125,10 @@ void node_clone_note_cds(struct node_task *task, const struct node_flows *flows,
 {
     const struct ppn_vm_config *config = &order->manifest.config;
     if (node_files_lacking(flows->images, &config->demand))
-        node_task_note(
-            task,
-            "%s had a CD whose ISO is not here, so its drive is empty. If it still needs "
-            "it, add the same file on its machine with ppn image add.",
-            config->name);
+        node_task_advise(task, PPN_NEXT(ADD_IMAGE),
+                         "%s had a CD whose ISO is not here, so its drive is empty. If it still "
+                         "needs it, add the same file on its machine with {next}.",
+                         config->name);
 }
 
 json_t *node_clone_result(const struct node_clone_order *order, const char *node,
@@ -136,11 +138,13 @@ json_t *node_clone_result(const struct node_clone_order *order, const char *node
     const char *state = ppn_vm_state_name(info->status.state);
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(&info->id, id);
-    return json_pack("{s:o, s:s*, s:{s:s, s:s, s:s, s:s}}", "message",
-                     json_sprintf("%s is %s on %s%s%s", info->config.name, state, node,
-                                  reason[0] != '\0' ? ": " : "", reason),
-                     "old_ports", order->ports[0] != '\0' ? order->ports : NULL, "vm", "id", id,
-                     "name", info->config.name, "node", node, "state", state);
+    struct ppn_advice advice = ppn_advice_unpack(&info->status.reason_advice);
+    json_t *result = json_pack("{s:o, s:s*, s:{s:s, s:s, s:s, s:s}}", "message",
+                               json_sprintf("%s is %s on %s%s%s", info->config.name, state, node,
+                                            reason[0] != '\0' ? ": " : "", reason),
+                               "old_ports", order->ports[0] != '\0' ? order->ports : NULL, "vm",
+                               "id", id, "name", info->config.name, "node", node, "state", state);
+    return ppn_advice_add(result, &advice);
 }
 
 /* Picks the row with the highest merit. An eligible `favourite`, which may be NULL, always wins. */
@@ -209,9 +213,10 @@ enum ppn_error node_clone_place(const struct node_flows *flows, const struct ppn
                (wish != NULL || !may_have_room(rows, count, node))) {
         for (size_t i = count; wish != NULL && i-- > fitting;)
             (void)choose(&rows[i], 1, wish, NULL, node);
-        placement_none_text(rows + fitting, count - fitting, &request, why, sizeof(why));
-        error = ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s%s", why,
-                         count > fitting ? placement_way_out(&rows[fitting].verdict) : "");
+        struct ppn_advice advice =
+            placement_none_text(rows + fitting, count - fitting, &request, why, sizeof(why));
+        error = ppn_fail_with(failure, PPN_ERROR_NO_CANDIDATE, advice, "%s%s", why,
+                              count > fitting ? placement_way_out(&rows[fitting].verdict) : "");
     }
     free(rows);
     free(nodes);
@@ -219,7 +224,7 @@ enum ppn_error node_clone_place(const struct node_flows *flows, const struct ppn
 }
 
 static bool has_room(const struct node_flows *flows, const struct ppn_request_id *id,
-                     struct node_clone_order *order, char why[static PPN_REASON_MAX + 1])
+                     struct node_clone_order *order, struct ppn_failure *why)
 {
     const struct ppn_demand *demand = &order->manifest.config.demand;
     struct placement_request request = {.demand = demand, .arch = ""};
@@ -238,12 +243,15 @@ static bool has_room(const struct node_flows *flows, const struct ppn_request_id
     if (order->stopped)
         node_placement_as_if_idle(&load);
     if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
-        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        placement_refuse(&self, &request, &verdict, why);
         const char *way_out = placement_way_out(&verdict);
         bool clones = order->manifest.sizes[VM_MANIFEST_DISK] == 0 && order->repo[0] == '\0';
         if (clones && way_out[0] != '\0') /* a clone cannot choose its machine */
-            way_out = ". For a clone on another machine, use ppn export and ppn import";
-        (void)ppn_text_copy(why + strlen(why), PPN_REASON_MAX + 1 - strlen(why), way_out);
+            (void)ppn_fail_with(why, why->code, PPN_NEXT_OR(PPN_STEP(EXPORT), PPN_STEP(IMPORT)),
+                                "%s. For a clone on another machine, use {next} and {other}",
+                                why->text);
+        else
+            (void)ppn_fail_with(why, why->code, why->advice, "%s%s", why->text, way_out);
         return false;
     }
     order->isolation = verdict.emulated ? PPN_ISOLATION_TCG : profile.isolation_max;
@@ -258,14 +266,10 @@ static bool has_room(const struct node_flows *flows, const struct ppn_request_id
 enum ppn_error node_clone_fit(const struct node_flows *flows, const struct ppn_request_id *id,
                               struct node_clone_order *order, struct ppn_failure *failure)
 {
-    char room[PPN_REASON_MAX + 1];
-    const char *why = room;
-    if (vm_host_is_off(flows->host))
-        why = VM_HOST_OFF_TEXT;
-    else if (flows->pool->battery_low)
-        why = NODE_BATTERY_LOW_TEXT;
-    else if (has_room(flows, id, order, room))
+    struct ppn_failure why;
+    if (node_spawn_check_open(flows->pool, flows->host, &why) == PPN_OK &&
+        has_room(flows, id, order, &why))
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot take %s: %s", flows->pool->name,
-                    order->manifest.config.name, why);
+    return ppn_fail_with(failure, PPN_ERROR_REFUSED, why.advice, "%s cannot take %s: %s",
+                         flows->pool->name, order->manifest.config.name, why.text);
 }

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/disk.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "clone/clone_files.h"
 #include "os/os_delete.h"
@@ -111,8 +112,9 @@ static void on_tidied(void *context, const struct vm_snapshot *made,
             os_timer_after(&source->tidy, ppn_seconds(TIDY_AGAIN_S));
             return;
         }
-        node_task_note(source->task, "A temporary snapshot stays in %s until its next one: %s.",
-                       node_task_subject(source->task), failure->text);
+        node_task_advise(source->task, failure->advice,
+                         "A temporary snapshot stays in %s until its next one: %s.",
+                         node_task_subject(source->task), failure->text);
     }
     end(source, NULL);
 }
@@ -249,10 +251,11 @@ static enum ppn_error convert(struct node_clone_source *source, const char *tag,
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "the VM's base image is missing");
     uint64_t bytes = expected_bytes(source, record);
     if (!os_file_exists(output) && !has_room(source, bytes))
-        return ppn_fail(failure, PPN_ERROR_REFUSED,
-                        "the disk of %s is too full for about %" PRIu64 " MiB more. For a clone on "
-                        "another machine, use ppn export and ppn import",
-                        source->flows->pool->name, bytes >> 20);
+        return ppn_fail_with(
+            failure, PPN_ERROR_REFUSED, PPN_NEXT_OR(PPN_STEP(EXPORT), PPN_STEP(IMPORT)),
+            "the disk of %s is too full for about %" PRIu64 " MiB more. For a clone on "
+            "another machine, use {next} and {other}",
+            source->flows->pool->name, bytes >> 20);
     (void)snprintf(which, sizeof(which), "snapshot.name=%s", tag);
     /* A new file, because the qemu-img of the last daemon may still write to the old one. */
     enum ppn_error error = os_file_remove(output, failure);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "clone/clone.h"
 #include "clone/clone_key.h"
@@ -214,9 +215,9 @@ static enum ppn_error check_turn(const struct node_call *call, struct ppn_failur
         node_member_operates(pool, &call->asker) ||
         !node_clones_busy_for(call->flows->clones, &call->asker))
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_BUSY,
-                    "%s still has another copy under way for this machine; see ppn tasks",
-                    pool->name);
+    return ppn_fail_with(failure, PPN_ERROR_BUSY, PPN_NEXT(LIST_TASKS),
+                         "%s still has another copy under way for this machine; see {next}",
+                         pool->name);
 }
 
 static enum ppn_error check_new_vm(const struct node_call *call, struct ppn_failure *failure)
@@ -269,8 +270,9 @@ static enum ppn_error check_source(const struct node_call *call, struct ppn_fail
         return vm_host_snapshot_check(host, &info->id, VM_SNAPSHOT_TAKE_TEMPORARY, "", failure);
     enum ppn_error error = vm_host_snapshots(host, &info->id, &list, failure);
     if (error == PPN_OK && vm_snapshots_by_name(&list, name) == NULL)
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no snapshot %s; see ppn snapshots %s",
-                        info->config.name, name, info->config.name);
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND,
+                             PPN_NEXT(LIST_SNAPSHOTS, info->config.name),
+                             "%s has no snapshot %s; see {next}", info->config.name, name);
     return error;
 }
 
@@ -325,9 +327,8 @@ static void prepare_import(struct node_call *call)
     struct arguments *arguments = call->arguments;
     struct ppn_failure failure;
     if (call->flows->pool->phase != NODE_MEMBER)
-        node_call_fail(call,
-                       &PPN_FAILURE(PPN_ERROR_CONFLICT,
-                                    "this node is not a member of a network yet; see ppn status"));
+        node_call_fail(call, PPN_ADVISED(PPN_ERROR_CONFLICT, PPN_NEXT(STATUS),
+                                         "this node is not a member of a network yet; see {next}"));
     else if (settle_config(call, NODE_IMPORT, &failure) != PPN_OK ||
              node_clone_place(flows_of(call), &call->task, &arguments->order, NULL,
                               &arguments->node, &failure) != PPN_OK)

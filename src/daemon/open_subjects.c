@@ -41,15 +41,14 @@ static void on_task(void *context, const struct node_task *task)
 static bool is_replicated(void *context, struct node_task *task, bool first, json_t *result)
 {
     const struct node *node = context;
-    char warning[NODE_REPLICAS_WARNING_MAX + 1];
+    struct ppn_failure warning;
     if (first && node->flows.replicas != NULL)
         (void)node_replicas_hurry(node->flows.replicas, node_task_vm(task));
-    if (!node_replicas_await_task(node->flows.replicas, task, warning))
+    if (!node_replicas_await_task(node->flows.replicas, task, &warning))
         return false;
-    if (warning[0] != '\0') {
-        node_task_note(task, "%s", warning);
-        (void)json_object_set_new(result, "copy_warning", json_string(warning));
-    }
+    if (warning.code != PPN_OK)
+        node_task_advise(task, warning.advice, "%s", warning.text);
+    node_replicas_warn(result, &warning);
     return true;
 }
 

@@ -58,7 +58,7 @@ static enum ppn_error open_ownership(struct node *node, struct ppn_failure *fail
                                          : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
-static bool has_room(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+static bool has_room(void *context, const struct vm_record *record, struct ppn_failure *why)
 {
     const struct node *node = context;
     if (!node_ownership_may_run(node->flows.ownership, &record->id, &record->config,
@@ -69,10 +69,10 @@ static bool has_room(void *context, const struct vm_record *record, char why[PPN
     const struct node_replicas *replicas = node->flows.replicas;
     const struct ppn_node_id *holder;
     for (uint32_t i = 0; (holder = node_replicas_earlier(replicas, &record->id, i)) != NULL; i++)
-        if (node_startup_wait_applies(node->flows.startup_wait, &record->id, holder, why))
+        if (node_startup_wait_applies(node->flows.startup_wait, record, holder, why))
             return false;
     if (node->pool.battery_low) {
-        (void)ppn_text_copy(why, PPN_REASON_MAX + 1, NODE_BATTERY_LOW_TEXT);
+        (void)ppn_fail(why, PPN_ERROR_REFUSED, NODE_BATTERY_LOW_TEXT);
         return false;
     }
     return node_spawn_target_room(node->flows.spawn_target, record, why);

@@ -8,6 +8,7 @@
 #include "base/features.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "encryption/keys/sealing.h"
 #include "failover/core/owner.h"
 #include "node/peers/peers.h"
@@ -24,7 +25,7 @@ enum { LOOK_MS = 1000, DOUBT_S = 8, DOUBT_AGAIN_S = 10 };
 struct shown {
     bool in_force, frozen;
     char note[PPN_PROTECTION_NOTE_MAX + 1];
-    char stall[PPN_REASON_MAX + 1];
+    struct ppn_failure stall; /* why it is frozen or does not start, or zeros */
 };
 
 struct node_owned_vm {
@@ -87,10 +88,10 @@ static bool has_two_others(const struct node_pool *pool)
 static const char *own_obstacle(const struct node_lease_side *side, const struct ppn_vm_info *info)
 {
     const struct node_leases_hooks *hooks = &side->config.hooks;
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     if ((info->status.state != PPN_VM_RUNNING && info->status.state != PPN_VM_PAUSED) ||
         !node_ownership_may_run(side->config.ownership, &info->id, &info->config, &info->ownership,
-                                why))
+                                &why))
         return "it does not run";
     if (node_lease_leaves(side))
         return "ppn-node stops on its machine";
@@ -197,13 +198,13 @@ void node_owned_touch(struct node_owned *owned, const struct ppn_vm_info *info)
 /* The fence stays on a guest that another node has taken, so it cannot run before it is killed. */
 static void set_fence(struct node_owned_vm *vm, const struct ppn_vm_info *info)
 {
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     if (info != NULL && lease_owner_bound(&vm->core) &&
         vm->core.row.lease.epoch >= ppn_vm_epoch(&info->ownership))
         vm_fence_hold(&vm->fence, vm->core.until);
     else if (info == NULL || !vm_fence_guards(&vm->fence) ||
              node_ownership_may_run(vm->owned->side->config.ownership, &info->id, &info->config,
-                                    &info->ownership, why))
+                                    &info->ownership, &why))
         vm_fence_lift(&vm->fence);
 }
 
@@ -217,8 +218,8 @@ static void describe(void *context, struct ppn_vm_info *info)
     memcpy(status->protection.voter_note, vm->shown.note, sizeof(vm->shown.note));
     if (vm->shown.frozen && status->state != PPN_VM_STOPPING)
         status->state = PPN_VM_PAUSED;
-    if (vm->shown.stall[0] != '\0')
-        memcpy(status->reason, vm->shown.stall, sizeof(vm->shown.stall));
+    if (vm->shown.stall.code != PPN_OK)
+        ppn_vm_explain(status, vm->shown.stall.advice, "%s", vm->shown.stall.text);
 }
 
 void node_owned_open(struct node_owned *owned)
@@ -260,13 +261,16 @@ static void explain_stall(const struct node_owned_vm *vm, const struct ppn_vm_in
     if (!lease_owner_bound(&vm->core))
         return;
     shown->frozen = vm_fence_frozen(&vm->fence, now);
-    if (shown->frozen || waits)
-        (void)snprintf(shown->stall, sizeof(shown->stall),
-                       "%s until %.32s or %.32s confirms that it was not started elsewhere; if "
-                       "they are off, use ppn thaw",
-                       shown->frozen ? "frozen" : "waits",
-                       node_member_name(pool, &lease->holder, scratch[0]),
-                       node_member_name(pool, &lease->witness, scratch[1]));
+    if (!shown->frozen && !waits)
+        return;
+    struct ppn_advice advice = PPN_NEXT(THAW, info->config.name);
+    advice.cause = shown->frozen ? PPN_CAUSE_FROZEN : PPN_CAUSE_UNCONFIRMED;
+    (void)ppn_fail_with(&shown->stall, PPN_ERROR_CONFLICT, advice,
+                        "%s until %.32s or %.32s confirms that it was not started elsewhere; if "
+                        "they are off, use {next}",
+                        shown->frozen ? "frozen" : "waits",
+                        node_member_name(pool, &lease->holder, scratch[0]),
+                        node_member_name(pool, &lease->witness, scratch[1]));
 }
 
 static void explain_voters(const struct node_owned_vm *vm, bool encrypted, char *note, size_t size)
@@ -318,7 +322,8 @@ static void show(struct node_owned_vm *vm, const struct ppn_vm_info *info, struc
         explain_voters(vm, info->config.demand.encrypted, shown->note, sizeof(shown->note));
     log_changes(vm, shown);
     if (shown->in_force == vm->shown.in_force && shown->frozen == vm->shown.frozen &&
-        strcmp(shown->note, vm->shown.note) == 0 && strcmp(shown->stall, vm->shown.stall) == 0)
+        strcmp(shown->note, vm->shown.note) == 0 &&
+        strcmp(shown->stall.text, vm->shown.stall.text) == 0)
         return;
     vm->shown = *shown;
     node_own_vms_described(vm->owned->side->config.own_vms, false);
@@ -407,10 +412,11 @@ bool node_owned_any(const struct node_owned *owned)
     return false;
 }
 
-const char *node_owned_stall(const struct node_owned *owned, const struct ppn_request_id *id)
+const struct ppn_failure *node_owned_stall(const struct node_owned *owned,
+                                           const struct ppn_request_id *id)
 {
     const struct node_owned_vm *vm = find(owned, id);
-    return vm != NULL && vm->shown.stall[0] != '\0' ? vm->shown.stall : NULL;
+    return vm != NULL && vm->shown.stall.code != PPN_OK ? &vm->shown.stall : NULL;
 }
 
 void node_owned_force(struct node_owned *owned, const struct ppn_request_id *id)

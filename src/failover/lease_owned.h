@@ -24,5 +24,6 @@ void node_owned_hear(struct node_owned *owned, const struct ppn_node_id *from,
 /* Whether a lease binds any VM. */
 bool node_owned_any(const struct node_owned *owned);
 /* Returns why silent voters keep a VM frozen or from starting, or NULL if they do not. */
-const char *node_owned_stall(const struct node_owned *owned, const struct ppn_request_id *vm);
+const struct ppn_failure *node_owned_stall(const struct node_owned *owned,
+                                           const struct ppn_request_id *vm);
 void node_owned_force(struct node_owned *owned, const struct ppn_request_id *vm);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/name.h"
+#include "base/step.h"
 #include "failover/core/lease_codec.h"
 #include "failover/lease_owned.h"
 #include "failover/lease_voters.h"
@@ -119,10 +120,11 @@ enum ppn_error node_leases_frame(struct node_leases *leases, const struct ppn_no
 }
 
 bool node_leases_stalled(const struct node_leases *leases, const struct ppn_request_id *vm,
-                         char why[static PPN_REASON_MAX + 1])
+                         struct ppn_failure *why)
 {
-    const char *stall = node_owned_stall(&leases->owned, vm);
-    (void)ppn_text_copy(why, PPN_REASON_MAX + 1, stall != NULL ? stall : "");
+    const struct ppn_failure *stall = node_owned_stall(&leases->owned, vm);
+    if (stall != NULL)
+        *why = *stall;
     return stall != NULL;
 }
 
@@ -130,9 +132,9 @@ enum ppn_error node_leases_thaw(struct node_leases *leases, const struct ppn_vm_
                                 struct ppn_failure *failure)
 {
     if (node_owned_stall(&leases->owned, &info->id) == NULL)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "VM %s does not wait for its keepers; ppn ps shows its state",
-                        info->config.name);
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_VMS),
+                             "VM %s does not wait for its keepers; {next} shows its state",
+                             info->config.name);
     node_owned_force(&leases->owned, &info->id);
     return PPN_OK;
 }

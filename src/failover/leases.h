@@ -37,7 +37,7 @@ enum ppn_error node_leases_frame(struct node_leases *leases, const struct ppn_no
 
 /* Whether silent voters keep a VM of this node frozen or from starting. If so, it fills `why`. */
 bool node_leases_stalled(const struct node_leases *leases, const struct ppn_request_id *vm,
-                         char why[static PPN_REASON_MAX + 1]);
+                         struct ppn_failure *why);
 /* Lets a stalled VM run without its voters. CONFLICT: the VM is not stalled. */
 enum ppn_error node_leases_thaw(struct node_leases *leases, const struct ppn_vm_info *info,
                                 struct ppn_failure *failure) PPN_CHECK;

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "base/advice_json.h"
+#include "base/step.h"
 #include "failover/takeover.h"
 #include "failover/takeover_plan.h"
 #include "node/api/action.h"
@@ -21,12 +23,13 @@ static enum ppn_error find_dead(const struct node_call *call, struct ppn_node_id
     const char *text = api_request_segment(call->request, 0);
     struct node_member member;
     if (pool->phase != NODE_MEMBER)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "this node is not a member of a network; see ppn status");
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(STATUS),
+                             "this node is not a member of a network; see {next}");
     if (node_member_by_name(pool, text, &member))
         *dead = member.id;
     else if (!admission_node_find(pool->log, text, dead))
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no node %s; see ppn nodes", text);
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_NODES),
+                             "no node %s; see {next}", text);
     return PPN_OK;
 }
 
@@ -81,7 +84,7 @@ static void read_order(struct api_fields *fields, void *order)
 {
     json_t *object = api_field_take(fields, "order");
     if (!node_takeover_order_read(object, order))
-        api_fields_fail(fields, "field \"order\" must be signed by a member; see ppn takeover");
+        api_fields_fail(fields, "field \"order\" must be signed by a member");
     json_decref(object);
 }
 
@@ -166,11 +169,13 @@ static void answer(struct asking *asking)
 }
 
 /* Takes ownership of `task`. If that is NULL, the holder has refused because of `problem`. */
-static void note_outcome(struct asking *asking, json_t *task, const char *problem)
+static void note_outcome(struct asking *asking, json_t *task, const struct ppn_failure *problem)
 {
     json_t *row = json_array_get(asking->rows, asking->next++);
     if (task == NULL) {
-        (void)json_object_set_new(row, "problem", json_string(problem));
+        (void)json_object_update_new(
+            row, json_pack("{ss ss}", "code", "not-begun", "problem", problem->text));
+        (void)ppn_advice_set(row, "problem_advice", &problem->advice);
         return;
     }
     (void)json_object_set(task, "node", json_object_get(row, "node"));
@@ -189,7 +194,7 @@ static void on_begun_here(void *context, struct node_task *task, const struct pp
         return;
     }
     note_outcome(asking, failure == NULL ? node_task_json(task) : NULL,
-                 failure == NULL ? "out of memory" : failure->text);
+                 failure == NULL ? &PPN_FAILURE(PPN_ERROR_NO_MEMORY, "out of memory") : failure);
     if (asking->flows->pool->stopping)
         answer(asking);
     else
@@ -200,14 +205,15 @@ static bool on_begun_there(void *context, const struct ppn_node_id *member, json
 {
     struct asking *asking = context;
     json_t *task = json_object_get(reply, "task");
-    const char *text =
-        json_string_value(json_object_get(json_object_get(reply, "error"), "message"));
+    struct ppn_failure failure;
+    if (!ppn_failure_read(json_object_get(reply, "error"), "code", "message", &failure))
+        (void)ppn_fail_with(&failure, PPN_ERROR_TIMEOUT, PPN_NEXT(LIST_TASKS),
+                            "its holder did not answer; see {next}");
     (void)member;
     if (reply == NULL) /* the task may have begun all the same */
         (void)json_object_set_new(json_array_get(asking->rows, asking->next), "unconfirmed_task",
                                   json_string(asking->task));
-    note_outcome(asking, json_is_object(task) ? json_incref(task) : NULL,
-                 text != NULL ? text : "its holder did not answer; see ppn tasks");
+    note_outcome(asking, json_is_object(task) ? json_incref(task) : NULL, &failure);
     return false;
 }
 
@@ -260,7 +266,7 @@ static void order_next(struct asking *asking)
         else if (send_order(asking, row, &failure) == PPN_OK)
             return;
         else
-            note_outcome(asking, NULL, failure.text);
+            note_outcome(asking, NULL, &failure);
     }
     answer(asking);
 }
@@ -332,13 +338,12 @@ static enum ppn_error check_asker(const struct node_call *call, struct ppn_node_
     if (error != PPN_OK)
         return error;
     if (node_member_was(pool, &pool->identity.id, dead))
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "%s is this machine. To bring its VMs to others: ppn drain %s", pool->name,
-                        pool->name);
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(DRAIN, pool->name),
+                             "%s is this machine. To bring its VMs to others: {next}", pool->name);
     if ((node_rights(pool) & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) != PPN_RIGHT_OPERATE)
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                        "give this command on a machine that has the right `operate` and is not "
-                        "rented; see ppn rights");
+        return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
+                             "give this command on a machine that has the right `operate` and is "
+                             "not rented; see {next}");
     return PPN_OK;
 }
 

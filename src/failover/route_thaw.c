@@ -9,7 +9,7 @@ static void run_thaw(const struct node_call *call)
     if (node_leases_thaw(call->flows->leases, &call->vm.info, &failure) == PPN_OK)
         node_serve_outcome(call->flows, call->request, &call->vm, PPN_OK, NULL);
     else
-        api_reply_error(call->request, failure.code, "%s", failure.text);
+        api_reply_with(call->request, failure.code, failure.advice, "%s", failure.text);
 }
 
 /* This is allowed while a task holds the VM, because that task cannot end before the thaw. */

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/advice_json.h"
+#include "base/step.h"
 #include "encryption/keys/keys.h"
 #include "failover/takeover_key.h"
 #include "failover/takeover_life.h"
@@ -129,13 +131,14 @@ static enum ppn_error find_offer(const struct node_flows *flows, const struct pp
     if (!node_takeover_offer(flows, vm, offer))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no copy of this VM", self);
     const char *name = offer->replica.record->config.name;
-    if (offer->problem[0] != '\0')
-        return ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot take %s: %s", self, name,
-                        offer->problem);
-    if (start && offer->no_room[0] != '\0')
-        return ppn_fail(failure, PPN_ERROR_REFUSED,
-                        "%s cannot start %s: %s. Make room there, or add --stopped",
-                        offer->onward[0] != '\0' ? offer->onward : self, name, offer->no_room);
+    if (offer->problem.code != PPN_OK)
+        return ppn_fail_with(failure, PPN_ERROR_REFUSED, offer->problem.advice,
+                             "%s cannot take %s: %s", self, name, offer->problem.text);
+    if (start && offer->no_room.code != PPN_OK)
+        return ppn_fail_with(failure, PPN_ERROR_REFUSED, offer->no_room.advice,
+                             "%s cannot start %s: %s. Make room there, or add --stopped",
+                             offer->onward[0] != '\0' ? offer->onward : self, name,
+                             offer->no_room.text);
     return PPN_OK;
 }
 
@@ -152,8 +155,9 @@ static enum ppn_error check_order(const struct node_flows *flows,
     const struct ppn_vm_config *config = &offer->replica.record->config;
     if (!node_member_was(pool, &order->dead, &offer->owner) ||
         record->epoch <= offer->replica.epoch)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT, "%s has %s now; see ppn ps",
-                        node_member_name(pool, &offer->owner, scratch), config->name);
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_VMS),
+                             "%s has %s now; see {next}",
+                             node_member_name(pool, &offer->owner, scratch), config->name);
     error =
         node_ownership_check_takeover(pool, &order->grant, config->name, config->group, failure);
     if (error == PPN_OK)
@@ -162,9 +166,9 @@ static enum ppn_error check_order(const struct node_flows *flows,
     /* A sealed machine does not rely on the plan of another one. */
     if (error == PPN_OK && node_keys_sealed(flows->keys, NULL) &&
         node_takeover_judge_replica(flows, &offer->owner, &info, false) == VM_REPLICA_REFUSED)
-        return ppn_fail(failure, PPN_ERROR_REFUSED,
-                        "the copy of %s has another key than the VM had; see ppn backups",
-                        config->name);
+        return ppn_fail_with(failure, PPN_ERROR_REFUSED, PPN_NEXT(LIST_BACKUPS),
+                             "the copy of %s has another key than the VM had; see {next}",
+                             config->name);
     if (error == PPN_OK)
         error = node_sealed_check_key(flows, &record->vm, config, failure);
     if (error != PPN_OK || !by_person(order))
@@ -179,8 +183,8 @@ static void go_on(void *context);
 
 static void wait_and_repeat(struct takeover *takeover, const struct ppn_failure *failure)
 {
-    node_task_note(takeover->task, "%s waits on %s, and goes on by itself: %s.",
-                   node_task_subject(takeover->task), takeover->flows->pool->name, failure->text);
+    node_task_advise(takeover->task, failure->advice, "%s waits on %s, and goes on by itself: %s.",
+                     node_task_subject(takeover->task), takeover->flows->pool->name, failure->text);
     node_task_after(takeover->task, ppn_ms(AGAIN_MS), go_on);
 }
 
@@ -222,8 +226,8 @@ static void on_promoted(void *context, const struct ppn_failure *failure)
     struct vm_arrival *arrival = vm_arrival_find(takeover->flows->host, vm_of(takeover));
     struct ppn_failure damaged;
     if (failure != NULL && failure->code == PPN_ERROR_CORRUPT) {
-        (void)ppn_fail(&damaged, failure->code, "its copy is damaged: %.200s. See ppn backups",
-                       failure->text);
+        (void)ppn_fail_with(&damaged, failure->code, PPN_NEXT(LIST_BACKUPS),
+                            "its copy is damaged: %.200s. See {next}", failure->text);
         fail(takeover, &damaged);
     } else if (failure != NULL) {
         wait_and_repeat(takeover, failure);
@@ -244,8 +248,8 @@ static void promote(struct takeover *takeover)
     struct node_takeover_offer offer;
     struct vm_replica *replica = replica_of(takeover);
     if (replica == NULL || !node_takeover_offer(takeover->flows, vm_of(takeover), &offer)) {
-        fail(takeover,
-             &PPN_FAILURE(PPN_ERROR_NOT_FOUND, "its copy is gone or unreadable; see ppn backups"));
+        fail(takeover, PPN_ADVISED(PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_BACKUPS),
+                                   "its copy is gone or unreadable; see {next}"));
         return;
     }
     struct vm_promotion promotion = {.kvm = offer.kvm, .isolation = offer.isolation};
@@ -276,9 +280,11 @@ static void wait_for_launch(struct takeover *takeover, const struct ppn_vm_info 
     (void)snprintf(message, sizeof(message), "%s is %s on %s%s%s", info->config.name,
                    ppn_vm_state_name(state), pool->name, info->status.reason[0] != '\0' ? ": " : "",
                    info->status.reason);
+    struct ppn_advice advice = ppn_advice_unpack(&info->status.reason_advice);
     end(takeover, NULL,
-        json_pack("{s:s, s:s, s:s}", "message", message, "node", pool->name, "state",
-                  ppn_vm_state_name(state)));
+        ppn_advice_add(json_pack("{s:s, s:s, s:s}", "message", message, "node", pool->name, "state",
+                                 ppn_vm_state_name(state)),
+                       &advice));
 }
 
 static void give_way(struct takeover *takeover)
@@ -288,8 +294,8 @@ static void give_way(struct takeover *takeover)
     if (replica != NULL && vm_replica_status(replica).promoted)
         vm_arrival_discard(vm_arrival_find(takeover->flows->host, vm_of(takeover)));
     fail(takeover,
-         &PPN_FAILURE(PPN_ERROR_CONFLICT,
-                      "another command has taken or removed the VM meanwhile; see ppn ps"));
+         PPN_ADVISED(PPN_ERROR_CONFLICT, PPN_NEXT(LIST_VMS),
+                     "another command has taken or removed the VM meanwhile; see {next}"));
 }
 
 static void go_on(void *context)
@@ -369,9 +375,11 @@ static void on_checked(void *context, const struct ppn_failure *failure)
         node_task_go(takeover->task, OWN);
         return;
     }
-    (void)ppn_fail(&damaged, failure->code, "the copy of %s cannot be used: %.200s. %s",
-                   node_task_subject(takeover->task), failure->text,
-                   failure->code == PPN_ERROR_CORRUPT ? "See ppn backups" : "Try again");
+    bool corrupt = failure->code == PPN_ERROR_CORRUPT;
+    (void)ppn_fail_with(&damaged, failure->code, corrupt ? PPN_NEXT(LIST_BACKUPS) : PPN_CAUSE(NONE),
+                        "the copy of %s cannot be used: %.200s. %s{next}",
+                        node_task_subject(takeover->task), failure->text,
+                        corrupt ? "See " : "Try again");
     fail(takeover, &damaged);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "base/step.h"
 #include "encryption/keys/keys.h"
 #include "node/pool/owners.h"
 #include "node/vms/directory.h"
@@ -83,7 +84,10 @@ enum ppn_error node_takeover_check_unattended(const struct node_flows *flows,
     else if (info.config.demand.encrypted &&
              node_takeover_outlook(flows, &info.config.lock, &pool->identity.id, &offer->owner) !=
                  NODE_KEY_COMES)
-        why = "no other helper would give it the key; see ppn encryption";
+        return ppn_fail_with(
+            failure, PPN_ERROR_REFUSED, PPN_NEXT(SHOW_ENCRYPTION),
+            "%s cannot start %s by itself: no other helper would give it the key; see {next}",
+            pool->name, info.config.name);
     return why == NULL ? PPN_OK
                        : ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot start %s by itself: %s",
                                   pool->name, info.config.name, why);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "os/os_stream.h"
 
 const char *const node_life_words[NODE_LIFE_KINDS] = {"none", "unsure", "machine", "daemon"};
@@ -107,10 +108,10 @@ enum ppn_error node_life_check(enum node_life life, const char *node, const char
                                struct ppn_failure *failure)
 {
     if (life == NODE_LIFE_DAEMON)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "%s is alive: %s reaches it. To bring its VMs to other machines: ppn drain "
-                        "%s",
-                        node, witness, node);
+        return ppn_fail_with(
+            failure, PPN_ERROR_CONFLICT, PPN_NEXT(DRAIN, node),
+            "%s is alive: %s reaches it. To bring its VMs to other machines: {next}", node,
+            witness);
     if (life == NODE_LIFE_MACHINE)
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "ppn-node does not run on %s, but the machine is on and answers %s, so its "

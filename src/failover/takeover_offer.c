@@ -7,6 +7,7 @@
 
 #include "admission/admission.h"
 #include "base/endpoint.h"
+#include "base/step.h"
 #include "base/vm.h"
 #include "encryption/keys/keys.h"
 #include "node/pool/loans.h"
@@ -59,11 +60,11 @@ static void measure(const struct node_flows *flows, struct node_takeover_offer *
     offer->kvm = record.kvm = !placement_emulated(&profile, &record.config.demand);
     offer->isolation = offer->kvm ? profile.isolation_max : PPN_ISOLATION_TCG;
     if (placement_start(&self, &request, &verdict) != PLACEMENT_FITS)
-        placement_verdict_text(&self, &request, &verdict, offer->no_room, sizeof(offer->no_room));
+        placement_refuse(&self, &request, &verdict, &offer->no_room);
     else if (flows->pool->battery_low)
-        (void)ppn_text_copy(offer->no_room, sizeof(offer->no_room), NODE_BATTERY_LOW_TEXT);
-    else if (node_spawn_target_room(flows->spawn_target, &record, offer->no_room))
-        offer->no_room[0] = '\0';
+        offer->no_room = PPN_FAILURE(PPN_ERROR_REFUSED, NODE_BATTERY_LOW_TEXT);
+    else
+        (void)node_spawn_target_room(flows->spawn_target, &record, &offer->no_room);
     offer->need_bytes = verdict.memory_need_bytes;
     offer->free_bytes = verdict.memory_free_bytes < load.memory_available_bytes
                             ? verdict.memory_free_bytes
@@ -74,7 +75,7 @@ static void measure(const struct node_flows *flows, struct node_takeover_offer *
 struct onward {
     char node[PPN_NAME_MAX + 1];      /* a machine that is not rented */
     uint64_t need_bytes, free_bytes;  /* of its memory */
-    char no_room[PPN_REASON_MAX + 1]; /* why the VM could not start there now, or "" */
+    struct ppn_failure no_room;       /* why the VM could not start there now, or zeros */
 };
 
 static size_t keep_own(const struct node_pool *pool, const struct ppn_node_id *dead, bool sealed,
@@ -91,7 +92,7 @@ static size_t keep_own(const struct node_pool *pool, const struct ppn_node_id *d
 
 /* Checks the node as a named target, as the move will; that also admits a laptop on battery. */
 static bool fits(const struct placement_node *node, const struct ppn_demand *demand, bool idle,
-                 struct placement_verdict *verdict, char why[static PPN_REASON_MAX + 1])
+                 struct placement_verdict *verdict, struct ppn_failure *why)
 {
     struct ppn_demand named = *demand;
     struct ppn_load load = *node->load;
@@ -101,22 +102,22 @@ static bool fits(const struct placement_node *node, const struct ppn_demand *dem
     changed.load = &load;
     if (idle)
         node_placement_as_if_idle(&load);
-    why[0] = '\0';
+    *why = (struct ppn_failure){0};
     if (placement_fit(&changed, &request, verdict) != PLACEMENT_FITS)
-        placement_verdict_text(&changed, &request, verdict, why, PPN_REASON_MAX + 1);
+        placement_refuse(&changed, &request, verdict, why);
     return verdict->reason == PLACEMENT_FITS;
 }
 
 /* Picks the best node that can start the VM now, or else the best that could if it were idle. */
 static bool choose(const struct placement_row *rows, size_t count, const struct ppn_demand *demand,
-                   struct onward *onward, char why[static PPN_REASON_MAX + 1])
+                   struct onward *onward, struct ppn_failure *why)
 {
     struct placement_verdict verdict;
-    char text[PPN_REASON_MAX + 1];
+    struct ppn_failure unfit;
     for (size_t i = 0; i < 2 * count; i++) {
         const struct placement_node *node = rows[i % count].node;
-        if (fits(node, demand, i >= count, &verdict, text)) {
-            (void)fits(node, demand, false, &verdict, onward->no_room);
+        if (fits(node, demand, i >= count, &verdict, &unfit)) {
+            (void)fits(node, demand, false, &verdict, &onward->no_room);
             (void)ppn_text_copy(onward->node, sizeof(onward->node), node->name);
             onward->need_bytes = verdict.memory_need_bytes;
             onward->free_bytes = verdict.memory_free_bytes < node->load->memory_available_bytes
@@ -125,8 +126,9 @@ static bool choose(const struct placement_row *rows, size_t count, const struct 
             return true;
         }
         if (i == count)
-            (void)snprintf(why, PPN_REASON_MAX + 1,
-                           "it is encrypted, and %.32s cannot take it: %.90s", node->name, text);
+            (void)ppn_fail_with(why, PPN_ERROR_REFUSED, unfit.advice,
+                                "it is encrypted, and %.32s cannot take it: %s", node->name,
+                                unfit.text);
     }
     return false;
 }
@@ -134,7 +136,7 @@ static bool choose(const struct placement_row *rows, size_t count, const struct 
 /* Returns false if no unrented machine takes the VM; `why` then has the cause. */
 static bool find_onward(const struct node_flows *flows, const struct ppn_demand *wanted,
                         const struct ppn_node_id *dead, struct onward *onward,
-                        char why[static PPN_REASON_MAX + 1])
+                        struct ppn_failure *why)
 {
     struct ppn_demand demand = *wanted;
     struct placement_request request = {.demand = &demand, .arch = ""};
@@ -143,10 +145,12 @@ static bool find_onward(const struct node_flows *flows, const struct ppn_demand 
         node_placement_view(flows->pool, flows->peers, flows->keys, &count);
     struct placement_row *rows = nodes != NULL ? calloc(count + 1, sizeof(*rows)) : NULL;
     bool found = false;
-    (void)ppn_text_copy(why, PPN_REASON_MAX + 1,
-                        demand.sealed
-                            ? "it is sealed, and no other sealed machine is on; see ppn nodes"
-                            : "it is encrypted, and no machine of your own that takes VMs is on");
+    if (demand.sealed)
+        (void)ppn_fail_with(why, PPN_ERROR_REFUSED, PPN_NEXT(LIST_NODES),
+                            "it is sealed, and no other sealed machine is on; see {next}");
+    else
+        (void)ppn_fail(why, PPN_ERROR_REFUSED,
+                       "it is encrypted, and no machine of your own that takes VMs is on");
     demand.node[0] = '\0';
     demand.disk_default = false;
     demand.image_bytes = 0;
@@ -163,7 +167,7 @@ static bool find_onward(const struct node_flows *flows, const struct ppn_demand 
 /* Finds where an encrypted VM can run, and returns false if it cannot be taken over here. With
  * unencrypted swap it may stay here, as long as it is not started. */
 static bool find_runner(const struct node_flows *flows, struct node_takeover_offer *offer,
-                        char why[static PPN_REASON_MAX + 1])
+                        struct ppn_failure *why)
 {
     const struct ppn_demand *demand = &offer->replica.record->config.demand;
     bool rented = (node_rights(flows->pool) & PPN_RIGHT_RENTED) != 0;
@@ -174,7 +178,7 @@ static bool find_runner(const struct node_flows *flows, struct node_takeover_off
     if (!find_onward(flows, demand, &offer->owner, &onward, why))
         return !only_holds;
     memcpy(offer->onward, onward.node, sizeof(offer->onward));
-    memcpy(offer->no_room, onward.no_room, sizeof(offer->no_room));
+    offer->no_room = onward.no_room;
     offer->need_bytes = onward.need_bytes;
     offer->free_bytes = onward.free_bytes;
     return true;
@@ -182,20 +186,17 @@ static bool find_runner(const struct node_flows *flows, struct node_takeover_off
 
 static void find_problem(const struct node_flows *flows, struct node_takeover_offer *offer)
 {
-    struct ppn_failure cause;
-    char nowhere[PPN_REASON_MAX + 1];
-    const char *why = "";
-    if (!find_runner(flows, offer, nowhere))
-        why = nowhere;
+    struct ppn_failure nowhere, cause;
+    bool runs = find_runner(flows, offer, &nowhere);
     if (offer->replica.state == PPN_REPLICA_FIRST)
-        why = "its first copy was not finished";
+        offer->problem = PPN_FAILURE(PPN_ERROR_REFUSED, "its first copy was not finished");
     else if (offer->replica.state == PPN_REPLICA_DAMAGED)
-        why = "its copy is damaged";
-    else if (vm_host_is_off(flows->host))
-        why = VM_HOST_OFF_TEXT;
-    else if (vm_arrival_check(flows->host, offer->replica.record, &cause) != PPN_OK)
-        why = cause.text;
-    (void)snprintf(offer->problem, sizeof(offer->problem), "%.*s", PPN_REASON_MAX, why);
+        offer->problem = PPN_FAILURE(PPN_ERROR_REFUSED, "its copy is damaged");
+    else if (vm_host_check_on(flows->host, &cause) != PPN_OK ||
+             vm_arrival_check(flows->host, offer->replica.record, &cause) != PPN_OK)
+        offer->problem = cause;
+    else if (!runs)
+        offer->problem = nowhere;
 }
 
 bool node_takeover_offer(const struct node_flows *flows, const struct ppn_request_id *vm,

@@ -16,8 +16,8 @@ struct node_takeover_offer {
      * memory fields and `no_room` describe that machine. It is "" if the VM stays here. */
     char onward[PPN_NAME_MAX + 1];
     uint64_t need_bytes, free_bytes;  /* of memory */
-    char problem[PPN_REASON_MAX + 1]; /* why it cannot be taken over here, or "" */
-    char no_room[PPN_REASON_MAX + 1]; /* why it could not start here, or "" */
+    struct ppn_failure problem;       /* why it cannot be taken over here, or zeros */
+    struct ppn_failure no_room;       /* why it could not start here, or zeros */
 };
 
 /* Returns false if this node has no replica with a record, or the VM was removed. */

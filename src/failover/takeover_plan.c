@@ -50,20 +50,22 @@ static json_t *offer_json(const struct node_takeover_offer *offer)
     const struct ppn_vm_lock *lock = &info.config.lock;
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(&info.id, id);
-    return json_pack("{ss ss ss sI so so so so sI sb sI sI sI ss ss ss so so so}", "id", id, "name",
-                     info.config.name, "group", info.config.group, "epoch",
-                     (json_int_t)info.ownership.epoch, "source",
-                     node_takeover_hex(offer->replica.source.bytes, PPN_ID_SIZE), "requester",
-                     node_takeover_hex(ppn_vm_requester(&info.ownership)->bytes, PPN_ID_SIZE),
-                     "assignment", assignment_json(&info.ownership.assignment), "ipv6",
-                     node_takeover_hex(info.status.address.ipv6, sizeof(info.status.address.ipv6)),
-                     "age_ms", (json_int_t)offer->replica.age_ms, "wanted", offer->wanted,
-                     "memory_bytes", (json_int_t)info.config.demand.memory_bytes, "need_bytes",
-                     (json_int_t)offer->need_bytes, "free_bytes", (json_int_t)offer->free_bytes,
-                     "problem", offer->problem, "no_room", offer->no_room, "onward", offer->onward,
-                     "key_id", node_takeover_hex(lock->key_id, PPN_KEY_ID_SIZE), "pool_key_id",
-                     node_takeover_hex(lock->pool_key_id, PPN_POOL_KEY_ID_SIZE), "settings",
-                     node_takeover_settings(&info.config));
+    json_t *json = json_pack(
+        "{ss ss ss sI so so so so sI sb sI sI sI ss ss ss so so so}", "id", id, "name",
+        info.config.name, "group", info.config.group, "epoch", (json_int_t)info.ownership.epoch,
+        "source", node_takeover_hex(offer->replica.source.bytes, PPN_ID_SIZE), "requester",
+        node_takeover_hex(ppn_vm_requester(&info.ownership)->bytes, PPN_ID_SIZE), "assignment",
+        assignment_json(&info.ownership.assignment), "ipv6",
+        node_takeover_hex(info.status.address.ipv6, sizeof(info.status.address.ipv6)), "age_ms",
+        (json_int_t)offer->replica.age_ms, "wanted", offer->wanted, "memory_bytes",
+        (json_int_t)info.config.demand.memory_bytes, "need_bytes", (json_int_t)offer->need_bytes,
+        "free_bytes", (json_int_t)offer->free_bytes, "problem", offer->problem.text, "no_room",
+        offer->no_room.text, "onward", offer->onward, "key_id",
+        node_takeover_hex(lock->key_id, PPN_KEY_ID_SIZE), "pool_key_id",
+        node_takeover_hex(lock->pool_key_id, PPN_POOL_KEY_ID_SIZE), "settings",
+        node_takeover_settings(&info.config));
+    (void)ppn_advice_set(json, "problem_advice", &offer->problem.advice);
+    return ppn_advice_set(json, "no_room_advice", &offer->no_room.advice);
 }
 
 json_t *node_takeover_report(const struct node_flows *flows, const struct ppn_node_id *dead,
@@ -192,6 +194,13 @@ warn(json_t *row, const char *code, struct ppn_advice advice, const char *format
     (void)json_object_set_new(
         row, "warning",
         json_sprintf("%s%s%s", text_of(row, "warning"), has(row, "warning") ? "; and " : "", text));
+}
+
+/* The row's problem quotes a text of its holder, so it gets that text's advice. */
+static void pass_on(json_t *row, const char *key)
+{
+    struct ppn_advice advice = ppn_advice_read(json_object_get(json_object_get(row, "offer"), key));
+    (void)ppn_advice_set(row, "problem_advice", &advice);
 }
 
 static void explain_lack(json_t *row, const struct ppn_vm_info *info)
@@ -330,6 +339,7 @@ static bool judge_encryption(const struct planning *planning, json_t *row,
         refuse(row, "no-machine",
                has(offer, "problem") ? text_of(offer, "problem") : "no machine can run it",
                PPN_CAUSE(NONE), "its copy stays. Try again when a machine of your own can take it");
+        pass_on(row, "problem_advice");
         return false;
     }
     if (info->config.demand.sealed && has(offer, "problem"))
@@ -399,6 +409,7 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
                        has(offer, "problem") ? text_of(offer, "problem") : failure.text);
         refuse(row, "copy-unusable", problem, PPN_NEXT(LIST_BACKUPS),
                "if that cannot be mended, see {next}");
+        pass_on(row, "problem_advice");
     } else if (start && no_room[0] != '\0') {
         (void)snprintf(problem, sizeof(problem), "%s cannot start it: %s", runner, no_room);
         refuse(
@@ -406,6 +417,7 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
             PPN_NEXT(TAKEOVER_STOPPED, planning->params->dead_name, info.config.name),
             "stop other VMs on %s. Or take it without a start, and then resize or move it: {next}",
             runner);
+        pass_on(row, "no_room_advice");
     } else if (start) {
         (void)json_object_set_new(used, runner, json_integer(taken + need));
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "base/step.h"
 #include "node/reach/publish.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/publication.h"
@@ -60,7 +61,8 @@ static void take_over(const struct node_flows *flows, const struct ppn_node_id *
     bool trusted = had_the_right(pool, publication);
     node_takeover_port_label(publication, label);
     if (comes && !(trusted && is_free_here(flows, publication, &failure))) {
-        node_task_note(task, "The %s stays closed: %s. See ppn publish.", label, failure.text);
+        node_task_advise(task, PPN_NEXT(LIST_PUBLISHED), "The %s stays closed: %s. See {next}.",
+                         label, failure.text);
         return;
     }
     if (comes) {

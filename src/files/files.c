@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 
 #include "backup/backup.h"
+#include "base/step.h"
 #include "clone/clone_key.h"
 #include "encryption/keys/keys.h"
 #include "files/files_child.h"
@@ -90,7 +91,7 @@ static void finish(struct node_files *files, const struct ppn_failure *failure)
     api_request_watch(request, &(struct api_watch){.context = NULL});
     if (failure != NULL) {
         (void)input_file_name_escape(failure->text, text, sizeof(text));
-        api_reply_error(request, failure->code, "%s", text);
+        api_reply_with(request, failure->code, failure->advice, "%s", text);
         return;
     }
     if (!answering)
@@ -305,10 +306,11 @@ static enum ppn_error check_reader(const struct node_files *files, struct ppn_fa
 {
     if (!ppn_config_sealed(&files->config) || node_keys_sealed(files->flows->keys, NULL))
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                    "the VM is sealed, and %s, which would read its files, is not. Ask a sealed "
-                    "machine that opens the place itself, or use ppn restore",
-                    files->flows->pool->name);
+    return ppn_fail_with(
+        failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(RESTORE),
+        "the VM is sealed, and %s, which would read its files, is not. Ask a sealed "
+        "machine that opens the place itself, or use {next}",
+        files->flows->pool->name);
 }
 
 /* Takes the first request as far as it can go now. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "backup/repository.h"
+#include "base/step.h"
 #include "files/files.h"
 #include "input/file_name.h"
 #include "node/api/action.h"
@@ -54,9 +55,9 @@ static void run_snapshot(const struct node_call *call)
     }
     const struct vm_snapshot *snapshot = vm_snapshots_by_name(&list, name);
     if (snapshot == NULL || snapshot->state != VM_SNAPSHOT_READY) {
-        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
-                        "%s has no snapshot of that name; see ppn snapshots %s",
-                        call->vm.info.config.name, call->vm.info.config.name);
+        api_reply_with(call->request, PPN_ERROR_NOT_FOUND,
+                       PPN_NEXT(LIST_SNAPSHOTS, call->vm.info.config.name),
+                       "%s has no snapshot of that name; see {next}", call->vm.info.config.name);
         return;
     }
     serve(call, &(struct node_files_order){.vm = call->vm.info.id, .snapshot = snapshot->id});

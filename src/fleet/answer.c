@@ -27,6 +27,7 @@ static void refused(struct fleet *fleet, struct request *request, enum fleet_new
     struct request_work *work = request->work;
     request->code = message->code == PPN_OK ? PPN_ERROR_REFUSED : message->code;
     fleet_reason(request->reason, request->code, message->reason);
+    request->advice = message->advice;
     fleet_news(fleet, request, news, &request->node, request->code, request->reason);
     if (work->refused_count < FLEET_ATTEMPTS_MAX)
         work->refused[work->refused_count++] = request->node;

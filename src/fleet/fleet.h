@@ -199,6 +199,7 @@ struct fleet_event {
     uint64_t ticket;
     enum ppn_error code;
     const char *reason; /* printable; NULL: the text of code */
+    struct ppn_packed_advice advice;
 };
 
 /* ---- updates ---- */
@@ -254,6 +255,7 @@ struct fleet_action {
     uint32_t percent;
     enum ppn_error code;
     const char *reason; /* never NULL for NEWS */
+    struct ppn_packed_advice advice; /* of the final NEWS */
 };
 
 /* The memory belongs to the core and is valid until its next step. */

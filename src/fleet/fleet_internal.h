@@ -78,6 +78,7 @@ struct request {
     int64_t created_unix_ms, changed_unix_ms;
     enum ppn_error code;
     char reason[PPN_REASON_MAX + 1];
+    struct ppn_packed_advice advice; /* of the reason; not stored */
     struct disk disk;
     struct ppn_instant due;
     bool announced; /* the first actions of this state were done */
@@ -96,6 +97,7 @@ struct hold {
     enum fleet_tomb tomb;
     enum ppn_error code;
     char reason[PPN_REASON_MAX + 1];
+    struct ppn_packed_advice advice; /* of the reason; not stored */
     struct fleet_reserve reserve;
     struct disk disk;
     struct ppn_instant due;
@@ -151,8 +153,9 @@ bool fleet_has_room(const struct fleet *fleet);
 void fleet_send(struct fleet *fleet, const struct ppn_node_id *to, const struct fleet_msg *message);
 void fleet_persist(struct fleet *fleet, const struct fleet_row *row, struct disk *disk);
 void fleet_forget(struct fleet *fleet, const struct fleet_key *key);
-void fleet_news(struct fleet *fleet, const struct request *request, enum fleet_news news,
-                const struct ppn_node_id *node, enum ppn_error code, const char *reason);
+struct fleet_action *fleet_news(struct fleet *fleet, const struct request *request,
+                                enum fleet_news news, const struct ppn_node_id *node,
+                                enum ppn_error code, const char *reason);
 void fleet_news_step(struct fleet *fleet, const struct request *request, enum fleet_step step,
                      uint32_t percent);
 void fleet_ask_candidates(struct fleet *fleet, const struct request *request);
@@ -182,6 +185,7 @@ void fleet_request_enter(struct fleet *fleet, struct request *request,
 void fleet_request_drop(struct fleet *fleet, struct request *request);
 void fleet_request_settle(struct fleet *fleet, struct request *request,
                           enum fleet_request_state state, enum ppn_error code, const char *reason);
+
 /* The node refused or did not answer: tries the next candidate. */
 void fleet_request_advance(struct fleet *fleet, struct request *request);
 void fleet_request_act(struct fleet *fleet, struct request *request);

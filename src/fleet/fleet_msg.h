@@ -78,6 +78,7 @@ struct fleet_msg {
     bool removed; /* the VM was in service, and somebody removed it */
     enum ppn_error code;
     char reason[PPN_REASON_MAX + 1]; /* printable, for people */
+    struct ppn_packed_advice advice;
     struct ppn_slice spec;           /* borrowed; PREPARE only, 1..FLEET_SPEC_MAX bytes */
 };
 

@@ -74,21 +74,26 @@ static enum fleet_news final_news(const struct request *request)
 
 static void tell_final(struct fleet *fleet, const struct request *request)
 {
-    fleet_news(fleet, request, final_news(request), &request->node, request->code, request->reason);
+    fleet_news(fleet, request, final_news(request), &request->node, request->code, request->reason)
+        ->advice = request->advice;
+}
+
+static void note_reason(struct request *request, enum ppn_error code, const char *reason)
+{
+    char text[PPN_REASON_MAX + 1] = "";
+    if (code != PPN_OK)
+        fleet_reason(text, code, reason);
+    request->code = code;
+    request->advice = (struct ppn_packed_advice){""};
+    memcpy(request->reason, text, sizeof(text));
 }
 
 /* FAILED must be durable before the client hears it: otherwise the request would go on after a
  * crash. IN_SERVICE can be said at once, because it is durable at the target. */
-void fleet_request_settle(struct fleet *fleet, struct request *request,
-                          enum fleet_request_state state, enum ppn_error code, const char *reason)
+static void settle(struct fleet *fleet, struct request *request, enum fleet_request_state state)
 {
     PPN_ASSERT(state >= FLEET_REQUEST_IN_SERVICE);
     request->state = state;
-    request->code = code;
-    char text[PPN_REASON_MAX + 1] = "";
-    if (code != PPN_OK)
-        fleet_reason(text, code, reason);
-    memcpy(request->reason, text, sizeof(text));
     if (state == FLEET_REQUEST_FAILED)
         request->node = (struct ppn_node_id){{0}};
     request->changed_unix_ms = fleet->wall.unix_ms;
@@ -109,6 +114,21 @@ void fleet_request_settle(struct fleet *fleet, struct request *request,
         fleet_request_drop(fleet, request);
 }
 
+void fleet_request_settle(struct fleet *fleet, struct request *request,
+                          enum fleet_request_state state, enum ppn_error code, const char *reason)
+{
+    note_reason(request, code, reason);
+    settle(fleet, request, state);
+}
+
+static void fail(struct fleet *fleet, struct request *request, enum ppn_error code,
+                 const char *reason, struct ppn_packed_advice advice)
+{
+    note_reason(request, code, reason);
+    request->advice = advice;
+    settle(fleet, request, FLEET_REQUEST_FAILED);
+}
+
 static bool has_refused(const struct request_work *work, const struct ppn_node_id *node)
 {
     for (uint32_t i = 0; i < work->refused_count; i++)
@@ -122,8 +142,7 @@ void fleet_request_advance(struct fleet *fleet, struct request *request)
     struct request_work *work = request->work;
     request->node = (struct ppn_node_id){{0}};
     if (request->attempt >= FLEET_ATTEMPTS_MAX) {
-        fleet_request_settle(fleet, request, FLEET_REQUEST_FAILED, PPN_ERROR_NO_CANDIDATE,
-                             request->reason);
+        fail(fleet, request, PPN_ERROR_NO_CANDIDATE, request->reason, request->advice);
         return;
     }
     while (work->candidate_next < work->candidate_count) {
@@ -155,8 +174,7 @@ static void give_up_attempt(struct fleet *fleet, struct request *request)
     fleet_news(fleet, request, FLEET_NEWS_NO_ANSWER, &request->node, PPN_OK, "");
     abandon(fleet, request);
     request->work->may_wait = true;
-    request->code = PPN_ERROR_TIMEOUT;
-    fleet_reason(request->reason, PPN_ERROR_TIMEOUT, "the last node asked did not answer in time");
+    note_reason(request, PPN_ERROR_TIMEOUT, "the last node asked did not answer in time");
     fleet_request_advance(fleet, request);
 }
 
@@ -396,13 +414,17 @@ enum ppn_error fleet_on_give_up(struct fleet *fleet, const struct fleet_event *e
 
 /* No candidate is left. A request that was not accepted fails at once, and nothing is kept. An
  * accepted one waits for a while if a node did not answer, because that node may come back. */
-static void no_candidate(struct fleet *fleet, struct request *request, enum ppn_error code,
-                         const char *reason)
+static void no_candidate(struct fleet *fleet, struct request *request,
+                         const struct fleet_event *event)
 {
+    enum ppn_error code = event->code;
+    const char *reason = event->reason;
+    struct ppn_packed_advice advice = event->advice;
     struct request_work *work = request->work;
     if (work->refused_count > 0 || code == PPN_OK) {
         code = PPN_ERROR_NO_CANDIDATE;
         reason = request->reason;
+        advice = request->advice;
     }
     if (work->patience.ns == PPN_NEVER.ns)
         work->patience = ppn_after(fleet->now, fleet->config.patience);
@@ -412,7 +434,7 @@ static void no_candidate(struct fleet *fleet, struct request *request, enum ppn_
         request->due = ppn_earlier(request->due, work->due);
         return;
     }
-    fleet_request_settle(fleet, request, FLEET_REQUEST_FAILED, code, reason);
+    fail(fleet, request, code, reason, advice);
 }
 
 enum ppn_error fleet_on_candidates(struct fleet *fleet, const struct fleet_event *event)
@@ -429,7 +451,7 @@ enum ppn_error fleet_on_candidates(struct fleet *fleet, const struct fleet_event
     if (work->candidate_count > 0)
         fleet_request_advance(fleet, request);
     else
-        no_candidate(fleet, request, event->code, event->reason);
+        no_candidate(fleet, request, event);
     return PPN_OK;
 }
 

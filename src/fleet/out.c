@@ -55,8 +55,9 @@ void fleet_forget(struct fleet *fleet, const struct fleet_key *key)
     action->request = key->request;
 }
 
-void fleet_news(struct fleet *fleet, const struct request *request, enum fleet_news news,
-                const struct ppn_node_id *node, enum ppn_error code, const char *reason)
+struct fleet_action *fleet_news(struct fleet *fleet, const struct request *request,
+                                enum fleet_news news, const struct ppn_node_id *node,
+                                enum ppn_error code, const char *reason)
 {
     struct fleet_action *action = append(fleet, FLEET_DO_NEWS);
     char *text = fleet->texts[last(fleet)];
@@ -70,6 +71,7 @@ void fleet_news(struct fleet *fleet, const struct request *request, enum fleet_n
         action->node = *node;
     action->code = code;
     action->reason = text;
+    return action;
 }
 
 void fleet_news_step(struct fleet *fleet, const struct request *request, enum fleet_step step,

@@ -114,6 +114,7 @@ static void send_about(struct fleet *fleet, const struct hold *hold, enum fleet_
     } else if (kind == FLEET_MSG_CANCELLED || kind == FLEET_MSG_FAILED) {
         message.code = hold->code;
         memcpy(message.reason, hold->reason, sizeof(message.reason));
+        message.advice = hold->advice;
     }
     fleet_send(fleet, &hold->origin, &message);
 }
@@ -147,13 +148,20 @@ static void answer(struct fleet *fleet, const struct hold *hold)
     }
 }
 
-static void refuse(struct fleet *fleet, const struct ppn_node_id *origin,
-                   const struct ppn_request_id *request, uint32_t attempt, enum ppn_error code,
-                   const char *reason)
+static struct fleet_msg refusal(const struct ppn_request_id *request, uint32_t attempt,
+                                enum ppn_error code, const char *reason)
 {
     struct fleet_msg message = {
         .kind = FLEET_MSG_REFUSED, .request = *request, .attempt = attempt, .code = code};
     fleet_reason(message.reason, code, reason);
+    return message;
+}
+
+static void refuse(struct fleet *fleet, const struct ppn_node_id *origin,
+                   const struct ppn_request_id *request, uint32_t attempt, enum ppn_error code,
+                   const char *reason)
+{
+    struct fleet_msg message = refusal(request, attempt, code, reason);
     fleet_send(fleet, origin, &message);
 }
 
@@ -162,7 +170,9 @@ static void refuse(struct fleet *fleet, const struct ppn_node_id *origin,
 static void refuse_hold(struct fleet *fleet, struct hold *hold, enum ppn_error code,
                         const char *reason)
 {
-    refuse(fleet, &hold->origin, &hold->id, hold->attempt, code, reason);
+    struct fleet_msg message = refusal(&hold->id, hold->attempt, code, reason);
+    message.advice = hold->advice;
+    fleet_send(fleet, &hold->origin, &message);
     wake_fitting(fleet);
     if (!hold->disk.stored) {
         hold->gone = true;
@@ -333,7 +343,7 @@ static void begin(struct fleet *fleet, struct hold *hold, const struct ppn_node_
     hold->attempt = message->attempt;
     hold->tomb = 0;
     hold->code = PPN_OK;
-    hold->reason[0] = '\0';
+    hold->reason[0] = hold->advice.text[0] = '\0';
     hold->heard = fleet->now;
     hold->spec = spec;
     enter(fleet, hold, FLEET_HOLD_FITTING);
@@ -477,6 +487,7 @@ static enum ppn_error on_fit(struct fleet *fleet, struct hold *hold,
 {
     if (hold->state != FLEET_HOLD_FITTING)
         return PPN_ERROR_STALE;
+    hold->advice = event->advice;
     if (event->code != PPN_OK) {
         refuse_hold(fleet, hold, event->code, event->reason);
         return PPN_OK;
@@ -491,6 +502,7 @@ static enum ppn_error on_work_done(struct fleet *fleet, struct hold *hold,
 {
     if (hold->state != FLEET_HOLD_PREPARING)
         return PPN_ERROR_STALE;
+    hold->advice = event->advice;
     if (event->code != PPN_OK) {
         set_tombstone(fleet, hold, FLEET_TOMB_FAILED, event->code, event->reason);
         return PPN_OK;
@@ -506,6 +518,7 @@ static enum ppn_error on_launched(struct fleet *fleet, struct hold *hold,
 {
     if (hold->state != FLEET_HOLD_LAUNCHING)
         return PPN_ERROR_STALE;
+    hold->advice = event->advice;
     /* NOT_FOUND: the VM was removed, and this node restarted before it could tell the origin. */
     if (event->code == PPN_ERROR_NOT_FOUND)
         set_tombstone(fleet, hold, FLEET_TOMB_REMOVED, PPN_OK, NULL);

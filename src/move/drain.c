@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "move/moves.h"
 #include "move/reboot_host.h"
 #include "node/api/survey.h"
@@ -80,13 +82,17 @@ static bool returns(const struct drain *drain)
     return node_task_row(drain->task) == RETURN;
 }
 
+static json_t *result_of(const struct drain *drain, const char *message)
+{
+    return json_pack("{ss* sO sO sO*}", "message", message, "moved",
+                     json_object_get(drain->state, "moved"), "left",
+                     json_object_get(drain->state, "left"), "away",
+                     json_object_get(drain->state, "away"));
+}
+
 static void end(struct drain *drain, const struct ppn_failure *failure, const char *message)
 {
-    json_t *result = json_pack("{ss* sO sO sO*}", "message", message, "moved",
-                               json_object_get(drain->state, "moved"), "left",
-                               json_object_get(drain->state, "left"), "away",
-                               json_object_get(drain->state, "away"));
-    node_task_end(drain->task, failure, result);
+    node_task_end(drain->task, failure, result_of(drain, message));
 }
 
 static bool note_trash(void *context, const struct node_vm *vm)
@@ -94,8 +100,9 @@ static bool note_trash(void *context, const struct node_vm *vm)
     const struct drain *drain = context;
     if (!ppn_node_id_equal(&vm->node, &drain->node) || vm->info.status.state != PPN_VM_TRASHED)
         return true;
-    node_task_note(drain->task, "The trash of %s has disks, and they stay there: see ppn trash",
-                   node_task_subject(drain->task));
+    node_task_advise(drain->task, PPN_NEXT(LIST_TRASH),
+                     "The trash of %s has disks, and they stay there: see {next}",
+                     node_task_subject(drain->task));
     return false;
 }
 
@@ -106,12 +113,16 @@ static void end_with_summary(struct drain *drain)
     struct ppn_failure failure;
     char message[TEXT_MAX + 1];
     node_vm_each(drain->flows->directory, note_trash, drain);
-    (void)snprintf(message, sizeof(message),
-                   "%s has no VMs, and takes no new ones until: ppn uncordon %s", name, name);
-    (void)ppn_fail(&failure, PPN_ERROR_REFUSED,
-                   "%zu %s on %s. It takes no new ones until: ppn uncordon %s", left,
-                   left == 1 ? "VM stays" : "VMs stay", name, name);
-    end(drain, left > 0 ? &failure : NULL, left > 0 ? NULL : message);
+    struct ppn_advice advice = PPN_NEXT(UNCORDON, name);
+    ppn_advise(message, sizeof(message), &advice,
+               "%s has no VMs, and takes no new ones until: {next}", name);
+    (void)ppn_fail_with(&failure, PPN_ERROR_REFUSED, advice,
+                        "%zu %s on %s. It takes no new ones until: {next}", left,
+                        left == 1 ? "VM stays" : "VMs stay", name);
+    if (left > 0)
+        end(drain, &failure, NULL);
+    else
+        node_task_end(drain->task, NULL, ppn_advice_add(result_of(drain, message), &advice));
 }
 
 /* Schedules a retry if it may help. A VM is briefly not found while it passes between two lists.
@@ -214,16 +225,17 @@ static void return_next(struct drain *drain)
 static void cancel_drain(void *work);
 
 /* `outcome` is the VM's new node, or why it stays. */
-static void settle(struct drain *drain, bool moved, const char *outcome)
+static void settle(struct drain *drain, bool moved, const char *outcome, struct ppn_advice advice)
 {
     json_t *vm = json_object_get(drain->state, "vm");
     char text[PPN_FAILURE_TEXT_MAX];
     (void)ppn_text_copy(text, sizeof(text), outcome);
     (void)json_object_set_new(vm, moved ? "to" : "why", json_string(text));
+    (void)ppn_advice_set(vm, "why_advice", &advice);
     const char *list = returns(drain) ? (moved ? "returned" : "away") : (moved ? "moved" : "left");
     (void)json_array_append(json_object_get(drain->state, list), vm);
-    node_task_note(drain->task, moved ? "%s moved to %s" : "%s stays: %s", text_in(vm, "name"),
-                   text);
+    node_task_advise(drain->task, advice, moved ? "%s moved to %s" : "%s stays: %s",
+                     text_in(vm, "name"), text);
     if (returns(drain))
         return_next(drain);
     else
@@ -241,9 +253,9 @@ static void follow(struct drain *drain, const json_t *move)
         node_task_progress(drain->task, (uint64_t)done, (uint64_t)total);
         node_task_repeat(drain->task, ppn_ms(POLL_MS));
     } else if (error != NULL) {
-        settle(drain, false, text_in(error, "message"));
+        settle(drain, false, text_in(error, "message"), ppn_advice_read(error));
     } else {
-        settle(drain, true, text_in(json_object_get(move, "result"), "target"));
+        settle(drain, true, text_in(json_object_get(move, "result"), "target"), PPN_CAUSE(NONE));
     }
 }
 
@@ -261,9 +273,10 @@ static void on_move(void *context, const struct node_move_answer *answer,
         follow(drain, answer->task);
     else if (node_vm_by_id(drain->flows->directory, &id, &vm) == PPN_OK &&
              ppn_node_id_equal(&vm.node, &drain->node) == returns(drain))
-        settle(drain, true, node_member_name(drain->flows->pool, &vm.node, scratch));
+        settle(drain, true, node_member_name(drain->flows->pool, &vm.node, scratch),
+               PPN_CAUSE(NONE));
     else if (!waits(drain, failure->code))
-        settle(drain, false, failure->text);
+        settle(drain, false, failure->text, failure->advice);
 }
 
 static void ask_for_move(void *work)
@@ -306,8 +319,8 @@ static void post(struct drain *drain, const char *path, const json_t *body,
                  void (*done)(void *context))
 {
     const char *name = node_task_subject(drain->task);
-    (void)ppn_fail(&drain->answer, PPN_ERROR_UNREACHABLE,
-                   "%s has the disks of its VMs and does not answer: see ppn why %s", name, name);
+    (void)ppn_fail_with(&drain->answer, PPN_ERROR_UNREACHABLE, PPN_NEXT(WHY, name),
+                        "%s has the disks of its VMs and does not answer: see {next}", name);
     drain->survey = node_survey_begin(&(struct node_survey_config){.flows = drain->flows,
                                                                    .path = path,
                                                                    .query = "",
@@ -368,12 +381,14 @@ static void on_move_cancelled(void *context)
     const char *name = node_task_subject(drain->task);
     struct ppn_failure failure;
     drain->survey = NULL;
-    (void)ppn_fail(
-        &failure, PPN_ERROR_CANCELLED,
-        "the %s was cancelled%s. %s takes no new VMs until: ppn uncordon %s",
-        node_task_kind_name(drain->task),
-        drain->answer.code != PPN_OK && drain->begun ? ", but a move goes on; see ppn tasks" : "",
-        name, name);
+    struct ppn_advice advice = PPN_NEXT(UNCORDON, name);
+    bool goes_on = drain->answer.code != PPN_OK && drain->begun;
+    if (goes_on)
+        advice.other = PPN_STEP(LIST_TASKS);
+    (void)ppn_fail_with(&failure, PPN_ERROR_CANCELLED, advice,
+                        "the %s was cancelled%s{other}. %s takes no new VMs until: {next}",
+                        node_task_kind_name(drain->task),
+                        goes_on ? ", but a move goes on; see " : "", name);
     end(drain, &failure, NULL);
 }
 
@@ -385,9 +400,9 @@ static void cancel_drain(void *work)
     char path[TEXT_MAX + 1];
     if (node_task_row(drain->task) > MOVE) {
         end(drain,
-            &PPN_FAILURE(PPN_ERROR_CANCELLED,
-                         "the rest was cancelled; a reboot or a move that has begun goes "
-                         "on. See ppn ps, and in ppn nodes whether it is still cordoned"),
+            PPN_ADVISED(PPN_ERROR_CANCELLED, PPN_NEXT_OR(PPN_STEP(LIST_VMS), PPN_STEP(LIST_NODES)),
+                        "the rest was cancelled; a reboot or a move that has begun goes on. See "
+                        "{next}, and in {other} whether it is still cordoned"),
             NULL);
         return;
     }
@@ -468,12 +483,13 @@ static void on_reboot_asked(void *context)
         let_vms_return(drain);
     } else if (error != PPN_OK && error != PPN_ERROR_UNREACHABLE && !drain->going_down) {
         (void)json_object_set_new(drain->state, "refused", json_string(drain->answer.text));
+        (void)ppn_advice_set(drain->state, "refused_advice", &drain->answer.advice);
         store(drain, UNCORDON, NULL);
     } else if (node_task_waited(drain->task, ppn_seconds((int64_t)BOOT_MINUTES * 60))) {
-        (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT,
-                       "%s has not rebooted in %d minutes: look at its screen. The VMs that moved "
-                       "run on. It takes no new ones until: ppn uncordon %s",
-                       name, BOOT_MINUTES, name);
+        (void)ppn_fail_with(&failure, PPN_ERROR_TIMEOUT, PPN_NEXT(UNCORDON, name),
+                            "%s has not rebooted in %d minutes: look at its screen. The VMs that "
+                            "moved run on. It takes no new ones until: {next}",
+                            name, BOOT_MINUTES);
         end(drain, &failure, NULL);
     } else {
         drain->going_down |= error == PPN_OK;
@@ -520,17 +536,19 @@ static void wait_for_vms(void *work)
     struct ppn_failure failure = {0};
     char message[TEXT_MAX + 1];
     if (text_in(drain->state, "refused")[0] != '\0') {
-        (void)ppn_fail(&failure, PPN_ERROR_REFUSED, "%s", text_in(drain->state, "refused"));
+        (void)ppn_fail_with(&failure, PPN_ERROR_REFUSED,
+                            ppn_advice_read(json_object_get(drain->state, "refused_advice")), "%s",
+                            text_in(drain->state, "refused"));
     } else if (off != NULL && !node_task_waited(drain->task, ppn_seconds(SETTLE_S))) {
         node_task_repeat(drain->task, ppn_ms(POLL_MS));
         return;
     } else if (off != NULL) {
-        (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT,
-                       "%s has rebooted, but %s does not run yet; see ppn show %s", name, off, off);
+        (void)ppn_fail_with(&failure, PPN_ERROR_TIMEOUT, PPN_NEXT(SHOW_VM, off),
+                            "%s has rebooted, but %s does not run yet; see {next}", name, off);
     } else if (away != NULL) {
-        (void)ppn_fail(&failure, PPN_ERROR_REFUSED,
-                       "%s has rebooted, but not all VMs came back. Try: ppn move %s %s", name,
-                       text_in(away, "name"), name);
+        (void)ppn_fail_with(&failure, PPN_ERROR_REFUSED,
+                            PPN_NEXT(MOVE, text_in(away, "name"), name),
+                            "%s has rebooted, but not all VMs came back. Try: {next}", name);
     }
     (void)snprintf(message, sizeof(message), "%s is back, with all its VMs.", name);
     end(drain, failure.code != PPN_OK ? &failure : NULL, failure.code != PPN_OK ? NULL : message);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "encryption/keys/keys.h"
 #include "move/move_replica.h"
@@ -92,16 +93,17 @@ static enum ppn_error explain(const struct vm_record *record, const struct place
     const char *name = record->config.name;
     char why[PPN_FAILURE_TEXT_MAX - 64];
     if (count == 0)
-        return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE,
-                        "the pool has no other node for %s: see ppn nodes", name);
+        return ppn_fail_with(failure, PPN_ERROR_NO_CANDIDATE, PPN_NEXT(LIST_NODES),
+                             "the pool has no other node for %s: see {next}", name);
     if (count > 1) {
-        placement_none_text(rows, count, request, why, sizeof(why));
-        return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s cannot move: %s%s", name, why,
-                        placement_way_out(&rows->verdict));
+        struct ppn_advice advice = placement_none_text(rows, count, request, why, sizeof(why));
+        return ppn_fail_with(failure, PPN_ERROR_NO_CANDIDATE, advice, "%s cannot move: %s%s", name,
+                             why, placement_way_out(&rows->verdict));
     }
-    placement_verdict_text(rows->node, request, &rows->verdict, why, sizeof(why));
-    return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE, "%s cannot take %s: %s%s", rows->node->name,
-                    name, why, placement_way_out(&rows->verdict));
+    struct ppn_advice advice =
+        placement_verdict_text(rows->node, request, &rows->verdict, why, sizeof(why));
+    return ppn_fail_with(failure, PPN_ERROR_NO_CANDIDATE, advice, "%s cannot take %s: %s%s",
+                         rows->node->name, name, why, placement_way_out(&rows->verdict));
 }
 
 /* Finds a node that gossip may wrongly take for dead, and that would beat all targets that fit. */
@@ -153,10 +155,10 @@ static enum ppn_error rank(const struct node_flows *flows, const struct vm_recor
     enum ppn_error error = fitting > 0 ? PPN_OK : explain(record, rows, members, &request, failure);
     const struct placement_node *unheard = find_unheard(flows->pool, asker, rows, fitting, members);
     if (unheard != NULL)
-        error = ppn_fail(failure, PPN_ERROR_BUSY,
-                         "%s has not heard yet whether %s is back. Try again in a minute, or see "
-                         "`ppn why %s`",
-                         flows->pool->name, unheard->name, unheard->name);
+        error = ppn_fail_with(
+            failure, PPN_ERROR_BUSY, PPN_NEXT(WHY, unheard->name),
+            "%s has not heard yet whether %s is back. Try again in a minute, or see `{next}`",
+            flows->pool->name, unheard->name);
     free(rows);
     free(nodes);
     return error;
@@ -196,7 +198,7 @@ node_move_rank(const struct node_flows *flows, const struct vm_departure *depart
 }
 
 static bool has_room(const struct node_flows *flows, const struct wire_move_vm *vm,
-                     const struct vm_record *record, char why[static PPN_REASON_MAX + 1])
+                     const struct vm_record *record, struct ppn_failure *why)
 {
     struct ppn_profile profile;
     struct ppn_load load;
@@ -217,8 +219,8 @@ static bool has_room(const struct node_flows *flows, const struct wire_move_vm *
     if (!record->want_running)
         node_placement_as_if_idle(&load);
     if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
-        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
-        (void)ppn_text_copy(why + strlen(why), PPN_REASON_MAX + 1 - strlen(why),
+        placement_refuse(&self, &request, &verdict, why);
+        (void)ppn_fail_with(why, why->code, why->advice, "%s%s", why->text,
                             placement_way_out(&verdict));
         return false;
     }
@@ -232,33 +234,39 @@ static bool has_room(const struct node_flows *flows, const struct wire_move_vm *
     return node_share_fits(flows->pool, flows->host, node_spawn_core(flows->spawn), &ask, why);
 }
 
+static bool takes(const struct node_flows *flows, const struct wire_move_vm *vm,
+                  const struct vm_record *record, struct ppn_failure *why)
+{
+    struct ppn_vm_info here;
+    struct node_replica copy;
+    if (node_spawn_check_open(flows->pool, flows->host, why) != PPN_OK)
+        return false;
+    if (vm_host_find(flows->host, &record->id, &here) && here.status.state != PPN_VM_TRASHED)
+        (void)ppn_fail_with(why, PPN_ERROR_REFUSED, PPN_NEXT(LIST_VMS),
+                            "it has another copy of this VM: see {next} there");
+    else if (vm->on_replica && !(node_replicas_find(flows->replicas, &record->id, &copy) &&
+                                 copy.state == PPN_REPLICA_CURRENT))
+        (void)ppn_fail(why, PPN_ERROR_REFUSED,
+                       "its copy is damaged or gone; try again in a minute");
+    else if (vm_arrival_check(flows->host, record, why) == PPN_OK)
+        return vm_arrival_find(flows->host, &record->id) !=
+                   NULL || /* an earlier try holds the room */
+               has_room(flows, vm, record, why);
+    return false;
+}
+
 enum ppn_error node_move_fit(const struct node_flows *flows, const struct wire_move_vm *vm,
                              struct vm_record *record, struct ppn_failure *failure)
 {
     struct ppn_failure cause;
-    struct ppn_vm_info here;
-    struct node_replica copy;
-    char room[PPN_REASON_MAX + 1];
-    const char *why = room;
+
     if (vm_file_parse(vm->record, record, &cause) != PPN_OK)
-        return ppn_fail(failure, cause.code, "%s cannot read the VM's record: %s",
-                        flows->pool->name, cause.text);
-    if (vm_host_is_off(flows->host))
-        why = VM_HOST_OFF_TEXT;
-    else if (flows->pool->battery_low)
-        why = NODE_BATTERY_LOW_TEXT;
-    else if (vm_host_find(flows->host, &record->id, &here) && here.status.state != PPN_VM_TRASHED)
-        why = "it has another copy of this VM: see ppn ps there";
-    else if (vm->on_replica && !(node_replicas_find(flows->replicas, &record->id, &copy) &&
-                                 copy.state == PPN_REPLICA_CURRENT))
-        why = "its copy is damaged or gone; try again in a minute";
-    else if (vm_arrival_check(flows->host, record, &cause) != PPN_OK)
-        why = cause.text;
-    else if (vm_arrival_find(flows->host, &record->id) != NULL ||
-             has_room(flows, vm, record, room)) /* an earlier try holds the room */
+        return ppn_fail_with(failure, cause.code, cause.advice,
+                             "%s cannot read the VM's record: %s", flows->pool->name, cause.text);
+    if (takes(flows, vm, record, &cause))
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_REFUSED, "%s cannot take %s: %s", flows->pool->name,
-                    record->config.name, why);
+    return ppn_fail_with(failure, PPN_ERROR_REFUSED, cause.advice, "%s cannot take %s: %s",
+                         flows->pool->name, record->config.name, cause.text);
 }
 
 enum ppn_error node_move_check_home(const struct node_flows *flows,

@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "vm/arrival/vm_arrival.h"
 #include "vm/host/vm_keys.h"
 
@@ -23,8 +24,8 @@ static void ask(void *context)
         return;
     }
     if (error == PPN_ERROR_BUSY)
-        (void)ppn_fail(&failure, PPN_ERROR_TIMEOUT,
-                       "no helper answers for its key; see ppn encryption");
+        (void)ppn_fail_with(&failure, PPN_ERROR_TIMEOUT, PPN_NEXT(SHOW_ENCRYPTION),
+                            "no helper answers for its key; see {next}");
     wait->done(wait->context, error == PPN_OK ? NULL : &failure);
 }
 

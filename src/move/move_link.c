@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 #include "node/pool/owners.h"
 #include "node/transfer/tunnel.h"
 
@@ -49,9 +50,9 @@ static void on_answer(void *context, const struct wire_peer_frame *frame)
 static enum ppn_error unanswered(const struct node_move_call *call, enum ppn_error reason,
                                  struct ppn_failure *failure)
 {
-    return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer (%s): see ppn why %s",
-                    call->name, ppn_error_text(reason != PPN_OK ? reason : PPN_ERROR_CLOSED),
-                    call->name);
+    return ppn_fail_with(failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(WHY, call->name),
+                         "%s does not answer (%s): see {next}", call->name,
+                         ppn_error_text(reason != PPN_OK ? reason : PPN_ERROR_CLOSED));
 }
 
 static void on_end(void *context, enum ppn_error reason, const char *text)

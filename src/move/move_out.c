@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "encryption/keys/keys.h"
 #include "move/move_fit.h"
 #include "move/move_key.h"
@@ -229,7 +230,7 @@ static void on_sent(void *context, const struct ppn_failure *failure)
     move->sending = false;
     move->paused_ms = vm_departure_status(move->departure).paused_ms;
     if (failure != NULL && move->core.ending.code == PPN_OK)
-        node_task_note(move->task, "A live switch failed: %s", failure->text);
+        node_task_advise(move->task, failure->advice, "A live switch failed: %s", failure->text);
     done(move, failure);
 }
 
@@ -239,8 +240,8 @@ static enum ppn_error check_target(const struct move *move, const struct ppn_vm_
 {
     if (!ppn_config_sealed(config) || node_keys_sealed(move->flows->keys, &granted(move)->node))
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "%s is not sealed any more; see ppn nodes",
-                    move->target);
+    return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_NODES),
+                         "%s is not sealed any more; see {next}", move->target);
 }
 
 static void send_guest(void *context)
@@ -312,7 +313,8 @@ static void release(void *context)
     if (!vm_host_find(move->flows->host, &granted(move)->vm, &info) || move->departure == NULL)
         fail(move, PPN_ERROR_NOT_FOUND, "the VM is not here any more");
     else if (kept)
-        fail(move, PPN_ERROR_CONFLICT, "none of its other keepers answers; see ppn ps");
+        done(move, PPN_ADVISED(PPN_ERROR_CONFLICT, PPN_NEXT(LIST_VMS),
+                               "none of its other keepers answers; see {next}"));
     else if (vm_departure_status(move->departure).wanted != move->stored.wanted ||
              info.config.revision != move->stored.revision)
         fail(move, PPN_ERROR_CONFLICT,
@@ -333,7 +335,8 @@ static void on_left(void *context, const struct ppn_failure *failure)
     struct move *move = context;
     char text[PPN_REASON_MAX + 1];
     if (failure != NULL) {
-        node_task_note(move->task, "The old copy cannot be put aside yet: %s", failure->text);
+        node_task_advise(move->task, failure->advice, "The old copy cannot be put aside yet: %s",
+                         failure->text);
         done(move, failure);
         return;
     }
@@ -352,8 +355,8 @@ static void on_merged(void *context, const struct ppn_failure *failure)
 {
     struct move *move = context;
     if (failure != NULL && !vm_departure_status(move->departure).sealed) {
-        node_task_note(move->task, "The VM's disk is joined into one file later: %s",
-                       failure->text);
+        node_task_advise(move->task, failure->advice,
+                         "The VM's disk is joined into one file later: %s", failure->text);
         failure = NULL;
     }
     done(move, failure);
@@ -418,9 +421,9 @@ static void on_adopted(void *context, const struct ppn_failure *failure)
 {
     struct move *move = context;
     if (failure != NULL)
-        node_task_note(move->task,
-                       "The old disk does not become the copy, so that is sent anew: %s",
-                       failure->text);
+        node_task_advise(move->task, failure->advice,
+                         "The old disk does not become the copy, so that is sent anew: %s",
+                         failure->text);
     node_replicas_adopted(move->flows->replicas, &granted(move)->vm);
     finish(move);
 }

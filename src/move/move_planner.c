@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "move/move_fit.h"
 #include "move/move_key.h"
 #include "move/move_out.h"
@@ -96,8 +97,9 @@ static void fit_guest(void *context, const struct ppn_failure *no_key)
     const struct node_flows *flows = question->flows;
     struct ppn_failure failure;
     if (no_key != NULL) {
-        (void)ppn_fail(&failure, PPN_ERROR_REFUSED, "%s could not start %s: %s", flows->pool->name,
-                       question->record.config.name, no_key->text);
+        (void)ppn_fail_with(&failure, PPN_ERROR_REFUSED, no_key->advice,
+                            "%s could not start %s: %s", flows->pool->name,
+                            question->record.config.name, no_key->text);
         finish(question, &failure);
         return;
     }
@@ -238,10 +240,11 @@ static void note_new_pin(struct node_move_question *question)
     if (config->demand.node[0] == '\0' || strcmp(config->demand.node, target) == 0 ||
         plan->note_count == MOVE_NOTES_MAX)
         return;
-    (void)snprintf(plan->notes[plan->note_count++], sizeof(plan->notes[0]),
-                   "It may then run only on %s, in place of %s. To lift that: ppn change %s "
-                   "--no-node",
-                   target, config->demand.node, config->name);
+    struct ppn_advice advice = PPN_NEXT(UNPIN, config->name);
+    plan->note_advice[plan->note_count] = ppn_advice_pack(advice);
+    ppn_advise(plan->notes[plan->note_count++], sizeof(plan->notes[0]), &advice,
+               "It may then run only on %s, in place of %s. To lift that: {next}", target,
+               config->demand.node);
 }
 
 /* Says what the replica spares, and that a move onto it makes no room here. */
@@ -260,11 +263,14 @@ static void note_replica(struct node_move_question *question, bool on_replica)
                    : "Its copy is there, but the whole disk is sent. Only the changes are sent "
                      "once the copy is up to date and has all snapshots, if both machines are "
                      "upgraded");
-    if (on_replica && node_move_keeps_disk(question->flows, config))
-        (void)snprintf(plan->notes[plan->note_count++], sizeof(plan->notes[0]),
-                       "Its old disk becomes the copy, so it frees no room on %s. To put the copy "
-                       "on a third machine afterwards: ppn protect %s --on NODE",
-                       question->flows->pool->name, config->name);
+    if (!on_replica || !node_move_keeps_disk(question->flows, config))
+        return;
+    struct ppn_advice advice = PPN_NEXT(PROTECT_ON, config->name);
+    plan->note_advice[plan->note_count] = ppn_advice_pack(advice);
+    ppn_advise(plan->notes[plan->note_count++], sizeof(plan->notes[0]), &advice,
+               "Its old disk becomes the copy, so it frees no room on %s. To put the copy on a "
+               "third machine afterwards: {next}",
+               question->flows->pool->name);
 }
 
 static void choose(struct node_move_question *question, const struct move_plan *told)
@@ -370,7 +376,8 @@ static enum ppn_error check_vm(struct node_move_question *question, struct ppn_f
         info->status.state == PPN_VM_TRASHED ||
         !(ppn_node_id_equal(&question->asker, &pool->identity.id) ||
           node_vm_allows(pool, info, &question->asker)))
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no such VM: see ppn ps", pool->name);
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_VMS),
+                             "%s has no such VM: see {next}", pool->name);
     const char *name = info->config.name;
     enum ppn_error error = node_tasks_check_free(question->flows->tasks, &info->id, failure);
     if (error == PPN_OK)
@@ -385,9 +392,8 @@ static enum ppn_error check_vm(struct node_move_question *question, struct ppn_f
         !ppn_node_id_equal(&required.id, &pool->identity.id))
         question->asked.params.target = required.id;
     if (ppn_node_id_is_zero(&asked->params.target) && info->config.demand.node[0] != '\0')
-        return ppn_fail(failure, PPN_ERROR_NO_CANDIDATE,
-                        "%s was placed with --node, so name its new node: ppn move %s NODE", name,
-                        name);
+        return ppn_fail_with(failure, PPN_ERROR_NO_CANDIDATE, PPN_NEXT(MOVE, name),
+                             "%s was placed with --node, so name its new node: {next}", name);
     if (info->status.state == PPN_VM_PREPARED || info->status.state == PPN_VM_STOPPING)
         return ppn_fail(failure, PPN_ERROR_BUSY, "%s is %s; try again in a moment", name,
                         info->status.state == PPN_VM_PREPARED ? "being made" : "shutting down");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "move/move_pull.h"
 
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "encryption/keys/keys.h"
 #include "move/move_fit.h"
@@ -24,7 +25,8 @@ static void proceed(void *context, const struct ppn_failure *failure)
     if (failure == NULL && pull->interrupted)
         failure = &cancelled;
     if (failure != NULL) {
-        (void)ppn_fail(&named, failure->code, "on %s, %s", pull->flows->pool->name, failure->text);
+        (void)ppn_fail_with(&named, failure->code, failure->advice, "on %s, %s",
+                            pull->flows->pool->name, failure->text);
         node_move_tunnels_close(&pull->tunnels);
         pull->done(pull->context, &named);
     } else if (*pull->next == NULL) {
@@ -172,12 +174,12 @@ static void check_source(struct node_move_pull *pull)
     static const struct ppn_failure unproven = {
         .code = PPN_ERROR_UNAUTHORIZED,
         .text = "no guest is taken from a machine that lacks the VM's key"};
-    static const struct ppn_failure unsealed = {
-        .code = PPN_ERROR_UNAUTHORIZED,
-        .text = "a sealed guest is taken only from a sealed machine; see ppn nodes"};
+
     if (ppn_config_sealed(&vm_arrival_record(pull->arrival)->config) &&
         !node_keys_sealed(pull->flows->keys, &pull->move->from)) {
-        proceed(pull, &unsealed);
+        proceed(pull,
+                PPN_ADVISED(PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_NODES),
+                            "a sealed guest is taken only from a sealed machine; see {next}"));
         return;
     }
     bool proven = node_move_proven(pull->flows->host, pull->move, NODE_MOVE_SOURCE,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "base/task_id.h"
 #include "move/core/move_plan.h"
 #include "node/tasks/tasks.h"
@@ -33,15 +34,15 @@ void node_move_note_silence(struct node_task *task, enum move_step step, const c
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(node_task_id(task), id);
     if (step == MOVE_STEP_RELEASED)
-        node_task_note(task,
-                       "%s does not answer. %s is there when it is back. If it is gone for good: "
-                       "ppn rm --lost %s; the disk is then in the trash of %s.",
-                       target, vm, vm, source);
+        node_task_advise(task, PPN_NEXT(REMOVE_LOST, vm),
+                         "%s does not answer. %s is there when it is back. If it is gone for good: "
+                         "{next}; the disk is then in the trash of %s.",
+                         target, vm, source);
     else if (step == MOVE_STEP_COPY || step == MOVE_STEP_SWITCH)
-        node_task_note(task,
-                       "%s does not answer. The move waits for up to %d minutes; to end it now: "
-                       "ppn tasks cancel %s",
-                       target, MOVE_PATIENCE_S / 60, ppn_task_short_id(id));
+        node_task_advise(
+            task, PPN_NEXT(CANCEL_TASK, ppn_task_short_id(id)),
+            "%s does not answer. The move waits for up to %d minutes; to end it now: {next}",
+            target, MOVE_PATIENCE_S / 60);
 }
 
 struct ppn_failure node_move_failure(const struct move_source_record *record, const char *vm,
@@ -50,19 +51,20 @@ struct ppn_failure node_move_failure(const struct move_source_record *record, co
     const struct ppn_failure *cause = &record->failure;
     struct ppn_failure failure;
     if (record->step == MOVE_STEP_UNDO && owner == NULL)
-        (void)ppn_fail(&failure, cause->code, "%s was not moved: %s; ppn ps shows where it is", vm,
-                       cause->text);
+        (void)ppn_fail_with(&failure, cause->code, PPN_NEXT(LIST_VMS),
+                            "%s was not moved: %s; {next} shows where it is", vm, cause->text);
     else if (record->step == MOVE_STEP_UNDO && strcmp(owner, source) != 0)
         (void)ppn_fail(&failure, cause->code,
                        "%s was not moved, because %s took it over meanwhile. Its old disk goes "
                        "into the trash of %s",
                        vm, owner, source);
     else if (record->step == MOVE_STEP_UNDO)
-        (void)ppn_fail(&failure, cause->code, "%s stays on %s: %s", vm, source, cause->text);
+        (void)ppn_fail_with(&failure, cause->code, cause->advice, "%s stays on %s: %s", vm, source,
+                            cause->text);
     else
-        (void)ppn_fail(&failure, cause->code,
-                       "%s. Its old disk goes into the trash of %s: ppn trash restore %s",
-                       cause->text, source, vm);
+        (void)ppn_fail_with(&failure, cause->code, PPN_NEXT(RESTORE_FROM_TRASH, vm),
+                            "%s. Its old disk goes into the trash of %s: {next}", cause->text,
+                            source);
     return failure;
 }
 

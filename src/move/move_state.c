@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "base/assert.h"
 #include "base/name.h"
 #include "wire/ownership.h"
@@ -23,12 +24,13 @@ json_t *node_move_state_json(const struct node_move_state *state)
     for (char *at = text; *at != '\0'; at++)
         if ((unsigned char)*at > '~')
             *at = '?';
-    return json_pack("{ss si si si sb sb sb sb si ss sI ss*}", "grant", grant, "step",
-                     (int)record->step, "layer", (int)record->layer, "failed_switches",
-                     (int)record->failed_switches, "live", record->live, "may_restart",
-                     record->may_restart, "named", state->named, "wanted", state->wanted, "code",
-                     (int)record->failure.code, "reason", text, "revision",
-                     (json_int_t)state->revision, "point", state->on_replica ? point : NULL);
+    json_t *json = json_pack(
+        "{ss si si si sb sb sb sb si ss sI ss*}", "grant", grant, "step", (int)record->step,
+        "layer", (int)record->layer, "failed_switches", (int)record->failed_switches, "live",
+        record->live, "may_restart", record->may_restart, "named", state->named, "wanted",
+        state->wanted, "code", (int)record->failure.code, "reason", text, "revision",
+        (json_int_t)state->revision, "point", state->on_replica ? point : NULL);
+    return ppn_advice_set(json, "reason_advice", &record->failure.advice);
 }
 
 bool node_move_state_read(const json_t *json, struct node_move_state *state)
@@ -60,6 +62,7 @@ bool node_move_state_read(const json_t *json, struct node_move_state *state)
                                                 .live = live != 0,
                                                 .may_restart = may_restart != 0};
     if (code != PPN_OK)
-        (void)ppn_fail(&state->record.failure, (enum ppn_error)code, "%s", reason);
+        (void)ppn_fail_with(&state->record.failure, (enum ppn_error)code,
+                            ppn_advice_read(json_object_get(json, "reason_advice")), "%s", reason);
     return wire_vm_grant_decode(ppn_slice(bytes, size), &state->grant) == PPN_OK;
 }

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/step.h"
 #include "move/move_in.h"
 #include "move/move_out.h"
 #include "move/move_planner.h"
@@ -108,10 +109,9 @@ static enum ppn_error check_consent(const struct request *request, const struct 
     if (request->params.may_rent || !ppn_node_id_is_zero(&request->params.target) ||
         !node_move_rents(pool, &request->vm.node, target))
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                    "only a rented machine takes it, whose provider could read it. To allow that: "
-                    "ppn move %s %s",
-                    vm, node_member_name(pool, target, scratch));
+    return ppn_fail_with(
+        failure, PPN_ERROR_CONFLICT, PPN_NEXT(MOVE, vm, node_member_name(pool, target, scratch)),
+        "only a rented machine takes it, whose provider could read it. To allow that: {next}");
 }
 
 static void ask_to_start(struct request *request, const struct ppn_node_id *target)
@@ -153,15 +153,15 @@ static void deliver(struct request *request, const struct wire_move *message)
 static void on_answer(void *context, const struct wire_move *answer,
                       const struct ppn_failure *failure)
 {
-    static const struct ppn_failure over = {.code = PPN_ERROR_EXISTS,
-                                            .text = "this move is done: see ppn ps"};
+
     struct request *request = context;
     struct ppn_vm_grant grant;
     struct ppn_failure refusal;
     bool has_task = answer != NULL && answer->task.size > 0;
     bool planned = request->asking == WIRE_MOVE_PLAN && !has_task;
     if (request->asking == WIRE_MOVE_FIND && !has_task)
-        finish(request, NULL, &over);
+        finish(request, NULL,
+               PPN_ADVISED(PPN_ERROR_EXISTS, PPN_NEXT(LIST_VMS), "this move is done: see {next}"));
     else if (answer == NULL)
         finish(request, NULL, failure);
     else if (planned && request->starts)
@@ -193,10 +193,10 @@ static enum ppn_error check_source(const struct node_pool *pool, const struct no
     if (ppn_node_id_equal(&vm->node, &pool->identity.id))
         return PPN_OK;
     if (!node_member_may_hear(pool, &vm->node) || !node_profile_by_id(pool, &vm->node, &profile))
-        return ppn_fail(
-            failure, PPN_ERROR_UNREACHABLE,
-            "%s cannot move, because %s has its disk and does not answer: see ppn why %s",
-            vm->info.config.name, name, name);
+        return ppn_fail_with(
+            failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(WHY, name),
+            "%s cannot move, because %s has its disk and does not answer: see {next}",
+            vm->info.config.name, name);
     if ((profile.features & PPN_FEATURE_MOVE) == 0)
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                         "%s is on %s, whose PPN %s cannot move VMs: upgrade it first",
@@ -210,7 +210,8 @@ static enum ppn_error add_request(struct node_moves *moves, const struct move_pa
 {
     struct node_vm vm;
     if (node_vm_by_id(moves->flows->directory, &params->vm, &vm) != PPN_OK)
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "there is no such VM: see ppn ps");
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_VMS),
+                             "there is no such VM: see {next}");
     enum ppn_error error = check_source(moves->flows->pool, &vm, failure);
     if (error != PPN_OK)
         return error;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "node/vms/directory.h"
 #include "os/os_file.h"
 
@@ -41,10 +42,10 @@ static bool check_vm(void *context, const struct node_vm *vm)
     if (!ppn_node_id_equal(&vm->node, &search->pool->identity.id) ||
         !node_reboot_interrupts(&vm->info) || node_consent_covers(search->consent, &vm->info.id))
         return true;
-    (void)ppn_fail(&search->failure, PPN_ERROR_CONFLICT,
-                   "%s was not rebooted, because %s could not move away. To let it shut down: ppn "
-                   "reboot %s --shut-down",
-                   search->pool->name, vm->info.config.name, search->pool->name);
+    (void)ppn_fail_with(
+        &search->failure, PPN_ERROR_CONFLICT, PPN_NEXT(REBOOT_SHUT_DOWN, search->pool->name),
+        "%s was not rebooted, because %s could not move away. To let it shut down: {next}",
+        search->pool->name, vm->info.config.name);
     return false;
 }
 

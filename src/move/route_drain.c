@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/step.h"
 #include "move/drain.h"
 #include "move/reboot_host.h"
 #include "node/api/action.h"
@@ -62,21 +63,20 @@ static enum ppn_error check(const struct node_flows *flows, const struct node_me
     const struct node_pool *pool = flows->pool;
     const char *name = member->name;
     if (!node_member_operates(pool, &pool->identity.id))
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
-                        "only machines with the right `operate` may drain one; see ppn rights");
+        return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
+                             "only machines with the right `operate` may drain one; see {next}");
     if (!ppn_node_id_equal(&member->id, &pool->identity.id) &&
         !node_member_may_hear(pool, &member->id))
-        return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
-                        "%s has the disks of its VMs and does not answer: see ppn why %s", name,
-                        name);
+        return ppn_fail_with(failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(WHY, name),
+                             "%s has the disks of its VMs and does not answer: see {next}", name);
     for (const struct node_task *task = NULL;
          (task = node_tasks_next(flows->tasks, task)) != NULL;) {
         bool drains = strcmp(node_task_kind_name(task), node_drain_kind.name) == 0;
         if (!node_task_finished(task) && strcmp(node_task_subject(task), name) == 0 &&
             (drains || strcmp(node_task_kind_name(task), node_reboot_kind.name) == 0))
-            return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                            "%s is being %s already: see ppn tasks wait %s", name,
-                            drains ? "drained" : "rebooted", name);
+            return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(WAIT_TASK, name),
+                                 "%s is being %s already: see {next}", name,
+                                 drains ? "drained" : "rebooted");
     }
     return node_check_features(pool, &member->id, features, failure);
 }
@@ -157,10 +157,9 @@ static void run_host_reboot(const struct node_call *call)
     const struct node_pool *pool = call->flows->pool;
     struct ppn_failure failure;
     if (!api_request_asker(call->request).local && !node_shared_trusted(pool, &call->asker)) {
-        api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
-                        "only your own machines with the right `operate` may reboot %s; see ppn "
-                        "rights",
-                        pool->name);
+        api_reply_with(call->request, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
+                       "only your own machines with the right `operate` may reboot %s; see {next}",
+                       pool->name);
         return;
     }
     json_t *consent = consent_json(&arguments->shutdown);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "base/advice_json.h"
 #include "move/moves.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
@@ -44,16 +45,19 @@ static json_t *plan_json(const struct waiter *waiter, const struct node_move_ans
     const struct node_pool *pool = waiter->flows->pool;
     const struct move_plan *plan = answer->plan;
     char from[PPN_FINGERPRINT_TEXT], to[PPN_FINGERPRINT_TEXT];
-    json_t *notes = json_array();
-    for (uint32_t i = 0; i < plan->note_count; i++)
+    json_t *notes = json_array(), *steps = json_array();
+    for (uint32_t i = 0; i < plan->note_count; i++) {
+        struct ppn_advice advice = ppn_advice_unpack(&plan->note_advice[i]);
         (void)json_array_append_new(notes, json_string(plan->notes[i]));
-    return json_pack("{ss ss ss ss ss? sI sI sI so sb}", "vm", waiter->vm, "from",
+        (void)json_array_append_new(steps, ppn_advice_add(json_object(), &advice));
+    }
+    return json_pack("{ss ss ss ss ss? sI sI sI so so sb}", "vm", waiter->vm, "from",
                      node_member_name(pool, &answer->source, from), "to",
                      node_member_name(pool, &plan->target, to), "way", move_way_name(plan->way),
                      "why", plan->way == MOVE_WAY_RESTART ? plan->why : NULL, "disk_bytes",
                      (json_int_t)plan->disk_bytes, "image_bytes", (json_int_t)plan->image_bytes,
-                     "memory_bytes", (json_int_t)plan->memory_bytes, "notes", notes, "to_rented",
-                     node_move_rents(pool, &answer->source, &plan->target));
+                     "memory_bytes", (json_int_t)plan->memory_bytes, "notes", notes, "notes_advice",
+                     steps, "to_rented", node_move_rents(pool, &answer->source, &plan->target));
 }
 
 static void on_answer(void *context, const struct node_move_answer *answer,

@@ -138,7 +138,7 @@ const char *ownership_fault_text(enum ownership_fault fault)
         [OWNERSHIP_EPOCH_TOO_HIGH] = "its epoch is too high; see who signed it, and revoke them",
         [OWNERSHIP_NO_RIGHT] = "that needs the right operate; ask on a machine that has it",
         [OWNERSHIP_TOO_OLD] = "the clock of the asking machine is far behind; set it",
-        [OWNERSHIP_NOT_HOLDER] = "that machine does not have the VM any more; see ppn ps",
+        [OWNERSHIP_NOT_HOLDER] = "that machine does not have the VM any more",
         [OWNERSHIP_STALE] = "the VM has changed since the command was given; try again",
     };
     return texts[fault];

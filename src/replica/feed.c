@@ -199,7 +199,7 @@ static void on_tunnel(void *context, int fd, const struct ppn_failure *failure)
         feed->expected = NULL;
         error = vm_increment_send(feed->flows->host, &feed->vm, CONSUMER, fd, &cause);
     } else if (failure->code != PPN_ERROR_TIMEOUT) {
-        error = ppn_fail(&cause, failure->code, "%s", failure->text);
+        error = ppn_fail_with(&cause, failure->code, failure->advice, "%s", failure->text);
     }
     if (error != PPN_OK || expect_holder(feed, &cause) != PPN_OK)
         fail(feed, &cause);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "node/images/images.h"
 #include "node/images/vm_files.h"
 #include "node/transfer/tunnel.h"
@@ -56,7 +57,8 @@ static void end_work(struct node_held *held, const struct ppn_failure *failure)
     bool discards = held->core.work == REPLICA_HOLDER_APPLY ||
                     (held->core.work == REPLICA_HOLDER_RECEIVE && held->stream);
     if (failure != NULL && !held->core.cancelled) {
-        (void)ppn_fail(&named, failure->code, "on %s, %s", held->flows->pool->name, failure->text);
+        (void)ppn_fail_with(&named, failure->code, failure->advice, "on %s, %s",
+                            held->flows->pool->name, failure->text);
         ppn_log(failure->code == PPN_ERROR_BUSY ? PPN_LOG_DEBUG : PPN_LOG_WARN, "copy-failed",
                 "vm=%s text=\"%s\"", held->name, failure->text);
         failure = &named;
@@ -113,9 +115,9 @@ static void on_image(void *context, const struct ppn_failure *failure)
         proceed(held, NULL);
         return;
     }
-    (void)ppn_fail(&missing,
-                   failure->code == PPN_ERROR_NO_SPACE ? failure->code : PPN_ERROR_TIMEOUT, "%s",
-                   failure->text);
+    (void)ppn_fail_with(&missing,
+                        failure->code == PPN_ERROR_NO_SPACE ? failure->code : PPN_ERROR_TIMEOUT,
+                        failure->advice, "%s", failure->text);
     proceed(held, &missing);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "encryption/keys/keys.h"
 #include "node/images/images.h"
@@ -157,19 +158,20 @@ static enum ppn_error admit(struct node_holdings *holdings, const struct node_vm
                                        .held_bytes = held != NULL ? held->disk_bytes : 0,
                                        .limited_bytes = limited_bytes(holdings, held)};
     if (held != NULL && !config->demand.encrypted && is_encrypted(held))
-        return ppn_fail(failure, PPN_ERROR_REFUSED,
-                        "%s has an encrypted copy of it, and takes no plain one; see ppn copies",
-                        pool->name);
+        return ppn_fail_with(failure, PPN_ERROR_REFUSED, PPN_NEXT(LIST_COPIES, pool->name),
+                             "%s has an encrypted copy of it, and takes no plain one; see {next}",
+                             pool->name);
     if (held != NULL && !ppn_config_sealed(config) && is_sealed(held))
-        return ppn_fail(failure, PPN_ERROR_REFUSED,
-                        "%s has a sealed copy of it, and takes no other; see ppn copies",
-                        pool->name);
+        return ppn_fail_with(failure, PPN_ERROR_REFUSED, PPN_NEXT(LIST_COPIES, pool->name),
+                             "%s has a sealed copy of it, and takes no other; see {next}",
+                             pool->name);
     if (is_leaving(holdings->flows, &message->vm))
         return ppn_fail(failure, PPN_ERROR_BUSY, "%s still has the old disk", pool->name);
     if (node_replica_admit(holdings->flows, &offer, failure) != PPN_OK)
         return failure->code;
     if (vm_replica_open(holdings->store, &message->vm, config, &replica, &cause) != PPN_OK)
-        return ppn_fail(failure, cause.code, "%s takes no copy: %s", pool->name, cause.text);
+        return ppn_fail_with(failure, cause.code, cause.advice, "%s takes no copy: %s", pool->name,
+                             cause.text);
     if (held == NULL)
         held = add(holdings, &message->vm);
     if (held == NULL)

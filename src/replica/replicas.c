@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/advice_json.h"
+#include "base/step.h"
 #include "node/membership/time.h"
 #include "node/peers/peers.h"
 #include "node/pool/owners.h"
@@ -137,10 +139,11 @@ enum ppn_error node_replicas_discard(struct node_replicas *replicas,
         return being_started(held, failure);
     if (node_holdings_owner(held, &owner) && !ppn_node_id_equal(&owner.id, &pool->identity.id) &&
         !node_directory_lacks(replicas->flows->directory, &owner.id, vm))
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "%s is still a VM of %s; see ppn help protect, or if that machine is dead: "
-                        "ppn help takeover",
-                        held->name, owner.name);
+        return ppn_fail_with(
+            failure, PPN_ERROR_CONFLICT,
+            PPN_NEXT_OR(PPN_STEP(PROTECT_ON, held->name), PPN_STEP(TAKEOVER, owner.name)),
+            "%s is still a VM of %s; see {next}, or if that machine is dead: {other}", held->name,
+            owner.name);
     if (held->core.work != REPLICA_HOLDER_NOTHING)
         return ppn_fail(failure, PPN_ERROR_BUSY, "the copy of %s is being updated; try again soon",
                         held->name);
@@ -217,7 +220,7 @@ static const char *obstacle(const struct node_feed *feed, const struct ppn_node_
 }
 
 bool node_replicas_await(struct node_replicas *replicas, const struct ppn_request_id *vm,
-                         char warning[static NODE_REPLICAS_WARNING_MAX + 1])
+                         struct ppn_failure *warning)
 {
     char scratch[PPN_FINGERPRINT_TEXT];
     const struct node_feed *feed =
@@ -225,38 +228,46 @@ bool node_replicas_await(struct node_replicas *replicas, const struct ppn_reques
     const struct ppn_node_id *member =
         feed != NULL ? replica_source_outdated(&feed->core, feed->changed_ms) : NULL;
     const char *why = member != NULL ? obstacle(feed, member) : NULL;
-    warning[0] = '\0';
+    *warning = (struct ppn_failure){0};
     if (why == NULL)
         return member == NULL;
     const char *on = node_member_name(replicas->flows->pool, member, scratch);
     const struct vm_record *record = vm_host_record(replicas->flows->host, vm);
-    struct ppn_failure told;
+
     if (feed->removed || record == NULL || record->config.protection.copy == PPN_REPLICA_OFF)
-        (void)ppn_fail(&told, PPN_ERROR_TIMEOUT,
+        (void)ppn_fail(warning, PPN_ERROR_TIMEOUT,
                        "%s still has a copy of %s, which a takeover could start (%.100s). It is "
                        "deleted as soon as possible.",
                        on, feed->name, why);
     else
-        (void)ppn_fail(&told, PPN_ERROR_TIMEOUT,
-                       "The copy on %s lacks this change, so a takeover could undo it (%.100s). "
-                       "To wait for the copy: ppn protect %s",
-                       on, why, record->config.name);
-    (void)ppn_text_copy(warning, NODE_REPLICAS_WARNING_MAX + 1, told.text);
+        (void)ppn_fail_with(warning, PPN_ERROR_TIMEOUT, PPN_NEXT(PROTECT, record->config.name),
+                            "The copy on %s lacks this change, so a takeover could undo it "
+                            "(%.100s). To wait for the copy: {next}",
+                            on, why);
+
     return true;
 }
 
+void node_replicas_warn(json_t *answer, const struct ppn_failure *warning)
+{
+    if (warning->code == PPN_OK)
+        return;
+    (void)json_object_set_new(answer, "copy_warning", json_string(warning->text));
+    (void)ppn_advice_set(answer, "copy_warning_advice", &warning->advice);
+}
+
 bool node_replicas_await_task(struct node_replicas *replicas, const struct node_task *task,
-                              char warning[static NODE_REPLICAS_WARNING_MAX + 1])
+                              struct ppn_failure *warning)
 {
     const struct node_task_kind *kind = node_task_kind_of(task);
     char scratch[PPN_FINGERPRINT_TEXT];
-    struct ppn_failure told;
-    warning[0] = '\0';
+
+    *warning = (struct ppn_failure){0};
     if (kind->replicated && !node_replicas_await(replicas, node_task_vm(task), warning))
         return false;
     const struct node_feed *feed =
         replicas != NULL ? node_feeds_current(&replicas->feeds, node_task_vm(task)) : NULL;
-    if (feed == NULL || warning[0] != '\0')
+    if (feed == NULL || warning->code != PPN_OK)
         return true;
     struct node_snapshot_lag lag = node_feed_snapshots_lag(&feed->snapshots, &feed->core.good);
     bool lacks = kind->adds_snapshots && lag.lacks;
@@ -265,12 +276,12 @@ bool node_replicas_await_task(struct node_replicas *replicas, const struct node_
     const char *why = obstacle(feed, &feed->core.good);
     if (why == NULL)
         return false;
-    (void)ppn_fail(&told, PPN_ERROR_TIMEOUT, "The copy on %s %s (%.100s). PPN keeps trying.",
+    (void)ppn_fail(warning, PPN_ERROR_TIMEOUT, "The copy on %s %s (%.100s). PPN keeps trying.",
                    node_member_name(replicas->flows->pool, &feed->core.good, scratch),
                    lacks ? "does not have all snapshots yet, so a takeover could lose one"
                          : "may still have a removed snapshot, so a takeover could bring it back",
                    why);
-    (void)ppn_text_copy(warning, NODE_REPLICAS_WARNING_MAX + 1, told.text);
+
     return true;
 }
 
@@ -321,11 +332,13 @@ enum ppn_error node_replicas_reached(struct node_replicas *replicas,
     if (!node_replicas_updates(replicas, vm, member) ||
         (feed->core.fault == REPLICA_SILENT &&
          now_ms - since_ms > (int64_t)REPLICA_SILENCE_S * 1000))
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "its copy there was not updated (%.150s); ask for the move again",
-                        feed != NULL && feed->shown.replica_note[0] != '\0'
-                            ? feed->shown.replica_note
-                            : "see ppn ps");
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT,
+                             feed != NULL ? ppn_advice_unpack(&feed->shown.replica_advice)
+                                          : PPN_CAUSE(NONE),
+                             "its copy there was not updated (%.150s); ask for the move again",
+                             feed != NULL && feed->shown.replica_note[0] != '\0'
+                                 ? feed->shown.replica_note
+                                 : "it is no longer kept up to date");
     struct replica_source *core = &feed->core;
     if (core->phase != REPLICA_RESTING) {
         if (core->taken_ms >= since_ms) /* on a slow line the next round would follow at once */

@@ -6,6 +6,7 @@
  *
  * Call every function from the loop. No callback comes from inside a call. */
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -85,20 +86,21 @@ int64_t node_replicas_hurry(struct node_replicas *replicas, const struct ppn_req
 
 enum {
     NODE_REPLICAS_PATIENCE_S = 12, /* plus a guest's shutdown, still below a client's timeout */
-    NODE_REPLICAS_POLL_MS = 20,
-    NODE_REPLICAS_WARNING_MAX = 255
+    NODE_REPLICAS_POLL_MS = 20
 };
 
 /* Before acknowledging a change of a VM, call this every NODE_REPLICAS_POLL_MS until it returns
- * true. `warning` is then "" if no takeover can undo the change, and else a text for the user. It
+ * true. `warning` is then zeros if no takeover can undo the change, and else a text for the user. It
  * gives up NODE_REPLICAS_PATIENCE_S after the last change, or at once if waiting cannot help. It
  * notices changes of the record by itself; after a change of the disk, call node_replicas_hurry
  * first. `replicas` may be NULL. */
 bool node_replicas_await(struct node_replicas *replicas, const struct ppn_request_id *vm,
-                         char warning[static NODE_REPLICAS_WARNING_MAX + 1]);
+                         struct ppn_failure *warning);
 /* The same for all that a task of this kind changes, which may include the VM's snapshots. */
 bool node_replicas_await_task(struct node_replicas *replicas, const struct node_task *task,
-                              char warning[static NODE_REPLICAS_WARNING_MAX + 1]);
+                              struct ppn_failure *warning);
+/* Adds "copy_warning" and its advice to an answer, unless the warning is zeros. */
+void node_replicas_warn(json_t *answer, const struct ppn_failure *warning);
 
 /* ---- for a move to the holder ---- */
 

@@ -6,6 +6,7 @@
 
 #include "api/api_backend.h"
 #include "api/api_json.h"
+#include "base/advice_json.h"
 #include "node/api/survey.h"
 #include "node/api/vm_view.h"
 #include "node/vms/directory.h"
@@ -51,13 +52,12 @@ static void reply(void *context)
 static void look(void *context)
 {
     struct waiting *waiting = context;
-    char warning[NODE_REPLICAS_WARNING_MAX + 1];
-    if (!node_replicas_await(waiting->flows->replicas, &waiting->vm, warning)) {
+    struct ppn_failure warning;
+    if (!node_replicas_await(waiting->flows->replicas, &waiting->vm, &warning)) {
         os_timer_after(&waiting->timer, ppn_ms(NODE_REPLICAS_POLL_MS));
         return;
     }
-    if (warning[0] != '\0')
-        (void)json_object_set_new(waiting->answer, "copy_warning", json_string(warning));
+    node_replicas_warn(waiting->answer, &warning);
     reply(waiting);
 }
 
@@ -65,15 +65,20 @@ static bool on_answered(void *context, const struct ppn_node_id *member, json_t 
 {
     struct waiting *waiting = context;
     char scratch[PPN_FINGERPRINT_TEXT];
-    json_t *warning = json_object_get(answer, "copy_warning");
-    if (json_is_string(warning))
-        (void)json_object_set(waiting->answer, "copy_warning", warning);
+    const char *warning = json_string_value(json_object_get(answer, "copy_warning"));
+    if (warning != NULL)
+        node_replicas_warn(
+            waiting->answer,
+            PPN_ADVISED(PPN_ERROR_TIMEOUT,
+                        ppn_advice_read(json_object_get(answer, "copy_warning_advice")), "%s",
+                        warning));
     else if (!json_is_true(json_object_get(answer, "ok")))
-        (void)json_object_set_new(
-            waiting->answer, "copy_warning",
-            json_sprintf("%s has not confirmed that the VM's copy has this change, so a takeover "
-                         "may undo it. ppn protect waits until the copy is up to date.",
-                         node_member_name(waiting->flows->pool, member, scratch)));
+        node_replicas_warn(
+            waiting->answer,
+            PPN_ADVISED(PPN_ERROR_TIMEOUT, PPN_NEXT(PROTECT),
+                        "%s has not confirmed that the VM's copy has this change, so a takeover "
+                        "may undo it. {next} waits until the copy is up to date.",
+                        node_member_name(waiting->flows->pool, member, scratch)));
     return true;
 }
 
@@ -189,9 +194,11 @@ void node_serve_outcome(const struct node_flows *flows, struct api_request *requ
 {
     bool why = vm->info.status.reason[0] != '\0';
     if (error == PPN_ERROR_CONFLICT) {
-        api_reply_error(request, error, "VM %s is %s%s%s%s: this cannot be done to it now",
-                        vm->info.config.name, ppn_vm_state_name(vm->info.status.state),
-                        why ? " (" : "", vm->info.status.reason, why ? ")" : "");
+        struct ppn_advice advice = ppn_advice_unpack(&vm->info.status.reason_advice);
+        advice.cause = ppn_vm_state_advice(vm->info.status.state).cause;
+        api_reply_with(request, error, advice, "VM %s is %s%s%s%s: this cannot be done to it now",
+                       vm->info.config.name, ppn_vm_state_name(vm->info.status.state),
+                       why ? " (" : "", vm->info.status.reason, why ? ")" : "");
         return;
     }
     struct outcome *outcome = error == PPN_OK ? calloc(1, sizeof(*outcome)) : NULL;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "node/api/action.h"
 #include "node/api/find.h"
@@ -31,7 +32,8 @@ static enum ppn_error check_holder(const struct node_pool *pool, const struct pp
     const char *name = next->protection.replica_on;
     struct node_member member;
     if (!node_member_by_name(pool, name, &member))
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "there is no node %s; see ppn nodes", name);
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_NODES),
+                             "there is no node %s; see {next}", name);
     if (ppn_node_id_equal(&member.id, &pool->identity.id))
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "it runs on %s, and its copy needs another machine", name);
@@ -61,8 +63,9 @@ static enum ppn_error settle(const struct node_call *call, struct ppn_vm_config 
     if (ppn_vm_config_change(next, &change, failure) != PPN_OK)
         return failure->code;
     if (change.to.protection.copy == PPN_REPLICA_ANY && next->demand.private_only)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "it is private, so no rented machine gets its data; see ppn help change");
+        return ppn_fail_with(
+            failure, PPN_ERROR_CONFLICT, PPN_NEXT(ALLOW_RENTED, next->name),
+            "it is private, so no rented machine gets its data; to allow that: {next}");
     return names && next->protection.replica_on[0] != '\0'
                ? check_holder(call->flows->pool, next, failure)
                : PPN_OK;
@@ -76,8 +79,8 @@ static void protect(const struct node_call *call)
     enum ppn_error error = PPN_ERROR_CONFLICT;
     if (info->status.state != PPN_VM_DAMAGED) {
         if (settle(call, &next, &failure) != PPN_OK) {
-            api_reply_error(call->request, failure.code, "VM %s stays as it is: %s",
-                            info->config.name, failure.text);
+            api_reply_with(call->request, failure.code, failure.advice, "VM %s stays as it is: %s",
+                           info->config.name, failure.text);
             return;
         }
         error = next.revision == info->config.revision
@@ -103,8 +106,8 @@ static void update(const struct node_call *call)
         return;
     }
     if (info->config.protection.copy == PPN_REPLICA_OFF) {
-        api_reply_error(call->request, PPN_ERROR_CONFLICT, "VM %s has no copy; run: ppn protect %s",
-                        info->config.name, info->config.name);
+        api_reply_with(call->request, PPN_ERROR_CONFLICT, PPN_NEXT(PROTECT, info->config.name),
+                       "VM %s has no copy; run: {next}", info->config.name);
         return;
     }
     json_int_t asked_unix_ms = node_replicas_hurry(call->flows->replicas, &info->id);
@@ -185,12 +188,13 @@ static enum ppn_error find(const struct node_call *call, struct ppn_request_id *
         }
     }
     if (found > 1)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "several copies are named %s; give an id of ppn copies --json", ref.text);
-    return found == 1
-               ? PPN_OK
-               : ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no copy of %s; see ppn copies",
-                          call->flows->pool->name, ref.text);
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_COPY_IDS),
+                             "several copies are named %s; give an id of {next}", ref.text);
+    return found == 1 ? PPN_OK
+                      : ppn_fail_with(failure, PPN_ERROR_NOT_FOUND,
+                                      PPN_NEXT(LIST_COPIES, call->flows->pool->name),
+                                      "%s has no copy of %s; see {next}", call->flows->pool->name,
+                                      ref.text);
 }
 
 static void discard(const struct node_call *call)

@@ -419,6 +419,16 @@ void wire_text(struct wire_codec *c, char *text, size_t max)
     text[found.size] = '\0';
 }
 
+void wire_advice(struct wire_codec *c, struct ppn_advice *advice)
+{
+    struct ppn_packed_advice packed = {""};
+    if (!wire_reads(c))
+        packed = ppn_advice_pack(*advice);
+    wire_text(c, packed.text, PPN_PACKED_ADVICE_MAX);
+    if (wire_reads(c))
+        *advice = ppn_advice_unpack(&packed);
+}
+
 void wire_name(struct wire_codec *c, char name[static PPN_NAME_MAX + 1], bool empty)
 {
     wire_text(c, name, PPN_NAME_MAX);

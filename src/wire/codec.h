@@ -24,6 +24,7 @@
  * appends fields. A reader skips unknown fields. It calls wire_more before a field that an older
  * writer may leave out; any other missing field is an error. */
 
+#include "base/advice_packed.h"
 #include "base/facts.h"
 #include "base/id.h"
 #include "base/slice.h"
@@ -127,6 +128,10 @@ void wire_packed(struct wire_codec *c, struct ppn_slice *bytes, size_t size, siz
  * char[max + 1] with a NUL; wire_str borrows. */
 void wire_text(struct wire_codec *c, char *text, size_t max);
 void wire_str(struct wire_codec *c, struct ppn_slice *text, size_t max);
+
+/* One text in the form of base/advice_packed.h. A reader drops what it does not know. */
+enum { WIRE_SIZE_ADVICE = 2 + PPN_PACKED_ADVICE_MAX };
+void wire_advice(struct wire_codec *c, struct ppn_advice *advice);
 
 /* The name must pass ppn_name_valid or ppn_image_name_valid; `empty` also allows "". Otherwise
  * PPN_ERROR_INVALID, also for a writer. */

@@ -9,7 +9,7 @@ enum {
     FLEET_MAJOR = 1,
     MESSAGE_SIZE_MAX = 2 + 1 + WIRE_SIZE_BIN16 + WIRE_SIZE_U32 + WIRE_SIZE_UINT + 1 +
                        WIRE_SIZE_BIN32 + 1 + WIRE_SIZE_U8 + WIRE_SIZE_BOOL + WIRE_SIZE_U8 + 2 +
-                       PPN_REASON_MAX + 5 + FLEET_SPEC_MAX,
+                       PPN_REASON_MAX + 5 + FLEET_SPEC_MAX + WIRE_SIZE_ADVICE,
     ROW_SIZE_MAX = 2 + 1 + WIRE_SIZE_BIN16 + 2 * WIRE_SIZE_BIN32 + 2 * WIRE_SIZE_U32 +
                    2 * WIRE_SIZE_UINT + 1 + WIRE_SIZE_U8 + 2 + PPN_REASON_MAX +
                    (1 + 2 * WIRE_SIZE_UINT + WIRE_SIZE_U32) + 3 +
@@ -48,7 +48,7 @@ static bool kind_known(uint64_t kind)
 
 static void message_fields(struct wire_codec *c, struct fleet_msg *message)
 {
-    wire_message(c, FLEET_MAJOR, 13);
+    wire_message(c, FLEET_MAJOR, 14);
     wire_u32(c, &message->kind);
     if (!kind_known(message->kind))
         wire_fail(c, PPN_ERROR_UNSUPPORTED);
@@ -65,6 +65,8 @@ static void message_fields(struct wire_codec *c, struct fleet_msg *message)
     spec_or_nil(c, &message->spec);
     if ((message->kind == FLEET_MSG_PREPARE) != (message->spec.size > 0))
         wire_fail(c, PPN_ERROR_INVALID);
+    if (wire_more(c))
+        wire_text(c, message->advice.text, PPN_PACKED_ADVICE_MAX);
     wire_end(c);
 }
 

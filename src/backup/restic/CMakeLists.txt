@@ -1,5 +1,5 @@
 ppn_library(restic SOURCES restic_location.c restic_repository.c restic_snapshot.c restic_error.c
-    LINK ppn_input ppn_base PkgConfig::JANSSON)
+    LINK ppn_input ppn_advice_json)
 ppn_library(restic_job
     SOURCES restic_child.c restic_enter.c restic_fetch.c restic_folder.c restic_key.c restic_pieces.c
             restic_serve.c restic_store.c

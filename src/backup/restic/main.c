@@ -11,6 +11,7 @@
 
 #include "backup/restic/restic_child.h"
 #include "backup/restic/restic_key.h"
+#include "base/advice_json.h"
 #include "os/os_process.h"
 
 static enum ppn_error read_config(struct restic_job *job)
@@ -127,6 +128,7 @@ int main(int argc, char **argv)
     if (error != PPN_OK) {
         (void)json_object_set_new(job.answer, "error", json_string(ppn_error_name(error)));
         (void)json_object_set_new(job.answer, "text", valid_text(job.failure.text));
+        (void)ppn_advice_add(job.answer, &job.failure.advice);
     }
     bool told = json_dumpf(job.answer, stdout, JSON_COMPACT) == 0 && fflush(stdout) == 0;
     /* The leak check of the sanitizers cannot attach to a process that has changed its user. */

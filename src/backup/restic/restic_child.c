@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/disk.h"
+#include "base/step.h"
 #include "input/text.h"
 #include "os/os_file.h"
 
@@ -73,9 +74,9 @@ enum ppn_error restic_child_obscure(struct restic_job *job)
     }
     return error == PPN_OK
                ? PPN_OK
-               : ppn_fail(&job->failure, PPN_ERROR_UNSUPPORTED,
-                          "rclone does not run on %s: run sudo apt install rclone there",
-                          job->node);
+               : ppn_fail_with(&job->failure, PPN_ERROR_UNSUPPORTED,
+                               PPN_NEXT(INSTALL, "rclone", job->node),
+                               "rclone does not run on %s: run {next} there", job->node);
 }
 
 /* restic starts rclone, which speaks SMB. Only restic tries again, so that its errors come at once. */
@@ -181,9 +182,8 @@ static enum ppn_error explain(struct restic_job *job, const struct os_child_resu
 {
     struct ppn_failure *failure = &job->failure;
     if (result->error == PPN_ERROR_NOT_FOUND)
-        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
-                        "restic is not installed on %s: run sudo apt install restic there",
-                        job->node);
+        return ppn_fail_with(failure, PPN_ERROR_UNSUPPORTED, PPN_NEXT(INSTALL, "restic", job->node),
+                             "restic is not installed on %s: run {next} there", job->node);
     if (result->error == PPN_ERROR_TIMEOUT && result->err.size == 0)
         return ppn_fail(failure, PPN_ERROR_UNREACHABLE, "%s does not answer in time",
                         job->repo.location.text);

@@ -5,11 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "input/redact.h"
 #include "input/text.h"
 
 #define RETRY    "returned error, retrying after "
 #define NOT_SFTP "packet too long"
+#define SSH_DENIED "Permission denied ("
 /* restic puts this prefix before what the server prints, such as its banner. */
 #define PASSED_ON "subprocess ssh: "
 
@@ -45,6 +47,7 @@ static const struct meaning {
     bool final;       /* trying again at once does not help */
     const char *text; /* printed after the location */
     const char *step;
+    enum ppn_action action; /* its command follows the step */
 } meanings[] = {
     [LOCKED] = {PPN_ERROR_BUSY, false, "is locked by another restic", "Try again later"},
     [PASSWORD] = {PPN_ERROR_UNAUTHORIZED, true, "", ""},
@@ -52,7 +55,7 @@ static const struct meaning {
     [LOGON] = {PPN_ERROR_UNAUTHORIZED, true, "refuses the user or the password", ""},
     [NO_SHARE] = {PPN_ERROR_UNREACHABLE, true, "is no share of that server", ""},
     [HOST_KEY] = {PPN_ERROR_UNAUTHORIZED, true, "shows another host key than before",
-                  "If you changed it, run ppn backup with --new-keys"},
+                  "If you changed it, run ", PPN_ACTION_BACKUP_NEW_KEYS},
     [NO_SFTP] = {PPN_ERROR_UNREACHABLE, true, "takes the login, but offers no SFTP",
                  "Switch SFTP on there"},
     [GREETING] = {PPN_ERROR_UNREACHABLE, true, "answers the login with text, not with SFTP",
@@ -271,7 +274,14 @@ enum ppn_error restic_error_explain(const struct restic_output *said,
         found.line = last_line(said->login, "", found.line);
     bool dropped = input_begins(found.line, "Connection closed by") ||
                    input_begins(found.line, "Connection reset by");
-    const char *step = dropped ? RESTIC_SSH_PENALTY : meaning->step;
+    struct ppn_advice advice = {
+        .next = ppn_step(dropped ? PPN_ACTION_NONE : meaning->action, NULL, NULL)};
+    char step[PPN_FAILURE_TEXT_MAX];
+    ppn_advise(step, sizeof(step), &advice, "%s{next}",
+               dropped ? RESTIC_SSH_PENALTY : meaning->step);
+    if (cause == KEYS &&
+        memmem(found.line.data, found.line.size, SSH_DENIED, strlen(SSH_DENIED)) != NULL)
+        advice.cause = PPN_CAUSE_SSH_KEY_REFUSED;
     shorten(said->repo->location.text, repo);
     size_t used = (size_t)snprintf(start, sizeof(start), "%s %s%s", repo, meaning->text,
                                    cause == AWAY ? said->node : "") +
@@ -282,8 +292,9 @@ enum ppn_error restic_error_explain(const struct restic_output *said,
                         room),
           room, words);
     if (cause == PASSWORD)
-        return ppn_fail(failure, meaning->error, "wrong password for %s; see its printed page",
-                        said->repo->location.text);
+        return ppn_fail_with(failure, meaning->error, PPN_CAUSE(PASSWORD_WRONG),
+                             "wrong password for %s; see its printed page",
+                             said->repo->location.text);
     if (cause == LOGON || cause == NO_SHARE)
         return ppn_fail(failure, meaning->error, "%s%s", start,
                         cause == NO_SHARE && strchr(repo, '%') != NULL
@@ -298,6 +309,6 @@ enum ppn_error restic_error_explain(const struct restic_output *said,
         return ppn_fail(failure, meaning->error,
                         "the disk of %s is too full for restic: make room there, and try again",
                         said->node);
-    return ppn_fail(failure, meaning->error, "%s: %s%s%s", start, words,
-                    step[0] != '\0' ? ". " : "", step);
+    return ppn_fail_with(failure, meaning->error, advice, "%s: %s%s%s", start, words,
+                         step[0] != '\0' ? ". " : "", step);
 }

@@ -18,6 +18,7 @@
 
 #include "backup/restic/restic_child.h"
 #include "backup/restic/restic_pieces.h"
+#include "base/step.h"
 #include "vm/stream/vm_stream_file.h"
 
 enum { TABLES_MIB = 32 }; /* room for the tables of the qcow2 file */
@@ -35,9 +36,9 @@ struct fetch {
 
 static enum ppn_error damaged(struct restic_job *job, const char *why)
 {
-    return ppn_fail(&job->failure, PPN_ERROR_CORRUPT,
-                    "the backup %.8s in %s is damaged: %s. Try another one; see ppn backups",
-                    restic_job_text(job, "snapshot"), job->repo.location.text, why);
+    return ppn_fail_with(&job->failure, PPN_ERROR_CORRUPT, PPN_NEXT(LIST_BACKUPS),
+                         "the backup %.8s in %s is damaged: %s. Try another one; see {next}",
+                         restic_job_text(job, "snapshot"), job->repo.location.text, why);
 }
 
 static enum ppn_error cut_off(struct restic_job *job)

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
 
@@ -112,9 +113,9 @@ static enum ppn_error cannot_use(struct restic_job *job)
     const char *repo = job->repo.location.text;
     if (errno == EROFS &&
         (is_below(job, "/media/") || is_below(job, "/mnt/") || is_below(job, "/srv/")))
-        return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY,
-                        "%s is read-only: see how its disk is mounted, and sudo dmesg for errors",
-                        repo);
+        return ppn_fail_with(&job->failure, PPN_ERROR_READ_ONLY, PPN_NEXT(KERNEL_LOG, job->node),
+                             "%s is read-only: see how its disk is mounted, and {next} for errors",
+                             repo);
     if (errno == EROFS)
         return ppn_fail(&job->failure, PPN_ERROR_READ_ONLY, "%s is read-only: " WRITABLE, repo);
     /* systemd hides the home folders from the service. */

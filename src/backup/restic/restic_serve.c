@@ -10,6 +10,7 @@
 
 #include "backup/restic/restic_child.h"
 #include "backup/restic/restic_pieces.h"
+#include "base/step.h"
 #include "os/os_file.h"
 #include "vm/stream/vm_nbd_server.h"
 
@@ -30,9 +31,9 @@ struct server {
 
 static enum ppn_error damaged(const struct server *server, const char *why)
 {
-    return ppn_fail(&server->job->failure, PPN_ERROR_CORRUPT,
-                    "the backup %.8s in %s is damaged: %s. Try another one; see ppn backups",
-                    server->backup, server->job->repo.location.text, why);
+    return ppn_fail_with(&server->job->failure, PPN_ERROR_CORRUPT, PPN_NEXT(LIST_BACKUPS),
+                         "the backup %.8s in %s is damaged: %s. Try another one; see {next}",
+                         server->backup, server->job->repo.location.text, why);
 }
 
 /* It takes no lock, so a prune may move a pack meanwhile. The second run then has the new index. */

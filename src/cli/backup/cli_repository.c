@@ -5,7 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "cli/backup/cli_sftp.h"
+#include "cli/common/cli_older.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_task.h"
 #include "cli/setup/program.h"
@@ -111,15 +113,17 @@ static int add_repository(struct cli *cli, const struct cli_repository *repo,
         free(text);
         if (error == PPN_OK)
             return CLI_OK;
-        const char *why = failure.failure.text;
-        if (!installed && error == PPN_ERROR_UNAUTHORIZED && strstr(why, "Permission denied (")) {
+        cli_older_failure(&failure.failure);
+        enum ppn_cause cause = failure.failure.advice.cause;
+        if (!installed && error == PPN_ERROR_UNAUTHORIZED && cause == PPN_CAUSE_SSH_KEY_REFUSED) {
             int code = cli_sftp_install(cli, location, repo->yes, cli_text(body, "host_key"));
             if (code != CLI_OK)
                 return code;
             installed = true;
             continue;
         }
-        bool needs_password = strstr(why, "--password-file") || strstr(why, "wrong password");
+        bool needs_password =
+            cause == PPN_CAUSE_PASSWORD_NEEDED || cause == PPN_CAUSE_PASSWORD_WRONG;
         const char *question =
             passwords == 0 ? "Password from the printed page: " : "That was wrong. Password: ";
         if (!needs_password || repo->password_file != NULL || passwords == PASSWORD_TRIES ||

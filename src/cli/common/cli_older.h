@@ -14,3 +14,6 @@ void cli_older_failure(struct ppn_failure *failure);
 
 /* Whether the "phase_code" of a node's status is `code`. An older node's phase begins with it. */
 bool cli_in_phase(const json_t *status, const char *code);
+
+/* Whether a listed VM's copy_note says that the copy's machine could not start it. */
+bool cli_copy_cannot_start(const json_t *vm);

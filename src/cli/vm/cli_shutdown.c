@@ -5,6 +5,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/step.h"
 #include "base/vm.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
@@ -65,12 +66,11 @@ static bool wait_until_off(struct waiting *waiting)
     return true;
 }
 
-/* Whether the answer says "stopping". A refusal says so only in its text, as in 0.2.0. */
 static bool says_stopping(const char *text, const struct api_client_failure *failure)
 {
     if (text == NULL)
         return failure->failure.code == PPN_ERROR_CONFLICT &&
-               strstr(failure->failure.text, " is stopping") != NULL;
+               failure->failure.advice.cause == PPN_CAUSE_VM_STOPPING;
     json_t *answer = json_loads(text, 0, NULL);
     bool stopping = is_stopping(json_object_get(answer, "vm"));
     json_decref(answer);
@@ -116,7 +116,7 @@ int cli_ask_to_stop(struct cli *cli, const char *vm)
     if (!cli_target(target, sizeof(target), "vms", vm, "/stop"))
         return cli_usage(cli, "\"%.40s...\" is too long for a name", vm);
     enum ppn_error error = cli_request(cli, &call, NULL, &failure);
-    bool off = error == PPN_ERROR_CONFLICT && strstr(failure.failure.text, " is failed") != NULL;
+    bool off = error == PPN_ERROR_CONFLICT && failure.failure.advice.cause == PPN_CAUSE_VM_FAILED;
     return error == PPN_OK || off ? CLI_OK : cli_failed(cli, &failure);
 }
 

@@ -5,6 +5,8 @@
 #include <time.h>
 
 #include "base/name.h"
+#include "base/step.h"
+#include "cli/common/cli_older.h"
 #include "cli/vm/cli_protect.h"
 #include "cli/vm/cli_voters.h"
 #include "input/name.h"
@@ -39,9 +41,7 @@ static const char *problem_of(const json_t *vm)
     if (strcmp(cli_text(vm, "copy"), "off") == 0)
         return "its copy was switched off";
     /* A note that the holder could not start the VM is no reason to stop waiting. */
-    return strstr(cli_text(vm, "copy_note"), " could not start it") != NULL
-               ? ""
-               : cli_text(vm, "copy_note");
+    return cli_copy_cannot_start(vm) ? "" : cli_text(vm, "copy_note");
 }
 
 static int give_up(struct cli *cli, const json_t *changed, const json_t *vm)

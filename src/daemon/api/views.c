@@ -426,10 +426,11 @@ void node_view_status(const struct node_flows *flows, struct node_view_buffer *b
                *refusal = node_join_client_refusal(flows->join_client);
     const struct vm_host *host = node_own_vms_host(flows->own_vms);
     const char *warning = vm_host_warning(host);
+    static struct ppn_failure off;
     view->problem = store_disk_error(flows->pool->store) != PPN_OK ? NODE_DISK_PROBLEM
                     : flows->pool->problem[0] != '\0'              ? flows->pool->problem
                     : rekeyed != NULL                              ? rekeyed
-                    : vm_host_is_off(host)                         ? VM_HOST_OFF_TEXT
+                    : vm_host_check_on(host, &off) != PPN_OK       ? off.text
                     : alone != NULL                                ? alone
                     : refusal[0] != '\0'                           ? refusal
                     : warning[0] != '\0'                           ? warning

@@ -128,7 +128,7 @@ static void open_lock(struct node_keys *keys, const struct ppn_vm_lock *lock,
         secret = &earlier;
     if (vm_key_unlock(lock, secret, &key, &failure) != PPN_OK ||
         vm_keys_put(keys->host, lock, &key, &failure) != PPN_OK)
-        vm_keys_refuse(keys->host, lock, failure.text);
+        vm_keys_refuse(keys->host, lock, &failure);
     sodium_memzero(&earlier, sizeof(earlier));
     sodium_memzero(&key, sizeof(key));
 }
@@ -144,17 +144,17 @@ static struct ppn_vm_lock take_wanted(struct node_keys *keys, uint32_t index)
 void node_keys_sort_wanted(struct node_keys *keys)
 {
     const struct keys_pool_secret *phrase = keys_phrase(keys->core);
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {.code = PPN_ERROR_UNAUTHORIZED};
     for (uint32_t i = keys->wanted_count; may_open(keys) && i-- > 0;) {
         bool by_phrase = phrase != NULL && is_typed(keys, &keys->wanted[i]);
         if (!by_phrase && (keys_settings(keys->core) == NULL || is_own(keys, &keys->wanted[i])))
             continue;
         struct ppn_vm_lock lock = take_wanted(keys, i);
-        node_keys_reason_foreign(keys->config.pool, phrase != NULL, why);
+        why.advice = node_keys_reason_foreign(keys->config.pool, phrase != NULL, why.text);
         if (by_phrase)
             open_lock(keys, &lock, phrase);
         else
-            vm_keys_refuse(keys->host, &lock, why);
+            vm_keys_refuse(keys->host, &lock, &why);
     }
     if (keys->wanted_count > 0)
         keys_want(keys->core);
@@ -163,19 +163,19 @@ void node_keys_sort_wanted(struct node_keys *keys)
 void node_keys_answer_wanted(struct node_keys *keys, const struct keys_update *update)
 {
     static struct keys_view view;
-    char why[PPN_REASON_MAX + 1] = "";
+    struct ppn_failure why = {.code = PPN_ERROR_UNAUTHORIZED};
     if (update->kind == KEYS_DO_OPEN) {
         ppn_log(PPN_LOG_INFO, "keys-opened", "vms=%" PRIu32 "%s", keys->wanted_count,
                 node_keys_label(keys));
     } else {
         node_keys_view(keys, &view);
-        node_keys_reason(keys->config.pool, update->why, &view, why);
+        why.advice = node_keys_reason(keys->config.pool, update->why, &view, why.text);
     }
     for (uint32_t i = keys->wanted_count; i-- > 0;) {
         struct ppn_vm_lock lock = take_wanted(keys, i);
         if (update->kind == KEYS_DO_OPEN)
             open_lock(keys, &lock, update->secret);
         else
-            vm_keys_refuse(keys->host, &lock, why);
+            vm_keys_refuse(keys->host, &lock, &why);
     }
 }

@@ -12,7 +12,8 @@ _Static_assert(WIRE_MOVE_RECORD_MAX + WIRE_MOVE_MACHINE_MAX + WIRE_VM_GRANT_MAX 
                        SMALL_FIELDS_MAX <=
                    WIRE_MOVE_MAX,
                "a question, an order and a row always fit");
-_Static_assert(WIRE_MOVE_TASK_MAX + (MOVE_NOTES_MAX + 2) * (MOVE_NOTE_MAX + 3) + SMALL_FIELDS_MAX <=
+_Static_assert(WIRE_MOVE_TASK_MAX + (MOVE_NOTES_MAX + 2) * (MOVE_NOTE_MAX + 3 + WIRE_SIZE_ADVICE) +
+                       SMALL_FIELDS_MAX <=
                    WIRE_MOVE_MAX,
                "an answer always fits");
 
@@ -30,9 +31,11 @@ static void known(struct wire_codec *c, uint32_t *value, uint32_t last)
 
 static void failure_fields(struct wire_codec *c, struct ppn_failure *failure)
 {
-    wire_array(c, 2);
+    wire_array(c, 3);
     wire_enum(c, &failure->code, PPN_ERROR_COUNT - 1, PPN_ERROR_REFUSED);
     wire_text(c, failure->text, PPN_FAILURE_TEXT_MAX - 1);
+    if (wire_more(c))
+        wire_advice(c, &failure->advice);
     wire_end(c);
 }
 
@@ -60,7 +63,7 @@ static void vm_fields(struct wire_codec *c, struct wire_move_vm *vm)
 
 static void plan_fields(struct wire_codec *c, struct move_plan *plan)
 {
-    wire_array(c, 7);
+    wire_array(c, 8);
     wire_bytes(c, plan->target.bytes, PPN_ID_SIZE);
     known(c, &plan->way, MOVE_WAY_STOPPED);
     wire_text(c, plan->why, MOVE_TEXT_MAX);
@@ -71,6 +74,12 @@ static void plan_fields(struct wire_codec *c, struct move_plan *plan)
     for (uint32_t i = 0; i < plan->note_count; i++)
         wire_text(c, plan->notes[i], MOVE_NOTE_MAX);
     wire_end(c);
+    if (wire_more(c)) {
+        wire_tuple(c, plan->note_count);
+        for (uint32_t i = 0; i < plan->note_count; i++)
+            wire_text(c, plan->note_advice[i].text, PPN_PACKED_ADVICE_MAX);
+        wire_end(c);
+    }
     wire_end(c);
 }
 

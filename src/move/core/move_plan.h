@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/advice_packed.h"
 #include "base/error.h"
 #include "base/id.h"
 
@@ -26,6 +27,7 @@ struct move_plan {
     uint64_t disk_bytes, image_bytes, memory_bytes; /* how much must be sent */
     uint32_t note_count;
     char notes[MOVE_NOTES_MAX][MOVE_NOTE_MAX + 1]; /* each without a full stop */
+    struct ppn_packed_advice note_advice[MOVE_NOTES_MAX];
 };
 
 struct move_params {

@@ -2,6 +2,7 @@
 #include "move/core/move_source.h"
 
 #include "base/assert.h"
+#include "base/step.h"
 
 static void enter(struct move_source *source, enum move_step step, struct ppn_instant now)
 {
@@ -11,10 +12,10 @@ static void enter(struct move_source *source, enum move_step step, struct ppn_in
     source->work_at = source->send_at = source->heard_at = source->progress_at = now;
 }
 
-static void end(struct move_source *source, enum ppn_error code, const char *text)
+static void end(struct move_source *source, const struct ppn_failure *failure)
 {
     if (source->ending.code == PPN_OK)
-        (void)ppn_fail(&source->ending, code, "%s", text);
+        source->ending = *failure;
 }
 
 static void copy_or_end(struct move_source *source, struct ppn_instant now)
@@ -22,7 +23,8 @@ static void copy_or_end(struct move_source *source, struct ppn_instant now)
     if (source->record.layer < MOVE_OVERLAYS_MAX)
         enter(source, MOVE_STEP_COPY, now);
     else
-        end(source, PPN_ERROR_BUSY, "the VM kept starting and stopping during the move");
+        end(source,
+            &PPN_FAILURE(PPN_ERROR_BUSY, "the VM kept starting and stopping during the move"));
 }
 
 static void switch_failed(struct move_source *source, const struct ppn_failure *failure,
@@ -36,15 +38,16 @@ static void switch_failed(struct move_source *source, const struct ppn_failure *
         record->live = false;
         enter(source, MOVE_STEP_HALT, now);
     } else if (source->ending.code == PPN_OK && hopeless) {
-        (void)ppn_fail(&source->ending, PPN_ERROR_TIMEOUT,
-                       "%.70s. Try again when it is less busy, or over a faster link. With "
-                       "--restart it moves with one restart",
-                       failure->text);
+        (void)ppn_fail_with(&source->ending, PPN_ERROR_TIMEOUT, failure->advice,
+                            "%.70s. Try again when it is less busy, or over a faster link. With "
+                            "--restart it moves with one restart",
+                            failure->text);
     } else if (source->ending.code == PPN_OK) {
-        (void)ppn_fail(&source->ending, failure->code,
-                       "the live move failed %d times (%.150s). With --restart it moves with one "
-                       "restart",
-                       MOVE_LIVE_TRIES, failure->text);
+        (void)ppn_fail_with(
+            &source->ending, failure->code, failure->advice,
+            "the live move failed %d times (%.150s). With --restart it moves with one "
+            "restart",
+            MOVE_LIVE_TRIES, failure->text);
     }
 }
 
@@ -70,7 +73,7 @@ bool move_source_cancel(struct move_source *source, const struct ppn_failure *wh
     PPN_ASSERT(why->code != PPN_OK);
     if (source->record.step == MOVE_STEP_RELEASED || is_releasing(source))
         return false;
-    end(source, why->code, why->text);
+    end(source, why);
     return true;
 }
 
@@ -80,7 +83,7 @@ void move_source_target_gone(struct move_source *source)
         source->status.state = MOVE_STATE_LOST;
         source->heard = true;
     } else {
-        end(source, PPN_ERROR_UNREACHABLE, "the target is no member any more");
+        end(source, &PPN_FAILURE(PPN_ERROR_UNREACHABLE, "the target is no member any more"));
     }
 }
 
@@ -101,8 +104,9 @@ void move_source_status(struct move_source *source, const struct move_status *st
     if (released != is_final(status) || (released && source->heard))
         return;
     if (status->state == MOVE_STATE_FAILED) {
-        end(source, status->failure.code != PPN_OK ? status->failure.code : PPN_ERROR_REFUSED,
-            status->failure.text);
+        struct ppn_failure failure = status->failure;
+        failure.code = failure.code != PPN_OK ? failure.code : PPN_ERROR_REFUSED;
+        end(source, &failure);
         return;
     }
     if (!released && is_late(source, status))
@@ -129,7 +133,7 @@ static void work_failed(struct move_source *source, const struct ppn_failure *fa
     else if (step == MOVE_STEP_HALT && failure->code == PPN_ERROR_CONFLICT && source->record.live)
         copy_or_end(source, now);
     else
-        end(source, failure->code, failure->text);
+        end(source, failure);
 }
 
 void move_source_done(struct move_source *source, const struct ppn_failure *failure,
@@ -162,7 +166,8 @@ static void choose_way(struct move_source *source, const struct move_guest *gues
     bool more = record->layer == 0 ||
                 (record->layer < MOVE_COPY_ROUNDS && guest->overlay_bytes > MOVE_SMALL_BYTES);
     if (guest->runs && !record->live && !record->may_restart)
-        end(source, PPN_ERROR_CONFLICT, "the VM was started meanwhile; ask for the move again");
+        end(source, &PPN_FAILURE(PPN_ERROR_CONFLICT,
+                                 "the VM was started meanwhile; ask for the move again"));
     else if ((guest->runs || returns) && more)
         enter(source, MOVE_STEP_COPY, now);
     else
@@ -181,9 +186,9 @@ static void check_patience(struct move_source *source, const struct move_guest *
     bool halted = step == MOVE_STEP_LAST && guest->wanted;
     if ((step == MOVE_STEP_OFFER && is_past(source->heard_at, MOVE_OFFER_SILENCE_S, now)) ||
         (halted && is_past(source->heard_at, MOVE_HALTED_SILENCE_S, now)))
-        end(source, PPN_ERROR_TIMEOUT, "the target does not answer");
+        end(source, &PPN_FAILURE(PPN_ERROR_TIMEOUT, "the target does not answer"));
     else if (is_past(source->progress_at, halted ? MOVE_HALTED_PATIENCE_S : MOVE_PATIENCE_S, now))
-        end(source, PPN_ERROR_TIMEOUT, "the copy made no progress for too long");
+        end(source, &PPN_FAILURE(PPN_ERROR_TIMEOUT, "the copy made no progress for too long"));
 }
 
 static bool has_layer(const struct move_source *source)
@@ -206,8 +211,9 @@ static void advance(struct move_source *source, const struct move_guest *guest,
         source->release_unsure)
         return;
     if (guest->diverged && !source->migrated)
-        end(source, PPN_ERROR_CONFLICT,
-            "the VM crashed or was killed during the switch; ask for the move again");
+        end(source,
+            &PPN_FAILURE(PPN_ERROR_CONFLICT,
+                         "the VM crashed or was killed during the switch; ask for the move again"));
     if (source->ending.code == PPN_OK && source->saved) {
         if (guest->catching_up) {
             source->progress_at = now;

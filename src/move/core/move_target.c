@@ -12,10 +12,10 @@ void move_target_init(struct move_target *target, const struct move_target_recor
     target->has_stored = record != NULL;
 }
 
-static void fail(struct move_target *target, enum ppn_error code, const char *text)
+static void fail(struct move_target *target, const struct ppn_failure *failure)
 {
     if (target->failure.code == PPN_OK)
-        (void)ppn_fail(&target->failure, code, "%s", text);
+        target->failure = *failure;
 }
 
 static bool is_work_useless(const struct move_target *target)
@@ -36,7 +36,8 @@ void move_target_order(struct move_target *target, const struct move_order *orde
     if (!pull && order->kind != MOVE_ORDER_LISTEN)
         return;
     if (order->layer > target->record.layers) {
-        fail(target, PPN_ERROR_NOT_FOUND, "the target has dropped what it had copied");
+        fail(target,
+             &PPN_FAILURE(PPN_ERROR_NOT_FOUND, "the target has dropped what it had copied"));
         return;
     }
     /* For one layer the source may order LISTEN and then PULL, but never the other way round. */
@@ -57,7 +58,7 @@ void move_target_superseded(struct move_target *target)
 {
     target->abandoned = true;
     if (!target->owned)
-        fail(target, PPN_ERROR_CANCELLED, "the move was called off");
+        fail(target, &PPN_FAILURE(PPN_ERROR_CANCELLED, "the move was called off"));
 }
 
 static void work_failed(struct move_target *target, const struct ppn_failure *failure,
@@ -68,7 +69,7 @@ static void work_failed(struct move_target *target, const struct ppn_failure *fa
         return;
     }
     if (target->work == MOVE_TARGET_PULL || target->work == MOVE_TARGET_SAVE)
-        fail(target, failure->code, failure->text);
+        fail(target, failure);
     if (target->work != MOVE_TARGET_PULL)
         target->work_at = ppn_after(now, ppn_seconds(MOVE_REPEAT_S));
 }
@@ -184,7 +185,8 @@ bool move_target_next(struct move_target *target, struct ppn_instant now,
     if (target->finished)
         return false;
     if (silent && !target->record.promised)
-        fail(target, PPN_ERROR_TIMEOUT, "the target heard nothing of the source for too long");
+        fail(target, &PPN_FAILURE(PPN_ERROR_TIMEOUT,
+                                  "the target heard nothing of the source for too long"));
     if (!target->working)
         decide(target);
     if (ppn_due(target->send_at, now) && has_news(target)) {

@@ -76,6 +76,8 @@ json_t *task_record_json(const struct task_record *record)
                 put(json, "step", json_string(record->step)) &&
                 put(json, "text", json_string(record->text)) &&
                 put(json, "notes", json_copy(record->notes));
+    if (made && json_array_size(record->notes_advice) > 0)
+        made = put(json, "notes_advice", json_copy(record->notes_advice));
     if (made && !ppn_request_id_equal(&record->vm, &none))
         made = put(json, "vm_id", id_json(&record->vm));
     if (made && record->failure.code != PPN_OK)
@@ -180,6 +182,9 @@ static bool read_fields(const json_t *json, struct task_record *record)
     record->kind_version = (uint32_t)kind_version;
     record->no_return = json_is_true(json_object_get(json, "no_return"));
     record->notes = json_incref(json_object_get(json, "notes"));
+    json_t *advice = json_object_get(json, "notes_advice");
+    if (json_is_array(advice) && json_array_size(advice) <= json_array_size(record->notes))
+        record->notes_advice = json_incref(advice);
     record->data = json_incref(json_object_get(json, "data"));
     return true;
 }
@@ -201,6 +206,7 @@ enum ppn_error task_record_decode(struct ppn_slice bytes, struct task_record *re
 void task_record_free(struct task_record *record)
 {
     json_decref(record->notes);
+    json_decref(record->notes_advice);
     json_decref(record->data);
-    record->notes = record->data = NULL;
+    record->notes = record->notes_advice = record->data = NULL;
 }

@@ -39,6 +39,7 @@ struct task_record {
     bool no_return;
     struct ppn_failure failure; /* FAILED and CANCELLED */
     json_t *notes;              /* a list of strings */
+    json_t *notes_advice;       /* an object for each note up to the last that advises, or NULL */
     json_t *data;               /* the kind's state; after the end, the result. May be NULL */
 };
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/step.h"
@@ -375,23 +376,46 @@ void node_task_progress(struct node_task *task, uint64_t done_bytes, uint64_t to
     task->total_bytes = total_bytes;
 }
 
-void node_task_note(struct node_task *task, const char *format, ...)
+__attribute__((format(printf, 3, 0))) static void add_note(struct node_task *task,
+                                                           const struct ppn_advice *advice,
+                                                           const char *format, va_list arguments)
 {
     char text[TASK_TEXT_MAX + 1];
-    json_t *notes = task->record.notes;
-    va_list arguments;
-    va_start(arguments, format);
-    (void)vsnprintf(text, sizeof(text), format, arguments);
-    va_end(arguments);
+    json_t *notes = task->record.notes, *steps = task->record.notes_advice;
+    ppn_vadvise(text, sizeof(text), advice, format, arguments);
     task_text_copy(text, sizeof(text), text);
     for (size_t i = 0; i < json_array_size(notes); i++) {
         if (strcmp(json_string_value(json_array_get(notes, i)), text) == 0)
             return;
     }
-    if (json_array_size(notes) == TASK_NOTES_MAX)
+    if (json_array_size(notes) == TASK_NOTES_MAX) {
         (void)json_array_remove(notes, 0);
+        (void)json_array_remove(steps, 0);
+    }
+    if (advice->next.action != PPN_ACTION_NONE) {
+        steps = task->record.notes_advice = steps != NULL ? steps : json_array();
+        for (size_t i = json_array_size(steps); i < json_array_size(notes); i++)
+            (void)json_array_append_new(steps, json_object());
+        (void)json_array_append_new(steps, ppn_advice_add(json_object(), advice));
+    }
     (void)json_array_append_new(notes, json_string(text));
     task->revision++;
+}
+
+void node_task_note(struct node_task *task, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    add_note(task, &PPN_CAUSE(NONE), format, arguments);
+    va_end(arguments);
+}
+
+void node_task_advise(struct node_task *task, struct ppn_advice advice, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    add_note(task, &advice, format, arguments);
+    va_end(arguments);
 }
 
 enum ppn_error node_task_cancel(struct node_task *task, struct ppn_failure *failure)

@@ -149,6 +149,10 @@ void node_task_progress(struct node_task *task, uint64_t done_bytes, uint64_t to
 void node_task_note(struct node_task *task, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* The same with a next step (base/step.h). */
+void node_task_advise(struct node_task *task, struct ppn_advice advice, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
 /* Logs "task-step kind=KIND step=STEP id=ID". node_task_step does it by itself; this is for the
  * side of a task that runs on another node. */
 void node_task_log_step(const char *kind, const char *step, const struct ppn_request_id *id);

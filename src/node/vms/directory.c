@@ -4,6 +4,8 @@
 
 #include "base/endpoint.h"
 #include "base/log.h"
+#include "base/step.h"
+#include "node/api/older.h"
 #include "node/peers/peers.h"
 #include "node/pool/owners.h"
 #include "node/vms/directory_internal.h"
@@ -61,8 +63,7 @@ static void replace(struct list *list, uint64_t digest, struct ppn_vm_info *info
         if (vm.info.status.state != PPN_VM_TRASHED)
             node_directory_left(list->directory, &vm);
         if (infos != NULL && vm.info.status.state == PPN_VM_TRASHED)
-            (void)ppn_text_copy(vm.info.status.reason, sizeof(vm.info.status.reason),
-                                "its disk was deleted from the trash");
+            ppn_vm_explain(&vm.info.status, PPN_CAUSE(NONE), "its disk was deleted from the trash");
         hooks->vm_changed(hooks->context, &vm, true);
     }
     free(before);
@@ -210,6 +211,8 @@ static bool take_list(struct list *list, struct ppn_slice bytes)
         return false;
     }
     count = believe(list, infos, count);
+    for (uint32_t i = 0; i < count; i++)
+        node_older_vm(&infos[i]);
     struct ppn_vm_info *fitted = realloc(infos, (count + 1) * sizeof(*infos));
     replace(list, digest, fitted != NULL ? fitted : infos, count);
     take_publications(list, &publications);
@@ -546,8 +549,8 @@ static bool never_arrived(const struct node_directory *directory, const struct n
     *vm = (struct node_vm){left->info, target.id};
     vm->info.ownership = ownership_of_record(record);
     memset(&vm->info.status.task, 0, sizeof(vm->info.status.task));
-    (void)ppn_text_copy(vm->info.status.reason, sizeof(vm->info.status.reason),
-                        "its new machine went off in the move; see ppn tasks");
+    ppn_vm_explain(&vm->info.status, PPN_NEXT(LIST_TASKS),
+                   "its new machine went off in the move; see {next}");
     return !node_vm_disowned(pool, vm);
 }
 

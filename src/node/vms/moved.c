@@ -8,6 +8,7 @@
 #include "admission/admission.h"
 #include "base/endpoint.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "node/pool/loans.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
@@ -447,28 +448,34 @@ void node_moved_touch(struct node_moved *moved)
         os_timer_after(&moved->again, ppn_ms(0));
 }
 
-static void explain_holder(const struct search *search, char why[static PPN_REASON_MAX + 1])
+/* On any other machine the same commands would act on the VM itself, and not on this copy. */
+static struct ppn_advice here(const struct node_pool *pool)
+{
+    return PPN_NEXT_OR(PPN_STEP(START_HERE, pool->name), PPN_STEP(REMOVE_HERE, pool->name));
+}
+
+static void explain_holder(const struct search *search, struct ppn_failure *why)
 {
     const struct node_pool *pool = search->moved->config.pool;
     char scratch[PPN_FINGERPRINT_TEXT];
     const char *holder = node_member_name(pool, &search->node, scratch);
     if (is_beside(search))
-        (void)snprintf(why, PPN_REASON_MAX + 1,
-                       "a copy of the VM on %s: ppn rm here removes the copy. To run it instead, "
-                       "remove the VM there, then ppn start here",
-                       holder);
+        (void)ppn_fail_with(why, PPN_ERROR_REFUSED, here(pool),
+                            "a copy of the VM on %s: {other} here removes the copy. To run it "
+                            "instead, remove the VM there, then {next} here",
+                            holder);
     else if (node_member_alive(pool, &search->node))
-        (void)snprintf(why, PPN_REASON_MAX + 1, "%s may still run this VM; its answer is due",
+        (void)ppn_fail(why, PPN_ERROR_REFUSED, "%s may still run this VM; its answer is due",
                        holder);
     else
-        (void)snprintf(why, PPN_REASON_MAX + 1,
-                       "%s does not answer, and may still run this VM. If that machine is lost: "
-                       "ppn revoke NAME --force",
-                       holder);
+        (void)ppn_fail_with(
+            why, PPN_ERROR_REFUSED, PPN_NEXT(REVOKE_FORCE, holder),
+            "%s does not answer, and may still run this VM. If that machine is lost: {next}",
+            holder);
 }
 
 void node_moved_explain(struct node_moved *moved, const struct ppn_request_id *vm,
-                        char why[static PPN_REASON_MAX + 1])
+                        struct ppn_failure *why)
 {
     struct ppn_vm_info info;
     if (!vm_host_find(moved->host, vm, &info) || judge(moved, &info) != OWNERSHIP_UNCLAIMED)
@@ -477,13 +484,14 @@ void node_moved_explain(struct node_moved *moved, const struct ppn_request_id *v
     if (search.holder == OWNERSHIP_HOLDER_ON)
         explain_holder(&search, why);
     else if (decide(moved, &search) != OWNERSHIP_CLAIM && is_older(&search) && search.removed)
-        (void)snprintf(why, PPN_REASON_MAX + 1,
-                       "this copy is older than the one in ppn trash. To use it all the same, run "
-                       "ppn start on its machine");
+        (void)ppn_fail_with(why, PPN_ERROR_REFUSED,
+                            PPN_NEXT_OR(here(moved->config.pool).next, PPN_STEP(LIST_TRASH)),
+                            "this copy is older than the one in {other}. To use it all the same, "
+                            "run {next} on its machine");
 }
 
 enum node_moved_start node_moved_start(struct node_moved *moved, const struct ppn_vm_info *info,
-                                       char why[static PPN_REASON_MAX + 1])
+                                       struct ppn_failure *why)
 {
     if (judge(moved, info) != OWNERSHIP_UNCLAIMED)
         return NODE_MOVED_NO_COPY;
@@ -504,11 +512,11 @@ enum ppn_error node_moved_check_claimed(const struct node_moved *moved,
 {
     if (info->status.state == PPN_VM_DAMAGED || judge(moved, info) != OWNERSHIP_UNCLAIMED)
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                    "%s on %s is a restored copy, which may have old data. For the VM itself, ask "
-                    "on another machine. Here, ppn start takes the copy into use, and ppn rm "
-                    "removes it",
-                    info->config.name, moved->config.pool->name);
+    return ppn_fail_with(
+        failure, PPN_ERROR_CONFLICT, here(moved->config.pool),
+        "%s on %s is a restored copy, which may have old data. For the VM itself, ask on another "
+        "machine. Here, {next} takes the copy into use, and {other} removes it",
+        info->config.name, moved->config.pool->name);
 }
 
 /* ---- the trash ---- */

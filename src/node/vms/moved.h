@@ -40,7 +40,7 @@ void node_moved_touch(struct node_moved *moved);
 
 /* What an unclaimed copy waits for, for people. */
 void node_moved_explain(struct node_moved *moved, const struct ppn_request_id *vm,
-                        char why[static PPN_REASON_MAX + 1]);
+                        struct ppn_failure *why);
 enum node_moved_start {
     NODE_MOVED_NO_COPY, /* it needs no claim */
     NODE_MOVED_WAITS,   /* the caller lets it wait for its claim */
@@ -48,7 +48,7 @@ enum node_moved_start {
 };
 /* A person starts this VM. */
 enum node_moved_start node_moved_start(struct node_moved *moved, const struct ppn_vm_info *info,
-                                       char why[static PPN_REASON_MAX + 1]);
+                                       struct ppn_failure *why);
 /* CONFLICT for an unclaimed copy: a task would take its old data for the VM's. */
 enum ppn_error node_moved_check_claimed(const struct node_moved *moved,
                                         const struct ppn_vm_info *info,

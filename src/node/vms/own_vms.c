@@ -114,12 +114,12 @@ static void forget_lost_address(const struct node_pool *pool, struct ppn_vm_info
         return;
     if (!ppn_address_is_zero(had.status.address.ipv6) &&
         ppn_address_is_zero(info->status.address.ipv6))
-        node_vm_explain_addresses(pool, &had, info->status.reason);
+        node_vm_explain_addresses(pool, &had, &info->status);
     else if (!ppn_address_is_zero(had.status.address.ipv4) &&
              ppn_address_is_zero(info->status.address.ipv4))
-        (void)ppn_text_copy(info->status.reason, sizeof(info->status.reason),
-                            "its IPv4 address belongs to another machine: others reach it by IPv6 "
-                            "only");
+        ppn_vm_explain(&info->status, PPN_CAUSE(NONE),
+                       "its IPv4 address belongs to another machine: others reach it by IPv6 "
+                       "only");
 }
 
 void node_own_vms_obey(struct node_own_vms *own)
@@ -389,18 +389,18 @@ static bool find_image(void *context, const struct ppn_hash *hash, struct vm_ima
     return true;
 }
 
-static bool room(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+static bool room(void *context, const struct vm_record *record, struct ppn_failure *why)
 {
     const struct node_own_vms *own = context;
     if (vm_legacy_lacks_address(record) && own->pool->phase != NODE_MEMBER) {
-        (void)ppn_text_copy(why, PPN_REASON_MAX + 1,
-                            "it gets its address when this machine has joined; see ppn status");
+        (void)ppn_fail_with(why, PPN_ERROR_REFUSED, PPN_NEXT(STATUS),
+                            "it gets its address when this machine has joined; see {next}");
         return false;
     }
     return own->hooks.room(own->hooks.context, record, why);
 }
 
-static bool may_run(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+static bool may_run(void *context, const struct vm_record *record, struct ppn_failure *why)
 {
     const struct node_own_vms *own = context;
     return node_ownership_may_run(own->ownership, &record->id, &record->config, &record->ownership,
@@ -444,16 +444,18 @@ static void on_expected(void *context)
     own->hooks.list_changed(own->hooks.context);
 }
 
-static const char *unfit_for_keys(void *context)
+static enum ppn_error unfit_for_keys(void *context, struct ppn_failure *why)
 {
     const struct node_own_vms *own = context;
     if ((node_rights(own->pool) & PPN_RIGHT_RENTED) != 0)
-        return "its machine is rented, and never gets the key of an encrypted VM; bring it to one "
-               "of your own with: ppn move VM";
+        return ppn_fail_with(why, PPN_ERROR_UNSUPPORTED, PPN_NEXT(MOVE_AWAY),
+                             "its machine is rented, and never gets the key of an encrypted VM; "
+                             "bring it to one of your own with: {next}");
     if (host_has_unencrypted_swap(""))
-        return "its machine has swap that is not encrypted, where its key could end up; run there: "
-               "sudo ppn setup --swap encrypt";
-    return NULL;
+        return ppn_fail_with(why, PPN_ERROR_UNSUPPORTED, PPN_NEXT(ENCRYPT_SWAP, own->pool->name),
+                             "its machine has swap that is not encrypted, where its key could end "
+                             "up; run there: {next}");
+    return PPN_OK;
 }
 
 /* The default follows the socket, so that two nodes on one machine do not share it. */

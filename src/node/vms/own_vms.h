@@ -20,7 +20,7 @@ struct wire_peer_frame;
 struct node_own_vms_hooks {
     void *context;
     /* Whether a VM that waits may start now; if not, why, for people. */
-    bool (*room)(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1]);
+    bool (*room)(void *context, const struct vm_record *record, struct ppn_failure *why);
     /* The visible state of a VM changed. If removed, the VM cannot be used any more, and only its
      * id is set. */
     void (*vm_changed)(void *context, const struct node_vm *vm, bool removed);

@@ -20,11 +20,11 @@ enum ownership_verdict node_ownership_judge(const struct node_ownership *ownersh
 
 bool node_ownership_may_run(const struct node_ownership *ownership, const struct ppn_request_id *vm,
                             const struct ppn_vm_config *config,
-                            const struct ppn_vm_ownership *local,
-                            char why[static PPN_REASON_MAX + 1])
+                            const struct ppn_vm_ownership *local, struct ppn_failure *why)
 {
     enum ownership_verdict verdict = node_ownership_judge(ownership, vm, config, local);
-    (void)ppn_text_copy(why, PPN_REASON_MAX + 1, ownership_verdict_text(verdict));
+    if (verdict != OWNERSHIP_MAY_RUN)
+        (void)ppn_fail(why, PPN_ERROR_REFUSED, "%s", ownership_verdict_text(verdict));
     return verdict == OWNERSHIP_MAY_RUN;
 }
 

@@ -56,8 +56,7 @@ enum ownership_verdict node_ownership_judge(const struct node_ownership *ownersh
 /* Whether the VM may run here; if not, `why` says so for people. It need not be in vm_host. */
 bool node_ownership_may_run(const struct node_ownership *ownership, const struct ppn_request_id *vm,
                             const struct ppn_vm_config *config,
-                            const struct ppn_vm_ownership *local,
-                            char why[static PPN_REASON_MAX + 1]);
+                            const struct ppn_vm_ownership *local, struct ppn_failure *why);
 
 /* Signs epoch 1 of a new VM on `node`, with this node as its requester. The id must be new. */
 void node_ownership_first(const struct node_pool *pool, const struct ppn_request_id *vm,

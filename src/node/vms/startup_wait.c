@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/step.h"
 #include "node/vms/ownership.h"
+#include "vm/core/vm_msg.h"
 
 struct node_startup_wait {
     const struct node_pool *pool;
@@ -78,20 +80,20 @@ static bool is_known_gone(const struct node_startup_wait *startup_wait,
 }
 
 bool node_startup_wait_applies(struct node_startup_wait *startup_wait,
-                               const struct ppn_request_id *vm, const struct ppn_node_id *holder,
-                               char why[static PPN_REASON_MAX + 1])
+                               const struct vm_record *record, const struct ppn_node_id *holder,
+                               struct ppn_failure *why)
 {
     struct node_member member;
-    if (is_over(startup_wait) || is_skipped(startup_wait, vm) ||
+    if (is_over(startup_wait) || is_skipped(startup_wait, &record->id) ||
         !node_member_now(startup_wait->pool, holder, &member) ||
         node_ownership_compared(startup_wait->ownership, &member.id) ||
         is_known_gone(startup_wait, &member.id))
         return false;
     if (node_member_alive(startup_wait->pool, &member.id))
         node_ownership_meet(startup_wait->ownership, &member.id);
-    (void)snprintf(why, PPN_REASON_MAX + 1,
-                   "%s has its copy and may have taken it over; it waits a few minutes for an "
-                   "answer. To start it now: ppn start",
-                   member.name);
+    (void)ppn_fail_with(why, PPN_ERROR_REFUSED, PPN_NEXT(START, record->config.name),
+                        "%s has its copy and may have taken it over; it waits a few minutes for an "
+                        "answer. To start it now: {next}",
+                        member.name);
     return true;
 }

@@ -10,6 +10,7 @@
 
 struct node_ownership;
 struct node_startup_wait;
+struct vm_record;
 
 enum {
     NODE_STARTUP_WAIT_S = 120,    /* from when this machine has an address in a network */
@@ -24,8 +25,8 @@ void node_startup_wait_close(struct node_startup_wait *startup_wait);
 
 /* Whether a VM whose replica is on `holder` must still wait. If so, `why` says so for people. */
 bool node_startup_wait_applies(struct node_startup_wait *startup_wait,
-                               const struct ppn_request_id *vm, const struct ppn_node_id *holder,
-                               char why[static PPN_REASON_MAX + 1]);
+                               const struct vm_record *record, const struct ppn_node_id *holder,
+                               struct ppn_failure *why);
 /* Skips the wait for this VM, because a person has started it. */
 void node_startup_wait_skip(struct node_startup_wait *startup_wait,
                             const struct ppn_request_id *vm);

@@ -7,6 +7,7 @@
 #include "admission/admission.h"
 #include "base/endpoint.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "node/pool/loans.h"
 #include "node/pool/owners.h"
 #include "node/pool/pool.h"
@@ -168,7 +169,7 @@ void node_vm_own_addresses(const struct node_pool *pool, const struct node_membe
 }
 
 void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm_info *info,
-                               char text[static PPN_REASON_MAX + 1])
+                               struct ppn_vm_status *status)
 {
     char scratch[PPN_FINGERPRINT_TEXT];
     const struct ppn_ownership_record *record = node_owner_of(pool, &info->id);
@@ -184,10 +185,12 @@ void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm
         before = said.to;
     if (ours && info->status.state == PPN_VM_STOPPED && is_unclaimed(pool, &vm) &&
         !node_member_was(pool, &pool->identity.id, &before)) {
-        (void)snprintf(text, PPN_REASON_MAX + 1,
-                       "a restored copy, which stays off: ppn rm here removes it; ppn start here "
-                       "runs it, after %s died or removed it",
-                       node_member_name(pool, &before, scratch));
+        ppn_vm_explain(
+            status,
+            PPN_NEXT_OR(PPN_STEP(START_HERE, pool->name), PPN_STEP(REMOVE_HERE, pool->name)),
+            "a restored copy, which stays off: {other} here removes it; {next} here runs it, after "
+            "%s died or removed it",
+            node_member_name(pool, &before, scratch));
         return;
     }
     if (!ours)
@@ -200,9 +203,9 @@ void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm
     else if (node_member_was(pool, &pool->identity.id, &before))
         why = "other machines do not reach it: another VM has its addresses";
     if (why != NULL)
-        (void)ppn_text_copy(text, PPN_REASON_MAX + 1, why);
+        ppn_vm_explain(status, PPN_CAUSE(NONE), "%s", why);
     else
-        (void)snprintf(text, PPN_REASON_MAX + 1,
+        ppn_vm_explain(status, PPN_CAUSE(NONE),
                        "it gets its addresses when it is started, within a minute after %s died or "
                        "removed it",
                        node_member_name(pool, &before, scratch));

@@ -62,7 +62,7 @@ void node_vm_own_addresses(const struct node_pool *pool, const struct node_membe
 
 /* Why a VM here does not have the addresses that its guest uses: a sentence for people. */
 void node_vm_explain_addresses(const struct node_pool *pool, const struct ppn_vm_info *info,
-                               char text[static PPN_REASON_MAX + 1]);
+                               struct ppn_vm_status *status);
 
 /* The statement of the node that lists this VM. */
 struct ownership_listing node_vm_word_of(const struct node_pool *pool, const struct node_vm *vm);

@@ -9,7 +9,8 @@ enum { REPLICA_MAJOR = 1, SMALL_FIELDS_MAX = 256 };
 #define TIME_MAX_MS (INT64_C(1) << 48)
 
 _Static_assert(WIRE_REPLICA_VM_MAX + SMALL_FIELDS_MAX <= WIRE_REPLICA_MAX, "an order always fits");
-_Static_assert(PPN_FAILURE_TEXT_MAX + SMALL_FIELDS_MAX <= WIRE_REPLICA_MAX, "a state always fits");
+_Static_assert(PPN_FAILURE_TEXT_MAX + WIRE_SIZE_ADVICE + SMALL_FIELDS_MAX <= WIRE_REPLICA_MAX,
+               "a state always fits");
 _Static_assert(REPLICA_PEERS_MAX *WIRE_SIZE_BIN32 + SMALL_FIELDS_MAX <= WIRE_REPLICA_ROW_MAX,
                "a row always fits");
 
@@ -57,7 +58,7 @@ static void order_fields(struct wire_codec *c, struct wire_replica *message)
 
 static void state_fields(struct wire_codec *c, struct replica_state *state)
 {
-    wire_array(c, 9);
+    wire_array(c, 10);
     known(c, &state->answer, REPLICA_ABSENT);
     wire_u64(c, &state->round);
     wire_u64(c, &state->ticket);
@@ -69,6 +70,8 @@ static void state_fields(struct wire_codec *c, struct replica_state *state)
         wire_bool(c, &state->streams);
         wire_u64(c, &state->filled_bytes);
     }
+    if (wire_more(c))
+        wire_advice(c, &state->failure.advice);
     wire_end(c);
 }
 

@@ -29,7 +29,7 @@ static void check(struct vm_script *script)
     if (!vm_arrival_is_whole(script->owner))
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the VM has not arrived completely");
     else if (vm_arrival_check_existing(script->scope->host, &script->scope->id, &failure))
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
 }
 
 /* ---- the guest ---- */
@@ -66,9 +66,9 @@ static void go_on(struct vm_script *script)
     struct vm_arrival *arrival = script->owner;
     const struct vm_record *record = &arrival->expected.record;
     const struct vm_host *host = script->scope->host;
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     /* Each try asks again, so a guest that already runs is ended if another node takes the VM. */
-    if (host->hooks.may_run && !host->hooks.may_run(host->context, record, why))
+    if (host->hooks.may_run && !host->hooks.may_run(host->context, record, &why))
         arrival->has_guest = false;
     if (!arrival->has_guest)
         return;

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "os/os_delete.h"
 #include "vm/arrival/vm_arrival_internal.h"
@@ -168,7 +169,7 @@ static void make_local(struct vm_record *record, uint32_t slot, bool kvm,
     record->kvm = kvm;
     record->status.isolation = isolation;
     record->status.state = record->want_running ? PPN_VM_WAITING : PPN_VM_STOPPED;
-    record->status.reason[0] = 0;
+    record->status.reason[0] = record->status.reason_advice.text[0] = 0;
     record->transit = (struct vm_transit){0};
     record->ownership.standing = PPN_STANDING_HELD;
     record->removing = false;
@@ -200,9 +201,9 @@ enum ppn_error vm_arrival_check_existing(const struct vm_host *host,
         return ppn_fail(failure, PPN_ERROR_EXISTS, "the target still has a copy of this VM");
     /* A released disk has nothing that the arriving one lacks; a superseded one is set aside. */
     if (old && old->vm.record.ownership.standing == PPN_STANDING_HELD && !old->vm.record.removing)
-        return ppn_fail(failure, PPN_ERROR_EXISTS,
-                        "the target's trash has a copy of this VM, which may hold data that this "
-                        "one lacks; see ppn trash");
+        return ppn_fail_with(failure, PPN_ERROR_EXISTS, PPN_NEXT(LIST_TRASH),
+                             "the target's trash has a copy of this VM, which may hold data that "
+                             "this one lacks; see {next}");
     return PPN_OK;
 }
 
@@ -238,12 +239,13 @@ enum ppn_error vm_arrival_check(const struct vm_host *host, const struct vm_reco
                                 struct ppn_failure *failure)
 {
     if (address_taken(host, record))
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "another VM there has its address; see ppn ps and ppn trash");
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT,
+                             PPN_NEXT_OR(PPN_STEP(LIST_VMS), PPN_STEP(LIST_TRASH)),
+                             "another VM there has its address; see {next} and {other}");
     if (record->config.publication_count > vm_host_publication_room(host, &record->id))
-        return ppn_fail(failure, PPN_ERROR_FULL,
-                        "its VMs would have more than %d published ports; see ppn publish",
-                        PPN_PUBLICATIONS_MAX);
+        return ppn_fail_with(failure, PPN_ERROR_FULL, PPN_NEXT(LIST_PUBLISHED),
+                             "its VMs would have more than %d published ports; see {next}",
+                             PPN_PUBLICATIONS_MAX);
     return vm_arrival_check_existing(host, &record->id, failure);
 }
 
@@ -561,7 +563,7 @@ static void take_record(struct vm_script *script)
     if (parse_record(ppn_slice(script->text, strlen(script->text)), &script->scope->id, &record,
                      &failure) ||
         vm_arrival_check(script->scope->host, &record, &failure)) {
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
     } else if (!vm_verify_unchanged(own, &record)) {
         vm_script_fail(script, PPN_ERROR_INVALID, "the VM has changed since its move began");
     } else if (arrival->layers < record.transit.overlays) {

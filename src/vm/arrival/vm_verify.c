@@ -5,6 +5,7 @@
 
 #include "base/endpoint.h"
 #include "base/slice.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "vm/net/vm_address.h"
 
@@ -39,10 +40,10 @@ static enum ppn_error check_encryption(const struct vm_granted *grant,
     for (uint32_t i = 0;
          (sealed || (grant->from_rented && config->demand.encrypted)) && i < PPN_CDS; i++)
         if (!ppn_hash_is_zero(&config->demand.cds[i].hash))
-            return ppn_fail(failure, PPN_ERROR_REFUSED,
-                            "%s is %s only with empty CD drives; see ppn help change", config->name,
-                            sealed ? "sealed, so it comes from a machine that is not"
-                                   : "encrypted, so it comes from a rented machine");
+            return ppn_fail_with(failure, PPN_ERROR_REFUSED, PPN_NEXT(EJECT, config->name),
+                                 "%s is %s only with empty CD drives; see {next}", config->name,
+                                 sealed ? "sealed, so it comes from a machine that is not"
+                                        : "encrypted, so it comes from a rented machine");
     return PPN_OK;
 }
 
@@ -52,10 +53,10 @@ enum ppn_error vm_verify_record(const struct vm_granted *grant, const struct vm_
     const char *name = record->config.name;
     bool card = vm_address_on_lan(&record->status.address);
     if (!is_granted(&record->status.address, &grant->address))
-        return ppn_fail(failure, PPN_ERROR_REFUSED,
-                        "the record of %s names an address that is not its own; a clone gets new "
-                        "addresses: see ppn help clone",
-                        name);
+        return ppn_fail_with(failure, PPN_ERROR_REFUSED, PPN_NEXT(CLONE, name),
+                             "the record of %s names an address that is not its own; a clone gets "
+                             "new addresses: {next}",
+                             name);
     if (grant->from_rented && (card || record->config.demand.lan))
         return ppn_fail(failure, PPN_ERROR_REFUSED,
                         "the record of %s asks for a card in your LAN, which no VM from a rented "

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "vm/core/vm_internal.h"
 
 struct vm_config vm_config_default(void)
@@ -31,12 +32,22 @@ void vm_add_update(struct vm_update *update, enum vm_update_kind kind)
 
 void vm_set_reason(struct vm *vm, const char *text)
 {
-    char *reason = vm->record.status.reason;
-    (void)snprintf(reason, sizeof(vm->record.status.reason), "%s", text ? text : "");
-    /* QEMU's messages may contain any byte. Only printable ASCII is stored and sent. */
-    for (; *reason; reason++)
-        if ((unsigned char)*reason < 0x20 || (unsigned char)*reason > 0x7e)
-            *reason = '?';
+    ppn_vm_explain(&vm->record.status, PPN_CAUSE(NONE), "%s", text ? text : "");
+}
+
+struct ppn_packed_advice vm_event_advice(const struct vm_event *event)
+{
+    return ppn_advice_pack(event->text && event->advice ? *event->advice : PPN_CAUSE(NONE));
+}
+
+/* Makes the event's text the reason. Returns whether that changes it. */
+static bool take_reason(struct vm *vm, const struct vm_event *event)
+{
+    struct ppn_vm_status before = vm->record.status, *status = &vm->record.status;
+    vm_set_reason(vm, event->text);
+    status->reason_advice = vm_event_advice(event);
+    return strcmp(before.reason, status->reason) != 0 ||
+           strcmp(before.reason_advice.text, status->reason_advice.text) != 0;
 }
 
 void vm_change(struct vm *vm, enum ppn_vm_state state, struct vm_update *update)
@@ -407,10 +418,8 @@ static void on_key(struct vm *vm, struct ppn_instant now, const struct vm_event 
             vm->start_at = now;
             vm_set_reason(vm, NULL);
         }
-        if (event->text && strncmp(vm->record.status.reason, event->text, PPN_REASON_MAX) != 0) {
-            vm_set_reason(vm, event->text);
+        if (event->text && take_reason(vm, event))
             changed = true;
-        }
     }
     if (changed)
         vm_add_update(update, VM_UPDATE_PUBLISH);
@@ -429,10 +438,8 @@ static void decided(struct vm *vm, struct ppn_instant now, const struct vm_event
         if (!waits)
             return;
         vm->start_at = ppn_after(now, ppn_seconds(VM_LOOK_AGAIN_S));
-        if (!strcmp(vm->record.status.reason, event->text))
-            return;
-        vm_set_reason(vm, event->text);
-        vm_add_update(update, VM_UPDATE_PUBLISH);
+        if (take_reason(vm, event))
+            vm_add_update(update, VM_UPDATE_PUBLISH);
         return;
     case VM_EVENT_ROOM:
         if (vm->pause == VM_PAUSE_FULL && vm->answers && !vm->record.transit.sealed)

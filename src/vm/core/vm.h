@@ -105,6 +105,7 @@ enum vm_event_kind {
 struct vm_event {
     enum vm_event_kind kind;
     const char *text; /* see above; else NULL. Copied. */
+    const struct ppn_advice *advice; /* of the text, or NULL */
     const struct ppn_publication *publication;
     const struct ppn_vm_ownership *ownership;
     struct ppn_duration stop_timeout; /* STOP: 0 is the configured one */
@@ -175,6 +176,7 @@ struct vm {
     bool tpm_lost;
     bool locked;
     char note[PPN_REASON_MAX + 1]; /* a feature that this process lacks */
+    struct ppn_packed_advice note_advice;
     struct vm_boot boot;           /* of this process */
     struct vm_health health;       /* of its app, in this process */
     uint32_t crashes;              /* in a row */

@@ -12,6 +12,8 @@
 void vm_add_update(struct vm_update *update, enum vm_update_kind kind);
 /* NULL: none. A long text is cut. */
 void vm_set_reason(struct vm *vm, const char *text);
+/* What the event's text advises. */
+struct ppn_packed_advice vm_event_advice(const struct vm_event *event);
 /* Sets the state, and asks the shell to store and publish it. */
 void vm_change(struct vm *vm, enum ppn_vm_state state, struct vm_update *update);
 

@@ -71,19 +71,23 @@ static void on_launch(struct vm *vm, struct ppn_instant now, const struct vm_eve
     if (vm->process != VM_PROCESS_LAUNCHING)
         return;
     if (event->kind == VM_EVENT_LAUNCH_FAILED) {
+        bool is_reason = vm->record.want_running && !vm->host_off;
         if (vm->first_process)
             vm->record.disk = VM_DISK_FRESH;
         if (event->locked && !vm_ending(vm)) {
             vm_process_ended(vm);
             vm->locked = true;
             wait(vm, ppn_after(now, ppn_seconds(VM_LOOK_AGAIN_S)), event->text, update);
-            return;
+        } else {
+            no_process(vm, now, event->text, update);
         }
-        no_process(vm, now, event->text, update);
+        if (is_reason)
+            vm->record.status.reason_advice = vm_event_advice(event);
         return;
     }
     vm->process = VM_PROCESS_ALIVE;
-    (void)snprintf(vm->note, sizeof(vm->note), "%s", event->text ? event->text : "");
+    (void)ppn_text_copy(vm->note, sizeof(vm->note), event->text ? event->text : "");
+    vm->note_advice = vm_event_advice(event);
     if (vm_ending(vm)) {
         vm_kill_now(vm, update);
         return;
@@ -91,6 +95,12 @@ static void on_launch(struct vm *vm, struct ppn_instant now, const struct vm_eve
     vm->boot = vm_boot_begin(now);
     vm->start_deadline = ppn_after(now, vm->config.start_timeout);
     vm_add_update(update, VM_UPDATE_CONNECT);
+}
+
+static void show_note(struct vm *vm)
+{
+    vm_set_reason(vm, vm->note);
+    vm->record.status.reason_advice = vm->note_advice;
 }
 
 static void answered(struct vm *vm)
@@ -109,7 +119,10 @@ static void served(struct vm *vm, enum ppn_vm_state state, const char *reason,
         vm->record.status.state != PPN_VM_RUNNING && vm->record.status.state != PPN_VM_PAUSED;
     vm->record.served = true;
     vm->record.status.state = state;
-    vm_set_reason(vm, reason);
+    if (reason)
+        vm_set_reason(vm, reason);
+    else
+        show_note(vm);
     vm_add_update(update, VM_UPDATE_PUBLISH);
     if (first)
         vm_add_update(update, VM_UPDATE_PERSIST);
@@ -129,7 +142,7 @@ static void on_running(struct vm *vm, struct ppn_instant now, struct vm_update *
         if (connected)
             vm_press(vm, now, update);
     } else if (vm->record.status.state != PPN_VM_RUNNING) {
-        served(vm, PPN_VM_RUNNING, vm->note, update);
+        served(vm, PPN_VM_RUNNING, NULL, update);
     }
 }
 
@@ -193,7 +206,7 @@ static void on_ready(struct vm *vm, bool errors, struct vm_update *update)
     else if (before != VM_SETUP_INTERRUPTED)
         vm->record.setup = VM_SETUP_NONE;
     if (!vm->record.status.ready && vm->record.status.state == PPN_VM_RUNNING)
-        vm_set_reason(vm, vm->note); /* 0.2.0 stored its note on a slow boot there */
+        show_note(vm); /* 0.2.0 stored its note on a slow boot there */
     if (!vm->record.status.ready || vm->record.setup != before ||
         vm->record.status.no_cloud_init != no_cloud_init)
         vm_change(vm, vm->record.status.state, update);
@@ -230,7 +243,7 @@ static bool judge_network(struct vm *vm, struct ppn_instant now,
         record->status.no_cloud_init = false;
     } else if (up_without_cloud_init(vm, now)) {
         if (!record->status.ready)
-            vm_set_reason(vm, vm->note);
+            show_note(vm);
         record->status.no_cloud_init = record->status.ready = true;
         record->setup = VM_SETUP_NONE;
         vm->boot.watched = false;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 
 enum { INTERRUPTIONS_MAX = 5 };
 static const struct ppn_request_id nobody;
@@ -20,17 +21,17 @@ enum ppn_error vm_snapshot_check(struct vm_snapshots *list, enum vm_snapshot_ver
                      : verb == VM_SNAPSHOT_REVERT ? VM_SNAPSHOTS_KEPT_MAX
                                                   : VM_SNAPSHOTS_MAX;
     if (!exists && (verb == VM_SNAPSHOT_REMOVE || (verb == VM_SNAPSHOT_REVERT && name[0])))
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "%s has no snapshot %s; see ppn snapshots %s",
-                        vm, name, vm);
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_SNAPSHOTS, vm),
+                             "%s has no snapshot %s; see {next}", vm, name);
     if (verb == VM_SNAPSHOT_REMOVE || verb == VM_SNAPSHOT_TIDY)
         return PPN_OK;
     if (exists && verb == VM_SNAPSHOT_TAKE)
         return ppn_fail(failure, PPN_ERROR_EXISTS,
                         "%s has a snapshot %s already; choose another name", vm, name);
     if (list->count >= limit)
-        return ppn_fail(failure, PPN_ERROR_FULL,
-                        "%s has %u snapshots, and no room for another; see ppn snapshots %s", vm,
-                        list->count, vm);
+        return ppn_fail_with(failure, PPN_ERROR_FULL, PPN_NEXT(LIST_SNAPSHOTS, vm),
+                             "%s has %u snapshots, and no room for another; see {next}", vm,
+                             list->count);
     if (!facts->room)
         return ppn_fail(failure, PPN_ERROR_NO_SPACE,
                         "the disk of the node of %s is nearly full, and this needs a new snapshot, "
@@ -38,9 +39,8 @@ enum ppn_error vm_snapshot_check(struct vm_snapshots *list, enum vm_snapshot_ver
                         " MiB must be free; first move it or another VM away from there",
                         vm, facts->room_bytes >> 20);
     if (facts->paused)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "%s is paused, and has data that it could not write; see ppn show %s", vm,
-                        vm);
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(SHOW_VM, vm),
+                             "%s is paused, and has data that it could not write; see {next}", vm);
     return PPN_OK;
 }
 

@@ -5,12 +5,13 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "os/os_file.h"
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/host/vm_instance.h"
-#include "vm/host/vm_log_jobs.h"
 #include "vm/host/vm_keys.h"
+#include "vm/host/vm_log_jobs.h"
 #include "vm/qemu/vm_firmware_file.h"
 #include "vm/qemu/vm_tpm.h"
 
@@ -92,15 +93,15 @@ static void on_start(void *context)
     uint32_t due_count = vm_start_order(vms, count, host->probed, now, due);
     for (uint32_t i = 0; i < due_count && booting < VM_STARTS_MAX; i++) {
         struct vm_instance *instance = vm_instance_find(host, &due[i]->record.id);
-        char why[PPN_REASON_MAX + 1] = "";
+        struct ppn_failure why = {0};
         if (instance->fenced) {
-            vm_instance_event(instance, VM_EVENT_NO_ROOM, VM_FENCED_TEXT);
-        } else if (vm_instance_has_key(instance, why) &&
-                   host->hooks.room(host->context, &due[i]->record, why)) {
+            vm_instance_no_room(instance, &VM_FENCED);
+        } else if (vm_instance_has_key(instance, &why) &&
+                   host->hooks.room(host->context, &due[i]->record, &why)) {
             vm_instance_event(instance, VM_EVENT_AUTOSTART, NULL);
             booting++;
         } else {
-            vm_instance_event(instance, VM_EVENT_NO_ROOM, why);
+            vm_instance_no_room(instance, &why);
         }
     }
     vm_care_look(host);
@@ -162,7 +163,8 @@ static void look_at_key(struct vm_instance *instance)
         (void)!vm_keys_need(host, &record->config.lock, NULL, &why);
     struct vm_event event = {.kind = VM_EVENT_KEY,
                              .locked = !vm_keys_have(host, &record->config.lock, NULL),
-                             .text = why.code != PPN_OK ? why.text : NULL};
+                             .text = why.code != PPN_OK ? why.text : NULL,
+                             .advice = &why.advice};
     bool has_come = instance->vm.locked && !event.locked;
     if (event.locked || instance->vm.locked)
         (void)!vm_instance_step(instance, &event);

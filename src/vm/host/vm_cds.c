@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "vm/host/vm_instance.h"
 #include "vm/job/vm_block.h"
 #include "vm/json/vm_json.h"
@@ -35,16 +36,20 @@ void vm_cds_open(const struct vm_host *host, struct vm_launch *what)
         what->cd_fds[drive] = open_iso(host, &what->record->config.demand.cds[drive]);
 }
 
-void vm_cds_note(const struct vm_launch *what, char text[static PPN_REASON_MAX + 1])
+struct ppn_advice vm_cds_note(const struct vm_launch *what, char text[static PPN_REASON_MAX + 1])
 {
+    const struct ppn_vm_config *config = &what->record->config;
+    struct ppn_advice advice = {0};
     for (uint32_t drive = 0; drive < PPN_CDS; drive++) {
-        const char *name = what->record->config.demand.cds[drive].name;
-        if (what->cd_fds[drive] == 0 && name[0] != '\0')
-            (void)snprintf(text, PPN_REASON_MAX + 1,
-                           "its CD %s was missing at its start; add the file with ppn image add, "
-                           "or see ppn eject",
-                           name);
+        const char *name = config->demand.cds[drive].name;
+        if (what->cd_fds[drive] != 0 || name[0] == '\0')
+            continue;
+        advice = PPN_NEXT_OR(PPN_STEP(ADD_IMAGE), PPN_STEP(EJECT, config->name));
+        ppn_advise(text, PPN_REASON_MAX + 1, &advice,
+                   "its CD %s was missing at its start; add the file with {next}, or see {other}",
+                   name);
     }
+    return advice;
 }
 
 void vm_cds_close(struct vm_launch *what)

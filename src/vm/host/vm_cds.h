@@ -32,7 +32,7 @@ struct vm_cds {
 /* Fills what->cd_fds. */
 void vm_cds_open(const struct vm_host *host, struct vm_launch *what);
 /* Sets `text` if an ISO is missing. */
-void vm_cds_note(const struct vm_launch *what, char text[static PPN_REASON_MAX + 1]);
+struct ppn_advice vm_cds_note(const struct vm_launch *what, char text[static PPN_REASON_MAX + 1]);
 void vm_cds_close(struct vm_launch *what);
 
 /* Begins to mend the drives that differ from the config. It is cheap if none does. */

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/disk.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "os/os_delete.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_luks_copy.h"
@@ -83,7 +84,8 @@ static enum ppn_error check_vm(const struct vm_instance *instance, struct vm_ima
 {
     const struct vm_record *record = instance ? &instance->vm.record : NULL;
     if (!record || record->removing || record->status.state == PPN_VM_TRASHED)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT, "it is damaged or removed; see ppn ps");
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_VMS),
+                             "it is damaged or removed; see {next}");
     if (record->status.state == PPN_VM_PREPARED)
         return ppn_fail(failure, PPN_ERROR_BUSY, "it is still being made; try again");
     if (record->transit.overlays > 0 || record->transit.merging || record->transit.sealed)
@@ -92,17 +94,15 @@ static enum ppn_error check_vm(const struct vm_instance *instance, struct vm_ima
     if (record->encrypting)
         return ppn_fail(failure, PPN_ERROR_BUSY, "its last encryption is not finished; try again");
     if (record->status.state == PPN_VM_PAUSED)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "its guest is paused, and cannot shut down; see ppn show %s",
-                        record->config.name);
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(SHOW_VM, record->config.name),
+                             "its guest is paused, and cannot shut down; see {next}");
     if (vm_legacy_lacks_address(record))
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "PPN 0.1.0 made it, and it has no address in the pool yet; first run: ppn "
-                        "restart %s",
-                        record->config.name);
+        return ppn_fail_with(
+            failure, PPN_ERROR_CONFLICT, PPN_NEXT(RESTART, record->config.name),
+            "PPN 0.1.0 made it, and it has no address in the pool yet; first run: {next}");
     if (!vm_host_image(instance->host, record, image))
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
-                        "its base image is missing; see ppn image ls");
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_IMAGES),
+                             "its base image is missing; see {next}");
     return PPN_OK;
 }
 
@@ -117,11 +117,12 @@ enum ppn_error vm_conversion_check(struct vm_host *host, const struct ppn_reques
     if (error)
         return error;
     if (!host->hooks.pool_key || !host->hooks.pool_key(host->context, false, &pool))
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "the pool has no key for disks yet; run: ppn encryption on");
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(ENCRYPTION_ON),
+                             "the pool has no key for disks yet; run: {next}");
     const struct ppn_vm_config *config = &instance->vm.record.config;
     if (ppn_config_sealed(config) && !host->hooks.pool_key(host->context, true, &pool))
-        return ppn_fail(failure, PPN_ERROR_CONFLICT, "its machine is not sealed; see ppn nodes");
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_NODES),
+                             "its machine is not sealed; see {next}");
     error = config->demand.encrypted ? vm_keys_need(host, &config->lock, NULL, failure)
                                      : vm_keys_check_machine(host, failure);
     if (error)
@@ -132,11 +133,11 @@ enum ppn_error vm_conversion_check(struct vm_host *host, const struct ppn_reques
                                         .needed_bytes = needed_bytes(instance->directory, &image),
                                         .free_bytes = spare_bytes(instance->directory)};
     if (plan->needed_bytes > plan->free_bytes)
-        return ppn_fail(
-            failure, PPN_ERROR_NO_SPACE,
-            "its node needs about %" PRIu64 " MiB for a second copy of the disk, and has "
-            "%" PRIu64 " MiB to spare; first move it to a machine with more room: ppn move %s",
-            plan->needed_bytes / MIB, plan->free_bytes / MIB, instance->vm.record.config.name);
+        return ppn_fail_with(
+            failure, PPN_ERROR_NO_SPACE, PPN_NEXT(MOVE_AWAY, instance->vm.record.config.name),
+            "its node needs about %" PRIu64 " MiB for a second copy of the disk, and has %" PRIu64
+            " MiB to spare; first move it to a machine with more room: {next}",
+            plan->needed_bytes / MIB, plan->free_bytes / MIB);
     return PPN_OK;
 }
 

@@ -12,6 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "os/os_process.h"
 #include "vm/host/vm_instance.h"
 
@@ -218,7 +219,7 @@ void vm_fence_lift(struct vm_fence *fence)
     bool was_fenced = instance->fenced;
     instance->fenced = false;
     if (was_fenced && instance->vm.record.status.state == PPN_VM_WAITING &&
-        strcmp(instance->vm.record.status.reason, VM_FENCED_TEXT) == 0)
+        ppn_advice_unpack(&instance->vm.record.status.reason_advice).cause == PPN_CAUSE_UNCONFIRMED)
         vm_instance_event(instance, VM_EVENT_WANT, NULL);
     vm_instance_continue(instance);
 }

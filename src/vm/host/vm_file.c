@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "os/os_file.h"
 #include "vm/core/vm.h"
 #include "vm/json/vm_json.h"
@@ -134,7 +135,7 @@ static enum ppn_error read_root(const json_t *root, struct vm_record *record,
         return ppn_fail(failure, PPN_ERROR_VERSION,
                         "a newer version of PPN wrote its record; upgrade this machine");
     if (error)
-        return ppn_fail(failure, error, VM_FILE_NAME ": %s", cause.text);
+        return ppn_fail_with(failure, error, cause.advice, VM_FILE_NAME ": %s", cause.text);
     if (vm_record_check(record))
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         VM_FILE_NAME ": its fields contradict each other");

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "os/os_delete.h"
 #include "vm/disk/vm_flatten_protocol.h"
 #include "vm/disk/vm_layer.h"
@@ -80,8 +81,8 @@ enum ppn_error vm_flatten_open(struct vm_host *host, const struct ppn_request_id
     static struct vm_snapshots list;
     const struct vm_instance *instance = vm_instance_find(host, vm);
     if (!instance)
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
-                        "the VM is not on this node, or its record is damaged; see ppn ps");
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_VMS),
+                             "the VM is not on this node, or its record is damaged; see {next}");
     if (vm_snapshots_read(instance->directory, &list, failure) != PPN_OK)
         return failure->code;
     const struct vm_snapshot *found = vm_snapshots_by_id(&list, snapshot);
@@ -134,7 +135,7 @@ static void on_end(void *context, const void *bytes, const struct ppn_failure *f
     struct ppn_failure cause = {0};
     flat->helper = NULL;
     if (failure) {
-        (void)ppn_fail(&cause, PPN_ERROR_CLOSED, "%s", failure->text);
+        (void)ppn_fail_with(&cause, PPN_ERROR_CLOSED, failure->advice, "%s", failure->text);
     } else {
         memcpy(&answer, bytes, sizeof(answer));
         if (answer.error != PPN_OK)

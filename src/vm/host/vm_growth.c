@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "vm/disk/vm_luks_live.h"
 #include "vm/host/vm_hold.h"
@@ -100,8 +101,8 @@ static bool may_continue(void *context)
 {
     const struct job *job = context;
     const struct vm_instance *instance = vm_instance_find(job->scope.host, &job->scope.id);
-    char why[PPN_REASON_MAX + 1];
-    return instance && vm_instance_may_run(instance, why);
+    struct ppn_failure why = {0};
+    return instance && vm_instance_may_run(instance, &why);
 }
 
 /* If the connection ends, the guest may be left paused, so the growth is tried again. */
@@ -187,8 +188,9 @@ static void grow_container(struct vm_script *script, const char *path)
     struct ppn_failure failure = {0};
     struct vm_key key;
     if (!vm_keys_have(job->scope.host, &vm->lock, &key)) {
-        vm_script_fail(script, PPN_ERROR_UNAUTHORIZED,
-                       "it is encrypted, and its node waits for the key; see ppn encryption");
+        vm_script_fail_with(
+            script, PPN_ADVISED(PPN_ERROR_UNAUTHORIZED, PPN_NEXT(SHOW_ENCRYPTION),
+                                "it is encrypted, and its node waits for the key; see {next}"));
         return;
     }
     struct vm_luks_config config = {.loop = script->loop,

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "vm/host/vm_instance.h"
 
 struct vm_hold {
@@ -85,7 +86,8 @@ enum ppn_error vm_hold_take(struct vm_host *host, const struct ppn_request_id *i
     PPN_ASSERT(why[0]);
     const struct vm_hold *other = find(host, id);
     if (other)
-        return ppn_fail(failure, PPN_ERROR_BUSY, "%s; see ppn tasks", other->why);
+        return ppn_fail_with(failure, PPN_ERROR_BUSY, PPN_NEXT(LIST_TASKS), "%s; see {next}",
+                             other->why);
     struct vm_hold *hold = calloc(1, sizeof(*hold));
     if (!hold)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");

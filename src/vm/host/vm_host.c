@@ -8,14 +8,15 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/host/vm_instance.h"
+#include "vm/host/vm_keys.h"
 #include "vm/qemu/vm_cgroup.h"
 #include "vm/qemu/vm_log.h"
-#include "vm/host/vm_keys.h"
 
 void vm_host_directory(const struct vm_host *host, const struct ppn_request_id *id, char *path)
 {
@@ -173,28 +174,35 @@ static enum ppn_error ask(struct vm_host *host, const struct ppn_request_id *id,
     return vm_instance_step(instance, event);
 }
 
-bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id,
-                  char why[static PPN_REASON_MAX + 1])
+enum ppn_error vm_host_check_on(const struct vm_host *host, struct ppn_failure *failure)
+{
+    if (!vm_host_is_off(host))
+        return PPN_OK;
+    return ppn_fail_with(
+        failure, PPN_ERROR_REFUSED, PPN_NEXT(RESTART_DAEMON),
+        "the machine runs no VMs since \"ppn vms-off\". Unless it shuts down, run on it: {next}");
+}
+
+bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id, struct ppn_failure *why)
 {
     const struct vm_instance *instance = vm_instance_find(host, id);
     if (!instance || instance->vm.process != VM_PROCESS_NONE)
         return true;
-    if (host->off)
-        (void)snprintf(why, PPN_REASON_MAX + 1, VM_HOST_OFF_TEXT);
-    return !host->off && host->hooks.room(host->context, &instance->vm.record, why);
+    return vm_host_check_on(host, why) == PPN_OK &&
+           host->hooks.room(host->context, &instance->vm.record, why);
 }
 
 enum ppn_error vm_host_start(struct vm_host *host, const struct ppn_request_id *id)
 {
     struct vm_instance *instance = vm_instance_find(host, id);
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     if (host->off)
         return PPN_ERROR_CONFLICT;
-    if (!instance || instance->vm.kept_off || vm_instance_has_key(instance, why))
+    if (!instance || instance->vm.kept_off || vm_instance_has_key(instance, &why))
         return ask(host, id, &(struct vm_event){.kind = VM_EVENT_START});
     enum ppn_error error = vm_host_want(host, id);
     if (!error)
-        vm_instance_event(instance, VM_EVENT_NO_ROOM, why);
+        vm_instance_no_room(instance, &why);
     return error;
 }
 
@@ -317,8 +325,8 @@ static struct ppn_vm_info instance_info(const struct vm_instance *instance)
     struct ppn_vm_info info = vm_info(&instance->vm);
     if (info.status.state == PPN_VM_RUNNING && instance->host->nic &&
         vm_legacy_lacks_address(&instance->vm.record))
-        (void)ppn_text_copy(info.status.reason, sizeof(info.status.reason),
-                            "PPN 0.1.0 started it, so it has no network: stop it and start it");
+        ppn_vm_explain(&info.status, PPN_CAUSE(NONE),
+                       "PPN 0.1.0 started it, so it has no network: stop it and start it");
     return info;
 }
 

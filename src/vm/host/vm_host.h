@@ -37,9 +37,9 @@ struct vm_host_hooks {
     /* The base image by its hash; false when it is not here. */
     bool (*image)(void *context, const struct ppn_hash *hash, struct vm_image *image);
     /* Whether a VM that waits may start now; if not, why, for people. */
-    bool (*room)(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1]);
+    bool (*room)(void *context, const struct vm_record *record, struct ppn_failure *why);
     /* Asked last before each launch: whether this copy is the VM. NULL: always. */
-    bool (*may_run)(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1]);
+    bool (*may_run)(void *context, const struct vm_record *record, struct ppn_failure *why);
     /* Whether a task has this VM, and so looks after what its move left. NULL: always. */
     bool (*has_task)(void *context, const struct ppn_request_id *id);
     /* Something that people see changed: publish it. */
@@ -54,8 +54,8 @@ struct vm_host_hooks {
     /* The public half of the pool's key, or of the sealing key. False, or NULL: the pool has none,
      * or this machine is not sealed. */
     bool (*pool_key)(void *context, bool sealed, struct keys_pool_public *key);
-    /* Why this machine must hold no key, with the next step. NULL, from it or in its place: it may. */
-    const char *(*unfit)(void *context);
+    /* Fails if this machine must hold no key. NULL: it may. */
+    enum ppn_error (*unfit)(void *context, struct ppn_failure *why);
 };
 
 struct vm_host_config {
@@ -145,8 +145,7 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
                                struct ppn_failure *failure) PPN_CHECK;
 
 /* For a VM that is off, returns the answer of the hook `room`. True for any other VM. */
-bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id,
-                  char why[static PPN_REASON_MAX + 1]);
+bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id, struct ppn_failure *why);
 
 /* NOT_FOUND; CONFLICT when it does not fit the state; BUSY while it is being prepared, or looked
  * for after a restart. The outcome shows as `changed`, and vm_host_written says when it is on the
@@ -190,11 +189,8 @@ void vm_host_park(struct vm_host *host);
  * starts them again. */
 void vm_host_off(struct vm_host *host);
 bool vm_host_is_off(const struct vm_host *host);
-/* The message for people during the shutdown. */
-#define VM_HOST_OFF_TEXT                                                                           \
-    "the machine runs no VMs since \"ppn vms-off\". Unless it shuts down, run on it: sudo "        \
-    "systemctl restart ppn-node"
-_Static_assert(sizeof(VM_HOST_OFF_TEXT) <= PPN_REASON_MAX, "it is the reason of a refusal");
+/* REFUSED after vm_host_off, with the message for people. */
+enum ppn_error vm_host_check_on(const struct vm_host *host, struct ppn_failure *failure) PPN_CHECK;
 /* VMs that have a process. */
 uint32_t vm_host_running(const struct vm_host *host);
 

@@ -249,8 +249,8 @@ static void publish(struct vm_instance *instance)
 
 static void continue_guest(struct vm_instance *instance)
 {
-    char why[PPN_REASON_MAX + 1];
-    if (instance->qmp && vm_instance_may_run(instance, why))
+    struct ppn_failure why = {0};
+    if (instance->qmp && vm_instance_may_run(instance, &why))
         vm_qmp_continue(instance->qmp);
 }
 
@@ -370,6 +370,12 @@ void vm_instance_event(struct vm_instance *instance, enum vm_event_kind kind, co
 {
     struct vm_event event = {.kind = kind, .text = text};
     tell(instance, &event);
+}
+
+void vm_instance_no_room(struct vm_instance *instance, const struct ppn_failure *why)
+{
+    tell(instance,
+         &(struct vm_event){.kind = VM_EVENT_NO_ROOM, .text = why->text, .advice = &why->advice});
 }
 
 void vm_instance_record(struct vm_instance *instance)

@@ -27,7 +27,9 @@ enum {
     VM_LAST_EVENTS_MS = 1000 /* wait for the last QMP events after the exit */
 };
 
-#define VM_FENCED_TEXT "it waits for its keepers"
+#define VM_FENCED                                                                                  \
+    ((struct ppn_failure){                                                                         \
+        PPN_ERROR_BUSY, "it waits for its keepers", {.cause = PPN_CAUSE_UNCONFIRMED}})
 
 /* Where an adopted guest's boot began is not known. If it gave up, that is its last output. */
 enum { VM_ADOPTED_LOG_BYTES = 4096 };
@@ -180,7 +182,7 @@ bool vm_instance_untidy(const struct vm_instance *instance);
 /* Whether other work on its disk must wait. A round gives way as soon as there is such work. */
 bool vm_instance_tracked(const struct vm_instance *instance);
 /* The hook `may_run`. */
-bool vm_instance_may_run(const struct vm_instance *instance, char why[static PPN_REASON_MAX + 1]);
+bool vm_instance_may_run(const struct vm_instance *instance, struct ppn_failure *why);
 const struct vm_damaged *vm_damaged_find(const struct vm_host *host,
                                          const struct ppn_request_id *id);
 /* NULL: out of memory. The record is checked. */
@@ -193,6 +195,7 @@ void vm_instance_drop(struct vm_instance *instance);
 /* Gives one event to the core and carries out its updates. */
 enum ppn_error vm_instance_step(struct vm_instance *instance, const struct vm_event *event);
 void vm_instance_event(struct vm_instance *instance, enum vm_event_kind kind, const char *text);
+void vm_instance_no_room(struct vm_instance *instance, const struct ppn_failure *why);
 /* Writes the first record of a new VM. */
 void vm_instance_record(struct vm_instance *instance);
 bool vm_instance_written(const struct vm_instance *instance);
@@ -207,7 +210,7 @@ void vm_instance_continue(struct vm_instance *instance);
 struct vm_event vm_instance_launch(struct vm_instance *instance, os_child_exit_fn *on_exit,
                                    struct ppn_failure *text);
 /* False: it is encrypted and cannot start now; the pool is asked for the key. */
-bool vm_instance_has_key(const struct vm_instance *instance, char why[static PPN_REASON_MAX + 1]);
+bool vm_instance_has_key(const struct vm_instance *instance, struct ppn_failure *why);
 /* The folder of its console.log. */
 struct vm_log_folder vm_instance_log(const struct vm_instance *instance);
 /* Finds and watches the process that holds the lock. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
@@ -14,15 +15,11 @@ struct vm_log_folder vm_instance_log(const struct vm_instance *instance)
     return vm_host_log_folder(instance->host, &instance->vm.record, instance->directory);
 }
 
-bool vm_instance_has_key(const struct vm_instance *instance, char why[static PPN_REASON_MAX + 1])
+bool vm_instance_has_key(const struct vm_instance *instance, struct ppn_failure *why)
 {
     const struct ppn_vm_config *config = &instance->vm.record.config;
-    struct ppn_failure failure = {0};
-    if (!config->demand.encrypted ||
-        vm_keys_need(instance->host, &config->lock, NULL, &failure) == PPN_OK)
-        return true;
-    (void)snprintf(why, PPN_REASON_MAX + 1, "%.*s", PPN_REASON_MAX, failure.text);
-    return false;
+    return !config->demand.encrypted ||
+           vm_keys_need(instance->host, &config->lock, NULL, why) == PPN_OK;
 }
 
 /* The message names the file, because an image with the same name may be another version. */
@@ -49,7 +46,7 @@ static enum ppn_error prepare_legacy(struct vm_instance *instance, struct ppn_fa
     return error ? error : vm_legacy_renew_seed(instance->directory, record, failure);
 }
 
-bool vm_instance_may_run(const struct vm_instance *instance, char why[static PPN_REASON_MAX + 1])
+bool vm_instance_may_run(const struct vm_instance *instance, struct ppn_failure *why)
 {
     const struct vm_host *host = instance->host;
     return !host->hooks.may_run || host->hooks.may_run(host->context, &instance->vm.record, why);
@@ -59,13 +56,16 @@ struct vm_event vm_instance_launch(struct vm_instance *instance, os_child_exit_f
                                    struct ppn_failure *text)
 {
     struct vm_host *host = instance->host;
-    struct vm_event failed = {.kind = VM_EVENT_LAUNCH_FAILED, .text = text->text};
+    struct vm_event failed = {
+        .kind = VM_EVENT_LAUNCH_FAILED, .text = text->text, .advice = &text->advice};
     struct vm_image image;
-    if (!vm_instance_may_run(instance, text->text))
+    if (!vm_instance_may_run(instance, text))
         return failed;
-    if (instance->fenced)
-        return (struct vm_event){.kind = VM_EVENT_LAUNCH_FAILED, .text = VM_FENCED_TEXT};
-    failed.locked = !vm_instance_has_key(instance, text->text);
+    if (instance->fenced) {
+        *text = VM_FENCED;
+        return failed;
+    }
+    failed.locked = !vm_instance_has_key(instance, text);
     if (failed.locked || !find_image(instance, &image, text) ||
         prepare_legacy(instance, text) != PPN_OK)
         return failed;
@@ -87,7 +87,7 @@ struct vm_event vm_instance_launch(struct vm_instance *instance, os_child_exit_f
     if (!vm_host_open_cards(host, &what, false, lacks))
         return (struct vm_event){.kind = VM_EVENT_TIME};
     vm_cds_open(host, &what);
-    vm_cds_note(&what, lacks);
+    struct ppn_advice advice = vm_cds_note(&what, lacks);
     instance->log_boot = vm_log_end(vm_instance_log(instance).path, instance->log_base);
     enum ppn_error error = vm_host_launch(host, &what, &instance->process, text);
     vm_cds_close(&what);
@@ -98,5 +98,7 @@ struct vm_event vm_instance_launch(struct vm_instance *instance, os_child_exit_f
     if (error)
         return failed;
     (void)ppn_text_copy(text->text, sizeof(text->text), lacks);
-    return (struct vm_event){.kind = VM_EVENT_LAUNCHED, .text = lacks[0] ? text->text : NULL};
+    text->advice = advice;
+    return (struct vm_event){
+        .kind = VM_EVENT_LAUNCHED, .text = lacks[0] ? text->text : NULL, .advice = &text->advice};
 }

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/step.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_runtime.h"
 
@@ -24,7 +25,7 @@ enum { ASK_AGAIN_S = 10, KEEP_S = 600, REQUEST_S = 60, REQUESTS_MAX = VM_RUNTIME
 struct request {
     struct ppn_vm_lock lock;
     struct ppn_instant ask_at, until;
-    char refusal[PPN_REASON_MAX + 1]; /* "": no answer yet */
+    struct ppn_failure refusal; /* zeros: no answer yet */
 };
 
 struct vm_keys {
@@ -71,10 +72,11 @@ const char *vm_keys_folder(const struct vm_host *host)
 
 enum ppn_error vm_keys_check_machine(struct vm_host *host, struct ppn_failure *failure)
 {
-    const char *why = host->hooks.unfit != NULL ? host->hooks.unfit(host->context) : NULL;
-    if (why == NULL && vm_keys_folder(host) == NULL)
-        why = host->keys->problem.text;
-    return why != NULL ? ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "%s", why) : PPN_OK;
+    if (host->hooks.unfit != NULL && host->hooks.unfit(host->context, failure) != PPN_OK)
+        return PPN_ERROR_UNSUPPORTED;
+    if (vm_keys_folder(host) == NULL)
+        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED, "%s", host->keys->problem.text);
+    return PPN_OK;
 }
 
 /* ---- asking ---- */
@@ -91,10 +93,14 @@ static void ask(struct vm_host *host, struct request *request)
 {
     struct ppn_vm_lock lock = request->lock;
     request->ask_at = in_seconds(host, ASK_AGAIN_S);
-    if (host->hooks.want_key != NULL)
+    if (host->hooks.want_key != NULL) {
         host->hooks.want_key(host->context, &lock);
-    else
-        vm_keys_refuse(host, &lock, "it waits for its key; run: ppn unlock --paper");
+        return;
+    }
+    struct ppn_failure why;
+    (void)ppn_fail_with(&why, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(UNLOCK_PAPER),
+                        "it waits for its key; run: {next}");
+    vm_keys_refuse(host, &lock, &why);
 }
 
 enum ppn_error vm_keys_need(struct vm_host *host, const struct ppn_vm_lock *lock,
@@ -116,19 +122,20 @@ enum ppn_error vm_keys_need(struct vm_host *host, const struct ppn_vm_lock *lock
     }
     if (vm_keys_have(host, lock, key))
         return PPN_OK; /* the hook supplied it at once */
-    if (request != NULL && request->refusal[0] != '\0')
-        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED, "%s", request->refusal);
-    return ppn_fail(failure, PPN_ERROR_BUSY,
-                    "it asks the other machines for its key; if none is left, run: ppn unlock "
-                    "--paper");
+    if (request != NULL && request->refusal.code != PPN_OK)
+        return ppn_fail_with(failure, PPN_ERROR_UNAUTHORIZED, request->refusal.advice, "%s",
+                             request->refusal.text);
+    return ppn_fail_with(failure, PPN_ERROR_BUSY, PPN_NEXT(UNLOCK_PAPER),
+                         "it asks the other machines for its key; if none is left, run: {next}");
 }
 
-void vm_keys_refuse(struct vm_host *host, const struct ppn_vm_lock *lock, const char *why)
+void vm_keys_refuse(struct vm_host *host, const struct ppn_vm_lock *lock,
+                    const struct ppn_failure *why)
 {
     struct request *request = find_request(host->keys, lock);
     if (request == NULL)
         return;
-    (void)snprintf(request->refusal, sizeof(request->refusal), "%s", why);
+    request->refusal = *why;
     os_defer(host->loop, &host->keys->tell);
 }
 
@@ -136,7 +143,7 @@ void vm_keys_retry(struct vm_host *host)
 {
     struct vm_keys *keys = host->keys;
     for (uint32_t i = 0; i < keys->request_count; i++) {
-        keys->requests[i].refusal[0] = '\0';
+        keys->requests[i].refusal.code = PPN_OK;
         keys->requests[i].ask_at = (struct ppn_instant){0};
     }
     os_defer(host->loop, &keys->tell);
@@ -189,10 +196,11 @@ enum ppn_error vm_keys_make(struct vm_host *host, bool sealed, struct ppn_vm_loc
         vm_key_lock(key, &pool, sealed, lock) == PPN_OK)
         error = vm_keys_put(host, lock, key, failure);
     else if (sealed)
-        error = ppn_fail(failure, PPN_ERROR_CONFLICT, "its machine is not sealed; see ppn nodes");
+        error = ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_NODES),
+                              "its machine is not sealed; see {next}");
     else
-        error = ppn_fail(failure, PPN_ERROR_CONFLICT,
-                         "the pool has no key for disks yet; run: ppn encryption on");
+        error = ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(ENCRYPTION_ON),
+                              "the pool has no key for disks yet; run: {next}");
     if (error != PPN_OK)
         sodium_memzero(key, sizeof(*key));
     return error;

@@ -22,7 +22,8 @@ enum ppn_error vm_keys_need(struct vm_host *host, const struct ppn_vm_lock *lock
 enum ppn_error vm_keys_put(struct vm_host *host, const struct ppn_vm_lock *lock,
                            const struct vm_key *key, struct ppn_failure *failure) PPN_CHECK;
 /* Notes that no machine releases the key. The waiting VMs show `why`, cut to PPN_REASON_MAX. */
-void vm_keys_refuse(struct vm_host *host, const struct ppn_vm_lock *lock, const char *why);
+void vm_keys_refuse(struct vm_host *host, const struct ppn_vm_lock *lock,
+                    const struct ppn_failure *why);
 /* Asks again at once for all refused keys, after a machine has come up or the owner unlocked. */
 void vm_keys_retry(struct vm_host *host);
 /* Wipes all keys, when this machine has left the pool or become rented. Running guests go on. */

@@ -13,15 +13,16 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "os/os_file.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/disk/vm_luks.h"
 #include "vm/guest/vm_seed.h"
 #include "vm/host/vm_instance.h"
+#include "vm/host/vm_keys.h"
 #include "vm/qemu/vm_tpm.h"
 #include "vm/qemu/vm_uefi.h"
-#include "vm/host/vm_keys.h"
 
 static enum ppn_error vm_disk_create(struct vm_host *host, const char *directory,
                                      const struct vm_image *image, uint64_t bytes,
@@ -101,8 +102,8 @@ void vm_preparation_recorded(struct vm_preparation *preparation, const struct pp
     struct vm_host *host = preparation->host;
     struct ppn_request_id id = preparation->record.id;
     if (failure) {
-        (void)ppn_fail(&preparation->failure, failure->code, "the VM cannot be recorded: %s",
-                       failure->text);
+        (void)ppn_fail_with(&preparation->failure, failure->code, failure->advice,
+                            "the VM cannot be recorded: %s", failure->text);
         vm_instance_drop(vm_instance_find(host, &id));
         give_up(preparation);
         return;
@@ -149,8 +150,8 @@ static void on_container(void *context, const struct ppn_failure *failure)
     struct vm_preparation *preparation = context;
     preparation->container = NULL;
     if (failure && !preparation->failure.code)
-        (void)ppn_fail(&preparation->failure, failure->code, "the disk cannot be made: %s",
-                       failure->text);
+        (void)ppn_fail_with(&preparation->failure, failure->code, failure->advice,
+                            "the disk cannot be made: %s", failure->text);
     part_done(preparation);
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "vm/host/vm_instance.h"
 
 bool vm_host_image(const struct vm_host *host, const struct vm_record *record,
@@ -112,12 +113,12 @@ enum ppn_error vm_host_choose_address(const struct vm_host *host, bool grouped,
             taken[count++].ipv6[15] = (uint8_t)number;
         }
     if (!host->member)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "this machine is not a member of a network, so its VMs get no addresses; "
-                        "see ppn status");
+        return ppn_fail_with(
+            failure, PPN_ERROR_CONFLICT, PPN_NEXT(STATUS),
+            "this machine is not a member of a network, so its VMs get no addresses; see {next}");
     if (!vm_address_choose(&host->block, host->ipv4_range, grouped, taken, count, address))
-        return ppn_fail(failure, PPN_ERROR_FULL,
-                        "this node has no address left for a VM; VMs in the trash keep theirs: see "
-                        "ppn trash");
+        return ppn_fail_with(
+            failure, PPN_ERROR_FULL, PPN_NEXT(LIST_TRASH),
+            "this node has no address left for a VM; VMs in the trash keep theirs: see {next}");
     return PPN_OK;
 }

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "os/os_file.h"
 #include "vm/disk/vm_layer.h"
@@ -69,8 +70,8 @@ static bool take_old(const char *directory, struct vm_record *record)
     record->want_running = record->removing = false;
     record->disk = VM_DISK_KEPT;
     record->status.state = record->status.state == PPN_VM_TRASHED ? PPN_VM_TRASHED : PPN_VM_STOPPED;
-    (void)snprintf(
-        record->status.reason, sizeof(record->status.reason),
+    ppn_vm_explain(
+        &record->status, PPN_CAUSE(NONE),
         "its record was damaged and the previous one was restored; check the VM, then start it");
     return true;
 }
@@ -186,8 +187,8 @@ static void separate(struct vm_host *host)
         record->slot = slots[i].slot;
         record->status.address = holders[i].address;
         if (holders[i].moved)
-            (void)snprintf(
-                record->status.reason, sizeof(record->status.reason),
+            ppn_vm_explain(
+                &record->status, PPN_CAUSE(NONE),
                 "another VM has its address here: set up its network again inside the guest");
     }
     for (uint32_t i = 0; host->nic && i < count; i++)

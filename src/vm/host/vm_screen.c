@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "os/os_stream.h"
 #include "vm/host/vm_instance.h"
 #include "vm/qemu/vm_argv.h"
@@ -42,7 +43,8 @@ static void finish(struct vm_screen_opening *opening, const struct ppn_failure *
 static void fail(struct vm_screen_opening *opening, const struct ppn_failure *cause)
 {
     struct ppn_failure failure;
-    (void)ppn_fail(&failure, cause->code, "cannot show its screen now: %s; try again", cause->text);
+    (void)ppn_fail_with(&failure, cause->code, cause->advice,
+                        "cannot show its screen now: %s; try again", cause->text);
     finish(opening, &failure);
 }
 
@@ -97,9 +99,10 @@ static void on_servers(void *context, json_t *result, const struct ppn_failure *
     if (cause) {
         fail(context, cause);
     } else if (!server) {
-        (void)ppn_fail(&failure, PPN_ERROR_CONFLICT,
-                       "has no screen yet, because an older version of PPN started it; it gets "
-                       "one with ppn restart, and ppn console works now");
+        (void)ppn_fail_with(&failure, PPN_ERROR_CONFLICT,
+                            PPN_NEXT_OR(PPN_STEP(RESTART), PPN_STEP(CONSOLE)),
+                            "has no screen yet, because an older version of PPN started it; it "
+                            "gets one with {next}, and {other} works now");
         finish(context, &failure);
     } else if (json_array_size(json_object_get(server, "clients")) >= VM_SCREEN_VIEWERS_MAX) {
         (void)ppn_fail(&failure, PPN_ERROR_FULL,
@@ -117,8 +120,9 @@ enum ppn_error vm_screen_open(struct vm_host *host, const struct ppn_request_id 
 {
     const struct vm_instance *instance = vm_instance_find(host, id);
     if (!instance || instance->vm.process == VM_PROCESS_NONE)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "does not run, so it has no screen; see ppn start");
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT,
+                             PPN_NEXT(START, instance ? instance->vm.record.config.name : NULL),
+                             "does not run, so it has no screen; see {next}");
     if (!vm_qmp_negotiated(instance->qmp))
         return ppn_fail(failure, PPN_ERROR_BUSY,
                         "is starting, or its QEMU does not answer; try again in a moment");

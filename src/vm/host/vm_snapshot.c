@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "os/os_clock.h"
 #include "vm/core/vm_start.h"
@@ -393,7 +394,7 @@ static enum ppn_error read_for_work(const char *directory, struct vm_snapshots *
     enum ppn_error error = vm_snapshots_read(directory, list, &why);
     if (!error || error == PPN_ERROR_CORRUPT)
         return PPN_OK;
-    return ppn_fail(failure, error, "%s", why.text);
+    return ppn_fail_with(failure, error, why.advice, "%s", why.text);
 }
 
 enum ppn_error vm_snapshot_begin(struct vm_hold *hold, const struct vm_snapshot_request *request,
@@ -435,8 +436,8 @@ void vm_snapshot_cancel(struct vm_snapshot_op *op)
 
 static enum ppn_error not_here(struct ppn_failure *failure)
 {
-    return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
-                    "the VM is not on this node, or its record is damaged; see ppn ps");
+    return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_VMS),
+                         "the VM is not on this node, or its record is damaged; see {next}");
 }
 
 enum ppn_error vm_host_snapshots(const struct vm_host *host, const struct ppn_request_id *id,

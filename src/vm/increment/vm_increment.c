@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "os/os_clock.h"
 #include "vm/host/vm_hold.h"
 #include "vm/increment/vm_increment_session.h"
@@ -69,9 +70,6 @@ static const struct ppn_failure gave_way = {.code = PPN_ERROR_CANCELLED,
                                             .text = "other work goes first"};
 static const struct ppn_failure removed = {.code = PPN_ERROR_NOT_FOUND,
                                            .text = "the VM is no longer on this node"};
-static const struct ppn_failure occupied = {
-    .code = PPN_ERROR_TIMEOUT,
-    .text = "the VM is still being moved or changed, or it hangs; see ppn tasks"};
 
 static void look_soon(struct vm_increments *increments)
 {
@@ -531,7 +529,9 @@ static void look(void *context)
     struct vm_increment_round *impatient = timed_out_consumer(increments),
                               *consumer = next_consumer(increments);
     if (impatient)
-        answer(impatient, NULL, &occupied);
+        answer(impatient, NULL,
+               PPN_ADVISED(PPN_ERROR_TIMEOUT, PPN_NEXT(LIST_TASKS),
+                           "the VM is still being moved or changed, or it hangs; see {next}"));
     else if (consumer)
         serve(consumer);
     for (consumer = increments->consumers; consumer && !os_timer_armed(&increments->again);

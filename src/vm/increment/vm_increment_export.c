@@ -86,7 +86,7 @@ static void pass_server(struct vm_script *script)
     vm_socket_path(folder, SERVER_SOCKET, path);
     (void)unlink(path);
     if (os_listen_unix(path, 0600, (gid_t)-1, &session->server_fd, &failure))
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
     else
         vm_control_pass_fd(script, SERVER_FD, session->server_fd);
     if (folder >= 0)

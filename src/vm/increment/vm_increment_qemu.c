@@ -49,7 +49,7 @@ void vm_session_fail(struct vm_session *session, const struct ppn_failure *failu
     vm_freeze_forget(&session->freeze);
     vm_session_stop_sending(session);
     session->closing = true;
-    vm_script_fail(&session->script, failure->code, "%s", failure->text);
+    vm_script_fail_with(&session->script, failure);
 }
 
 static void on_lost(void *context)
@@ -105,7 +105,7 @@ static void launch(struct vm_script *script)
     if (error == PPN_ERROR_BUSY)
         vm_script_wait(script, failure.text);
     else if (error || open_monitor(script, &failure))
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
 }
 
 static void await_monitor(struct vm_script *script)

@@ -57,15 +57,21 @@ void vm_script_fail(struct vm_script *script, enum ppn_error code, const char *f
     va_start(arguments, format);
     (void)vsnprintf(failure.text, sizeof(failure.text), format, arguments);
     va_end(arguments);
+    vm_script_fail_with(script, &failure);
+}
+
+void vm_script_fail_with(struct vm_script *script, const struct ppn_failure *failure)
+{
+    struct ppn_failure copy = *failure; /* what stops below may own *failure */
     uint32_t depth = script->active ? script->depth : 0;
     while (depth > 0 && !script->frames[depth - 1].attempt)
         depth--;
     if (depth == 0) {
-        vm_script_abort(script, &failure);
+        vm_script_abort(script, &copy);
         return;
     }
     stop_waiting(script);
-    script->caught = failure;
+    script->caught = copy;
     script->depth = depth - 1;
     vm_script_sleep(script, ppn_ms(0));
 }
@@ -212,7 +218,7 @@ void vm_script_resume(void *context, const struct ppn_failure *failure)
     struct vm_script *script = context;
     script->stop = NULL;
     if (failure)
-        vm_script_fail(script, failure->code, "%s", failure->text);
+        vm_script_fail_with(script, failure);
     else
         vm_script_sleep(script, ppn_ms(0));
 }
@@ -222,7 +228,7 @@ void vm_script_resume(void *context, const struct ppn_failure *failure)
 static void go_on(struct vm_script *script, const struct ppn_failure *failure)
 {
     if (failure)
-        vm_script_fail(script, failure->code, "%s", failure->text);
+        vm_script_fail_with(script, failure);
     else
         run(script);
 }

@@ -112,6 +112,8 @@ void vm_script_close(struct vm_script *script);
  * then interrupts what runs. */
 void vm_script_fail(struct vm_script *script, enum ppn_error code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* The same for a failure that is worded already, and may have advice. */
+void vm_script_fail_with(struct vm_script *script, const struct ppn_failure *failure);
 /* Like vm_script_fail, but no attempt catches it. */
 void vm_script_abort(struct vm_script *script, const struct ppn_failure *failure);
 struct vm_qmp *vm_script_qmp(const struct vm_script *script);

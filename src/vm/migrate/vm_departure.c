@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "image/image_qcow2_layout.h"
 #include "os/os_delete.h"
@@ -30,7 +31,8 @@ enum ppn_error vm_departure_open(struct vm_host *host, const struct ppn_request_
 {
     struct vm_instance *instance = vm_instance_find(host, id);
     if (!instance && vm_damaged_find(host, id))
-        return ppn_fail(failure, PPN_ERROR_CONFLICT, "the VM's record is damaged; see ppn ps");
+        return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_VMS),
+                             "the VM's record is damaged; see {next}");
     if (!instance)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such VM on this node");
     if (instance->vm.record.removing || instance->vm.record.status.state == PPN_VM_TRASHED)
@@ -364,7 +366,7 @@ static void move_out(struct vm_script *script)
         (void)ppn_fail(&failure, os_errno(errno), "cannot move %s: %s", script->directory,
                        strerror(errno));
     if (failure.code) {
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
         return;
     }
     if (host->nic)

@@ -76,7 +76,7 @@ static void on_fitted(void *context, const struct ppn_failure *failure)
     char model[VM_CPU_MODEL_TEXT];
     vm_cpu_model(&request, model);
     if (failure)
-        vm_script_fail(script, failure->code, "%s", failure->text);
+        vm_script_fail_with(script, failure);
     else
         vm_machine_cpu(&listener->machine, vm_compat_check_offer(listener->compat), model,
                        listener->cpu);
@@ -97,7 +97,7 @@ static void fit(struct vm_script *script)
         vm_script_fail(script, PPN_ERROR_CONFLICT, "the guest is not as the VM's record says");
     else if (vm_host_fits(script->scope->host, machine, record->kvm, on_fitted, arrival,
                           &listener->compat, &failure))
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
 }
 
 static void await_fit(struct vm_script *script)
@@ -143,9 +143,13 @@ static void launch(struct vm_script *script)
                              .tap_fd = -1,
                              .lan_fd = -1,
                              .uid = vm_host_uid(host, arrival->expected.record.slot)};
-    if (host->off || !vm_host_image(host, what.record, &image)) {
-        vm_script_fail(script, PPN_ERROR_CONFLICT, "%s",
-                       host->off ? VM_HOST_OFF_TEXT : "the VM's base image is not on this node");
+    if (vm_host_check_on(host, &failure) != PPN_OK) {
+        failure.code = PPN_ERROR_CONFLICT;
+        vm_script_fail_with(script, &failure);
+        return;
+    }
+    if (!vm_host_image(host, what.record, &image)) {
+        vm_script_fail(script, PPN_ERROR_CONFLICT, "the VM's base image is not on this node");
         return;
     }
     if (!vm_host_open_cards(host, &what, true, lacks)) {
@@ -155,7 +159,7 @@ static void launch(struct vm_script *script)
     vm_cds_open(host, &what);
     if (match_cards(arrival, &what, lacks, &failure) ||
         vm_host_launch(host, &what, &child, &failure))
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
     else
         os_child_abandon(child);
     vm_cds_close(&what);
@@ -199,7 +203,7 @@ static void pass_server(struct vm_script *script)
     char path[VM_SOCKET_PATH];
     vm_socket_path(arrival->directory_fd, SERVER_SOCKET, path);
     if (os_listen_unix(path, 0600, (gid_t)-1, &listener->server_fd, &failure))
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
     else
         vm_control_pass_fd(script, VM_DISK_FD, listener->server_fd);
 }

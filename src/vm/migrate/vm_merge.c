@@ -349,7 +349,7 @@ static void delete_files(struct vm_script *script)
         (void)!os_delete(path, &failure);
     }
     if (failure.code)
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
     else
         vm_transit_set(vm_instance_of(script), (struct vm_transit){0});
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "os/os_delete.h"
 #include "vm/arrival/vm_arrival_internal.h"
 #include "vm/host/vm_file.h"
@@ -22,11 +23,11 @@ static bool has_task(const struct vm_host *host, const struct ppn_request_id *id
  * is lost. A VM that is off can be unlocked, because each launch checks who owns it. */
 static bool locked_without_move(const struct vm_instance *instance)
 {
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     if (!instance->host->may_start || instance->departing || instance->find_tries > 0 ||
         has_task(instance->host, &instance->vm.record.id))
         return false;
-    return instance->vm.process == VM_PROCESS_NONE || vm_instance_may_run(instance, why);
+    return instance->vm.process == VM_PROCESS_NONE || vm_instance_may_run(instance, &why);
 }
 
 static bool abandoned(const struct vm_instance *instance)
@@ -51,7 +52,7 @@ static void put_into_trash(struct vm_host *host, const struct ppn_request_id *id
     record.status.state = PPN_VM_TRASHED;
     record.want_running = record.removing = record.transit.sealed = false;
     record.trash_hours = 0;
-    (void)snprintf(record.status.reason, sizeof(record.status.reason),
+    ppn_vm_explain(&record.status, PPN_CAUSE(NONE),
                    "it moved away, and no machine confirmed that it has arrived");
     vm_host_directory(host, id, to);
     struct vm_instance *instance = vm_instance_add(host, &record);

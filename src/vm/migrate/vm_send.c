@@ -350,7 +350,7 @@ static void read_migration(struct vm_script *script)
         struct ppn_failure failure;
         (void)vm_output_fail(&failure, PPN_ERROR_IO, "the memory did not reach the target",
                              words ? words : "its QEMU ended or refused it");
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
     } else if (stalled && sending->stopped.ns == PPN_NEVER.ns) {
         vm_send_give_up(script, sending);
     } else if (sending->downtime_ms < vm_downtime_ms(&sending->memory_progress)) {

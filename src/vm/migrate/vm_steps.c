@@ -41,7 +41,7 @@ void vm_step_settle(struct vm_script *script)
 void vm_step_written(struct vm_script *script)
 {
     if (!vm_instance_written(vm_instance_of(script)))
-        vm_script_wait(script, "the VM's record cannot be written; see ppn status");
+        vm_script_wait(script, "the VM's record cannot be written to its machine's disk");
 }
 
 static void ask_disks(struct vm_script *script)
@@ -106,12 +106,12 @@ void vm_step_find_top(struct vm_script *script)
 
 static void go_on(struct vm_script *script)
 {
-    char why[PPN_REASON_MAX + 1] = "";
+    struct ppn_failure why = {0};
     if (vm_status_is(script, "paused") || vm_status_is(script, "postmigrate")) {
-        if (vm_instance_may_run(vm_instance_of(script), why))
+        if (vm_instance_may_run(vm_instance_of(script), &why))
             vm_control_resume(script);
         else
-            vm_script_fail(script, PPN_ERROR_CONFLICT, "the guest stays paused: %s", why);
+            vm_script_fail(script, PPN_ERROR_CONFLICT, "the guest stays paused: %s", why.text);
     } else if (vm_status_is(script, "finish-migrate")) {
         vm_script_go_to(script, vm_control_query_status);
         vm_script_sleep(script, ppn_ms(VM_SCRIPT_POLL_MS));

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "os/os_file.h"
 #include "os/os_stream.h"
@@ -161,9 +162,10 @@ static enum ppn_error check_lan_card(const struct vm_record *record, int seed,
     bool named = memmem(text, (size_t)about.st_size, mac, strlen(mac)) != NULL;
     (void)munmap(text, (size_t)about.st_size);
     return named ? PPN_OK
-                 : ppn_fail(failure, PPN_ERROR_CORRUPT,
-                            "somebody has added a card in the LAN to its record; ppn export and "
-                            "ppn import give a VM without one");
+                 : ppn_fail_with(failure, PPN_ERROR_CORRUPT,
+                                 PPN_NEXT_OR(PPN_STEP(EXPORT), PPN_STEP(IMPORT)),
+                                 "somebody has added a card in the LAN to its record; {next} and "
+                                 "{other} give a VM without one");
 }
 
 static enum ppn_error open_secrets(const struct vm_launch *launch, struct handles *h,

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/ovmf.h"
+#include "base/step.h"
 #include "os/os_file.h"
 
 /* The variables begin with the header of a firmware volume (UEFI PI specification, volume 3). While
@@ -50,8 +51,8 @@ static enum ppn_error ovmf_failed(enum ppn_error error, const char *file,
     if (error == PPN_ERROR_NOT_FOUND)
         return ppn_fail(failure, error,
                         "its machine lacks the UEFI firmware; run there: " PPN_OVMF_INSTALL);
-    return ppn_fail(failure, error, "%s is damaged; run on its machine: sudo apt reinstall ovmf",
-                    file);
+    return ppn_fail_with(failure, error, PPN_NEXT(REINSTALL, "ovmf"),
+                         "%s is damaged; run on its machine: {next}", file);
 }
 
 static enum ppn_error check_code(const char *root, struct ppn_failure *failure)

@@ -264,7 +264,7 @@ static void create_seed(struct vm_script *script)
     delete_seed(script);
     if (os_file_open_beneath(script->directory, VM_REPLICA_IN_DISK, O_RDWR | O_CREAT | O_EXCL, 0600,
                              &adoption->seed_fd, &failure))
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
     else
         run_on_seed(script, VM_IMG_ARGUMENTS("create", "-q", "-fqcow2",
                                              "-oextended_l2=on,cluster_size=128k", VM_IMG_OUTPUT,

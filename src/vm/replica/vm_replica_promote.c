@@ -72,7 +72,7 @@ static void open_arrival(struct vm_script *script)
                                    .kvm = promotion->kvm,
                                    .isolation = promotion->isolation};
     if (vm_arrival_open(script->scope->host, &arriving, &arrival, &failure))
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
     free(text);
 }
 
@@ -87,7 +87,7 @@ static void on_placed(void *context, const struct ppn_failure *failure)
     struct vm_replica *replica = context;
     replica->placing = false;
     if (failure)
-        vm_script_fail(&replica->script, failure->code, "%s", failure->text);
+        vm_script_fail_with(&replica->script, failure);
     else
         vm_script_sleep(&replica->script, ppn_ms(0));
 }

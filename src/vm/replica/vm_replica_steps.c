@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/name.h"
+#include "base/step.h"
 #include "os/os_random.h"
 #include "vm/arrival/vm_arrival_internal.h"
 #include "vm/json/vm_json.h"
@@ -208,7 +209,7 @@ static void on_hashed(void *context, const struct vm_checksums_result *result,
     struct vm_replica *replica = context;
     replica->checksums = NULL;
     if (failure) {
-        vm_script_fail(&replica->script, failure->code, "%s", failure->text);
+        vm_script_fail_with(&replica->script, failure);
         return;
     }
     replica->hashed = *result;
@@ -235,7 +236,7 @@ void vm_replica_run_checksums(struct vm_script *script, const struct vm_replica_
     config.done = on_hashed;
     config.context = replica;
     if (vm_checksums_run(&config, &replica->checksums, &failure))
-        vm_script_fail(script, failure.code, "%s", failure.text);
+        vm_script_fail_with(script, &failure);
     else
         vm_script_suspend(script, NULL);
 }
@@ -443,22 +444,23 @@ static void blame(struct vm_script *script)
         if (config->image_ruined)
             config->image_ruined(config->context,
                                  &replica->received->record.config.demand.image_hash);
-        (void)ppn_fail(failure, PPN_ERROR_CORRUPT, "the VM's base image is damaged: %s",
-                       cause.text);
+        (void)ppn_fail_with(failure, PPN_ERROR_CORRUPT, cause.advice,
+                            "the VM's base image is damaged: %s", cause.text);
         return;
     }
     if (replica->blame == VM_BLAME_INCREMENT) {
         /* The cause may also lie in the files below the increment. */
         replica->suspect |= !replica->facts.damage[0];
-        (void)ppn_fail(failure, cause.code == PPN_ERROR_VERSION ? cause.code : PPN_ERROR_INVALID,
-                       "the increment is refused: %s", cause.text);
+        (void)ppn_fail_with(failure,
+                            cause.code == PPN_ERROR_VERSION ? cause.code : PPN_ERROR_INVALID,
+                            cause.advice, "the increment is refused: %s", cause.text);
         return;
     }
     replica->retry_at = ppn_after(os_now(script->loop), ppn_seconds(DAMAGED_JOURNAL_RETRY_S));
     vm_replica_set_damage(replica, cause.text);
-    (void)ppn_fail(
+    (void)ppn_fail_with(
         failure, replica->blame == VM_BLAME_NO_CHECKSUMS ? PPN_ERROR_NOT_FOUND : PPN_ERROR_CORRUPT,
-        "the copy is damaged: %s", cause.text);
+        cause.advice, "the copy is damaged: %s", cause.text);
 }
 
 vm_script_step *const vm_replica_undo[] = {blame, vm_replica_step_save, vm_replica_step_tidy, NULL};

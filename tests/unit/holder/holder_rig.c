@@ -90,11 +90,11 @@ static bool find_image(void *context, const struct ppn_hash *hash, struct vm_ima
     return ppn_hash_equal(hash, &holder.record.config.demand.image_hash);
 }
 
-static bool has_room(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+static bool has_room(void *context, const struct vm_record *record, struct ppn_failure *why)
 {
     (void)context;
     (void)record;
-    why[0] = 0;
+    (void)why;
     return true;
 }
 

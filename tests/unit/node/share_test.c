@@ -11,12 +11,13 @@ static bool allowed(struct fleet_reserve held, struct fleet_reserve open,
                     struct fleet_reserve wanted)
 {
     struct node_share share = {.room = room, .held = held, .open = open};
-    char name[PPN_NAME_MAX + 1], why[PPN_REASON_MAX + 1] = "";
+    char name[PPN_NAME_MAX + 1];
+    struct ppn_failure why = {0};
     memset(name, 'n', PPN_NAME_MAX);
     name[PPN_NAME_MAX] = '\0';
-    bool fits = node_share_allows(&share, &wanted, name, why);
-    cr_assert(fits == (why[0] == '\0'));
-    cr_assert_lt(strlen(why), PPN_REASON_MAX, "the longest name fits");
+    bool fits = node_share_allows(&share, &wanted, name, &why);
+    cr_assert(fits == (why.code == PPN_OK));
+    cr_assert_lt(strlen(why.text), PPN_REASON_MAX, "the longest name fits");
     return fits;
 }
 
@@ -44,17 +45,17 @@ Test(share, a_quarter_is_for_what_it_does_not_commit)
 Test(share, a_quarter_of_the_places_is_for_one_member)
 {
     struct node_share share = {.room = room, .vms = PPN_VMS_MAX / 4 - 1};
-    char why[PPN_REASON_MAX + 1] = "";
-    cr_assert(node_share_allows(&share, &none, "ant", why));
+    struct ppn_failure why = {0};
+    cr_assert(node_share_allows(&share, &none, "ant", &why));
     share.vms++;
-    cr_assert(!node_share_allows(&share, &none, "ant", why));
+    cr_assert(!node_share_allows(&share, &none, "ant", &why));
 }
 
 Test(share, all_limited_members_together_leave_a_quarter)
 {
     struct node_share share = {.room = room, .all = {500, 5000, 10}};
     struct fleet_reserve last = {100, 1000, 2}, more = {101, 1000, 2};
-    char why[PPN_REASON_MAX + 1] = "";
-    cr_assert(node_share_allows(&share, &last, "ant", why));
-    cr_assert(!node_share_allows(&share, &more, "ant", why));
+    struct ppn_failure why = {0};
+    cr_assert(node_share_allows(&share, &last, "ant", &why));
+    cr_assert(!node_share_allows(&share, &more, "ant", &why));
 }

@@ -296,13 +296,13 @@ Test(spawn_target, a_member_has_one_fetch_at_a_time)
 Test(spawn_target, a_share_counts_what_is_reserved_and_no_tombstones)
 {
     struct node_share_ask ask = {.member = &bee, .vm = &vm};
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     hold_state = FLEET_HOLD_TOMB;
-    cr_expect(node_share_fits(&pool, NULL, NULL, &ask, why));
+    cr_expect(node_share_fits(&pool, NULL, NULL, &ask, &why));
     hold_state = FLEET_HOLD_PREPARING;
-    cr_expect_not(node_share_fits(&pool, NULL, NULL, &ask, why));
+    cr_expect_not(node_share_fits(&pool, NULL, NULL, &ask, &why));
     is_out = true;
-    cr_expect(node_share_fits(&pool, NULL, NULL, &ask, why), "its VMs are the pool's");
+    cr_expect(node_share_fits(&pool, NULL, NULL, &ask, &why), "its VMs are the pool's");
 }
 
 uint64_t __wrap_vm_host_snapshot_bytes(const struct vm_host *host, const struct ppn_request_id *id);

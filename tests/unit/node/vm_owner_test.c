@@ -172,7 +172,7 @@ Test(vm_owner, says_why_a_vm_that_moved_has_no_addresses_yet)
         memcpy(info.status.address.ipv6, admission_member_by_id(f.log, &home)->guests6,
                sizeof(info.status.address.ipv6));
         info.status.address.ipv6[7] ^= cases[i].foreign;
-        node_vm_explain_addresses(&pool, &info, info.status.reason);
+        node_vm_explain_addresses(&pool, &info, &info.status);
         cr_expect_not_null(strstr(info.status.reason, cases[i].text), "%s: %s", cases[i].text,
                            info.status.reason);
         fixture_free(&f);

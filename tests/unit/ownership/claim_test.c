@@ -196,11 +196,11 @@ Test(claim, a_removed_copy_is_superseded_by_the_claim_of_another)
     cr_expect_eq(own.ownership.standing, PPN_STANDING_SUPERSEDED);
 }
 
-static char why[PPN_REASON_MAX + 1];
+static struct ppn_failure why;
 
 static bool person_starts(void)
 {
-    if (node_moved_start(moved, &own, why) != NODE_MOVED_WAITS)
+    if (node_moved_start(moved, &own, &why) != NODE_MOVED_WAITS)
         return false;
     own.status.state = PPN_VM_WAITING;
     return true;
@@ -222,9 +222,12 @@ Test(claim, a_forgotten_copy_waits_for_a_person)
     restart_daemon();
     machines[BEE].state = GOSSIP_LEFT;
     cr_expect_not(is_claimed(), "BEE's VM would be put into the trash");
-    node_vm_explain_addresses(&machines[ANT].pool, &own, why);
-    cr_expect(strstr(why, "ppn rm") && strstr(why, "ppn start") && !strstr(why, "revoke"), "%s",
-              why);
+    struct ppn_vm_status shown;
+    node_vm_explain_addresses(&machines[ANT].pool, &own, &shown);
+    cr_expect(strstr(shown.reason, "ppn rm") && strstr(shown.reason, "ppn start") &&
+                  !strstr(shown.reason, "revoke"),
+              "%s", shown.reason);
+    cr_expect_str_eq(shown.reason_advice.text, "|start-here ant|remove-here ant");
     cr_expect(person_starts() && is_claimed());
 }
 
@@ -234,7 +237,7 @@ Test(claim, a_forgotten_copy_does_not_replace_a_removed_vm)
     listed = move(CAT, &listed, BEE, CAT);
     cr_expect_not(is_claimed());
     cr_expect_not(person_starts());
-    cr_expect(strstr(why, "on cat") && !strstr(why, "revoke"), "%s", why);
+    cr_expect(strstr(why.text, "on cat") && !strstr(why.text, "revoke"), "%s", why.text);
     listed.info.status.state = PPN_VM_TRASHED;
     restart_daemon();
     cr_expect(!is_claimed() && own.status.state == PPN_VM_STOPPED);

@@ -19,9 +19,9 @@ static void on_done(void *context, const struct ppn_ownership_record *record,
 
 static bool may_run(uint32_t machine, const struct node_vm *vm)
 {
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     return node_ownership_may_run(machines[machine].ownership, &vm->info.id, &vm->info.config,
-                                  &vm->info.ownership, why);
+                                  &vm->info.ownership, &why);
 }
 
 static uint64_t epoch_at(uint32_t machine, const struct node_vm *vm)

@@ -39,10 +39,10 @@ static bool pool_key(void *context, bool sealed, struct keys_pool_public *public
     return pool_has_key;
 }
 
-static const char *unfit(void *context)
+static enum ppn_error unfit(void *context, struct ppn_failure *why)
 {
     (void)context;
-    return unfit_text;
+    return unfit_text != NULL ? ppn_fail(why, PPN_ERROR_UNSUPPORTED, "%s", unfit_text) : PPN_OK;
 }
 
 static void changed(void *context, const struct ppn_vm_info *info)
@@ -93,7 +93,7 @@ Test(keys, are_asked_for_once_until_there_is_news)
     const struct vm_key wrong = {{3}};
     cr_expect_eq(need(), PPN_ERROR_BUSY);
     cr_expect_not_null(strstr(failure.text, "ppn unlock"));
-    vm_keys_refuse(host, &lock, "nobody is there");
+    vm_keys_refuse(host, &lock, &PPN_FAILURE(PPN_ERROR_UNAUTHORIZED, "nobody is there"));
     cr_expect_eq(need(), PPN_ERROR_UNAUTHORIZED);
     cr_expect_str_eq(failure.text, "nobody is there");
     cr_expect_eq(asked, 1);
@@ -183,7 +183,7 @@ Test(keys, a_start_without_one_waits_and_says_why)
     cr_assert_eq(vm_host_start(host, &record.id), PPN_OK);
     cr_expect(seen.status.state == PPN_VM_WAITING && seen.status.locked);
     cr_expect_not_null(strstr(seen.status.reason, "ppn unlock"));
-    vm_keys_refuse(host, &lock, "nobody is there");
+    vm_keys_refuse(host, &lock, &PPN_FAILURE(PPN_ERROR_UNAUTHORIZED, "nobody is there"));
     vm_care_keys(host);
     cr_expect_str_eq(seen.status.reason, "nobody is there");
     cr_assert_eq(vm_keys_put(host, &lock, &key, NULL), PPN_OK);

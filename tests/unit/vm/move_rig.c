@@ -105,19 +105,19 @@ static bool find_image(void *context, const struct ppn_hash *hash, struct vm_ima
     return hash->bytes[0] == 1;
 }
 
-static bool has_room(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+static bool has_room(void *context, const struct vm_record *record, struct ppn_failure *why)
 {
     (void)context;
     (void)record;
-    why[0] = 0;
+    (void)why;
     return true;
 }
 
-static bool may_run(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+static bool may_run(void *context, const struct vm_record *record, struct ppn_failure *why)
 {
     (void)context;
     (void)record;
-    (void)snprintf(why, PPN_REASON_MAX + 1, "%s", rig.taken ? "it was taken" : "");
+    (void)ppn_fail(why, PPN_ERROR_REFUSED, "%s", rig.taken ? "it was taken" : "");
     return !rig.taken;
 }
 

@@ -77,7 +77,7 @@ static bool image_hook(void *context, const struct ppn_hash *hash, struct vm_ima
     return false;
 }
 
-static bool room_hook(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+static bool room_hook(void *context, const struct vm_record *record, struct ppn_failure *why)
 {
     (void)context;
     (void)record;
@@ -355,11 +355,11 @@ Test(trash, a_full_disk_spares_a_superseded_copy)
     cr_assert_eq(umount(directory), 0);
 }
 
-static bool refuse_hook(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+static bool refuse_hook(void *context, const struct vm_record *record, struct ppn_failure *why)
 {
     (void)context;
     (void)record;
-    (void)ppn_text_copy(why, PPN_REASON_MAX + 1, "it is elsewhere");
+    (void)ppn_fail(why, PPN_ERROR_REFUSED, "it is elsewhere");
     return false;
 }
 

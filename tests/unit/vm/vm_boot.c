@@ -86,7 +86,7 @@ static bool image_hook(void *context, const struct ppn_hash *hash, struct vm_ima
     return true;
 }
 
-static bool room_hook(void *context, const struct vm_record *record, char why[PPN_REASON_MAX + 1])
+static bool room_hook(void *context, const struct vm_record *record, struct ppn_failure *why)
 {
     (void)context;
     (void)record;

@@ -408,6 +408,7 @@ static void add_fleet(struct samples *samples, bool maximal)
                                 .spec = ppn_slice(filler, maximal ? FLEET_SPEC_MAX : 20)};
     memset(message.node.bytes, 1, PPN_ID_SIZE);
     fill_name(message.reason, maximal ? PPN_REASON_MAX : 4, 'x');
+    fill_name(message.advice.text, maximal ? PPN_PACKED_ADVICE_MAX : 4, 'x');
     enum ppn_error error = wire_fleet_encode(&message, &writer);
     add(samples, "fleet", "prepare", maximal, decode_fleet, error, ppn_written(&writer));
 

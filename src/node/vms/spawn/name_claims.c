@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
 #include "node/vms/directory.h"
@@ -47,19 +48,19 @@ enum ppn_error node_name_check_listed(const struct node_name_claims *claims,
         return PPN_OK;
     const char *where = node_member_name(claims->pool, &vm->node, scratch);
     if (is_self(claims->pool, &vm->node) || node_member_alive(claims->pool, &vm->node))
-        return ppn_fail(
-            failure, PPN_ERROR_EXISTS,
-            "a VM named %s exists on %s; choose another --name, or remove it: ppn rm %s",
-            spec->config.name, where, spec->config.name);
+        return ppn_fail_with(
+            failure, PPN_ERROR_EXISTS, PPN_NEXT(REMOVE, spec->config.name),
+            "a VM named %s exists on %s; choose another --name, or remove it: {next}",
+            spec->config.name, where);
     if (node_vm_has_copy(vm))
-        return ppn_fail(failure, PPN_ERROR_EXISTS,
-                        "a VM named %s exists on %s, which is offline; choose another --name, or "
-                        "start that VM from its copy: ppn takeover %s",
-                        spec->config.name, where, where);
-    return ppn_fail(failure, PPN_ERROR_EXISTS,
-                    "a VM named %s exists on %s, which is offline; choose another --name. If that "
-                    "machine is gone permanently, this frees the name: ppn rm --lost %s",
-                    spec->config.name, where, spec->config.name);
+        return ppn_fail_with(failure, PPN_ERROR_EXISTS, PPN_NEXT(TAKEOVER, where),
+                             "a VM named %s exists on %s, which is offline; choose another --name, "
+                             "or start that VM from its copy: {next}",
+                             spec->config.name, where);
+    return ppn_fail_with(failure, PPN_ERROR_EXISTS, PPN_NEXT(REMOVE_LOST, spec->config.name),
+                         "a VM named %s exists on %s, which is offline; choose another --name. If "
+                         "that machine is gone permanently, this frees the name: {next}",
+                         spec->config.name, where);
 }
 
 /* Whether the encoded spec is of another request for the same name. */

@@ -5,6 +5,7 @@
 
 #include "base/disk.h"
 #include "base/rights.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "node/pool/pool.h"
 #include "placement/placement.h"
@@ -28,13 +29,12 @@ static bool within(struct fleet_reserve held, const struct fleet_reserve *wanted
 }
 
 bool node_share_allows(const struct node_share *share, const struct fleet_reserve *wanted,
-                       const char *name, char why[static PPN_REASON_MAX + 1])
+                       const char *name, struct ppn_failure *why)
 {
     if (!within(share->held, wanted, &share->room, NODE_SHARE_DIVISOR)) {
-        (void)snprintf(
-            why, PPN_REASON_MAX + 1,
-            "%s may fill only half of a machine, trash included: use another, or see ppn rights",
-            name);
+        (void)ppn_fail_with(
+            why, PPN_ERROR_REFUSED, PPN_NEXT(LIST_RIGHTS),
+            "%s may fill only half of a machine, trash included: use another, or see {next}", name);
         return false;
     }
     struct fleet_reserve shared = {
@@ -43,21 +43,22 @@ bool node_share_allows(const struct node_share *share, const struct fleet_reserv
         .disk_bytes = share->room.disk_bytes - share->room.disk_bytes / NODE_SHARE_KEPT_DIVISOR,
         .vcpus = share->room.vcpus - share->room.vcpus / NODE_SHARE_KEPT_DIVISOR};
     if (!within(share->all, wanted, &shared, 1)) {
-        (void)snprintf(
-            why, PPN_REASON_MAX + 1,
+        (void)ppn_fail(
+            why, PPN_ERROR_REFUSED,
             "members without the right operate fill three quarters of it, the limit: use another");
         return false;
     }
     if (share->vms >= NODE_SHARE_VMS_MAX) {
-        (void)snprintf(why, PPN_REASON_MAX + 1,
-                       "%s has %d VMs there, trash included, the limit: use another machine, or "
-                       "see ppn rights",
-                       name, NODE_SHARE_VMS_MAX);
+        (void)ppn_fail_with(
+            why, PPN_ERROR_REFUSED, PPN_NEXT(LIST_RIGHTS),
+            "%s has %d VMs there, trash included, the limit: use another machine, or "
+            "see {next}",
+            name, NODE_SHARE_VMS_MAX);
         return false;
     }
     if (share->open.memory_bytes > 0 &&
         !within(share->open, wanted, &share->room, NODE_SHARE_OPEN_DIVISOR)) {
-        (void)snprintf(why, PPN_REASON_MAX + 1,
+        (void)ppn_fail(why, PPN_ERROR_REFUSED,
                        "it still prepares other VMs for %s; try again when they run", name);
         return false;
     }
@@ -142,7 +143,7 @@ static void sum_up(const struct node_pool *pool, const struct vm_host *host,
 
 bool node_share_fits(const struct node_pool *pool, const struct vm_host *host,
                      const struct fleet *fleet, const struct node_share_ask *ask,
-                     char why[static PPN_REASON_MAX + 1])
+                     struct ppn_failure *why)
 {
     struct node_share share = {.room = room_of(pool)};
     char scratch[PPN_FINGERPRINT_TEXT];

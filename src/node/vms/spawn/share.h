@@ -33,7 +33,7 @@ struct node_share {
 
 /* Whether the member `name` may also have `wanted`. If not, `why` has the reason for people. */
 bool node_share_allows(const struct node_share *share, const struct fleet_reserve *wanted,
-                       const char *name, char why[static PPN_REASON_MAX + 1]);
+                       const char *name, struct ppn_failure *why);
 
 /* The resources that a member wants for a new VM, or to start one of its VMs here. */
 struct node_share_ask {
@@ -46,4 +46,4 @@ struct node_share_ask {
 /* node_share_allows with the present VMs and reservations of this node. */
 bool node_share_fits(const struct node_pool *pool, const struct vm_host *host,
                      const struct fleet *fleet, const struct node_share_ask *ask,
-                     char why[static PPN_REASON_MAX + 1]);
+                     struct ppn_failure *why);

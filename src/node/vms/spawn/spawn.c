@@ -42,6 +42,13 @@ struct queued {
     uint8_t spec[];
 };
 
+void node_spawn_explain(struct fleet_event *event, const struct ppn_failure *failure)
+{
+    event->code = failure->code;
+    event->reason = failure->text;
+    event->advice = ppn_advice_pack(failure->advice);
+}
+
 void node_spawn_event(struct node_spawn *spawn, const struct fleet_event *event)
 {
     struct ppn_slice spec = event->message != NULL ? event->message->spec : event->spec;

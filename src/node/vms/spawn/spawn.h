@@ -36,6 +36,8 @@ void node_spawn_close(struct node_spawn *spawn);
 const struct fleet *node_spawn_core(const struct node_spawn *spawn);
 /* Copies the event and gives it to the core before the loop sleeps. */
 void node_spawn_event(struct node_spawn *spawn, const struct fleet_event *event);
+/* Gives the event the code, the reason and the advice of the failure, whose text it borrows. */
+void node_spawn_explain(struct fleet_event *event, const struct ppn_failure *failure);
 /* Gives it to the core now; not while an action is being carried out. */
 enum ppn_error node_spawn_step(struct node_spawn *spawn, struct fleet_event *event) PPN_CHECK;
 

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/rights.h"
+#include "base/step.h"
 
 /* Replaces the password hash in a spec whose secrets were removed. No request can contain it. */
 static const char lost_mark[] = "!";
@@ -24,9 +25,9 @@ enum ppn_error node_run_encryption(const struct api_run *asked, enum node_pool_e
         return ppn_fail(failure, PPN_ERROR_REFUSED,
                         "a rented machine gets no encrypted VM: ask on one of your own");
     if (pool == NODE_ENCRYPTS_NEVER)
-        return ppn_fail(failure, PPN_ERROR_CONFLICT,
-                        "the pool has no key for disks yet. Have its paper at hand, and run: "
-                        "ppn encryption on");
+        return ppn_fail_with(
+            failure, PPN_ERROR_CONFLICT, PPN_NEXT(ENCRYPTION_ON),
+            "the pool has no key for disks yet. Have its paper at hand, and run: {next}");
     if (!asked->has_copy && !config->demand.private_only)
         config->protection.copy = PPN_REPLICA_ANY;
     return PPN_OK;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "node/images/images.h"
 #include "node/images/vm_files.h"
 #include "node/pool/pool.h"
@@ -13,8 +14,8 @@
 #include "node/vms/spawn/name_claims.h"
 #include "node/vms/spawn/placement_view.h"
 #include "node/vms/spawn/spawn.h"
-#include "node/vms/spawn/spawn_report.h"
 #include "node/vms/spawn/spawn_members.h"
+#include "node/vms/spawn/spawn_report.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
 #include "wire/vm.h"
@@ -69,14 +70,13 @@ static void on_gone(void *context, struct api_request *request)
         free_run(run);
 }
 
-static void fail_run(struct run *run, enum ppn_error code, const char *text)
+static void fail_run(struct run *run, const struct ppn_failure *failure)
 {
-    struct ppn_failure failure = {.code = code};
+    struct ppn_failure copy = *failure; /* the run may own it */
     struct api_request *request = run->request;
-    (void)ppn_text_copy(failure.text, sizeof(failure.text), text);
     free_run(run);
     if (request != NULL)
-        api_reply_failure(request, &failure);
+        api_reply_failure(request, &copy);
 }
 
 /* ---- placement ---- */
@@ -124,30 +124,29 @@ static void choose_candidates(struct node_spawn_origin *origin, const struct fle
 {
     static struct ppn_vm_spec spec;
     struct fleet_event event = {.kind = FLEET_EVENT_CANDIDATES, .request = action->request};
-    char reason[PPN_REASON_MAX + 1] = "the stored request is damaged";
+    struct ppn_failure why = PPN_FAILURE(PPN_ERROR_NO_CANDIDATE, "the stored request is damaged");
     struct ppn_node_id chosen[FLEET_CANDIDATES_MAX];
-    event.code = PPN_ERROR_NO_CANDIDATE;
-    event.reason = reason;
     event.nodes = chosen;
     struct node_vm rival;
     bool sound = wire_spec_decode(action->spec, &spec) == PPN_OK;
     if (sound && node_name_check_listed(&origin->names, &spec, &rival, NULL) != PPN_OK) {
-        event.code = PPN_ERROR_EXISTS; /* this node was off or cut off when that VM was asked for */
-        event.reason = "another VM got its name in the meantime; see ppn ps";
+        /* This node was off or cut off when that VM was asked for. */
+        (void)ppn_fail_with(&why, PPN_ERROR_EXISTS, PPN_NEXT(LIST_VMS),
+                            "another VM got its name in the meantime; see {next}");
     } else if (sound && node_spec_lost_secrets(&spec)) {
-        event.code = PPN_ERROR_CANCELLED;
-        event.reason = NODE_SECRETS_LOST_TEXT;
+        why = *NODE_SECRETS_LOST;
     } else if (sound) {
         struct ranking ranking = rank(origin, &spec);
         if (ranking.rows != NULL && ranking.fitting == 0)
-            placement_none_text(ranking.rows, ranking.count, &ranking.request, reason,
-                                sizeof(reason));
+            why.advice = placement_none_text(ranking.rows, ranking.count, &ranking.request,
+                                             why.text, PPN_REASON_MAX + 1);
         for (size_t i = 0; i < ranking.fitting && event.count < FLEET_CANDIDATES_MAX; i++)
             chosen[event.count++] = ranking.rows[i].node->id;
         if (event.count > 0)
             origin->seed++;
         free_ranking(&ranking);
     }
+    node_spawn_explain(&event, &why);
     node_spawn_event(origin->spawn, &event);
 }
 
@@ -191,7 +190,7 @@ static void look_for_ready(void *context)
         else if (run->wait_ready &&
                  node_spawn_report_boot(origin->pool, run->request, &run->target,
                                         listed ? &vm : NULL, &run->boot, &why) != PPN_OK)
-            fail_run(run, why.code, why.text);
+            fail_run(run, &why);
         else
             waiting = true;
     }
@@ -216,16 +215,15 @@ static void news(struct node_spawn_origin *origin, const struct fleet_action *ac
             !ppn_request_id_equal(&run->spec.id, &action->request) || run->in_service)
             continue;
         if (action->news == FLEET_NEWS_FAILED) {
-            fail_run(run, action->code, action->reason);
+            fail_run(run, PPN_ADVISED(action->code, ppn_advice_unpack(&action->advice), "%s",
+                                      action->reason));
             continue;
         }
         if (action->news == FLEET_NEWS_LOST) {
-            char text[PPN_FAILURE_TEXT_MAX];
-            (void)snprintf(text, sizeof(text),
-                           "committed to %s, which cannot be reached: the VM may or may not run "
-                           "there; it shows in ppn ps when %s is back",
-                           name != NULL ? name : "?", name != NULL ? name : "it");
-            fail_run(run, PPN_ERROR_UNREACHABLE, text);
+            fail_run(run, PPN_ADVISED(PPN_ERROR_UNREACHABLE, PPN_NEXT(LIST_VMS),
+                                      "committed to %s, which cannot be reached: the VM may or may "
+                                      "not run there; it shows in {next} when %s is back",
+                                      name != NULL ? name : "?", name != NULL ? name : "it"));
             continue;
         }
         node_spawn_report_news(run->request, action, name);
@@ -254,12 +252,13 @@ static void submit(struct run *run)
         return;
     for (struct run *left = origin->runs; left != NULL; left = left->next) {
         if (left == run && ppn_request_id_equal(&run->spec.id, &id)) {
-            fail_run(run, error,
-                     error == PPN_ERROR_FULL
-                         ? "too many requests are under way here; try again in a while"
-                     : error == PPN_ERROR_STALE
-                         ? "this request id is too old to be looked up; make a new one"
-                         : ppn_error_text(error));
+            fail_run(run,
+                     PPN_ADVISED(error, PPN_CAUSE(NONE), "%s",
+                                 error == PPN_ERROR_FULL
+                                     ? "too many requests are under way here; try again in a while"
+                                 : error == PPN_ERROR_STALE
+                                     ? "this request id is too old to be looked up; make a new one"
+                                     : ppn_error_text(error)));
             return;
         }
     }
@@ -272,20 +271,22 @@ static void reply_table(struct run *run)
     struct ranking ranking = rank(origin, &run->spec);
     if (ranking.rows == NULL) {
         free_ranking(&ranking);
-        fail_run(run, PPN_ERROR_NO_MEMORY, "out of memory");
+        fail_run(run, &PPN_FAILURE(PPN_ERROR_NO_MEMORY, "out of memory"));
         return;
     }
     api_list_begin(request, API_LIST_PLACEMENT);
     for (size_t i = 0; i < ranking.count; i++) {
         const struct placement_row *row = &ranking.rows[i];
         char text[PPN_FAILURE_TEXT_MAX];
-        placement_verdict_text(row->node, &ranking.request, &row->verdict, text, sizeof(text));
+        struct ppn_advice advice =
+            placement_verdict_text(row->node, &ranking.request, &row->verdict, text, sizeof(text));
         struct api_placement_row view = {
             .id = row->node->id,
             .node = row->node->name,
             .fits = i < ranking.fitting,
             .rank = i < ranking.fitting ? (uint32_t)i + 1 : 0,
             .reason = text,
+            .advice = advice,
         };
         api_list_add_row(request, &view);
     }
@@ -301,7 +302,7 @@ static void on_name(void *context, const struct ppn_failure *failure)
     if (run->request == NULL)
         free_run(run);
     else if (failure != NULL)
-        fail_run(run, failure->code, failure->text);
+        fail_run(run, failure);
     else
         submit(run);
 }
@@ -320,14 +321,16 @@ static void on_cds(void *context, const struct node_image_found *first,
         return;
     }
     if (failure != NULL && !run->placement_only) {
-        fail_run(run, failure->code, failure->text);
+        fail_run(run, failure);
         return;
     }
     if (demand->from_iso && first != NULL && first->cd != IMAGE_CD_BOOTS) {
-        fail_run(run, PPN_ERROR_INVALID,
-                 "that ISO has no boot record, so nothing can be installed from it. Take the "
-                 "system's installer; a CD with drivers or data goes into the second drive: "
-                 "--iso2");
+        fail_run(run,
+                 &PPN_FAILURE(
+                     PPN_ERROR_INVALID,
+                     "that ISO has no boot record, so nothing can be installed from it. Take the "
+                     "system's installer; a CD with drivers or data goes into the second drive: "
+                     "--iso2"));
         return;
     }
     if (demand->from_iso && demand->disk_bytes == 0)
@@ -363,7 +366,7 @@ static void on_image(void *context, const struct node_image_found *image,
         return;
     }
     if (image == NULL && !run->placement_only) {
-        fail_run(run, failure->code, failure->text);
+        fail_run(run, failure);
         return;
     }
     if (image != NULL && image->cd != IMAGE_CD_NONE) { /* 0.2.0 booted some ISOs as disks */
@@ -403,13 +406,13 @@ static struct run *new_run(struct node_spawn_origin *origin, struct api_request 
     struct ppn_failure failure;
     if (node_run_encryption(asked, origin->hooks.encrypts(origin->hooks.context),
                             node_rights(origin->pool), &run->spec.config, &failure) != PPN_OK) {
-        fail_run(run, failure.code, failure.text);
+        fail_run(run, &failure);
         return NULL;
     }
     if (asked->spec.user_data_size > 0) {
         run->spec.user_data = malloc(asked->spec.user_data_size);
         if (run->spec.user_data == NULL) {
-            fail_run(run, PPN_ERROR_NO_MEMORY, "out of memory");
+            fail_run(run, &PPN_FAILURE(PPN_ERROR_NO_MEMORY, "out of memory"));
             return NULL;
         }
         memcpy(run->spec.user_data, asked->spec.user_data, asked->spec.user_data_size);
@@ -442,7 +445,7 @@ static void on_list(void *context)
     else if (run->origin->pool->stopping)
         return; /* node_spawn_origin_close answers it */
     else if (node_name_check_listed(&run->origin->names, &run->spec, &vm, &taken) != PPN_OK)
-        fail_run(run, taken.code, taken.text);
+        fail_run(run, &taken);
     else
         resolve(run);
 }
@@ -454,8 +457,8 @@ void node_spawn_origin_run(struct node_spawn_origin *origin, struct api_request 
     struct ppn_failure taken;
     struct node_vm vm;
     if (origin->pool->phase != NODE_MEMBER) {
-        api_reply_error(request, PPN_ERROR_CONFLICT,
-                        "this node is not a member of a network yet; see ppn status");
+        api_reply_with(request, PPN_ERROR_CONFLICT, PPN_NEXT(STATUS),
+                       "this node is not a member of a network yet; see {next}");
         return;
     }
     struct run *run = new_run(origin, request, asked);
@@ -477,7 +480,7 @@ void node_spawn_origin_run(struct node_spawn_origin *origin, struct api_request 
         !node_member_alive(origin->pool, &vm.node) ||
         node_directory_ask(origin->directory, &vm.node, &run->list) != PPN_OK) {
         run->resolving = false;
-        fail_run(run, taken.code, taken.text);
+        fail_run(run, &taken);
     }
 }
 
@@ -545,8 +548,8 @@ void node_spawn_origin_close(struct node_spawn_origin *origin)
     while (origin->runs != NULL) {
         struct run *run = origin->runs;
         if (run->request != NULL)
-            fail_run(run, PPN_ERROR_CLOSED,
-                     "this node stops; the request continues when it is back");
+            fail_run(run, &PPN_FAILURE(PPN_ERROR_CLOSED,
+                                       "this node stops; the request continues when it is back"));
         else
             free_run(run);
     }

@@ -85,9 +85,9 @@ enum ppn_error node_spawn_report_boot(const struct node_pool *pool, struct api_r
     char scratch[PPN_FINGERPRINT_TEXT];
     const char *where = node_member_name(pool, target, scratch);
     if (is_dead(pool, target))
-        return ppn_fail(failure, PPN_ERROR_UNREACHABLE,
-                        "the VM was started on %s, which no longer answers; see ppn why %s", where,
-                        where);
+        return ppn_fail_with(failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(WHY, where),
+                             "the VM was started on %s, which no longer answers; see {next}",
+                             where);
     if (vm == NULL && wait->listed)
         return ppn_fail(failure, PPN_ERROR_CONFLICT,
                         "the VM was removed before its first boot finished");

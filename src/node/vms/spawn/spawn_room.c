@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/disk.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "encryption/keys/keys.h"
 #include "node/pool/labels.h"
@@ -59,7 +60,7 @@ struct fleet_reserve node_room_need(const struct placement_verdict *verdict,
 }
 
 bool node_room_fits_share(const struct node_spawn_target *target, const struct node_share_ask *ask,
-                          char why[static PPN_REASON_MAX + 1])
+                          struct ppn_failure *why)
 {
     return node_share_fits(target->pool, target->host, node_spawn_core(target->spawn), ask, why);
 }
@@ -78,20 +79,28 @@ static uint64_t disk_free(const struct node_spawn_target *target)
  * machine and the asker's share have left, so that the next VM finds room too. */
 uint64_t node_room_default_disk(const struct node_spawn_target *target, struct node_share_ask ask)
 {
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     uint64_t least = ask.wanted.disk_bytes;
     uint64_t spare = ppn_disk_spare(target->pool->profile.disk_total_bytes, disk_free(target));
     uint64_t size = ppn_disk_default(spare > least ? (spare - least) / 2 : 0);
     for (; size > least; size = ppn_disk_default(size / 2)) {
         ask.wanted.disk_bytes = 2 * size;
-        if (node_room_fits_share(target, &ask, why))
+        if (node_room_fits_share(target, &ask, &why))
             return size;
     }
     return least;
 }
 
+enum ppn_error node_spawn_check_open(const struct node_pool *pool, const struct vm_host *host,
+                                     struct ppn_failure *why)
+{
+    if (vm_host_check_on(host, why) != PPN_OK)
+        return PPN_ERROR_REFUSED;
+    return pool->battery_low ? ppn_fail(why, PPN_ERROR_REFUSED, NODE_BATTERY_LOW_TEXT) : PPN_OK;
+}
+
 bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_record *record,
-                            char why[static PPN_REASON_MAX + 1])
+                            struct ppn_failure *why)
 {
     static struct ppn_profile profile;
     struct placement_node self;
@@ -114,12 +123,12 @@ bool node_spawn_target_room(struct node_spawn_target *target, const struct vm_re
     load.memory_reserved_bytes -= waiting; /* or waiting VMs would block each other */
     enum placement_reason reason = placement_start(&self, &request, &verdict);
     if (reason == PLACEMENT_KVM)
-        (void)snprintf(why, PPN_REASON_MAX + 1, "KVM does not work on its machine at the moment");
+        (void)ppn_fail(why, PPN_ERROR_REFUSED, "KVM does not work on its machine at the moment");
     else if (reason == PLACEMENT_UNSEALED)
-        (void)snprintf(why, PPN_REASON_MAX + 1,
-                       "its machine is not sealed now; ppn nodes says why");
+        (void)ppn_fail_with(why, PPN_ERROR_REFUSED, PPN_NEXT(LIST_NODES),
+                            "its machine is not sealed now; {next} says why");
     else if (reason != PLACEMENT_FITS)
-        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        placement_refuse(&self, &request, &verdict, why);
     struct node_share_ask ask = {.member = ppn_vm_requester(&record->ownership),
                                  .vm = &record->id,
                                  .wanted = node_room_need(&verdict, &demand),
@@ -148,8 +157,7 @@ static void leave_out(const struct ppn_vm_info *info, bool runs, struct ppn_dema
 }
 
 bool node_spawn_target_may_resize(struct node_spawn_target *target, const struct ppn_vm_info *info,
-                                  const struct ppn_demand *next,
-                                  char why[static PPN_REASON_MAX + 1])
+                                  const struct ppn_demand *next, struct ppn_failure *why)
 {
     static struct ppn_profile profile;
     struct placement_node self;
@@ -169,7 +177,7 @@ bool node_spawn_target_may_resize(struct node_spawn_target *target, const struct
         return true;
     load.disk_free_bytes = disk_free(target);
     if (placement_room(&self, &request, &verdict) != PLACEMENT_FITS) {
-        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        placement_refuse(&self, &request, &verdict, why);
         return false;
     }
     struct node_share_ask ask = {

@@ -19,5 +19,5 @@ struct node_spawn_target {
 struct fleet_reserve node_room_need(const struct placement_verdict *verdict,
                                     const struct ppn_demand *demand);
 bool node_room_fits_share(const struct node_spawn_target *target, const struct node_share_ask *ask,
-                          char why[static PPN_REASON_MAX + 1]);
+                          struct ppn_failure *why);
 uint64_t node_room_default_disk(const struct node_spawn_target *target, struct node_share_ask ask);

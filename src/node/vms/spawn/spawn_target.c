@@ -6,14 +6,15 @@
 #include <string.h>
 
 #include "base/disk.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "node/images/images.h"
 #include "node/images/vm_files.h"
 #include "node/pool/pool.h"
 #include "node/vms/assignment.h"
 #include "node/vms/spawn/spawn.h"
-#include "node/vms/spawn/spawn_room_internal.h"
 #include "node/vms/spawn/spawn_encrypted.h"
+#include "node/vms/spawn/spawn_room_internal.h"
 #include "os/os_clock.h"
 #include "placement/placement.h"
 #include "vm/core/vm.h"
@@ -92,7 +93,7 @@ static void answer(struct node_spawn_target *target, enum fleet_event_kind kind,
 }
 
 /* Reports the result to the core and frees the work. */
-static void end_work(struct work *work, enum ppn_error code, const char *reason)
+static void end_work(struct work *work, const struct ppn_failure *failure)
 {
     static const enum fleet_event_kind answers[] = {
         [WORK_IMAGE] = FLEET_EVENT_WORK_DONE,
@@ -103,9 +104,9 @@ static void end_work(struct work *work, enum ppn_error code, const char *reason)
     struct fleet_event event = {.kind = answers[work->kind],
                                 .request = work->id,
                                 .origin = work->origin,
-                                .attempt = work->attempt,
-                                .code = code,
-                                .reason = reason};
+                                .attempt = work->attempt};
+    if (failure != NULL)
+        node_spawn_explain(&event, failure);
     node_spawn_event(work->target->spawn, &event);
     free_work(work);
 }
@@ -148,13 +149,6 @@ static bool is_of_another(const struct node_spawn_target *target, const struct f
             !node_assignment_is_of(&info.ownership, &pool->identity.id, &action->origin));
 }
 
-static enum ppn_error refuse(enum ppn_error code, const char *text,
-                             char why[static PPN_REASON_MAX + 1])
-{
-    (void)ppn_text_copy(why, PPN_REASON_MAX + 1, text);
-    return code;
-}
-
 static uint64_t reserved_disk(const struct work *work)
 {
     struct fleet_hold_view hold;
@@ -187,7 +181,7 @@ static bool asks_for_new_key(const struct ppn_vm_config *config)
 
 /* Whether the VM may come here, and what it takes; if not, why. */
 static enum ppn_error check_fit(struct node_spawn_target *target, const struct fleet_action *action,
-                                struct fleet_reserve *reserve, char why[static PPN_REASON_MAX + 1])
+                                struct fleet_reserve *reserve, struct ppn_failure *why)
 {
     static struct ppn_vm_spec spec;
     static struct ppn_profile profile;
@@ -196,25 +190,23 @@ static enum ppn_error check_fit(struct node_spawn_target *target, const struct f
     struct placement_verdict verdict;
     struct node_member asker;
     if (is_of_another(target, action))
-        return refuse(PPN_ERROR_CONFLICT, "it has a VM with this id already", why);
+        return ppn_fail(why, PPN_ERROR_CONFLICT, "it has a VM with this id already");
     if (wire_spec_decode(action->spec, &spec) != PPN_OK ||
         !ppn_request_id_equal(&spec.id, &action->request) || !asks_for_new_key(&spec.config) ||
         !is_assigned_by(target->pool, action, &spec))
-        return refuse(PPN_ERROR_INVALID, "the request is malformed", why);
+        return ppn_fail(why, PPN_ERROR_INVALID, "the request is malformed");
     if (node_spec_lost_secrets(&spec))
-        return refuse(PPN_ERROR_CANCELLED, NODE_SECRETS_LOST_TEXT, why);
-    if (vm_host_is_off(target->host))
-        return refuse(PPN_ERROR_REFUSED, VM_HOST_OFF_TEXT, why);
-    if (target->pool->battery_low)
-        return refuse(PPN_ERROR_REFUSED, NODE_BATTERY_LOW_TEXT, why);
+        return (*why = *NODE_SECRETS_LOST).code;
+    if (node_spawn_check_open(target->pool, target->host, why) != PPN_OK)
+        return why->code;
     if (!node_member_by_id(target->pool, &action->origin, &asker))
-        return refuse(PPN_ERROR_UNAUTHORIZED, "the node that asks is not a member", why);
+        return ppn_fail(why, PPN_ERROR_UNAUTHORIZED, "the node that asks is not a member");
     default_firmware(target, &spec.config.demand);
     struct placement_request request = {
         .demand = &spec.config.demand, .arch = "", .asker_rights = asker.rights};
     node_spawn_target_describe(target, &self, &profile, &load);
     if (placement_fit(&self, &request, &verdict) != PLACEMENT_FITS) {
-        placement_verdict_text(&self, &request, &verdict, why, PPN_REASON_MAX + 1);
+        placement_refuse(&self, &request, &verdict, why);
         return PPN_ERROR_REFUSED;
     }
     *reserve = node_room_need(&verdict, &spec.config.demand);
@@ -226,13 +218,14 @@ static enum ppn_error check_fit(struct node_spawn_target *target, const struct f
 
 static void fit(struct node_spawn_target *target, const struct fleet_action *action)
 {
-    char why[PPN_REASON_MAX + 1];
+    struct ppn_failure why = {0};
     struct fleet_event event = {.kind = FLEET_EVENT_FIT,
                                 .request = action->request,
                                 .origin = action->origin,
                                 .attempt = action->attempt};
-    event.code = check_fit(target, action, &event.reserve, why);
-    event.reason = event.code != PPN_OK ? why : NULL;
+    event.code = check_fit(target, action, &event.reserve, &why);
+    if (event.code != PPN_OK)
+        node_spawn_explain(&event, &why);
     node_spawn_event(target->spawn, &event);
 }
 
@@ -243,8 +236,7 @@ static void on_prepared(void *context, const struct ppn_request_id *id,
     struct work *work = find_work(target, id, WORK_DISK);
     if (work == NULL)
         return;
-    end_work(work, failure != NULL ? failure->code : PPN_OK,
-             failure != NULL ? failure->text : NULL);
+    end_work(work, failure);
 }
 
 /* An encrypted VM gets a copy of its image. Without news, a long copy would be given up. */
@@ -299,7 +291,7 @@ static void make_disk(struct work *work)
     working(work, FLEET_STEP_DISK, 0);
     if (vm_host_prepare(target->host, &prepare, &failure) == PPN_OK)
         return;
-    end_work(work, failure.code, failure.text);
+    end_work(work, &failure);
 }
 
 static void on_image_progress(void *context, uint64_t done_bytes, uint64_t total_bytes)
@@ -319,7 +311,7 @@ static void on_image(void *context, const struct ppn_failure *failure)
         make_disk(work);
         return;
     }
-    end_work(work, failure->code, failure->text);
+    end_work(work, failure);
 }
 
 static bool take_spec(struct work *work, struct ppn_slice bytes)
@@ -368,12 +360,12 @@ static void prepare(struct node_spawn_target *target, const struct fleet_action 
     if (work == NULL)
         return;
     if (!take_spec(work, action->spec)) {
-        end_work(work, PPN_ERROR_INVALID, "the request is malformed");
+        end_work(work, &PPN_FAILURE(PPN_ERROR_INVALID, "the request is malformed"));
         return;
     }
     struct ppn_vm_info made;
     if (node_spec_lost_secrets(&work->spec) && !vm_host_find(target->host, &work->spec.id, &made)) {
-        end_work(work, PPN_ERROR_CANCELLED, NODE_SECRETS_LOST_TEXT);
+        end_work(work, NODE_SECRETS_LOST);
         return;
     }
     const struct ppn_demand *demand = &work->spec.config.demand;
@@ -383,8 +375,9 @@ static void prepare(struct node_spawn_target *target, const struct fleet_action 
         return;
     }
     if (fetches_another(work)) {
-        end_work(work, PPN_ERROR_BUSY,
-                 "it still fetches another image for you; try again when it is there");
+        end_work(work, &PPN_FAILURE(
+                           PPN_ERROR_BUSY,
+                           "it still fetches another image for you; try again when it is there"));
         return;
     }
     /* A member without `operate` must not be able to fill the disk with parts. */
@@ -426,7 +419,7 @@ static void launch(struct node_spawn_target *target, const struct fleet_action *
         return;
     struct work *work = find_work(target, &action->request, WORK_LAUNCH);
     if (work != NULL)
-        end_work(work, error, NULL);
+        end_work(work, error != PPN_OK ? &(struct ppn_failure){.code = error} : NULL);
 }
 
 static void release(struct node_spawn_target *target, const struct fleet_action *action)
@@ -449,7 +442,7 @@ static void release(struct node_spawn_target *target, const struct fleet_action 
     enum ppn_error error = vm_host_disown(target->host, &action->request, NULL);
     struct work *work = find_work(target, &action->request, WORK_RELEASE);
     if (error != PPN_OK && work != NULL)
-        end_work(work, PPN_OK, NULL);
+        end_work(work, NULL);
 }
 
 static void vm_gone(struct node_spawn_target *target, const struct ppn_request_id *id)
@@ -460,7 +453,7 @@ static void vm_gone(struct node_spawn_target *target, const struct ppn_request_i
     if (launching != NULL)
         free_work(launching);
     if (releasing != NULL)
-        end_work(releasing, PPN_OK, NULL);
+        end_work(releasing, NULL);
     else
         node_spawn_event(target->spawn, &event);
 }
@@ -476,10 +469,12 @@ void node_spawn_target_vm(struct node_spawn_target *target, const struct ppn_req
     if (launching == NULL)
         return;
     if (info->status.state == PPN_VM_RUNNING || info->status.state == PPN_VM_PAUSED)
-        end_work(launching, PPN_OK, NULL);
+        end_work(launching, NULL);
     else if (info->status.state == PPN_VM_FAILED || info->status.state == PPN_VM_STOPPED)
-        end_work(launching, PPN_ERROR_REFUSED,
-                 info->status.reason[0] != '\0' ? info->status.reason : "it did not start");
+        end_work(
+            launching,
+            PPN_ADVISED(PPN_ERROR_REFUSED, ppn_advice_unpack(&info->status.reason_advice), "%s",
+                        info->status.reason[0] != '\0' ? info->status.reason : "it did not start"));
 }
 
 void node_spawn_target_act(struct node_spawn_target *target, const struct fleet_action *action)
