@@ -264,10 +264,10 @@ paths:
       summary: What `ppn doctor` finds there; another machine answers only an own one with `operate`
       responses:
         "200":
-          description: Each finding has code, severity, text and fix
+          description: The problems of that machine, and the checks that have passed
           content:
             application/json:
-              schema: { type: object, required: [schema, findings], properties: { schema: { type: integer, enum: [1] }, findings: { type: array, items: { type: object } } } }
+              schema: { type: object, required: [schema, findings], properties: { schema: { type: integer, enum: [1] }, findings: { type: array, items: { $ref: '#/components/schemas/Finding' } } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/figures:
     get:
@@ -2470,6 +2470,7 @@ paths:
                   schema: { type: integer, enum: [1] }
                   trusted_count: { type: integer, description: members that get private channels }
                   untrusted: { type: array, items: { type: string }, description: the names of the others }
+                  conditions: { type: array, items: { type: object, properties: { kind: { type: string }, name: { type: string } } }, description: "what this node would tell if it lasted, also without a channel" }
                   alerts:
                     type: array
                     items:
@@ -3396,8 +3397,12 @@ components:
         gossip: { type: object, description: 'what membership costs this node since it started: packets_sent, packets_received, membership_bytes_sent, heartbeat_bytes_sent (encoded payloads), rejected, deferred, health' }
         relay: { type: object, description: 'while a relay runs here: port, members, mailboxes, binds; forwarded_packets, forwarded_bytes; dropped_unbound, dropped_one_sided, dropped_over_rate, dropped_forged, dropped_not_taken (packets), since the relay started; while it serves nodes without UDP: tcp_port, tcp_connections now, tcp_refused, tcp_bytes, tcp_dropped_packets' }
         udp_blocked: { type: boolean, description: 'relays answer over TCP and not by UDP: this network lets no UDP out' }
-        alarms: { type: array, items: { $ref: '#/components/schemas/Alarm' }, description: "faults that the admission log proves or this node sees; absent if there are none" }
-        findings: { type: array, items: { type: object }, description: 'what the daemon found about KVM, power, disks and alerts: code, severity (ok, hint, problem), text, fix' }
+        problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "all that is wrong, the most urgent first: at most 96, and 24 of one case of a code. An older node lacks it" }
+        implied_problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "those that follow from another, such as each VM of a dead machine" }
+        problems_left_out: { type: integer, description: how many more these two lists had no room for }
+        alarms: { type: array, items: { $ref: '#/components/schemas/Alarm' }, description: "the problems with the codes of an Alarm; absent if there are none" }
+        findings: { type: array, items: { $ref: '#/components/schemas/Finding' }, description: "the problems and passed checks about KVM, power and disks here, and about alerts" }
+        problem_advice: { $ref: '#/components/schemas/Advice' }
         problem: { type: string }
     Encryption:
       type: object
@@ -3465,6 +3470,41 @@ components:
         code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-certificates, no-vpn, no-domains, settings-limit, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, retention-shorter, proof-failed, clock-off, away, vm-locked, disk-locked, device-locked, unsealed] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
+        next: { $ref: '#/components/schemas/Step' }
+        other: { $ref: '#/components/schemas/Step' }
+    Problem:
+      type: object
+      required: [code, severity, subject, values, title, text, fix]
+      properties:
+        code: { type: string, description: "a heading of problems.md; later versions add more" }
+        severity: { type: string, enum: [error, warning, info] }
+        subject: { $ref: '#/components/schemas/ProblemSubject' }
+        values: { type: object, description: "what the sentences are made of, such as words, cause, node, vms, count or copy_unix_ms; one that is not known is absent. src/problem/core/problems.def names those of each code" }
+        title: { type: string }
+        text: { type: string, description: what is wrong }
+        fix: { type: string, description: "what to do; it may be empty" }
+        cause_code: { type: string }
+        next: { $ref: '#/components/schemas/Step' }
+        other: { $ref: '#/components/schemas/Step' }
+    ProblemSubject:
+      type: object
+      required: [type, id, name]
+      properties:
+        type: { type: string, enum: [pool, node, vm, device, key] }
+        id: { type: string, description: empty for the pool }
+        name: { type: string }
+    Finding:
+      type: object
+      required: [code, severity, text, fix]
+      properties:
+        code: { type: string, description: "that of the problem or the passed check; but vm for the states of a VM" }
+        problem_code: { type: string }
+        severity: { type: string, enum: [ok, hint, problem] }
+        subject: { $ref: '#/components/schemas/ProblemSubject' }
+        text: { type: string }
+        fix: { type: string }
+        next: { $ref: '#/components/schemas/Step' }
+        other: { $ref: '#/components/schemas/Step' }
     Node:
       type: object
       required: [id, name, state, incarnation, kvm, memory_total_bytes, memory_free_bytes, labels]
@@ -3775,7 +3815,7 @@ components:
       type: object
       required: [type, time_monotonic_ns, time_unix_ms]
       properties:
-        type: { type: string, enum: [node-alive, node-suspect, node-dead, node-left, node-updated, join-requested, join-ended, log-entry, vm-updated, vm-removed, alarm, task-updated, synced, overrun, heartbeat, status, what-if, node-removed, paths-changed, history] }
+        type: { type: string, enum: [node-alive, node-suspect, node-dead, node-left, node-updated, join-requested, join-ended, log-entry, vm-updated, vm-removed, alarm, task-updated, synced, overrun, heartbeat, status, problems, what-if, node-removed, paths-changed, history] }
         time_monotonic_ns: { type: integer }
         time_unix_ms: { type: integer }
         node: { type: string, description: name }
@@ -3786,5 +3826,6 @@ components:
         alarm: { $ref: '#/components/schemas/Alarm' }
         entry: { oneOf: [{ $ref: '#/components/schemas/Entry' }, { $ref: '#/components/schemas/HistoryEntry' }] }
         status: { $ref: '#/components/schemas/Status' }
+        problems: { type: array, items: { $ref: '#/components/schemas/Problem' }, description: "the whole list of the status, at the start and after each change; only with all=1" }
         what_if: { type: object, description: as GET /v1/what-if }
         task: { $ref: '#/components/schemas/Task' }

@@ -2,7 +2,7 @@
 ppn_library(api_words SOURCES api_names.c api_queue.c api_route_table.c LINK ppn_advice_json PkgConfig::JANSSON)
 
 ppn_library(api
-    SOURCES api_actor.c api_console.c api_fields.c api_json.c api_json_alarm.c api_json_image.c api_json_port.c api_json_vm.c api_parse.c api_parse_vm.c api_reply.c
+    SOURCES api_actor.c api_console.c api_fields.c api_json.c api_json_image.c api_json_port.c api_json_vm.c api_parse.c api_parse_vm.c api_reply.c
             api_request.c api_route.c api_server.c
     LINK ppn_api_words ppn_base ppn_host ppn_input ppn_vm_json ppn_os PkgConfig::JANSSON PkgConfig::MICROHTTPD PkgConfig::SODIUM)
 

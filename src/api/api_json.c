@@ -259,10 +259,9 @@ json_t *api_json_status(const struct api_status *status)
     if (status->relay != NULL)
         add_relay(&m, status->relay);
     add_bool(&m, "udp_blocked", status->udp_blocked);
-    if (status->alarm_count > 0)
-        add(&m, "alarms", api_json_alarms(status->alarms, status->alarm_count));
-    add(&m, "findings", api_json_findings(status->findings, status->finding_count));
-    add_text(&m, "problem", HOST_ADVICE(HOST_ADVICE_PAGE, status->problem));
+    add_text(&m, "problem", status->problem);
+    if (status->problem_advice.next.action != PPN_ACTION_NONE)
+        add(&m, "problem_advice", ppn_advice_add(json_object(), &status->problem_advice));
     return made(&m);
 }
 
@@ -464,7 +463,7 @@ json_t *api_json_event(const struct api_event *event)
         add(&m, "task", json_incref(event->task));
     }
     if (event->alarm != NULL)
-        add(&m, "alarm", api_json_alarm(event->alarm));
+        add(&m, "alarm", json_incref(event->alarm));
     if (event->entry != NULL) {
         add_text(&m, "node", event->entry->subject);
         if (!ppn_node_id_is_zero(&event->entry->subject_id))

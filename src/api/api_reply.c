@@ -179,11 +179,6 @@ void api_reply_json(struct api_request *request, json_t *object)
     reply_object(request, whole);
 }
 
-void api_reply_status(struct api_request *request, const struct api_status *status)
-{
-    reply_object(request, api_json_status(status));
-}
-
 void api_reply_login(struct api_request *request, const struct api_login_view *login)
 {
     reply_object(request, api_json_login(login));

@@ -112,7 +112,6 @@ void api_reply_with(struct api_request *request, enum ppn_error code, struct ppn
 /* {"schema":1,"ok":true} and, where text is not NULL, "message". */
 void api_reply_done(struct api_request *request, const char *text);
 
-void api_reply_status(struct api_request *request, const struct api_status *status);
 void api_reply_login(struct api_request *request, const struct api_login_view *login);
 void api_reply_invite(struct api_request *request, const struct api_invite_view *invite);
 void api_reply_path(struct api_request *request, const struct api_path_view *path);

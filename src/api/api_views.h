@@ -13,7 +13,6 @@
 #include "base/advice.h"
 #include "base/error.h"
 #include "base/facts.h"
-#include "base/finding.h"
 #include "base/id.h"
 #include "base/name.h"
 #include "base/vm.h"
@@ -102,13 +101,6 @@ struct api_relay_view {
     uint64_t tcp_connections, tcp_refused, tcp_bytes, tcp_dropped_packets;
 };
 
-/* A proven fault. */
-struct api_alarm_view {
-    const char *code; /* "frozen", "contradiction", "seal-conflict", "clone" */
-    const char *text; /* what is wrong */
-    const char *fix;  /* what to do */
-};
-
 struct api_status {
     const char *network; /* name; NULL before the first join */
     struct ppn_hash network_id;
@@ -138,11 +130,8 @@ struct api_status {
     struct api_gossip_view gossip;
     const struct api_relay_view *relay; /* NULL: nothing is relayed here */
     bool udp_blocked;                   /* relays answer over TCP alone */
-    uint32_t alarm_count;
-    const struct api_alarm_view *alarms;
-    uint32_t finding_count;
-    const struct ppn_finding *findings;
     const char *problem; /* a problem and the next step; NULL: none */
+    struct ppn_advice problem_advice;
 };
 
 struct api_join_view {
@@ -270,8 +259,7 @@ struct api_event {
     const struct api_vm_view *vm;
     const struct api_join_view *join;
     const struct api_log_entry_view *entry;
-    const struct api_alarm_view *alarm;
-    struct json_t *task;
+    struct json_t *alarm, *task;
 };
 
 /* "alive", "node-suspect", ...: the words used in JSON. Never NULL. */

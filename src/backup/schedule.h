@@ -52,13 +52,10 @@ struct schedule_notice {
  * false if there is none. `schedule` may be NULL. */
 bool node_schedule_notice(const struct node_schedule *schedule, const struct ppn_vm_info *vm,
                           struct schedule_notice *notice);
-/* Like node_schedule_notice, for the first delayed change of the schedule or of any VM. */
-bool node_schedule_any_notice(const struct node_schedule *schedule, struct schedule_notice *notice);
 
 /* The current repository's location, or "" if there is no schedule or this machine may not know it. */
 const char *node_schedule_repository(const struct node_schedule *schedule);
 /* {"schedule": ... or null, "vms": [...]}, as in openapi.yaml. NULL: out of memory. */
 json_t *node_schedule_json(const struct node_schedule *schedule);
-/* Writes one sentence on failing backups or restore tests; false if all is well. NULL is allowed. */
-bool node_schedule_problem(const struct node_schedule *schedule, bool tests, char *text,
-                           size_t capacity);
+/* Why old backups cannot be removed, or "". NULL is allowed. */
+const char *node_schedule_prune_failure(const struct node_schedule *schedule);

@@ -163,9 +163,6 @@ void schedule_describe_own(void *context, struct ppn_vm_info *info)
 struct view {
     const struct node_schedule *schedule;
     json_t *vms;
-    bool tests;
-    uint32_t count; /* of VMs with a note */
-    char name[PPN_NAME_MAX + 1], note[PPN_PROTECTION_NOTE_MAX + 1];
 };
 
 static bool add_vm(void *context, const struct node_vm *vm)
@@ -258,37 +255,9 @@ json_t *node_schedule_json(const struct node_schedule *schedule)
                      "vms", view.vms);
 }
 
-static bool count_note(void *context, const struct node_vm *vm)
+const char *node_schedule_prune_failure(const struct node_schedule *schedule)
 {
-    struct view *view = context;
-    const struct ppn_protection_status *status = &vm->info.status.protection;
-    const char *note = view->tests ? status->restore_test_note : status->backup_note;
-    if (note[0] != '\0' && vm->info.status.state != PPN_VM_TRASHED && view->count++ == 0) {
-        memcpy(view->name, vm->info.config.name, sizeof(view->name));
-        memcpy(view->note, note, sizeof(view->note));
-    }
-    return true;
-}
-
-bool node_schedule_problem(const struct node_schedule *schedule, bool tests, char *text,
-                           size_t capacity)
-{
-    struct view view = {.tests = tests};
-    char others[32] = "";
-    if (schedule == NULL || (!schedule->on && node_report_empty(schedule->report)))
-        return false;
-    node_vm_each(schedule->flows->directory, count_note, &view);
-    if (view.count > 1)
-        (void)snprintf(others, sizeof(others), " and %u more", view.count - 1);
-    if (view.count > 0)
-        (void)snprintf(text, capacity, "the %s of %s%s failed: %s", tests ? "proof" : "backup",
-                       view.name, others, view.note);
-    else if (!tests && schedule->on && retention_note(schedule)[0] != '\0')
-        (void)snprintf(text, capacity, "old backups cannot be removed: %s",
-                       retention_note(schedule));
-    else
-        return false;
-    return true;
+    return schedule != NULL && schedule->on ? retention_note(schedule) : "";
 }
 
 /* ---- changes that wait ---- */
@@ -329,25 +298,4 @@ bool node_schedule_notice(const struct node_schedule *schedule, const struct ppn
     ppn_advise(notice->fix, sizeof(notice->fix), &notice->advice,
                "cancel it in the page, under Backups, or with: {next}");
     return true;
-}
-
-struct notice_search {
-    const struct node_schedule *schedule;
-    struct schedule_notice *notice;
-    bool found;
-};
-
-static bool find_notice(void *context, const struct node_vm *vm)
-{
-    struct notice_search *search = context;
-    search->found = node_schedule_notice(search->schedule, &vm->info, search->notice);
-    return !search->found;
-}
-
-bool node_schedule_any_notice(const struct node_schedule *schedule, struct schedule_notice *notice)
-{
-    struct notice_search search = {schedule, notice, node_schedule_notice(schedule, NULL, notice)};
-    if (!search.found && schedule != NULL && schedule->on)
-        node_vm_each(schedule->flows->directory, find_notice, &search);
-    return search.found;
 }

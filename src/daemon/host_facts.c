@@ -7,7 +7,6 @@
 
 #include "admission/admission.h"
 #include "base/assert.h"
-#include "host/advice.h"
 #include "host/boot.h"
 #include "host/facts.h"
 #include "host/os_release.h"
@@ -76,18 +75,6 @@ static void collect_os(struct node_pool *pool)
     (void)host_os_release(folder, &release);
     memcpy(pool->profile.os_release.bytes, release.hash.bytes, PPN_IMAGE_TAG_SIZE);
     pool->profile.os_packages_day = (uint32_t)(release.packages_unix_s / 86400);
-}
-
-static bool has_other_kind(const struct node_pool *pool)
-{
-    struct ppn_profile profile;
-    struct node_member member;
-    for (uint32_t cursor = 0; pool->log != NULL && node_member_next(pool, &cursor, &member);) {
-        if (node_profile_by_id(pool, &member.id, &profile) &&
-            (profile.os_packages_day != 0) != host_advice_on_os())
-            return true;
-    }
-    return false;
 }
 
 static bool holds_admin_key(const struct node_pool *pool)
@@ -176,7 +163,6 @@ static void on_timer(void *context)
     collect(facts);
     os_timer_after(&facts->timer, ppn_seconds(COLLECT_PERIOD_S));
     collect_disk_low(facts->pool);
-    host_advice_set_mixed(has_other_kind(facts->pool));
 }
 
 void node_host_facts_touch(struct node_host_facts *facts)

@@ -10,7 +10,8 @@
 static void apply(struct node_kvm *kvm, const struct host_kvm_report *report)
 {
     struct node_pool *pool = kvm->pool;
-    pool->findings[NODE_FINDING_KVM] = host_kvm_finding("", report);
+    kvm->facts = (struct problem_kvm){
+        .probed = true, .report = *report, .remedy = host_kvm_remedy("", report)};
     pool->profile.kvm = report->level;
     pool->profile.cpu_type =
         report->level >= PPN_KVM_FAST && !report->basic_cpu ? host_cpu_type("") : PPN_CPU_DEFAULT;
@@ -56,21 +57,21 @@ static void start_probe(void *context)
         os_timer_after(&kvm->timer, ppn_seconds(HOST_KVM_RETRY_MIN_S));
     } else if (kvm->pool->profile.kvm == PPN_KVM_NONE && host_kvm_has_device(kvm->probe)) {
         kvm->pool->profile.kvm = PPN_KVM_DEVICE;
-        kvm->pool->findings[NODE_FINDING_KVM] =
-            (struct ppn_finding){"kvm-testing", "hint", "wait a few seconds",
-                                 "KVM is being tested; VMs that use it wait for the result"};
+        kvm->facts.testing = true;
         node_tell_self(kvm->pool);
     }
 }
 
 void node_kvm_start(struct node_kvm *kvm)
 {
+    kvm->pool->kvm = &kvm->facts;
     os_timer_init(&kvm->timer, kvm->pool->loop, start_probe, kvm);
     start_probe(kvm);
 }
 
 void node_kvm_stop(struct node_kvm *kvm)
 {
+    kvm->pool->kvm = NULL;
     os_timer_stop(&kvm->timer);
     host_kvm_free(kvm->probe);
 }

@@ -2,10 +2,11 @@
 #pragma once
 
 /* Runs the KVM probe (host/kvm.h) until it passes. It writes the results into the pool: the KVM
- * level and the isolation of the profile, and the finding for `ppn doctor`. */
+ * level and the isolation of the profile, and the facts for src/problem. */
 
 #include "host/kvm.h"
 #include "os/os_loop.h"
+#include "problem/core/judge.h"
 
 struct node_pool;
 
@@ -18,7 +19,8 @@ struct node_kvm {
 
     struct host_kvm_probe *probe;
     struct host_kvm_report report; /* the one in effect */
-    uint32_t probes;               /* finished since the result last changed; 0: none yet */
+    struct problem_kvm facts;
+    uint32_t probes; /* finished since the result last changed; 0: none yet */
     struct os_timer timer;
 };
 

@@ -8,6 +8,7 @@
 #include "admission/admission.h"
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "daemon/api/events.h"
 #include "devices/api/page.h"
 #include "daemon/founded.h"
@@ -32,7 +33,6 @@
 #include "node/transfer/transfer.h"
 #include "node/vms/moved.h"
 #include "node/vms/own_vms.h"
-#include "os/os_lab.h"
 #include "devices/people/reach.h"
 #include "os/os_file.h"
 #include "os/os_notify.h"
@@ -185,10 +185,10 @@ static bool lease_over(const struct node *node)
  * decides. */
 static enum ppn_error ask_for_renewal(struct node *node, struct ppn_failure *failure)
 {
-    (void)ppn_text_copy(node->pool.problem, sizeof(node->pool.problem),
-                        "the lease of this machine ended; an admin renews it (ppn seal --renew "
-                        "TIME) or admits it again (ppn admit). If the clock here is wrong (date "
-                        "shows it), set it, and the lease continues");
+    node->pool.problem_advice = PPN_NEXT_OR(PPN_STEP(RENEW_LEASES), PPN_STEP(ADMIT, node->pool.name));
+    ppn_advise(node->pool.problem, sizeof(node->pool.problem), &node->pool.problem_advice,
+               "the lease of this machine ended; an admin renews it ({next}) or admits it again "
+               "({other}). If the clock here is wrong, set it, and the lease continues");
     node->pool.phase = NODE_JOINING;
     return node_join_client_start(node->flows.join_client, true, failure);
 }
@@ -254,11 +254,6 @@ enum ppn_error node_start(struct node *node, struct ppn_failure *failure)
     node->pool.news = (struct node_news){node, on_self_news, on_alarm_news};
     node->pool.boot = os_random_u64();
     node->pool.started = os_now(node->pool.loop);
-    if (os_in_lab())
-        node->pool.findings[NODE_FINDING_LAB] = (struct ppn_finding){
-            "lab", "hint", "outside a test, remove PPN_LAB from the environment of ppn-node",
-            "ppn-node runs with PPN_LAB=1: it may report made-up facts about KVM and its boot, "
-            "and does not watch the battery"};
     enum ppn_error error = open_state(node, failure);
     if (is_disk_error(error))
         return tell_dead_disk(node, failure);
@@ -341,6 +336,7 @@ static void wait_for_port(struct node *node, const struct ppn_failure *failure)
     if (strcmp(node->pool.problem, failure->text) != 0)
         ppn_log(PPN_LOG_ERROR, "port-taken", "again_s=%d text=\"%s\"", PORT_AGAIN_S, failure->text);
     (void)ppn_text_copy(node->pool.problem, sizeof(node->pool.problem), failure->text);
+    node->pool.problem_advice = failure->advice;
     os_timer_init(&node->port_timer, node->pool.loop, open_rest, node);
     os_timer_after(&node->port_timer, ppn_seconds(PORT_AGAIN_S));
 }
@@ -551,10 +547,9 @@ static void become_revoked(struct node *node)
         PPN_LOG_ERROR, "revoked",
         "text=\"an admin revoked this machine; its VMs keep running until they are stopped here\"");
     node->pool.phase = NODE_REVOKED;
-    (void)ppn_text_copy(
-        node->pool.problem, sizeof(node->pool.problem),
-        "this machine was revoked; to join again with a new identity and keep its VMs: "
-        "sudo ppn-node --rejoin");
+    node->pool.problem_advice = PPN_NEXT(REJOIN);
+    ppn_advise(node->pool.problem, sizeof(node->pool.problem), &node->pool.problem_advice,
+               "this machine was revoked; to join again with a new identity and keep its VMs: {next}");
     /* Stay in the mesh for a moment, because an admin may have submitted the revocation here. Then
      * only this machine can tell the others, and the admin still waits for the answer. */
     os_timer_stop(&node->port_timer);

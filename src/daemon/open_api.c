@@ -1,7 +1,4 @@
 // SPDX-License-Identifier: ISC
-#include <stdio.h>
-
-#include "backup/schedule.h"
 #include "daemon/api/action_table.h"
 #include "daemon/api/event_poller.h"
 #include "daemon/api/events.h"
@@ -10,27 +7,11 @@
 #include "daemon/api/serve.h"
 #include "daemon/node.h"
 #include "devices/api/page.h"
-#include "monitor/alerts.h"
-#include "monitor/observe.h"
 #include "node/api/remote.h"
-
-static bool describe_notice(const void *context, const struct ppn_vm_info *vm,
-                            struct alert_condition *condition)
-{
-    struct schedule_notice notice;
-    if (!node_schedule_notice(context, vm, &notice))
-        return false;
-    condition->level = (uint64_t)notice.asked_ms;
-    (void)snprintf(condition->text, sizeof(condition->text), "Some %.210s. To keep them, %.150s",
-                   notice.text, notice.fix);
-    return true;
-}
 
 enum ppn_error node_open_api(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
-    node_alerts_observe_retention(
-        flows->alerts, &(struct node_retention_source){describe_notice, flows->schedule});
     flows->events = node_events_open(flows);
     flows->remote = node_remote_open(flows);
     if (flows->events == NULL || flows->remote == NULL)

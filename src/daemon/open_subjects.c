@@ -9,6 +9,7 @@
 #include "daemon/api/action_table.h"
 #include "daemon/api/events.h"
 #include "daemon/api/history.h"
+#include "daemon/api/views.h"
 #include "daemon/node.h"
 #include "devices/api/device_blocks.h"
 #include "devices/passkey/passkey.h"
@@ -126,10 +127,7 @@ static enum ppn_error open_upgrade(struct node *node, struct ppn_failure *failur
 static enum ppn_error open_alerts(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
-    struct node_alerts_config config = {&node->pool,      flows->peers, flows->shared,
-                                        flows->directory, flows->keys,  flows->state_keys,
-                                        flows->upgrade};
-    flows->alerts = node_alerts_open(&config);
+    flows->alerts = node_alerts_open(flows, node_view_problems);
     return flows->alerts ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 

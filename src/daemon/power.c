@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/power.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -12,6 +11,7 @@
 #include "os/os_file.h"
 #include "os/os_lab.h"
 #include "os/os_supervisor.h"
+#include "problem/core/judge.h"
 #include "vm/host/vm_host.h"
 
 /* An empty file here also masks PPN's settings for logind, so one switch covers both. */
@@ -26,6 +26,7 @@ struct node_power {
     struct os_supervisor inhibitor;
     bool held;             /* logind has granted the inhibitor */
     char cause[CAUSE_MAX]; /* why it has not; "": no failure */
+    struct problem_power facts;
 };
 
 /* The inner shell starts only when the inhibitor is held, and says so on the control socket. */
@@ -70,31 +71,6 @@ static void inhibit(struct node_power *power, bool wanted)
     }
 }
 
-static struct ppn_finding describe(const struct node_power *power, bool opted_out, bool on_battery)
-{
-    if (opted_out)
-        return (struct ppn_finding){"may-sleep", "hint", "sudo rm " OPT_OUT_FILE,
-                                    "this machine may sleep, and PPN does not watch its battery"};
-    if (power->pool->battery_low)
-        return (struct ppn_finding){"battery-low", "problem", "plug it in", NODE_BATTERY_LOW_TEXT};
-    if (power->cause[0] != '\0') {
-        struct ppn_finding finding = {"may-sleep", "hint",
-                                      "see \"systemctl status systemd-logind\", or forbid sleep: "
-                                      "sudo systemctl mask sleep.target",
-                                      ""};
-        (void)snprintf(finding.text, sizeof(finding.text), "PPN cannot keep this machine awake: %s",
-                       power->cause);
-        return finding;
-    }
-    if (on_battery)
-        return (struct ppn_finding){"on-battery", "hint",
-                                    "plug it in. Before it goes into a bag: sudo ppn vms-off",
-                                    "this machine runs on its battery"};
-    if (power->held)
-        return (struct ppn_finding){"awake", "ok", "", "this machine does not go to sleep"};
-    return (struct ppn_finding){0};
-}
-
 static void check(void *context)
 {
     struct node_power *power = context;
@@ -119,8 +95,11 @@ static void check(void *context)
     if (decision.battery_low)
         vm_host_park(power->vms);
     inhibit(power, decision.stay_awake);
-    pool->findings[NODE_FINDING_POWER] =
-        describe(power, opted_out, state.supply.power == PPN_POWER_BATTERY);
+    power->facts = (struct problem_power){.opt_out_file = opted_out ? OPT_OUT_FILE : NULL,
+                                          .cause = power->cause,
+                                          .battery_low = decision.battery_low,
+                                          .on_battery = state.supply.power == PPN_POWER_BATTERY,
+                                          .awake = power->held};
     os_timer_after(&power->timer, ppn_seconds(CHECK_PERIOD_S));
 }
 
@@ -139,6 +118,7 @@ enum ppn_error node_power_open(struct node_pool *pool, struct vm_host *vms, stru
                                              .read = on_granted};
     power->pool = pool;
     power->vms = vms;
+    pool->power = &power->facts;
     os_supervisor_init(&power->inhibitor, pool->loop, &inhibitor);
     os_timer_init(&power->timer, pool->loop, check, power);
     /* The nodes of a lab run on a developer's machine, which they must not keep awake. */
@@ -152,6 +132,7 @@ void node_power_close(struct node_power *power)
 {
     if (power == NULL)
         return;
+    power->pool->power = NULL;
     os_timer_stop(&power->timer);
     os_supervisor_stop(&power->inhibitor);
     free(power);

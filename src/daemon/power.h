@@ -2,7 +2,7 @@
 #pragma once
 
 /* Carries out host/power_policy.h: holds logind's sleep inhibitor, and shuts the guests down when
- * the battery is low. It writes battery_low and its finding into the pool. */
+ * the battery is low. It writes battery_low and the facts for src/problem into the pool. */
 
 #include "base/error.h"
 

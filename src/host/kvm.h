@@ -25,7 +25,6 @@
 
 #include "base/error.h"
 #include "base/facts.h"
-#include "base/finding.h"
 #include "base/time.h"
 
 struct os_loop;
@@ -84,8 +83,13 @@ bool host_kvm_stuck(const struct host_kvm_probe *probe);
 bool host_kvm_retry(const struct host_kvm_report *report, uint32_t probes,
                     struct ppn_duration *wait);
 
-/* Explains the report to people. root: as in host/facts.h. */
-struct ppn_finding host_kvm_finding(const char *root, const struct host_kvm_report *report);
+/* What would give this machine a usable KVM device. Both are NULL if it has one. */
+struct host_kvm_remedy {
+    const char *module; /* to load */
+    const char *advice; /* if there is no such module */
+};
+/* root: as in host/facts.h. */
+struct host_kvm_remedy host_kvm_remedy(const char *root, const struct host_kvm_report *report);
 /* Whether this machine is a VM itself. */
 bool host_is_virtual(const char *root);
 

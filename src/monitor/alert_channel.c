@@ -8,7 +8,6 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "host/advice.h"
 #include "monitor/core/message.h"
 #include "node/pool/pool.h"
 #include "os/os_child.h"
@@ -235,10 +234,6 @@ void node_channel_step(struct node_channel *channel, struct alert_view view)
     if (channel->notifier.phase != ALERT_SENDING)
         return;
     alert_message_of(&channel->notifier, pool->network_name, pool->name, &message);
-    if (host_advice_on_os()) {
-        const struct alert_message said = message;
-        (void)host_advice_for(HOST_ADVICE_PLAIN, said.body, message.body, sizeof(message.body));
-    }
     ppn_log(PPN_LOG_INFO, "alert", "channel=%s text=\"%s\"", channel->name, message.subject);
     if (spawn(channel, &message, chosen_news(&channel->notifier), on_sent, &channel->child,
               &failure) != PPN_OK)

@@ -1,27 +1,29 @@
 // SPDX-License-Identifier: ISC
 #include "monitor/alerts.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "host/os_release.h"
 #include "monitor/health.h"
-#include "monitor/observe.h"
-#include "node/pool/pool.h"
+#include "node/pool/flows.h"
+#include "os/os_clock.h"
+#include "problem/core/conditions.h"
 #include "wire/peer.h"
 
 enum { SLOW_MS = 5000, QUICK_MS = 1000, IMPATIENT_S = 60 };
 
 struct node_alerts {
-    struct node_alerts_config config;
+    const struct node_flows *flows;
+    node_problems_fn *find;
     struct node_shared_watch watch;
     struct os_timer timer;
     struct node_senders senders;
     struct node_health health;
-    struct node_observer observer;
-    uint32_t channel_count; /* includes those withheld from this node */
-    uint64_t revisions;     /* the sum over all channels, to notice a change */
-    bool news;              /* the channels have changed since the last step */
+    struct alert_condition *conditions; /* of the last step; the notifiers borrow their texts */
+    uint32_t channel_count;             /* includes those withheld from this node */
+    uint64_t revisions;                 /* the sum over all channels, to notice a change */
+    bool news;                          /* the channels have changed since the last step */
     struct node_channel *channels[NODE_ALERT_CHANNELS_MAX];
 };
 
@@ -50,7 +52,7 @@ static void read_channels(void *context)
     memset((void *)alerts->channels, 0, sizeof(before));
     alerts->channel_count = 0;
     while (count < NODE_ALERT_CHANNELS_MAX &&
-           node_shared_next(alerts->config.shared, NODE_ALERTS_PREFIX, &cursor, &entry)) {
+           node_shared_next(alerts->flows->shared, NODE_ALERTS_PREFIX, &cursor, &entry)) {
         struct node_channel *channel = take_channel(before, &entry);
         alerts->channels[count] =
             channel != NULL ? channel : node_channel_open(&alerts->senders, &entry);
@@ -68,47 +70,47 @@ static void read_channels(void *context)
     alerts->revisions = revisions;
 }
 
-static void set_finding(const struct node_alerts *alerts)
+struct alert_condition *node_alerts_conditions(const struct node_alerts *alerts,
+                                               struct problem_list *problems, uint32_t *count)
 {
-    struct node_pool *pool = alerts->config.pool;
-    struct ppn_finding *finding = &pool->findings[NODE_FINDING_ALERTS];
-    *finding = (struct ppn_finding){0};
-    if (alerts->channel_count == 0 && node_shared_trusted(pool, &pool->identity.id))
-        *finding =
-            (struct ppn_finding){"no-alerts", "hint", "ppn alerts --help shows how to add one",
-                                 "the pool has no channel to tell you when something fails"};
-    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->channels[i] != NULL; i++) {
-        const struct node_channel *channel = alerts->channels[i];
-        const struct alert_attempt *attempt = &channel->notifier.ledger.attempt;
-        *finding = (struct ppn_finding){"alerts", "ok", "", "no channel for alerts has failed"};
-        if (attempt->error[0] == '\0')
-            continue;
-        *finding = (struct ppn_finding){"alerts-failing", "problem",
-                                        "mend the cause, then run: ppn alerts test", ""};
-        (void)snprintf(finding->text, sizeof(finding->text),
-                       "%s could not send alerts through %s: %s", attempt->by, channel->name,
-                       attempt->error);
-        return;
-    }
+    const struct node_pool *pool = alerts->flows->pool;
+    enum ppn_reader reader = host_runs_os() ? PPN_READER_NO_SHELL : PPN_READER_SHELL;
+    alerts->find(alerts->flows, false, problems);
+    uint32_t room =
+        problems->count < PROBLEM_CONDITIONS_MAX ? problems->count : PROBLEM_CONDITIONS_MAX;
+    struct alert_condition *conditions = calloc(room + 1, sizeof(*conditions));
+    *count = problem_conditions(problems, node_member_operates(pool, &pool->identity.id), reader,
+                                conditions, conditions != NULL ? room : 0);
+    return conditions;
 }
 
 /* Returns true if the next step is needed soon. */
 static bool step_channels(struct node_alerts *alerts)
 {
-    struct alert_view view = node_observe(&alerts->observer);
+    struct problem_list problems = {0};
+    struct alert_view view = {.now = os_now(alerts->flows->pool->loop),
+                              .wall = os_clock_wall(),
+                              .context = &problems,
+                              .is_well = problem_is_over};
+    struct alert_condition *conditions =
+        node_alerts_conditions(alerts, &problems, &view.condition_count);
+    view.conditions = conditions;
     bool soon = false;
     for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->channels[i] != NULL; i++) {
         const struct alert_notifier *notifier = &alerts->channels[i]->notifier;
         node_channel_step(alerts->channels[i], view);
         soon = soon || notifier->phase != ALERT_IDLE || notifier->silent_s < IMPATIENT_S;
     }
+    free(alerts->conditions);
+    alerts->conditions = conditions;
+    problem_list_free(&problems);
     return soon;
 }
 
 static void step(void *context)
 {
     struct node_alerts *alerts = context;
-    const struct node_pool *pool = alerts->config.pool;
+    const struct node_pool *pool = alerts->flows->pool;
     bool soon = false;
     node_health_measure(&alerts->health);
     if (alerts->channel_count > 0 && pool->phase == NODE_MEMBER && pool->gossip != NULL) {
@@ -117,7 +119,6 @@ static void step(void *context)
         alerts->news = false;
         soon = alerts->channels[0] != NULL && step_channels(alerts);
     }
-    set_finding(alerts);
     os_timer_after(&alerts->timer, ppn_ms(soon ? QUICK_MS : SLOW_MS));
 }
 
@@ -130,9 +131,24 @@ struct node_channel *node_alerts_channel(struct node_alerts *alerts, const char 
     return NULL;
 }
 
-const struct alert_health *node_alerts_health(const struct node_alerts *alerts)
+const struct node_channel *node_alerts_failed(const struct node_alerts *alerts, uint32_t *count)
 {
-    return &alerts->health.own;
+    *count = alerts->channel_count;
+    for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->channels[i] != NULL; i++) {
+        if (alerts->channels[i]->notifier.ledger.attempt.error[0] != '\0')
+            return alerts->channels[i];
+    }
+    return NULL;
+}
+
+const struct node_health *node_alerts_health(const struct node_alerts *alerts)
+{
+    return &alerts->health;
+}
+
+void node_alerts_problems(const struct node_alerts *alerts, struct problem_list *list)
+{
+    alerts->find(alerts->flows, true, list);
 }
 
 enum ppn_error node_alerts_frame(struct node_alerts *alerts, const struct ppn_node_id *from,
@@ -152,24 +168,19 @@ enum ppn_error node_alerts_frame(struct node_alerts *alerts, const struct ppn_no
     return PPN_OK;
 }
 
-struct node_alerts *node_alerts_open(const struct node_alerts_config *config)
+struct node_alerts *node_alerts_open(const struct node_flows *flows, node_problems_fn *find)
 {
     struct node_alerts *alerts = calloc(1, sizeof(*alerts));
     if (alerts == NULL)
         return NULL;
-    *alerts = (struct node_alerts){.config = *config,
+    *alerts = (struct node_alerts){.flows = flows,
+                                   .find = find,
                                    .watch = {read_channels, alerts, NULL},
-                                   .senders = {.pool = config->pool, .peers = config->peers},
-                                   .health = {.pool = config->pool},
-                                   .observer = {.pool = config->pool,
-                                                .directory = config->directory,
-                                                .health = &alerts->health,
-                                                .keys = config->keys,
-                                                .state_keys = config->state_keys,
-                                                .upgrade = config->upgrade}};
-    os_timer_init(&alerts->timer, config->pool->loop, step, alerts);
+                                   .senders = {.pool = flows->pool, .peers = flows->peers},
+                                   .health = {.pool = flows->pool}};
+    os_timer_init(&alerts->timer, flows->pool->loop, step, alerts);
     os_timer_after(&alerts->timer, ppn_ms(QUICK_MS));
-    node_shared_watch(config->shared, &alerts->watch);
+    node_shared_watch(flows->shared, &alerts->watch);
     read_channels(alerts);
     return alerts;
 }
@@ -178,17 +189,11 @@ void node_alerts_close(struct node_alerts *alerts)
 {
     if (alerts == NULL)
         return;
-    node_shared_unwatch(alerts->config.shared, &alerts->watch);
+    node_shared_unwatch(alerts->flows->shared, &alerts->watch);
     os_timer_stop(&alerts->timer);
     for (uint32_t i = 0; i < NODE_ALERT_CHANNELS_MAX && alerts->channels[i] != NULL; i++)
         node_channel_close(alerts->channels[i], false);
-    node_observer_free(&alerts->observer);
+    free(alerts->conditions);
     node_health_free(&alerts->health);
     free(alerts);
-}
-
-void node_alerts_observe_retention(struct node_alerts *alerts,
-                                   const struct node_retention_source *source)
-{
-    alerts->observer.retention = *source;
 }

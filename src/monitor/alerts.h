@@ -7,38 +7,38 @@
 #include "monitor/alert_channel.h"
 
 struct node_alerts;
-struct node_directory;
-struct node_keys;
-struct node_retention_source;
-struct node_state_keys;
+struct node_flows;
+struct node_health;
+struct problem_list;
 struct wire_peer_frame;
 
 enum { NODE_ALERT_CHANNELS_MAX = 8 };
 
-struct node_alerts_config {
-    struct node_pool *pool;
-    struct node_peers *peers;
-    struct node_shared *shared;
-    const struct node_directory *directory;
-    const struct node_keys *keys;
-    const struct node_state_keys *state_keys;
-    const struct node_upgrade *upgrade;
-};
+/* Fills an empty list, and sorts it; `whole` as in problem/find.h. The judges know all subjects, and
+ * so stand above this one. */
+typedef void node_problems_fn(const struct node_flows *flows, bool whole,
+                              struct problem_list *list);
 
 /* NULL: out of memory. */
-struct node_alerts *node_alerts_open(const struct node_alerts_config *config);
+struct node_alerts *node_alerts_open(const struct node_flows *flows, node_problems_fn *find);
 /* NULL is allowed. */
 void node_alerts_close(struct node_alerts *alerts);
-/* Adds delayed deletions of backups to what is reported. The source must outlive the alerts. */
-void node_alerts_observe_retention(struct node_alerts *alerts,
-                                   const struct node_retention_source *source);
+
+/* Fills an empty list with all problems. */
+void node_alerts_problems(const struct node_alerts *alerts, struct problem_list *list);
+/* What would be sent now, if it lasted. It also fills the empty list. The caller frees both.
+ * NULL: out of memory. */
+struct alert_condition *node_alerts_conditions(const struct node_alerts *alerts,
+                                               struct problem_list *problems, uint32_t *count);
 
 /* NULL: this node cannot send through a channel of that name. Valid until the caller returns to
  * the loop. */
 struct node_channel *node_alerts_channel(struct node_alerts *alerts, const char *name);
 
-/* The state of this machine's disks. */
-const struct alert_health *node_alerts_health(const struct node_alerts *alerts);
+/* The first channel whose last attempt failed, or NULL. *count: all channels of the pool. */
+const struct node_channel *node_alerts_failed(const struct node_alerts *alerts, uint32_t *count);
+
+const struct node_health *node_alerts_health(const struct node_alerts *alerts);
 
 enum ppn_error node_alerts_frame(struct node_alerts *alerts, const struct ppn_node_id *from,
                                  const struct wire_peer_frame *frame) PPN_CHECK;

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "monitor/send/smart.h"
 #include "monitor/send/updates.h"
 #include "node/pool/pool.h"
 #include "os/os_file.h"
@@ -34,21 +33,6 @@ struct metrics_updates node_health_updates(const struct node_pool *pool)
     struct metrics_updates updates = alert_updates_of(report);
     json_decref(report);
     return updates;
-}
-
-static void set_finding(struct ppn_finding *finding, const struct alert_disks *disks)
-{
-    *finding = (struct ppn_finding){0};
-    if (disks->verdict == ALERT_BAD) {
-        *finding = (struct ppn_finding){
-            "disk-failing", "problem", "move the VMs away (ppn drain), then replace that disk", ""};
-        (void)snprintf(finding->text, sizeof(finding->text), "a disk is failing: %s", disks->note);
-    } else if (disks->count > 0 && !disks->smartctl) {
-        *finding = (struct ppn_finding){"no-smartctl", "hint", "sudo apt install smartmontools",
-                                        "a disk that begins to fail here would not be noticed"};
-    } else if (disks->good > 0) {
-        *finding = (struct ppn_finding){"disks", "ok", "", "no disk reports a fault"};
-    }
 }
 
 /* The VMs may be on a disk of their own. */
@@ -84,7 +68,7 @@ void node_health_measure(struct node_health *health)
                             "its disk cannot be written");
     }
     measure_room(pool, health->own.full == ALERT_BAD, &own);
-    set_finding(&pool->findings[NODE_FINDING_DISKS], &disks);
+    health->disks = disks;
     health->changed =
         health->changed || own.full != health->own.full || own.failing != health->own.failing;
     health->own = own;

@@ -6,6 +6,7 @@
 
 #include "monitor/core/condition.h"
 #include "monitor/core/metrics.h"
+#include "monitor/send/smart.h"
 #include "monitor/senders.h"
 
 struct node_health_row {
@@ -17,6 +18,7 @@ struct node_health_row {
 struct node_health {
     struct node_pool *pool;
     struct alert_health own;
+    struct alert_disks disks; /* what smartctl says of them here */
     bool changed;
     struct ppn_instant repeat_at;
     struct node_health_row *rows; /* at most one for each member */
@@ -25,7 +27,7 @@ struct node_health {
 
 void node_health_free(struct node_health *health);
 
-/* Checks this machine's disks, and updates the finding for ppn doctor. */
+/* Checks this machine's disks. */
 void node_health_measure(struct node_health *health);
 /* Sends this machine's health to new senders, or to all after a change, with `all`, and periodically. */
 void node_health_spread(struct node_health *health, const struct node_senders *senders, bool all);

@@ -62,7 +62,7 @@ static int64_t ms_since(const struct node_reports *reports, struct ppn_instant t
 
 static void add_health(const struct node_reports *reports, struct metrics_machine *machine)
 {
-    const struct alert_health *health = node_alerts_health(reports->config.alerts);
+    const struct alert_health *health = &node_alerts_health(reports->config.alerts)->own;
     if (health->failing != ALERT_UNKNOWN)
         machine->disk_health =
             health->failing == ALERT_GOOD ? METRICS_HEALTH_GOOD : METRICS_HEALTH_FAILING;

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: ISC
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "monitor/alerts.h"
 #include "monitor/core/message.h"
 #include "node/api/action.h"
 #include "node/api/set_shared.h"
+#include "problem/core/list.h"
 
 enum { SETTING_TEXT = sizeof(NODE_ALERTS_PREFIX) + PPN_NAME_MAX };
 
@@ -47,6 +49,21 @@ static json_t *channel_json(const struct node_flows *flows, const struct node_sh
                      open_conditions(&channel->notifier.ledger));
 }
 
+static json_t *conditions_json(const struct node_alerts *alerts)
+{
+    struct problem_list problems = {0};
+    json_t *list = json_array();
+    uint32_t count = 0;
+    struct alert_condition *conditions = node_alerts_conditions(alerts, &problems, &count);
+    for (uint32_t i = 0; i < count; i++)
+        (void)json_array_append_new(list, json_pack("{ss ss}", "kind",
+                                                    alert_kind_name(&conditions[i].key), "name",
+                                                    conditions[i].name));
+    free(conditions);
+    problem_list_free(&problems);
+    return list;
+}
+
 static void list(const struct node_call *call)
 {
     json_t *channels = json_array(), *rented = json_array();
@@ -62,8 +79,9 @@ static void list(const struct node_call *call)
         else
             (void)json_array_append_new(rented, json_string(member.name));
     }
-    api_reply_json(call->request, json_pack("{s:o,s:i,s:o}", "alerts", channels, "trusted_count",
-                                            (int)own, "untrusted", rented));
+    api_reply_json(call->request, json_pack("{s:o,s:i,s:o,s:o}", "alerts", channels,
+                                            "trusted_count", (int)own, "untrusted", rented,
+                                            "conditions", conditions_json(call->flows->alerts)));
 }
 
 const struct node_action node_action_alerts = {.no_vm = true, .run = list};

@@ -4,11 +4,14 @@
  * names: add, and never rename. */
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "api/api_text.h"
 #include "failover/route_what_if.h"
+#include "monitor/alerts.h"
 #include "monitor/metrics_view.h"
 #include "node/api/action.h"
+#include "problem/core/list.h"
 
 /* The values that are exported in addition to those of enum metric. */
 enum fact {
@@ -185,9 +188,43 @@ static void add_safety(struct api_request *request, const struct node_flows *flo
     json_decref(answer);
 }
 
+static bool has_same_labels(const struct problem *a, const struct problem *b)
+{
+    const struct problem_type *first = problem_type(a->row), *second = problem_type(b->row);
+    return strcmp(a->subject.name, b->subject.name) == 0 && a->implied == b->implied &&
+           first->severity == second->severity && first->subject == second->subject &&
+           strcmp(first->code, second->code) == 0;
+}
+
+/* Exports the field `problems` of the status, without its limits. */
+static void add_problems(struct api_request *request, const struct node_flows *flows)
+{
+    static const struct family family = {UP, 0, "problem", "1 for each problem of the pool."};
+    struct problem_list list = {0};
+    node_alerts_problems(flows->alerts, &list);
+    add_head(request, "pool", &family);
+    for (const struct problem *one = list.items; one != NULL && one < list.items + list.count;
+         one++) {
+        const struct problem_type *type = problem_type(one->row);
+        bool skip = one->implied || type->severity == PROBLEM_SEVERITY_PASSED;
+        for (const struct problem *earlier = one; !skip && earlier > list.items; earlier--)
+            skip = has_same_labels(earlier - 1, one); /* Prometheus refuses a repeated series */
+        if (skip)
+            continue;
+        api_text_add(
+            request,
+            "ppn_pool_problem{code=\"%s\",severity=\"%s\",subject_type=\"%s\",subject=", type->code,
+            problem_severity_name(type->severity), problem_subject_type_name(type->subject));
+        api_text_add_quoted(request, one->subject.name);
+        api_text_add(request, "} 1\n");
+    }
+    problem_list_free(&list);
+}
+
 static void answer(const struct node_metrics_view *view, struct api_request *request)
 {
     add_safety(request, view->flows);
+    add_problems(request, view->flows);
     for (size_t m = 0; m < sizeof(of_machines) / sizeof(of_machines[0]); m++) {
         add_head(request, "node", &of_machines[m]);
         for (uint32_t i = 0; i < view->machine_count; i++)

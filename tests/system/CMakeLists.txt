@@ -105,7 +105,7 @@ string(REGEX REPLACE "ADMISSION_VERSION = [0-9]+" "ADMISSION_VERSION = 99" text 
 file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/newer/admission/entry.h CONTENT "${text}")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/admission/entry.h)
 file(GLOB newer_admission CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/admission/*.c)
-add_executable(ppn-node-newer ${newer_sources} ${newer_admission} ${PROJECT_SOURCE_DIR}/src/daemon/api/alarms.c
+add_executable(ppn-node-newer ${newer_sources} ${newer_admission} ${PROJECT_SOURCE_DIR}/src/problem/find_log.c
     ${PROJECT_SOURCE_DIR}/src/daemon/host_facts.c)
 target_include_directories(ppn-node-newer BEFORE PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/newer)
 target_link_libraries(ppn-node-newer PRIVATE ppn_node)

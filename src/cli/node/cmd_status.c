@@ -4,23 +4,72 @@
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/node/cmd_what_if.h"
-#include "host/advice.h"
+#include "cli/node/problem_words.h"
 
-static void print_status(const struct cli *cli, const json_t *status)
+/* Such as "ppn joins", or on PPN OS what stands for that. It lasts to the end of the caller's block. */
+#define STEP_WORDS(cli, ...) step_words(cli, PPN_NEXT(__VA_ARGS__), (char[CLI_ADVISED_MAX]){0})
+
+static const char *step_words(struct cli *cli, struct ppn_advice advice, char *out)
+{
+    char command[PPN_STEP_TEXT];
+    (void)ppn_step_text(&advice.next, PPN_READER_SHELL, command);
+    return cli_advised(cli, command, &advice, out);
+}
+
+static void print_problem(struct cli *cli, const char *label, enum cli_colour colour, const json_t *problem)
+{
+    char text[CLI_ADVISED_MAX], fix[CLI_ADVISED_MAX];
+    cli_problem_words(cli, problem, text, fix);
+    cli_fact(cli, label, colour, "%s", text);
+    if (fix[0] != '\0')
+        cli_fact(cli, "", CLI_PLAIN, "%s", fix);
+}
+
+/* What can wait is only counted, because the screen of PPN OS has few lines. */
+static void print_problems(struct cli *cli, const json_t *problems)
+{
+    unsigned hints = 0;
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        const json_t *problem = json_array_get(problems, i);
+        const char *code = cli_text(problem, "code"), *severity = cli_text(problem, "severity");
+        /* These have lines of their own. */
+        if (strcmp(code, "node-problem") == 0 || strcmp(code, "not-a-member") == 0 ||
+            strcmp(code, "what-if") == 0)
+            continue;
+        if (strcmp(severity, "error") == 0)
+            print_problem(cli, "ALARM", CLI_RED, problem);
+        else if (strcmp(severity, "warning") == 0)
+            print_problem(cli, "warning", CLI_YELLOW, problem);
+        else
+            hints++;
+    }
+    if (hints > 0)
+        cli_fact(cli, "hints", CLI_PLAIN, "%u; see %s", hints, STEP_WORDS(cli, DOCTOR));
+}
+
+static void print_older_problems(struct cli *cli, const json_t *status)
+{
+    const json_t *alarms = json_object_get(status, "alarms");
+    if (cli_number(status, "joins_waiting", 0) > 0)
+        cli_fact(cli, "joins", CLI_YELLOW, "%lld waiting; see %s",
+                 (long long)cli_number(status, "joins_waiting", 0), STEP_WORDS(cli, LIST_JOINS));
+    for (size_t i = 0; i < json_array_size(alarms); i++)
+        print_problem(cli, "ALARM", CLI_RED, json_array_get(alarms, i));
+}
+
+static void print_status(struct cli *cli, const json_t *status)
 {
     char up[CLI_TEXT_MAX];
-    size_t index;
-    json_t *alarm;
     const char *network = cli_text(status, "network"), *phase = cli_text(status, "phase");
     cli_age_text(cli_number(status, "uptime_ms", 0), up);
     cli_fact(cli, "network", CLI_BOLD, "%s", network[0] != '\0' ? network : "none yet");
     cli_fact(cli, "node", CLI_PLAIN, "%s (%s)%s", cli_text(status, "name"),
              cli_text(status, "fingerprint"),
              cli_flag(status, "admin") ? ", holds the admin key" : "");
-    cli_fact(cli, "phase", strcmp(phase, "member") == 0 ? CLI_GREEN : CLI_YELLOW, "%s", phase);
+    cli_fact(cli, "phase", strcmp(phase, "member") == 0 ? CLI_GREEN : CLI_YELLOW, "%s", CLI_ADVISED(cli, status, "phase"));
     if (cli_text(status, "words")[0] != '\0')
-        cli_fact(cli, "words", CLI_BOLD, "%s  (%s must show the same)", cli_text(status, "words"),
-                 HOST_ADVICE(HOST_ADVICE_PLAIN, "\"ppn joins\" on a member"));
+        cli_fact(cli, "words", CLI_BOLD, "%s  (on a member, %s must show the same)", cli_text(status, "words"),
+                 STEP_WORDS(cli, LIST_JOINS));
     cli_fact(cli, "mesh", strcmp(cli_text(status, "mesh"), "plain") == 0 ? CLI_RED : CLI_PLAIN,
              "%s%s%s %s", cli_text(status, "mesh"),
              strcmp(cli_text(status, "mesh"), "plain") == 0 ? " (NOT ENCRYPTED)" : "",
@@ -58,22 +107,17 @@ static void print_status(const struct cli *cli, const json_t *status)
     if (cli_flag(status, "no_recovery"))
         cli_fact(cli, "recovery", CLI_YELLOW,
                  "none: if you lose the only admin key, you cannot add or remove machines; see %s",
-                 HOST_ADVICE(HOST_ADVICE_PLAIN, "\"ppn doctor\""));
+                 STEP_WORDS(cli, DOCTOR));
     cli_fact(cli, "version", CLI_PLAIN, "%s, up %s", cli_text(status, "version"), up);
     if (cli_flag(status, "cordoned"))
-        cli_fact(cli, "cordoned", CLI_YELLOW, "takes no new VMs; \"%s %s\" ends it",
-                 HOST_ADVICE(HOST_ADVICE_PLAIN, "ppn uncordon"), cli_text(status, "name"));
-    if (cli_number(status, "joins_waiting", 0) > 0)
-        cli_fact(cli, "joins", CLI_YELLOW, "%lld waiting; see %s",
-                 (long long)cli_number(status, "joins_waiting", 0),
-                 HOST_ADVICE(HOST_ADVICE_PLAIN, "\"ppn joins\""));
-    json_array_foreach(json_object_get(status, "alarms"), index, alarm)
-    {
-        cli_fact(cli, "ALARM", CLI_RED, "%s", cli_text(alarm, "text"));
-        cli_fact(cli, "", CLI_PLAIN, "%s", HOST_ADVICE(HOST_ADVICE_PLAIN, cli_text(alarm, "fix")));
-    }
+        cli_fact(cli, "cordoned", CLI_YELLOW, "takes no new VMs until: %s",
+                 STEP_WORDS(cli, UNCORDON, cli_text(status, "name")));
+    if (json_object_get(status, "problems") != NULL)
+        print_problems(cli, json_object_get(status, "problems"));
+    else
+        print_older_problems(cli, status);
     if (cli_text(status, "problem")[0] != '\0')
-        cli_fact(cli, "problem", CLI_RED, "%s", cli_text(status, "problem"));
+        cli_fact(cli, "problem", CLI_RED, "%s", CLI_ADVISED(cli, status, "problem"));
 }
 
 static int cmd_status(struct cli *cli)

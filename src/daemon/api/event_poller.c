@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "api/api_json.h"
 #include "daemon/api/action_paths.h"
 #include "daemon/api/events.h"
 #include "daemon/api/member_events.h"
@@ -26,7 +25,8 @@ struct node_event_poller {
     struct os_timer tick, look;
     struct ppn_instant looked;
     uint32_t ticks;
-    json_t *status, *what_if; /* as last sent; the status without its counters */
+    json_t *status, *problems, *alarms,
+        *what_if; /* as last sent; the status without its counters */
     uint64_t paths, revisions;
     struct node_member_events *members;
     bool newcomer; /* a new watcher needs the members' unfinished tasks */
@@ -35,9 +35,7 @@ struct node_event_poller {
 static json_t *status_json(const struct node_flows *flows)
 {
     static struct node_view_buffer buffer;
-    struct api_status status;
-    node_view_status(flows, &buffer, &status);
-    return api_json_status(&status);
+    return node_view_status(flows, &buffer);
 }
 
 /* Replaces *told by `now`, which it takes over, and returns whether they differed. */
@@ -49,21 +47,46 @@ static bool has_changed(json_t **told, json_t *now)
     return changed;
 }
 
+static void tell_new_alarms(struct node_event_poller *poller, json_t *alarms)
+{
+    for (size_t i = 0; i < json_array_size(alarms); i++) {
+        bool told = false;
+        for (size_t k = 0; !told && k < json_array_size(poller->alarms); k++)
+            told = json_equal(json_array_get(alarms, i), json_array_get(poller->alarms, k));
+        if (!told)
+            node_events_alarm(poller->flows->events, NULL, json_array_get(alarms, i));
+    }
+    (void)has_changed(&poller->alarms, json_incref(alarms));
+}
+
+static uint32_t count_people(const struct node_events *events)
+{
+    return node_events_watchers(events, NODE_WATCH_PLAIN) +
+           node_events_watchers(events, NODE_WATCH_ALL);
+}
+
 static void look(void *context)
 {
     struct node_event_poller *poller = context;
     const struct node_flows *flows = poller->flows;
-    if (!node_events_watched(flows->events, NODE_WATCH_ALL))
+    if (count_people(flows->events) == 0)
         return;
-    json_t *status = status_json(flows), *steady = json_copy(status);
+    json_auto_t *status = status_json(flows);
     poller->looked = os_now(flows->pool->loop);
+    tell_new_alarms(poller, json_object_get(status, "alarms"));
+    if (node_events_watchers(flows->events, NODE_WATCH_ALL) == 0)
+        return;
+    json_t *steady = json_copy(status), *problems = json_object_get(status, "problems");
     (void)json_object_del(steady, "uptime_ms");
     (void)json_object_del(steady, "gossip");
     (void)json_object_del(steady, "relay");
     if (has_changed(&poller->status, steady))
         node_events_send(flows->events,
                          node_events_make(flows, "status", "status", json_incref(status)), NULL);
-    json_decref(status);
+    if (has_changed(&poller->problems, json_incref(problems)))
+        node_events_send(flows->events,
+                         node_events_make(flows, "problems", "problems", json_incref(problems)),
+                         NULL);
     if (has_changed(&poller->what_if, node_what_if_pool(flows)))
         node_events_send(
             flows->events,
@@ -100,7 +123,7 @@ static void tell_progress(struct node_event_poller *poller)
 
 static void tend_members(struct node_event_poller *poller)
 {
-    bool wanted = node_events_watched(poller->flows->events, NODE_WATCH_ALL);
+    bool wanted = node_events_watchers(poller->flows->events, NODE_WATCH_ALL) > 0;
     if (!wanted || poller->newcomer) {
         node_member_events_close(poller->members);
         poller->members = NULL;
@@ -118,8 +141,8 @@ static void tick(void *context)
     const struct node_flows *flows = poller->flows;
     uint64_t paths = node_paths_digest(flows);
     tend_members(poller);
-    if (!node_events_watched(flows->events, NODE_WATCH_ALL) &&
-        !node_events_watched(flows->events, NODE_WATCH_OWN))
+    if (node_events_watchers(flows->events, NODE_WATCH_ALL) == 0 &&
+        node_events_watchers(flows->events, NODE_WATCH_OWN) == 0)
         return;
     os_timer_after(&poller->tick, ppn_ms(TICK_MS));
     tell_progress(poller);
@@ -157,6 +180,15 @@ static void on_greet(void *context, struct node_watcher *watcher, enum node_watc
 {
     struct node_event_poller *poller = context;
     const struct node_flows *flows = poller->flows;
+    json_auto_t *status = what != NODE_WATCH_OWN ? status_json(flows) : NULL;
+    json_t *alarms = json_object_get(status, "alarms"),
+           *problems = json_object_get(status, "problems");
+    for (size_t i = 0; i < json_array_size(alarms); i++)
+        node_events_alarm(flows->events, watcher, json_array_get(alarms, i));
+    if (status != NULL && count_people(flows->events) == 1)
+        (void)has_changed(&poller->alarms, json_incref(alarms));
+    if (what == NODE_WATCH_PLAIN)
+        return;
     if (!os_timer_armed(&poller->tick))
         poller->paths = node_paths_digest(flows);
     if (what == NODE_WATCH_ALL) {
@@ -164,9 +196,13 @@ static void on_greet(void *context, struct node_watcher *watcher, enum node_watc
         /* If this watcher gets a newer state than the others, the next poll sends it to all. */
         if (!json_equal(poller->what_if, what_if))
             (void)has_changed(&poller->what_if, NULL);
+        if (!json_equal(poller->problems, problems))
+            (void)has_changed(&poller->problems, NULL);
         (void)has_changed(&poller->status, NULL);
-        node_events_greet(watcher, node_events_make(flows, "status", "status", status_json(flows)),
+        node_events_greet(watcher, node_events_make(flows, "status", "status", json_incref(status)),
                           NULL);
+        node_events_greet(
+            watcher, node_events_make(flows, "problems", "problems", json_incref(problems)), NULL);
         node_events_greet(watcher, node_events_make(flows, "what-if", "what_if", what_if), NULL);
         poller->newcomer = true;
     }
@@ -196,6 +232,8 @@ void node_event_poller_close(struct node_event_poller *poller)
     os_timer_stop(&poller->look);
     node_member_events_close(poller->members);
     json_decref(poller->status);
+    json_decref(poller->problems);
+    json_decref(poller->alarms);
     json_decref(poller->what_if);
     free(poller);
 }

@@ -2,8 +2,8 @@
 #pragma once
 
 /* Produces the events that no service announces: a heartbeat, the progress of tasks, and changes of
- * the status, of the what-if summary and of paths. It finds them by polling, and only while a
- * client is watching. */
+ * the status, the problems, the alarms, the what-if summary and the paths. It finds them by polling,
+ * and only while a client is watching. */
 
 struct node_flows;
 struct node_event_poller;

@@ -36,7 +36,6 @@ struct node_events {
     uint32_t count; /* of the watchers that are not OWN */
     struct node_watcher *watchers;
     struct node_view_buffer buffer;
-    struct node_alarms alarms; /* already sent to watchers; empty without watchers */
 };
 
 static void drop(struct node_watcher *watcher)
@@ -97,7 +96,7 @@ static void spread(struct node_events *events, json_t *event, enum audience audi
 
 static void note_change(const struct node_events *events)
 {
-    if (events->hooks.changed != NULL && node_events_watched(events, NODE_WATCH_ALL))
+    if (events->hooks.changed != NULL && node_events_watchers(events, NODE_WATCH_ALL) > 0)
         events->hooks.changed(events->hooks.context);
 }
 
@@ -152,7 +151,7 @@ void node_events_member(struct node_events *events, const struct ppn_node_id *id
 {
     struct api_node_view view;
     char text[PPN_HEX_MAX];
-    if (events == NULL || !node_events_watched(events, NODE_WATCH_ALL))
+    if (events == NULL || node_events_watchers(events, NODE_WATCH_ALL) == 0)
         return;
     note_change(events);
     if (node_view_node(events->flows, id, &events->buffer, &view)) {
@@ -247,17 +246,8 @@ void node_events_join(struct node_events *events, const struct node_join *join, 
 
 void node_events_alarms(struct node_events *events)
 {
-    static struct node_alarms now;
-    if (events == NULL || events->count == 0)
-        return;
-    node_alarms_read(events->flows, &now);
-    for (uint32_t i = 0; i < now.count; i++) {
-        struct api_event event = {.type = API_EVENT_ALARM, .alarm = &now.list[i]};
-        if (!node_alarms_has(&events->alarms, &now.list[i]))
-            tell_all(events, &event);
-    }
-    node_alarms_read(events->flows, &events->alarms);
-    note_change(events);
+    if (events != NULL && events->count > 0 && events->hooks.changed != NULL)
+        events->hooks.changed(events->hooks.context);
 }
 
 void node_events_log_entry(struct node_events *events, uint32_t index)
@@ -278,6 +268,15 @@ static void tell_one(struct node_watcher *watcher, struct api_event *event)
     json_t *json = stamped(event);
     put(watcher, json);
     json_decref(json);
+}
+
+void node_events_alarm(struct node_events *events, struct node_watcher *watcher, json_t *alarm)
+{
+    struct api_event event = {.type = API_EVENT_ALARM, .alarm = alarm};
+    if (watcher != NULL)
+        tell_one(watcher, &event);
+    else
+        spread(events, stamped(&event), EVERY_WATCHER, NULL);
 }
 
 static bool tell_vm(void *context, const struct node_vm *vm)
@@ -316,13 +315,7 @@ static void tell_nodes(struct node_watcher *watcher)
 static void tell_rest(struct node_watcher *watcher)
 {
     struct node_events *events = watcher->events;
-    struct node_alarms *alarms = &events->buffer.alarms;
-    alarms->count = 0;
-    if (watcher->what != NODE_WATCH_OWN)
-        node_alarms_read(events->flows, alarms);
-    for (uint32_t i = 0; i < alarms->count; i++)
-        tell_one(watcher, &(struct api_event){.type = API_EVENT_ALARM, .alarm = &alarms->list[i]});
-    if (watcher->what != NODE_WATCH_PLAIN && events->hooks.greet != NULL)
+    if (events->hooks.greet != NULL)
         events->hooks.greet(events->hooks.context, watcher, watcher->what);
     tell_one(watcher, &(struct api_event){.type = API_EVENT_SYNCED});
     watcher->synced = true;
@@ -373,8 +366,7 @@ void node_events_subscribe(struct node_events *events, struct api_request *reque
     api_request_watch(
         request, &(struct api_watch){.context = watcher, .writable = tell_more, .gone = on_gone});
     if (what != NODE_WATCH_OWN) {
-        if (events->count++ == 0)
-            node_alarms_read(events->flows, &events->alarms);
+        events->count++;
         tell_nodes(watcher);
     }
     if (watcher->request != NULL)
@@ -388,12 +380,12 @@ void node_events_hook(struct node_events *events, const struct node_events_hooks
     events->hooks = *hooks;
 }
 
-bool node_events_watched(const struct node_events *events, enum node_watch what)
+uint32_t node_events_watchers(const struct node_events *events, enum node_watch what)
 {
-    const struct node_watcher *watcher = events->watchers;
-    while (watcher != NULL && watcher->what != what)
-        watcher = watcher->next;
-    return watcher != NULL;
+    uint32_t count = 0;
+    for (const struct node_watcher *one = events->watchers; one != NULL; one = one->next)
+        count += one->what == what;
+    return count;
 }
 
 struct node_events *node_events_open(const struct node_flows *flows)

@@ -24,12 +24,12 @@ enum node_watch {
     NODE_WATCH_OWN    /* for a member: this node's tasks, history and paths */
 };
 
-/* For the watchers that are not PLAIN. Each may be NULL. */
+/* Each may be NULL. */
 struct node_events_hooks {
     void *context;
     /* A new one is about to get "synced". */
     void (*greet)(void *context, struct node_watcher *watcher, enum node_watch what);
-    /* Some event was sent. */
+    /* Some event was sent to watchers of ALL, or an alarm may have begun. */
     void (*changed)(void *context);
 };
 
@@ -41,7 +41,7 @@ void node_events_close(struct node_events *events);
 void node_events_subscribe(struct node_events *events, struct api_request *request,
                            enum node_watch what);
 void node_events_hook(struct node_events *events, const struct node_events_hooks *hooks);
-bool node_events_watched(const struct node_events *events, enum node_watch what);
+uint32_t node_events_watchers(const struct node_events *events, enum node_watch what);
 
 /* An event of this node. `value` is taken over; key NULL: it has none. NULL: out of memory. */
 json_t *node_events_make(const struct node_flows *flows, const char *type, const char *key,
@@ -62,7 +62,9 @@ void node_events_vm(struct node_events *events, const struct node_vm *vm, bool r
 void node_events_vms_of(struct node_events *events, const struct ppn_node_id *node);
 void node_events_task(struct node_events *events, const struct node_task *task);
 void node_events_join(struct node_events *events, const struct node_join *join, bool ended);
-/* Sends the alarms that are new since the last call. */
+/* An alarm may have begun. The hook `changed` finds that out, a moment later. */
 void node_events_alarms(struct node_events *events);
+/* Sends an alarm to one watcher, from the hook `greet`, or with NULL to all. */
+void node_events_alarm(struct node_events *events, struct node_watcher *watcher, json_t *alarm);
 /* Sends the log entry with this index, and then the alarms that it causes. */
 void node_events_log_entry(struct node_events *events, uint32_t index);

@@ -43,10 +43,7 @@ static struct node_view_buffer view_buffer;
 
 static void serve_status(const struct node_call *call)
 {
-    const struct node_flows *flows = call->flows;
-    struct api_status status;
-    node_view_status(flows, &view_buffer, &status);
-    api_reply_status(call->request, &status);
+    api_reply_json(call->request, node_view_status(call->flows, &view_buffer));
 }
 
 const struct node_action node_action_status = {.no_vm = true, .run = serve_status};

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: ISC
+#include "daemon/api/serve_publish.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +10,9 @@
 #include "base/endpoint.h"
 #include "input/text.h"
 #include "node/pool/flows.h"
-#include "daemon/api/serve_internal.h"
+#include "node/api/action.h"
+#include "node/api/find.h"
+#include "replica/reply.h"
 #include "node/reach/answering.h"
 #include "node/reach/publish.h"
 #include "node/vms/directory.h"
@@ -120,7 +124,8 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
 
 struct listing {
     const struct node_flows *flows;
-    struct api_request *request;
+    node_port_fn *fn;
+    void *context;
 };
 
 static void list_port(void *context, const struct ppn_publication *publication,
@@ -131,14 +136,23 @@ static void list_port(void *context, const struct ppn_publication *publication,
     struct node_member member;
     struct node_vm vm;
     view_port(listing->flows, publication, host, &member, &vm, &view);
-    api_list_add_port(listing->request, &view);
+    listing->fn(listing->context, &view);
+}
+
+void node_port_each(const struct node_flows *flows, node_port_fn *fn, void *context)
+{
+    node_publication_each(flows->directory, list_port, &(struct listing){flows, fn, context});
+}
+
+static void add_port(void *context, const struct api_port_view *view)
+{
+    api_list_add_port(context, view);
 }
 
 static void serve_ports(const struct node_call *call)
 {
-    struct listing listing = {call->flows, call->request};
     api_list_begin(call->request, API_LIST_PORTS);
-    node_publication_each(listing.flows->directory, list_port, &listing);
+    node_port_each(call->flows, add_port, call->request);
     api_list_end(call->request);
 }
 

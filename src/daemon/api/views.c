@@ -7,20 +7,22 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/api_json.h"
 #include "base/endpoint.h"
+#include "daemon/api/serve_publish.h"
 #include "node/membership/gossip.h"
 #include "node/membership/join_client.h"
 #include "node/membership/joins.h"
 #include "node/membership/log.h"
-#include "node/membership/rekey.h"
 #include "node/mesh/mesh.h"
 #include "node/mesh/relay.h"
 #include "node/pool/labels.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/directory.h"
-#include "node/vms/own_vms.h"
 #include "os/os_address.h"
 #include "placement/placement.h"
+#include "problem/find.h"
+#include "problem/json/problem_json.h"
 
 static enum api_node_state node_state(enum gossip_state state)
 {
@@ -37,29 +39,6 @@ static enum api_node_state node_state(enum gossip_state state)
         return API_NODE_LEFT;
     }
     return API_NODE_SUSPECT;
-}
-
-static const char *state_detail(const struct gossip_member *member)
-{
-    switch (member->state) {
-    case GOSSIP_UNKNOWN:
-        return "admitted, no contact yet";
-    case GOSSIP_UNREACHABLE:
-        return "cannot be reached from here";
-    case GOSSIP_SUSPECT:
-    case GOSSIP_DEAD:
-        if (member->cause == GOSSIP_CAUSE_DEGRADED)
-            return "it answers, but was down repeatedly or loses packets";
-        if (member->cause == GOSSIP_CAUSE_REFUSED && !member->watched)
-            return "ppn-node does not run";
-        return member->cause == GOSSIP_CAUSE_REFUSED ? "the machine answers, ppn-node does not run"
-                                                     : "the machine does not answer";
-    case GOSSIP_ALIVE:
-        return member->path_degraded ? "poor connection from here" : NULL;
-    case GOSSIP_LEFT:
-        return NULL;
-    }
-    return NULL;
 }
 
 static const char *path_name(const struct node_flows *flows, const struct ppn_node_id *id)
@@ -135,7 +114,7 @@ bool node_view_node(const struct node_flows *flows, const struct ppn_node_id *id
         view->incarnation = member.incarnation;
         if (!view->self) {
             view->state = node_state(member.state);
-            view->state_detail = state_detail(&member);
+            view->state_detail = node_state_detail(&member);
             view->unsteady = member.cause == GOSSIP_CAUSE_DEGRADED &&
                              (member.state == GOSSIP_SUSPECT || member.state == GOSSIP_DEAD);
             view->profile =
@@ -371,7 +350,7 @@ static const char *join_words(const struct node_flows *flows, struct node_view_b
     return buffer->words;
 }
 
-void node_view_status(const struct node_flows *flows, struct node_view_buffer *buffer,
+static void view_status(const struct node_flows *flows, struct node_view_buffer *buffer,
                       struct api_status *view)
 {
     const struct admission *log = flows->pool->log;
@@ -385,8 +364,6 @@ void node_view_status(const struct node_flows *flows, struct node_view_buffer *b
         .id = flows->pool->identity.id,
         .name = flows->pool->name,
         .version = PPN_VERSION,
-        .findings = flows->pool->findings,
-        .finding_count = NODE_FINDINGS,
         .mesh = mesh_mode(flows),
         .mesh_interface = flows->pool->options.interface,
         .listen_port = flows->pool->options.listen.port,
@@ -418,21 +395,42 @@ void node_view_status(const struct node_flows *flows, struct node_view_buffer *b
         view->nodes_dead += row.state == API_NODE_DEAD;
     }
     node_vm_each(flows->directory, count_vm, view);
-    node_alarms_read(flows, &buffer->alarms);
-    view->alarm_count = buffer->alarms.count;
-    view->alarms = buffer->alarms.list;
-    const char *rekeyed = node_rekey_problem(flows->pool);
-    const char *alone = node_alone(flows->pool),
-               *refusal = node_join_client_refusal(flows->join_client);
-    const struct vm_host *host = node_own_vms_host(flows->own_vms);
-    const char *warning = vm_host_warning(host);
-    static struct ppn_failure off;
-    view->problem = store_disk_error(flows->pool->store) != PPN_OK ? NODE_DISK_PROBLEM
-                    : flows->pool->problem[0] != '\0'              ? flows->pool->problem
-                    : rekeyed != NULL                              ? rekeyed
-                    : vm_host_check_on(host, &off) != PPN_OK       ? off.text
-                    : alone != NULL                                ? alone
-                    : refusal[0] != '\0'                           ? refusal
-                    : warning[0] != '\0'                           ? warning
-                                                                   : NULL;
+    struct problem_report trouble = node_problem_of_daemon(flows);
+    view->problem = trouble.cause;
+    view->problem_advice = trouble.advice;
+}
+
+static void judge_port(void *context, const struct api_port_view *view)
+{
+    if (view->problem == NULL || view->vm[0] == '\0')
+        return;
+    struct problem_port port = {.vm = problem_subject(&view->vm_id, sizeof(view->vm_id), view->vm),
+                                .cause = view->problem,
+                                .domain = view->domain,
+                                .port = view->port,
+                                .vm_port = view->vm_port,
+                                .udp = view->udp,
+                                .lan_only = view->lan_only,
+                                .has_node = view->node != NULL};
+    problem_judge_port(context, &port);
+}
+
+void node_view_problems(const struct node_flows *flows, bool whole, struct problem_list *list)
+{
+    node_problems_find(flows, whole, list);
+    if (whole)
+        node_port_each(flows, judge_port, list);
+    problem_sort(list);
+}
+
+json_t *node_view_status(const struct node_flows *flows, struct node_view_buffer *buffer)
+{
+    struct api_status view;
+    struct problem_list problems = {0};
+    view_status(flows, buffer, &view);
+    json_t *status = api_json_status(&view);
+    node_view_problems(flows, true, &problems);
+    problem_json_add_lists(status, &problems);
+    problem_list_free(&problems);
+    return status;
 }

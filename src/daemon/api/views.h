@@ -4,16 +4,18 @@
 /* Turns the state of the flows into API views. A view points into its buffer and into the flows, so
  * use it at once. */
 
+#include <jansson.h>
+
 #include "admission/explain.h"
 #include "admission/words.h"
 #include "api/api_views.h"
-#include "daemon/api/alarms.h"
 #include "node/api/vm_view.h"
 #include "node/pool/pool.h"
 #include "node/vms/vm_owner.h"
 #include "os/os_file.h"
 
 struct node_join;
+struct problem_list;
 
 struct node_view_buffer {
     struct ppn_profile profile;
@@ -27,7 +29,6 @@ struct node_view_buffer {
     char author[PPN_FINGERPRINT_TEXT], subject[PPN_NAME_MAX + 1];
     char text[2 * ADMISSION_TEXT_MAX];
     struct api_relay_view relay;
-    struct node_alarms alarms;
     struct node_vm_view_buffer vm;
     struct ppn_hash parents[16];
 };
@@ -39,5 +40,7 @@ void node_view_join(const struct node_flows *flows, const struct node_join *join
                     struct node_view_buffer *buffer, struct api_join_view *view);
 void node_view_entry(const struct node_flows *flows, uint32_t index,
                      struct node_view_buffer *buffer, struct api_log_entry_view *view);
-void node_view_status(const struct node_flows *flows, struct node_view_buffer *buffer,
-                      struct api_status *view);
+/* The answer of GET /v1/status. NULL: out of memory. */
+json_t *node_view_status(const struct node_flows *flows, struct node_view_buffer *buffer);
+/* A node_problems_fn (monitor/alerts.h). */
+void node_view_problems(const struct node_flows *flows, bool whole, struct problem_list *list);

@@ -160,23 +160,10 @@ json_t *node_encryption_json(const struct node_flows *flows)
     return state;
 }
 
-struct listing {
-    struct node_vm *vms;
-    uint32_t count, capacity;
-};
-
-static bool list_vm(void *context, const struct node_vm *vm)
+const char *node_encryption_opens(const struct node_flows *flows)
 {
-    struct listing *listing = context;
-    if (waits_for_key(&vm->info))
-        listing->vms[listing->count++] = *vm;
-    return listing->count < listing->capacity;
-}
-
-uint32_t node_vms_waiting_for_keys(const struct node_flows *flows, struct node_vm *vms,
-                                   uint32_t capacity)
-{
-    struct listing listing = {.vms = vms, .capacity = capacity};
-    node_vm_each(flows->directory, list_vm, &listing);
-    return listing.count;
+    struct keys_view view;
+    node_keys_view(flows->keys, &view);
+    int self = view.on ? keys_view_find(&view, &flows->pool->identity.id) : -1;
+    return self >= 0 ? opening(flows->pool, &view, (uint32_t)self) : "";
 }

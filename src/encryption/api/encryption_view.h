@@ -7,14 +7,11 @@
 
 #include "node/pool/flows.h"
 
-struct node_vm;
-
 /* This shared setting outlasts the last sealed machine, as the copies and backups of its VMs do. */
 #define NODE_WAS_SEALED "sealing/used"
 
 /* The answer of GET /v1/encryption. The caller releases it. */
 json_t *node_encryption_json(const struct node_flows *flows);
 
-/* Fills in the first VMs that should run, and whose machine lacks their key. capacity: at least 1. */
-uint32_t node_vms_waiting_for_keys(const struct node_flows *flows, struct node_vm *vms,
-                                   uint32_t capacity);
+/* Its field "opens" of this machine, or "" while encryption is off. */
+const char *node_encryption_opens(const struct node_flows *flows);

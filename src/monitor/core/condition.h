@@ -1,18 +1,14 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The conditions that raise an alert, and the rules that detect them in what a node knows. */
+/* The conditions that raise an alert. problem/core/conditions.h derives them from the problems. */
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "base/id.h"
 #include "base/name.h"
-#include "base/protection.h"
 #include "base/time.h"
-
-struct ppn_vm_info;
-struct ppn_vm_status;
 
 /* The numbers are sent and stored. A message lists the kinds in this order. */
 enum alert_kind {
@@ -68,31 +64,9 @@ static inline bool alert_is_about_vm(const struct alert_key *key)
     return key->kind >= ALERT_RESTARTED;
 }
 
-struct alert_key alert_node_key(enum alert_kind kind, const struct ppn_node_id *node);
-struct alert_key alert_vm_key(enum alert_kind kind, const struct ppn_request_id *vm);
-
-/* Judges a VM's replica, backup or restore test. If the condition holds, it fills in the level and
- * the text; the caller must have set the name. */
-enum alert_verdict alert_judge_vm(enum alert_kind kind, const struct ppn_protection *asked,
-                                  const struct ppn_protection_status *status, struct ppn_wall now,
-                                  struct alert_condition *condition);
-
-/* The same for ALERT_LOCKED. */
-enum alert_verdict alert_judge_key(const struct ppn_vm_status *status,
-                                   struct alert_condition *condition);
-
-/* The same for ALERT_APP and ALERT_UPDATE. */
-enum alert_verdict alert_judge_app(const struct ppn_vm_info *vm, struct alert_condition *condition);
-enum alert_verdict alert_judge_update(const struct ppn_vm_status *status,
-                                      struct alert_condition *condition);
-
 /* Nearly full means under a tenth and under 20 GiB free. A disk that `was` needs a fifth more to
  * clear. */
 bool alert_is_nearly_full(uint64_t total_bytes, uint64_t free_bytes, bool was);
 
 /* Replaces all but printable ASCII by '?'. */
 void alert_clean(char *text);
-
-enum { ALERT_SPAN_TEXT = 32 };
-/* "40 seconds", "12 minutes", "5 hours", "3 days"; rounded up. */
-void alert_span_text(int64_t ms, char text[static ALERT_SPAN_TEXT]);

@@ -109,7 +109,8 @@ void alert_message_of(const struct alert_notifier *notifier, const char *pool, c
     }
     PPN_ASSERT(count > 0);
     if (left_out > 0) {
-        (void)snprintf(line, sizeof(line), "And %u more; \"ppn alerts\" lists what is wrong.",
+        (void)snprintf(line, sizeof(line),
+                       "And %u more; Home on the page and \"ppn status\" list what is wrong.",
                        left_out);
         add_line(message, line);
     }

@@ -10,7 +10,6 @@
 
 #include "base/error.h"
 #include "base/facts.h"
-#include "base/finding.h"
 #include "base/id.h"
 #include "base/name.h"
 #include "base/rights.h"
@@ -26,6 +25,8 @@
 struct admission;
 struct admission_loan;
 struct ownership_table;
+struct problem_kvm;
+struct problem_power;
 
 enum node_phase {
     NODE_STARTING,
@@ -42,15 +43,6 @@ struct node_news {
     void (*self)(void *context);
     /* An alarm may have begun or ended. */
     void (*alarms)(void *context);
-};
-
-enum {
-    NODE_FINDING_KVM,
-    NODE_FINDING_POWER,
-    NODE_FINDING_DISKS,
-    NODE_FINDING_ALERTS,
-    NODE_FINDING_LAB,
-    NODE_FINDINGS
 };
 
 struct node_pool {
@@ -73,6 +65,7 @@ struct node_pool {
     uint8_t mesh_address[16];            /* zero before membership */
     enum node_phase phase;
     char problem[PPN_FAILURE_TEXT_MAX]; /* a problem to show to people, or "" */
+    struct ppn_advice problem_advice;
 
     const struct admission *log;  /* who is a member */
     bool log_latest;              /* node_log_latest */
@@ -87,7 +80,8 @@ struct node_pool {
     struct ppn_load load;                       /* likewise */
     bool disk_low;                              /* likewise: its disk is full, or nearly */
     bool battery_low;                           /* power.c: no VM may start */
-    struct ppn_finding findings[NODE_FINDINGS]; /* kvm.c, power.c and node/alerts */
+    const struct problem_kvm *kvm;              /* by daemon/kvm.c, or NULL */
+    const struct problem_power *power;          /* by daemon/power.c, or NULL */
 };
 
 /* ---- news ---- */

@@ -16,6 +16,7 @@ from accidents import ACCIDENTS
 from actions import ACTIONS, ALONE, SLOW, Draw, Lacks
 from lab import Failure, Lab, NotYet, need, until
 from model import NODES, PLACES, World, nothing, outcomes
+from problems import agreed_problems
 
 VMS_MAX = 4
 PAIR_SHARE = 0.3
@@ -64,6 +65,18 @@ class Game:
             for name, vm in world.vms.items():
                 copied_ms = self.view.vms[name]["copy_unix_ms"]
                 vm.copy_has(max((step for step, ms in self.step_ends_ms.items() if ms < copied_ms), default=0))
+
+    def check_problems(self, dead=None):
+        """One machine's status, alerts and doctor must agree with each other, and with what is so."""
+        node = self.random("problems").choice([one for one in NODES if one != dead])
+        bare = sum(not vm["protected"] and vm["node"] != dead for vm in self.view.vms.values())
+
+        def fits():
+            found = agreed_problems(self.lab, node)
+            silent = {one["subject"]["name"] for one in found if one["code"] == "node-not-alive"}
+            counted = sum(one["values"]["count"] for one in found if one["code"] == "no-copy")
+            need(silent == {dead} - {None} and counted == bare, f"{node} finds {found}")
+        until(fits)
 
     def expect(self, what, disk, expected):
         """Keeps the worlds for which `expected` gives this disk."""
@@ -193,6 +206,8 @@ class Game:
         say(f"{self.step:3}. " + "  &  ".join(f"{node}: ppn {one.line}" for node, one in zip(typed_on, commands)))
         for command in commands:
             command.before(self)
+            if command.dead and command.line.startswith("takeover"):
+                self.check_problems(command.dead)
         with ThreadPoolExecutor() as pool:
             running = [pool.submit(self.perform, node, command, not accident)
                        for node, command in zip(typed_on, commands)]
@@ -209,6 +224,7 @@ class Game:
         if accident:
             self.lab.end_suspicion()
             self.settle()
+        self.check_problems()
         self.note_unconfirmed(commands, results, accident)
         self.last_handled = [name for command in commands for name in command.vms]
         self.use_disks()

@@ -93,28 +93,6 @@ Test(smart, a_verdict_lasts_until_the_disk_gives_another)
     json_decref(report);
 }
 
-Test(condition, follows_the_status_of_a_vm)
-{
-    struct ppn_protection asked = {.copy = PPN_REPLICA_OWN}, off = {0};
-    struct ppn_protection_status status = {.replica_state = PPN_REPLICA_FIRST,
-                                           .replica_unix_ms = 1000};
-    struct ppn_wall now = {1000 + 3 * 3600 * 1000};
-    struct alert_condition condition = {.name = "web"};
-    cr_expect_eq(alert_judge_vm(ALERT_REPLICA, &asked, &status, now, &condition), ALERT_UNKNOWN);
-    strcpy(status.replica_note, "bee has no room");
-    cr_expect_eq(alert_judge_vm(ALERT_REPLICA, &asked, &status, now, &condition), ALERT_BAD);
-    cr_expect_eq(condition.level, ALERT_REPLICA_MISSING);
-    cr_expect_eq(alert_judge_vm(ALERT_REPLICA, &off, &status, now, &condition), ALERT_GOOD);
-    status.replica_state = PPN_REPLICA_BEHIND;
-    cr_expect_eq(alert_judge_vm(ALERT_REPLICA, &asked, &status, now, &condition), ALERT_BAD);
-    cr_expect_str_eq(condition.text,
-                     "bee has no room. The last copy is 3 hours old. To see more: ppn show web");
-    strcpy(status.restore_test_note, "it did not boot");
-    cr_expect_eq(alert_judge_vm(ALERT_BACKUP, &asked, &status, now, &condition), ALERT_GOOD);
-    cr_expect_eq(alert_judge_vm(ALERT_RESTORE_TEST, &asked, &status, now, &condition), ALERT_BAD);
-    cr_expect_str_eq(condition.text, "it did not boot. To see more: ppn backups web");
-}
-
 Test(condition, a_disk_at_the_limit_does_not_flap)
 {
     const uint64_t gib = 1 << 30;
@@ -122,18 +100,6 @@ Test(condition, a_disk_at_the_limit_does_not_flap)
     cr_expect_not(alert_is_nearly_full(100 * gib, 11 * gib, false));
     cr_expect(alert_is_nearly_full(100 * gib, 11 * gib, true));
     cr_expect_not(alert_is_nearly_full(4000 * gib, 25 * gib, true));
-}
-
-Test(condition, only_a_vm_that_should_run_waits_for_its_key)
-{
-    struct ppn_vm_status status = {.state = PPN_VM_STOPPED, .locked = true, .reason = "no helper"};
-    struct alert_condition condition = {.name = "web"};
-    cr_expect_eq(alert_judge_key(&status, &condition), ALERT_GOOD);
-    status.state = PPN_VM_WAITING;
-    cr_expect_eq(alert_judge_key(&status, &condition), ALERT_BAD);
-    cr_expect_str_eq(condition.text, "no helper. To see more: ppn show web");
-    status.locked = false;
-    cr_expect_eq(alert_judge_key(&status, &condition), ALERT_GOOD);
 }
 
 Test(updates, only_upgrades_count_and_only_the_origin_tells_of_security)

@@ -100,12 +100,8 @@ void fake_vms(struct api_request *request)
 
 static void status(void *context, struct api_request *request)
 {
-    static const struct api_alarm_view alarm = {"seal-conflict", "two seals carry the number 7",
-                                                "stop one of them"};
     (void)context;
     struct api_status view = {.network = "office",
-                              .alarm_count = 1,
-                              .alarms = &alarm,
                               .network_id = {{9}},
                               .id = {{1}},
                               .name = "n1",
@@ -121,7 +117,11 @@ static void status(void *context, struct api_request *request)
                               .log_entries = 2,
                               .log_head = {{5}},
                               .uptime_ms = 61000};
-    api_reply_status(request, &view);
+    /* Like an older daemon, it has alarms and no problems. */
+    json_t *json = api_json_status(&view);
+    (void)json_object_set_new(json, "alarms", json_pack("[{ss ss ss}]", "code", "seal-conflict", "text",
+                                                        "two seals carry the number 7", "fix", "stop one of them"));
+    api_reply_json(request, json);
 }
 
 static void nodes(void *context, struct api_request *request)

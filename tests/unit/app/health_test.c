@@ -4,7 +4,6 @@
 #include "base/random.h"
 #include "base/vm_fields.h"
 #include "input/text.h"
-#include "monitor/core/condition.h"
 #include "vm/core/vm_boot_verdict.h"
 #include "vm/host/vm_file.h"
 #include "vm/qemu/vm_qmp.h"
@@ -101,40 +100,6 @@ Test(health, the_last_whole_line_counts)
     cr_expect(vm_app_parse("app failed\nready x ok\napp ok\napp failed", &ok) && ok);
     cr_expect(vm_app_parse("app ok\napp failed\n", &ok) && !ok);
     cr_expect_not(vm_app_parse("no app ok\napp okay\n\napp ok", &ok));
-}
-
-Test(health, the_alert_spares_an_app_that_starts_updates_or_was_stopped)
-{
-    static const struct {
-        enum ppn_vm_state state;
-        enum ppn_health health;
-        const char *task;
-        enum alert_verdict verdict;
-    } cases[] = {{PPN_VM_RUNNING, PPN_HEALTH_OK, "", ALERT_GOOD},
-                 {PPN_VM_RUNNING, PPN_HEALTH_STARTING, "", ALERT_UNKNOWN},
-                 {PPN_VM_RUNNING, PPN_HEALTH_FAILED, "", ALERT_BAD},
-                 {PPN_VM_RUNNING, PPN_HEALTH_FAILED, "backup", ALERT_BAD},
-                 {PPN_VM_RUNNING, PPN_HEALTH_FAILED, "update", ALERT_UNKNOWN},
-                 {PPN_VM_STOPPING, PPN_HEALTH_NONE, "", ALERT_UNKNOWN},
-                 {PPN_VM_STOPPED, PPN_HEALTH_NONE, "", ALERT_GOOD},
-                 {PPN_VM_WAITING, PPN_HEALTH_NONE, "revert", ALERT_UNKNOWN},
-                 {PPN_VM_WAITING, PPN_HEALTH_NONE, "", ALERT_BAD},
-                 {PPN_VM_PAUSED, PPN_HEALTH_NONE, "", ALERT_BAD}};
-    struct alert_condition condition = {.name = "wiki"};
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct ppn_vm_info info = {.status = {.state = cases[i].state, .health = cases[i].health}};
-        (void)ppn_text_copy(info.status.task, sizeof(info.status.task), cases[i].task);
-        cr_expect_eq(alert_judge_app(&info, &condition), ALERT_GOOD);
-        strcpy(info.config.demand.app.name, "wiki");
-        cr_expect_eq(alert_judge_app(&info, &condition), cases[i].verdict, "case %zu", i);
-    }
-    struct ppn_vm_status status = {.last_update = {1, PPN_UPDATE_REVERTED, "It was undone"}};
-    cr_expect_eq(alert_judge_update(&status, &condition), ALERT_BAD);
-    cr_expect_str_eq(condition.text, "It was undone. To see more: ppn tasks wiki");
-    status.last_update.result = PPN_UPDATE_FAILED;
-    cr_expect_eq(alert_judge_update(&status, &condition), ALERT_BAD);
-    status.last_update.result = PPN_UPDATE_DONE;
-    cr_expect_eq(alert_judge_update(&status, &condition), ALERT_GOOD);
 }
 
 Test(health, only_its_own_check_proves_the_backup_of_an_app)

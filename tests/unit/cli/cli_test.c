@@ -315,15 +315,9 @@ Test(command, rights_are_told_in_words_and_a_provider_gets_no_power_unasked)
     cr_expect_eq(PPN("rights", "n2", "--own"), CLI_USAGE);
     cr_expect_eq(PPN("rights", "n1", "host,operate", "--json"), CLI_OK);
     cr_expect_not_null(strstr(out_text, "\"rights\":\"host,operate\""), "%s", out_text);
-    cr_expect_eq(PPN("doctor"), CLI_PROBLEMS);
-    cr_expect_not_null(strstr(out_text, "node n1 looks rented (hetzner)"), "%s", out_text);
-    cr_expect_not_null(strstr(out_text, "ppn rights n1 host,relay,rented"), "%s", out_text);
-    cr_expect_eq(PPN("doctor", "--json"), CLI_PROBLEMS);
-    cr_expect_not_null(strstr(out_text, "\"looks-rented\",\"severity\":\"problem\""), "%s",
-                       out_text);
 }
 
-Test(command, alarms_are_shown_with_their_fix)
+Test(command, the_alarms_of_an_older_daemon_are_shown_with_their_fix)
 {
     cr_assert_eq(PPN("status"), CLI_OK);
     cr_expect_not_null(strstr(out_text, "ALARM     two seals carry the number 7\n"), "%s",
@@ -339,17 +333,13 @@ Test(command, alarms_are_shown_with_their_fix)
                        out_text);
 }
 
-Test(command, a_published_port_that_nobody_reaches_is_shown_with_its_fix)
+Test(command, a_published_port_that_nobody_reaches_is_shown)
 {
     cr_expect_eq(PPN("publish"), CLI_OK);
     cr_expect_not_null(strstr(out_text, "http://192.168.1.240:8080  no machine of yours"), "%s",
                        out_text);
     cr_expect_eq(PPN("show", "web"), CLI_OK);
     cr_expect_not_null(strstr(out_text, "published http://192.168.1.240:8080\n"), "%s", out_text);
-    cr_expect_eq(PPN("doctor", "--json"), CLI_PROBLEMS);
-    cr_expect_not_null(
-        strstr(out_text, "\"fix\":\"ppn unpublish web 8080; ppn publish web 8080:80\""), "%s",
-        out_text);
 }
 
 Test(command, a_port_that_cannot_be_published_leaves_the_vm)

@@ -147,21 +147,21 @@ Test(host, the_firmware_is_blamed_only_with_evidence)
 {
     static const struct {
         const char *cpuinfo, *fix;
-    } rows[] = {{"\nflags\t: fpu vmx aes\n", "modprobe kvm_intel"},
-                {"\nflags\t: hypervisor svm\n", "modprobe kvm_amd"},
+    } rows[] = {{"\nflags\t: fpu vmx aes\n", "kvm_intel"},
+                {"\nflags\t: hypervisor svm\n", "kvm_amd"},
                 {"\nflags\t: fpu hypervisor\n", "nested"},
                 {"\nFeatures\t: fp asimd\n", "x86-64"},
                 {"\nflags\t: fpu svm_lock\nother: vmx\n", "firmware"}};
     struct host_kvm_report report = {.level = PPN_KVM_NONE};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         plant("/proc/cpuinfo", rows[i].cpuinfo);
-        cr_assert(strstr(host_kvm_finding(root, &report).fix, rows[i].fix) != NULL, "row %zu", i);
+        struct host_kvm_remedy remedy = host_kvm_remedy(root, &report);
+        cr_assert(strstr(remedy.module ? remedy.module : remedy.advice, rows[i].fix), "row %zu", i);
     }
-    for (report.forbidden = true; report.level <= PPN_KVM_BOOTS; report.level++) {
-        struct ppn_finding finding = host_kvm_finding(root, &report);
-        cr_assert(strstr(finding.fix, "firmware") == NULL);
-        cr_assert((strstr(finding.text, "proven") != NULL) == (report.level == PPN_KVM_BOOTS));
-    }
+    report.forbidden = true;
+    cr_assert(strstr(host_kvm_remedy(root, &report).advice, "firmware") == NULL);
+    report.level = PPN_KVM_DEVICE;
+    cr_assert(host_kvm_remedy(root, &report).advice == NULL);
 }
 
 Test(host, power_is_unknown_without_supplies_or_sense)

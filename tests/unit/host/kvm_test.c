@@ -228,10 +228,7 @@ Test(host_kvm, a_basic_cpu_is_reported_and_not_remembered)
     probe(script("probe", fast_child), qemu, "/dev/null", cache);
     cr_assert(report.level == PPN_KVM_BOOTS && strstr(report.cpu, "+sse4.2") != NULL);
     cr_assert(!os_file_exists(cache) && host_kvm_retry(&report, 1, &wait));
-    struct ppn_finding finding = host_kvm_finding("", &report);
-    cr_assert_str_eq(finding.code, "kvm-basic-cpu");
-    cr_assert(strstr(finding.text, "at its next start") != NULL);
-    cr_assert(strstr(finding.text, "no luck") != NULL);
+    cr_assert(report.basic_cpu && strstr(report.reason, "no luck") != NULL);
 }
 
 Test(host_kvm, a_claim_needs_the_lab)

@@ -51,6 +51,15 @@ enum ppn_error fake_spawn(struct os_loop *loop, const struct os_child_config *co
     return PPN_OK;
 }
 
+static bool finds(const char *code)
+{
+    struct problem_list list = {0};
+    problem_judge_host(&list, &(struct problem_host){.kvm = pool.kvm});
+    bool found = problem_find(&list, code, NULL) != NULL;
+    problem_list_free(&list);
+    return found;
+}
+
 static void child_prints(const char *text)
 {
     os_child_exit_fn *ended = child_exit;
@@ -111,7 +120,7 @@ static void probe_passes(void)
     child_prints("ppn-boots\n");
     cr_assert(pool.profile.kvm == PPN_KVM_BOOTS && last_timer != &kvm.timer);
     cr_assert_str_eq(cpu_for_vms, "host");
-    cr_assert_str_eq(pool.findings[NODE_FINDING_KVM].code, "kvm");
+    cr_assert(finds("kvm"));
 }
 
 static void finish(void)
@@ -132,7 +141,7 @@ Test(kvm_retry, a_device_that_appears_late_is_tested)
     has_device = true;
     fire_timer();
     cr_assert(pool.profile.kvm == PPN_KVM_DEVICE);
-    cr_assert_str_eq(pool.findings[NODE_FINDING_KVM].code, "kvm-testing");
+    cr_assert(finds("kvm-testing"));
     probe_passes();
 }
 
@@ -154,7 +163,7 @@ Test(kvm_retry, the_next_probe_waits_until_a_stuck_child_is_gone)
     child_prints("QEMU 1\n");
     for (int i = 0; i < 3; i++)
         fire_timer();
-    cr_assert_str_eq(pool.findings[NODE_FINDING_KVM].code, "kvm-not-proven");
+    cr_assert(finds("kvm-not-proven"));
     child_prints("");
     fire_timer();
     probe_passes();

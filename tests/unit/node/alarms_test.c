@@ -1,100 +1,84 @@
 // SPDX-License-Identifier: ISC
-/* The alarms about keys alone: the mesh, gossip, clocks and encryption have none to tell. */
-#include "daemon/api/alarms.h"
-
+/* The problems that the admission log proves. */
 #include <stdio.h>
 #include <string.h>
 
 #include "../admission/fixture.h"
-#include "encryption/api/encryption_view.h"
-#include "node/pool/flows.h"
-#include "encryption/keys/keys.h"
-#include "node/membership/time.h"
-#include "node/mesh/filter.h"
-#include "node/pool/pool.h"
+#include "../problem/raised.h"
+#include "problem/parts.h"
 
-uint32_t __wrap_node_gossip_clones(const struct node_gossip *gossip, struct ppn_node_id *nodes);
-const char *__wrap_node_filter_problem(const struct node_filter *filter);
-uint32_t __wrap_node_time_off(const struct node_time *time, struct node_clock_off *off);
-bool __wrap_node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member);
-uint32_t __wrap_node_vms_waiting_for_keys(const struct node_flows *flows, struct node_vm *vms,
-                                          uint32_t capacity);
+TestSuite(alarms, .fini = forget_problems);
 
-uint32_t __wrap_node_gossip_clones(const struct node_gossip *gossip, struct ppn_node_id *nodes)
+static void judge(const struct fixture *f)
 {
-    (void)gossip;
-    (void)nodes;
-    return 0;
+    node_problems_find_in_log(&(struct node_pool){.log = f->log}, &(struct problem_subject){0}, &list);
+    cr_assert_eq(list.count, 1);
 }
 
-const char *__wrap_node_filter_problem(const struct node_filter *filter)
-{
-    (void)filter;
-    return NULL;
-}
-
-uint32_t __wrap_node_time_off(const struct node_time *time, struct node_clock_off *off)
-{
-    (void)time;
-    (void)off;
-    return 0;
-}
-
-bool __wrap_node_keys_away(const struct node_keys *keys, const struct ppn_node_id *member)
-{
-    (void)keys;
-    (void)member;
-    return false;
-}
-
-uint32_t __wrap_node_vms_waiting_for_keys(const struct node_flows *flows, struct node_vm *vms,
-                                          uint32_t capacity)
-{
-    (void)flows;
-    (void)vms;
-    (void)capacity;
-    return 0;
-}
-
-/* `by` signs two different entries with one number; returns what a person is told to do. */
-static void contradict(struct fixture *f, struct admission_keypair *by, struct node_alarms *alarms)
+/* `by` signs two different entries with one number. */
+static void contradict(struct fixture *f, struct admission_keypair *by)
 {
     struct fixture other = fixture_empty(f);
-    struct node_pool pool = {.log = f->log};
-    struct node_flows flows = {.pool = &pool};
     copy_all(f, &other);
     add_admin(f, by, 5, ADMISSION_POWERS_ADMIN);
     add_admin(&other, by, 6, ADMISSION_POWERS_ADMIN);
     copy_all(&other, f);
-    node_alarms_read(&flows, alarms);
-    cr_assert_eq(alarms->count, 1);
-    cr_expect_str_eq(alarms->list[0].code, "contradiction");
+    judge(f);
     fixture_free(&other);
 }
 
 /* No admin key removes one with the power root: see docs/reference/recovery.md. */
 Test(alarms, a_stolen_root_key_is_put_out_by_the_paper)
 {
-    static struct node_alarms alarms;
     struct fixture f = fixture_new();
-    contradict(&f, &f.founder, &alarms);
-    cr_expect_not_null(strstr(alarms.list[0].fix, "ppn recover --root"), "%s", alarms.list[0].fix);
-    cr_expect_null(strstr(alarms.list[0].fix, "ppn admin remove"));
+    contradict(&f, &f.founder);
+    const char *fix = WORDS(RAISED("contradiction"), FIX);
+    cr_expect_not_null(strstr(fix, "ppn recover --root"), "%s", fix);
+    cr_expect_null(strstr(fix, "ppn admin remove"));
     fixture_free(&f);
 }
 
 Test(alarms, another_stolen_key_is_put_out_by_an_admin)
 {
-    static struct node_alarms alarms;
     struct fixture f = fixture_new();
     struct admission_keypair second = pair(2);
     char print[PPN_FINGERPRINT_TEXT], command[128];
     struct ppn_node_id id = admission_key_node(&second.key);
     add_admin(&f, &f.founder, 2, ADMISSION_POWERS_ADMIN);
-    contradict(&f, &second, &alarms);
+    contradict(&f, &second);
+    const char *fix = WORDS(RAISED("contradiction"), FIX);
     ppn_fingerprint(&id, print);
     (void)snprintf(command, sizeof(command), "ppn admin remove %s --trust-until ENTRY", print);
-    cr_expect_not_null(strstr(alarms.list[0].fix, command), "%s", alarms.list[0].fix);
+    cr_expect_not_null(strstr(fix, command), "%s", fix);
     remove_admin(&f, &f.founder, 2, 0);
+    fixture_free(&f);
+}
+
+Test(alarms, a_log_of_a_later_version)
+{
+    struct fixture f = fixture_new();
+    struct admission_keypair *by = &f.founder;
+    struct admission_entry entry = {.kind = ADMISSION_POLICY,
+                                    .as.policy = {ADMISSION_VERSION + 3, 1, 1, 1, 1}};
+    struct admission_made made = make_by(&f, &by, 1, entry);
+    cr_assert_eq(ingest(&f, &made), ADMISSION_ACCEPTED);
+    judge(&f);
+    cr_expect_str_eq(problem_value(RAISED("frozen"), "version"), PROBLEM_NUMBER(ADMISSION_VERSION + 3));
+    fixture_free(&f);
+}
+
+Test(alarms, two_seals_with_one_number)
+{
+    struct fixture f = fixture_new();
+    struct admission_keypair sealer = pair(5);
+    add_admin(&f, &f.founder, 5, ADMISSION_POWER_SEAL);
+    struct fixture other = fixture_empty(&f);
+    copy_all(&f, &other);
+    seal(&f, &sealer);
+    seal(&other, &other.founder);
+    copy_all(&other, &f);
+    judge(&f);
+    cr_expect_eq(RAISED("seal-conflict")->advice.other.action, PPN_ACTION_RECOVER_ROOT);
+    fixture_free(&other);
     fixture_free(&f);
 }

@@ -152,7 +152,7 @@ new_paper() { ppn encryption rotate && { "$lib/protect" >/dev/null 2>&1 || true;
 
 unlock_other_disk() {
     local name
-    ppn status --json | jq -er '.alarms[] | select(.code == "disk-locked").text' | printable | fold -s -w 78
+    ppn status --json | jq -er '.problems[] | select(.code == "disk-locked").text' | printable | fold -s -w 78
     ask "Name of that machine:" && name=$answer && ask "The six words on its own screen:" || return
     ppn unlock "--words=$answer" -- "$name"
 }

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: ISC
+#include "problem/core/conditions.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* The kinds are stored in ledgers and sent to webhooks, so they are apart from the codes. */
+static const struct {
+    enum problem_row row;
+    enum alert_kind kind;
+} alerts[] = {{PROBLEM_NODE_DOWN, ALERT_SILENT},
+              {PROBLEM_NODE_DOWN_UNSEEN, ALERT_SILENT},
+              {PROBLEM_DISK_FAILED, ALERT_DISK_FAILING},
+              {PROBLEM_DISK_FAILING, ALERT_DISK_FAILING},
+              {PROBLEM_DISK_NEARLY_FULL, ALERT_DISK_FULL},
+              {PROBLEM_VM_RESTARTED, ALERT_RESTARTED},
+              {PROBLEM_COPY_OLD, ALERT_REPLICA},
+              {PROBLEM_COPY_MISSING, ALERT_REPLICA},
+              {PROBLEM_COPY_DAMAGED, ALERT_REPLICA},
+              {PROBLEM_BACKUP_FAILED, ALERT_BACKUP},
+              {PROBLEM_PROOF_FAILED, ALERT_RESTORE_TEST},
+              {PROBLEM_VM_LOCKED, ALERT_LOCKED},
+              {PROBLEM_AWAY, ALERT_AWAY},
+              {PROBLEM_RETENTION_SHORTER, ALERT_RETENTION},
+              {PROBLEM_RETENTION_OF_VM, ALERT_RETENTION},
+              {PROBLEM_DISK_LOCKED, ALERT_DISK_LOCKED},
+              {PROBLEM_DISK_LOCKED_UNSEALED, ALERT_DISK_LOCKED},
+              {PROBLEM_UPGRADE_FAILED, ALERT_UPGRADE},
+              {PROBLEM_UNSEALED, ALERT_UNSEALED},
+              {PROBLEM_APP_DOWN, ALERT_APP},
+              {PROBLEM_APP_STUCK, ALERT_APP},
+              {PROBLEM_UPDATE_FAILED, ALERT_UPDATE}};
+
+/* False: the problem raises no alert. */
+static bool key_of(const struct problem *problem, struct alert_key *key)
+{
+    for (size_t i = 0; i < sizeof(alerts) / sizeof(alerts[0]); i++) {
+        if (alerts[i].row != problem->row)
+            continue;
+        *key = (struct alert_key){.kind = (uint8_t)alerts[i].kind};
+        if (key->kind != ALERT_UPGRADE)
+            memcpy(key->subject, problem->subject.id, sizeof(key->subject));
+        return true;
+    }
+    return false;
+}
+
+static bool is_unknown(const struct problem_judged *judged, const struct alert_key *key)
+{
+    return (judged->unknown >> key->kind & 1U) != 0;
+}
+
+/* What became of a silent machine's VMs is what its owner has to read. */
+static const struct problem *explanation(const struct problem_list *list,
+                                         const struct problem *problem)
+{
+    const struct problem *found = NULL;
+    if (problem->row == PROBLEM_NODE_DOWN || problem->row == PROBLEM_NODE_DOWN_UNSEEN) {
+        static const char *const codes[] = {"disk-locked", "takeover", "vms-stranded"};
+        for (size_t i = 0; found == NULL && i < sizeof(codes) / sizeof(codes[0]); i++)
+            found = problem_find(list, codes[i], problem->subject.name);
+    }
+    return found != NULL ? found : problem;
+}
+
+/* If there is no room for all, the details are cut before the advice is. */
+static void describe(struct problem problem, enum ppn_reader reader,
+                     char out[static ALERT_TEXT_MAX + 1])
+{
+    static const char joint[] = ". Next: ";
+    char text[PROBLEM_SENTENCE], fix[PROBLEM_SENTENCE];
+    problem_hide(&problem, "words"); /* they must be read from the machine's own screen */
+    size_t size = strlen(problem_words(&problem, PROBLEM_TEXT, reader, text));
+    size_t needed = strlen(problem_words(&problem, PROBLEM_FIX, reader, fix)) + strlen(joint);
+    size_t room = needed < ALERT_TEXT_MAX * 2 / 3 ? ALERT_TEXT_MAX - needed : ALERT_TEXT_MAX / 3;
+    size -= size > 0 && text[size - 1] == '.';
+    size = size < room ? size : room;
+    memcpy(out, text, size);
+    (void)snprintf(out + size, ALERT_TEXT_MAX + 1 - size, "%s%.*s", joint,
+                   (int)(ALERT_TEXT_MAX - size - strlen(joint)), fix);
+}
+
+uint32_t problem_conditions(const struct problem_list *list, bool operates, enum ppn_reader reader,
+                            struct alert_condition *conditions, uint32_t capacity)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < list->count && count < capacity; i++) {
+        const struct problem *problem = &list->items[i];
+        struct alert_key key;
+        if (!key_of(problem, &key) || (!operates && key.kind > ALERT_DISK_FULL))
+            continue;
+        const struct problem_judged *judged = problem_judged(list, key.subject);
+        bool skip = judged != NULL && is_unknown(judged, &key);
+        for (uint32_t k = 0; !skip && key.kind == ALERT_DISK_FAILING && k < count; k++)
+            skip = memcmp(&conditions[k].key, &key, sizeof(key)) == 0; /* it has two rows */
+        if (skip)
+            continue;
+        struct alert_condition *condition = &conditions[count++];
+        *condition = (struct alert_condition){.key = key, .level = problem->level};
+        (void)ppn_text_copy(condition->name, sizeof(condition->name),
+                            problem->row == PROBLEM_RETENTION_SHORTER ? "all VMs"
+                                                                      : problem->subject.name);
+        describe(*explanation(list, problem), reader, condition->text);
+    }
+    return count;
+}
+
+bool problem_is_over(const void *context, const struct alert_key *key)
+{
+    const struct problem_list *list = context;
+    struct alert_key raised;
+    if (list->incomplete || key->kind >= ALERT_KINDS || key->kind == ALERT_RESTARTED)
+        return false;
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (key_of(&list->items[i], &raised) && memcmp(&raised, key, sizeof(raised)) == 0)
+            return false;
+    }
+    const struct problem_judged *judged = problem_judged(list, key->subject);
+    if (judged != NULL)
+        return !is_unknown(judged, key);
+    bool about_node = !alert_is_about_vm(key) || key->kind == ALERT_AWAY ||
+                      key->kind == ALERT_DISK_LOCKED || key->kind == ALERT_UNSEALED;
+    return about_node || list->has_all_vms; /* the machine is no member, or the VM is gone */
+}

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The judges: each takes facts, and adds the problems that follow from them. All pointers are
+ * borrowed, and zeros mean that nothing is wrong. Judge the VMs first, because they are counted into
+ * their machine and the pool; then the machines, then the pool, and what-if last. */
+
+#include "base/facts.h"
+#include "base/vm.h"
+#include "host/kvm.h"
+#include "host/prerequisites.h"
+#include "problem/core/list.h"
+
+/* A trouble that another subject has found and worded. `cause` NULL: there is none. */
+struct problem_report {
+    const char *cause, *fix;
+    struct ppn_advice advice;
+};
+
+/* Counts VMs, and names those that fit. After them comes PROBLEM_MORE_NAMES. */
+#define PROBLEM_MORE_NAMES "..."
+struct problem_names {
+    uint32_t count;
+    char first[PPN_NAME_MAX + 1], text[160];
+};
+
+/* ---- the pool ---- */
+
+/* A delayed change that will delete backups. */
+struct problem_retention {
+    struct problem_report report;
+    int64_t asked_unix_ms;
+};
+
+struct problem_pool {
+    struct problem_subject subject;
+    int64_t now_unix_ms;
+    const char *version, *interface; /* of this machine */
+    bool on_os;                      /* likewise */
+    bool operates;                   /* this machine sees all VMs */
+    bool trusted;                    /* and has the shared settings, and so the state of backups */
+    uint32_t machines;               /* that have not left */
+    bool no_recovery;
+    struct problem_retention retention;
+    const char *prune_failure;
+    struct problem_subject joiner; /* of the oldest request */
+    const char *joiner_words;
+    uint32_t joins;
+    uint32_t channels; /* for alerts */
+    struct {
+        const char *node, *channel, *error;
+    } failed_alert;
+    struct {
+        struct problem_subject node;
+        const char *cause; /* NULL: the approved release has failed nowhere */
+        int64_t approved_unix_ms;
+        bool unknown;
+    } upgrade;
+    struct {
+        uint32_t count, limit;
+        struct problem_subject old_node; /* one with a lower limit, if it has a name */
+        uint32_t old_limit;
+    } settings;
+
+    /* The judges of VMs and machines count these. */
+    uint32_t vms, vms_to_back_up, vms_backed_up, machines_up, machines_with_kvm;
+    struct problem_names without_copy;
+};
+
+void problem_judge_pool(struct problem_list *list, const struct problem_pool *pool);
+
+/* The summary of what-if, if it is known and not safe. */
+struct problem_what_if {
+    struct problem_subject node;
+    struct problem_report report;
+    const char *code;
+};
+
+void problem_judge_what_if(struct problem_list *list, const struct problem_what_if *what_if);
+
+/* ---- a member ---- */
+
+enum problem_liveness { PROBLEM_UP, PROBLEM_SUSPECT, PROBLEM_DOWN, PROBLEM_LEFT };
+
+struct problem_node {
+    struct problem_subject subject;
+    enum problem_liveness liveness;
+    const char *state, *detail; /* as `ppn nodes` shows them */
+    uint32_t rights;
+    int64_t lease_until_unix_ms;
+    const struct ppn_profile *profile; /* NULL: it never sent one */
+    const struct ppn_load *load;       /* likewise */
+    int version_order;                 /* above 0: it is newer than this machine */
+    struct alert_health health;
+    uint32_t security_updates;
+    bool refuses_peers, has_newer_list, revocation_pending, away;
+    const char *doubted_vm;
+    struct problem_report unsealed;
+    bool sealing_unknown;
+    struct {
+        const char *words; /* NULL: it asks for no key */
+        struct problem_report unsealed;
+        bool refused;
+    } disk_key;
+    uint32_t orphans; /* its VMs that can start from a copy now */
+    const char *first_orphan;
+
+    /* The judge of VMs counts these. */
+    struct problem_names vms, copied_vms, locked_vms;
+    int64_t oldest_copy_unix_ms;
+    bool has_backups;
+};
+
+void problem_judge_node(struct problem_list *list, struct problem_pool *pool,
+                        const struct problem_node *node);
+
+/* ---- a VM ---- */
+
+struct problem_vm {
+    const struct ppn_vm_info *info; /* with times by this machine's clock */
+    bool current;                   /* its machine is up, and has confirmed its list */
+    struct problem_retention retention;
+    const struct ppn_ownership_record *owner; /* NULL unless that names its machine */
+};
+
+void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
+                      struct problem_node *node, const struct problem_vm *vm);
+
+struct problem_vm_name {
+    struct ppn_request_id id;
+    char name[PPN_NAME_MAX + 1];
+    const char *node;
+};
+
+/* Sorts `vms`. */
+void problem_judge_vm_names(struct problem_list *list, struct problem_vm_name *vms, uint32_t count);
+
+/* A published port or domain at which people get no answer. */
+struct problem_port {
+    struct problem_subject vm;
+    const char *cause, *domain; /* the domain is "" for a port */
+    uint16_t port, vm_port;
+    bool udp, lan_only, has_node; /* the last: some machine is there to answer */
+};
+
+void problem_judge_port(struct problem_list *list, const struct problem_port *port);
+
+/* ---- this machine ---- */
+
+struct problem_kvm {
+    bool probed, testing;
+    struct host_kvm_report report;
+    struct host_kvm_remedy remedy;
+};
+
+struct problem_power {
+    const char *opt_out_file; /* NULL unless the owner lets it sleep */
+    const char *cause;        /* why it cannot be kept awake; NULL or "": it can */
+    bool battery_low, on_battery, awake;
+};
+
+struct problem_host {
+    struct problem_subject subject;
+    struct problem_report phase; /* unless it is a member */
+    bool joining;                /* no member has answered yet */
+    struct problem_report daemon, guests, names;
+    const char *filter, *page, *https, *vpn, *domains; /* why each of these fails, or NULL */
+    const char *full_folder;
+    bool mesh_plain, udp_blocked, clear_swap, no_helper, lab;
+    bool lacks_smartctl, disks_good;
+    const struct problem_kvm *kvm;     /* may be NULL */
+    const struct problem_power *power; /* likewise */
+};
+
+void problem_judge_host(struct problem_list *list, const struct problem_host *host);
+
+/* `ppn doctor` calls this too, if no daemon does. */
+void problem_judge_prerequisites(struct problem_list *list, const struct problem_subject *self,
+                                 const struct host_prerequisites *found);
+
+/* ---- what only `ppn doctor` can find out ---- */
+
+void problem_judge_clock(struct problem_list *list, const struct problem_subject *self,
+                         struct host_clock clock);
+
+struct problem_lookups {
+    const char *address; /* of this machine in the mesh */
+    bool finds_own_name;
+    bool has_network_manager; /* that writes /etc/resolv.conf */
+    const char *caught_name;  /* a public one that resolves into the range for VMs, or NULL */
+};
+
+void problem_judge_lookups(struct problem_list *list, const struct problem_subject *self,
+                           const struct problem_lookups *lookups);
+
+struct problem_domain {
+    struct problem_subject vm;
+    const char *name, *node;
+    bool leads_there, names_account;
+};
+
+void problem_judge_domain(struct problem_list *list, const struct problem_domain *domain);

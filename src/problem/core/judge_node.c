@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: ISC
+#include "base/limits.h"
+#include "base/rights.h"
+#include "problem/core/judge.h"
+
+enum { DAY_MS = 86400000, LEASE_SHORT_DAYS = 7, RELEASE_OLD_DAYS = 30 };
+
+/* Adds what to do about the VMs of a machine that is gone. NULL: it has none. */
+static struct problem *judge_stranded(struct problem_list *list, const struct problem_pool *pool,
+                                      const struct problem_node *node)
+{
+    const struct problem_names *copied = &node->copied_vms;
+    int64_t copy_ms = node->oldest_copy_unix_ms;
+    const char *age = copy_ms > 0 ? PROBLEM_SPAN(pool->now_unix_ms - copy_ms) : NULL;
+    const char *time = copy_ms > 0 ? PROBLEM_NUMBER(copy_ms) : NULL;
+    if (node->orphans == 1)
+        return PROBLEM_ADD(list, TAKEOVER, &node->subject, node->first_orphan, age, time, "1");
+    if (node->orphans > 1)
+        return PROBLEM_ADD(list, TAKEOVER_SEVERAL, &node->subject, copied->text, age, time,
+                           PROBLEM_NUMBER(node->orphans));
+    if (copied->count > 0)
+        return PROBLEM_ADD(list, STRANDED_WITH_COPY, &node->subject, copied->text, age, time,
+                           PROBLEM_NUMBER(copied->count), node->detail);
+    if (node->vms.count > 0)
+        return PROBLEM_ADD_ROW(
+            list, node->has_backups ? PROBLEM_STRANDED_WITH_BACKUP : PROBLEM_STRANDED,
+            &node->subject, node->vms.text, PROBLEM_NUMBER(node->vms.count), node->detail);
+    return NULL;
+}
+
+static void judge_liveness(struct problem_list *list, const struct problem_pool *pool,
+                           const struct problem_node *node)
+{
+    /* The VMs on a locked disk are whole, so a takeover would lose their last writes for nothing. */
+    bool locked = node->disk_key.words != NULL;
+    struct problem *stranded =
+        node->liveness >= PROBLEM_DOWN ? judge_stranded(list, pool, node) : NULL;
+    if (stranded != NULL)
+        stranded->implied = locked;
+    if (node->liveness == PROBLEM_SUSPECT || node->liveness == PROBLEM_DOWN) {
+        enum problem_row down = pool->operates ? PROBLEM_NODE_DOWN : PROBLEM_NODE_DOWN_UNSEEN;
+        PROBLEM_ADD_ROW(list, node->liveness == PROBLEM_DOWN ? down : PROBLEM_NODE_SUSPECT,
+                        &node->subject, node->state, node->detail)
+            ->implied = locked || stranded != NULL;
+    }
+    if (node->revocation_pending && node->liveness != PROBLEM_UP)
+        PROBLEM_ADD(list, REVOCATION_PENDING, &node->subject);
+    if (node->refuses_peers)
+        PROBLEM_ADD(list, PEER_REFUSES, &node->subject, pool->interface,
+                    PROBLEM_NUMBER(PPN_PORT_PEER));
+}
+
+static void judge_keys(struct problem_list *list, const struct problem_node *node)
+{
+    const struct problem_report *disk = &node->disk_key.unsealed, *unsealed = &node->unsealed;
+    if (node->disk_key.words != NULL && node->disk_key.refused)
+        problem_advise(
+            PROBLEM_ADD(list, DISK_LOCKED_UNSEALED, &node->subject, disk->cause, disk->fix),
+            &disk->advice);
+    else if (node->disk_key.words != NULL)
+        PROBLEM_ADD(list, DISK_LOCKED, &node->subject, node->disk_key.words, disk->cause);
+    if (unsealed->cause != NULL)
+        problem_advise(PROBLEM_ADD(list, UNSEALED, &node->subject, unsealed->cause, unsealed->fix),
+                       &unsealed->advice);
+    if (node->away)
+        PROBLEM_ADD(list, AWAY, &node->subject, node->locked_vms.text);
+}
+
+static void judge_trust(struct problem_list *list, const struct problem_pool *pool,
+                        const struct problem_node *node)
+{
+    char rights[PPN_RIGHTS_TEXT];
+    bool operates = (node->rights & PPN_RIGHT_OPERATE) != 0;
+    int64_t left_ms = node->lease_until_unix_ms - pool->now_unix_ms;
+    if (node->doubted_vm != NULL && node->doubted_vm[0] != '\0')
+        PROBLEM_ADD(list, VM_DOUBTED, &node->subject, node->doubted_vm);
+    if (node->lease_until_unix_ms != 0 && left_ms <= (int64_t)LEASE_SHORT_DAYS * DAY_MS)
+        PROBLEM_ADD(list, LEASE_ENDS, &node->subject, PROBLEM_SPAN(left_ms),
+                    PROBLEM_NUMBER(node->lease_until_unix_ms));
+    if (node->profile == NULL || node->profile->cloud[0] == '\0' ||
+        (!operates && (node->rights & PPN_RIGHT_RENTED) != 0))
+        return;
+    ppn_rights_text((node->rights & ~(uint32_t)PPN_RIGHT_OPERATE) | PPN_RIGHT_RENTED, rights);
+    PROBLEM_ADD_ROW(list, operates ? PROBLEM_LOOKS_RENTED_OPERATES : PROBLEM_LOOKS_RENTED,
+                    &node->subject, node->profile->cloud, rights);
+}
+
+/* This includes machines that are down, because the disk may be the cause. */
+static void judge_disks(struct problem_list *list, const struct problem_node *node)
+{
+    const struct ppn_load *load = node->load;
+    /* A daemon whose disk fails ends within seconds, and says why in its load. */
+    bool failed = load != NULL && load->disk_failed;
+    if (failed && !node->subject.self)
+        PROBLEM_ADD(list, DISK_FAILED, &node->subject);
+    if (node->health.failing == ALERT_BAD)
+        PROBLEM_ADD(list, DISK_FAILING, &node->subject, node->health.failing_note,
+                    PROBLEM_NUMBER(node->vms.count))
+            ->implied = failed;
+    bool is_full = node->subject.self && problem_find(list, "disk-low", NULL) != NULL;
+    if (node->health.full == ALERT_BAD)
+        PROBLEM_ADD(list, DISK_NEARLY_FULL, &node->subject, node->health.full_note)->implied =
+            is_full;
+    /* A VM that leaves the trash reserves its disk again, and other programs may fill the disk. */
+    if (load != NULL && load->vm_count > 0 && load->disk_free_bytes == 0)
+        PROBLEM_ADD(list, DISK_PROMISED, &node->subject);
+}
+
+static void judge_software(struct problem_list *list, const struct problem_pool *pool,
+                           const struct problem_node *node)
+{
+    const struct ppn_profile *profile = node->profile;
+    if (node->has_newer_list)
+        PROBLEM_ADD(list, NEWER_VERSION, &node->subject);
+    if (profile == NULL)
+        return;
+    bool newer = node->version_order > 0, on_os = profile->os_packages_day != 0;
+    enum problem_row on_debian = newer ? PROBLEM_NEWER_MEMBER : PROBLEM_OLDER_MEMBER;
+    if (node->version_order != 0)
+        PROBLEM_ADD_ROW(list, (newer ? pool->on_os : on_os) ? PROBLEM_OLDER_OS : on_debian,
+                        &node->subject, profile->version, pool->version)
+            ->implied = node->has_newer_list;
+    if (node->liveness >= PROBLEM_DOWN)
+        return;
+    int64_t days = pool->now_unix_ms / DAY_MS - profile->os_packages_day;
+    if (on_os && days > RELEASE_OLD_DAYS)
+        PROBLEM_ADD(list, OLD_RELEASE, &node->subject, PROBLEM_NUMBER(days));
+    if (node->security_updates > 0)
+        PROBLEM_ADD(list, SECURITY_UPDATES, &node->subject, PROBLEM_NUMBER(node->security_updates));
+}
+
+static void judge_battery(struct problem_list *list, const struct problem_node *node)
+{
+    const struct ppn_load *load = node->load;
+    if (node->liveness < PROBLEM_DOWN && load != NULL && load->power == PPN_POWER_BATTERY &&
+        load->vm_count > 0)
+        PROBLEM_ADD(list, VMS_ON_BATTERY, &node->subject, PROBLEM_NUMBER(load->vm_count),
+                    load->battery_percent <= 100 ? PROBLEM_NUMBER(load->battery_percent) : NULL);
+}
+
+/* A machine that does not answer cannot say that a trouble is over. */
+static uint32_t unknown_of(const struct problem_node *node)
+{
+    bool up = node->liveness == PROBLEM_UP;
+    const struct alert_health *health = &node->health;
+    uint32_t unknown = 0;
+    if (node->liveness == PROBLEM_SUSPECT)
+        unknown |= PROBLEM_UNKNOWN(SILENT);
+    if (!up && !node->away)
+        unknown |= PROBLEM_UNKNOWN(AWAY);
+    if (!up && node->disk_key.words == NULL)
+        unknown |= PROBLEM_UNKNOWN(DISK_LOCKED);
+    if (node->sealing_unknown && node->unsealed.cause == NULL)
+        unknown |= PROBLEM_UNKNOWN(UNSEALED);
+    if (health->full != ALERT_BAD && (!up || health->full == ALERT_UNKNOWN))
+        unknown |= PROBLEM_UNKNOWN(DISK_FULL);
+    if (health->failing != ALERT_BAD && (!up || health->failing == ALERT_UNKNOWN) &&
+        (node->load == NULL || !node->load->disk_failed))
+        unknown |= PROBLEM_UNKNOWN(DISK_FAILING);
+    return unknown;
+}
+
+void problem_judge_node(struct problem_list *list, struct problem_pool *pool,
+                        const struct problem_node *node)
+{
+    judge_liveness(list, pool, node);
+    judge_keys(list, node);
+    judge_trust(list, pool, node);
+    judge_disks(list, node);
+    judge_software(list, pool, node);
+    judge_battery(list, node);
+    problem_note_judged(list, &node->subject, unknown_of(node));
+    if (node->liveness < PROBLEM_DOWN && node->profile != NULL) {
+        pool->machines_up++;
+        pool->machines_with_kvm += node->profile->kvm >= PPN_KVM_FAST;
+    }
+}

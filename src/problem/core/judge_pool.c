@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: ISC
+#include "problem/core/judge.h"
+
+/* What an owner has yet to set up. Only a machine that sees all VMs can say that. */
+static void judge_setup(struct problem_list *list, const struct problem_pool *pool)
+{
+    const struct problem_names *bare = &pool->without_copy;
+    if (pool->vms == 0)
+        PROBLEM_ADD(list, NO_VMS, &pool->subject);
+    if (pool->machines < 2)
+        PROBLEM_ADD_ROW(list, pool->vms > 0 ? PROBLEM_ONE_MACHINE : PROBLEM_ONE_MACHINE_NO_VMS,
+                        &pool->subject);
+    else if (bare->count > 0)
+        PROBLEM_ADD_ROW(list, bare->count > 1 ? PROBLEM_NO_COPIES : PROBLEM_NO_COPY, &pool->subject,
+                        bare->text, PROBLEM_NUMBER(bare->count), bare->first);
+    if (pool->trusted && pool->vms_to_back_up > 0 && pool->vms_backed_up == 0)
+        PROBLEM_ADD(list, NO_BACKUPS, &pool->subject);
+}
+
+static void judge_alerts(struct problem_list *list, const struct problem_pool *pool)
+{
+    if (pool->failed_alert.error != NULL)
+        PROBLEM_ADD(list, ALERTS_FAILING, &pool->subject, pool->failed_alert.node,
+                    pool->failed_alert.channel, pool->failed_alert.error);
+    else if (pool->channels > 0)
+        PROBLEM_ADD(list, ALERTS_WORK, &pool->subject);
+    else if (pool->trusted)
+        PROBLEM_ADD(list, NO_ALERTS, &pool->subject)->implied = pool->vms == 0;
+}
+
+static void judge_settings(struct problem_list *list, const struct problem_pool *pool)
+{
+    uint32_t count = pool->settings.count;
+    if (pool->settings.old_node.name[0] != '\0' && count > pool->settings.old_limit / 4 * 3)
+        PROBLEM_ADD(list, SETTINGS_LIMIT_OLD, &pool->settings.old_node,
+                    PROBLEM_NUMBER(pool->settings.old_limit));
+    else if (count > pool->settings.limit / 4 * 3)
+        PROBLEM_ADD(list, SETTINGS_LIMIT, &pool->subject, PROBLEM_NUMBER(pool->settings.limit));
+}
+
+void problem_judge_pool(struct problem_list *list, const struct problem_pool *pool)
+{
+    const struct problem_report *retention = &pool->retention.report;
+    if (pool->operates)
+        judge_setup(list, pool);
+    judge_alerts(list, pool);
+    judge_settings(list, pool);
+    if (pool->machines_up > 0 && pool->machines_with_kvm == 0)
+        PROBLEM_ADD(list, POOL_WITHOUT_KVM, &pool->subject);
+    if (pool->no_recovery)
+        PROBLEM_ADD(list, NO_RECOVERY, &pool->subject);
+    if (pool->joins > 0)
+        PROBLEM_ADD(list, JOIN_WAITING, &pool->joiner, PROBLEM_NUMBER(pool->joins),
+                    pool->joiner_words);
+    if (retention->cause != NULL) {
+        struct problem *problem =
+            PROBLEM_ADD(list, RETENTION_SHORTER, &pool->subject, retention->cause, retention->fix);
+        problem->level = (uint64_t)pool->retention.asked_unix_ms;
+        problem_advise(problem, &retention->advice);
+    }
+    if (pool->prune_failure != NULL && pool->prune_failure[0] != '\0')
+        PROBLEM_ADD(list, PRUNE_FAILED, &pool->subject, pool->prune_failure);
+    if (pool->upgrade.cause != NULL)
+        PROBLEM_ADD(list, UPGRADE_FAILED, &pool->upgrade.node, pool->upgrade.cause)->level =
+            (uint64_t)pool->upgrade.approved_unix_ms;
+    problem_note_judged(list, &pool->subject,
+                        (pool->upgrade.unknown ? PROBLEM_UNKNOWN(UPGRADE) : 0) |
+                            (pool->operates && pool->trusted ? 0 : PROBLEM_UNKNOWN(RETENTION)));
+}
+
+static bool is_gone(const struct problem_list *list, const char *node)
+{
+    const struct problem *silent = problem_find(list, "node-not-alive", node);
+    return (silent != NULL && silent->row != PROBLEM_NODE_SUSPECT) ||
+           problem_find(list, "vms-stranded", node) != NULL ||
+           problem_find(list, "takeover", node) != NULL;
+}
+
+/* Whether a problem in the list already asks for what would make the pool safe. */
+static bool is_told(const struct problem_list *list, const struct problem_what_if *what_if)
+{
+    const struct ppn_step *next = &what_if->report.advice.next;
+    if (next->action == PPN_ACTION_PROTECT && problem_find(list, "no-copy", NULL) != NULL)
+        return true;
+    if ((next->action == PPN_ACTION_SWITCH_ON || next->action == PPN_ACTION_TAKEOVER) &&
+        is_gone(list, next->arguments[0]))
+        return true;
+    return is_gone(list, what_if->node.name) || problem_find(list, "one-machine", NULL) != NULL;
+}
+
+void problem_judge_what_if(struct problem_list *list, const struct problem_what_if *what_if)
+{
+    const struct problem_report *report = &what_if->report;
+    bool told = is_told(list, what_if), under_way = report->advice.cause == PPN_CAUSE_FIRST_COPY;
+    struct problem *problem = under_way
+                                  ? PROBLEM_ADD(list, FIRST_COPY, &what_if->node, report->cause)
+                                  : PROBLEM_ADD(list, NOT_SAFE, &what_if->node, report->cause,
+                                                report->fix, what_if->code);
+    if (!under_way)
+        problem_advise(problem, &report->advice);
+    problem->implied = told;
+}

@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: ISC
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "problem/core/judge.h"
+
+struct trial {
+    struct problem_list *list;
+    const struct problem_pool *pool;
+    const struct problem_node *node;
+    const struct problem_vm *vm;
+    const struct ppn_vm_status *status;
+    struct problem_subject subject;
+    uint32_t unknown;
+};
+
+static void count_name(struct problem_names *names, const char *name)
+{
+    static const char more[] = ", " PROBLEM_MORE_NAMES;
+    size_t size = strlen(names->text);
+    if (names->count++ == 0)
+        (void)ppn_text_copy(names->first, sizeof(names->first), name);
+    if (strstr(names->text, more) != NULL)
+        return;
+    bool fits = size + strlen(", ") + strlen(name) + sizeof(more) <= sizeof(names->text);
+    (void)snprintf(names->text + size, sizeof(names->text) - size, "%s%s", size > 0 ? ", " : "",
+                   fits ? name : PROBLEM_MORE_NAMES);
+}
+
+static bool has_copy(const struct ppn_protection_status *status)
+{
+    return status->replica_state == PPN_REPLICA_CURRENT ||
+           status->replica_state == PPN_REPLICA_BEHIND;
+}
+
+static bool waits_for_key(const struct ppn_vm_status *status)
+{
+    return status->locked && status->state == PPN_VM_WAITING;
+}
+
+static void count_vm(struct problem_pool *pool, struct problem_node *node,
+                     const struct ppn_vm_info *info)
+{
+    const struct ppn_protection_status *protection = &info->status.protection;
+    count_name(&node->vms, info->config.name);
+    if (has_copy(protection)) {
+        if (node->copied_vms.count == 0 || protection->replica_unix_ms < node->oldest_copy_unix_ms)
+            node->oldest_copy_unix_ms = protection->replica_unix_ms;
+        count_name(&node->copied_vms, info->config.name);
+    }
+    if (waits_for_key(&info->status))
+        count_name(&node->locked_vms, info->config.name);
+    node->has_backups = node->has_backups || protection->backup_unix_ms != 0;
+    pool->vms++;
+    pool->vms_to_back_up += !info->config.protection.no_backup;
+    pool->vms_backed_up += protection->backup_unix_ms != 0;
+    if (info->config.protection.copy == PPN_REPLICA_OFF && node->liveness <= PROBLEM_SUSPECT &&
+        info->status.state != PPN_VM_DAMAGED)
+        count_name(&pool->without_copy, info->config.name);
+}
+
+/* For the rows whose values are a note, an age and a time. A time of 0 means never. */
+static struct problem *add_noted(const struct trial *t, enum problem_row row, const char *note,
+                                 const struct ppn_packed_advice *advice, int64_t unix_ms)
+{
+    const char *age = unix_ms > 0 ? PROBLEM_SPAN(t->pool->now_unix_ms - unix_ms) : NULL;
+    struct problem *problem = PROBLEM_ADD_ROW(t->list, row, &t->subject, note, age,
+                                              unix_ms > 0 ? PROBLEM_NUMBER(unix_ms) : NULL);
+    problem->advice.cause = ppn_advice_unpack(advice).cause;
+    return problem;
+}
+
+static enum problem_row row_of_state(const struct ppn_vm_status *status, enum ppn_cause cause)
+{
+    if (waits_for_key(status))
+        return PROBLEM_VM_LOCKED;
+    if (cause == PPN_CAUSE_FROZEN)
+        return PROBLEM_VM_FROZEN;
+    switch (status->state) {
+    case PPN_VM_FAILED:
+        return PROBLEM_VM_FAILED;
+    case PPN_VM_DAMAGED:
+        return PROBLEM_VM_DAMAGED;
+    case PPN_VM_PAUSED:
+        return PROBLEM_VM_PAUSED;
+    case PPN_VM_WAITING:
+        return PROBLEM_VM_WAITING;
+    case PPN_VM_LOST:
+        return PROBLEM_VM_LOST;
+    case PPN_VM_UNKNOWN:
+        return PROBLEM_VM_UNKNOWN;
+    case PPN_VM_RUNNING:
+        /* For older members, the guest's problem is repeated as the reason. */
+        return status->reason[0] != '\0' && status->problem == PPN_PROBLEM_NONE ? PROBLEM_VM_NOTE
+                                                                                : PROBLEM_NONE;
+    case PPN_VM_PREPARED:
+    case PPN_VM_STARTING:
+    case PPN_VM_STOPPING:
+    case PPN_VM_STOPPED:
+    case PPN_VM_TRASHED:
+        break;
+    }
+    return PROBLEM_NONE;
+}
+
+static void judge_state(const struct trial *t)
+{
+    const char *node = t->node->subject.name;
+    struct ppn_advice advice = ppn_advice_unpack(&t->status->reason_advice);
+    enum problem_row row = row_of_state(t->status, advice.cause);
+    if (t->status->problem != PPN_PROBLEM_NONE) {
+        char text[PPN_REASON_MAX + 1];
+        struct ppn_advice own = ppn_vm_problem_text(t->status->problem, t->subject.name, text);
+        struct problem *problem = PROBLEM_ADD(t->list, VM_GUEST, &t->subject, node, text);
+        if (own.next.action != PPN_ACTION_LOGS)
+            problem->advice.other = own.next;
+    }
+    if (row == PROBLEM_NONE)
+        return;
+    struct problem *problem = PROBLEM_ADD_ROW(t->list, row, &t->subject, node, t->status->reason);
+    if (row == PROBLEM_VM_LOCKED) {
+        problem_advise(problem, &advice);
+        problem->implied = t->node->away;
+    }
+}
+
+static void judge_app(struct trial *t)
+{
+    const struct ppn_vm_status *status = t->status;
+    bool runs = status->state == PPN_VM_RUNNING;
+    bool stuck = status->state == PPN_VM_PAUSED || status->state == PPN_VM_FAILED ||
+                 (status->state == PPN_VM_WAITING && !status->locked);
+    if (t->vm->info->config.demand.app.name[0] == '\0' || status->state == PPN_VM_STOPPED ||
+        status->health == PPN_HEALTH_OK)
+        return;
+    /* Any task may keep the VM off, and an update also stops the app in a running one. */
+    if (runs ? status->health != PPN_HEALTH_FAILED || strcmp(status->task, "update") == 0
+             : !stuck || status->task[0] != '\0')
+        t->unknown |= PROBLEM_UNKNOWN(APP);
+    else
+        PROBLEM_ADD_ROW(t->list, runs ? PROBLEM_APP_DOWN : PROBLEM_APP_STUCK, &t->subject,
+                        t->node->subject.name, status->reason)
+            ->implied = !runs;
+}
+
+static void judge_update(const struct trial *t)
+{
+    const struct ppn_last_update *last = &t->status->last_update;
+    if (last->result != PPN_UPDATE_REVERTED && last->result != PPN_UPDATE_FAILED)
+        return;
+    struct problem *problem =
+        PROBLEM_ADD(t->list, UPDATE_FAILED, &t->subject,
+                    last->result == PPN_UPDATE_FAILED ? "failed" : "reverted", last->note);
+    problem->level = last->result;
+    problem->implied = strcmp(t->status->task, "update") == 0; /* the next one is under way */
+}
+
+static void judge_copy(struct trial *t)
+{
+    const struct ppn_protection_status *status = &t->status->protection;
+    enum ppn_replica_state state = status->replica_state;
+    bool has_note = status->replica_note[0] != '\0';
+    if (t->vm->info->config.protection.copy == PPN_REPLICA_OFF || state == PPN_REPLICA_CURRENT)
+        return;
+    if (state == PPN_REPLICA_FIRST && !has_note) {
+        t->unknown |= PROBLEM_UNKNOWN(REPLICA);
+    } else if (state == PPN_REPLICA_BEHIND) {
+        add_noted(t, PROBLEM_COPY_OLD, status->replica_note, &status->replica_advice,
+                  status->replica_unix_ms)
+            ->level = ALERT_REPLICA_OLD;
+    } else if (state == PPN_REPLICA_DAMAGED) {
+        add_noted(t, PROBLEM_COPY_DAMAGED, status->replica_note, &status->replica_advice, 0)
+            ->level = ALERT_REPLICA_DAMAGED;
+    } else {
+        struct problem *problem =
+            add_noted(t, PROBLEM_COPY_MISSING, status->replica_note, &status->replica_advice, 0);
+        problem->level = ALERT_REPLICA_MISSING;
+        /* Without a note its first copy is about to begin, as what-if says. */
+        problem->implied = !has_note || t->pool->machines < 2;
+    }
+}
+
+static void judge_backups(const struct trial *t)
+{
+    const struct ppn_protection_status *status = &t->status->protection;
+    const struct problem_report *retention = &t->vm->retention.report;
+    if (status->backup_note[0] != '\0')
+        add_noted(t, PROBLEM_BACKUP_FAILED, status->backup_note, &status->backup_advice,
+                  status->backup_unix_ms);
+    if (status->restore_test_note[0] != '\0')
+        add_noted(t, PROBLEM_PROOF_FAILED, status->restore_test_note, &status->restore_test_advice,
+                  status->restore_test_unix_ms);
+    if (retention->cause == NULL)
+        return;
+    struct problem *problem =
+        PROBLEM_ADD(t->list, RETENTION_OF_VM, &t->subject, retention->cause, retention->fix);
+    problem->level = (uint64_t)t->vm->retention.asked_unix_ms;
+    problem_advise(problem, &retention->advice);
+}
+
+static void judge_restart(const struct trial *t)
+{
+    const struct ppn_ownership_record *owner = t->vm->owner;
+    if (owner == NULL ||
+        (owner->kind != PPN_OWNERSHIP_FAILOVER && owner->kind != PPN_OWNERSHIP_TAKEOVER) ||
+        owner->granted_unix_ms < t->pool->now_unix_ms - (int64_t)ALERT_EVENT_S * 1000)
+        return;
+    PROBLEM_ADD(t->list, VM_RESTARTED, &t->subject, t->node->subject.name,
+                owner->kind == PPN_OWNERSHIP_TAKEOVER ? "somebody took it over"
+                                                      : "its machine stopped answering")
+        ->level = owner->epoch;
+}
+
+void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
+                      struct problem_node *node, const struct problem_vm *vm)
+{
+    const struct ppn_vm_info *info = vm->info;
+    const struct ppn_protection_status *protection = &info->status.protection;
+    struct trial t = {list,
+                      pool,
+                      node,
+                      vm,
+                      &info->status,
+                      problem_subject(&info->id, sizeof(info->id), info->config.name),
+                      vm->current && pool->operates ? 0 : PROBLEM_ALL_UNKNOWN};
+    count_vm(pool, node, info);
+    if (node->liveness >= PROBLEM_DOWN) {
+        bool copied = has_copy(protection);
+        PROBLEM_ADD_ROW(list, copied ? PROBLEM_VM_LOST_WITH_COPY : PROBLEM_VM_LOST, &t.subject,
+                        node->subject.name, copied ? protection->replica_node : info->status.reason)
+            ->implied = true;
+    } else {
+        judge_state(&t);
+        judge_restart(&t);
+    }
+    /* A partial list lacks the fields of apps and copies. */
+    if (info->partial) {
+        t.unknown |= PROBLEM_UNKNOWN(APP) | PROBLEM_UNKNOWN(UPDATE) | PROBLEM_UNKNOWN(REPLICA);
+    } else if (node->liveness < PROBLEM_DOWN) {
+        judge_app(&t);
+        judge_update(&t);
+        judge_copy(&t);
+    }
+    judge_backups(&t);
+    if (!pool->trusted)
+        t.unknown |=
+            PROBLEM_UNKNOWN(BACKUP) | PROBLEM_UNKNOWN(RESTORE_TEST) | PROBLEM_UNKNOWN(RETENTION);
+    problem_note_judged(list, &t.subject, t.unknown);
+}
+
+static int name_order(const void *left, const void *right)
+{
+    const struct problem_vm_name *a = left, *b = right;
+    int order = strcmp(a->name, b->name);
+    return order != 0 ? order : strcmp(a->node, b->node);
+}
+
+/* Two machines that cannot talk may each give out one name. */
+void problem_judge_vm_names(struct problem_list *list, struct problem_vm_name *vms, uint32_t count)
+{
+    if (count > 1)
+        qsort(vms, count, sizeof(*vms), name_order);
+    for (uint32_t i = 1; i < count; i++) {
+        const struct problem_vm_name *a = &vms[i - 1], *b = &vms[i];
+        char ids[2][PPN_UUID_TEXT];
+        if (strcmp(a->name, b->name) != 0)
+            continue;
+        struct problem_subject subject = problem_subject(&a->id, sizeof(a->id), a->name);
+        ppn_request_id_text(&a->id, ids[0]);
+        ppn_request_id_text(&b->id, ids[1]);
+        if (ppn_request_id_equal(&a->id, &b->id))
+            PROBLEM_ADD(list, VM_TWICE, &subject, a->node, b->node);
+        else
+            PROBLEM_ADD(list, VM_NAME, &subject, ids[0], a->node, ids[1], b->node);
+    }
+}
+
+void problem_judge_port(struct problem_list *list, const struct problem_port *port)
+{
+    char number[sizeof("65535/udp")], mapping[sizeof("65535:65535/udp")];
+    const char *udp = port->udp ? "/udp" : "";
+    if (port->domain[0] != '\0') {
+        PROBLEM_ADD_ROW(list, port->has_node ? PROBLEM_DOMAIN_SILENT : PROBLEM_DOMAIN_UNANSWERED,
+                        &port->vm, port->domain, port->cause);
+        return;
+    }
+    (void)snprintf(number, sizeof(number), "%u%s", port->port, udp);
+    (void)snprintf(mapping, sizeof(mapping), "%u:%u%s", port->port, port->vm_port, udp);
+    enum problem_row row =
+        port->lan_only ? PROBLEM_PORT_UNANSWERED : PROBLEM_PUBLIC_PORT_UNANSWERED;
+    PROBLEM_ADD_ROW(list, port->has_node ? PROBLEM_PORT_SILENT : row, &port->vm, number,
+                    port->cause, mapping);
+}

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The problems that one round of judging has found. For the alerts it also says what could not be
+ * judged, because a problem that is not known is not over. */
+
+#include "monitor/core/condition.h"
+#include "problem/core/problem.h"
+
+/* Two problems for each VM of eight full machines. */
+enum { PROBLEMS_MAX = 4096, PROBLEM_SUBJECTS_MAX = 65536 };
+
+#define PROBLEM_UNKNOWN(kind) (UINT32_C(1) << ALERT_##kind)
+#define PROBLEM_ALL_UNKNOWN   UINT32_MAX
+
+struct problem_judged {
+    uint8_t id[PPN_ID_SIZE];
+    uint32_t unknown; /* PROBLEM_UNKNOWN of each kind of alert that may or may not hold */
+};
+
+/* The caller zeroes it. */
+struct problem_list {
+    struct problem *items;
+    uint32_t count, capacity;
+    struct problem_judged *judged;
+    uint32_t judged_count, judged_capacity;
+    bool has_all_vms; /* a VM that was not judged is gone */
+    bool incomplete;  /* a limit was reached, or memory was short */
+    struct problem dropped;
+};
+
+void problem_list_free(struct problem_list *list);
+
+/* PROBLEM_ADD(list, VM_FAILED, &vm, node, reason) takes the values that the row names; those at the
+ * end may be left out. The caller may change the result until it adds another. It is never NULL. */
+#define PROBLEM_ADD(list, id, ...) PROBLEM_ADD_ROW(list, PROBLEM_##id, __VA_ARGS__)
+#define PROBLEM_ADD_ROW(...)       PROBLEM_ADD_VALUES(__VA_ARGS__, NULL)
+#define PROBLEM_ADD_VALUES(list, row, subject, ...)                                                \
+    problem_add(list, row, subject, (const char *const[PROBLEM_VALUES_MAX + 1]){__VA_ARGS__})
+struct problem *problem_add(struct problem_list *list, enum problem_row row,
+                            const struct problem_subject *subject,
+                            const char *const values[static PROBLEM_VALUES_MAX]);
+
+/* Gives it the steps that belong to another subject's advice, unless there are none. */
+void problem_advise(struct problem *problem, const struct ppn_advice *advice);
+
+/* The first problem with this code about the subject of this name, or with NULL about any. */
+const struct problem *problem_find(const struct problem_list *list, const char *code,
+                                   const char *name);
+/* The most urgent comes first. */
+void problem_sort(struct problem_list *list);
+
+void problem_note_judged(struct problem_list *list, const struct problem_subject *subject,
+                         uint32_t unknown);
+/* NULL: this subject was not judged. */
+const struct problem_judged *problem_judged(const struct problem_list *list,
+                                            const uint8_t id[static PPN_ID_SIZE]);

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: ISC
+#include "problem/find.h"
+
+#include "admission/words.h"
+#include "backup/schedule.h"
+#include "devices/api/device_locks.h"
+#include "devices/people/people.h"
+#include "failover/route_what_if.h"
+#include "host/os_release.h"
+#include "monitor/alerts.h"
+#include "node/membership/gossip.h"
+#include "node/membership/joins.h"
+#include "node/membership/time.h"
+#include "node/pool/shared_settings.h"
+#include "os/os_clock.h"
+#include "upgrade/upgrade.h"
+
+/* Gossip has proven these. One is found again after a restart, when both machines send. */
+static void add_clones(const struct node_flows *flows, struct problem_list *list)
+{
+    struct ppn_node_id clones[NODE_CLONES_MAX];
+    struct node_member member;
+    char print[PPN_FINGERPRINT_TEXT];
+    for (uint32_t i = 0, count = node_gossip_clones(flows->gossip, clones); i < count; i++) {
+        struct problem_subject node = node_problem_subject(flows->pool, &clones[i]);
+        ppn_fingerprint(&clones[i], print);
+        if (node_member_by_id(flows->pool, &clones[i], &member))
+            PROBLEM_ADD(list, CLONE, &node, print)->advice.next = PPN_STEP(REVOKE, print);
+    }
+}
+
+static void add_clocks(const struct node_flows *flows, struct problem_list *list)
+{
+    const struct node_pool *pool = flows->pool;
+    struct node_clock_off off[NODE_CLOCKS_OFF_MAX];
+    char ahead[NODE_CLOCKS_AHEAD_TEXT];
+    for (uint32_t i = 0, count = node_time_off(flows->time, off); i < count; i++) {
+        struct problem_subject node =
+            node_problem_subject(pool, off[i].own ? &pool->identity.id : &off[i].id);
+        node_clocks_ahead_text(off[i].ahead_ms, ahead);
+        PROBLEM_ADD_ROW(list, off[i].certain ? PROBLEM_CLOCK_OFF : PROBLEM_CLOCKS_DIFFER, &node,
+                        ahead, pool->name);
+    }
+}
+
+static void add_locked_devices(const struct node_flows *flows, struct problem_list *list)
+{
+    struct node_device device;
+    struct person person;
+    for (uint32_t cursor = 0; node_device_next(flows->pool, &cursor, &device);) {
+        if (!node_device_sees_page(flows->pool, &device) || !node_device_locked(flows, &device))
+            continue;
+        struct problem_subject subject =
+            problem_subject(&device.id, sizeof(device.id), device.name);
+        if (device.person == 0 || (people_find(flows->shared, device.person, &person) &&
+                                   json_array_size(person.operate) > 0))
+            PROBLEM_ADD(list, DEVICE_LOCKED, &subject);
+    }
+}
+
+static void read_joins(const struct node_flows *flows, struct problem_pool *facts,
+                       char words[static ADMISSION_WORDS_TEXT])
+{
+    const struct node_join *join = node_joins_at(flows->joins, 0);
+    if (join == NULL)
+        return;
+    const struct admission_request *request = &join->request;
+    admission_words(admission_crypto_sodium(), &flows->pool->network, &request->node,
+                    request->wg_key, words);
+    facts->joins = node_joins_count(flows->joins);
+    facts->joiner = problem_subject(&request->node, sizeof(request->node), request->name);
+    facts->joiner_words = words;
+}
+
+/* A node that has heard of no failure cannot say that it is over, unless nothing is approved. */
+static void read_upgrade(const struct node_flows *flows, struct problem_pool *facts)
+{
+    const struct upgrade_failure *failure = node_upgrade_failure(flows->upgrade);
+    uint64_t approval = node_upgrade_approved(flows->upgrade)->approval;
+    facts->upgrade.unknown = approval != 0 && failure->approval == 0;
+    if (approval == 0 || failure->approval != approval)
+        return;
+    facts->upgrade.node = node_problem_subject(flows->pool, &failure->node);
+    facts->upgrade.cause = failure->cause;
+    facts->upgrade.approved_unix_ms = node_upgrade_approved(flows->upgrade)->time_unix_ms;
+}
+
+static void read_settings(const struct node_flows *flows, struct problem_pool *facts)
+{
+    const struct ppn_node_id *old = node_shared_legacy_member(flows->shared, NULL);
+    const struct node_channel *failed = node_alerts_failed(flows->alerts, &facts->channels);
+    facts->settings.count = node_shared_count(flows->shared);
+    facts->settings.limit = NODE_SHARED_ORDINARY_MAX;
+    facts->settings.old_limit = WIRE_SHARED_LEGACY_NAMES_MAX;
+    if (old != NULL)
+        facts->settings.old_node = node_problem_subject(flows->pool, old);
+    if (failed != NULL) {
+        facts->failed_alert.node = failed->notifier.ledger.attempt.by;
+        facts->failed_alert.channel = failed->name;
+        facts->failed_alert.error = failed->notifier.ledger.attempt.error;
+    }
+}
+
+static void judge_what_if(const struct node_flows *flows, struct problem_list *list)
+{
+    struct node_what_if_verdict verdict;
+    if (!node_what_if(flows, &verdict) || verdict.result == NODE_WHAT_IF_SAFE ||
+        verdict.result == NODE_WHAT_IF_UNKNOWN)
+        return;
+    struct problem_what_if facts = {.node = node_problem_subject(flows->pool, &verdict.node_id),
+                                    .report = {verdict.sentence, verdict.fix, verdict.advice},
+                                    .code = verdict.code};
+    problem_judge_what_if(list, &facts);
+}
+
+void node_problems_find(const struct node_flows *flows, bool whole, struct problem_list *list)
+{
+    const struct node_pool *pool = flows->pool;
+    bool is_member = pool->phase == NODE_MEMBER;
+    char words[ADMISSION_WORDS_TEXT];
+    struct schedule_notice notice;
+    struct problem_pool facts = {.subject = problem_subject(NULL, 0, pool->network_name),
+                                 .now_unix_ms = os_clock_wall().unix_ms,
+                                 .version = PPN_VERSION,
+                                 .interface = pool->options.interface,
+                                 .on_os = host_runs_os(),
+                                 .operates =
+                                     is_member && node_member_operates(pool, &pool->identity.id),
+                                 .trusted = node_shared_trusted(pool, &pool->identity.id),
+                                 .no_recovery = is_member && node_lacks_recovery_key(pool->log),
+                                 .prune_failure = node_schedule_prune_failure(flows->schedule)};
+    if (node_schedule_notice(flows->schedule, NULL, &notice))
+        facts.retention =
+            (struct problem_retention){{notice.text, notice.fix, notice.advice}, notice.asked_ms};
+    read_joins(flows, &facts, words);
+    read_upgrade(flows, &facts);
+    read_settings(flows, &facts);
+    node_problems_find_in_log(pool, &facts.subject, list);
+    add_clones(flows, list);
+    add_clocks(flows, list);
+    add_locked_devices(flows, list);
+    node_problems_find_here(flows, whole, list);
+    node_problems_find_in_members(flows, whole, &facts, list);
+    problem_judge_pool(list, &facts);
+    if (whole)
+        judge_what_if(flows, list);
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: ISC
+#include <string.h>
+
+#include "devices/api/page.h"
+#include "devices/vpn/vpn.h"
+#include "encryption/api/encryption_view.h"
+#include "host/os_release.h"
+#include "https/https.h"
+#include "monitor/alerts.h"
+#include "monitor/health.h"
+#include "node/membership/join_client.h"
+#include "node/membership/rekey.h"
+#include "node/mesh/filter.h"
+#include "node/mesh/mesh.h"
+#include "node/reach/domains.h"
+#include "node/reach/names.h"
+#include "os/os_lab.h"
+#include "problem/parts.h"
+#include "vm/host/vm_host.h"
+
+struct problem_report node_problem_of_daemon(const struct node_flows *flows)
+{
+    static struct ppn_failure off;
+    const struct node_pool *pool = flows->pool;
+    const char *refusal = node_join_client_refusal(flows->join_client);
+    const char *rekeyed = node_rekey_problem(pool), *warning = vm_host_warning(flows->host);
+    if (store_disk_error(pool->store) != PPN_OK)
+        return (struct problem_report){NODE_DISK_PROBLEM, .advice = PPN_NEXT(KERNEL_LOG)};
+    if (pool->problem[0] != '\0')
+        return (struct problem_report){pool->problem, .advice = pool->problem_advice};
+    if (rekeyed != NULL)
+        return (struct problem_report){.cause = rekeyed};
+    if (vm_host_check_on(flows->host, &off) != PPN_OK)
+        return (struct problem_report){off.text, .advice = off.advice};
+    if (node_alone(pool) != NULL)
+        return (struct problem_report){.cause = node_alone(pool)};
+    if (refusal[0] != '\0')
+        return (struct problem_report){
+            refusal, .advice = node_join_client_refusal_advice(flows->join_client)};
+    return (struct problem_report){.cause = warning[0] != '\0' ? warning : NULL};
+}
+
+static void read_phase(const struct node_flows *flows, struct problem_host *host)
+{
+    enum node_phase phase = flows->pool->phase;
+    if (phase == NODE_JOINING || phase == NODE_DENIED) {
+        const struct node_join_phase *join = node_join_client_phase(flows->join_client);
+        host->phase = (struct problem_report){join->text, .advice = join->advice};
+        host->joining = strcmp(join->code, "joining") == 0;
+    } else if (phase != NODE_MEMBER) {
+        host->phase.cause = phase == NODE_REVOKED ? "revoked" : "starting";
+    }
+}
+
+void node_problems_find_here(const struct node_flows *flows, bool whole, struct problem_list *list)
+{
+    const struct node_pool *pool = flows->pool;
+    const struct alert_disks *disks = &node_alerts_health(flows->alerts)->disks;
+    const char *opens = node_encryption_opens(flows);
+    struct problem_host host = {
+        .subject = node_problem_subject(pool, &pool->identity.id),
+        .daemon = node_problem_of_daemon(flows),
+        .filter = node_filter_problem(flows->filter),
+        .page = node_page_problem(flows->page),
+        .https = node_https_problem(flows->https),
+        .vpn = node_vpn_problem(flows->vpn),
+        .domains = node_domains_problem(flows->domains),
+        .full_folder = pool->disk_low ? pool->options.state_dir : NULL,
+        .mesh_plain = node_mesh_backend(flows->mesh) == WG_BACKEND_PLAIN,
+        .udp_blocked = node_mesh_udp_blocked(flows->mesh),
+        .clear_swap = strcmp(opens, "swap") == 0,
+        .no_helper = strcmp(opens, "paper") == 0,
+        .lab = os_in_lab(),
+        .lacks_smartctl = disks->verdict != ALERT_BAD && disks->count > 0 && !disks->smartctl,
+        .disks_good = disks->verdict != ALERT_BAD && disks->smartctl && disks->good > 0,
+        .kvm = pool->kvm,
+        .power = pool->power};
+    host.guests.cause = node_mesh_guests_problem(flows->mesh, &host.guests.fix);
+    host.names.cause = node_names_problem(flows->names, &host.names.fix);
+    read_phase(flows, &host);
+    problem_judge_host(list, &host);
+    if (whole) {
+        struct host_prerequisites found = host_prerequisites(host_runs_os());
+        problem_judge_prerequisites(list, &host.subject, &found);
+    }
+}

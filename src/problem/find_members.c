@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: ISC
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/schedule.h"
+#include "encryption/keys/sealing.h"
+#include "encryption/state_key/state_keys.h"
+#include "failover/takeover_orphans.h"
+#include "monitor/alerts.h"
+#include "monitor/health.h"
+#include "monitor/reports.h"
+#include "node/api/vm_view.h"
+#include "node/membership/log_sync.h"
+#include "node/peers/peers.h"
+#include "node/pool/owners.h"
+#include "node/vms/directory.h"
+#include "problem/parts.h"
+
+/* The facts of a machine, and what they point to. */
+struct machine {
+    struct ppn_node_id id;
+    struct problem_node facts;
+    struct ppn_profile profile;
+    struct ppn_load load;
+    bool list_is_current;
+};
+
+struct survey {
+    const struct node_flows *flows;
+    struct problem_pool *pool;
+    struct problem_list *list;
+    struct machine *machines;
+    uint32_t machine_count;
+    struct problem_vm_name *names;
+    uint32_t name_count, name_capacity;
+};
+
+/* ---- machines ---- */
+
+const char *node_state_detail(const struct gossip_member *member)
+{
+    switch (member->state) {
+    case GOSSIP_UNKNOWN:
+        return "admitted, no contact yet";
+    case GOSSIP_UNREACHABLE:
+        return "cannot be reached from here";
+    case GOSSIP_SUSPECT:
+    case GOSSIP_DEAD:
+        if (member->cause == GOSSIP_CAUSE_DEGRADED)
+            return "it answers, but was down repeatedly or loses packets";
+        if (member->cause == GOSSIP_CAUSE_REFUSED && !member->watched)
+            return "ppn-node does not run";
+        return member->cause == GOSSIP_CAUSE_REFUSED ? "the machine answers, ppn-node does not run"
+                                                     : "the machine does not answer";
+    case GOSSIP_ALIVE:
+        return member->path_degraded ? "poor connection from here" : NULL;
+    case GOSSIP_LEFT:
+        return NULL;
+    }
+    return NULL;
+}
+
+static enum problem_liveness liveness_of(const struct node_pool *pool, enum gossip_state state)
+{
+    switch (state) {
+    case GOSSIP_ALIVE:
+        return PROBLEM_UP;
+    case GOSSIP_UNKNOWN:
+        return node_settled(pool) ? PROBLEM_DOWN : PROBLEM_SUSPECT;
+    case GOSSIP_SUSPECT:
+        return PROBLEM_SUSPECT;
+    case GOSSIP_LEFT:
+        return PROBLEM_LEFT;
+    case GOSSIP_UNREACHABLE:
+    case GOSSIP_DEAD:
+        break;
+    }
+    return PROBLEM_DOWN;
+}
+
+static void read_gossip(const struct node_pool *pool, struct machine *machine)
+{
+    struct problem_node *node = &machine->facts;
+    struct gossip_member seen;
+    if (node->subject.self) {
+        node->profile = &pool->profile;
+        node->load = &pool->load;
+        return;
+    }
+    node->liveness = PROBLEM_SUSPECT;
+    node->state = "suspect";
+    if (node_gossip_member(pool, &machine->id, &seen) != PPN_OK)
+        return;
+    node->liveness = liveness_of(pool, seen.state);
+    if (seen.state == GOSSIP_DEAD || seen.state == GOSSIP_UNREACHABLE)
+        node->state = "dead";
+    node->detail = node_state_detail(&seen);
+    node->profile = node_member_profile(&seen, &machine->profile) ? &machine->profile : NULL;
+    node->load = node_member_load(&seen, &machine->load) ? &machine->load : NULL;
+    if (node->profile != NULL && node->profile->version[0] != '\0')
+        node->version_order = strverscmp(node->profile->version, PPN_VERSION);
+}
+
+/* A member reports its disks to those who send alerts. Others know them, and its updates, only while
+ * somebody asks for its metrics. */
+static void read_health(const struct node_flows *flows, bool whole, struct machine *machine)
+{
+    struct problem_node *node = &machine->facts;
+    node->health = *node_health_of(node_alerts_health(flows->alerts), &machine->id);
+    if (node->subject.self) {
+        node->security_updates = whole ? node_health_updates(flows->pool).security : 0;
+        return;
+    }
+    const struct metrics_report *report = node_report_of(flows->reports, &machine->id).report;
+    if (report == NULL || !report->has_machine)
+        return;
+    node->security_updates = report->machine.updates.security;
+    if (node->health.full == ALERT_UNKNOWN && report->machine.disk_nearly_full)
+        node->health.full = ALERT_BAD;
+    if (node->health.failing == ALERT_UNKNOWN &&
+        report->machine.disk_health == METRICS_HEALTH_FAILING) {
+        node->health.failing = ALERT_BAD;
+        (void)ppn_text_copy(node->health.failing_note, sizeof(node->health.failing_note),
+                            report->machine.disk_note);
+    }
+}
+
+static void read_keys(const struct node_flows *flows, struct machine *machine)
+{
+    const struct attest_policy *policy = node_sealing_policy(flows->keys);
+    const struct state_key_request *request;
+    struct problem_node *node = &machine->facts;
+    struct node_sealing_state state;
+    node->away = node_keys_away(flows->keys, &machine->id);
+    if (node_sealing_alarm(flows->keys, &machine->id, &state))
+        node->unsealed = (struct problem_report){state.cause, state.fix, state.advice};
+    /* A node that knows no policy cannot say whether the machine should still be sealed. */
+    node->sealing_unknown = !node_keys_sealed(flows->keys, &machine->id) &&
+                            (policy->pin_count == 0 || attest_pin_of(policy, &machine->id) != NULL);
+    for (uint32_t cursor = 0; (request = node_state_keys_next(flows->state_keys, &cursor));) {
+        if (!ppn_node_id_equal(&request->machine, &machine->id))
+            continue;
+        state = node_state_keys_cause(flows->state_keys, request);
+        node->disk_key.words = request->words;
+        node->disk_key.refused = state.pinned && !state.sealed;
+        if (state.pinned)
+            node->disk_key.unsealed = (struct problem_report){state.cause, state.fix, state.advice};
+    }
+}
+
+static void read_machine(const struct node_flows *flows, bool whole,
+                         const struct node_member *member, struct machine *machine)
+{
+    const struct ppn_node_id *id = &member->id;
+    machine->id = *id;
+    machine->facts =
+        (struct problem_node){.subject = node_problem_subject(flows->pool, id),
+                              .rights = member->rights,
+                              .lease_until_unix_ms = member->lease_until_unix_ms,
+                              .refuses_peers = node_peers_refused(flows->peers, id),
+                              .has_newer_list = node_directory_newer(flows->directory, id),
+                              .revocation_pending = node_log_sync_pending(flows->log_sync, id),
+                              .doubted_vm = node_directory_doubted(flows->directory, id)};
+    read_gossip(flows->pool, machine);
+    read_health(flows, whole, machine);
+    read_keys(flows, machine);
+    /* The list of a node that is silent, or has not answered yet, says nothing about the present. */
+    machine->list_is_current =
+        machine->facts.subject.self ||
+        (machine->facts.liveness == PROBLEM_UP && node_directory_confirm(flows->directory, id));
+}
+
+static struct machine *find_machine(const struct survey *s, const struct ppn_node_id *id)
+{
+    for (uint32_t i = 0; i < s->machine_count; i++) {
+        if (ppn_node_id_equal(&s->machines[i].id, id))
+            return &s->machines[i];
+    }
+    return NULL;
+}
+
+/* ---- VMs ---- */
+
+static bool count_vm(void *context, const struct node_vm *vm)
+{
+    (void)vm;
+    ((struct survey *)context)->name_capacity++;
+    return true;
+}
+
+/* If two nodes list one VM, only the directory's choice counts. That lookup is slow, so only a VM
+ * with problems gets it. */
+static bool is_second_listing(const struct survey *s, const struct node_vm *vm)
+{
+    struct node_vm counted;
+    return node_vm_by_id(s->flows->directory, &vm->info.id, &counted) == PPN_OK &&
+           !ppn_node_id_equal(&counted.node, &vm->node);
+}
+
+static bool judge_vm(void *context, const struct node_vm *vm)
+{
+    struct survey *s = context;
+    const struct node_flows *flows = s->flows;
+    struct machine *machine = find_machine(s, &vm->node);
+    enum ppn_vm_state state = vm->info.status.state;
+    if (machine == NULL || state == PPN_VM_TRASHED || state == PPN_VM_PREPARED)
+        return true;
+    struct problem_vm_name *name = &s->names[s->name_count++];
+    *name = (struct problem_vm_name){.id = vm->info.id, .node = machine->facts.subject.name};
+    memcpy(name->name, vm->info.config.name, sizeof(name->name));
+    if (node_vm_disowned(flows->pool, vm))
+        return true;
+    struct node_vm_view_buffer buffer;
+    struct api_vm_view view;
+    struct schedule_notice notice;
+    node_view_vm(flows, vm, &buffer, &view);
+    struct problem_vm facts = {.info = &view.info,
+                               .current = machine->list_is_current,
+                               .owner = node_owner_of(flows->pool, &vm->info.id)};
+    if (facts.owner != NULL && !ppn_node_id_equal(&facts.owner->node, &vm->node))
+        facts.owner = NULL;
+    if (node_schedule_notice(flows->schedule, &vm->info, &notice))
+        facts.retention =
+            (struct problem_retention){{notice.text, notice.fix, notice.advice}, notice.asked_ms};
+    uint32_t before = s->list->count, judged_before = s->list->judged_count;
+    problem_judge_vm(s->list, s->pool, &machine->facts, &facts);
+    if (s->list->count > before && is_second_listing(s, vm)) {
+        s->list->count = before;
+        s->list->judged_count = judged_before;
+    }
+    return true;
+}
+
+/* The list of a revoked machine is forgotten, and only the copies tell of its VMs. */
+static void judge_machines(const struct survey *s)
+{
+    struct node_orphans orphans[NODE_ORPHANS_MAX];
+    uint32_t count = node_takeover_orphans(s->flows, orphans);
+    for (const struct node_orphans *orphan = orphans; orphan < orphans + count; orphan++) {
+        struct machine *machine = find_machine(s, &orphan->node);
+        struct problem_subject revoked = node_problem_subject(s->flows->pool, &orphan->node);
+        if (machine != NULL) {
+            machine->facts.orphans = orphan->count;
+            machine->facts.first_orphan = orphan->first;
+        } else {
+            PROBLEM_ADD(s->list, TAKEOVER_REVOKED, &revoked, orphan->first,
+                        PROBLEM_NUMBER(orphan->count));
+        }
+    }
+    for (uint32_t i = 0; i < s->machine_count; i++)
+        problem_judge_node(s->list, s->pool, &s->machines[i].facts);
+}
+
+void node_problems_find_in_members(const struct node_flows *flows, bool whole,
+                                   struct problem_pool *pool, struct problem_list *list)
+{
+    struct survey s = {.flows = flows, .pool = pool, .list = list};
+    struct node_member member;
+    /* A machine that is no member has only itself, and perhaps VMs. */
+    struct node_member self = {.id = flows->pool->identity.id};
+    bool is_member = flows->pool->phase == NODE_MEMBER;
+    size_t count = 1;
+    for (uint32_t cursor = 0; is_member && node_member_next(flows->pool, &cursor, &member);)
+        count++;
+    node_vm_each(flows->directory, count_vm, &s);
+    s.machines = calloc(count, sizeof(*s.machines));
+    s.names = calloc(s.name_capacity + 1, sizeof(*s.names));
+    if (s.machines != NULL && s.names != NULL) {
+        for (uint32_t cursor = 0; is_member && node_member_next(flows->pool, &cursor, &member);)
+            read_machine(flows, whole, &member, &s.machines[s.machine_count++]);
+        if (!is_member)
+            read_machine(flows, whole, &self, &s.machines[s.machine_count++]);
+        list->has_all_vms = pool->operates;
+        for (const struct machine *one = s.machines; one < s.machines + s.machine_count; one++) {
+            pool->machines += one->facts.liveness != PROBLEM_LEFT;
+            if (one->facts.liveness == PROBLEM_UP && !one->list_is_current)
+                list->has_all_vms = false;
+        }
+        node_vm_each(flows->directory, judge_vm, &s);
+        problem_judge_vm_names(list, s.names, s.name_count);
+        judge_machines(&s);
+    } else {
+        list->incomplete = true;
+    }
+    free(s.machines);
+    free(s.names);
+}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Problems as the API shows them, and the older forms that follow from that. */
+
+#include <jansson.h>
+
+#include "problem/core/list.h"
+
+/* A status has at most so many in each of its lists, and so many of one row. The first limit is
+ * what keeps an event below the room that a page has. */
+enum { PROBLEMS_SHOWN_MAX = 96, PROBLEMS_SHOWN_OF_ROW_MAX = 24 };
+
+/* NULL: out of memory. */
+json_t *problem_json(const struct problem *problem);
+
+/* Turns the result of problem_json, perhaps of another version, into a finding of `ppn doctor`. */
+json_t *problem_json_finding(const json_t *problem);
+
+/* Adds "problems", "implied_problems", "problems_left_out", "alarms" and "findings" to a status. The
+ * list must be sorted. */
+void problem_json_add_lists(json_t *status, const struct problem_list *list);

@@ -1,0 +1,359 @@
+// SPDX-License-Identifier: ISC
+#include <stdio.h>
+#include <string.h>
+
+#include "base/rights.h"
+#include "problem/core/conditions.h"
+#include "problem/core/judge.h"
+#include "raised.h"
+
+enum { HOUR_MS = 3600 * 1000, DAY = 20000 };
+#define NOW_MS ((int64_t)DAY * 24 * HOUR_MS)
+
+/* A sound pool of two, in which attic has the VM web. A test spoils one fact after the other. */
+static struct problem_pool pool;
+static struct problem_node node;
+static struct problem_vm vm;
+static struct problem_host host;
+static struct ppn_vm_info info;
+static struct ppn_profile profile;
+static struct ppn_load load;
+static struct ppn_protection_status *const protection = &info.status.protection;
+static bool has_vm;
+
+static void mend(void)
+{
+    pool = (struct problem_pool){.now_unix_ms = NOW_MS,
+                                 .version = "2",
+                                 .interface = "ppn0",
+                                 .operates = true,
+                                 .trusted = true,
+                                 .machines = 2,
+                                 .channels = 1};
+    profile = (struct ppn_profile){.kvm = PPN_KVM_BOOTS, .version = "2"};
+    load = (struct ppn_load){.vm_count = 1, .disk_free_bytes = 1};
+    node = (struct problem_node){.subject = {.id = {1}, .name = "attic"},
+                                 .state = "dead",
+                                 .profile = &profile,
+                                 .load = &load,
+                                 .health = {.full = ALERT_GOOD, .failing = ALERT_GOOD}};
+    info = (struct ppn_vm_info){.id = {{2}},
+                                .status.state = PPN_VM_RUNNING,
+                                .config = {.name = "web", .protection.copy = PPN_REPLICA_OWN}};
+    *protection = (struct ppn_protection_status){.replica_state = PPN_REPLICA_CURRENT,
+                                                 .replica_node = "cellar",
+                                                 .replica_unix_ms = NOW_MS - 3 * (int64_t)HOUR_MS,
+                                                 .backup_unix_ms = 1};
+    vm = (struct problem_vm){.info = &info, .current = true};
+    host = (struct problem_host){.subject = node.subject};
+    has_vm = true;
+}
+
+static void judge(void)
+{
+    struct problem_pool counted_pool = pool;
+    struct problem_node counted_node = node;
+    forget_problems();
+    problem_judge_host(&list, &host);
+    if (has_vm)
+        problem_judge_vm(&list, &counted_pool, &counted_node, &vm);
+    problem_judge_node(&list, &counted_pool, &counted_node);
+    problem_judge_pool(&list, &counted_pool);
+    problem_sort(&list);
+}
+
+/* Judges after a change of facts. */
+#define WITH(...)        ((void)(__VA_ARGS__), judge())
+#define SET(text, value) ppn_text_copy(text, sizeof(text), value)
+
+static struct alert_condition condition;
+
+/* What the notifier learns of this kind of alert about the VM, or else about the machine. */
+static enum alert_verdict alert(enum alert_kind kind, bool of_vm)
+{
+    struct alert_condition all[8];
+    struct alert_key key = {.kind = (uint8_t)kind, .subject = {of_vm ? 2 : 1}};
+    for (uint32_t i = problem_conditions(&list, pool.operates, PPN_READER_SHELL, all, 8);
+         i-- > 0;) {
+        condition = all[i];
+        if (memcmp(&condition.key, &key, sizeof(key)) == 0) {
+            cr_expect_not(problem_is_over(&list, &key));
+            return ALERT_BAD;
+        }
+    }
+    return problem_is_over(&list, &key) ? ALERT_GOOD : ALERT_UNKNOWN;
+}
+
+TestSuite(judge, .init = mend, .fini = forget_problems);
+
+Test(judge, a_sound_pool_has_no_problem)
+{
+    judge();
+    cr_assert_eq(list.count, 1);
+    cr_expect_eq(list.items[0].row, PROBLEM_ALERTS_WORK);
+    cr_expect(alert(ALERT_SILENT, false) == ALERT_GOOD && alert(ALERT_REPLICA, true) == ALERT_GOOD);
+}
+
+Test(judge, a_dead_machine_is_one_thing_to_do)
+{
+    WITH(node.liveness = PROBLEM_SUSPECT);
+    cr_expect_not(RAISED("node-not-alive")->implied);
+    cr_expect_eq(alert(ALERT_SILENT, false), ALERT_UNKNOWN);
+    WITH(node.liveness = PROBLEM_DOWN, node.orphans = 1, node.first_orphan = "web");
+    cr_expect_eq(RAISED("takeover"), &list.items[0]);
+    cr_expect_str_eq(problem_value(RAISED("takeover"), "age"), "3 hours");
+    cr_expect(RAISED("node-not-alive")->implied && RAISED("vm-lost")->implied);
+    cr_expect_eq(alert(ALERT_SILENT, false), ALERT_BAD);
+    cr_expect_not_null(strstr(condition.text, "ppn takeover attic"), "%s", condition.text);
+    WITH(node.disk_key.words = "six secret words");
+    cr_expect_str_eq(problem_value(RAISED("disk-locked"), "words"), "six secret words");
+    cr_expect(RAISED("takeover")->implied, "its VMs are whole");
+    cr_expect_eq(alert(ALERT_DISK_LOCKED, false), ALERT_BAD);
+    cr_expect_null(strstr(condition.text, "secret"));
+    WITH(node.disk_key.words = NULL, node.orphans = 0);
+    cr_expect_eq(RAISED("vms-stranded")->advice.next.action, PPN_ACTION_TAKEOVER);
+    WITH(protection->replica_state = PPN_REPLICA_NONE);
+    cr_expect_eq(RAISED("vms-stranded")->advice.other.action, PPN_ACTION_LIST_BACKUPS);
+    WITH(has_vm = false, node.revocation_pending = true);
+    cr_expect(!RAISED("node-not-alive")->implied && RAISED("revocation-pending"));
+    WITH(node.liveness = PROBLEM_LEFT);
+    cr_expect_eq(alert(ALERT_SILENT, false), ALERT_GOOD);
+}
+
+Test(judge, keys_and_trust)
+{
+    WITH(info.status.locked = true, info.status.state = PPN_VM_STOPPED);
+    cr_expect_eq(alert(ALERT_LOCKED, true), ALERT_GOOD);
+    WITH(info.status.state = PPN_VM_WAITING);
+    cr_expect(!RAISED("vm-locked")->implied && alert(ALERT_LOCKED, true) == ALERT_BAD);
+    WITH(node.away = true);
+    cr_expect_str_eq(problem_value(RAISED("away"), "vms"), "web");
+    cr_expect(RAISED("vm-locked")->implied && alert(ALERT_AWAY, false) == ALERT_BAD);
+    WITH(node.sealing_unknown = true);
+    cr_expect_eq(alert(ALERT_UNSEALED, false), ALERT_UNKNOWN);
+    WITH(node.unsealed = (struct problem_report){"other firmware", "accept it", {0}});
+    cr_expect(RAISED("unsealed") && alert(ALERT_UNSEALED, false) == ALERT_BAD);
+    WITH(node.doubted_vm = "shop", node.lease_until_unix_ms = NOW_MS + HOUR_MS);
+    cr_expect(RAISED("vm-doubted") && RAISED("lease-ends"));
+    WITH(SET(profile.cloud, "hetzner"), node.rights = PPN_RIGHT_HOST | PPN_RIGHT_OPERATE);
+    cr_expect_str_eq(WORDS(RAISED("looks-rented"), FIX), "ppn rights attic host,rented");
+    WITH(node.rights = PPN_RIGHT_HOST | PPN_RIGHT_RENTED);
+    NOT_RAISED("looks-rented");
+}
+
+Test(judge, disks_power_and_software_of_a_member)
+{
+    WITH(node.health.full = node.health.failing = ALERT_BAD, load.disk_free_bytes = 0);
+    cr_expect(RAISED("disk-full") && RAISED("disk-failing") && RAISED("disk-promised"));
+    WITH(load.disk_failed = true);
+    cr_expect(RAISED("disk-failed") && RAISED("disk-failing")->implied);
+    cr_expect_eq(
+        problem_conditions(&list, true, PPN_READER_SHELL, (struct alert_condition[4]){0}, 4), 2);
+    WITH(mend(), node.liveness = PROBLEM_DOWN);
+    cr_expect_eq(alert(ALERT_DISK_FULL, false), ALERT_UNKNOWN);
+    WITH(mend(), load.power = PPN_POWER_BATTERY, node.refuses_peers = true);
+    cr_expect(RAISED("vms-on-battery") && RAISED("peer-refuses"));
+    WITH(node.version_order = 1, node.has_newer_list = true, node.security_updates = 3);
+    cr_expect(RAISED("newer-version") && RAISED("version-skew") && RAISED("security-updates"));
+    WITH(profile.os_packages_day = DAY - 30);
+    NOT_RAISED("old-release");
+    WITH(profile.os_packages_day--, profile.kvm = PPN_KVM_RUNS);
+    cr_expect(RAISED("old-release") && RAISED("pool-without-kvm"));
+}
+
+Test(judge, the_states_of_a_vm)
+{
+    struct ppn_ownership_record owner = {
+        .kind = PPN_OWNERSHIP_FAILOVER, .epoch = 4, .granted_unix_ms = NOW_MS};
+    WITH(SET(info.status.reason, "it is private"));
+    RAISED("vm-note");
+    WITH(info.status.problem = PPN_PROBLEM_PANIC, vm.owner = &owner);
+    cr_expect(RAISED("vm-guest") && RAISED("vm-restarted")->level == 4);
+    NOT_RAISED("vm-note");
+    WITH(info.status.state = PPN_VM_FAILED, vm.owner = NULL);
+    cr_expect(RAISED("vm-failed") && alert(ALERT_RESTARTED, true) == ALERT_UNKNOWN);
+    WITH(info.status.state = PPN_VM_DAMAGED);
+    RAISED("vm-damaged");
+    WITH(info.status.state = PPN_VM_WAITING);
+    RAISED("vm-waiting");
+    WITH(info.status.state = PPN_VM_UNKNOWN);
+    RAISED("vm-unknown");
+    WITH(info.status.state = PPN_VM_PAUSED);
+    RAISED("vm-paused");
+    WITH(info.status.reason_advice = ppn_advice_pack(PPN_CAUSE(FROZEN)));
+    cr_expect_eq(RAISED("vm-frozen")->advice.next.action, PPN_ACTION_THAW);
+    NOT_RAISED("vm-paused");
+}
+
+Test(judge, the_alert_spares_an_app_that_starts_updates_or_was_stopped)
+{
+    static const struct {
+        enum ppn_vm_state state;
+        enum ppn_health health;
+        const char *task;
+        enum alert_verdict verdict;
+    } cases[] = {{PPN_VM_RUNNING, PPN_HEALTH_OK, "", ALERT_GOOD},
+                 {PPN_VM_RUNNING, PPN_HEALTH_STARTING, "", ALERT_UNKNOWN},
+                 {PPN_VM_RUNNING, PPN_HEALTH_FAILED, "", ALERT_BAD},
+                 {PPN_VM_RUNNING, PPN_HEALTH_FAILED, "backup", ALERT_BAD},
+                 {PPN_VM_RUNNING, PPN_HEALTH_FAILED, "update", ALERT_UNKNOWN},
+                 {PPN_VM_STOPPING, PPN_HEALTH_NONE, "", ALERT_UNKNOWN},
+                 {PPN_VM_STOPPED, PPN_HEALTH_NONE, "", ALERT_GOOD},
+                 {PPN_VM_WAITING, PPN_HEALTH_NONE, "revert", ALERT_UNKNOWN},
+                 {PPN_VM_WAITING, PPN_HEALTH_NONE, "", ALERT_BAD},
+                 {PPN_VM_PAUSED, PPN_HEALTH_NONE, "", ALERT_BAD}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        WITH(mend(), info.status.state = cases[i].state, info.status.health = cases[i].health,
+             SET(info.status.task, cases[i].task));
+        cr_expect_eq(alert(ALERT_APP, true), ALERT_GOOD);
+        WITH(SET(info.config.demand.app.name, "wiki"));
+        cr_expect_eq(alert(ALERT_APP, true), cases[i].verdict, "case %zu", i);
+    }
+    cr_expect(RAISED("app-down")->implied, "that the VM is paused says more");
+    WITH(info.status.last_update = (struct ppn_last_update){.result = PPN_UPDATE_REVERTED});
+    cr_expect(RAISED("update-failed") && alert(ALERT_UPDATE, true) == ALERT_BAD);
+    WITH(info.status.last_update.result = PPN_UPDATE_DONE);
+    cr_expect_eq(alert(ALERT_UPDATE, true), ALERT_GOOD);
+    WITH(info.partial = true);
+    cr_expect_eq(alert(ALERT_UPDATE, true), ALERT_UNKNOWN);
+}
+
+Test(judge, copies_and_backups)
+{
+    WITH(protection->replica_state = PPN_REPLICA_FIRST);
+    cr_expect_eq(alert(ALERT_REPLICA, true), ALERT_UNKNOWN);
+    WITH(SET(protection->replica_note, "bee has no room"));
+    cr_expect(RAISED("copy-missing") && alert(ALERT_REPLICA, true) == ALERT_BAD);
+    cr_expect_eq(condition.level, ALERT_REPLICA_MISSING);
+    WITH(protection->replica_state = PPN_REPLICA_BEHIND);
+    cr_expect(RAISED("copy-old") && alert(ALERT_REPLICA, true) == ALERT_BAD);
+    cr_expect_str_eq(condition.text,
+                     "the copy of web is too old: bee has no room. The last copy is "
+                     "3 hours old. Next: see ppn show web");
+    WITH(protection->replica_state = PPN_REPLICA_DAMAGED, vm.current = false);
+    cr_expect(RAISED("copy-damaged") && alert(ALERT_REPLICA, true) == ALERT_UNKNOWN);
+    WITH(vm.current = true, info.config.protection.copy = PPN_REPLICA_OFF);
+    cr_expect(RAISED("no-copy") && alert(ALERT_REPLICA, true) == ALERT_GOOD);
+    WITH(SET(protection->restore_test_note, "it did not boot"));
+    cr_expect(RAISED("proof-failed") && alert(ALERT_BACKUP, true) == ALERT_GOOD);
+    WITH(SET(protection->backup_note, "no place"), protection->backup_unix_ms = 0);
+    cr_expect(RAISED("backup-failed") && RAISED("no-backups"));
+    WITH(vm.retention = (struct problem_retention){{"some go", "keep them", {0}}, 77});
+    cr_expect(RAISED("retention-shorter") && alert(ALERT_RETENTION, true) == ALERT_BAD);
+    cr_expect_eq(condition.level, 77);
+    WITH(has_vm = false);
+    cr_expect_eq(alert(ALERT_BACKUP, true), ALERT_UNKNOWN, "a list may be missing");
+    list.has_all_vms = true;
+    cr_expect_eq(alert(ALERT_BACKUP, true), ALERT_GOOD);
+}
+
+Test(judge, the_pool)
+{
+    WITH(has_vm = false, pool.machines = 1, pool.channels = 0, pool.no_recovery = true);
+    cr_expect(RAISED("no-vms") && RAISED("one-machine") && RAISED("no-alerts") &&
+              RAISED("no-recovery"));
+    WITH(pool.operates = false);
+    NOT_RAISED("no-vms");
+    WITH(pool.joins = 9, pool.joiner = node.subject, pool.failed_alert.error = "refused");
+    cr_expect(RAISED("joins-waiting")->advice.next.action == PPN_ACTION_ADMIT &&
+              RAISED("alerts-failing"));
+    WITH(pool.settings.limit = 8, pool.settings.count = 7, pool.upgrade.cause = "no boot");
+    cr_expect(RAISED("settings-limit") && RAISED("upgrade-failed"));
+}
+
+Test(judge, what_if_is_not_told_twice)
+{
+    struct problem_what_if unsafe = {
+        node.subject, {"web is lost", "protect it", PPN_NEXT(PROTECT, "web")}, "lost"};
+    WITH(info.config.protection.copy = PPN_REPLICA_OFF);
+    problem_judge_what_if(&list, &unsafe);
+    cr_expect(RAISED("what-if")->implied);
+    WITH(mend());
+    problem_judge_what_if(&list, &unsafe);
+    cr_expect(!RAISED("what-if")->implied &&
+              RAISED("what-if")->advice.next.action == PPN_ACTION_PROTECT);
+    unsafe.report.advice.cause = PPN_CAUSE_FIRST_COPY;
+    problem_judge_what_if(&list, &unsafe);
+    RAISED("first-copy");
+}
+
+Test(judge, names_and_ports)
+{
+    struct problem_vm_name vms[] = {{{{1}}, "web", "a"}, {{{2}}, "db", "a"}, {{{3}}, "web", "b"}};
+    struct problem_port port = {{.name = "web"}, "nobody", "", 8080, 80, .lan_only = true};
+    problem_judge_vm_names(&list, vms, 3);
+    cr_expect(list.count == 1 && RAISED("vm-name")->row == PROBLEM_VM_NAME);
+    problem_judge_port(&list, &port);
+    cr_expect_str_eq(WORDS(RAISED("port"), FIX), "ppn unpublish web 8080; ppn publish web 8080:80");
+}
+
+Test(judge, many_vms_are_counted_and_the_first_named)
+{
+    info.config.protection.copy = PPN_REPLICA_OFF;
+    for (unsigned i = 0; i < 256; i++) {
+        (void)snprintf(info.config.name, sizeof(info.config.name), "vm%u", i);
+        problem_judge_vm(&list, &pool, &node, &vm);
+    }
+    problem_judge_pool(&list, &pool);
+    cr_expect_str_eq(problem_value(RAISED("no-copy"), "count"), "256");
+    cr_expect_str_eq(strrchr(problem_value(RAISED("no-copy"), "vms"), ','), ", ...");
+}
+
+Test(judge, nothing_is_over_while_the_list_is_incomplete)
+{
+    judge();
+    for (unsigned i = 0; i < PROBLEMS_MAX; i++)
+        PROBLEM_ADD(&list, LAB, &node.subject);
+    cr_expect(list.count == PROBLEMS_MAX && alert(ALERT_SILENT, false) == ALERT_UNKNOWN);
+}
+
+Test(judge, the_services_of_this_machine)
+{
+    WITH(host.daemon.cause = host.guests.cause = host.names.cause = host.phase.cause = "it broke");
+    cr_expect(RAISED("node-problem") && RAISED("guests-ipv6") && RAISED("no-names") &&
+              RAISED("not-a-member"));
+    WITH(host.filter = host.page = host.https = host.vpn = host.domains = host.full_folder = "x");
+    cr_expect(RAISED("mesh-unfiltered") && RAISED("no-page") && RAISED("no-certificates"));
+    cr_expect(RAISED("no-vpn") && RAISED("no-domains") && RAISED("disk-low"));
+    WITH(host.mesh_plain = host.udp_blocked = host.clear_swap = host.no_helper = true);
+    cr_expect(RAISED("mesh-plain") && RAISED("udp-blocked") && RAISED("clear-swap") &&
+              RAISED("no-helper"));
+    WITH(host.lacks_smartctl = host.lab = true);
+    cr_expect(RAISED("no-smartctl") && RAISED("lab"));
+}
+
+Test(judge, kvm_and_power_of_this_machine)
+{
+    struct problem_kvm kvm = {.probed = true, .remedy.module = "kvm_amd"};
+    struct problem_power power = {.on_battery = true};
+    WITH(host.kvm = &kvm, host.power = &power);
+    cr_expect(strstr(WORDS(RAISED("no-kvm"), FIX), "modprobe kvm_amd") && RAISED("on-battery"));
+    WITH(kvm.report.level = PPN_KVM_RUNS, power.cause = "no logind");
+    cr_expect(RAISED("kvm-slow") && RAISED("may-sleep"));
+    WITH(kvm.report.level = PPN_KVM_FAST, power.battery_low = true);
+    cr_expect(RAISED("kvm-not-proven") && RAISED("battery-low"));
+    WITH(kvm.report.level = PPN_KVM_BOOTS);
+    RAISED("kvm");
+    WITH(kvm.report.basic_cpu = true);
+    RAISED("kvm-basic-cpu");
+    WITH(kvm.testing = true);
+    RAISED("kvm-testing");
+}
+
+Test(judge, what_ppn_doctor_checks_too)
+{
+    struct host_prerequisites found = {
+        1, {{"wg", "wireguard-tools", "build the mesh"}}, true, true, true, true, true, "ppn0"};
+    struct problem_lookups lookups = {.address = "fd00::1", .caught_name = "www.debian.org"};
+    problem_judge_prerequisites(&list, &node.subject, &found);
+    cr_expect_str_eq(WORDS(RAISED("program-missing"), FIX), "sudo apt install wireguard-tools");
+    cr_expect(RAISED("no-ovmf") && RAISED("no-swtpm") && RAISED("wireguard-kernel"));
+    cr_expect(RAISED("no-tun") && RAISED("no-ipv6") && RAISED("interface-taken"));
+    problem_judge_lookups(&list, &node.subject, &lookups);
+    cr_expect(RAISED("names")->row == PROBLEM_NAMES_UNRESOLVED && RAISED("range-taken"));
+    problem_judge_domain(&list, &(struct problem_domain){.name = "shop.test"});
+    problem_judge_domain(&list, &(struct problem_domain){.name = "shop.test", .leads_there = true});
+    cr_expect(RAISED("domain-address") && RAISED("domain-caa"));
+    problem_judge_clock(&list, &node.subject, (struct host_clock){.unsynced = true});
+    cr_expect_eq(RAISED("clock-unsynced")->advice.next.action, PPN_ACTION_INSTALL_TIME_SERVICE);
+}
