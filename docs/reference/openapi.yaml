@@ -824,7 +824,8 @@ paths:
                         problem: { type: string, description: why it cannot come back; empty if it can }
                         fix: { type: string }
                         warning: { type: string }
-                        code: { type: string, description: "ready, or the problem: no-copy, only-backup, copy-away, no-copy-there, other-key, no-machine, copy-unusable, no-room" }
+                        problem_advice: { $ref: '#/components/schemas/Advice' }
+                        code: { type: string, description: "ready, or the problem: no-copy, only-backup, copy-away, no-copy-there, other-key, no-machine, copy-unusable, no-room, not-begun" }
                         cause_code: { type: string }
                         next: { $ref: '#/components/schemas/Step' }
                         other: { $ref: '#/components/schemas/Step' }
@@ -992,7 +993,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/kill:
     parameters:
@@ -1006,7 +1007,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/thaw:
     parameters:
@@ -1021,7 +1022,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/change:
     parameters:
@@ -1069,7 +1070,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/protect:
     parameters:
@@ -1096,7 +1097,7 @@ paths:
           description: The VM, once that is stored
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/copy:
     parameters:
@@ -1112,7 +1113,7 @@ paths:
           description: The update is done when the VM's copy_unix_ms, plus its clock_lead_ms, has reached asked_unix_ms
           content:
             application/json:
-              schema: { type: object, required: [schema], properties: { schema: { type: integer, enum: [1] }, asked_unix_ms: { type: integer }, ok: { type: boolean }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
+              schema: { type: object, required: [schema], properties: { schema: { type: integer, enum: [1] }, asked_unix_ms: { type: integer }, ok: { type: boolean }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/copies:
     get:
@@ -1182,7 +1183,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/restart:
     parameters:
@@ -1831,6 +1832,8 @@ paths:
                         proof_boot_s: { type: integer }
                         proof_sign: { type: string, enum: [none, disk, login, cloud-init, app] }
                         proof_note: { type: string }
+                        backup_note_advice: { $ref: '#/components/schemas/Advice' }
+                        proof_note_advice: { $ref: '#/components/schemas/Advice' }
                         second_backup_unix_ms: { type: integer, description: "of its last backup in the second place; 0: none" }
                         thinning_unix_ms: { type: integer, description: "after it was taken in again: when its old backups begin to go" }
         default: { $ref: '#/components/responses/Failure' }
@@ -1910,6 +1913,7 @@ paths:
                       image_bytes: { type: integer, description: 0 if the target has the image }
                       memory_bytes: { type: integer, description: 0 unless it moves live }
                       notes: { type: array, items: { type: string }, description: what changes for its ports and domains }
+                      notes_advice: { type: array, items: { $ref: '#/components/schemas/Advice' }, description: "of the note at the same place; it may be shorter" }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/logs:
     parameters:
@@ -2083,7 +2087,7 @@ paths:
           description: Where it answers
           content:
             application/json:
-              schema: { type: object, required: [schema, port], properties: { schema: { type: integer, enum: [1] }, port: { $ref: '#/components/schemas/Port' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
+              schema: { type: object, required: [schema, port], properties: { schema: { type: integer, enum: [1] }, port: { $ref: '#/components/schemas/Port' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
         default: { $ref: '#/components/responses/Failure' }
     delete:
       operationId: vm_unpublish
@@ -2159,7 +2163,7 @@ paths:
           description: The VM
           content:
             application/json:
-              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/host/vms-off:
     post:
@@ -3277,7 +3281,7 @@ components:
         signer_id: { type: string, description: "the id of the node on which it was published; it may be no member now" }
     Done:
       type: object
-      properties: { schema: { type: integer }, ok: { type: boolean }, message: { type: string }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } }
+      properties: { schema: { type: integer }, ok: { type: boolean }, message: { type: string }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } }
     CopyWarning:
       type: string
       description: The VM is changed, but its copy lacks that, so a takeover could undo it. The answer has waited for the copy for up to 12 s.
@@ -3706,7 +3710,8 @@ components:
         done_bytes: { type: integer, description: of this step }
         total_bytes: { type: integer, description: "0: unknown" }
         notes: { type: array, items: { type: string }, description: sentences for people }
-        result: { type: object, description: depends on the kind, properties: { message: { type: string }, copy_warning: { $ref: '#/components/schemas/CopyWarning' } } }
+        notes_advice: { type: array, items: { $ref: '#/components/schemas/Advice' }, description: "of the note at the same place; it may be shorter" }
+        result: { type: object, description: depends on the kind, properties: { message: { type: string }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
         error: { $ref: '#/components/schemas/Error' }
     Join:
       type: object
@@ -3756,6 +3761,7 @@ components:
         node: { type: string }
         fits: { type: boolean }
         rank: { type: integer }
+        reason_advice: { $ref: '#/components/schemas/Advice' }
         reason: { type: string }
     Path:
       type: object

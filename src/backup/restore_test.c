@@ -273,7 +273,6 @@ static void on_described(void *context, const struct node_restic_result *result,
 static void on_listed(void *context, const struct node_restic_result *result,
                       const struct ppn_failure *failure)
 {
-
     struct test *test = context;
     struct node_restic_request request = {&test->repo, test, on_described, NULL, 0};
     const struct restic_snapshot *newest = NULL;

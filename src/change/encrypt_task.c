@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/advice_json.h"
-#include "base/step.h"
 #include "node/pool/flows.h"
 #include "replica/replicas.h"
 #include "vm/host/vm_conversion.h"

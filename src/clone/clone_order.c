@@ -7,7 +7,6 @@
 
 #include "base/advice_json.h"
 #include "base/features.h"
-#include "base/step.h"
 #include "clone/clone_key.h"
 #include "node/images/vm_files.h"
 #include "node/tasks/tasks.h"

@@ -8,7 +8,6 @@
 
 #include "admission/admission.h"
 #include "base/advice_json.h"
-#include "base/step.h"
 #include "failover/takeover.h"
 #include "failover/takeover_plan.h"
 #include "node/api/action.h"

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/advice_json.h"
-#include "base/step.h"
 #include "encryption/keys/keys.h"
 #include "failover/takeover_key.h"
 #include "failover/takeover_life.h"

@@ -6,7 +6,6 @@
 
 #include "base/advice_json.h"
 #include "base/name.h"
-#include "base/step.h"
 #include "move/moves.h"
 #include "move/reboot_host.h"
 #include "node/api/survey.h"

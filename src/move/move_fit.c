@@ -248,9 +248,9 @@ static bool takes(const struct node_flows *flows, const struct wire_move_vm *vm,
                                  copy.state == PPN_REPLICA_CURRENT))
         (void)ppn_fail(why, PPN_ERROR_REFUSED,
                        "its copy is damaged or gone; try again in a minute");
-    else if (vm_arrival_check(flows->host, record, why) == PPN_OK)
-        return vm_arrival_find(flows->host, &record->id) !=
-                   NULL || /* an earlier try holds the room */
+    else if (vm_arrival_check(flows->host, record, why) ==
+             PPN_OK) /* an earlier try holds the room */
+        return vm_arrival_find(flows->host, &record->id) != NULL ||
                has_room(flows, vm, record, why);
     return false;
 }
@@ -259,7 +259,6 @@ enum ppn_error node_move_fit(const struct node_flows *flows, const struct wire_m
                              struct vm_record *record, struct ppn_failure *failure)
 {
     struct ppn_failure cause;
-
     if (vm_file_parse(vm->record, record, &cause) != PPN_OK)
         return ppn_fail_with(failure, cause.code, cause.advice,
                              "%s cannot read the VM's record: %s", flows->pool->name, cause.text);

@@ -174,7 +174,6 @@ static void check_source(struct node_move_pull *pull)
     static const struct ppn_failure unproven = {
         .code = PPN_ERROR_UNAUTHORIZED,
         .text = "no guest is taken from a machine that lacks the VM's key"};
-
     if (ppn_config_sealed(&vm_arrival_record(pull->arrival)->config) &&
         !node_keys_sealed(pull->flows->keys, &pull->move->from)) {
         proceed(pull,

@@ -153,7 +153,6 @@ static void deliver(struct request *request, const struct wire_move *message)
 static void on_answer(void *context, const struct wire_move *answer,
                       const struct ppn_failure *failure)
 {
-
     struct request *request = context;
     struct ppn_vm_grant grant;
     struct ppn_failure refusal;

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/advice_json.h"
-#include "base/step.h"
 #include "node/membership/time.h"
 #include "node/peers/peers.h"
 #include "node/pool/owners.h"
@@ -233,7 +232,6 @@ bool node_replicas_await(struct node_replicas *replicas, const struct ppn_reques
         return member == NULL;
     const char *on = node_member_name(replicas->flows->pool, member, scratch);
     const struct vm_record *record = vm_host_record(replicas->flows->host, vm);
-
     if (feed->removed || record == NULL || record->config.protection.copy == PPN_REPLICA_OFF)
         (void)ppn_fail(warning, PPN_ERROR_TIMEOUT,
                        "%s still has a copy of %s, which a takeover could start (%.100s). It is "
@@ -244,7 +242,6 @@ bool node_replicas_await(struct node_replicas *replicas, const struct ppn_reques
                             "The copy on %s lacks this change, so a takeover could undo it "
                             "(%.100s). To wait for the copy: {next}",
                             on, why);
-
     return true;
 }
 
@@ -261,7 +258,6 @@ bool node_replicas_await_task(struct node_replicas *replicas, const struct node_
 {
     const struct node_task_kind *kind = node_task_kind_of(task);
     char scratch[PPN_FINGERPRINT_TEXT];
-
     *warning = (struct ppn_failure){0};
     if (kind->replicated && !node_replicas_await(replicas, node_task_vm(task), warning))
         return false;
@@ -281,7 +277,6 @@ bool node_replicas_await_task(struct node_replicas *replicas, const struct node_
                    lacks ? "does not have all snapshots yet, so a takeover could lose one"
                          : "may still have a removed snapshot, so a takeover could bring it back",
                    why);
-
     return true;
 }
 

@@ -34,6 +34,7 @@ Test(fleet_origin, refused_by_all_fails_with_the_last_reason)
     struct fleet_msg refusal = MESSAGE(FLEET_MSG_REFUSED, id, 1);
     refusal.code = PPN_ERROR_NO_SPACE;
     memcpy(refusal.reason, "too small", 10);
+    refusal.advice = (struct ppn_packed_advice){"|uncordon n2"};
     walk_to_preparing(id, "2");
     give_message(2, refusal);
     cr_assert(news(FLEET_NEWS_REFUSED) && persisted_state(FLEET_REQUEST_PLACING));
@@ -42,6 +43,7 @@ Test(fleet_origin, refused_by_all_fails_with_the_last_reason)
     cr_assert(persisted_state(FLEET_REQUEST_FAILED) && !news(FLEET_NEWS_FAILED));
     give_persisted();
     cr_assert_str_eq(news(FLEET_NEWS_FAILED)->reason, "too small");
+    cr_assert_str_eq(news(FLEET_NEWS_FAILED)->advice.text, "|uncordon n2");
     give_submit(id, true);
     cr_assert(news(FLEET_NEWS_FAILED) && !action(FLEET_DO_NEED_CANDIDATES));
 }

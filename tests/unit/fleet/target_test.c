@@ -37,6 +37,22 @@ Test(fleet_target, what_does_not_fit_is_refused_and_forgotten)
     cr_assert_eq(sent(FLEET_MSG_REFUSED, 2)->code, PPN_ERROR_BUSY);
 }
 
+Test(fleet_target, a_refusal_has_the_advice_of_the_check)
+{
+    struct ppn_request_id id = request_now(1);
+    give_message(2, prepare_message(id, 1));
+    give((struct fleet_event){.kind = FLEET_EVENT_FIT,
+                              .request = id,
+                              .origin = node_n(2),
+                              .attempt = 1,
+                              .code = PPN_ERROR_REFUSED,
+                              .advice = {"|uncordon n1"}});
+    cr_assert_str_eq(sent(FLEET_MSG_REFUSED, 2)->advice.text, "|uncordon n1");
+    give_message(2, prepare_message(id, 2));
+    give_tick_after(6000);
+    cr_assert_str_empty(sent(FLEET_MSG_REFUSED, 2)->advice.text);
+}
+
 Test(fleet_target, one_fit_is_checked_at_a_time)
 {
     struct ppn_request_id first = request_now(1), second = request_now(2), third = request_now(3);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/step.h"
 #include "base/vm.h"
 #include "node/pool/pool.h"
 #include "os/os_file.h"
@@ -256,6 +257,7 @@ Test(tasks, it_is_resumed_at_its_last_step_and_keeps_its_result)
     struct node_task *task = begin(1, 9);
     cr_assert(told.starts == 1 && told.answers == 1);
     node_task_note(task, "it takes %d minutes", 5);
+    node_task_advise(task, PPN_NEXT(LIST_TRASH), "see {next}");
     step(task, (struct node_task_step){.row = COPY, .state = json_pack("{s:i}", "at", 7)});
     cr_assert_str_eq(node_task_step_name(task), "first");
     settle();
@@ -266,7 +268,9 @@ Test(tasks, it_is_resumed_at_its_last_step_and_keeps_its_result)
     task = node_tasks_find(tasks, id(1));
     cr_expect_str_eq(node_task_step_name(task), "copy");
     cr_expect_eq(json_integer_value(json_object_get(node_task_state(task), "at")), 7);
-    cr_expect_str_eq(shown(1, "notes"), "[\"it takes 5 minutes\"]");
+    cr_expect_str_eq(shown(1, "notes"), "[\"it takes 5 minutes\",\"see ppn trash\"]");
+    cr_expect_not_null(
+        strstr(shown(1, "notes_advice"), "[{},{\"next\":{\"action\":\"list-trash\""));
     cr_expect_str_eq(shown(1, "result"), "", "the state of a kind is never shown");
     node_task_end(task, NULL, json_pack("{s:s}", "message", "copied"));
     settle();

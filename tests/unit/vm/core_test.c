@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+#include "base/step.h"
 #include "core_rig.h"
 
 Test(vm, whole_life)
@@ -111,6 +112,23 @@ Test(vm, a_crash_with_restart_never_is_the_end)
     cr_expect_str_eq(vm.record.status.reason, "QEMU ended: no");
     step(VM_EVENT_START);
     cr_expect_str_eq(vm.record.status.reason, "");
+}
+
+Test(vm, a_reason_keeps_its_advice_until_it_is_replaced)
+{
+    char text[PPN_FAILURE_TEXT_MAX] = "";
+    struct vm_event event = {
+        .kind = VM_EVENT_NO_ROOM, .text = text, .advice = &PPN_NEXT(UNLOCK, "attic")};
+    memset(text, 'x', sizeof(text) - 1);
+    run();
+    step(VM_EVENT_EXITED);
+    cr_assert_eq(vm_step(&vm, now, &event, &update), PPN_OK);
+    EXPECT("publish");
+    cr_assert_eq(vm_step(&vm, now, &event, &update), PPN_OK);
+    EXPECT("");
+    cr_expect_str_eq(vm.record.status.reason_advice.text, "|unlock attic");
+    step(VM_EVENT_STOP);
+    cr_expect_str_empty(vm.record.status.reason_advice.text);
 }
 
 Test(vm, a_waiting_one_can_be_started_stopped_and_refused)

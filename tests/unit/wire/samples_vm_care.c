@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "failover/core/lease_codec.h"
 #include "monitor/core/metrics_codec.h"
 #include "move/core/move_codec.h"
@@ -46,8 +47,11 @@ static void add_moves(struct samples *samples, bool maximal)
         .plan = {.way = MOVE_WAY_RESTART, .note_count = maximal ? MOVE_NOTES_MAX : 1},
         .task = ppn_slice(filler, maximal ? WIRE_MOVE_TASK_MAX : 0),
         .status = {MOVE_STATE_FAILED, 1, true, .failure = {PPN_ERROR_NO_SPACE, "full"}}};
-    for (uint32_t i = 0; i < message.plan.note_count; i++)
+    message.status.failure.advice = PPN_NEXT(EMPTY_TRASH, "attic");
+    for (uint32_t i = 0; i < message.plan.note_count; i++) {
         memset(message.plan.notes[i], 'n', maximal ? MOVE_NOTE_MAX : 4);
+        memset(message.plan.note_advice[i].text, 'a', maximal ? PPN_PACKED_ADVICE_MAX : 0);
+    }
     for (unsigned i = 0; i <= (unsigned)WIRE_MOVE_STATUS + MOVE_ORDER_ABORT; i++) {
         struct ppn_writer writer = start();
         char name[24];
@@ -209,7 +213,12 @@ static void add_replicas(struct samples *samples, bool maximal)
 {
     struct wire_replica message = {
         .order = {REPLICA_UPDATE, 1, UINT64_MAX, 7, {{1}}, {{2}}, 30000},
-        .state = {REPLICA_FAILED, 3, 7, {{1}}, true, {PPN_ERROR_NO_SPACE, "full"}},
+        .state = {REPLICA_FAILED,
+                  3,
+                  7,
+                  {{1}},
+                  true,
+                  {PPN_ERROR_NO_SPACE, "full", {.next = {PPN_ACTION_EMPTY_TRASH, {"attic"}}}}},
         .listed = ppn_slice(filler, maximal ? WIRE_REPLICA_VM_MAX : 20),
         .has_pack = true};
     struct wire_replica_row row = {

@@ -195,8 +195,10 @@ static enum ppn_error check_fit(struct node_spawn_target *target, const struct f
         !ppn_request_id_equal(&spec.id, &action->request) || !asks_for_new_key(&spec.config) ||
         !is_assigned_by(target->pool, action, &spec))
         return ppn_fail(why, PPN_ERROR_INVALID, "the request is malformed");
-    if (node_spec_lost_secrets(&spec))
-        return (*why = *NODE_SECRETS_LOST).code;
+    if (node_spec_lost_secrets(&spec)) {
+        *why = *NODE_SECRETS_LOST;
+        return why->code;
+    }
     if (node_spawn_check_open(target->pool, target->host, why) != PPN_OK)
         return why->code;
     if (!node_member_by_id(target->pool, &action->origin, &asker))
