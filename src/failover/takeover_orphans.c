@@ -54,7 +54,7 @@ static void look_at_replicas(struct search *search, const struct node_flows *flo
     struct node_member member;
     for (uint32_t cursor = 0; node_replicas_next(flows->replicas, &cursor, &replica);) {
         if (!node_member_now(flows->pool, &replica.source, &member) &&
-            node_takeover_offer(flows, &replica.vm, &offer) && offer.problem[0] == '\0' &&
+            node_takeover_offer(flows, &replica.vm, &offer) && offer.problem.code == PPN_OK &&
             !node_member_now(flows->pool, &offer.owner, &member))
             count(search, &offer.owner, replica.record->config.name);
     }
