@@ -3278,6 +3278,7 @@ components:
         lan_only: { type: boolean, description: only clients in that network get an answer }
         addresses: { type: array, items: { type: string }, description: "where people find it, the public ones first" }
         problem: { type: string, description: "why it does not answer; empty: it does" }
+        problem_advice: { $ref: '#/components/schemas/Advice' }
         signer_id: { type: string, description: "the id of the node on which it was published; it may be no member now" }
     Done:
       type: object

@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "base/advice_json.h"
 #include "base/endpoint.h"
 
 static json_t *address_json(const uint8_t address[static 16])
@@ -22,11 +23,14 @@ json_t *api_json_port(const struct api_port_view *port)
         (void)json_array_append_new(addresses, address_json(port->addresses[i]));
     ppn_request_id_text(&port->vm_id, id);
     ppn_hex(port->signer.bytes, PPN_ID_SIZE, signer);
-    return json_pack("{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:b, s:o, s:s, s:s}", "vm",
+    json_t *advice = port->problem_advice.next.action != PPN_ACTION_NONE
+                         ? ppn_advice_add(json_object(), &port->problem_advice)
+                         : NULL;
+    return json_pack("{s:s, s:s, s:s, s:i, s:i, s:s, s:s, s:b, s:o, s:s, s:s, s:o*}", "vm",
                      port->vm != NULL ? port->vm : "", "vm_id", id, "domain",
                      port->domain != NULL ? port->domain : "", "port", (int)port->port, "vm_port",
                      (int)port->vm_port, "protocol", port->udp ? "udp" : "tcp", "node",
                      port->node != NULL ? port->node : "", "lan_only", port->lan_only, "addresses",
                      addresses, "problem", port->problem != NULL ? port->problem : "", "signer_id",
-                     signer);
+                     signer, "problem_advice", advice);
 }

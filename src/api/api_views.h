@@ -71,6 +71,7 @@ struct api_port_view {
     uint32_t address_count;
     uint8_t addresses[PPN_ENDPOINTS_MAX][16]; /* where people find it */
     const char *problem;                      /* why it does not answer, or NULL */
+    struct ppn_advice problem_advice;
 };
 
 enum api_mesh_mode { API_MESH_STARTING, API_MESH_KERNEL, API_MESH_USERSPACE, API_MESH_PLAIN };

@@ -8,106 +8,7 @@
 #include "base/name.h"
 #include "input/text.h"
 
-enum { WORDS_MAX = 2, FIELDS_MAX = 9, ID_DIGITS = 64 };
-
-enum kind {
-    TEXT,     /* of one line */
-    NAME,     /* of an image, a device or a machine; or its id */
-    URL,      /* only http(s): anything else would name a local file */
-    SFTP,     /* likewise */
-    FIRMWARE, /* becomes --uefi or --bios */
-    RIGHT,
-    SECRET,   /* any local user can read arguments, so it goes into a file */
-    DOCUMENT, /* like a secret, but of many lines */
-    INPUT,    /* a second document, on standard input */
-    RECIPE,
-    SETTINGS, /* an object, which becomes one option NAME=VALUE for each of its texts */
-    FLAG
-};
-
-struct field {
-    const char *name;
-    enum kind kind;
-    const char *option; /* NULL: an argument, which must be given */
-    bool required;
-};
-
-// clang-format off
-#define APP_FIELDS                                                                                 \
-    {"name", NAME, "--name", true}, {"domain", TEXT, "--domain", false},                           \
-    {"node", NAME, "--node", false}, {"memory", TEXT, "--memory", false},                          \
-    {"disk", TEXT, "--disk", false}, {"emulation", FLAG, "--allow-emulation", false},               \
-    {"dry_run", FLAG, "--dry-run", false}
-// clang-format on
-
-static const struct command {
-    const char *name;
-    const char *verb;
-    const char *words[WORDS_MAX]; /* arguments before those of the fields */
-    struct field fields[FIELDS_MAX];
-} commands[] = {
-    {"catalog", "image", {"pull"}, {{0}}},
-    {"doctor", "doctor", {0}, {{0}}},
-    {"image-pull", "image", {"pull"}, {{"name", NAME, NULL, true}}},
-    {"image-download",
-     "image",
-     {"add"},
-     {{"url", URL, NULL, true},
-      {"name", NAME, "--name", false},
-      {"sha256", TEXT, "--sha256", false},
-      {"firmware", FIRMWARE, "--", false}}},
-    {"upload",
-     "image",
-     {"add", WEB_UPLOAD_PATH},
-     {{"name", NAME, "--name", true},
-      {"sha256", TEXT, "--sha256", false},
-      {"firmware", FIRMWARE, "--", false}}},
-    {"recipes", "up", {0}, {{"list", FLAG, "--list", true}}},
-    {"up",
-     "up",
-     {0},
-     {{"recipe", RECIPE, NULL, true}, {"settings", SETTINGS, "--set", false}, APP_FIELDS}},
-    {"up-compose",
-     "up",
-     {0},
-     {{"compose", DOCUMENT, NULL, true}, {"env", INPUT, "--env-file", false}, APP_FIELDS}},
-    {"device-add",
-     "device",
-     {"add"},
-     {{"name", NAME, NULL, true},
-      {"via", NAME, "--via", false},
-      {"endpoint", TEXT, "--endpoint", false},
-      {"right", RIGHT, "--may", false},
-      {"person", NAME, "--for", false}}},
-    {"device-right", "device", {"may"}, {{"name", NAME, NULL, true}, {"right", RIGHT, NULL, true}}},
-    {"device-remove", "device", {"rm"}, {{"name", NAME, NULL, true}}},
-    {"person-remove", "person", {"rm"}, {{"id", NAME, NULL, true}}},
-    {"revoke",
-     "revoke",
-     {0},
-     {{"node", NAME, NULL, true},
-      {"vms", TEXT, "--vms", false},
-      {"ports", TEXT, "--ports", false},
-      {"reason", TEXT, "--reason", false},
-      {"yes", FLAG, "--yes", false}}},
-    {"invites", "invites", {0}, {{0}}},
-    {"invite-close", "revoke", {0}, {{"id", NAME, "--invite", true}}},
-    {"admins", "admins", {0}, {{0}}},
-    {"admin-remove", "admin", {"remove"}, {{"key", NAME, NULL, true}}},
-    {"sftp-open",
-     "backups",
-     {0},
-     {{"place", SFTP, "--from", true},
-      {"password", SECRET, "--password-file", true},
-      {"yes", FLAG, "--yes", false}}},
-    {"backup-sftp",
-     "backup",
-     {0},
-     {{"place", SFTP, "--to", false},
-      {"second", SFTP, "--also", false},
-      {"every", TEXT, "--every", false},
-      {"yes", FLAG, "--yes", false}}},
-};
+enum { ID_DIGITS = 64 };
 
 static bool begins(const char *text, const char *start)
 {
@@ -143,37 +44,37 @@ static bool are_settings(const json_t *settings)
 }
 
 /* What the value should have been, or NULL if it is right. */
-static const char *fault(enum kind kind, const json_t *value)
+static const char *fault(enum web_kind kind, const json_t *value)
 {
     const char *text = is_line(value) ? json_string_value(value) : "";
     switch (kind) {
-    case TEXT:
-    case SECRET:
+    case WEB_TEXT:
+    case WEB_SECRET:
         return text[0] != '\0' ? NULL : "one line of text";
-    case NAME:
+    case WEB_NAME:
         return ppn_image_name_valid(text) || is_id(text) ? NULL : "1 to 63 of a-z, 0-9 and '-'";
-    case URL:
+    case WEB_URL:
         return begins(text, "https://") || begins(text, "http://")
                    ? NULL
                    : "a URL with https:// or http://";
-    case SFTP:
+    case WEB_SFTP:
         return begins(text, "sftp:") ? NULL : "like sftp:USER@HOST:PATH";
-    case FIRMWARE:
+    case WEB_FIRMWARE:
         return strcmp(text, "uefi") == 0 || strcmp(text, "bios") == 0 ? NULL : "uefi or bios";
-    case RIGHT:
+    case WEB_RIGHT:
         return strcmp(text, "look") == 0 || strcmp(text, "operate") == 0 ||
                        strcmp(text, "owner") == 0 || strcmp(text, "none") == 0 ||
                        strcmp(text, "nothing") == 0
                    ? NULL
                    : "nothing, look, operate or owner";
-    case DOCUMENT:
-    case INPUT:
+    case WEB_DOCUMENT:
+    case WEB_INPUT:
         return json_string_length(value) > 0 ? NULL : "a text";
-    case RECIPE:
+    case WEB_RECIPE:
         return ppn_name_valid(text) ? NULL : "the name of a recipe";
-    case SETTINGS:
+    case WEB_SETTINGS:
         return are_settings(value) ? NULL : "an object with one line of text for each setting";
-    case FLAG:
+    case WEB_FLAG:
         return json_is_true(value) ? NULL : "true or false";
     }
     PPN_UNREACHABLE();
@@ -185,14 +86,14 @@ static bool is_given(const json_t *value)
            !(json_is_string(value) && json_string_length(value) == 0);
 }
 
-static enum ppn_error check(const struct command *command, json_t *fields,
+static enum ppn_error check(const struct web_command *command, json_t *fields,
                             struct ppn_failure *failure)
 {
     size_t known = 0;
     if (!json_is_object(fields))
         return ppn_fail(failure, PPN_ERROR_INVALID, "The body must be a JSON object.");
-    for (size_t i = 0; i < FIELDS_MAX && command->fields[i].name != NULL; i++) {
-        const struct field *field = &command->fields[i];
+    for (size_t i = 0; i < WEB_FIELDS_MAX && command->fields[i].name != NULL; i++) {
+        const struct web_field *field = &command->fields[i];
         const json_t *value = json_object_get(fields, field->name);
         const char *wanted = fault(field->kind, value);
         known += value != NULL;
@@ -229,30 +130,30 @@ static void add_settings(struct web_arguments *arguments, const char *option,
     }
 }
 
-static void add_fields(struct web_arguments *arguments, const struct command *command,
+static void add_fields(struct web_arguments *arguments, const struct web_command *command,
                        const json_t *fields, bool options)
 {
-    for (size_t i = 0; i < FIELDS_MAX && command->fields[i].name != NULL; i++) {
-        const struct field *field = &command->fields[i];
+    for (size_t i = 0; i < WEB_FIELDS_MAX && command->fields[i].name != NULL; i++) {
+        const struct web_field *field = &command->fields[i];
         const json_t *value = json_object_get(fields, field->name);
         if (!is_given(value) || options != (field->option != NULL))
             continue;
-        if (field->kind == SETTINGS) {
+        if (field->kind == WEB_SETTINGS) {
             add_settings(arguments, field->option, value);
             continue;
         }
-        const char *text = field->kind == FLAG ? "" : json_string_value(value);
-        if (field->kind == RIGHT && strcmp(text, "none") == 0)
+        const char *text = field->kind == WEB_FLAG ? "" : json_string_value(value);
+        if (field->kind == WEB_RIGHT && strcmp(text, "none") == 0)
             text = "nothing";
-        if (field->kind == INPUT) {
+        if (field->kind == WEB_INPUT) {
             arguments->input = text;
             text = "-";
         }
-        if (field->kind == SECRET || field->kind == DOCUMENT) {
+        if (field->kind == WEB_SECRET || field->kind == WEB_DOCUMENT) {
             arguments->secret = text;
             text = WEB_UPLOAD_PATH;
         }
-        bool joined = options && field->kind != FLAG && field->kind != FIRMWARE;
+        bool joined = options && field->kind != WEB_FLAG && field->kind != WEB_FIRMWARE;
         add(arguments, options ? field->option : "", joined ? "=" : "", text);
     }
 }
@@ -260,10 +161,8 @@ static void add_fields(struct web_arguments *arguments, const struct command *co
 enum ppn_error web_arguments_make(const char *name, json_t *fields, struct web_arguments *arguments,
                                   struct ppn_failure *failure)
 {
-    const struct command *command = NULL;
-    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
-        command = strcmp(commands[i].name, name) == 0 ? &commands[i] : command;
-    if (command == NULL)
+    const struct web_command *command = web_command_find(name, strlen(name));
+    if (command == NULL || command->verb == NULL)
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "There is no such command.");
     enum ppn_error error = check(command, fields, failure);
     if (error != PPN_OK)
@@ -275,7 +174,7 @@ enum ppn_error web_arguments_make(const char *name, json_t *fields, struct web_a
     add(arguments, "--json", "", "");
     add_fields(arguments, command, fields, true);
     add(arguments, "--", "", "");
-    for (size_t i = 0; i < WORDS_MAX && command->words[i] != NULL; i++)
+    for (size_t i = 0; i < WEB_WORDS_MAX && command->words[i] != NULL; i++)
         add(arguments, command->words[i], "", "");
     add_fields(arguments, command, fields, false);
     return PPN_OK;

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The table of commands, which turns the fields of a request into arguments of `ppn`. No field can
+/* Turns the fields of a request into arguments of `ppn`, by the table of commands. No field can
  * inject an option or be a path. No I/O. */
 
 #include <jansson.h>
 #include <stddef.h>
 
 #include "base/error.h"
+#include "web/core/web_commands.h"
 
 enum { WEB_SETTINGS_MAX = 32, WEB_ARGUMENTS_MAX = 16 + WEB_SETTINGS_MAX, WEB_FIELD_MAX = 2048 };
 
@@ -18,10 +19,6 @@ struct web_arguments {
     const char *secret, *input;
     char texts[WEB_ARGUMENTS_MAX][WEB_FIELD_MAX + 32];
 };
-
-/* The command reads its upload or its secret from this file, which the caller opens. */
-#define WEB_UPLOAD_PATH "/proc/self/fd/4"
-enum { WEB_UPLOAD_FD = 4 };
 
 /* NOT_FOUND: no such command. INVALID: a field is unknown, missing or wrong. */
 enum ppn_error web_arguments_make(const char *name, json_t *fields, struct web_arguments *arguments,

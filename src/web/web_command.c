@@ -12,13 +12,12 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/statvfs.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/advice_json.h"
 #include "base/name.h"
 #include "input/secret.h"
-#include "web/core/web_route.h"
+#include "os/os_child.h"
 #include "web/web_ppn.h"
 
 enum {
@@ -28,8 +27,7 @@ enum {
     ROOM_KEPT = 512 * MIB /* an upload leaves this much, for the machine and its VMs */
 };
 
-#define COMMANDS "/web/commands/"
-#define UPLOADS  "/web/uploads/"
+#define UPLOADS "/web/uploads/"
 
 static json_t *failed(const struct ppn_failure *failure)
 {
@@ -73,10 +71,11 @@ static uint64_t upload_room(void)
 
 static enum ppn_error cannot_store(struct ppn_failure *failure, int number)
 {
-    return ppn_fail(failure, number == ENOSPC ? PPN_ERROR_NO_SPACE : PPN_ERROR_IO,
-                    "The upload cannot be stored in %s: %s. Make room there, or use \"ppn image "
-                    "add\" on that machine.",
-                    upload_folder(), strerror(number));
+    return ppn_fail_with(failure, number == ENOSPC ? PPN_ERROR_NO_SPACE : PPN_ERROR_IO,
+                         PPN_NEXT(ADD_IMAGE_THERE),
+                         "The upload cannot be stored in %s: %s. Make room there, or add the file "
+                         "on that machine: {next}",
+                         upload_folder(), strerror(number));
 }
 
 /* The file has no name, so a crash leaves nothing, and a VMDK finds no files beside it to refer to.
@@ -210,17 +209,18 @@ static void go_on(int number)
  * a session of its own, which the end of the request does not reach. */
 static void outlast_request(void)
 {
-    pid_t child = fork();
+    pid_t child =
+        os_child_fork(&(struct os_child_config){.foreground = true, .new_session = true}, NULL);
     if (child > 0)
-        _exit(waitpid(child, NULL, 0) == child ? EXIT_SUCCESS : EXIT_FAILURE);
-    if (child == 0 && setsid() >= 0)
+        _exit(os_child_exit_code(os_child_wait(child)));
+    if (child == 0)
         (void)signal(SIGPIPE, go_on);
 }
 
 static json_t *command(const struct web_command_call *call)
 {
     char body[WEB_COMMAND_BODY_MAX], name[WEB_TARGET_MAX + 1];
-    const char *rest = call->target + strlen(COMMANDS);
+    const char *rest = call->target + strlen(WEB_COMMANDS_PATH);
     json_t *fields = NULL, *answer;
     (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(rest, "?"), rest);
     if (call->size == 0)
@@ -228,7 +228,8 @@ static json_t *command(const struct web_command_call *call)
     else if (call->size <= sizeof(body) && read_all(body, call->size))
         fields = json_loadb(body, call->size, JSON_REJECT_DUPLICATES, NULL);
     begin_answer();
-    if (strcmp(name, "up") == 0 || strcmp(name, "up-compose") == 0)
+    const struct web_command *row = web_command_find(name, strlen(name));
+    if (row != NULL && row->outlasts_request)
         outlast_request();
     if (strcmp(name, "login") == 0)
         answer = login(fields);
@@ -254,7 +255,7 @@ int web_command_run(const struct web_command_call *call)
     bool is_upload = strncmp(call->target, UPLOADS, strlen(UPLOADS)) == 0;
     (void)signal(SIGTERM, end_group);
     (void)signal(SIGPIPE, end_group);
-    if ((!is_upload && strncmp(call->target, COMMANDS, strlen(COMMANDS)) != 0) ||
+    if ((!is_upload && strncmp(call->target, WEB_COMMANDS_PATH, strlen(WEB_COMMANDS_PATH)) != 0) ||
         fcntl(WEB_COMMAND_FD, F_SETFL, 0) != 0 || fcntl(WEB_COMMAND_FD, F_SETFD, FD_CLOEXEC) != 0 ||
         setenv("PPN_SOCKET", call->socket_path, 1) != 0 ||
         setenv("PPN_ACTOR", call->actor, 1) != 0 || setenv("PPN_PROGRESS", "json", 1) != 0 ||

@@ -178,7 +178,7 @@ static void end_of_daemon(struct web_console *console, enum ppn_error reason)
     if (console->reply.status == MHD_HTTP_SWITCHING_PROTOCOLS)
         (void)wslay_event_queue_close(console->frames, WSLAY_CODE_NORMAL_CLOSURE, NULL, 0);
     else
-        queue_refusal(console, message != NULL ? message : web_no_daemon_text(reason));
+        queue_refusal(console, message != NULL ? message : web_no_daemon(reason).text);
     json_decref(refusal);
 }
 

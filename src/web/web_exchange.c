@@ -120,10 +120,14 @@ enum MHD_Result web_answer_refusal(struct web_exchange *exchange)
         json_pack("{s:i, s:o}", "schema", 1, "error", ppn_failure_json(failure)));
 }
 
-const char *web_no_daemon_text(enum ppn_error reason)
+struct ppn_failure web_no_daemon(enum ppn_error reason)
 {
-    return reason == PPN_ERROR_PERMISSION
-               ? "This user may no longer open the socket of ppn-node. Run \"sudo ppn web\"."
-               : "ppn-node does not answer. If that lasts, run on its machine: systemctl status "
-                 "ppn-node";
+    struct ppn_failure failure;
+    if (reason == PPN_ERROR_PERMISSION)
+        (void)ppn_fail_with(&failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(OPEN_PAGE_AS_ROOT),
+                            "This user may no longer open the socket of ppn-node. Run: {next}");
+    else
+        (void)ppn_fail_with(&failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(DAEMON_STATUS),
+                            "ppn-node does not answer. If that lasts, see on its machine: {next}");
+    return failure;
 }

@@ -81,4 +81,4 @@ void web_refuse(struct web_exchange *exchange, unsigned status, enum ppn_error c
 enum MHD_Result web_answer_refusal(struct web_exchange *exchange);
 
 /* The message for a user when connecting to ppn-node failed, or its answer broke off. */
-const char *web_no_daemon_text(enum ppn_error reason);
+struct ppn_failure web_no_daemon(enum ppn_error reason);

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 
 #include "base/advice_json.h"
 #include "base/slice.h"
+#include "os/os_child.h"
 #include "os/os_process.h"
 #include "web/web_command.h"
 
@@ -143,43 +143,38 @@ static json_t *conclude(int status, json_t *last, const struct ppn_advice *advic
 
 /* ---- the child ---- */
 
-/* Starts `ppn` in this process group, so that it ends with the request. Returns an errno. */
-static int start(const struct web_arguments *arguments, int output, int errors, pid_t *pid)
+/* Starts `ppn` in this process group, so that it ends with the request. It inherits standard input
+ * and WEB_UPLOAD_FD. Returns its pid, or -1. */
+static pid_t start(const struct web_arguments *arguments, int output, int errors,
+                   struct ppn_failure *failure)
 {
     char program[OS_PROGRAM_MAX];
-    posix_spawn_file_actions_t actions;
+    const char *argv[WEB_ARGUMENTS_MAX + 1] = {program};
     os_process_helper("ppn", PPN_BIN_FROM_HELPERS, program);
-    int number = posix_spawn_file_actions_init(&actions);
-    if (number != 0)
-        return number;
-    number = posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-    if (number == 0)
-        number = posix_spawn_file_actions_adddup2(&actions, errors, STDERR_FILENO);
-    if (number == 0)
-        number = posix_spawn(pid, program, &actions, NULL, (char *const *)arguments->list, environ);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    return number;
+    memcpy(argv + 1, arguments->list + 1, (arguments->count - 1) * sizeof(*argv));
+    const struct os_child_config config = {
+        .argv = argv,
+        .foreground = true,
+        .fds = {{output, STDOUT_FILENO}, {errors, STDERR_FILENO}},
+        .fd_count = 2};
+    return os_child_start(&config, failure);
 }
 
 json_t *web_ppn_run(const struct web_arguments *arguments, const char *file_name)
 {
     struct ppn_failure failure;
     struct ppn_advice advice = {0};
-    int ends[2] = {-1, -1}, status = -1;
-    pid_t pid = 0;
+    int ends[2] = {-1, -1};
     int errors = memfd_create("ppn-errors", MFD_CLOEXEC);
     FILE *output = errors >= 0 && pipe2(ends, O_CLOEXEC) == 0 ? fdopen(ends[0], "r") : NULL;
-    int number = output != NULL ? start(arguments, ends[1], errors, &pid) : errno;
+    if (output == NULL)
+        (void)ppn_fail(&failure, PPN_ERROR_IO, "ppn cannot be started: %s.", strerror(errno));
+    pid_t pid = output != NULL ? start(arguments, ends[1], errors, &failure) : -1;
     if (ends[1] >= 0)
         (void)close(ends[1]);
-    json_t *last = output != NULL ? read_output(output, &advice) : NULL, *answer;
-    if (output != NULL && number == 0 && waitpid(pid, &status, 0) == pid) {
-        answer = conclude(status, last, &advice, errors, file_name);
-    } else {
-        (void)ppn_fail(&failure, PPN_ERROR_IO, "ppn cannot be started: %s.", strerror(number));
-        answer = web_ppn_error(ppn_error_name(failure.code), failure.text);
-    }
-    json_decref(last);
+    json_auto_t *last = pid > 0 ? read_output(output, &advice) : NULL;
+    json_t *answer = pid > 0 ? conclude(os_child_wait(pid), last, &advice, errors, file_name)
+                             : web_ppn_error(ppn_error_name(PPN_ERROR_IO), failure.text);
     if (output != NULL)
         (void)fclose(output);
     if (errors >= 0)

@@ -125,8 +125,8 @@ static enum ppn_error start_child(struct web_relay *relay, const struct os_strea
 static void refuse(struct web_exchange *exchange, enum ppn_error reason)
 {
     if (exchange->verdict.handler == WEB_HANDLER_API)
-        web_refuse(exchange, MHD_HTTP_BAD_GATEWAY, PPN_ERROR_UNREACHABLE,
-                   web_no_daemon_text(reason));
+        exchange->verdict =
+            (struct web_verdict){.status = MHD_HTTP_BAD_GATEWAY, .failure = web_no_daemon(reason)};
     else
         web_refuse(exchange, MHD_HTTP_BAD_GATEWAY, PPN_ERROR_IO,
                    "The command ended without an answer. Is the machine short of memory?");

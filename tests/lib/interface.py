@@ -104,6 +104,7 @@ def file_keys() -> Iterator[str]:
     """Since 0.4.0: the settings of ppn.txt, the keys of a recipe, and the commands of the page with their fields."""
     for kind, path, pattern in (("stick-setting", "src/input/stick.c", r'\[INPUT_STICK_\w+\] = \{"([\w-]+)"'),
                                 ("recipe-key", "src/app/core/recipe.c", r'(?s)#define KEYS(.*?)\n\n'),
+                                ("web-command", "src/web/core/web_commands.c", r'\{"([\w-]+)",'),
                                 ("web-command", "src/web/web_arguments.c", r'\{"([\w-]+)",')):
         for file in SOURCE.glob(path):
             found = " ".join(re.findall(pattern, file.read_text()))

@@ -22,7 +22,8 @@ static void on_screen(void *context, int fd, const struct ppn_failure *failure)
     free(context);
     api_request_watch(viewer.request, &(struct api_watch){.context = NULL});
     if (failure != NULL)
-        api_reply_error(viewer.request, failure->code, "VM %s %s", viewer.name, failure->text);
+        api_reply_with(viewer.request, failure->code, failure->advice, "VM %s %s", viewer.name,
+                       failure->text);
     else
         node_serve_socket(viewer.loop, viewer.request, fd);
 }
@@ -38,11 +39,9 @@ static void on_gone(void *context, struct api_request *request)
 static void run(const struct node_call *call)
 {
     struct ppn_failure failure;
-    struct viewer *viewer = malloc(sizeof(*viewer));
-    if (viewer == NULL) {
-        api_reply_error(call->request, PPN_ERROR_NO_MEMORY, "out of memory");
+    struct viewer *viewer = node_call_allocate(call, sizeof(*viewer));
+    if (viewer == NULL)
         return;
-    }
     *viewer = (struct viewer){.loop = call->flows->pool->loop, .request = call->request};
     memcpy(viewer->name, call->vm.info.config.name, sizeof(viewer->name));
     if (vm_screen_open(node_own_vms_host(call->flows->own_vms), &call->vm.info.id, on_screen,

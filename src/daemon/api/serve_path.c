@@ -304,8 +304,10 @@ static void advise(struct answer *answer, const struct wg_peer_status *status)
 /* Packets arrive, but a firewall refuses them. This is more urgent than a better path. */
 static void advise_firewall(struct answer *answer)
 {
-    give_advice(answer, (struct ppn_advice){0}, NODE_REFUSED_TEXT "; on %s: " NODE_REFUSED_FIX,
-                PPN_PORT_PEER, answer->member->name, answer->flows->pool->options.interface);
+    const char *name = answer->member->name;
+    give_advice(answer, PPN_NEXT(ALLOW_MESH, answer->flows->pool->options.interface, name),
+                NODE_REFUSED_TEXT "; on %s: {next} (or the same in the firewall that it has)",
+                PPN_PORT_PEER, name);
 }
 
 /* After an outage gossip may pass again before the next ping proves the path. */

@@ -85,6 +85,7 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
                       const struct ppn_node_id *host, struct node_member *answering,
                       struct node_vm *vm, struct api_port_view *view)
 {
+    static char stopped[PPN_STEP_TEXT]; /* a view is written before the next one is made */
     const struct node_pool *pool = flows->pool;
     *view = (struct api_port_view){.vm_id = publication->vm,
                                    .port = publication->port,
@@ -115,11 +116,16 @@ static void view_port(const struct node_flows *flows, const struct ppn_publicati
         view->problem = "another device has this address: give that one another address, or "
                         "unpublish all ports of the VM, then publish them again";
     else if (known && vm->info.status.state != PPN_VM_RUNNING)
-        view->problem = "the VM does not run: see ppn ps";
+        view->problem = stopped;
     struct rival rival = {pool, publication, &answering->id, false};
     node_publication_each(flows->directory, look_for_rival, &rival);
     if (rival.found)
         view->problem = "something else was published there later: unpublish one of the two";
+    if (view->problem == stopped) {
+        view->problem_advice = PPN_NEXT(LIST_VMS);
+        ppn_advise(stopped, sizeof(stopped), &view->problem_advice,
+                   "the VM does not run: see {next}");
+    }
 }
 
 struct listing {

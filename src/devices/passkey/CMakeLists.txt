@@ -1,6 +1,6 @@
 pkg_check_modules(FIDO2 REQUIRED IMPORTED_TARGET GLOBAL libfido2>=1.9)
 
-ppn_subject(passkey LINK ppn_node_api)
+ppn_subject(passkey LINK ppn_node_api ppn_web)
 ppn_starts_helpers(approved.c passkey.c)
 
 ppn_library(passkey_verify SOURCES verify/assertion.c

@@ -11,6 +11,7 @@
 #include "devices/passkey/approved.h"
 #include "devices/passkey/passkey.h"
 #include "node/api/sealed.h"
+#include "web/core/web_commands.h"
 
 static const char *text_of(const json_t *object, const char *key)
 {
@@ -31,20 +32,6 @@ static void check_texts(struct api_fields *fields, const char *const *keys)
 
 /* ---- where a request is carried out ---- */
 
-enum admin_key { KEY_UNUSED, KEY_WANTED, KEY_REQUIRED };
-
-static enum admin_key key_of_command(const char *name)
-{
-    static const char *const signing[] = {"admin-remove", "device-add",   "device-remove",
-                                          "device-right", "invite-close", "revoke"};
-    for (size_t i = 0; i < sizeof(signing) / sizeof(signing[0]); i++) {
-        if (strcmp(name, signing[i]) == 0)
-            return KEY_REQUIRED;
-    }
-    /* Without the key she is removed too, and only the entries of her devices stay. */
-    return strcmp(name, "person-remove") == 0 ? KEY_WANTED : KEY_UNUSED;
-}
-
 /* The challenge joins the parts with newlines, so only the last of them may have one. */
 static bool is_target(const char *text)
 {
@@ -56,13 +43,13 @@ static bool is_target(const char *text)
 }
 
 /* The result borrows from `body`. */
-static enum ppn_error read_request(const json_t *body, struct approved *asked, enum admin_key *key,
-                                   struct ppn_failure *failure)
+static enum ppn_error read_request(const json_t *body, struct approved *asked,
+                                   enum web_admin_key *key, struct ppn_failure *failure)
 {
     char stars[API_STARS_MAX][API_SEGMENT_MAX + 1];
     struct api_query query;
     *asked = (struct approved){.target = text_of(body, "target"), .body = text_of(body, "body")};
-    *key = KEY_UNUSED;
+    *key = WEB_KEY_UNUSED;
     if (api_method_parse(text_of(body, "method"), &asked->method) != PPN_OK ||
         !is_target(asked->target))
         return ppn_fail(failure, PPN_ERROR_INVALID,
@@ -71,7 +58,9 @@ static enum ppn_error read_request(const json_t *body, struct approved *asked, e
     if (asked->method == API_GET)
         return PPN_OK;
     if (approved_command(asked->target) != NULL) {
-        *key = key_of_command(approved_command(asked->target));
+        const char *name = approved_command(asked->target);
+        const struct web_command *command = web_command_find(name, strlen(name));
+        *key = command != NULL ? command->admin_key : WEB_KEY_UNUSED;
         return PPN_OK;
     }
     const struct api_question question = {.method = asked->method, .target = asked->target};
@@ -81,7 +70,7 @@ static enum ppn_error read_request(const json_t *body, struct approved *asked, e
     if (route->shape != API_SHAPE_PLAIN)
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                         "a device cannot do that; use ppn on a machine of the pool");
-    *key = route->admin_key ? KEY_REQUIRED : KEY_UNUSED;
+    *key = route->admin_key ? WEB_KEY_REQUIRED : WEB_KEY_UNUSED;
     return PPN_OK;
 }
 
@@ -101,19 +90,19 @@ static const json_t *accept_here(const struct node_call *call, struct node_devic
 {
     struct ppn_failure failure;
     struct approved asked;
-    enum admin_key key;
+    enum web_admin_key key;
     if (!passkey_caller(call, device))
         return NULL;
     if (read_request(call->body, &asked, &key, &failure) != PPN_OK) {
         api_reply_failure(call->request, &failure);
         return NULL;
     }
-    if (key == KEY_UNUSED && !api_request_asker(call->request).local) {
+    if (key == WEB_KEY_UNUSED && !api_request_asker(call->request).local) {
         api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
                         "a member passes on only what needs the admin key");
         return NULL;
     }
-    if (key != KEY_UNUSED && passkey_pass_on(call, device, key == KEY_REQUIRED))
+    if (key != WEB_KEY_UNUSED && passkey_pass_on(call, device, key == WEB_KEY_REQUIRED))
         return NULL;
     const json_t *passkey = check_sealed(call->flows, call->request, &asked, &failure) == PPN_OK
                                 ? passkey_of(call->flows, device, &failure)
@@ -170,7 +159,7 @@ static void on_checked(void *context, const struct os_child_result *result)
     struct checking *checking = context;
     struct ppn_failure failure;
     struct approved asked;
-    enum admin_key key;
+    enum web_admin_key key;
     api_request_watch(checking->request, &(struct api_watch){.context = NULL});
     if (passkey_checked(result, &failure) != PPN_OK ||
         read_request(checking->order, &asked, &key, &failure) != PPN_OK ||

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "api/api_route.h"
+#include "web/core/web_commands.h"
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
@@ -11,7 +12,8 @@
 #define OPERATE WEB_RIGHT_OPERATE
 #define OWNER   WEB_RIGHT_OWNER
 
-/* The routes that ppn-web answers itself. Those of the API are in api_routes. */
+/* The routes that ppn-web answers itself. Those of the API are in api_routes, and the commands in
+ * web_commands. */
 static const struct {
     const char *method, *pattern;
     enum web_right right;
@@ -23,28 +25,6 @@ static const struct {
     {"GET", "/web/vms/*/console", OPERATE, WEB_HANDLER_CONSOLE},
     {"GET", "/web/vms/*/screen", OPERATE, WEB_HANDLER_CONSOLE},
     {"PUT", "/web/uploads/*", OPERATE, WEB_HANDLER_UPLOAD},
-    {"POST", "/web/commands/catalog", LOOK, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/doctor", LOOK, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/recipes", LOOK, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/image-pull", OPERATE, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/login", OPERATE, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/upload-room", OPERATE, WEB_HANDLER_COMMAND},
-    /* With a URL of its choice, a device could read what only this machine reaches. */
-    {"POST", "/web/commands/image-download", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/admin-remove", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/admins", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/backup-sftp", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/sftp-open", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/device-add", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/device-remove", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/device-right", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/invite-close", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/invites", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/person-remove", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/revoke", OWNER, WEB_HANDLER_COMMAND},
-    /* They log in to the guest, and answer with its passwords. */
-    {"POST", "/web/commands/up", OWNER, WEB_HANDLER_COMMAND},
-    {"POST", "/web/commands/up-compose", OWNER, WEB_HANDLER_COMMAND},
 };
 
 const char *web_right_name(enum web_right right)
@@ -136,6 +116,12 @@ struct web_route web_route_find(const char *method, const char *target)
         if (api_method_parse(method, &parsed) != PPN_OK)
             return (struct web_route){WEB_HANDLER_NONE, OWNER, true};
         return api_route_of(method, target);
+    }
+    if (strcmp(method, "POST") == 0 && matches(WEB_COMMANDS_PATH "*", target)) {
+        const char *name = target + strlen(WEB_COMMANDS_PATH);
+        const struct web_command *command = web_command_find(name, strcspn(name, "?"));
+        if (command != NULL && command->right != WEB_RIGHT_NONE)
+            return (struct web_route){WEB_HANDLER_COMMAND, command->right, command->right == OWNER};
     }
     for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
         if (strcmp(own[i].method, method) == 0 && matches(own[i].pattern, target))

@@ -308,6 +308,33 @@ Test(reply, is_the_same_in_any_pieces_and_is_not_whole_when_cut)
 
 /* ---- commands ---- */
 
+/* Add nothing here. New work for the page is a route of the API: see docs/internals/web.md. */
+Test(commands, the_list_does_not_grow_and_each_keeps_its_right)
+{
+    static const char expected[] =
+        "catalog:look doctor:look recipes:look image-pull:operate login:operate "
+        "upload-room:operate image-download:owner up:owner up-compose:owner device-add:owner+key "
+        "device-right:owner+key device-remove:owner+key person-remove:owner+key? revoke:owner+key "
+        "invites:owner invite-close:owner+key admins:owner admin-remove:owner+key sftp-open:owner "
+        "backup-sftp:owner ";
+    static const char *const keys[] = {"", "+key?", "+key"};
+    char target[WEB_TARGET_MAX], found[2 * sizeof(expected)] = "";
+    size_t count;
+    const struct web_command *commands = web_commands(&count);
+    for (const struct web_command *row = commands; row < commands + count; row++) {
+        (void)snprintf(target, sizeof(target), WEB_COMMANDS_PATH "%s?a=/b", row->name);
+        struct web_route route = web_route_find("POST", target);
+        cr_expect_eq(web_route_find("GET", target).handler, WEB_HANDLER_NONE);
+        cr_expect_eq(route.passkey, route.right == WEB_RIGHT_OWNER, "%s", row->name);
+        if (route.handler == WEB_HANDLER_COMMAND)
+            (void)snprintf(found + strlen(found), sizeof(found) - strlen(found), "%s:%s%s ",
+                           row->name, web_right_name(route.right), keys[row->admin_key]);
+    }
+    cr_expect_str_eq(found, expected);
+    cr_expect_eq(web_route_find("POST", "/web/commands/doctor/a").handler, WEB_HANDLER_NONE);
+    cr_expect_eq(web_route_find("POST", "/web/commands/doc").handler, WEB_HANDLER_NONE);
+}
+
 static const char *command(const char *name, const char *quoted)
 {
     static struct web_arguments arguments;
