@@ -256,8 +256,8 @@ Test(route, only_these_changes_need_no_passkey)
     static const char expected[] =
         "backups proofs vms/*/stop vms/*/start vms/*/restart vms/*/snapshots vms/*/encrypt "
         "vms/*/notes nodes/*/notes vms/*/keyboard nodes/*/cordon nodes/*/uncordon vms images/* "
-        "images/*/fetch nodes/*/takeover https/on alerts/*/test vms/*/move passkey passkey "
-        "passkey/nonces passkey/approvals vms/*/copy upgrade/release vpn/on ";
+        "images/*/fetch passkey passkey passkey/nonces passkey/approvals vpn/on nodes/*/takeover "
+        "https/on alerts/*/test vms/*/move vms/*/copy upgrade/release ";
     char target[WEB_TARGET_MAX], free[WEB_TARGET_MAX] = "";
     size_t count;
     const struct api_route *routes = api_routes(&count);
