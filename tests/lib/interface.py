@@ -19,7 +19,8 @@ QUESTIONS = ["status", "nodes", "ps", "show web", "why n2", "trash", "publish", 
              "history --limit 500", "people", "vpn", "https", "sealing", "usb", "notes web", "keyboard web",
              "up --list", "upgrade"]
 # These come and go with the state of the pool. Only their names in the source are compared.
-PASSING = re.compile(r"alarms|warnings|problem|reason|advice|state_detail|mtu|.*_ago|round_trip.*|loss.*")
+PASSING = re.compile(r"alarms|warnings|problem|.*problems|conditions|"
+                     r"reason|advice|state_detail|mtu|.*_ago|round_trip.*|loss.*")
 
 
 def run(program, *arguments):
@@ -63,6 +64,8 @@ def api():
         yield from (f"route {method} {path}?{key}" for key in query.split())
     yield from (f"request-field {key}" for key in re.findall(r'\bapi_field_\w+\(&?\w+,\s*"(\w+)"', text))
     yield from (f"answer-field {key}" for key in re.findall(r'\badd\w*\(&?\w+,\s*"(\w+)"', text))
+    for file in SOURCE.glob("src/problem/json/*.c"):  # the lists of the status, which json_pack makes
+        yield from (f"answer-field {key}" for key in re.findall(r'"(\w+)",', file.read_text()))
     yield from tables()
     yield from routes()
 

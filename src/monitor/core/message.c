@@ -110,7 +110,7 @@ void alert_message_of(const struct alert_notifier *notifier, const char *pool, c
     PPN_ASSERT(count > 0);
     if (left_out > 0) {
         (void)snprintf(line, sizeof(line),
-                       "And %u more; Home on the page and \"ppn status\" list what is wrong.",
+                       "And %u more; \"ppn alerts\" or Home on the page lists what is wrong.",
                        left_out);
         add_line(message, line);
     }

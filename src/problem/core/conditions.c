@@ -75,7 +75,7 @@ static void describe(struct problem problem, enum ppn_reader reader,
     size_t room = needed < ALERT_TEXT_MAX * 2 / 3 ? ALERT_TEXT_MAX - needed : ALERT_TEXT_MAX / 3;
     size -= size > 0 && text[size - 1] == '.';
     size = size < room ? size : room;
-    memcpy(out, text, size);
+    (void)ppn_text_copy(out, size + 1, text);
     (void)snprintf(out + size, ALERT_TEXT_MAX + 1 - size, "%s%.*s", joint,
                    (int)(ALERT_TEXT_MAX - size - strlen(joint)), fix);
 }

@@ -85,25 +85,24 @@ enum problem_liveness { PROBLEM_UP, PROBLEM_SUSPECT, PROBLEM_DOWN, PROBLEM_LEFT 
 struct problem_node {
     struct problem_subject subject;
     enum problem_liveness liveness;
-    const char *state, *detail; /* as `ppn nodes` shows them */
     uint32_t rights;
+    const char *state, *detail; /* as `ppn nodes` shows them */
     int64_t lease_until_unix_ms;
     const struct ppn_profile *profile; /* NULL: it never sent one */
     const struct ppn_load *load;       /* likewise */
     int version_order;                 /* above 0: it is newer than this machine */
     struct alert_health health;
     uint32_t security_updates;
-    bool refuses_peers, has_newer_list, revocation_pending, away;
+    bool refuses_peers, has_newer_list, revocation_pending, away, sealing_unknown;
     const char *doubted_vm;
     struct problem_report unsealed;
-    bool sealing_unknown;
     struct {
         const char *words; /* NULL: it asks for no key */
         struct problem_report unsealed;
         bool refused;
     } disk_key;
-    uint32_t orphans; /* its VMs that can start from a copy now */
     const char *first_orphan;
+    uint32_t orphans; /* its VMs that can start from a copy now */
 
     /* The judge of VMs counts these. */
     struct problem_names vms, copied_vms, locked_vms;

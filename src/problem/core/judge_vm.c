@@ -67,7 +67,11 @@ static struct problem *add_noted(const struct trial *t, enum problem_row row, co
     const char *age = unix_ms > 0 ? PROBLEM_SPAN(t->pool->now_unix_ms - unix_ms) : NULL;
     struct problem *problem = PROBLEM_ADD_ROW(t->list, row, &t->subject, note, age,
                                               unix_ms > 0 ? PROBLEM_NUMBER(unix_ms) : NULL);
-    problem->advice.cause = ppn_advice_unpack(advice).cause;
+    struct ppn_advice noted = ppn_advice_unpack(advice);
+    problem->advice.cause = noted.cause;
+    if (problem->advice.other.action == PPN_ACTION_NONE &&
+        noted.next.action != problem->advice.next.action)
+        problem->advice.other = noted.next;
     return problem;
 }
 
@@ -119,10 +123,10 @@ static void judge_state(const struct trial *t)
     if (row == PROBLEM_NONE)
         return;
     struct problem *problem = PROBLEM_ADD_ROW(t->list, row, &t->subject, node, t->status->reason);
-    if (row == PROBLEM_VM_LOCKED) {
+    /* These have so many causes that the reason knows the step best. */
+    if (row == PROBLEM_VM_LOCKED || row == PROBLEM_VM_WAITING || row == PROBLEM_VM_NOTE)
         problem_advise(problem, &advice);
-        problem->implied = t->node->away;
-    }
+    problem->implied = row == PROBLEM_VM_LOCKED && t->node->away;
 }
 
 static void judge_app(struct trial *t)

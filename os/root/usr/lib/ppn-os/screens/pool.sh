@@ -8,7 +8,7 @@ open_page() {
     row LAN "$(addresses)"
     if has_pool; then
         # An invite is a secret, so a status that cannot be read must not offer to enter another pool.
-        phase=$(timeout 20 ppn status --json 2>/dev/null | jq -r .phase)
+        phase=$(timeout 20 ppn status --json 2>/dev/null | jq -r .phase_code)
         timeout 20 ppn status 2>&1 | printable
         row "disk key" "$(cat "$run/protection" 2>/dev/null || echo "not checked yet")"
         [ "$phase" != member ] || sealing_row
@@ -19,7 +19,7 @@ open_page() {
     if [ "$phase" = member ]; then
         offer d "Add the owner's phone or PC" add_device
         offer p "What needs the paper" use_paper
-    elif ! has_pool || [[ $phase =~ ^(joining|waiting|refused) ]]; then
+    elif ! has_pool || [[ $phase =~ ^(joining|waiting|refused)$ ]]; then
         refresh_s=5
         has_pool || offer f "Found ${setting[found]:-a new pool}" found_pool
         offer j "Join a pool" join_pool

@@ -5,7 +5,7 @@
 own_node() { timeout 20 ppn nodes --json | jq -er ".nodes[] | select(.self) | $1"; } # FILTER
 is_sealed() { own_node '.sealing.state == "sealed"' >/dev/null; }
 why_unsealed() { own_node '.sealing | values | if .state == "sealed" then "" else "\(.cause). Next: \(.fix)" end'; }
-disk_is_sealed() { grep -qs sealed "$run/protection"; }
+disk_is_sealed() { grep -qsx sealed "$run/key-place"; }
 # The kernel asks for that at each boot, if the firmware has this variable.
 clears_memory() { (($(od -An -tu1 -j4 -N1 "$(efi_variable MemoryOverwriteRequestControl)" 2>/dev/null) + 0 & 1)); }
 
@@ -50,7 +50,7 @@ seal_machine() {
     fi
     is_owner_if_sealed && prepare_paper || return
     # The clear slot must be gone before the state has anything of the sealing key.
-    if ! "$lib/protect" >/dev/null 2>&1 || ! grep -qs '^in the TPM' "$run/protection"; then
+    if ! "$lib/protect" >/dev/null 2>&1 || ! grep -qsxE 'tpm|sealed' "$run/key-place"; then
         paragraph "This machine is not sealed, because the key of its disk is not in the TPM yet. Try again in ten minutes."
         return
     fi
