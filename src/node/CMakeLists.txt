@@ -6,10 +6,9 @@ ppn_library(node_pool SOURCES ${sources}
 file(GLOB sources CONFIGURE_DEPENDS peers/*.c)
 ppn_library(node_peers SOURCES ${sources}
     LINK ppn_node_pool)
-ppn_library(node_older SOURCES api/older.c LINK ppn_node_pool)
 file(GLOB sources CONFIGURE_DEPENDS membership/*.c)
 ppn_library(node_membership SOURCES ${sources}
-    LINK ppn_node_peers ppn_node_older)
+    LINK ppn_node_peers)
 file(GLOB sources CONFIGURE_DEPENDS mesh/*.c)
 ppn_library(node_mesh SOURCES ${sources}
     LINK ppn_node_peers ppn_wg_shell ppn_wg ppn_relay_control ppn_bridge ppn_bridge_control ppn_vm_shell)
@@ -32,7 +31,6 @@ file(GLOB sources CONFIGURE_DEPENDS reach/*.c)
 ppn_library(node_reach SOURCES ${sources}
     LINK ppn_node_vms)
 file(GLOB sources CONFIGURE_DEPENDS api/*.c)
-list(FILTER sources EXCLUDE REGEX "/older\\.c$")
 ppn_library(node_api SOURCES ${sources}
     LINK ppn_node_membership ppn_node_spawn ppn_node_reach ppn_api)
 ppn_starts_helpers(images/images.c)

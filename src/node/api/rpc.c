@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/advice_json.h"
-#include "node/api/older.h"
+#include "node/pool/older.h"
 #include "node/pool/flows.h"
 
 static void drop_text(struct node_rpc *call)

@@ -14,7 +14,7 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "base/step.h"
-#include "node/api/older.h"
+#include "node/pool/older.h"
 #include "node/membership/log.h"
 #include "node/pool/pool.h"
 #include "node/pool/settings.h"

@@ -5,7 +5,7 @@
 #include "base/endpoint.h"
 #include "base/log.h"
 #include "base/step.h"
-#include "node/api/older.h"
+#include "node/pool/older.h"
 #include "node/peers/peers.h"
 #include "node/pool/owners.h"
 #include "node/vms/directory_internal.h"

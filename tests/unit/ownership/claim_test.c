@@ -227,7 +227,7 @@ Test(claim, a_forgotten_copy_waits_for_a_person)
     cr_expect(strstr(shown.reason, "ppn rm") && strstr(shown.reason, "ppn start") &&
                   !strstr(shown.reason, "revoke"),
               "%s", shown.reason);
-    cr_expect_str_eq(shown.reason_advice.text, "|start-here ant|remove-here ant");
+    cr_expect_str_eq(shown.reason_advice.text, "|start-here|remove-here");
     cr_expect(person_starts() && is_claimed());
 }
 

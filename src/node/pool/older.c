@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "node/api/older.h"
+#include "node/pool/older.h"
 
 #include <string.h>
 
