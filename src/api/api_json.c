@@ -473,14 +473,6 @@ json_t *api_json_event(const struct api_event *event)
     return made(&m);
 }
 
-json_t *api_json_failure(const struct ppn_failure *failure)
-{
-    json_t *json = ppn_failure_json(failure);
-    if (failure->text[0] != '\0')
-        (void)json_object_set_new(json, "message", json_string(HOST_ADVICE_POOL(failure->text)));
-    return json;
-}
-
 json_t *api_json_member(const struct ppn_node_id *id, const char *name)
 {
     struct maker m = maker();

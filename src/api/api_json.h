@@ -21,5 +21,4 @@ json_t *api_json_login(const struct api_login_view *login);
 json_t *api_json_invite(const struct api_invite_view *invite);
 json_t *api_json_progress(const struct api_progress *progress);
 json_t *api_json_event(const struct api_event *event);
-json_t *api_json_failure(const struct ppn_failure *failure);
 json_t *api_json_member(const struct ppn_node_id *id, const char *name);

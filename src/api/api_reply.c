@@ -114,7 +114,7 @@ static void reply_object(struct api_request *request, json_t *object)
 
 static char *failure_text(const struct ppn_failure *failure, bool schema)
 {
-    return wrapped("error", api_json_failure(failure), schema);
+    return wrapped("error", ppn_failure_json(failure), schema);
 }
 
 void api_reply_failure(struct api_request *request, const struct ppn_failure *failure)

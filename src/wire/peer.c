@@ -160,6 +160,8 @@ static void exchange_fields(struct wire_codec *c, struct wire_peer_frame *frame)
     case WIRE_PEER_CLOSE:
         reason(c, &frame->close.reason);
         wire_str(c, &frame->close.text, WIRE_CLOSE_TEXT_MAX);
+        if (wire_more(c))
+            wire_text(c, frame->close.advice.text, PPN_PACKED_ADVICE_MAX);
         return;
     default:
         PPN_ASSERT(payload_fields(frame->kind) == 0);

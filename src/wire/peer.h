@@ -20,6 +20,7 @@
  * newer node can try new kinds. Any other frame before HELLO and PROOF, a wrong PROOF, or a HELLO
  * whose range does not contain our major version, close the connection. */
 
+#include "base/advice_packed.h"
 #include "base/facts.h"
 #include "base/firmware.h"
 #include "base/id.h"
@@ -75,19 +76,19 @@ enum wire_peer_rule {
     X(MOVE_ANSWER, 55, ANSWERER, 1)   /* ends the stream */                                        \
     X(SHARED, 87, CONNECTION, 1)      /* the record of a shared setting */                         \
     X(SHARED_SUMMARY, 88, CONNECTION, 1) /* which records the sender has */                        \
-    X(ALERTS, 91, CONNECTION, 1)      /* what the sender has told, and its own troubles */         \
-    X(LEASE, 77, CONNECTION, 1)      /* a question or an answer between the keepers of a VM */     \
-    X(REPLICA, 71, CONNECTION, 1)     /* an order or a state of the copy of a VM */                \
+    X(ALERTS, 91, CONNECTION, 1)         /* what the sender has told, and its own troubles */      \
+    X(LEASE, 77, CONNECTION, 1)          /* a question or an answer between the keepers of a VM */ \
+    X(REPLICA, 71, CONNECTION, 1)        /* an order or a state of the copy of a VM */             \
     X(METRICS_WANT, 110, OPENER, 0)                                                                \
-    X(METRICS, 111, ANSWERER, 1)      /* the latest metrics; ends the stream */                    \
-    X(KEYS, 115, CONNECTION, 1)       /* all that concerns the pool's key */                       \
-    X(SEALING, 116, CONNECTION, 1)    /* the same for the sealing key, with quotes */              \
-    X(API_REQUEST, 32, OPENER, 7)     /* method, path, query, body, flags */                       \
-    X(API_HEAD, 33, ANSWERER, 2)      /* status, content type */                                   \
-    X(API_DATA, 34, EITHER, 1)        /* body bytes; from the opener only if it set `streaming` */ \
-    X(API_END, 35, EITHER, 0)         /* no more body from this side */                            \
-    X(API_WINDOW, 36, EITHER, 1)      /* credit */                                                 \
-    X(CLOSE, 37, EITHER, 2)           /* error and text; on stream 0 the whole connection */
+    X(METRICS, 111, ANSWERER, 1)   /* the latest metrics; ends the stream */                       \
+    X(KEYS, 115, CONNECTION, 1)    /* all that concerns the pool's key */                          \
+    X(SEALING, 116, CONNECTION, 1) /* the same for the sealing key, with quotes */                 \
+    X(API_REQUEST, 32, OPENER, 7)  /* method, path, query, body, flags */                          \
+    X(API_HEAD, 33, ANSWERER, 2)   /* status, content type */                                      \
+    X(API_DATA, 34, EITHER, 1)     /* body bytes; from the opener only if it set `streaming` */    \
+    X(API_END, 35, EITHER, 0)      /* no more body from this side */                               \
+    X(API_WINDOW, 36, EITHER, 1)   /* credit */                                                    \
+    X(CLOSE, 37, EITHER, 3)        /* error, text, advice; on stream 0 the whole connection */
 
 enum wire_peer_kind {
 #define X(name, number, rule, fields) WIRE_PEER_##name = (number),
@@ -209,6 +210,7 @@ struct wire_api_head {
 struct wire_close {
     enum ppn_error reason; /* PPN_OK: done, nothing wrong; an unknown number decodes as REFUSED */
     struct ppn_slice text; /* printable; for people */
+    struct ppn_packed_advice advice; /* of that text */
 };
 
 /* One frame. All slices are borrowed: from the caller when encoding, from the input when

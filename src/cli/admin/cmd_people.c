@@ -29,10 +29,9 @@ json_t *cli_person_find(struct cli *cli, const char *who, int *code)
     json_auto_t *answer = cli_call(cli, API_GET, "/v1/people", NULL, NULL, code);
     json_t *person = json_deep_copy(cli_person_in(json_object_get(answer, "people"), who));
     if (answer != NULL && person == NULL) {
-        (void)fprintf(stderr,
-                      "ppn %s: nobody is called %s, or several are; see ppn people, and their ids "
-                      "with --json\n",
-                      cli->command->name, who);
+        (void)cli_fail(cli, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_PEOPLE),
+                       "nobody is called %s, or several are; see {next}, and their ids with --json",
+                       who);
         *code = CLI_NOT_FOUND;
     }
     return person;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_ssh.h"
 #include "input/text.h"
@@ -69,10 +70,10 @@ static int run(struct cli *cli, const json_t *vm, const struct up_files *files,
                       "reported, and try again.\n",
                       name);
     else if (code != CLI_OK)
-        (void)fprintf(stderr,
-                      "ppn up: %s is not set up, and keeps its data. Mend what the VM has "
-                      "reported, and try again. To look inside, use its console or ppn ssh %s\n",
-                      name, name);
+        (void)cli_fail(cli, PPN_ERROR_IO, PPN_NEXT(SSH, name),
+                       "%s is not set up, and keeps its data. Mend what the VM has reported, and "
+                       "try again. To look inside, use {next}",
+                       name);
     return code == CLI_OK || (code > SIGNALLED && code < SSH_FAILED) ? code : CLI_FAILED;
 }
 

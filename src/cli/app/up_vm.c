@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/vm_fields.h"
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_publish.h"
@@ -160,11 +161,13 @@ void up_vm_switch_https_on(struct cli *cli)
 {
     int code = CLI_OK;
     json_decref(cli_call(cli, API_POST, "/v1/https/on", json_object(), NULL, &code));
-    (void)fputs(code == CLI_OK ? "HTTPS is on. To trust the pool's root on a device, open the page "
-                                 "there, and go to Settings, HTTPS.\n"
-                               : "HTTPS stays off, so the app has plain HTTP. After \"ppn https "
-                                 "on\", repeat this command.\n",
-                stderr);
+    if (code == CLI_OK)
+        (void)fputs("HTTPS is on. To trust the pool's root on a device, open the page there, and "
+                    "go to Settings, HTTPS.\n",
+                    stderr);
+    else
+        cli_advise(cli, stderr, PPN_NEXT(HTTPS_ON),
+                   "HTTPS stays off, so the app has plain HTTP. After {next}, try again.");
 }
 
 /* Only the owner's machines that may operate give their VMs a certificate. */

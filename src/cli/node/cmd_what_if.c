@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
-#include "host/advice.h"
 
 static void print_line(const struct cli *cli, enum cli_colour colour, const char *before,
                        const char *text)
 {
-    char *clean = strdup(HOST_ADVICE(HOST_ADVICE_PLAIN, text));
+    char *clean = strdup(text);
     if (clean == NULL)
         return;
     cli_clean(clean);
@@ -24,7 +24,7 @@ static void print_sentence(const struct cli *cli, const json_t *answer)
 {
     print_line(cli, cli_flag(answer, "safe") ? CLI_GREEN : CLI_YELLOW, "",
                cli_text(answer, "sentence"));
-    print_line(cli, CLI_PLAIN, "  Next: ", cli_text(answer, "fix"));
+    print_line(cli, CLI_PLAIN, "  Next: ", CLI_ADVISED(cli, answer, "fix"));
 }
 
 void cli_what_if_sentence(struct cli *cli)
@@ -58,7 +58,7 @@ static void print_effects(const struct cli *cli, const json_t *effects)
         const json_t *effect = json_array_get(effects, i);
         print_line(cli, cli_flag(effect, "blocks") ? CLI_RED : CLI_PLAIN, "- ",
                    cli_text(effect, "text"));
-        print_line(cli, CLI_PLAIN, "  Next: ", cli_text(effect, "fix"));
+        print_line(cli, CLI_PLAIN, "  Next: ", CLI_ADVISED(cli, effect, "fix"));
     }
 }
 

@@ -68,6 +68,7 @@ void node_exchange_close(struct node_exchange *exchange, bool tell, enum ppn_err
     if (tell) {
         struct wire_peer_frame frame = {.kind = WIRE_PEER_CLOSE};
         frame.close.reason = reason;
+        frame.close.advice = exchange->advice;
         frame.close.text = ppn_slice(text, text != NULL ? strnlen(text, WIRE_CLOSE_TEXT_MAX) : 0);
         if (node_exchange_send(exchange, &frame) != PPN_OK)
             ppn_log(PPN_LOG_DEBUG, "peer-close-unsent", "stream=%u", exchange->stream);
@@ -92,6 +93,7 @@ void node_exchange_deliver(struct node_exchange *exchange, const struct wire_pee
             memcpy(text, frame->close.text.data, frame->close.text.size);
             text[frame->close.text.size] = '\0';
         }
+        exchange->advice = frame->close.advice;
         node_exchange_end(
             exchange, frame->close.reason == PPN_OK ? PPN_ERROR_CLOSED : frame->close.reason, text);
         return;

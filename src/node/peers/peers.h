@@ -47,6 +47,9 @@ struct node_exchange {
     uint32_t stream;
     struct ppn_instant deadline;
     struct ppn_duration patience;
+    /* Of the text with which the stream is closed: set it before node_exchange_close, and read it in
+     * on_end. */
+    struct ppn_packed_advice advice;
 };
 
 /* The context must stay valid until node_peers_free. */

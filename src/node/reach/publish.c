@@ -238,6 +238,8 @@ static void finish(struct judging *judging, const struct ppn_failure *failure)
         struct wire_peer_frame frame = {.kind = WIRE_PEER_PUBLISHED, .publication = publication};
         if (failure == NULL && node_exchange_send(&judging->exchange, &frame) != PPN_OK)
             ppn_log(PPN_LOG_DEBUG, "publish", "text=\"an answer was not sent\"");
+        if (failure != NULL)
+            judging->exchange.advice = ppn_advice_pack(failure->advice);
         node_exchange_close(&judging->exchange, failure != NULL,
                             failure != NULL ? failure->code : PPN_OK,
                             failure != NULL ? failure->text : "");
@@ -497,9 +499,10 @@ void node_publish_frame(struct node_publish *publish, struct node_link *link,
                         const struct wire_peer_frame *frame)
 {
     struct judging *judging = begin(publish, &frame->publication);
-    struct wire_peer_frame close = {.kind = WIRE_PEER_CLOSE,
-                                    .stream = frame->stream,
-                                    .close = {PPN_ERROR_BUSY, ppn_slice("busy", 4)}};
+    struct wire_peer_frame close = {
+        .kind = WIRE_PEER_CLOSE,
+        .stream = frame->stream,
+        .close = {.reason = PPN_ERROR_BUSY, .text = ppn_slice("busy", 4)}};
     struct ppn_node_id asker = *node_link_peer(link);
     if (judging != NULL) {
         judging->exchange = (struct node_exchange){
@@ -528,7 +531,8 @@ static void no_answer(void *context, enum ppn_error reason, const char *text)
 {
     struct node_publish_ask *ask = context;
     struct ppn_failure failure = {0};
-    (void)ppn_fail(&failure, reason != PPN_OK ? reason : PPN_ERROR_CLOSED, "%s", text);
+    (void)ppn_fail_with(&failure, reason != PPN_OK ? reason : PPN_ERROR_CLOSED,
+                        ppn_advice_unpack(&ask->exchange.advice), "%s", text);
     ask->done(ask->context, NULL, &failure);
 }
 

@@ -550,6 +550,7 @@ static void add_frames(struct samples *samples, bool maximal)
     frame = (struct wire_peer_frame){.kind = WIRE_PEER_CLOSE, .stream = 5};
     frame.close.reason = PPN_ERROR_BUSY;
     frame.close.text = ppn_slice(text, maximal ? WIRE_CLOSE_TEXT_MAX : 0);
+    frame.close.advice = (struct ppn_packed_advice){"|unpublish web 80"};
     add_frame(samples, &frame, maximal);
     add_plain_frames(samples, maximal);
 }
