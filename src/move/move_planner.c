@@ -290,8 +290,10 @@ static void choose(struct node_move_question *question, const struct move_plan *
     if (plan->way == MOVE_WAY_RESTART)
         memcpy(plan->why, never_live ? question->not_live : told->why, sizeof(plan->why));
     plan->note_count = question->notes.count;
-    for (uint32_t i = 0; i < plan->note_count; i++)
+    for (uint32_t i = 0; i < plan->note_count; i++) {
         (void)ppn_text_copy(plan->notes[i], sizeof(plan->notes[i]), question->notes.list[i]);
+        plan->note_advice[i] = ppn_advice_pack(question->notes.advice[i]);
+    }
     note_new_pin(question);
     note_replica(question, candidate->on_replica);
     question->on_replica = candidate->on_replica;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "store/store_legacy.h"
@@ -62,10 +63,9 @@ static bool read_meta(int fd, uint64_t offset, struct meta *meta)
 
 static enum ppn_error damaged(const char *path, const char *why, struct ppn_failure *failure)
 {
-    return ppn_fail(failure, PPN_ERROR_CORRUPT,
-                    "%s is damaged: %s. Take a new identity: sudo ppn-node --rejoin. The VMs and "
-                    "their disks stay",
-                    path, why);
+    return ppn_fail_with(
+        failure, PPN_ERROR_CORRUPT, PPN_NEXT(REJOIN),
+        "%s is damaged: %s. Take a new identity: {next}. The VMs and their disks stay", path, why);
 }
 
 /* *filled: the file is not empty. */
@@ -221,21 +221,21 @@ static enum ppn_error explain(int status, const char *path, struct ppn_failure *
 {
     int result = WIFEXITED(status) ? WEXITSTATUS(status) : DAMAGED;
     if (killed_from_outside(status))
-        return ppn_fail(failure, PPN_ERROR_CANCELLED,
-                        "the check of %s was ended by signal %d, maybe for lack of memory (see "
-                        "sudo dmesg); start ppn-node again",
-                        path, WTERMSIG(status));
+        return ppn_fail_with(failure, PPN_ERROR_CANCELLED, PPN_NEXT(KERNEL_LOG),
+                             "the check of %s was ended by signal %d, maybe for lack of memory "
+                             "(see {next}); start ppn-node again",
+                             path, WTERMSIG(status));
     if (result > NOT_CHECKED)
         return ppn_fail(failure, PPN_ERROR_CANCELLED,
                         "cannot map %s into memory: %s. Check the limits of ppn-node (ulimit -a) "
                         "and the file system, then start it again",
                         path, strerror(result - NOT_CHECKED));
     if (result == LEGACY)
-        return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
-                        "%s is from PPN 0.1.0, whose machines must join again. This brings its VMs "
-                        "and images over: sudo ppn-node --rejoin (see "
-                        "/usr/share/doc/ppn/reference/versions.md)",
-                        path);
+        return ppn_fail_with(
+            failure, PPN_ERROR_UNSUPPORTED, PPN_NEXT(REJOIN),
+            "%s is from PPN 0.1.0, whose machines must join again. This brings its VMs and images "
+            "over: {next} (see /usr/share/doc/ppn/reference/versions.md)",
+            path);
     if (result == MORE_TABLES)
         return ppn_fail(failure, PPN_ERROR_VERSION,
                         "%s has tables that this ppn-node (" PPN_VERSION

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/step.h"
 #include "os/os_file.h"
 #include "store/store_check.h"
 #include "store/store_value.h"
@@ -78,10 +79,9 @@ static enum ppn_error open_failure(const char *path, int code, struct ppn_failur
 {
     enum ppn_error error = from_lmdb(code);
     if (error == PPN_ERROR_CORRUPT)
-        return ppn_fail(failure, error,
-                        "%s is damaged. Take a new identity: sudo ppn-node --rejoin. The VMs and "
-                        "their disks stay",
-                        path);
+        return ppn_fail_with(
+            failure, error, PPN_NEXT(REJOIN),
+            "%s is damaged. Take a new identity: {next}. The VMs and their disks stay", path);
     return ppn_fail(failure, error, "cannot open the store in %s: %s", path, mdb_strerror(code));
 }
 

@@ -119,7 +119,10 @@ static void show(struct following *following, const json_t *task)
         if (!json_is_string(note) || has_note(following->task, note))
             continue;
         cli_progress_clear(&following->progress);
-        print_clean(stderr, json_string_value(note));
+        char text[CLI_ADVISED_MAX];
+        struct ppn_advice advice =
+            ppn_advice_read(json_array_get(json_object_get(task, "notes_advice"), i));
+        print_clean(stderr, cli_advised(following->cli, json_string_value(note), &advice, text));
     }
     json_decref(following->task);
     following->task = json_deep_copy(task);

@@ -9,12 +9,14 @@
 #include "admission/admission.h"
 #include "api/api_server.h"
 #include "base/log.h"
+#include "base/step.h"
 #include "daemon/api/events.h"
 #include "daemon/api/history_requests.h"
-#include "node/api/remote.h"
-#include "node/api/sealed.h"
 #include "daemon/api/serve_internal.h"
 #include "daemon/api/views.h"
+#include "node/api/remote.h"
+#include "node/api/sealed.h"
+#include "node/api/vm_view.h"
 #include "node/membership/gossip.h"
 #include "node/membership/log.h"
 #include "node/membership/log_sync.h"
@@ -27,7 +29,6 @@
 #include "node/vms/spawn/spawn_origin.h"
 #include "os/os_address.h"
 #include "os/os_stream.h"
-#include "node/api/vm_view.h"
 
 enum { LEAVE_MS = 300 /* the answer goes out before the daemon ends */ };
 
@@ -166,10 +167,11 @@ static void on_changed(void *context, enum ppn_error error)
     const struct node_flows *flows = change->flows;
     if (error == PPN_OK)
         api_reply_node(change->request, &flows->pool->identity.id, flows->pool->name);
+    else if (store_disk_error(flows->pool->store) != PPN_OK)
+        api_reply_with(change->request, error, PPN_NEXT(KERNEL_LOG, flows->pool->name),
+                       "nothing was changed: " NODE_DISK_PROBLEM);
     else
-        api_reply_error(change->request, error, "nothing was changed: %s",
-                        store_disk_error(flows->pool->store) != PPN_OK ? NODE_DISK_PROBLEM
-                                                                       : ppn_error_text(error));
+        api_reply_error(change->request, error, "nothing was changed: %s", ppn_error_text(error));
     free(change);
     node_tell_self(flows->pool);
 }

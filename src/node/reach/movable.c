@@ -22,18 +22,20 @@ struct move {
     struct ppn_failure *failure;
 };
 
-static void note(const struct move *move, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-
-static void note(const struct move *move, const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void
+note(const struct move *move, struct ppn_advice advice, const char *format, ...)
 {
     va_list arguments;
     PPN_ASSERT(move->notes->count < NODE_REACH_NOTES_MAX);
+    move->notes->advice[move->notes->count] = advice;
     va_start(arguments, format);
-    (void)vsnprintf(move->notes->list[move->notes->count++], NODE_REACH_NOTE_TEXT, format,
-                    arguments);
+    ppn_vadvise(move->notes->list[move->notes->count++], NODE_REACH_NOTE_TEXT, &advice, format,
+                arguments);
     va_end(arguments);
 }
+
+/* The sentence has the arguments of these two, because a domain may be longer than a step's. */
+#define PUBLISH_ANEW PPN_NEXT_OR(PPN_STEP(UNPUBLISH_ANY), PPN_STEP(REPUBLISH))
 
 static bool is_rented(const struct node_member *member)
 {
@@ -69,7 +71,7 @@ static enum ppn_error check_members(const struct move *move)
         absent = member.name;
     }
     if (absent != NULL)
-        note(move,
+        note(move, PPN_CAUSE(NONE),
              "%s is away and runs an older version of PPN: it reaches %s again when it is upgraded",
              absent, move->config->name);
     return PPN_OK;
@@ -79,14 +81,14 @@ static void note_place(const struct move *move)
 {
     const char *name = move->config->name, *target = move->target.name;
     if (is_rented(&move->target) && !is_rented(&move->source))
-        note(move,
+        note(move, PPN_CAUSE(NONE),
              "%s is rented, and its provider can read the VM. There %s reaches no other VM and no "
              "name in .ppn, and other VMs and "
              "phones do not reach it. Your machines and its published ports still do",
              target, name);
     else if (!is_rented(&move->target) && is_rented(&move->source) &&
              !move->config->demand.encrypted)
-        note(move,
+        note(move, PPN_CAUSE(NONE),
              "on %s, %s reaches the VMs of its group. The provider of %s could have changed it, "
              "and knows its login keys; only a clone gets new ones",
              target, name, move->source.name);
@@ -98,15 +100,15 @@ static void note_stays(const struct move *move, const struct ppn_publication *pu
     const char *name = move->config->name, *source = move->source.name;
     const char *domain = publication->domain, *udp = publication->udp ? "/udp" : "";
     if (domain[0] != '\0')
-        note(move,
-             "%s stays on %s, which must stay on. To change that: ppn unpublish %s %s, ppn publish "
-             "%s --domain %s --on NODE, and give the domain the address of NODE",
+        note(move, PUBLISH_ANEW,
+             "%s stays on %s, which must stay on. To change that: {next} %s %s, {other} %s "
+             "--domain %s --on NODE, and give the domain the address of NODE",
              domain, source, name, domain, name, domain);
     else
         note(
-            move,
+            move, PUBLISH_ANEW,
             "port %u%s stays on %s, which must stay on; its open connections break once. To change "
-            "that: ppn unpublish %s %u%s, then ppn publish %s %u:%u%s --on %s",
+            "that: {next} %s %u%s, then {other} %s %u:%u%s --on %s",
             publication->port, udp, source, name, publication->port, udp, name, publication->port,
             publication->vm_port, udp, move->target.name);
 }
@@ -145,14 +147,14 @@ static enum ppn_error check_lan_port(const struct move *move,
                              "like %s, and %s is in none. First: {next}",
                              port, name, address, move->target.name);
     if (!node_lan_in(&lan, &before, &after))
-        note(move,
-             "port %u%s at %s goes to another network with the same addresses; see ppn publish",
+        note(move, PPN_NEXT(LIST_PORTS),
+             "port %u%s at %s goes to another network with the same addresses; see {next}",
              publication->port, udp, address);
     else if (!has_successor(move, publication, &after))
         note(
-            move,
+            move, PUBLISH_ANEW,
             "port %u%s stays at %s, and needs %s: no other machine of yours is in that network. To "
-            "change that: ppn unpublish %s %u%s, then ppn publish %s %u:%u%s --on NODE",
+            "change that: {next} %s %u%s, then {other} %s %u:%u%s --on NODE",
             publication->port, udp, address, move->source.name, name, publication->port, udp, name,
             publication->port, publication->vm_port, udp);
     return PPN_OK;
@@ -205,7 +207,8 @@ enum ppn_error node_reach_movable(const struct node_pool *pool, const struct nod
                         config->name, move.target.name);
     if (!ppn_address_is_zero(vm->info.status.address.ipv4) &&
         ppn_address_is_zero(move.target.guests4))
-        note(&move, "%s has no IPv4 addresses for VMs: other machines reach %s by IPv6 only",
+        note(&move, PPN_CAUSE(NONE),
+             "%s has no IPv4 addresses for VMs: other machines reach %s by IPv6 only",
              move.target.name, config->name);
     note_place(&move);
     enum ppn_error error = check_members(&move);

@@ -24,6 +24,7 @@ enum {
 struct node_reach_notes {
     uint32_t count;
     char list[NODE_REACH_NOTES_MAX][NODE_REACH_NOTE_TEXT];
+    struct ppn_advice advice[NODE_REACH_NOTES_MAX];
 };
 
 /* `vm` must include its publications, as it does on its own node. An error forbids the move. On

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/endpoint.h"
 #include "base/id.h"
+#include "base/step.h"
 
 #define NEW_LINK "Press Enter where \"ppn web\" runs, and open the new link."
 
@@ -208,10 +209,9 @@ static struct web_verdict refuse_right(const struct web_visitor *device, enum we
     if (needed == WEB_RIGHT_OWNER)
         return refuse(403, PPN_ERROR_UNAUTHORIZED,
                       "Only the owner's device may do this, or \"ppn web\" on a machine.");
-    (void)ppn_fail(
-        &verdict.failure, PPN_ERROR_UNAUTHORIZED,
-        "This device may only look. The owner can change that: ppn device may %s operate",
-        device->name);
+    (void)ppn_fail_with(&verdict.failure, PPN_ERROR_UNAUTHORIZED,
+                        PPN_NEXT(DEVICE_RIGHT, device->name, "operate"),
+                        "This device may only look. The owner can change that: {next}");
     return verdict;
 }
 
