@@ -3427,6 +3427,7 @@ components:
         rotations: { type: integer, maximum: 8, description: how many earlier keys the present one opens }
         rotated_unix_ms: { type: integer, description: "when the last rotation began; 0: none, or not known" }
         rotate_refusal: { type: string, description: why this node cannot rotate now; absent if it can }
+        rotate_refusal_advice: { $ref: '#/components/schemas/Advice' }
         rotate_needs_paper: { type: boolean, description: a rotation here takes the present paper }
         new_paper_seconds: { type: integer, description: for how long this node may rotate without the present paper }
         old_key_vms:
@@ -3571,6 +3572,8 @@ components:
             state: { type: string, enum: [sealed, unsealed, "off", rented, no-os, no-uefi, no-tpm, no-iommu, no-uki, unknown, no-quote, bad-quote, old-quote, other-tpm, other-command-line, other-system, other-state, other-loader, other-firmware, other-option-roms] }
             cause: { type: string, description: why it is not sealed; empty if it is }
             fix: { type: string, description: what would change that }
+            next: { $ref: '#/components/schemas/Step' }
+            other: { $ref: '#/components/schemas/Step' }
             pinned: { type: boolean, description: "the owner has sealed it, whatever its state is now" }
         admin_key: { type: boolean, description: present if the node holds an admin key }
         labels: { $ref: '#/components/schemas/Labels' }

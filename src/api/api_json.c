@@ -10,7 +10,6 @@
 #include "base/advice_json.h"
 #include "base/endpoint.h"
 #include "base/rights.h"
-#include "host/advice.h"
 
 static void add_fingerprint(struct maker *m, const struct ppn_node_id *id)
 {

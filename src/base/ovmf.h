@@ -4,9 +4,8 @@
 /* The UEFI firmware for VMs, from Debian's package ovmf. Debian 12 and 13 both have this build for
  * a flash chip of 4 MiB. It has no Secure Boot, so it starts any boot loader. */
 
-#define PPN_OVMF_CODE    "/usr/share/OVMF/OVMF_CODE_4M.fd"
-#define PPN_OVMF_VARS    "/usr/share/OVMF/OVMF_VARS_4M.fd" /* with no variable set */
-#define PPN_OVMF_INSTALL "sudo apt install ovmf"
+#define PPN_OVMF_CODE "/usr/share/OVMF/OVMF_CODE_4M.fd"
+#define PPN_OVMF_VARS "/usr/share/OVMF/OVMF_VARS_4M.fd" /* with no variable set */
 
 /* The same with Secure Boot, for Windows. It stays off until someone enrols keys. It needs SMM. */
 #define PPN_OVMF_SECURE_CODE "/usr/share/OVMF/OVMF_CODE_4M.secboot.fd"

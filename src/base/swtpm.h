@@ -3,5 +3,4 @@
 
 /* The program that is a VM's TPM, from Debian's package swtpm. */
 
-#define PPN_SWTPM         "/usr/bin/swtpm"
-#define PPN_SWTPM_INSTALL "sudo apt install swtpm"
+#define PPN_SWTPM "/usr/bin/swtpm"

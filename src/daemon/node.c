@@ -141,10 +141,10 @@ static enum ppn_error tell_dead_disk(struct node *node, struct ppn_failure *fail
     char cause[PPN_FAILURE_TEXT_MAX];
     memcpy(cause, failure->text, sizeof(cause));
     node->pool.exit_code = EXIT_DISK;
-    return ppn_fail(failure, failure->code,
-                    "the disk cannot be written. Running VMs continue: copy all of %.80s "
-                    "now, " NODE_DISK_COPY_TO ". See sudo dmesg. Cause: %s",
-                    node->pool.options.state_dir, cause);
+    return ppn_fail_with(failure, failure->code, PPN_NEXT(KERNEL_LOG),
+                         "the disk cannot be written. Running VMs continue: copy all of %.80s "
+                         "now, " NODE_DISK_COPY_TO ". See {next}. Cause: %s",
+                         node->pool.options.state_dir, cause);
 }
 
 static void on_self(void *context, bool member);
@@ -424,8 +424,9 @@ static void become_member(struct node *node)
     ppn_fingerprint(&node->pool.identity.id, fingerprint);
     ppn_log(PPN_LOG_INFO, "member", "network=%s name=%s fingerprint=%s", node->pool.network_name,
             node->pool.name, fingerprint);
-    if (node_alone(&node->pool) != NULL)
-        ppn_log(PPN_LOG_WARN, "alone", "text=\"%s\"", node_alone(&node->pool));
+    if (node_alone(&node->pool))
+        ppn_log(PPN_LOG_WARN, "alone",
+                "text=\"this node is alone in its own network; see ppn status\"");
     if (node_filter_start(node->flows.filter, &failure) != PPN_OK) {
         node_fatal(&node->pool, "start", failure.text);
         return;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/step.h"
 #include "monitor/alerts.h"
 #include "monitor/core/message.h"
 #include "node/api/action.h"
@@ -148,9 +149,8 @@ static bool find_existing(const struct node_call *call, char setting[static SETT
     bool exists = false;
     uint32_t count = 0;
     if (find(call, setting, &exists, &count) && !exists)
-        api_reply_error(call->request, PPN_ERROR_NOT_FOUND,
-                        "there is no channel %s; see ppn alerts",
-                        api_request_segment(call->request, 0));
+        api_reply_with(call->request, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_ALERTS),
+                       "there is no channel %s; see {next}", api_request_segment(call->request, 0));
     return exists;
 }
 

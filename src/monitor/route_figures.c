@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "api/api_text.h"
+#include "base/step.h"
 #include "base/vm_fields.h"
 #include "monitor/metrics_view.h"
 #include "monitor/sampler.h"
@@ -243,9 +244,9 @@ static void run_node_day(const struct node_call *call)
     bool here = ppn_node_id_equal(&member.id, &pool->identity.id);
     if (here && !api_request_asker(call->request).local &&
         !node_member_operates(pool, &call->asker))
-        api_reply_error(call->request, PPN_ERROR_UNAUTHORIZED,
-                        "only machines with the right `operate` see the figures of others; see "
-                        "ppn rights");
+        api_reply_with(
+            call->request, PPN_ERROR_UNAUTHORIZED, PPN_NEXT(LIST_RIGHTS),
+            "only machines with the right `operate` see the figures of others; see {next}");
     else if (here)
         answer_own_day(call);
     else if (check_forward(call, &member, &failure) != PPN_OK)

@@ -11,6 +11,7 @@
 #include "node/membership/join_client.h"
 #include "node/membership/rekey.h"
 #include "node/mesh/filter.h"
+#include "node/mesh/guests.h"
 #include "node/mesh/mesh.h"
 #include "node/reach/domains.h"
 #include "node/reach/names.h"
@@ -18,22 +19,34 @@
 #include "problem/parts.h"
 #include "vm/host/vm_host.h"
 
+/* The sentence lasts until the next call. */
+static struct problem_report advise_rejoin(const char *cause)
+{
+    static char text[2 * PPN_FAILURE_TEXT_MAX];
+    struct ppn_advice advice = PPN_NEXT(REJOIN);
+    ppn_advise(text, sizeof(text), &advice, "%s keep its VMs: {next}", cause);
+    return (struct problem_report){text, .advice = advice};
+}
+
 struct problem_report node_problem_of_daemon(const struct node_flows *flows)
 {
     static struct ppn_failure off;
     const struct node_pool *pool = flows->pool;
     const char *refusal = node_join_client_refusal(flows->join_client);
-    const char *rekeyed = node_rekey_problem(pool), *warning = vm_host_warning(flows->host);
+    const char *warning = vm_host_warning(flows->host);
     if (store_disk_error(pool->store) != PPN_OK)
         return (struct problem_report){NODE_DISK_PROBLEM, .advice = PPN_NEXT(KERNEL_LOG)};
     if (pool->problem[0] != '\0')
         return (struct problem_report){pool->problem, .advice = pool->problem_advice};
-    if (rekeyed != NULL)
-        return (struct problem_report){.cause = rekeyed};
+    if (node_rekey_key_lost(pool))
+        return advise_rejoin("the others know this machine by a WireGuard key that is not on its "
+                             "disk, so it cannot reach them: was it restored from a copy older "
+                             "than its last ppn rekey? To join again with a new identity and");
     if (vm_host_check_on(flows->host, &off) != PPN_OK)
         return (struct problem_report){off.text, .advice = off.advice};
-    if (node_alone(pool) != NULL)
-        return (struct problem_report){.cause = node_alone(pool)};
+    if (node_alone(pool))
+        return advise_rejoin("this node is alone in its own network; to join the one that its "
+                             "configuration names, and");
     if (refusal[0] != '\0')
         return (struct problem_report){
             refusal, .advice = node_join_client_refusal_advice(flows->join_client)};
@@ -75,8 +88,14 @@ void node_problems_find_here(const struct node_flows *flows, bool whole, struct 
         .disks_good = disks->verdict != ALERT_BAD && disks->smartctl && disks->good > 0,
         .kvm = pool->kvm,
         .power = pool->power};
-    host.guests.cause = node_mesh_guests_problem(flows->mesh, &host.guests.fix);
-    host.names.cause = node_names_problem(flows->names, &host.names.fix);
+    const struct node_guests_problem *guests = node_mesh_guests_problem(flows->mesh);
+    char install[PPN_FAILURE_TEXT_MAX];
+    if (guests != NULL)
+        host.guests = (struct problem_report){guests->text, guests->fix, guests->advice};
+    host.names = (struct problem_report){node_names_problem(flows->names), install,
+                                         PPN_NEXT(INSTALL, "dnsmasq-base")};
+    ppn_advise(install, sizeof(install), &host.names.advice,
+               "check that dnsmasq is installed: {next}");
     read_phase(flows, &host);
     problem_judge_host(list, &host);
     if (whole) {

@@ -47,15 +47,11 @@ static bool named(const struct node_pool *pool)
            memcmp(self->wg_key, pool->identity.next_public, NODE_WG_KEY_SIZE) == 0;
 }
 
-const char *node_rekey_problem(const struct node_pool *pool)
+bool node_rekey_key_lost(const struct node_pool *pool)
 {
     const struct admission_member *self = self_of(pool);
-    if (self == NULL || named(pool) ||
-        memcmp(self->wg_key, pool->identity.wg_public, NODE_WG_KEY_SIZE) == 0)
-        return NULL;
-    return "the others know this machine by a WireGuard key that is not on its disk, so it cannot "
-           "reach them: was it restored from a copy older than its last ppn rekey? To join again "
-           "with a new identity and keep its VMs: sudo ppn-node --rejoin";
+    return self != NULL && !named(pool) &&
+           memcmp(self->wg_key, pool->identity.wg_public, NODE_WG_KEY_SIZE) != 0;
 }
 
 void node_rekey_keys(const struct node_rekey *rekey, uint8_t private_key[static 32],

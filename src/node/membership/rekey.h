@@ -46,9 +46,8 @@ void node_rekey_close(struct node_rekey *rekey);
 void node_rekey_keys(const struct node_rekey *rekey, uint8_t private_key[static 32],
                      uint8_t public_key[static 32]);
 
-/* Returns advice for the user if the log names a key that this node does not have: then its disk is
- * an older copy. Otherwise NULL. */
-const char *node_rekey_problem(const struct node_pool *pool);
+/* Whether the log names a key that this node does not have: then its disk is an older copy. */
+bool node_rekey_key_lost(const struct node_pool *pool);
 
 /* Call it when the fold has changed. It checks whether the log names the new key. */
 void node_rekey_check(struct node_rekey *rekey);

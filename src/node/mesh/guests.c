@@ -6,6 +6,7 @@
 
 #include "admission/admission.h"
 #include "base/endpoint.h"
+#include "base/step.h"
 #include "node/pool/guest_range.h"
 #include "node/pool/pool.h"
 
@@ -15,7 +16,7 @@ void node_guests_read(const struct node_pool *pool, struct wg_guests *guests,
     static struct os_net_networks networks;
     struct ppn_failure why = {0};
     *guests = (struct wg_guests){0};
-    *problem = (struct node_guests_problem){.fix = ""};
+    *problem = (struct node_guests_problem){0};
     if (pool->options.mesh == NODE_MESH_PLAIN)
         return;
     const struct admission_range range = admission_guest_range(pool->log);
@@ -27,16 +28,19 @@ void node_guests_read(const struct node_pool *pool, struct wg_guests *guests,
         (void)snprintf(problem->text, sizeof(problem->text),
                        "no IPv4 addresses are left for the VMs of this machine: new ones have IPv6 "
                        "only, and do not reach the internet");
-        problem->fix = "revoke machines that are gone (ppn revoke NAME); then give this one a new "
-                       "identity: sudo ppn-node --rejoin";
+        problem->advice = PPN_NEXT_OR(PPN_STEP(REVOKE), PPN_STEP(REJOIN));
+        ppn_advise(
+            problem->fix, sizeof(problem->fix), &problem->advice,
+            "revoke machines that are gone ({next}); then give this one a new identity: {other}");
         return;
     }
     os_net_ipv4_networks(&networks);
     node_guest_range_narrow(&range, &networks);
     if (node_guest_range_fits(&range, &networks, pool->options.interface, &why) != PPN_OK) {
         (void)ppn_text_copy(problem->text, sizeof(problem->text), why.text);
-        problem->fix = "give that network other addresses; until then VMs have IPv6 only in the "
-                       "mesh here";
+        (void)ppn_text_copy(
+            problem->fix, sizeof(problem->fix),
+            "give that network other addresses; until then VMs have IPv6 only in the mesh here");
         return;
     }
     memcpy(guests->own4, self->guests4, sizeof(guests->own4));

@@ -11,8 +11,8 @@ struct node_pool;
 
 /* Why the VMs of this node have no IPv4 addresses, and how to fix it. "": no problem. */
 struct node_guests_problem {
-    char text[PPN_FAILURE_TEXT_MAX];
-    const char *fix;
+    char text[PPN_FAILURE_TEXT_MAX], fix[PPN_FAILURE_TEXT_MAX];
+    struct ppn_advice advice; /* of the fix */
 };
 
 void node_guests_read(const struct node_pool *pool, struct wg_guests *guests,

@@ -376,12 +376,11 @@ bool node_mesh_udp_blocked(const struct node_mesh *mesh)
     return node_paths_blocked(mesh->paths);
 }
 
-const char *node_mesh_guests_problem(const struct node_mesh *mesh, const char **fix)
+const struct node_guests_problem *node_mesh_guests_problem(const struct node_mesh *mesh)
 {
     if (mesh == NULL || mesh->device == NULL || mesh->guests.text[0] == '\0')
         return NULL;
-    *fix = mesh->guests.fix;
-    return mesh->guests.text;
+    return &mesh->guests;
 }
 
 enum wg_backend node_mesh_backend(const struct node_mesh *mesh)

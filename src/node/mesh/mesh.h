@@ -12,6 +12,7 @@
 #include "wg/wg.h"
 
 struct node_pool;
+struct node_guests_problem;
 struct node_mesh;
 
 enum { NODE_MESH_HINTS_MAX = 64 };
@@ -82,7 +83,7 @@ void node_mesh_resumed(struct node_mesh *mesh);
 
 /* Why the VMs of this machine have no IPv4 addresses in the mesh, and how to fix it.
  * NULL: they have addresses, or there is no mesh. */
-const char *node_mesh_guests_problem(const struct node_mesh *mesh, const char **fix);
+const struct node_guests_problem *node_mesh_guests_problem(const struct node_mesh *mesh);
 
 /* NONE: there is no interface. */
 enum wg_backend node_mesh_backend(const struct node_mesh *mesh);

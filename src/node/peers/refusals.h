@@ -18,10 +18,9 @@ enum {
     NODE_REFUSALS_AGAIN_S = 10 /* after a refusal */
 };
 
-/* Messages for people. Their arguments are the port and the mesh interface. */
+/* For people. Its argument is the port. */
 #define NODE_REFUSED_TEXT                                                                          \
     "its firewall blocks incoming connections inside the mesh (TCP %d): no VM can be placed there"
-#define NODE_REFUSED_FIX "sudo ufw allow in on %s (or the same in the firewall that it has)"
 
 struct node_refusals {
     uint32_t count;

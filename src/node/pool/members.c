@@ -184,14 +184,11 @@ static bool had_company(const struct node_pool *pool)
     return false;
 }
 
-const char *node_alone(const struct node_pool *pool)
+bool node_alone(const struct node_pool *pool)
 {
     bool told = pool->options.seed_count > 0 || pool->options.token[0] != '\0';
-    if (!told || pool->phase != NODE_MEMBER || admission_member_count(pool->log) != 1 ||
-        had_company(pool))
-        return NULL;
-    return "this node is alone in its own network; to join the one that its configuration names, "
-           "and keep its VMs: sudo ppn-node --rejoin";
+    return told && pool->phase == NODE_MEMBER && admission_member_count(pool->log) == 1 &&
+           !had_company(pool);
 }
 
 bool node_device_is_blocked(const struct node_pool *pool, const struct ppn_node_id *device)

@@ -141,10 +141,10 @@ bool node_member_now(const struct node_pool *pool, const struct ppn_node_id *id,
 bool node_member_operates(const struct node_pool *pool, const struct ppn_node_id *id);
 /* What this node may do; 0 while it is no member. */
 uint32_t node_rights(const struct node_pool *pool);
-/* Returns advice if this node founded its own pool by mistake: the pool never had another member,
- * but the configuration says where to join. A member ignores that setting. Otherwise returns NULL,
- * also if all other members were revoked. */
-const char *node_alone(const struct node_pool *pool);
+/* Whether this node founded its own pool by mistake: the pool never had another member, but the
+ * configuration says where to join. A member ignores that setting. False if all other members were
+ * revoked. */
+bool node_alone(const struct node_pool *pool);
 /* The address ranges of all VMs: the first IPv4 address, its prefix length, and the first address
  * of the IPv6 /48. */
 void node_guest_ranges(const struct node_pool *pool, uint8_t range4[static 16],

@@ -251,9 +251,8 @@ static void on_end(void *context, const char *cause, struct ppn_duration wait)
     node_tell_alarms(names->pool);
 }
 
-const char *node_names_problem(const struct node_names *names, const char **fix)
+const char *node_names_problem(const struct node_names *names)
 {
-    *fix = "check that dnsmasq is installed: sudo apt install dnsmasq-base";
     if (names == NULL || names->problem[0] == '\0')
         return NULL;
     struct ppn_duration ran = ppn_between(names->server.since, os_now(names->pool->loop));

@@ -44,5 +44,5 @@ void node_names_touch(struct node_names *names);
  * there. */
 void node_names_mesh(struct node_names *names);
 
-/* Why names are not resolved, and the fix. NULL: no problem. */
-const char *node_names_problem(const struct node_names *names, const char **fix);
+/* Why names are not resolved. NULL: no problem. */
+const char *node_names_problem(const struct node_names *names);

@@ -180,7 +180,7 @@ enum ppn_error vm_host_check_on(const struct vm_host *host, struct ppn_failure *
         return PPN_OK;
     return ppn_fail_with(
         failure, PPN_ERROR_REFUSED, PPN_NEXT(RESTART_DAEMON),
-        "the machine runs no VMs since \"ppn vms-off\". Unless it shuts down, run on it: {next}");
+        "the machine runs no VMs since \"ppn vms-off\". Unless it shuts down, on it: {next}");
 }
 
 bool vm_host_room(struct vm_host *host, const struct ppn_request_id *id, struct ppn_failure *why)

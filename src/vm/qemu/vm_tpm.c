@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "base/swtpm.h"
 #include "os/os_file.h"
 #include "vm/qemu/vm_firmware_file.h"
@@ -45,8 +46,8 @@ static enum ppn_error check_program(struct ppn_failure *failure)
 {
     if (access(PPN_SWTPM, X_OK) == 0)
         return PPN_OK;
-    return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
-                    "its machine lacks swtpm; run there: " PPN_SWTPM_INSTALL);
+    return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(INSTALL, "swtpm"),
+                         "its machine lacks swtpm; there: {next}");
 }
 
 static enum ppn_error copy_state(const char *directory, const char *name,

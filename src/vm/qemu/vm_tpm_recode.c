@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/step.h"
 #include "base/swtpm.h"
 #include "base/vm_firmware_state.h"
 #include "os/os_child.h"
@@ -159,8 +160,8 @@ enum ppn_error vm_tpm_recode(const char *scratch, struct ppn_slice state, const 
                              struct ppn_failure *failure)
 {
     if (access(PPN_SWTPM, X_OK) != 0)
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND,
-                        "its TPM needs swtpm; run: " PPN_SWTPM_INSTALL);
+        return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(INSTALL, "swtpm"),
+                             "its TPM needs swtpm: {next}");
     struct recoding *work = calloc(1, sizeof(*work));
     if (work == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");

@@ -49,8 +49,8 @@ static enum ppn_error ovmf_failed(enum ppn_error error, const char *file,
                                   struct ppn_failure *failure)
 {
     if (error == PPN_ERROR_NOT_FOUND)
-        return ppn_fail(failure, error,
-                        "its machine lacks the UEFI firmware; run there: " PPN_OVMF_INSTALL);
+        return ppn_fail_with(failure, error, PPN_NEXT(INSTALL, "ovmf"),
+                             "its machine lacks the UEFI firmware; there: {next}");
     return ppn_fail_with(failure, error, PPN_NEXT(REINSTALL, "ovmf"),
                          "%s is damaged; run on its machine: {next}", file);
 }

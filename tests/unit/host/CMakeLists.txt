@@ -1,4 +1,4 @@
-ppn_test(unit_host SOURCES advice_test.c facts_test.c kvm_test.c power_policy_test.c swap_test.c LINK ppn_host)
+ppn_test(unit_host SOURCES facts_test.c kvm_test.c power_policy_test.c swap_test.c LINK ppn_host)
 add_dependencies(unit_host ppn-probe-kvm)
 target_compile_definitions(unit_host PRIVATE PROBE_KVM="$<TARGET_FILE:ppn-probe-kvm>")
 ppn_test(unit_kvm_retry SOURCES retry_test.c LINK ppn_node)

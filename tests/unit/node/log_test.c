@@ -55,12 +55,12 @@ Test(log, only_who_never_had_company_is_told_to_join_elsewhere)
     node.identity.id = node_id(3);
     node.options.seed_count = 1;
     admit(&f, &f.founder, 3, "attic");
-    cr_expect_not_null(node_alone(&node), "it founded, and was told to join");
+    cr_expect(node_alone(&node), "it founded, and was told to join");
 
     admit(&f, &f.founder, 4, "front");
-    cr_expect_null(node_alone(&node));
+    cr_expect_not(node_alone(&node));
     revoke(&f, &f.founder, &front);
     cr_assert_eq(admission_member_count(f.log), 1);
-    cr_expect_null(node_alone(&node), "it is what is left of its pool");
+    cr_expect_not(node_alone(&node), "it is what is left of its pool");
     fixture_free(&f);
 }
