@@ -26,6 +26,13 @@ static const char *unknown_word(char *line)
     static struct cli_rows rows;
     struct cli cli = {0};
     const char *verb = strsep(&line, " ");
+    /* These two stand before the command, each with a value. */
+    while (verb != NULL && (strcmp(verb, "--node") == 0 || strcmp(verb, "--key") == 0)) {
+        (void)strsep(&line, " ");
+        verb = strsep(&line, " ");
+    }
+    if (verb == NULL)
+        return NULL;
     const struct cli_command *command = cli_find(verb);
     if (command == NULL)
         return verb;
