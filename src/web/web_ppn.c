@@ -151,7 +151,8 @@ static pid_t start(const struct web_arguments *arguments, int output, int errors
     char program[OS_PROGRAM_MAX];
     const char *argv[WEB_ARGUMENTS_MAX + 1] = {program};
     os_process_helper("ppn", PPN_BIN_FROM_HELPERS, program);
-    memcpy(argv + 1, arguments->list + 1, (arguments->count - 1) * sizeof(*argv));
+    for (size_t i = 1; i < arguments->count; i++)
+        argv[i] = arguments->list[i];
     const struct os_child_config config = {
         .argv = argv,
         .foreground = true,
