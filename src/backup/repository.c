@@ -290,10 +290,11 @@ static void on_wrong_password(struct node_repository_change *change,
     struct ppn_failure own;
     change->create = false;
     if (change->given[0] == '\0' && !take_known_password(change)) {
-        (void)ppn_fail_with(
-            &own, PPN_ERROR_EXISTS, PPN_CAUSE(PASSWORD_NEEDED),
-            "%s has a repository: give the password from its page with --password-file",
-            change->repo.location.text);
+        (void)ppn_fail_with(&own, PPN_ERROR_EXISTS,
+                            (struct ppn_advice){.cause = PPN_CAUSE_PASSWORD_NEEDED,
+                                                .next = PPN_STEP(GIVE_PASSWORD)},
+                            "%s has a repository: give the password from its page with {next}",
+                            change->repo.location.text);
         end_change(change, &own);
     } else if (change->given[0] != '\0' && !next_spelling(change)) {
         end_change(change, failure);

@@ -2,7 +2,7 @@
 import type { Machine } from "../src/api/types";
 import { GIB, MIB } from "../src/lib/format";
 import type { Recipe } from "../src/screens/new/recipes";
-import { MINUTE, NOW, type Scene, uuid } from "./scenes";
+import { MINUTE, NOW, type Scene, step, uuid } from "./scenes";
 
 /** The same number from 0 to 1 for the same arguments. */
 const noise = (a: number, b = 0) => Math.abs(Math.sin(a * 12.9898 + b * 78.233) * 43758.5453) % 1;
@@ -58,9 +58,15 @@ const vmsOn = (scene: Scene, who: string) => scene.vms.filter((vm) => vm.node ==
 
 function whatIf(scene: Scene, who: string): object {
   const node = named(scene, who)?.name ?? who;
-  const vms = vmsOn(scene, who).map(({ id, name, copy_node: holder = "", copy_state: state }) => (state === "current"
-    ? { id, name, fate: "takeover", node: holder, blocks: false, text: `${name} would start on ${holder} after ppn takeover ${node}, with data 20 s old`, fix: "" }
-    : { id, name, fate: "backup", node: "", blocks: true, text: `${name} would have only its backup, with data 6 h old`, fix: `switch on ${holder}, which has its copy` }));
+  const vms = vmsOn(scene, who).map(({ id, name, copy_node: holder = "", copy_state: state }) => {
+    const starts = (after: string) => `${name} would start on ${holder} after ${after}, with data 20 s old`;
+    if (state === "current") {
+      return { id, name, fate: "takeover", node: holder, blocks: false, text: starts(`ppn takeover ${node}`), plain_text: starts("a takeover"), fix: "" };
+    }
+    const next = { ...step("switch-on", `switch on ${holder}`, { node: holder }), without_shell: `switch on ${holder}` };
+    const text = `${name} would have only its backup, with data 6 h old`;
+    return { id, name, fate: "backup", node: "", blocks: true, text, fix: `${next.command}, which has its copy`, next };
+  });
   return { node, safe: !vms.some(({ blocks }) => blocks), vms, effects: [] };
 }
 

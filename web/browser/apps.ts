@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { SIZES } from "./chromium";
 import { assertAccessible, button, type Visit } from "./lab";
-import { makeScene } from "./scenes";
+import { makeScene, problem, step } from "./scenes";
 import { StandIn } from "./stand-in";
 import { go } from "./steps";
 
@@ -24,13 +24,13 @@ async function posted(page: Page, name: string, end: string): Promise<Record<str
 }
 
 /** Answers the dry runs of ppn up with this, and each real run with a failure. Gives the real ones. */
-async function answerUp(page: Page, changes: string[], notes: string): Promise<Record<string, unknown>[]> {
+async function answerUp(page: Page, changes: string[], notes: string, removed: string[] = []): Promise<Record<string, unknown>[]> {
   const real: Record<string, unknown>[] = [];
   await page.route(/\/web\/commands\/up/, (route) => {
     const fields = route.request().postDataJSON() as Record<string, unknown>;
     if (!fields.dry_run) real.push(fields);
-    const error = { code: "io", message: `HTTPS is on.\n  No such image\n${String(fields.name)} is not set up, and keeps its data. Mend what is said above, and repeat this command.` };
-    return route.fulfill({ body: `${JSON.stringify(fields.dry_run ? { done: true, result: { changes }, notes } : { error })}\n` });
+    const error = { code: "io", message: `HTTPS is on.\n  No such image\n${String(fields.name)} is not set up, and keeps its data. Mend what the VM has reported, and try again.` };
+    return route.fulfill({ body: `${JSON.stringify(fields.dry_run ? { done: true, result: { changes, removed }, notes } : { error })}\n` });
   });
   return real;
 }
@@ -57,7 +57,7 @@ async function failingApp(page: Page, id: string | undefined): Promise<void> {
 }
 
 async function change(page: Page): Promise<void> {
-  const real = await answerUp(page, ["write /srv/compose/compose.yaml", "remove /srv/compose/.env"], "");
+  const real = await answerUp(page, ["write /srv/compose/compose.yaml", "remove /srv/compose/.env"], "", ["/srv/compose/.env"]);
   await page.getByRole("link", { name: "Change the app" }).click();
   await page.getByLabel("Or paste the Compose file").fill("services: {}");
   await button(page, "Show what changes").click();
@@ -106,6 +106,11 @@ export async function apps(here: Visit): Promise<void> {
   const standIn = new StandIn(makeScene("three"), join(process.env.PPN_BIN ?? "", "../share/ppn/web"));
   const wiki = standIn.scene.vms.find(({ name }) => name === "wiki");
   Object.assign(wiki ?? {}, { health: "failed", update_result: "reverted", update_note: "the check failed <b>twice</b>" });
+  const subject = { type: "vm", id: wiki?.id, name: "wiki" };
+  standIn.scene.status.problems = [
+    problem("app-down", "error", { subject, title: "wiki does not answer" }),
+    problem("update-failed", "warning", { subject, title: "wiki could not be updated", next: step("show-vm", "ppn show wiki", { vm: "wiki" }) }),
+  ];
   try {
     const address = await standIn.listen();
     const page = await here.open(address);

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import type { Encryption, Vm } from "../src/api/types";
 import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab";
+import { problem } from "./steps";
 
 const [labTool = ""] = process.argv.slice(2);
 
@@ -21,14 +22,14 @@ void visit("n1", async (current) => {
   const page = await current.open(await current.link());
 
   await current.step("a machine that is away is unlocked", async () => {
-    await page.getByText("n2 is on another network").waitFor();
+    await problem(page, "away").waitFor();
     await card(page, "far").getByText("Waits for its key").waitFor();
     await card(page, "far").getByText("Encrypted").waitFor();
     await look(page, "away");
-    await button(page, "Unlock").click();
+    await button(problem(page, "away"), "Unlock").click();
     await confirm(page, "I know where it is: unlock");
     await card(page, "far").getByText("Running").waitFor();
-    await page.getByText("n2 is on another network").waitFor({ state: "detached" });
+    await problem(page, "away").waitFor({ state: "detached" });
   });
 
   await current.step("the default of the pool, and a new VM", async () => {
@@ -67,7 +68,7 @@ void visit("n1", async (current) => {
     await ppn("n1", "protect", "far", "--on", "n3");
     await run(labTool, "off", "n2");
     await go(page, "Home");
-    await button(page, "Take over").click();
+    await button(problem(page, "takeover"), "Take over").click();
     await page.getByRole("dialog").getByText("from its encrypted copy on n3").waitFor();
     await confirm(page, /^Take over \d VM/);
     await until("it runs on n1", async () => (await vm("far").then((far) => far?.node === "n1" && far.state === "running")));

@@ -11,6 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { inspect, promisify } from "node:util";
 import { type Browser, type BrowserContextOptions, errors, type Locator, type Page } from "playwright-core";
 import { launch, settled, SIZES } from "./chromium";
+import { speakNonsense } from "./nonsense";
 
 /** Only a test that fails waits this long. On a busy machine a guest needs minutes to boot. */
 const WAIT_MS = 400_000;
@@ -60,6 +61,8 @@ export async function assertAccessible(page: Page): Promise<void> {
 export class Visit {
   /** Errors of scripts, violations of the policy, and requests to other origins. */
   readonly faults: string[] = [];
+  /** Whether the tabs that are opened from now on get nonsense in place of each message of the daemon. */
+  nonsense = false;
   private server?: ChildProcessByStdio<Writable, Readable, null>;
   private links?: AsyncIterator<string, undefined>;
 
@@ -85,6 +88,7 @@ export class Visit {
     page.on("pageerror", (error) => this.faults.push(error.stack ?? error.message));
     page.on("console", (message) => message.text().includes("Content Security Policy") && this.faults.push(message.text()));
     if (process.env.PPN_TRACE) await page.context().tracing.start({ snapshots: true });
+    if (this.nonsense) await speakNonsense(page);
     await page.goto(url);
     return page;
   }

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import type { Machine, Task, Vm } from "../src/api/types";
 import { assertAccessible, button, confirm, ppn, run, until, type Visit, visit } from "./lab";
+import { problem } from "./steps";
 
 const [labTool = "", folder = ""] = process.argv.slice(2);
 
@@ -99,7 +100,8 @@ async function protect(page: Page): Promise<void> {
   await button(page, "Uncordon").click();
   await go(page, "Home");
   await page.getByRole("heading", { name: "If n2 fails" }).waitFor();
-  await button(page, "Keep a copy").click();
+  await button(problem(page, "no-copy"), "Keep a copy").click();
+  await confirm(page, "Keep a copy");
   await card(page, "web").getByText("Copy on n1").waitFor();
   await openMachine(page, "n2");
   await page.getByText(/web would start on n1 after a takeover, with data \d+ s old/).waitFor();

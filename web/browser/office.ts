@@ -7,7 +7,7 @@ import type { Download, Locator, Page } from "playwright-core";
 import { SIZES } from "./chromium";
 import { assertAccessible, button, confirm, run, until, visit } from "./lab";
 import { addAuthenticator } from "./passkey";
-import { go, newVm, terminal, type } from "./steps";
+import { go, newVm, problem, terminal, type } from "./steps";
 
 const [labTool = "", plug = "", folder = ""] = process.argv.slice(2);
 const lab = process.env.PPN_LAB_NAME ?? "";
@@ -91,9 +91,9 @@ async function takeOver(page: Page): Promise<void> {
   await look(page, "home");
   await page.setViewportSize(SIZES.phone);
   await run(labTool, "off", "n1");
-  await button(page, "Take over").waitFor();
+  await button(problem(page, "takeover"), "Take over").waitFor();
   await look(page, "lost");
-  await button(page, "Take over").click();
+  await button(problem(page, "takeover"), "Take over").click();
   await page.getByText("files will run on n2").waitFor();
   await look(page, "takeover");
   await confirm(page, "Take over 1 VM");
@@ -163,7 +163,7 @@ if (!process.exitCode) await visit("n1", async (here) => {
   await here.step("files come back without the first machine, and the page says what needs the paper", async () => {
     await fetchFile(page, "file-phone");
     await go(page, "Home");
-    await page.getByRole("link", { name: "See n1" }).click();
+    await problem(page, "node-not-alive").getByRole("link", { name: "See n1" }).click();
     await button(page, "Revoke").click();
     await page.getByText("If it was stolen").waitFor();
     await page.getByLabel("Type n1 to confirm").fill("n1");

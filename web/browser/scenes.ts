@@ -1,5 +1,5 @@
 // Pools that a lab cannot be: with batteries and sensors, a day of figures, or 50 machines.
-import type { HistoryEntry, Join, Machine, Status, Task, Vm, WhatIf } from "../src/api/types";
+import type { HistoryEntry, Join, Machine, Problem, Status, Step, Task, Vm, WhatIf } from "../src/api/types";
 import { GIB } from "../src/lib/format";
 
 export const SCENES = ["empty", "three", "large", "broken"] as const;
@@ -21,12 +21,20 @@ export const MINUTE = 60_000;
 export const uuid = (n: number): string => `01900000-0000-7000-8000-${n.toString(16).padStart(12, "0")}`;
 const nodeId = (name: string) => Buffer.from(name).toString("hex").padEnd(64, "0");
 
+export const step = (action: string, command: string, given: Step["arguments"] = {}): Step => ({ action, arguments: given, command });
+
+export function problem(code: string, severity: Problem["severity"], more: Partial<Problem> = {}): Problem {
+  return { code, severity, subject: { type: "pool", id: "", name: "bakery" }, values: {}, title: code, text: "", fix: "", ...more };
+}
+
+const about = (name: string) => ({ type: "node", id: nodeId(name), name });
+
 function machine(name: string, index: number, more: Partial<Machine> = {}): Scene["machines"][number] {
   const memory = [16, 8, 8, 4][index % 4] ?? 8;
   return {
     id: nodeId(name), name, fingerprint: `d87a-29b0-25a0-${(0xd3c8 + index).toString(16)}`, address: `fd5e:71c2:9a40::${index + 1}`,
     state: "alive", incarnation: 0, self: index === 0, rights: "host,operate", version: "0.3.0", kvm: "boots", ovmf: true, link: "cable",
-    features: ["uefi", "transfer", "vm-changes", "move", "copies", "leases", "backups", "alerts", "screen", "tpm", "figures", "web"],
+    features: ["uefi", "transfer", "vm-changes", "move", "copies", "leases", "backups", "alerts", "screen", "tpm", "figures", "web", "problems"],
     cpus: memory / 2, memory_total_bytes: memory * GIB, memory_free_bytes: (memory / 2) * GIB,
     disk_total_bytes: memory * 29 * GIB, disk_free_bytes: memory * (12 + (index % 9)) * GIB,
     sealing: { state: "no-os", cause: "it runs Debian, where root can log in", fix: "move its VMs away, and install PPN OS", pinned: false },
@@ -51,10 +59,13 @@ function history(names: string[]): HistoryEntry[] {
   }));
 }
 
-function scene(machines: Scene["machines"], vms: Scene["vms"]): Scene {
+function scene(machines: Scene["machines"], vms: Scene["vms"], problems: Problem[] = []): Scene {
   for (const each of machines) each.vm_count = vms.filter((other) => other.node_id === each.id).length;
   return {
-    status: { network: "bakery", id: nodeId("office"), name: "office", version: "0.3.0", phase: "member", admin: true, endpoints: [{ address: "192.168.1.10", port: 51820 }] },
+    status: {
+      network: "bakery", id: nodeId("office"), name: "office", version: "0.3.0", phase: "member", admin: true,
+      endpoints: [{ address: "192.168.1.10", port: 51820 }], problems,
+    },
     machines, vms, joins: [], tasks: [], history: vms.length > 0 ? history(vms.map(({ name }) => name)) : [],
     whatIf: { safe: true, sentence: "You can lose any one machine.", fix: "", nodes: machines.map(({ name }) => ({ node: name, safe: true })) },
   };
@@ -81,6 +92,42 @@ function large(): Scene {
   return scene(machines, spread(machines, Array.from({ length: 1000 }, (_, index) => (index === 0 ? "web" : `${kinds[index % 5] ?? ""}-${index}`))));
 }
 
+function empty(): Scene {
+  return scene([machine("office", 0)], [], [
+    problem("no-vms", "info", {
+      title: "Run your first VM", text: "the pool has no VM yet",
+      fix: "choose a system and a size, and PPN finds the machine for it: ppn run", next: step("run", "ppn run"),
+    }),
+    problem("one-machine", "info", {
+      title: "Add a second machine", text: "the pool has one machine",
+      fix: "any old laptop or PC will do, and keeps a copy of each VM: sudo ppn enroll USER@HOST", next: step("enroll", "sudo ppn enroll USER@HOST"),
+    }),
+  ]);
+}
+
+function brokenProblems(): Problem[] {
+  const drain = step("drain", "ppn drain cellar", { node: "cellar" });
+  return [
+    problem("takeover", "error", {
+      subject: about("attic"), title: "Bring back accounts and shop from attic",
+      text: "node attic is gone, and 2 of its VMs can start from copies with data that is at most 7 min old",
+      fix: "if that machine is dead: ppn takeover attic", next: step("takeover", "ppn takeover attic", { node: "attic" }),
+    }),
+    problem("disk-failing", "error", {
+      subject: about("cellar"), title: "A disk of cellar is failing", text: "a disk of cellar is failing: sda: 24 sectors cannot be read",
+      fix: "move the VMs away (ppn drain cellar), then replace that disk", next: drain,
+    }),
+    problem("joins-waiting", "warning", {
+      subject: about("garage"), title: "garage asks to join", text: "1 waiting to be admitted",
+      fix: "admit garage only if it shows the same six words: ppn admit garage", next: step("admit", "ppn admit garage", { node: "garage" }),
+    }),
+    problem("vms-on-battery", "warning", {
+      subject: about("cellar"), title: "Plug in cellar", text: "node cellar runs VMs on its battery, with 41% left",
+      fix: "plug it in, or move its VMs away: ppn drain cellar", next: drain,
+    }),
+  ];
+}
+
 function broken(): Scene {
   const pool = three();
   for (const each of pool.machines) {
@@ -95,6 +142,7 @@ function broken(): Scene {
   const error = { code: "no_space", message: "the backup disk is full; free space on it, or keep fewer backups" };
   return {
     ...pool,
+    status: { ...pool.status, problems: brokenProblems() },
     failingDisk: "cellar",
     whatIf: { ...worst, nodes: [worst, { node: "office", safe: false }, { node: "cellar", safe: false }] },
     joins: [{ id: nodeId("garage"), name: "garage", fingerprint: "41be-07c3-99f2-6a1d", address: "192.168.1.31", asked_unix_ms: NOW - MINUTE, words: "maple orbit candle river stone velvet" }],
@@ -106,4 +154,4 @@ function broken(): Scene {
   };
 }
 
-export const makeScene = (name: SceneName): Scene => ({ empty: () => scene([machine("office", 0)], []), three, large, broken })[name]();
+export const makeScene = (name: SceneName): Scene => ({ empty, three, large, broken })[name]();

@@ -5,7 +5,7 @@ import type { Page } from "playwright-core";
 import type { Sealing, Vm } from "../src/api/types";
 import { assertAccessible, button, confirm, ppn, until, Visit, visit } from "./lab";
 import { addAuthenticator, trustRoot } from "./passkey";
-import { go } from "./steps";
+import { go, problem } from "./steps";
 
 const [folder = "", release = ""] = process.argv.slice(2);
 const policy = async () => JSON.parse(await ppn("n1", "sealing", "--json")) as Sealing;
@@ -124,8 +124,8 @@ await trustRoot(folder);
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());
   await here.step("Home tells of changed firmware, and the owner accepts it", async () => {
-    await page.getByText("Node n2 is no longer sealed").waitFor();
-    await page.getByRole("link", { name: "See sealed machines" }).click();
+    await problem(page, "unsealed").getByText("n2 is no longer sealed", { exact: true }).waitFor();
+    await problem(page, "unsealed").getByRole("link", { name: "See sealed machines" }).first().click();
     await row(page, "n3").getByText("It runs Debian").waitFor();
     await page.getByText("This device may open sealed VMs").waitFor();
     await look(page, "sealed-settings");

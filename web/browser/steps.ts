@@ -4,6 +4,9 @@ import type { Page } from "playwright-core";
 import { assertAccessible, button, confirm, until } from "./lab";
 
 export const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
+/** The row of Home for the problem with this code. */
+export const problem = (page: Page, code: string) =>
+  page.getByRole("list", { name: "Problems" }).getByRole("listitem").filter({ has: page.locator(`a[href$="#${code}"]`) });
 export const terminal = (page: Page) => page.getByRole("region", { name: "Console" });
 
 let commands = 0;
@@ -26,8 +29,8 @@ export async function type(page: Page, command: string): Promise<void> {
 
 /** Uploads the tiny image, and makes the pool's first VM of it. */
 export async function newVm(page: Page, name: string, node: string): Promise<void> {
-  await go(page, "Home");
-  await page.getByRole("link", { name: "New VM" }).click();
+  await go(page, "VMs");
+  await page.getByRole("link", { name: "New VM" }).first().click();
   await button(page, "Add a disk or an ISO").click();
   await page.getByRole("dialog").getByLabel("File", { exact: true }).setInputFiles(join(process.env.PPN_IMAGES ?? "", "tiny.qcow2"));
   await confirm(page, "Upload");

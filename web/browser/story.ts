@@ -1,4 +1,5 @@
 // An owner's first day, in a lab of two machines; tests/system/web/web starts it. n2 asks to join, and the browser is on the device "phone".
+// Each message of the daemon reaches the page as nonsense, so no step can pass because the page has read one.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -11,10 +12,11 @@ import type { Vm } from "../src/api/types";
 import { apps } from "./apps";
 import { SIZES } from "./chromium";
 import { assertAccessible, button, confirm, ppn, run, until, type Visit, visit } from "./lab";
+import { NONSENSE } from "./nonsense";
 import { person } from "./person";
-import { makeScene } from "./scenes";
+import { makeScene, step } from "./scenes";
 import { StandIn } from "./stand-in";
-import { go, newVm, openThaw, terminal, THAW, type } from "./steps";
+import { go, newVm, openThaw, problem, terminal, THAW, type } from "./steps";
 
 const [labTool = "", folder = ""] = process.argv.slice(2);
 /** A label has no spaces, quotes or equals signs. */
@@ -42,12 +44,12 @@ async function openVm(page: Page): Promise<void> {
 
 async function admit(page: Page): Promise<void> {
   const { words } = JSON.parse(await ppn("n2", "status", "--json")) as { words: string };
-  await go(page, "Machines");
-  await button(page, "Admit n2").click();
+  await button(problem(page, "joins-waiting"), "Compare the words").click();
   const shown = await page.getByRole("dialog").getByRole("list", { name: "The six words" }).getByRole("listitem").allInnerTexts();
   assert.deepEqual(shown, words.split(/[\s-]+/));
   await assertAccessible(page);
   await confirm(page, "The words match: admit");
+  await go(page, "Machines");
   await page.getByText("2 of 2 machines up").waitFor();
 }
 
@@ -107,7 +109,8 @@ async function advice(page: Page): Promise<void> {
   await page.getByRole("radio", { name: /^Mounted disk/ }).check();
   await page.getByLabel("Folder", { exact: true }).fill("n9:/media/usb");
   await button(page, "Add the place").click();
-  await page.getByRole("dialog").getByRole("link", { name: "Machines" }).click();
+  const error = page.getByRole("dialog").getByRole("alert").filter({ hasText: NONSENSE });
+  await error.getByRole("link", { name: "Machines" }).click();
   await heading(page, "Machines");
   assert.equal(await page.getByRole("dialog").count(), 0);
 }
@@ -210,17 +213,18 @@ async function lookOnly(here: Visit, owner: Page): Promise<void> {
 async function takeover(page: Page): Promise<void> {
   await until("the copy is new", () => ppn("n1", "protect", "web").then(() => true, () => false));
   await go(page, "Home");
-  await heading(page, "If n1 fails");
+  await page.locator(".verdict.warn").waitFor();
   // The devices' tunnels and the only admin key stand in the way.
   for (const device of ["phone", "laptop"]) await ppn("n1", "device", "rm", device);
   const key = join(folder, "spare.key");
   await ppn("n1", "key", "new", key, "--no-passphrase");
   await ppn("n1", "admin", "add", "spare", (await ppn("n1", "key", "show", key)).trim(), "--may", "admit,revoke,admin,seal,root");
-  await heading(page, "You can lose any one machine");
+  await page.locator(".verdict.good").getByText(NONSENSE).waitFor();
   await run(labTool, "off", "n2");
-  await button(page, "Take over").waitFor();
+  await problem(page, "takeover").waitFor();
+  await page.locator(".verdict.bad").waitFor();
   await assertAccessible(page);
-  await button(page, "Take over").click();
+  await button(problem(page, "takeover"), "Take over").click();
   await confirm(page, "Take over 1 VM");
   await until("n1 has the VM", async () => (await vm())?.node === "n1");
   const disk = `/run/ppn-lab/${process.env.PPN_LAB_NAME ?? ""}/nodes/n1/state/vms/${(await vm())?.id ?? ""}/disk.qcow2`;
@@ -280,24 +284,40 @@ async function thaw(here: Visit): Promise<void> {
   const standIn = new StandIn(makeScene("three"), join(process.env.PPN_BIN ?? "", "../share/ppn/web"));
   const [frozen] = standIn.scene.vms;
   assert.ok(frozen);
-  Object.assign(frozen, { state: "paused", reason: "frozen until attic or cellar confirms that it was not started elsewhere; if they are off, use ppn thaw" });
+  Object.assign(frozen, { state: "paused", reason: "frozen", reason_advice: { next: step("thaw", "ppn thaw", { vm: frozen.name }) } });
   try {
     const page = await here.open(await standIn.listen());
     await openThaw(page, frozen.name);
     const [sent] = await Promise.all([page.waitForRequest(/\/thaw$/), button(page, THAW).click()]);
     assert.equal(`${sent.method()} ${new URL(sent.url()).pathname}`, `POST /v1/vms/${frozen.id}/thaw`);
-    await page.getByRole("dialog").getByRole("alert").getByText("stand-in only shows").waitFor();
+    await page.getByRole("dialog").getByRole("alert").getByText(NONSENSE).waitFor();
     await page.close();
   } finally {
     standIn.close();
   }
 }
 
+async function help(page: Page): Promise<void> {
+  await problem(page, "joins-waiting").getByRole("link", { name: "Explain" }).click();
+  await page.locator(":target", { hasText: "joins-waiting" }).waitFor();
+  await page.getByRole("link", { name: "Back to the pool" }).click();
+  await page.setViewportSize(SIZES.phone);
+  await go(page, "Help");
+  await page.locator('a[href="manual/os.html"]').click();
+  await page.waitForFunction(() => document.querySelector("img")?.naturalWidth);
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), "the help is wider than a phone");
+  await assertAccessible(page);
+  await page.setViewportSize(SIZES.desktop);
+  await page.getByRole("link", { name: "Back to the pool" }).click();
+}
+
 await visit("n1", async (here) => {
+  here.nonsense = true;
   const link = await here.link();
   const page = await here.open(link);
   await here.step("a link works once", async () => {
-    await page.getByText("Run your first VM").waitFor();
+    await button(page, /^Show all \d+$/).click();
+    await problem(page, "no-vms").getByRole("link", { name: "New VM" }).waitFor();
     assert.ok(!page.url().includes("code"), "the code stays in the address bar");
     await assertAccessible(page);
     const second = await here.open(link);
@@ -305,6 +325,7 @@ await visit("n1", async (here) => {
     assert.equal((await ask(second, "GET", "/v1/vms"))[0], 401);
     await second.close();
   });
+  await here.step("a problem leads to its section, and Help to the manual", () => help(page));
   await here.step("a machine is admitted by its six words", () => admit(page));
   await here.step("the first VM, from an upload", () => firstVm(page));
   await here.step("typing in both consoles", () => consoles(page));
@@ -321,5 +342,6 @@ await visit("n1", async (here) => {
   await here.step("an admin key is removed", () => adminKeys(page));
   await here.step("the rights of a machine", () => rights(page));
   await here.step("Thaw asks, and shows a refusal", () => thaw(here));
+  here.nonsense = false; // What a guest has said, and what was typed, must be shown as it is.
   await here.step("apps: the tiles, the cards, and a person's login", () => apps(here));
 });

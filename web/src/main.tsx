@@ -11,6 +11,6 @@ import { toast } from "./ui";
 addEventListener("hashchange", () => {
   if (location.hash.startsWith("#code=")) void logIn();
 });
-setCopyWarning((warning) => toast({ warning }));
+setCopyWarning((warning, advice) => toast({ warning, advice }));
 void logIn();
 render(<App />, document.getElementById("app") ?? document.body);

@@ -4,20 +4,16 @@ import { RECIPES } from "../browser/answers";
 import { NOW } from "../browser/scenes";
 import type { Task, Vm } from "../src/api/types";
 import { vmState } from "../src/lib/states";
-import { todos, urgentCount } from "../src/screens/home/todos";
 import { askedSettings, explain, FIRST_APP_WISH, lastWords, summary, textOf, upCommand, warnings } from "../src/screens/new/recipes";
 import { hasUpdates, health, isWebAddress, lastUpdate, updateNotes } from "../src/screens/shared/apps";
 import { named, poolOf } from "./pools";
 
 const poolWith = (change: Partial<Vm>) => poolOf("three", ({ vms }) => Object.assign(named(vms, "wiki"), change));
 const wiki = (change: Partial<Vm>) => named(poolWith(change).vms, "wiki");
-const titles = (change: Partial<Vm>) => todos(poolWith(change), new Map(), NOW).map(({ title }) => title);
 
-test("an app that does not answer is urgent, unless it starts, is updated or was stopped", () => {
-  assert.deepEqual(titles({ health: "failed" }), ["wiki does not answer"]);
-  assert.equal(urgentCount(poolWith({ health: "failed" })), 1);
+test("an app that does not answer says so, unless it starts, is updated or was stopped", () => {
+  assert.equal(vmState(wiki({ health: "failed" })).word, "Does not answer");
   const spared: Partial<Vm>[] = [{ health: "starting" }, { health: "failed", task: "update" }, { health: "none", state: "stopped" }];
-  assert.deepEqual(spared.flatMap(titles), []);
   assert.deepEqual(spared.map((change) => vmState(wiki(change)).word), ["App is starting", "Busy: update", "Stopped"]);
 });
 
@@ -25,9 +21,7 @@ test("the last word of an app on a dead machine does not count", () => {
   assert.deepEqual([health(wiki({})).word, health({ ...wiki({}), state: "lost" }).word], ["Answers", "Not known"]);
 });
 
-test("an update that was undone is something to do, until the next one", () => {
-  assert.deepEqual(titles({ update_result: "reverted" }), ["wiki could not be updated"]);
-  assert.deepEqual(titles({ update_result: "reverted", task: "update" }), []);
+test("an update that was undone is shown as that", () => {
   assert.match(lastUpdate(wiki({ update_result: "reverted" }), NOW).word, /^Undone .* ago$/);
   assert.equal(lastUpdate(wiki({ update_result: "none", update_unix_ms: 0 }), NOW).word, "Never");
 });
@@ -62,17 +56,16 @@ test("a Compose file is sent as it is, or refused with the cause", () => {
 
 test("a failure has its cause first, and what the guest said apart", () => {
   const said = (code: string, message: string) => explain({ code, message });
-  assert.deepEqual(said("io", "HTTPS is on.\n  Installing\n  No such image\nwiki is not set up"), { error: { code: "io", message: "wiki is not set up" }, guest: "Installing\nNo such image" });
-  assert.equal(said("invalid", "standard input, line 2: no name").error.message, "The file .env, line 2: no name");
+  assert.deepEqual(said("io", "HTTPS is on.\n  Installing\n  No such image\nwiki is not set up"), { error: { code: "io", message: "wiki is not set up", next: undefined, other: undefined }, guest: "Installing\nNo such image" });
   assert.equal(said("refused", "no node can take it\n  n1: full").error.message, "no node can take it\n  n1: full");
 });
 
 test("what ppn up says beside a success is not lost", () => {
-  assert.deepEqual(warnings(["write /srv/compose/.env"], ""), []);
-  assert.match(warnings(["remove /srv/compose/.env"], "A is not in .env").join("|"), /^This removes the \.env .*\|A is not in \.env$/);
-  assert.match(warnings(["remove /srv/compose/compose.override.yaml"], "").join("|"), /^This removes compose\.override\.yaml, which/);
-  const hint = "That name works on devices with their tunnel on\nIn the office, open it";
-  assert.deepEqual([`HTTPS is on.\n  Waiting\n${hint}`, `  Waiting\nport 80 is taken\n${hint}`].map(lastWords), ["", "port 80 is taken"]);
+  const warned = (path: string, notes = "") => warnings({ changes: [], removed: [path] }, notes).join("|");
+  assert.equal(warned("/etc/motd"), "");
+  assert.match(warned("/srv/compose/.env", "A is not in .env"), /^This removes the \.env .*\|A is not in \.env$/);
+  assert.match(warned("/srv/compose/compose.override.yaml"), /^This removes compose\.override\.yaml, which/);
+  assert.deepEqual(["HTTPS is on.\n  Waiting\n", "  Waiting\nport 80 is taken"].map(lastWords), ["", "port 80 is taken"]);
 });
 
 test("the guest's words are those of the update whose result the VM shows", () => {

@@ -38,9 +38,10 @@ test("history names a person, a device or PPN", () => {
     ["anna on ant, in the page", "somebody on ant", "phone, a device through ant", "PPN by itself, on ant"]);
 });
 
-test("a disk that is not mounted does not send the owner to the machines", () => {
-  assert.equal(nextStep({ code: "unreachable", message: "no disk is mounted for ant:/mnt/a, so it is on that machine's own disk: mount the disk" }), "");
-  assert.match(nextStep({ code: "unreachable", message: "ant does not answer" }), /under Machines/);
+test("an error gets general advice only if it has none of its own", () => {
+  const next = { action: "list-tasks", arguments: {}, command: "ppn tasks" };
+  const errors = [{ message: "it is busy" }, { message: "it is busy; wait" }, { message: "it is busy", next }];
+  assert.deepEqual(errors.map((error) => nextStep({ code: "busy", ...error })), ["Try again in a moment.", "wait", ""]);
 });
 
 test("the history has words for an error of which it keeps only the code", () => {

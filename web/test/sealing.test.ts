@@ -1,11 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { NOW } from "../browser/scenes";
 import type { Machine, Seal, Sealing, Vm } from "../src/api/types";
-import { todos } from "../src/screens/home/todos";
 import { demand, FIRST_WISH } from "../src/screens/new/wish";
-import { canAccept, deviceRows, isLastOwner, lockedCause, noAuthority, paperMachines, releaseRows, sealState } from "../src/screens/shared/sealing";
-import { poolOf } from "./pools";
+import { canAccept, deviceRows, isLastOwner, noAuthority, paperMachines, releaseRows, sealState } from "../src/screens/shared/sealing";
 
 const seal = (state: string, pinned = true): Seal => ({ state, pinned, cause: state === "sealed" ? "" : "it differs", fix: "look" });
 const sealing = (more: Partial<Sealing>): Sealing => ({ on: true, self_sealed: true, authority: false, machines: [], releases: [], devices: [], ...more });
@@ -57,19 +54,4 @@ test("a new paper is made on an own machine, and on a sealed one if the pool has
 test("a sealed VM is encrypted, whatever was chosen before", () => {
   const { sealed, encrypted } = demand({ ...FIRST_WISH, encrypted: false, sealed: true }, false) as Vm;
   assert.deepEqual([sealed, encrypted], [true, true]);
-});
-
-test("Home says what has changed, before the VMs that wait because of it", () => {
-  const pool = poolOf("three");
-  assert.ok(pool.status);
-  const alarms = [{ code: "unsealed", text: "node attic is no longer sealed: its firmware has changed", fix: "" }];
-  const vms = pool.vms.map((vm): Vm => ({ ...vm, state: "waiting", locked: true }));
-  const [first, second] = todos({ ...pool, vms, status: { ...pool.status, alarms } }, new Map(), NOW);
-  assert.deepEqual([first?.text, first?.act], ["Its firmware has changed. Sealed VMs get no key there.", { kind: "open", href: "#/settings/encryption" }]);
-  assert.match(second?.title ?? "", /waits for its key/);
-});
-
-test("the request of a locked disk names a cause only if the daemon knows one", () => {
-  const cause = (said: string) => lockedCause({ code: "disk-locked", text: `the disk of node attic is locked${said}, and it asks for its key with the words: a b`, fix: "" });
-  assert.deepEqual([" (its firmware has changed)", ""].map(cause), ["its firmware has changed", undefined]);
 });

@@ -9,8 +9,8 @@
 #include "input/redact.h"
 #include "input/text.h"
 
-#define RETRY    "returned error, retrying after "
-#define NOT_SFTP "packet too long"
+#define RETRY      "returned error, retrying after "
+#define NOT_SFTP   "packet too long"
 #define SSH_DENIED "Permission denied ("
 /* restic puts this prefix before what the server prints, such as its banner. */
 #define PASSED_ON "subprocess ssh: "
@@ -61,7 +61,7 @@ static const struct meaning {
     [GREETING] = {PPN_ERROR_UNREACHABLE, true, "answers the login with text, not with SFTP",
                   "The account needs SFTP, and must print no greeting"},
     [AUTHORITY] = {PPN_ERROR_UNREACHABLE, true, "has an unknown certificate",
-                   "If it is your own, add --ca FILE"},
+                   "If it is your own, add ", PPN_ACTION_GIVE_CA},
     [CERTIFICATE] = {PPN_ERROR_UNREACHABLE, true, "has a certificate that does not fit", ""},
     [OWN_DISK_FULL] = {PPN_ERROR_NO_SPACE, true, "", ""},
     [FULL] = {PPN_ERROR_NO_SPACE, true, "is full", "Make room there, or keep fewer backups"},

@@ -72,11 +72,11 @@ static enum ppn_error check_disk(struct restic_job *job, int fd, bool create)
                         job->repo.location.text);
     if (job->repo.system_disk || !is_on_system_disk(job, fd))
         return PPN_OK;
-    return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
-                    "no disk is mounted for %s, so it is on that machine's own disk: mount the "
-                    "disk%s",
-                    job->repo.location.text,
-                    create ? ", or add --system-disk if you mean that" : "");
+#define NOT_MOUNTED "no disk is mounted for %s, so it is on that machine's own disk: mount the disk"
+    if (!create)
+        return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE, NOT_MOUNTED, job->repo.location.text);
+    return ppn_fail_with(&job->failure, PPN_ERROR_UNREACHABLE, PPN_NEXT(ALLOW_SYSTEM_DISK),
+                         NOT_MOUNTED ", or add {next} if you mean that", job->repo.location.text);
 }
 
 /* The mount is blamed only if the part of the path that exists does not reach the disk. */

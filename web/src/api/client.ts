@@ -2,16 +2,23 @@
 import { newId } from "../lib/id";
 import { LineReader } from "./lines";
 import { sign } from "./passkey";
-import type { Failure, Task } from "./types";
+import type { Advice, Failure, Step, Task } from "./types";
 
 export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
 
-export class ApiError extends Error {
+export class ApiError extends Error implements Failure {
+  readonly next?: Step;
+  readonly other?: Step;
+
   /** `status` is 0 if no answer came, or if the error came within a stream. */
-  constructor(readonly code: string, message: string, readonly status = 0) {
+  constructor(readonly code: string, message: string, readonly status = 0, advice: Advice = {}) {
     super(message);
+    this.next = advice.next;
+    this.other = advice.other;
   }
 }
+
+const failed = (failure: Failure, status = 0) => new ApiError(failure.code, failure.message, status, failure);
 
 const offline = () =>
   new ApiError("offline", "The machine that serves this page did not answer. If you asked for a change, look under Activity before you try again.");
@@ -30,16 +37,16 @@ export function setToken(value: string, refused: () => void): void {
   onRefused = refused;
 }
 
-let onWarning: (text: string) => void = () => undefined;
+let onWarning: (text: string, advice?: Advice) => void = () => undefined;
 
 /** `warn` is called whenever a change has worked, but the VM's copy lacks it. */
-export function setCopyWarning(warn: (text: string) => void): void {
+export function setCopyWarning(warn: typeof onWarning): void {
   onWarning = warn;
 }
 
 function warned<T>(answer: T): T {
-  const text = (answer as { copy_warning?: unknown } | null | undefined)?.copy_warning;
-  if (typeof text === "string") onWarning(text.replace(/ To wait for the copy: ppn .*$| ppn protect waits .*$/, " PPN keeps trying."));
+  const said = answer as { copy_warning?: unknown; copy_warning_advice?: Advice } | null | undefined;
+  if (typeof said?.copy_warning === "string") onWarning(said.copy_warning, said.copy_warning_advice);
   return answer;
 }
 
@@ -51,8 +58,7 @@ export function path(parts: TemplateStringsArray, ...values: (string | number)[]
 function refusal(status: number, text: string): ApiError {
   if (status === 401 && token !== "") onRefused();
   try {
-    const { code, message } = (JSON.parse(text) as { error: Failure }).error;
-    return new ApiError(code, message, status);
+    return failed((JSON.parse(text) as { error: Failure }).error, status);
   } catch {
     return new ApiError("http", `The answer had the status ${status} and no reason. Load the page again.`, status);
   }
@@ -126,7 +132,7 @@ export async function stream<T extends object>(
   let last: T | undefined;
   await readLines<T & { error?: Failure }>(await send(method, url, body, signal), (lines) => {
     for (const line of lines) {
-      if (line.error !== undefined) throw new ApiError(line.error.code, line.error.message);
+      if (line.error !== undefined) throw failed(line.error);
       last = line;
       onLine(line);
     }
@@ -167,7 +173,7 @@ export function upload<T>(url: string, file: Blob, onSent: (bytes: number) => vo
   }).then((text) => {
     const last = new LineReader().push(new TextEncoder().encode(`${text}\n`)).pop() as (T & { error?: Failure }) | undefined;
     if (last === undefined) throw offline();
-    if (last.error !== undefined) throw new ApiError(last.error.code, last.error.message);
+    if (last.error !== undefined) throw failed(last.error);
     return last;
   });
 }
@@ -178,7 +184,7 @@ export async function followTask(task: Task, onUpdate?: (task: Task) => void, si
   const url = path`/v1/tasks/${task.id}?follow=true&node=${task.node_id}`;
   const last = task.finished ? task : (await stream<{ task: Task }>("GET", url, undefined, (line) => onUpdate?.(line.task), signal)).task;
   if (!last.finished) throw offline();
-  if (last.state !== "done") throw new ApiError(last.error?.code ?? last.state, last.error?.message ?? "The task was cancelled.");
+  if (last.state !== "done") throw failed(last.error ?? { code: last.state, message: "The task was cancelled." });
   warned(last.result);
   return last;
 }

@@ -1,6 +1,20 @@
 // The JSON of docs/reference/openapi.yaml, as far as the page reads it. Older nodes leave out newer fields.
 
-export interface Failure {
+/** What the daemon advises. lib/steps.ts has the page's words for each action. */
+export interface Step {
+  action: string;
+  arguments: Partial<Record<string, string>>;
+  command: string;
+  without_shell?: string;
+}
+
+export interface Advice {
+  cause_code?: string;
+  next?: Step;
+  other?: Step;
+}
+
+export interface Failure extends Advice {
   code: string;
   message: string;
 }
@@ -15,7 +29,7 @@ export interface Session {
   device?: boolean;
 }
 
-export interface Alarm {
+export interface Alarm extends Advice {
   code: string;
   text: string;
   fix: string;
@@ -23,6 +37,14 @@ export interface Alarm {
 
 export interface Finding extends Alarm {
   severity: "ok" | "hint" | "problem";
+}
+
+export interface Problem extends Alarm {
+  severity: "error" | "warning" | "info";
+  subject: { type: string; id?: string; name?: string };
+  /** Each code has its own; these are the ones that the page reads. */
+  values?: { words?: string; cause?: string; vms?: string[] };
+  title: string;
 }
 
 export interface Status {
@@ -37,11 +59,17 @@ export interface Status {
   endpoints?: { address: string; port: number }[];
   alarms?: Alarm[];
   findings?: Finding[];
+  /** The most urgent first. */
+  problems?: Problem[];
+  /** Those that follow from one of `problems`. */
+  implied_problems?: Problem[];
+  /** How many more there are than the list holds. */
+  problems_left_out?: number;
   problem?: string;
 }
 
 /** Whether a machine is sealed. `pinned`: the owner has sealed it, whatever its state is now. */
-export interface Seal {
+export interface Seal extends Advice {
   state: string;
   cause: string;
   fix: string;
@@ -53,6 +81,8 @@ export interface Machine {
   name: string;
   state: "alive" | "suspect" | "dead" | "left";
   state_detail?: string;
+  /** It answers, and stays suspect for a while because it was down repeatedly. */
+  unsteady?: boolean;
   fingerprint?: string;
   address?: string;
   self?: boolean;
@@ -126,15 +156,19 @@ export interface Vm {
   copy_unix_ms?: number;
   copy_left_s?: number;
   copy_note?: string;
+  copy_note_advice?: Advice;
   has_keepers?: boolean;
   keeper_note?: string;
+  keeper_note_advice?: Advice;
   backup_unix_ms?: number;
   backup_node?: string;
   backup_note?: string;
+  backup_note_advice?: Advice;
   proof_unix_ms?: number;
   proof_boot_s?: number;
   proof_app?: boolean;
   proof_note?: string;
+  proof_note_advice?: Advice;
   /** The name of its recipe. */
   app?: string;
   app_url?: string;
@@ -143,8 +177,11 @@ export interface Vm {
   update_unix_ms?: number;
   update_result?: "none" | "done" | "reverted" | "failed";
   update_note?: string;
+  update_note_advice?: Advice;
   reason?: string;
+  reason_advice?: Advice;
   problem?: string;
+  problem_advice?: Advice;
   firmware?: "bios" | "uefi";
   no_cloud_init?: boolean;
   private?: boolean;
@@ -243,23 +280,25 @@ export interface HistoryEntry {
   action: string;
   subject: string;
   result: "done" | "failed" | "cancelled" | "running" | "unknown";
-  error?: { code: string; message?: string };
+  error?: Advice & { code: string; message?: string };
   note?: string;
   task?: string;
   on?: string;
 }
 
 /** One thing that follows if a machine fails. It has `fate` and `id` if it is about a VM, and else `kind`. */
-export interface Effect {
+export interface Effect extends Advice {
   blocks: boolean;
   text: string;
+  /** Only if the text names a command: the same without it. */
+  plain_text?: string;
   fix: string;
   fate?: string;
   id?: string;
   kind?: string;
 }
 
-export interface WhatIf {
+export interface WhatIf extends Advice {
   safe: boolean;
   sentence: string;
   fix: string;
@@ -333,6 +372,7 @@ export interface PoolEvent {
   task?: Task;
   status?: Status;
   what_if?: WhatIf;
+  problems?: Problem[];
   /** With the type "log-entry" it has another form, which the page does not read. */
   entry?: HistoryEntry;
 }

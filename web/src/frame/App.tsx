@@ -2,7 +2,7 @@ import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import { useCell } from "../lib/cell";
 import { clock, dateTime } from "../lib/format";
 import { href, useRoute } from "../lib/route";
-import { urgentCount } from "../screens/home/todos";
+import { urgentCount } from "../screens/home/problems";
 import { Mine } from "../screens/person/Mine";
 import { useLink, usePool, watchPool } from "../store/live";
 import { login, useSession } from "../store/session";
@@ -11,6 +11,7 @@ import { Toasts } from "../ui/Toasts";
 import { Door, Refused } from "./Door";
 import { PasskeyNote } from "./PasskeyNote";
 import { Screen } from "./screens";
+import { StepDialog } from "./StepDialog";
 
 const PLACES: [first: string, text: string, icon: IconName][] = [
   ["", "Home", "home"],
@@ -121,6 +122,7 @@ function Frame() {
         <StaleBanner />
         <PasskeyNote />
         <div class={state === "stale" ? "stale" : undefined}><Guarded key={place} route={route} /></div>
+        <StepDialog />
         <Toasts />
       </main>
     </div>

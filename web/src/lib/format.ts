@@ -1,4 +1,5 @@
 // Numbers, times and lists as people read them.
+import type { Failure } from "../api/types";
 
 export const MIB = 2 ** 20;
 export const GIB = 2 ** 30;
@@ -56,15 +57,12 @@ export const capital = (text: string): string => text.charAt(0).toUpperCase() + 
 const STEPS: Partial<Record<string, string>> = {
   busy: "Try again in a moment.",
   timeout: "Look under Activity whether it was done, before you try again.",
-  unreachable: "See under Machines whether that machine is up.",
   invalid: "Correct it and try again.",
   not_found: "It may have been removed meanwhile.",
 };
 
-export function nextStep({ code, message }: { code: string; message: string }): string {
-  // A disk or a server for backups is "unreachable" too, and no machine of the pool.
-  const general = code === "unreachable" && /\bdisk\b|folder|cannot be (used|reached from \S+):/.test(message) ? undefined : STEPS[code];
-  return causeAndStep(message)[1] || (general ?? "");
+export function nextStep({ code, message, next }: Failure): string {
+  return causeAndStep(message)[1] || (next ? "" : (STEPS[code] ?? ""));
 }
 
 /** The daemon writes "cause; next step" or "Cause. Next step." */

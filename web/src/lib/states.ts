@@ -37,13 +37,10 @@ export function vmState(vm: Vm): Shown {
   }
 }
 
-/** It stays suspect for a while after it was down repeatedly. */
-export const answersAgain = (machine: Machine): boolean => machine.state_detail?.startsWith("it answers") === true;
-
 export function machineState(machine: Machine): Shown {
   if (machine.state === "dead") return { tone: "bad", word: "Down" };
   if (machine.state === "left") return { tone: "quiet", word: "Left" };
-  if (machine.state === "suspect") return { tone: "warn", word: answersAgain(machine) ? "Unsteady" : "Not answering" };
+  if (machine.state === "suspect") return { tone: "warn", word: machine.unsteady ? "Unsteady" : "Not answering" };
   if (machine.disk_failed) return { tone: "bad", word: "Disk failed" };
   if (machine.power === "battery") return { tone: "warn", word: "On battery" };
   if (machine.cordoned) return { tone: "quiet", word: "Cordoned" };

@@ -81,6 +81,7 @@ export function applyEvents(pool: Pool, events: readonly PoolEvent[]): Pool {
   for (const event of events) {
     const { type, detail, vm, join, task, entry } = event;
     status = event.status ?? status;
+    if (status && event.problems) status = { ...status, problems: event.problems };
     whatIf = event.what_if ?? whatIf;
     seen[type] = (seen[type] ?? 0) + 1;
     if (detail) machines.set(detail.id, detail);

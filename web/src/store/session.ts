@@ -19,7 +19,12 @@ export function useSession(): Session {
 }
 
 /** operate: all about VMs, images, backups, takeover and alerts. own: also members, devices and keys; a passkey needs HTTPS. */
-export function useMay(): { operate: boolean; own: boolean } {
+export interface May {
+  operate: boolean;
+  own: boolean;
+}
+
+export function useMay(): May {
   const { right, device } = useSession();
   return { operate: right === "operate" || right === "owner", own: right === "owner" && (!device || location.protocol === "https:") };
 }

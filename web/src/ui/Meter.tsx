@@ -1,7 +1,7 @@
 import type { Task } from "../api/types";
 import { bytes } from "../lib/format";
 import type { Shown, Tone } from "../lib/states";
-import { Prose } from "./Note";
+import { Prose } from "./Advice";
 
 export function Badge({ tone, word }: Shown) {
   return <span class={`badge ${tone}`}>{word}</span>;

@@ -1,21 +1,9 @@
 import type { ComponentChildren } from "preact";
-import type { Failure } from "../api/types";
-import { withWays } from "../lib/advice";
+import type { Advice, Failure } from "../api/types";
 import { causeAndStep, nextStep } from "../lib/format";
-import { parseRoute } from "../lib/route";
 import type { Tone } from "../lib/states";
+import { Prose } from "./Advice";
 import { Icon } from "./Icon";
-
-const withCode = (text: string) => text.split(/`([^`]+)`/).map((part, index) => (index % 2 === 1 ? <code>{part}</code> : part));
-
-/** The screen that a button leads to may be the one behind its dialog. */
-const closeDialog = ({ currentTarget }: { currentTarget: HTMLElement }) => currentTarget.closest("dialog")?.close();
-
-/** A sentence of the daemon. Its commands become buttons where the page can do the same, and code between backticks. */
-export function Prose({ text }: { text: string }) {
-  const [screen, name] = parseRoute(location.hash);
-  return <>{withWays(text, screen === "vms" ? name : undefined).map((part) => (typeof part === "string" ? withCode(part) : <a class="button plain small" href={part.href} onClick={closeDialog}>{part.button}</a>))}</>;
-}
 
 export function Note({ tone = "quiet", children }: { tone?: Tone; children: ComponentChildren }) {
   return (
@@ -29,13 +17,17 @@ export function Note({ tone = "quiet", children }: { tone?: Tone; children: Comp
 export function ErrorNote({ error }: { error: Failure | undefined }) {
   if (error === undefined) return null;
   const [cause] = causeAndStep(error.message);
-  const next = nextStep(error);
+  const rest = nextStep(error);
+  const advice = (inCause: boolean): Advice => {
+    const [next, other] = [error.next, error.other].filter((step) => step && cause.includes(step.command) === inCause);
+    return { next, other };
+  };
   return (
     <div class="note bad" role="alert">
       <Icon name="warning" />
       <div>
-        <strong><Prose text={cause} /></strong>
-        {next && <p><Prose text={next} /></p>}
+        <strong><Prose text={cause} advice={advice(true)} /></strong>
+        {(rest || advice(false).next) && <p><Prose text={rest} advice={advice(false)} /></p>}
       </div>
     </div>
   );

@@ -1,14 +1,15 @@
-import type { Failure } from "../api/types";
+import type { Advice, Failure } from "../api/types";
 import { Cell, useCell } from "../lib/cell";
+import { Prose } from "./Advice";
 import { Icon } from "./Icon";
-import { ErrorNote, Note, Prose } from "./Note";
+import { ErrorNote, Note } from "./Note";
 
 const TOASTS_MAX = 3;
 const SUCCESS_MS = 5000;
 
 interface Toast {
   id: number;
-  what: string | Failure | { warning: string };
+  what: string | Failure | { warning: string; advice?: Advice };
 }
 
 const toasts = new Cell<Toast[]>([]);
@@ -22,12 +23,18 @@ export function toast(what: Toast["what"]): void {
   if (typeof what === "string") setTimeout(() => dismiss(id), SUCCESS_MS);
 }
 
+function Message({ what }: Pick<Toast, "what">) {
+  if (typeof what === "string") return <p class="note good"><Icon name="check" /><span><Prose text={what} /></span></p>;
+  if ("warning" in what) return <Note tone="warn"><Prose text={what.warning} advice={what.advice} /></Note>;
+  return <ErrorNote error={what} />;
+}
+
 export function Toasts() {
   return (
     <div class="toasts" aria-live="polite">
       {useCell(toasts).map(({ id, what }) => (
         <div class="toast" key={id}>
-          {typeof what === "string" ? <p class="note good"><Icon name="check" /><span><Prose text={what} /></span></p> : "warning" in what ? <Note tone="warn"><Prose text={what.warning} /></Note> : <ErrorNote error={what} />}
+          <Message what={what} />
           <button type="button" class="button quiet small" aria-label="Close the message" onClick={() => dismiss(id)}>
             <Icon name="close" />
           </button>

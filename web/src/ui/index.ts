@@ -1,3 +1,4 @@
+export { Prose } from "./Advice";
 export { Button, LinkButton } from "./Button";
 export { Copy } from "./Copy";
 export { Dialog, FormDialog } from "./Dialog";
@@ -5,7 +6,7 @@ export { Checkbox, Choices, Field, Search, Select, TextField } from "./Field";
 export { Icon, type IconName } from "./Icon";
 export { Card, Empty, Facts, Loading, Page, Section, Tabs } from "./Layout";
 export { Badge, Meter, Progress, TaskProgress } from "./Meter";
-export { ErrorNote, Note, Prose } from "./Note";
+export { ErrorNote, Note } from "./Note";
 export { toast } from "./Toasts";
 export { lazy } from "./lazy";
 export { DayGraphs, Graph } from "./DayGraphs";

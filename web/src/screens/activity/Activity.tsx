@@ -46,7 +46,7 @@ function Entry({ entry }: { entry: HistoryEntry }) {
         {capital(entry.action)} <strong>{entry.subject}</strong>
         <span class="hint">{actor(entry.who, entry.via, entry.node)}</span>
         {entry.note && <span class="hint">{entry.note}</span>}
-        {why && <span class="hint toned bad"><Prose text={why} /></span>}
+        {why && <span class="hint toned bad"><Prose text={why} advice={entry.error} /></span>}
       </div>
       <Badge {...RESULTS[entry.result]} />
     </li>

@@ -3,7 +3,6 @@ import { command, request, toError } from "../../api/client";
 import { usePool } from "../../store/live";
 import { useSession } from "../../store/session";
 import { Checkbox, Choices, FormDialog, Note, Select, TextField, toast } from "../../ui";
-import { throwWithoutFlags } from "../shared/flags";
 import { machineOptions, useForm } from "../shared/hooks";
 import type { Place, Schedule } from "./plan";
 import { sharePlace } from "./share";
@@ -120,7 +119,7 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
   const add = () => (form.kind === "sftp" ? addServer() : form.kind === "usb" ? usb.prepare(addOther) : addOther());
   return (
     <FormDialog title="Add a place for backups" action={question ? "Yes, go on" : erases ? "Erase and add the place" : "Add the place"} danger={erases} disabled={form.kind === "usb" && !usb.ready}
-      onClose={onClose} onSubmit={() => add().catch(throwWithoutFlags).finally(onChange)}>
+      onClose={onClose} onSubmit={() => add().finally(onChange)}>
       <div class="place-kinds"><Choices label="Kind" value={form.kind} options={KINDS} onChange={set("kind")} /></div>
       {form.kind === "usb" ? <UsbChoice choice={usb} /> : <Where fields={fields} />}
       {form.kind === "sftp" && !form.password && <p class="hint">All VMs are then backed up there every night{scheduled && !form.also && ", in place of the present schedule"}.</p>}

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { path, request } from "../../api/client";
-import type { Task } from "../../api/types";
+import type { Advice, Task } from "../../api/types";
 import { ago, capital, dateTime } from "../../lib/format";
 import { href } from "../../lib/route";
 import { useNow } from "../../store/hooks";
@@ -22,10 +22,12 @@ export interface Standing {
   no_backup: boolean;
   backup_unix_ms: number;
   backup_note: string;
+  backup_note_advice?: Advice;
   proof_unix_ms: number;
   proof_boot_s: number;
   proof_sign: string;
   proof_note: string;
+  proof_note_advice?: Advice;
   /** After it was taken in again: when its old backups begin to be deleted. */
   thinning_unix_ms?: number;
   second_backup_unix_ms?: number;
@@ -80,15 +82,16 @@ function Actions({ vm, ...setting }: Setting & { vm: Standing }) {
 function Row({ vm, task, now, ...setting }: Setting & { vm: Standing; task: Task | undefined; now: number }) {
   const backedUp = vm.backup_unix_ms > 0;
   const proven = vm.proof_unix_ms > 0;
-  const failure = (what: string, note: string) => note && <span class="hint bad toned"><Prose text={`The last ${what} failed: ${note}`} /></span>;
+  const failure = (what: string, note: string, advice?: Advice) =>
+    note && <span class="hint bad toned"><Prose text={`The last ${what} failed: ${note}`} advice={advice} /></span>;
   return (
     <li>
       <div>
         <a href={href("vms", vm.id)}><strong>{vm.name}</strong></a>
         {vm.no_backup && <span class="hint">The schedule leaves it out</span>}
         {!!vm.thinning_unix_ms && <span class="hint warn toned">Its old backups are deleted from {dateTime(vm.thinning_unix_ms)} on. To keep them, leave it out again.</span>}
-        {failure("backup", vm.backup_note)}
-        {failure("proof", vm.proof_note)}
+        {failure("backup", vm.backup_note, vm.backup_note_advice)}
+        {failure("proof", vm.proof_note, vm.proof_note_advice)}
         <TaskProgress task={task} />
       </div>
       <div class="standing">

@@ -1,4 +1,3 @@
-import { useState } from "preact/hooks";
 import type { Vm } from "../../api/types";
 import { ago, count } from "../../lib/format";
 import { href } from "../../lib/route";
@@ -8,12 +7,12 @@ import { useNow } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import type { Pool } from "../../store/pool";
 import { useMay } from "../../store/session";
-import { Card, Icon, LinkButton, Prose, Section } from "../../ui";
+import { Icon, LinkButton, Section } from "../../ui";
 import { MachineCard } from "../machines/MachineCard";
 import { UpgradeCard } from "../machines/Upgrade";
 import { VmCard } from "../vms/VmCard";
-import { ActButton, ActDialog } from "./Acts";
-import { type Act, todos, TODOS_SHOWN, verdict } from "./todos";
+import { ProblemList } from "./ProblemList";
+import { verdict } from "./problems";
 import "./home.css";
 
 const VM_CARDS = 12;
@@ -38,9 +37,7 @@ export function Home() {
   const figures = useFigures();
   const now = useNow();
   const may = useMay();
-  const [act, setAct] = useState<Act>();
   const { tone, title, text } = verdict(pool);
-  const all = todos(pool, figures, now);
   const more = (total: number, shown: number, what: string, place: string) =>
     total > shown && <LinkButton small kind="quiet" href={href(place)}>All {count(total, what)}</LinkButton>;
   return (
@@ -48,22 +45,11 @@ export function Home() {
       <header class={`verdict ${tone}`}>
         <span class="emblem"><Icon name={tone === "good" ? "safe" : tone === "busy" ? "check" : "unsafe"} /></span>
         <div>
-          <div aria-live="polite"><h1>{title}</h1>{text && <p class="because"><Prose text={text} /></p>}</div>
+          <div aria-live="polite"><h1>{title}</h1>{text && <p class="because">{text}</p>}</div>
           <ul class="summary">{summary(pool, now).map((part) => <li key={part}>{part}</li>)}</ul>
         </div>
       </header>
-      {all.length > 0 && (
-        <Card title="To do" actions={all.length > TODOS_SHOWN && <span class="hint">{all.length - TODOS_SHOWN} more after these</span>}>
-          <ol class="rows todos">
-            {all.slice(0, TODOS_SHOWN).map((todo, index) => (
-              <li key={todo.key} class={todo.tone}>
-                <div><strong>{todo.title}</strong><p class="muted"><Prose text={todo.text} /></p></div>
-                <ActButton act={todo.act} button={todo.button} first={index === 0 && todo.tone !== "quiet"} onOpen={setAct} />
-              </li>
-            ))}
-          </ol>
-        </Card>
-      )}
+      <ProblemList />
       <UpgradeCard onlyNews />
       {pool.vms.length > 0 && (
         <Section title="VMs" actions={<>{more(pool.vms.length, VM_CARDS, "VM", "vms")}{may.operate && <LinkButton small icon="plus" href={href("new")}>New VM</LinkButton>}</>}>
@@ -73,7 +59,6 @@ export function Home() {
       <Section title="Machines" actions={more(pool.machines.length, MACHINE_CARDS, "machine", "machines")}>
         <div class="grid">{troubleFirst(pool.machines, machineState, MACHINE_CARDS).map((machine) => <MachineCard key={machine.id} machine={machine} latest={figures.get(machine.id)} />)}</div>
       </Section>
-      <ActDialog act={act} onClose={() => setAct(undefined)} />
     </div>
   );
 }

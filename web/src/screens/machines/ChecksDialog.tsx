@@ -10,10 +10,13 @@ const LOOKS = { problem: ["bad", "warning"], hint: ["quiet", "info"], ok: ["good
 function Findings({ findings }: { findings: Finding[] }) {
   return (
     <ul class="rows fates">
-      {findings.map(({ severity, text, fix }) => (
+      {findings.map(({ severity, text, fix, next, other }) => (
         <li key={text} class={LOOKS[severity][0]}>
           <Icon name={LOOKS[severity][1]} />
-          <div><span class="unseen">{severity}: </span><Prose text={text} />{fix && <span class="hint"><Prose text={fix} /></span>}</div>
+          <div>
+            <span class="unseen">{severity}: </span><Prose text={text} />
+            {(fix || next) && <span class="hint"><Prose text={fix} advice={{ next, other }} /></span>}
+          </div>
         </li>
       ))}
     </ul>

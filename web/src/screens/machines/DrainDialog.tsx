@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { path, request, runTask, toError } from "../../api/client";
-import type { Task, Vm } from "../../api/types";
+import type { Failure, Task, Vm } from "../../api/types";
 import { capital } from "../../lib/format";
 import { useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
@@ -9,20 +9,20 @@ import { ErrorNote, FormDialog, Loading, Prose, TaskProgress, toast } from "../.
 export interface Outlook {
   vm: Vm;
   plan?: { to: string; way: "live" | "restart" | "stopped"; why: string | null; to_rented?: boolean; notes: string[] };
-  problem?: string;
+  problem?: Failure;
 }
 
 export async function look(vms: Vm[], signal: AbortSignal): Promise<Outlook[]> {
   const all: Outlook[] = [];
   for (const vm of vms) {
     const asked = request<Pick<Outlook, "plan">>("POST", path`/v1/vms/${vm.id}/move`, { dry_run: true }, signal);
-    all.push({ vm, ...(await asked.catch((thrown: unknown) => ({ problem: toError(thrown).message }))) });
+    all.push({ vm, ...(await asked.catch((thrown: unknown) => ({ problem: toError(thrown) }))) });
   }
   return all;
 }
 
 function sentence({ plan, problem }: Outlook): string {
-  if (plan === undefined) return `Cannot go: ${problem ?? ""}`;
+  if (plan === undefined) return `Cannot go: ${problem?.message ?? ""}`;
   const way = { live: ", and keeps running", stopped: "", restart: `, and is restarted: ${plan.why ?? ""}` }[plan.way];
   return [`Goes to ${plan.to}${plan.to_rented ? " (rented: its provider can read the VM)" : ""}${way}.`, ...plan.notes.map(capital)].join(" ");
 }
@@ -47,7 +47,10 @@ export function DrainDialog({ node, onClose }: { node: string; onClose: () => vo
         <ul class="rows">
           {data.map((outlook) => (
             <li key={outlook.vm.id}>
-              <div><strong>{outlook.vm.name}</strong><span class={outlook.plan ? "hint" : "hint toned warn"}><Prose text={sentence(outlook)} /></span></div>
+              <div>
+                <strong>{outlook.vm.name}</strong>
+                <span class={outlook.plan ? "hint" : "hint toned warn"}><Prose text={sentence(outlook)} advice={outlook.problem} /></span>
+              </div>
             </li>
           ))}
         </ul>

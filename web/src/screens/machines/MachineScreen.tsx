@@ -1,17 +1,15 @@
 import { useState } from "preact/hooks";
 import { path, request } from "../../api/client";
-import type { Effect, Machine, Updates } from "../../api/types";
+import type { Advice, Effect, Machine, Updates } from "../../api/types";
 import { bytes, capital, count, dateTime } from "../../lib/format";
 import { href } from "../../lib/route";
-import { answersAgain, isDown, machineState } from "../../lib/states";
+import { isDown, machineState } from "../../lib/states";
 import { useFigures } from "../../store/figures";
 import { useGet, useTick } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, DayGraphs, Empty, ErrorNote, Facts, Icon, Loading, Note, Page, Prose, toast } from "../../ui";
-import { ActButton, ActDialog } from "../home/Acts";
-import { remedy, withoutCommands } from "../home/remedy";
-import type { Act } from "../home/todos";
+import { useFix, WayButton } from "../../ui/Advice";
 import { Notes } from "../shared/Notes";
 import { isSealed, sealState } from "../shared/sealing";
 import { VmTable } from "../vms/VmList";
@@ -36,20 +34,19 @@ function useFirst<T>(all: T[]) {
   return { shown: whole ? all : all.slice(0, ROWS_AT_FIRST), rest };
 }
 
-function Fate({ effect, onOpen }: { effect: Effect; onOpen: (act: Act) => void }) {
-  const step = remedy(usePool(), effect);
+function Fate({ effect }: { effect: Effect }) {
+  const { words, buttons } = useFix(effect.fix, effect);
   return (
     <li class={effect.blocks ? "warn" : "quiet"}>
       <Icon name={effect.blocks ? "warning" : "check"} />
-      <div>{withoutCommands(effect.text)}.{step?.text && <span class="hint"><Prose text={step.text} /></span>}</div>
-      {step && <ActButton act={step.act} button={step.button} onOpen={onOpen} />}
+      <div>{effect.plain_text ?? effect.text}.{words && <span class="hint">{words}</span>}</div>
+      {buttons.map((way) => <WayButton key={way.text} way={way} look="plain" />)}
     </li>
   );
 }
 
 function IfItDies({ machine }: { machine: Machine }) {
   const { seen } = usePool();
-  const [act, setAct] = useState<Act>();
   const { data, error } = useGet<{ safe: boolean; unknown?: string; vms: Effect[]; effects: Effect[] }>(path`/v1/what-if/${machine.id}`, [seen["what-if"], machine.vm_count, useTick(30_000)]);
   const { shown, rest } = useFirst([...(data?.vms ?? []), ...(data?.effects ?? [])].sort((a, b) => Number(b.blocks) - Number(a.blocks)));
   const badge = data && !data.unknown && !isDown(machine) && <Badge tone={data.safe ? "good" : "warn"} word={data.safe ? "You can lose it" : "Not safe if it fails"} />;
@@ -61,20 +58,25 @@ function IfItDies({ machine }: { machine: Machine }) {
       {data && shown.length === 0 && <p class="muted">Nothing depends on it.</p>}
       {shown.length > 0 && (
         <ul class="rows fates">
-          {shown.map((effect) => <Fate key={effect.text} effect={effect} onOpen={setAct} />)}
+          {shown.map((effect) => <Fate key={effect.id ?? effect.text} effect={effect} />)}
         </ul>
       )}
       {rest}
-      <ActDialog act={act} onClose={() => setAct(undefined)} />
     </Card>
   );
+}
+
+interface Why {
+  reason?: string;
+  advice?: string;
+  advice_advice?: Advice;
 }
 
 function Paths({ machine }: { machine: Machine }) {
   const { data, error } = usePaths();
   const row = data?.nodes.find(({ node }) => node === machine.name);
   const { shown, rest } = useFirst([...(row?.paths ?? [])].sort((a, b) => KINDS.indexOf(kindOf(b.path)) - KINDS.indexOf(kindOf(a.path))));
-  const why = useGet<{ reason?: string; advice?: string }>(machine.self ? null : path`/v1/nodes/${machine.id}/path`, [machine.path, machine.state]).data;
+  const why = useGet<Why>(machine.self ? null : path`/v1/nodes/${machine.id}/path`, [machine.path, machine.state]).data;
   const self = usePool().status?.name;
   return (
     <Card title="Paths to the others">
@@ -95,7 +97,7 @@ function Paths({ machine }: { machine: Machine }) {
         </table>
       )}
       {rest}
-      {why?.reason && <p class="hint">From {self}: <Prose text={[why.reason, why.advice].filter(Boolean).join("; ")} /></p>}
+      {why?.reason && <p class="hint">From {self}: <Prose text={[why.reason, why.advice].filter(Boolean).join("; ")} advice={why.advice_advice} /></p>}
     </Card>
   );
 }
@@ -109,7 +111,7 @@ function About({ machine, updates }: { machine: Machine; updates: Updates | unde
         ["Room for VMs", `${bytes(machine.memory_free_bytes)} of memory`],
         ["Power", machine.power !== "unknown" && `${capital(machine.power ?? "")}${machine.lid_closed ? ", lid closed" : ""}`],
         ["Rights", machine.rights?.replaceAll(",", ", ")],
-        ["Sealed", machine.sealing && (isSealed(machine) ? "Yes" : `No. ${sealState(machine.sealing).text}`)],
+        ["Sealed", machine.sealing && (isSealed(machine) ? "Yes" : <>No. <Prose text={sealState(machine.sealing).text} advice={machine.sealing} /></>)],
         ["Member until", machine.lease_until_unix_ms !== undefined && dateTime(machine.lease_until_unix_ms)],
         ["Provider", machine.cloud],
         ["Version", machine.version],
@@ -161,8 +163,8 @@ export function MachineScreen({ name }: { name: string }) {
   return (
     <Page title={name} back={back} badge={<Badge {...machineState(machine)} />} lead={machineLine(machine)} actions={<Actions machine={machine} hasVms={vms.length > 0} />}>
       <div class="stack">
-        {answersAgain(machine) && <Note tone="warn">{name} answers, but was down repeatedly or loses packets. It counts as up once it has been steady for a few minutes.</Note>}
-        {machine.state !== "alive" && !answersAgain(machine) && <Note tone="warn">{pool.status?.name} does not hear {name}{machine.state_detail && ` (${machine.state_detail})`}. What is grey here is the last that it told.</Note>}
+        {machine.unsteady && <Note tone="warn">{name} answers, but was down repeatedly or loses packets. It counts as up once it has been steady for a few minutes.</Note>}
+        {machine.state !== "alive" && !machine.unsteady && <Note tone="warn">{pool.status?.name} does not hear {name}{machine.state_detail && ` (${machine.state_detail})`}. What is grey here is the last that it told.</Note>}
         {machine.cordoned && <Note>It is cordoned: it takes no new VMs.</Note>}
         {latest?.disk_health === "failing" && <Note tone="bad">A disk is failing. It reports “{latest.disk_note}”. Move the VMs away, and replace it.</Note>}
         <div class="columns">

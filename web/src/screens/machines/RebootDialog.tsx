@@ -8,7 +8,7 @@ import { look, type Outlook } from "./DrainDialog";
 
 /** Why a VM cannot leave, or undefined. For a reboot, VMs move only live, and never to a rented machine. */
 function obstacle({ plan, problem }: Outlook): string | undefined {
-  if (plan === undefined) return problem ?? "";
+  if (plan === undefined) return problem?.message ?? "";
   if (plan.to_rented) return "only a rented machine could take it";
   return plan.way === "restart" ? (plan.why ?? "") : undefined;
 }
@@ -16,7 +16,7 @@ function obstacle({ plan, problem }: Outlook): string | undefined {
 function Fate({ outlook }: { outlook: Outlook }) {
   const why = obstacle(outlook);
   const text = why === undefined ? `Keeps running on ${outlook.plan?.to ?? ""}, and comes back.` : `Is shut down and started again: ${why}`;
-  return <li><div><strong>{outlook.vm.name}</strong><span class={why === undefined ? "hint" : "hint toned warn"}><Prose text={text} /></span></div></li>;
+  return <li><div><strong>{outlook.vm.name}</strong><span class={why === undefined ? "hint" : "hint toned warn"}><Prose text={text} advice={outlook.problem} /></span></div></li>;
 }
 
 export function RebootDialog({ node, onClose }: { node: string; onClose: () => void }) {

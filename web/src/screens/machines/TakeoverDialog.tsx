@@ -1,17 +1,18 @@
 import { useState } from "preact/hooks";
-import { ApiError, followTask, path, request } from "../../api/client";
-import type { Task } from "../../api/types";
+import { ApiError, followTask, path, request, toError } from "../../api/client";
+import type { Advice, Failure, Task } from "../../api/types";
 import { count, durationAtMost, list } from "../../lib/format";
 import { newId } from "../../lib/id";
 import { useLoad, useTick } from "../../store/hooks";
 import { Checkbox, ErrorNote, FormDialog, Loading, Note, Prose, TaskProgress, toast } from "../../ui";
 
-interface PlannedVm {
+interface PlannedVm extends Advice {
   id: string;
   name: string;
   problem: string;
   fix: string;
   warning?: string;
+  warnings?: (Advice & { text: string })[];
   /** Settings that were changed after the last update of its copy. */
   lost?: string[];
   node?: string;
@@ -31,12 +32,16 @@ interface Plan {
 }
 
 function Outlook({ vm }: { vm: PlannedVm }) {
-  if (vm.problem !== "") return <div><strong>{vm.name}</strong> cannot come back<span class="hint"><Prose text={[vm.problem, vm.fix].filter((part) => part !== "").join("; ")} /></span></div>;
+  if (vm.problem !== "") {
+    const why = [vm.problem, vm.fix].filter((part) => part !== "").join("; ");
+    return <div><strong>{vm.name}</strong> cannot come back<span class="hint"><Prose text={why} advice={vm} /></span></div>;
+  }
+  const warnings: NonNullable<PlannedVm["warnings"]> = vm.warnings ?? (vm.warning ? [{ text: vm.warning }] : []);
   return (
     <div>
       With <strong>data at most {durationAtMost(vm.data_age_ms ?? 0)} old</strong>, {vm.name} will {vm.start ? "run" : "be stopped"} on {vm.onward || vm.node}{vm.rented && !vm.onward && ", a rented machine"}.
       {vm.onward && <span class="hint">It is moved there from its encrypted copy on {vm.node}. Keep this dialog open.</span>}
-      {vm.warning && <span class="hint toned warn">But <Prose text={vm.warning} /></span>}
+      {warnings.map((one) => <span key={one.text} class="hint toned warn">But <Prose text={one.text} advice={one} /></span>)}
       {vm.lost?.map((what) => <span key={what} class="hint toned warn">Lost: {what}.</span>)}
     </div>
   );
@@ -53,17 +58,26 @@ async function moveOn({ id, node, onward }: PlannedVm, onTask: (task: Task) => v
   try {
     await followTask((await request<{ task: Task }>("POST", url, { id: newId(), node: onward })).task, onTask);
   } catch (thrown) {
-    throw new ApiError("refused", `it waits on ${node ?? ""}; move it to ${onward ?? ""}. ${(thrown as Error).message}`);
+    const error = toError(thrown);
+    throw new ApiError("refused", `it waits on ${node ?? ""}; move it to ${onward ?? ""}. ${error.message}`, 0, error);
   }
 }
 
 /** Follows the tasks one after another, because a browser has few connections. Gives what went wrong. */
-async function follow(vms: PlannedVm[], onTask: (task: Task) => void): Promise<string[]> {
-  const failures: string[] = [];
+async function follow(vms: PlannedVm[], onTask: (task: Task) => void): Promise<Failure[]> {
+  const failures: Failure[] = [];
   for (const vm of vms) {
-    const { name, task, problem, unconfirmed_task: unconfirmed } = vm;
-    if (task !== undefined) await followTask(task, onTask).then(() => (vm.onward ? moveOn(vm, onTask) : undefined)).catch((thrown: unknown) => failures.push(`${name}: ${(thrown as Error).message}`));
-    else failures.push(`${name}: ${unconfirmed === undefined ? problem : "its machine did not answer in time; see under Activity whether it began"}`);
+    const fail = (message: string, { next, other }: Advice) => failures.push({ code: "refused", message: `${vm.name}: ${message}`, next, other });
+    if (vm.task === undefined) {
+      fail(vm.unconfirmed_task === undefined ? vm.problem : "its machine did not answer in time; see under Activity whether it began", vm);
+      continue;
+    }
+    try {
+      await followTask(vm.task, onTask);
+      if (vm.onward) await moveOn(vm, onTask);
+    } catch (thrown) {
+      fail(toError(thrown).message, toError(thrown));
+    }
   }
   return failures;
 }
@@ -87,7 +101,8 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
       // Naming the machine of each copy starts no other one than was shown.
       const begun = await request<Plan>("POST", url, { stopped, vms: able.map((vm) => `${vm.id}@${vm.node ?? ""}`) });
       const failures = await follow(begun.vms, setTask);
-      if (failures.length > 0) throw new ApiError("refused", `Not all VMs came back.\n${failures.join("\n")}`);
+      const lines = ["Not all VMs came back.", ...failures.map(({ message }) => message)];
+      if (failures.length > 0) throw new ApiError("refused", lines.join("\n"), 0, failures.find(({ next }) => next));
       toast(`${list(able.map((vm) => vm.name))} came back.${able.some((vm) => vm.needs_paper) ? " Now type the paper, as Home says." : ""}`);
     } finally {
       setWorking(false);

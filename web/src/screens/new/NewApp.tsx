@@ -78,7 +78,7 @@ function useUp(recipe: Recipe, wish: AppWish, exists: boolean) {
       if (exists || toError(thrown).code !== "refused") throw thrown; // only the real run says why no machine takes it
       return undefined;
     });
-    const found = dry && { wish: JSON.stringify(wish), summary: summary(dry.result), changes: dry.result.changes, warnings: warnings(dry.result.changes, dry.notes) };
+    const found = dry && { wish: JSON.stringify(wish), summary: summary(dry.result), changes: dry.result.changes, warnings: warnings(dry.result, dry.notes) };
     if (!exists && !found?.warnings.length) return true;
     setLast(found);
     return false;

@@ -8,7 +8,6 @@ import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Button, Card, Checkbox, Choices, Empty, ErrorNote, Loading, Note, Page, Progress, Select, TextField } from "../../ui";
 import { AddImage, type Step } from "../shared/AddImage";
-import { throwWithoutFlags } from "../shared/flags";
 import { machineOptions, useForm, useLifetime } from "../shared/hooks";
 import { type Image, isIso, useImages } from "../shared/images";
 import { freeName, isName, nameAdvice, nameLike } from "../shared/names";
@@ -123,7 +122,7 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
     if (busy) return;
     set("name")(wish.name); // the suggestion would change as soon as the VM is listed
     void run(async () => {
-      const vm = await creation.send(wish, iso, setStep, signal).catch(throwWithoutFlags);
+      const vm = await creation.send(wish, iso, setStep, signal);
       go("vms", vm.by_id_only ? vm.id : vm.name, cloud ? "console" : "screen");
     });
   };

@@ -1,19 +1,21 @@
 import { useEffect, useState } from "preact/hooks";
-import { capital, count } from "../../lib/format";
+import { count } from "../../lib/format";
 import { useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { ErrorNote, Loading, Note, Prose } from "../../ui";
-import { withoutFlags } from "../shared/flags";
 import { askPlacement, type Row } from "./create";
-import { fitText } from "./wish";
 
 const TYPING_PAUSE_MS = 200;
 const ROWS_MAX = 12;
 
+function Reason({ row }: { row: Row }) {
+  return <li><strong>{row.node}</strong> <span class="muted"><Prose text={row.reason} advice={row.reason_advice} /></span></li>;
+}
+
 function Reasons({ rows }: { rows: Row[] }) {
   return (
     <ul class="reasons">
-      {rows.slice(0, ROWS_MAX).map((row) => <li key={row.node}><strong>{row.node}</strong> <span class="muted"><Prose text={withoutFlags(row.reason)} /></span></li>)}
+      {rows.slice(0, ROWS_MAX).map((row) => <Reason key={row.node} row={row} />)}
       {rows.length > ROWS_MAX && <li class="muted">and {rows.length - ROWS_MAX} more</li>}
     </ul>
   );
@@ -37,7 +39,7 @@ export function Placement({ body, frozen }: { body: object; frozen: boolean }) {
   if (!best?.fits) return <div class="stack" role="status"><Note tone="warn"><strong>No machine can take it now.</strong></Note><Reasons rows={data} /></div>;
   return (
     <>
-      <div role="status"><Note tone="good"><strong>It goes to {best.node}.</strong><p><Prose text={capital(fitText(best.reason))} /></p></Note></div>
+      <div role="status"><Note tone="good"><strong>It goes to {best.node}.</strong><p>{best.node} {best.reason}</p></Note></div>
       {others.length > 0 && <details><summary>The other {others.length === 1 ? "machine" : count(others.length, "machine")}</summary><Reasons rows={others} /></details>}
     </>
   );

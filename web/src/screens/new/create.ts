@@ -1,5 +1,5 @@
 import { ApiError, command, request, stream } from "../../api/client";
-import type { Vm } from "../../api/types";
+import type { Advice, Vm } from "../../api/types";
 import type { Step } from "../shared/AddImage";
 import type { Image } from "../shared/images";
 import { checkedName } from "../shared/names";
@@ -10,6 +10,7 @@ export interface Row {
   node: string;
   fits: boolean;
   reason: string;
+  reason_advice?: Advice;
 }
 
 interface Line {

@@ -2,11 +2,12 @@
 import { ApiError } from "../../api/client";
 import type { Failure } from "../../api/types";
 import { GIB, MIB } from "../../lib/format";
-import { withoutFlags } from "../shared/flags";
 import { checkedName } from "../shared/names";
 
 /** WEB_COMMAND_BODY_MAX of ppn-web. */
 const BODY_MAX = 256 * 1024;
+/** Where a guest has its Compose project. */
+const PROJECT = "/srv/compose/";
 
 export interface Recipe {
   name: string;
@@ -58,22 +59,13 @@ export function textOf(bytes: Uint8Array): string {
 /** `ppn up` indents what the guest has said. */
 const isGuests = (line: string) => line.startsWith("  ");
 
-/** ppn-web hands `ppn up` the .env on its standard input. */
-function forPage(text: string): string {
-  return withoutFlags(text)
-    .replace(/^standard input/gm, "The file .env")
-    .replace("said above, and repeat this command", "said below, and try again")
-    .replace(/To (look inside): ppn ssh \S+/, "To $1, use its console.")
-    .replace(/put a line (\S+) into the file \.env beside this one/, "put a line $1 into the field for .env");
-}
-
 /** The cause comes after the guest's lines. Before them stand remarks, or the rest of a line that ppn-web has cut. */
-export function explain({ code, message }: Failure): { error: Failure; guest: string } {
+export function explain({ code, message, next, other }: Failure): { error: Failure; guest: string } {
   const lines = message.split("\n");
   const end = lines.map(isGuests).lastIndexOf(true) + 1;
-  if (end === lines.length) return { error: { code, message: forPage(message) }, guest: "" };
+  if (end === lines.length) return { error: { code, message, next, other }, guest: "" };
   return {
-    error: { code, message: forPage(lines.slice(end).join("\n")) },
+    error: { code, message: lines.slice(end).join("\n"), next, other },
     guest: lines.filter(isGuests).map((line) => line.slice(2)).join("\n"),
   };
 }
@@ -81,6 +73,8 @@ export function explain({ code, message }: Failure): { error: Failure; guest: st
 /** A machine with an older release gives only `changes`. */
 export interface DryRun {
   changes: string[];
+  /** The paths in the guest of the files that would go. */
+  removed?: string[];
   files?: { path: string }[];
   web_port?: number;
 }
@@ -91,16 +85,20 @@ export function summary({ files = [], web_port }: DryRun): string {
 }
 
 /** What a dry run has found that the person should see before anything is changed. */
-export function warnings(changes: string[], notes: string): string[] {
-  const removal = changes.includes("remove /srv/compose/.env") ? ["This removes the .env that the app has now, with its passwords. To keep it, choose it here again."] : [];
-  const others = changes.flatMap((change) => /^remove \/srv\/compose\/(?!\.env$)(.+)/.exec(change)?.[1] ?? []);
-  if (others.length > 0) removal.push(`This removes ${others[0]}${others.length > 1 ? " and more files" : ""}, which the page cannot send. If the app needs that, make this change with ppn up.`);
-  return [...removal, ...forPage(notes).split("\n").filter(Boolean)];
+export function warnings({ removed = [] }: DryRun, notes: string): string[] {
+  const gone = removed.filter((path) => path.startsWith(PROJECT)).map((path) => path.slice(PROJECT.length));
+  const [first, second] = gone.filter((name) => name !== ".env");
+  return [
+    gone.includes(".env") && "This removes the .env that the app has now, with its passwords. To keep it, choose it here again.",
+    first !== undefined && `This removes ${first}${second ? " and more files" : ""}, which the page cannot send. `
+      + "If the app needs that, make this change with ppn up.",
+    ...notes.split("\n"),
+  ].filter((text): text is string => Boolean(text));
 }
 
 /** What `ppn up` has said after the guest, such as why a port is not published. The VM's screen has the address. */
 export function lastWords(notes: string): string {
-  const lines = notes.replace(/That name works[^]*/, "").split("\n");
+  const lines = notes.split("\n");
   const end = lines.map(isGuests).lastIndexOf(true) + 1;
   return end === 0 ? "" : lines.slice(end).join("\n").trim();
 }

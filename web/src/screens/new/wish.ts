@@ -76,6 +76,3 @@ export function readKeys(text: string): string[] {
     .map((line) => line.trim())
     .filter((line) => line !== "" && !line.startsWith("#"));
 }
-
-/** The daemon writes "fits; on Wi-Fi; ..." */
-export const fitText = (reason: string): string => reason.replace(/^fits[;,:]?\s*/, "");

@@ -4,7 +4,7 @@ import { list } from "../../lib/format";
 import { useGet } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
-import { Badge, Card, ErrorNote, FormDialog, Note } from "../../ui";
+import { Badge, Card, ErrorNote, FormDialog, Note, Prose } from "../../ui";
 import { Opens } from "../shared/Opens";
 import { canAccept, type Device, deviceRows, isPinned, releaseRows, sealState } from "../shared/sealing";
 import { useSealing } from "../shared/useSealing";
@@ -37,7 +37,7 @@ function MachineRow({ machine, may, onChange }: Omit<Part, "state"> & { machine:
   const self = usePool().status?.id === machine.id;
   return (
     <li>
-      <div><strong>{machine.name}</strong>{text && <span class="hint">{text}</span>}</div>
+      <div><strong>{machine.name}</strong>{text && <span class="hint"><Prose text={text} advice={machine} /></span>}</div>
       <Badge tone={tone} word={word} />
       {may && canAccept(machine) && (
         <Change verb="Accept" subject={`the firmware of ${machine.name}`} target={path`machines/${machine.id}/accept`} onChange={onChange}>

@@ -37,7 +37,7 @@ function Row({ vm, onChange }: { vm: Vm; onChange: () => void }) {
       <div>
         <strong>{vm.name}</strong>
         <span class="hint">On {vm.node}, {sizeText(vm)}{vm.trash_hours !== undefined && `. Deleted in ${duration(Math.max(1, vm.trash_hours) * HOUR_MS)}`}</span>
-        {vm.reason && <span class="hint"><Prose text={vm.reason} /></span>}
+        {vm.reason && <span class="hint"><Prose text={vm.reason} advice={vm.reason_advice} /></span>}
       </div>
       {useMay().operate && (
         <div class="row">

@@ -1,5 +1,5 @@
 // What the page says about sealed machines and VMs. Pure.
-import type { Alarm, Machine, Seal, Sealing, Upgrade, Vm } from "../../api/types";
+import type { Machine, Seal, Sealing, Upgrade, Vm } from "../../api/types";
 import { capital, list } from "../../lib/format";
 import { isRented, type Shown } from "../../lib/states";
 
@@ -54,9 +54,6 @@ export function noAuthority(state: Sealing | undefined, node: string, device: bo
   if (!state.self_sealed) return `This page comes from ${node}, which is not sealed. Use a trusted device that connects through ${sealed}.`;
   return device ? `The sealed machines do not trust this device. Use one that they do, or add one on the screen of ${node}.` : "Use a device that the sealed machines trust.";
 }
-
-/** What has changed on a sealed machine whose disk is locked. Of any other, nobody knows. */
-export const lockedCause = (alarm: Alarm): string | undefined => /is locked \((.*)\)/.exec(alarm.text)?.[1];
 
 export const diskWord = (vm: Vm): string => (vm.sealed ? "Sealed" : vm.encrypted ? "Encrypted" : "Not encrypted");
 

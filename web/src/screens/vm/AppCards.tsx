@@ -56,7 +56,7 @@ export function Updates({ vm }: { vm: Vm }) {
     <Card title="Updates" actions={may && vm.state === "running" && now}>
       <Facts rows={[
         ["Schedule", <div class="row">{nightly ? "Every night" : "Off"}{may && <Button small onClick={toggle}>{nightly ? "Stop nightly updates" : "Update every night"}</Button>}</div>],
-        ["Last update", <><Badge {...lastUpdate(vm, useNow())} />{vm.update_note && <span class="hint"><Prose text={capital(vm.update_note)} /></span>}</>],
+        ["Last update", <><Badge {...lastUpdate(vm, useNow())} />{vm.update_note && <span class="hint"><Prose text={capital(vm.update_note)} advice={vm.update_note_advice} /></span>}</>],
       ]} />
       {notes.length > 0 && <pre class="guest-said" tabIndex={0}>{notes.join("\n")}</pre>}
     </Card>

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { path, request, toError } from "../../api/client";
+import type { Advice } from "../../api/types";
 import { bytes, capital } from "../../lib/format";
 import { useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
@@ -16,6 +17,7 @@ interface Plan {
   image_bytes: number;
   memory_bytes: number;
   notes: string[];
+  notes_advice?: Advice[];
 }
 
 const WAYS = { live: "It runs on, with a pause of a moment.", restart: "It runs while its disk is copied, and then restarts once.", stopped: "It stays off." };
@@ -57,7 +59,8 @@ export function Move({ vm, onClose }: VmDialog) {
         <Note tone={plan.way === "restart" || plan.to_rented ? "warn" : "quiet"}>
           <p><strong>It moves to {plan.to}.</strong> {WAYS[plan.way]} About {bytes(plan.disk_bytes + plan.image_bytes + plan.memory_bytes)} are sent.</p>
           {plan.to_rented && <p>That machine is rented: its provider can read the VM, and the VM reaches no other VM there.</p>}
-          {[plan.why ?? "", ...plan.notes].filter(Boolean).map((note) => <p key={note}><Prose text={capital(note)} /></p>)}
+          {plan.why && <p><Prose text={capital(plan.why)} /></p>}
+          {plan.notes.map((note, at) => <p key={note}><Prose text={capital(note)} advice={plan.notes_advice?.[at]} /></p>)}
         </Note>
       )}
       <TaskProgress task={task} />

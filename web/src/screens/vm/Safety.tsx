@@ -1,5 +1,5 @@
 import { path, request } from "../../api/client";
-import type { Vm } from "../../api/types";
+import type { Advice, Vm } from "../../api/types";
 import { ago, capital, duration } from "../../lib/format";
 import { href } from "../../lib/route";
 import { hasCopy } from "../../lib/states";
@@ -38,7 +38,11 @@ function Protect({ vm, onClose }: VmDialog) {
   );
 }
 
-const remark = (text: string | undefined) => text && <span class="hint"><Prose text={capital(text)} /></span>;
+function remark(text: string | undefined, advice: Advice | undefined, lead = "") {
+  return text && <span class="hint"><Prose text={capital(lead + text)} advice={advice} /></span>;
+}
+
+const FAILED = "the last try failed: ";
 
 export function Safety({ vm }: { vm: Vm }) {
   const now = useNow();
@@ -51,10 +55,10 @@ export function Safety({ vm }: { vm: Vm }) {
   return (
     <Card title="Copy and backup" actions={may && <Opens small icon="safe" dialog={(close) => <Protect vm={vm} onClose={close} />}>Protect</Opens>}>
       <Facts rows={[
-        ["Copy", <><Badge {...copyAge(vm, now)} />{remark(vm.copy_note)}</>],
-        ["Backup", <>{capital(ago(vm.backup_unix_ms, now))}{vm.no_backup && ", and the schedule leaves it out"}{remark(vm.backup_note && `the last try failed: ${vm.backup_note}`)}</>],
-        ["Proof", Boolean(vm.backup_unix_ms) && <>{capital(ago(vm.proof_unix_ms, now))}{vm.proof_app && ": the app answers"}{remark(vm.proof_note && `the last try failed: ${vm.proof_note}`)}</>],
-        [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{(hasCopy(vm) && !vm.copy_down && copyNeeds(vm, keys)) || fate(vm)}{remark(vm.keeper_note)}</>],
+        ["Copy", <><Badge {...copyAge(vm, now)} />{remark(vm.copy_note, vm.copy_note_advice)}</>],
+        ["Backup", <>{capital(ago(vm.backup_unix_ms, now))}{vm.no_backup && ", and the schedule leaves it out"}{remark(vm.backup_note, vm.backup_note_advice, FAILED)}</>],
+        ["Proof", Boolean(vm.backup_unix_ms) && <>{capital(ago(vm.proof_unix_ms, now))}{vm.proof_app && ": the app answers"}{remark(vm.proof_note, vm.proof_note_advice, FAILED)}</>],
+        [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{(hasCopy(vm) && !vm.copy_down && copyNeeds(vm, keys)) || fate(vm)}{remark(vm.keeper_note, vm.keeper_note_advice)}</>],
       ]} />
       <div class="row">
         {may && hasCopy(vm) && !vm.copy_down && <Button small onClick={update}>Update the copy now</Button>}

@@ -5,7 +5,6 @@ import { href } from "../../lib/route";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Button, Card, FormDialog, Note, Prose, TaskProgress } from "../../ui";
-import { Opens } from "../shared/Opens";
 import type { VmDialog } from "./Power";
 import { stateNote } from "./words";
 
@@ -19,7 +18,7 @@ function Running({ task }: { task: Task }) {
   );
 }
 
-function Thaw({ vm, onClose }: VmDialog) {
+export function Thaw({ vm, onClose }: VmDialog) {
   return (
     <FormDialog title={`Thaw ${vm.name}?`} action="That machine is off: thaw" danger onClose={onClose} onSubmit={() => request("POST", path`/v1/vms/${vm.id}/thaw`)}>
       <p>If the machine with its copy is on, {vm.name} may run there already. What it writes here is then set aside later.</p>
@@ -44,10 +43,13 @@ export function State({ vm }: { vm: Vm }) {
   const [last] = tasks;
   return (
     <>
-      {note && <Note tone={note.tone}><Prose text={note.text} /> {vm.state === "lost" && <a href={href("machines", vm.node)}>Go to {vm.node}</a>}</Note>}
-      {useMay().operate && note?.text.includes("ppn thaw") && <div><Opens dialog={(close) => <Thaw vm={vm} onClose={close} />}>Thaw</Opens></div>}
+      {note && (
+        <Note tone={note.tone}>
+          <Prose text={note.text} advice={note.advice} /> {vm.state === "lost" && <a href={href("machines", vm.node)}>Go to {vm.node}</a>}
+        </Note>
+      )}
       {pending && <Note>It gets {pending} when you restart it here. A reboot inside the VM is not enough.</Note>}
-      {last?.state === "failed" && <Note tone="warn">The last {last.kind} failed: <Prose text={last.error?.message ?? ""} /></Note>}
+      {last?.state === "failed" && <Note tone="warn">The last {last.kind} failed: <Prose text={last.error?.message ?? ""} advice={last.error} /></Note>}
       {tasks.filter((task) => !task.finished).map((task) => <Running key={task.id} task={task} />)}
     </>
   );

@@ -1,0 +1,39 @@
+// Replaces each message of the daemon on its way into the page, to show that the page decides by none.
+import type { Page } from "playwright-core";
+
+export const NONSENSE = "Twas brillig";
+
+const MESSAGES = [
+  "message", "text", "plain_text", "title", "fix", "reason", "sentence", "unknown", "problem", "warning", "advice", "why", "cause",
+  "detail", "state_detail", "progress", "note", "notes", "copy_warning",
+];
+
+/** Runs in the browser, because Playwright's own interception cannot change a stream. */
+function garbleAnswers({ keys, nonsense }: { keys: string[]; nonsense: string }): void {
+  const garbled = (value: unknown): unknown =>
+    Array.isArray(value) ? value.map(garbled) : typeof value === "string" && value !== "" ? nonsense : value;
+  const reviver = (key: string, value: unknown) => (keys.includes(key) || key.endsWith("_note") ? garbled(value) : value);
+  const garbledLine = (line: string) => (line.trim() === "" ? "" : `${JSON.stringify(JSON.parse(line, reviver))}\n`);
+  const plainFetch = fetch;
+  window.fetch = async (...call) => {
+    const answer = await plainFetch(...call);
+    // Notes on a machine or a VM are a person's own words.
+    if (!answer.body || !answer.headers.get("Content-Type")?.includes("json") || answer.url.endsWith("/notes")) return answer;
+    const streams = answer.headers.get("Content-Type")?.includes("ndjson");
+    let rest = "";
+    const lines = new TransformStream<string, string>({
+      transform(chunk, out) {
+        const whole = streams ? (rest + chunk).split("\n") : [rest + chunk];
+        rest = whole.pop() ?? "";
+        out.enqueue(whole.map(garbledLine).join(""));
+      },
+      flush: (out) => out.enqueue(garbledLine(rest)),
+    });
+    return new Response(answer.body.pipeThrough(new TextDecoderStream()).pipeThrough(lines).pipeThrough(new TextEncoderStream()), answer);
+  };
+}
+
+/** Call it before the page is loaded. */
+export async function speakNonsense(page: Page): Promise<void> {
+  await page.addInitScript(garbleAnswers, { keys: MESSAGES, nonsense: NONSENSE });
+}

@@ -1,0 +1,72 @@
+// The buttons of Home for a machine that is away, locked, and then dead; tests/system/web/unlock starts it.
+// n2 is on another network, and its VM "far" waits there. With "older", n1 is of a release that gives only sentences.
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import type { Page } from "playwright-core";
+import type { Status, Vm } from "../src/api/types";
+import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab";
+import { NONSENSE } from "./nonsense";
+import { problem } from "./steps";
+
+const [labTool = "", folder = "", key = "", release = ""] = process.argv.slice(2);
+const older = release === "older";
+
+async function farIs(state: Vm["state"], node: string): Promise<void> {
+  await until(`far is ${state} on ${node}`, async () => {
+    const { vms } = JSON.parse(await ppn("n1", "ps", "--json")) as { vms: Vm[] };
+    return vms.some((vm) => vm.node === node && vm.state === state);
+  });
+}
+
+async function away(page: Page): Promise<void> {
+  const row = problem(page, "away");
+  await button(row, "Revoke").waitFor();
+  await row.getByText(older ? "on another network" : NONSENSE).first().waitFor();
+  await page.locator(".verdict.bad").waitFor();
+  await assertAccessible(page);
+  if (process.env.PPN_SCREENSHOTS) await page.screenshot({ path: join(process.env.PPN_SCREENSHOTS, "away.png") });
+  await button(row, "Unlock").click();
+  await confirm(page, "I know where it is: unlock");
+  await farIs("running", "n2");
+  await row.waitFor({ state: "detached" });
+}
+
+async function lockedDisk(page: Page): Promise<void> {
+  await run(labTool, "off", "n2");
+  const asker = spawn(labTool, ["exec", "n2", "--", "ppn", "state-key", "ask", join(folder, "wrapped")], { stdio: ["ignore", "pipe", "pipe"] });
+  const [got, screen] = [text(asker.stdout), text(asker.stderr)];
+  const ended = once(asker, "exit");
+  try {
+    await button(problem(page, "disk-locked"), "Compare the words").click();
+    const dialog = page.getByRole("dialog", { name: "Unlock the disk of n2?" });
+    await dialog.waitFor();
+    const words = await dialog.getByRole("list", { name: "The six words" }).getByRole("listitem").allInnerTexts();
+    await confirm(page, "The words match: unlock");
+    assert.deepEqual([await ended, (await got).trim(), words.length], [[0, null], key, 6]);
+    assert.ok((await screen).includes(words.join(" ")), "the machine's screen has other words");
+  } finally {
+    asker.kill();
+  }
+}
+
+async function takeover(page: Page): Promise<void> {
+  await button(problem(page, "takeover"), "Take over").click();
+  await confirm(page, "Take over 1 VM");
+  // Its only helper is gone, and the paper is never typed into a browser. So this step stays a command.
+  await farIs("waiting", "n1");
+  await problem(page, "vm-locked").getByText("ppn unlock --paper").waitFor();
+}
+
+await visit("n1", async (here) => {
+  const status = JSON.parse(await ppn("n1", "status", "--json")) as Status;
+  assert.equal(status.problems === undefined, older);
+  here.nonsense = !older;
+  const page = await here.open(await here.link());
+  await here.step("a machine that is away is unlocked", () => away(page));
+  await until("its copy is new", () => ppn("n1", "protect", "far").then(() => true, () => false));
+  await here.step("a locked disk gets its key", () => lockedDisk(page));
+  await here.step("the machine stays off, and is taken over", () => takeover(page));
+});

@@ -1,0 +1,57 @@
+// The dialog that the button of a step has opened.
+import { useState } from "preact/hooks";
+import { useCell } from "../lib/cell";
+import type { Opening } from "../lib/steps";
+import { DrainDialog } from "../screens/machines/DrainDialog";
+import { AdmitDialog, InviteDialog } from "../screens/machines/Joining";
+import { JournalDialog } from "../screens/machines/JournalDialog";
+import { LockedDiskDialog } from "../screens/machines/LockedDiskDialog";
+import { RebootDialog } from "../screens/machines/RebootDialog";
+import { RevokeDialog } from "../screens/machines/RevokeDialog";
+import { RightsDialog } from "../screens/machines/RightsDialog";
+import { TakeoverDialog } from "../screens/machines/TakeoverDialog";
+import { UnlockDialog } from "../screens/machines/UnlockDialog";
+import { KeepCopies } from "../screens/vm/KeepCopies";
+import { Thaw } from "../screens/vm/State";
+import { pool } from "../store/live";
+import { findVm } from "../store/pool";
+import { Dialog } from "../ui";
+import { opened } from "../ui/Advice";
+
+const OF_MACHINE = {
+  drain: DrainDialog, journal: JournalDialog, reboot: RebootDialog,
+  revoke: RevokeDialog, rights: RightsDialog, takeover: TakeoverDialog, unlock: UnlockDialog,
+};
+
+function Opened({ opening }: { opening: Opening }) {
+  const { dialog, subject, problem } = opening;
+  // What a person compares or agrees to must not change while the dialog is open.
+  const [then] = useState(pool.value);
+  const onClose = () => {
+    if (opened.value === opening) opened.set(undefined);
+  };
+  const gone = <Dialog title={`${subject} is not there any more`} onClose={onClose}><p>Nothing was changed.</p></Dialog>;
+  if (dialog === "invite") return <InviteDialog onClose={onClose} />;
+  if (dialog === "unlock-disk") {
+    const { words = "", cause } = problem?.values ?? {};
+    return <LockedDiskDialog node={subject} words={words} cause={cause} onClose={onClose} />;
+  }
+  if (dialog === "admit") {
+    // Two machines may ask with one name.
+    const join = then.joins.find(({ id }) => id === problem?.subject.id)
+      ?? then.joins.find(({ id, name, fingerprint }) => [id, name, fingerprint].includes(subject));
+    return join ? <AdmitDialog join={join} onClose={onClose} /> : gone;
+  }
+  if (dialog === "protect") return <KeepCopies names={problem?.values?.vms ?? [subject]} onClose={onClose} />;
+  if (dialog === "thaw") {
+    const vm = findVm(then, problem?.subject.id ?? "") ?? findVm(then, subject);
+    return vm ? <Thaw vm={vm} onClose={onClose} /> : gone;
+  }
+  const OfMachine = OF_MACHINE[dialog];
+  return <OfMachine node={subject} onClose={onClose} />;
+}
+
+export function StepDialog() {
+  const opening = useCell(opened);
+  return opening ? <Opened key={opening} opening={opening} /> : null;
+}

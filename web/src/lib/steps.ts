@@ -1,0 +1,279 @@
+// What the page shows for each step that the daemon advises (src/base/steps.def). Pure.
+import type { Problem, Step } from "../api/types";
+import type { Pool } from "../store/pool";
+import type { May } from "../store/session";
+import { href } from "./route";
+
+export type DialogName =
+  | "admit" | "drain" | "invite" | "journal" | "protect" | "reboot" | "revoke" | "rights"
+  | "takeover" | "thaw" | "unlock" | "unlock-disk";
+
+/** "{vm}" stands for that argument of the step. In a route, an argument that is missing leaves the list. */
+type Row =
+  | { button: string; route: string[] }
+  | { button: string; dialog: DialogName; right: keyof May; of?: "node" | "vm" }
+  | { field: string };
+
+const link = (button: string, ...route: string[]): Row => ({ button, route });
+const atVm = (verb: string) => link(`${verb} {vm}`, "vms", "{vm}");
+const forNode = (button: string, dialog: DialogName, right: keyof May): Row => ({ button, dialog, right, of: "node" });
+const addMachine: Row = { button: "Add a machine", dialog: "invite", right: "own" };
+/** The step is an option of ppn, and the form that has failed has a field for it. */
+const field = (words: string): Row => ({ field: words });
+/** It is done at the machine itself, with the paper, or with the file of a key. */
+const NONE = null;
+
+export const STEPS: Record<string, Row | typeof NONE> = {
+  "status": link("Home"),
+  "list-nodes": link("Machines", "machines"),
+  "why": link("See {node}", "machines", "{node}"),
+  "doctor": link("Checks", "machines"),
+  "what-if": link("Machines", "machines"),
+  "enroll": addMachine,
+  "invite": addMachine,
+  "list-invites": link("Machines", "machines"),
+  "close-invite": link("Machines", "machines"),
+  "list-joins": link("Machines", "machines"),
+  "admit": forNode("Compare the words", "admit", "own"),
+  "revoke": forNode("Revoke", "revoke", "own"),
+  "revoke-force": NONE,
+  "rights": forNode("Rights", "rights", "own"),
+  "list-rights": link("Machines", "machines"),
+  "show-rights": link("See {node}", "machines", "{node}"),
+  "takeover-stopped": forNode("Take over", "takeover", "operate"),
+  "takeover": forNode("Take over", "takeover", "operate"),
+  "drain": forNode("Move its VMs away", "drain", "operate"),
+  "uncordon": link("Uncordon {node}", "machines", "{node}"),
+  "reboot": forNode("Reboot", "reboot", "own"),
+  "reboot-shut-down": forNode("Reboot", "reboot", "own"),
+  "upgrade": link("Show the releases", "machines"),
+  "upgrade-to": link("Show the releases", "machines"),
+  "switch-on": NONE,
+
+  "restart-daemon": NONE,
+  "start-daemon": NONE,
+  "daemon-log": forNode("Read its log", "journal", "own"),
+  "daemon-status": forNode("Read its log", "journal", "own"),
+  "kernel-log": NONE,
+  "setup": NONE,
+  "advertise": NONE,
+  "advertise-public": NONE,
+  "encrypt-swap": NONE,
+  "rejoin": NONE,
+  "vms-off": NONE,
+  "set-clock": NONE,
+  "install": NONE,
+  "reinstall": NONE,
+  "join-group": NONE,
+  "first-setup": NONE,
+  "trim": NONE,
+  "usb-status": NONE,
+  "start-here": NONE,
+  "remove-here": NONE,
+  "install-time-service": NONE,
+  "update-debian": NONE,
+  "list-ruleset": NONE,
+  "allow-mesh": NONE,
+  "load-module": NONE,
+  "forbid-sleep": NONE,
+
+  "show-log": link("Signed log", "activity", "log"),
+  "list-admins": link("Machines", "machines"),
+  "new-admin-key": NONE,
+  "use-admin-key": NONE,
+  "show-admin-key": NONE,
+  "export-log": NONE,
+  "recover": NONE,
+  "recover-here": NONE,
+  "recover-root": NONE,
+  "add-root-key": NONE,
+  "remove-admin": NONE,
+  "add-spare-admin": NONE,
+  "renew-leases": NONE,
+
+  "list-vms": link("VMs", "vms"),
+  "list-vm-ids": NONE,
+  "show-vm": atVm("Open"),
+  "run": link("New VM", "new"),
+  "run-image": link("New VM", "new"),
+  "run-windows": link("New VM", "new"),
+  "run-encrypted": link("New VM", "new"),
+  "run-uefi": link("New VM", "new"),
+  "start": atVm("Start"),
+  "stop": atVm("Stop"),
+  "kill": atVm("Stop"),
+  "restart": atVm("Restart"),
+  "update": atVm("Update"),
+  "thaw": { button: "Thaw", dialog: "thaw", right: "operate", of: "vm" },
+  "logs": atVm("Console of"),
+  "console": atVm("Console of"),
+  "ssh": atVm("Console of"),
+  "move": atVm("Move"),
+  "move-away": atVm("Move"),
+  "rename": atVm("Rename"),
+  "change": atVm("Change"),
+  "unpin": atVm("Change"),
+  "allow-rented": atVm("Change"),
+  "insert-cd": atVm("Change"),
+  "export": NONE,
+  "import": NONE,
+  "clone": atVm("Clone"),
+  "eject": atVm("Eject the ISO of"),
+  "list-snapshots": atVm("Snapshots of"),
+  "list-published": link("VMs", "vms"),
+  "list-ports": link("VMs", "vms"),
+  "republish": link("VMs", "vms"),
+  "unpublish-any": link("VMs", "vms"),
+  "publish": atVm("Publish"),
+  "publish-port": atVm("Publish"),
+  "unpublish": atVm("Unpublish"),
+  "remove": atVm("Remove"),
+  "remove-lost": atVm("Remove"),
+  "list-trash": link("Trash", "settings", "trash"),
+  "empty-trash": link("Trash", "settings", "trash"),
+  "restore-from-trash": link("Trash", "settings", "trash"),
+  "list-images": link("Images", "settings", "images"),
+  "add-image": link("Add an image", "settings", "images"),
+  "add-image-url": link("Add an image", "settings", "images"),
+  "add-image-file": link("Add an image", "settings", "images"),
+  "convert-image": link("Add an image", "settings", "images"),
+  "add-image-there": NONE,
+  "list-catalog": link("New VM", "new"),
+  "pull-image": link("New VM", "new"),
+  "remove-image": link("Images", "settings", "images"),
+  "list-tasks": link("Activity", "activity"),
+  "wait-task": link("Activity", "activity"),
+  "cancel-task": link("Cancel the task", "activity"),
+
+  "protect": { button: "Keep a copy", dialog: "protect", right: "operate", of: "vm" },
+  "protect-on": atVm("Protect"),
+  "protect-rented": atVm("Protect"),
+  "list-copies": link("See {node}", "machines", "{node}"),
+  "list-copy-ids": NONE,
+  "list-backups": link("See backups", "backups"),
+  "backup": link("Back up", "backups"),
+  "prove": link("Prove", "backups"),
+  "restore": link("Restore", "backups"),
+  "forget-place": link("See backups", "backups"),
+  "backup-off": link("See backups", "backups"),
+  "keep-backups": link("See backups", "backups"),
+  "backup-new-keys": link("Add the place again", "backups"),
+
+  "show-encryption": link("See encryption", "settings", "encryption"),
+  "show-sealing": link("See sealed machines", "settings", "encryption"),
+  "encryption-on": NONE,
+  "encryption-new-paper": NONE,
+  "decrypt": NONE,
+  "name-helpers": link("See encryption", "settings", "encryption"),
+  "approve-release": link("See sealed machines", "settings", "encryption"),
+  "rotate-key": NONE,
+  "sealing-on": NONE,
+  "seal-at-screen": NONE,
+  "accept-firmware": link("See sealed machines", "settings", "encryption"),
+  "encrypt": atVm("Encrypt"),
+  "seal-vm": atVm("Seal"),
+  "new-vm-key": atVm("New key for"),
+  "unlock": forNode("Unlock", "unlock", "own"),
+  "unlock-paper": NONE,
+  "unlock-disk": forNode("Compare the words", "unlock-disk", "own"),
+
+  "list-devices": link("See devices", "settings", "devices"),
+  "add-device": link("Add a device", "settings", "devices"),
+  "remove-device": link("See devices", "settings", "devices"),
+  "device-right": link("See devices", "settings", "devices"),
+  "add-trusted-device": NONE,
+  "unlock-device": NONE,
+  "list-people": link("See people", "settings", "devices"),
+  "list-people-ids": NONE,
+  "change-person": link("See people", "settings", "devices"),
+  "show-vpn": link("Set up the VPN", "settings", "devices"),
+  "vpn-on": link("Set up the VPN", "settings", "devices"),
+  "vpn-endpoint": link("Set up the VPN", "settings", "devices"),
+  "https-on": link("HTTPS", "settings", "https"),
+  "new-https-root": link("HTTPS", "settings", "https"),
+  "list-alerts": link("Alerts", "settings", "alerts"),
+  "test-alerts": link("Test the channel", "settings", "alerts"),
+  "add-alerts": link("Set up alerts", "settings", "alerts"),
+  "open-page": NONE,
+  "open-page-as-root": NONE,
+
+  "allow-emulation": field("allow emulation"),
+  "choose-node": field("the field Machine, under More options"),
+  "give-password": field("the field for the password"),
+  "give-ca": field("the certificate of the server"),
+  "allow-system-disk": field("the check mark for the machine’s own disk"),
+};
+
+/** `subject` is the name of a machine or a VM. `problem` is the one that advised the step. */
+export interface Opening {
+  dialog: DialogName;
+  subject: string;
+  problem?: Problem;
+}
+
+export type Way =
+  | { kind: "link"; text: string; href: string }
+  | { kind: "dialog"; text: string; opening: Opening }
+  | { kind: "words" | "command"; text: string };
+
+export interface Reader {
+  pool: Pool;
+  may: May;
+}
+
+/** For a step without a button: a machine with PPN OS has no shell. */
+function inWords({ arguments: given, command, without_shell: words }: Step, { machines, status }: Pool): Way {
+  const onOs = machines.some(({ name, os }) => name === (given.node ?? status?.name) && os !== undefined);
+  return words !== undefined && (onOs || words === command) ? { kind: "words", text: words } : { kind: "command", text: command };
+}
+
+function linkWay(button: string, route: string[], given: Step["arguments"]): Way {
+  const fill = (text: string) => text.replace(/\{(\w+)\}/, (_, name: string) => given[name] ?? "");
+  const parts = route.map(fill).filter(Boolean);
+  const text = parts.length === route.length ? fill(button) : button.replace("{vm}", "a VM").replace("{node}", "a machine");
+  return { kind: "link", text, href: href(...parts) };
+}
+
+export function wayOf(step: Step, { pool, may }: Reader, problem?: Problem): Way {
+  const row = Object.hasOwn(STEPS, step.action) ? STEPS[step.action] : NONE;
+  if (!row) return inWords(step, pool);
+  if ("field" in row) return { kind: "words", text: row.field };
+  // The button for a member of an older version would add a new machine.
+  if (problem?.code === "version-skew" && step.action === "enroll") return inWords(step, pool);
+  if ("route" in row) return linkWay(row.button, row.route, step.arguments);
+  const { button, dialog, right, of } = row;
+  const subject = of === undefined ? "" : step.arguments[of];
+  if (!may[right]) return inWords(step, pool);
+  // A machine neither unlocks nor revokes itself.
+  if ((dialog === "unlock" || dialog === "revoke") && subject === pool.status?.name) return inWords(step, pool);
+  // Only its problem has the words of a locked disk.
+  if (dialog === "unlock-disk" && !problem?.values?.words) return linkWay("Home", [], {});
+  if (subject === undefined) return linkWay(button, [of === "vm" ? "vms" : "machines"], {});
+  return { kind: "dialog", text: button, opening: { dialog, subject, problem } };
+}
+
+/** Where the command stands in the text as a whole, with its quotes. */
+function placeOf(command: string, text: string): [from: number, to: number] | undefined {
+  for (let at = text.indexOf(command); command !== "" && at >= 0; at = text.indexOf(command, at + 1)) {
+    const end = at + command.length;
+    if (/^([\w-]| --)/.test(text.slice(end))) continue;
+    const quoted = /["`]/.test(text.charAt(end)) && text.charAt(at - 1) === text.charAt(end);
+    return quoted ? [at - 1, end + 1] : [at, end];
+  }
+  return undefined;
+}
+
+/** The text in pieces, with each step in the place of its command. Those whose command it lacks are `left`. */
+export function placeSteps(text: string, steps: readonly Step[]): { parts: (string | Step)[]; left: Step[] } {
+  const parts: (string | Step)[] = [text];
+  const left: Step[] = [];
+  // One command may be the beginning of another, so the longest goes first.
+  for (const step of [...steps].sort((a, b) => b.command.length - a.command.length)) {
+    const at = parts.findIndex((part) => typeof part === "string" && placeOf(step.command, part));
+    const part = parts[at];
+    const place = typeof part === "string" && placeOf(step.command, part);
+    if (place) parts.splice(at, 1, part.slice(0, place[0]), step, part.slice(place[1]));
+    else left.push(step);
+  }
+  return { parts: parts.filter((part) => part !== ""), left: steps.filter((step) => left.includes(step)) };
+}

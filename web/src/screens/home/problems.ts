@@ -1,0 +1,56 @@
+// How Home arranges what the daemon has judged. Pure.
+import type { Problem } from "../../api/types";
+import { capital, count } from "../../lib/format";
+import { problemsOf } from "../../lib/older";
+import { href } from "../../lib/route";
+import type { Tone } from "../../lib/states";
+import type { Way } from "../../lib/steps";
+import { findVm, type Pool, vmKey } from "../../store/pool";
+
+export const ROWS_AT_FIRST = 3;
+export const TONES: Record<Problem["severity"], Tone> = { error: "bad", warning: "warn", info: "quiet" };
+
+export const urgentCount = ({ status }: Pool): number => problemsOf(status).filter(({ severity }) => severity === "error").length;
+export const helpOf = ({ code }: Problem): string => `/help/reference/problems.html#${encodeURIComponent(code)}`;
+
+/** The first problem of each of the most urgent codes, so that one cause with many subjects hides no other. */
+export function firstRows(problems: readonly Problem[]): { problem: Problem; alike: number }[] {
+  const rows = new Map<string, { problem: Problem; alike: number }>();
+  for (const problem of problems) {
+    const row = rows.get(problem.code);
+    if (row) row.alike++;
+    else rows.set(problem.code, { problem, alike: 0 });
+  }
+  return [...rows.values()].slice(0, ROWS_AT_FIRST);
+}
+
+/** The screen of its machine or VM, for a problem whose steps have no button. */
+export function subjectWay({ subject: { type, id = "", name = "" } }: Problem, pool: Pool): Way | undefined {
+  const vm = type === "vm" && findVm(pool, id || name);
+  if (vm) return { kind: "link", text: `Open ${vm.name}`, href: href("vms", vmKey(pool, vm)) };
+  const known = type === "node" && pool.machines.some((machine) => machine.name === name);
+  return known ? { kind: "link", text: `See ${name}`, href: href("machines", name) } : undefined;
+}
+
+export function verdict(pool: Pool): { tone: Tone; title: string; text: string } {
+  const { whatIf, status } = pool;
+  if (status !== undefined && status.phase !== "member") {
+    const text = status.words ? `It waits to be admitted, with the words: ${status.words}` : capital(status.problem ?? status.phase);
+    return { tone: "warn", title: "This machine is in no pool yet.", text };
+  }
+  const urgent = urgentCount(pool);
+  const untried = whatIf?.unknown === undefined && pool.vms.length === 0 && pool.machines.length < 2;
+  if (urgent > 0 && (whatIf === undefined || whatIf.safe || untried)) {
+    return { tone: "bad", title: `${count(urgent, "problem needs", "problems need")} you now.`, text: "" };
+  }
+  if (whatIf === undefined) return { tone: "quiet", title: "Whether you can lose a machine is not known yet.", text: "" };
+  if (untried) {
+    const ready = problemsOf(status).every(({ severity }) => severity === "info");
+    return { tone: ready ? "busy" : "warn", title: ready ? "Your pool is ready." : "Your pool is nearly ready.", text: "" };
+  }
+  const well = whatIf.safe && !status?.implied_problems?.some(({ severity }) => severity === "error");
+  const tone = urgent > 0 ? "bad" : well ? "good" : whatIf.unknown === undefined ? "warn" : "quiet";
+  // The first clause is the heading. The next may begin with the name of a VM, which keeps its small letter.
+  const [, title = whatIf.sentence, text = ""] = /^(.*?)[.:] (.+)/.exec(whatIf.sentence) ?? [];
+  return { tone, title: text === "" ? title : `${title}.`, text: text.replace(/^(the|its?|this|a) /, capital) };
+}

@@ -1,0 +1,61 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { NOW, problem, type SceneName, SCENES } from "../browser/scenes";
+import type { Problem } from "../src/api/types";
+import { helpFiles } from "../scripts/help.js";
+import { firstRows, helpOf, subjectWay, urgentCount, verdict } from "../src/screens/home/problems";
+import { updatesText } from "../src/screens/machines/updates";
+import { applyEvents } from "../src/store/pool";
+import { named, poolOf } from "./pools";
+
+const poolWith = (name: SceneName, ...problems: Problem[]) => applyEvents(poolOf(name), [{ type: "problems", time_unix_ms: 0, problems }]);
+
+test("the verdict is green only while no problem is an error", () => {
+  assert.deepEqual(verdict(poolWith("three", problem("a", "warning"))), { tone: "good", title: "You can lose any one machine.", text: "" });
+  assert.deepEqual(verdict(poolWith("three", problem("a", "error"))), { tone: "bad", title: "1 problem needs you now.", text: "" });
+  assert.equal(verdict(poolOf("three", ({ status }) => (status.implied_problems = [problem("a", "error")]))).tone, "warn");
+  for (const name of SCENES) assert.equal(verdict(poolWith(name, problem("of-a-newer-version", "error"))).tone, "bad", name);
+});
+
+test("an empty pool does not call itself safe, nor ready while there is a warning", () => {
+  assert.deepEqual(verdict(poolOf("empty")), { tone: "busy", title: "Your pool is ready.", text: "" });
+  assert.equal(verdict(poolWith("empty", problem("pool-without-kvm", "warning"))).tone, "warn");
+});
+
+test("the verdict of a pool at risk, and of a node that cannot tell", () => {
+  const of = (sentence: string, unknown?: string) =>
+    verdict(poolOf("three", (scene) => (scene.whatIf = { safe: false, unknown, sentence, fix: "", nodes: [] })));
+  assert.deepEqual(of("If office fails, db would be gone. Also at risk: web."),
+    { tone: "warn", title: "If office fails, db would be gone.", text: "Also at risk: web." });
+  assert.equal(of("That is not known.", "it has just started").tone, "quiet");
+});
+
+test("an event replaces the list, and Home adds nothing to it", () => {
+  assert.deepEqual([urgentCount(poolOf("broken")), urgentCount(poolWith("broken"))], [2, 0]);
+});
+
+test("many problems with one code push no other off the first rows", () => {
+  const rows = firstRows(["a", "a", "b", "a", "c", "d"].map((code) => problem(code, "error")));
+  assert.deepEqual(rows.map((row) => [row.problem.code, row.alike]), [["a", 2], ["b", 0], ["c", 0]]);
+});
+
+test("a problem leads to its machine or VM, if that is still there", () => {
+  const pool = poolOf("three");
+  const subjects = [{ type: "vm", id: named(pool.vms, "web").id }, { type: "node", name: "attic" }, { type: "node", name: "barn" }, { type: "pool" }];
+  assert.deepEqual(subjects.map((subject) => subjectWay(problem("a", "error", { subject }), pool)?.text), ["Open web", "See attic", undefined, undefined]);
+});
+
+test("each code of problems.def has the section to which Home links", () => {
+  const rows = readFileSync("../src/problem/core/problems.def", "utf8").matchAll(/^PROBLEM\(\w+, "([\w-]+)", (?!PASSED)/gm);
+  const links = [...rows].map(([, code = ""]) => helpOf(problem(code, "error")).slice("/help/".length).split("#"));
+  const files = helpFiles("../docs", "");
+  assert.ok(links.length > 100, "the rows were not found");
+  assert.deepEqual(links.filter(([file = "", anchor = ""]) => !String(files.get(file)).includes(` id="${anchor}"`)), []);
+});
+
+test("old lists of packages do not pass for being up to date", () => {
+  const updates = (pending: number, security: number, days = 1) => ({ pending, security, lists_unix_ms: NOW - days * 86_400_000 });
+  const texts = [undefined, updates(0, 0), updates(1, 0), updates(5, 2), updates(0, 0, 40)].map((one) => updatesText(one, NOW));
+  assert.deepEqual(texts, [undefined, undefined, "1 update", "5 updates, 2 for security", "Updates not checked for 40 days"]);
+});

@@ -1,0 +1,78 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { step } from "../browser/scenes";
+import type { Problem, Step } from "../src/api/types";
+import { placeSteps, STEPS, wayOf } from "../src/lib/steps";
+import { named, poolOf } from "./pools";
+import { seeded } from "./random";
+
+const rows = readFileSync("../src/base/steps.def", "utf8").matchAll(/^STEP\(\w+, "([\w-]+)", "([\w ]*)"/gm);
+const DEFINED = new Map([...rows].map(([, action = "", names = ""]) => [action, names.split(" ")]));
+
+const pool = poolOf("three", ({ machines }) => (named(machines, "attic").os = { release: "ab", packages_unix_ms: 0 }));
+const owner = { pool, may: { operate: true, own: true } };
+const shown = (text: string, ...steps: Step[]) => {
+  const { parts, left } = placeSteps(text, steps);
+  return [...parts, ...left].map((part) => (typeof part === "string" ? part : `[${part.action}]`)).join("");
+};
+
+test("the table has a row for each action of steps.def, and no other", () => {
+  assert.ok(DEFINED.size > 90, "the rows were not found");
+  assert.deepEqual([...DEFINED.keys()].filter((action) => !(action in STEPS)), [], "add these to src/lib/steps.ts");
+  assert.deepEqual(Object.keys(STEPS).filter((action) => !DEFINED.has(action)), []);
+});
+
+test("a row uses only arguments that its action has", () => {
+  for (const [action, row] of Object.entries(STEPS)) {
+    const used = [...JSON.stringify(row).matchAll(/\{(\w+)\}|"of":"(\w+)"/g)].map(([, inText, of]) => inText ?? of ?? "");
+    assert.deepEqual(used.filter((name) => !DEFINED.get(action)?.includes(name)), [], action);
+  }
+});
+
+test("a step is a link or a dialog, and without its argument it leads to the list", () => {
+  assert.deepEqual(wayOf(step("start", "", { vm: "a/b" }), owner), { kind: "link", text: "Start a/b", href: "#/vms/a%2Fb" });
+  assert.deepEqual(wayOf(step("start", ""), owner), { kind: "link", text: "Start a VM", href: "#/vms" });
+  assert.deepEqual(wayOf(step("takeover", ""), owner), { kind: "link", text: "Take over", href: "#/machines" });
+  assert.deepEqual(wayOf(step("takeover", "", { node: "barn" }), owner),
+    { kind: "dialog", text: "Take over", opening: { dialog: "takeover", subject: "barn", problem: undefined } });
+});
+
+test("a step without a button, also an unknown one, has the words for its machine", () => {
+  for (const action of ["restart-daemon", "of-a-newer-version", "constructor"]) {
+    const at = (node?: string, without_shell?: string) => wayOf({ ...step(action, "sudo it", { node }), without_shell }, owner);
+    const command = { kind: "command", text: "sudo it" };
+    assert.deepEqual([at("attic", "key o"), at("cellar", "key o"), at(undefined, "key o"), at("attic")],
+      [{ kind: "words", text: "key o" }, command, command, command]);
+  }
+});
+
+test("no dialog is offered that would be refused", () => {
+  const unlock = (node: string) => step("unlock", "ppn unlock", { node });
+  assert.equal(wayOf(unlock("attic"), owner).kind, "dialog");
+  assert.equal(wayOf(unlock("office"), owner).kind, "command");
+  assert.notEqual(wayOf(unlock("attic"), { pool, may: { operate: true, own: false } }).kind, "dialog");
+  const disk = step("unlock-disk", "", { node: "attic" });
+  assert.deepEqual([wayOf(disk, owner).kind, wayOf(disk, owner, { values: { words: "a b" } } as Problem).kind], ["link", "dialog"]);
+});
+
+test("a step takes the place of its whole command, or else follows the sentence", () => {
+  const [stop, list, publish] = [step("stop", "ppn stop web"), step("list", "ppn publish"), step("publish", "ppn publish web")];
+  assert.equal(shown('first "ppn stop web", then wait', stop), "first [stop], then wait");
+  assert.equal(shown("ppn stop web2; `ppn stop web`", stop), "ppn stop web2; [stop]");
+  assert.equal(shown("ppn stop web --force", stop), "ppn stop web --force[stop]");
+  assert.equal(shown("ppn publish web, see ppn publish", list, publish), "[publish], see [list]");
+  assert.equal(shown("nonsense", stop, step("empty", "")), "nonsense[stop][empty]");
+});
+
+test("placing steps loses no step and no word", () => {
+  const random = seeded(64);
+  const words = ["ppn", "stop", "web", "web2", "--on", ".", "a"];
+  const some = (most: number) => Array.from({ length: random(most) }, () => words[random(words.length)]).join(" ");
+  for (let round = 0; round < 2000; round++) {
+    const [text, steps] = [some(12), [step("a", some(4)), step("b", some(4))]];
+    const { parts, left } = placeSteps(text, steps);
+    assert.equal(parts.map((part) => (typeof part === "string" ? part : part.command)).join(""), text);
+    assert.equal(parts.filter((part) => typeof part !== "string").length + left.length, 2);
+  }
+});
