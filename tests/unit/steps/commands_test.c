@@ -31,7 +31,7 @@ static const char *unknown_word(char *line)
         (void)strsep(&line, " ");
         verb = strsep(&line, " ");
     }
-    if (verb == NULL)
+    if (verb == NULL || strcmp(verb, "COMMAND") == 0)
         return NULL;
     const struct cli_command *command = cli_find(verb);
     if (command == NULL)
