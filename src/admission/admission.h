@@ -72,7 +72,6 @@ struct admission_member {
     uint8_t guests6[16];         /* the /96 of its guests; zero: another node replaced it */
     char name[PPN_NAME_MAX + 1]; /* unique among members: see admission_member_name in PROTOCOL */
     uint32_t rights;
-    int64_t admitted_unix_ms;
     int64_t lease_until_unix_ms; /* 0: it never ends */
     struct ppn_hash entry;       /* the ADMIT or REDEEM that made it a member */
 };
@@ -225,7 +224,6 @@ struct admission_admin {
     uint32_t powers; /* its present powers; for a removed admin, its former powers */
     bool live;
     char name[PPN_NAME_MAX + 1]; /* "" for a root key of the genesis */
-    struct ppn_hash granted_by;  /* id of the entry that made it an admin */
 };
 
 /* Every key that was ever an admin, by ascending key. */

@@ -193,7 +193,6 @@ void admission_member_put(struct admission *log, uint32_t identity, const char *
     bool fits = ppn_text_copy(member->name, sizeof member->name, name);
     PPN_ASSERT(fits);
     member->rights = admission_rights_of(log, identity);
-    member->admitted_unix_ms = item->time_unix_ms;
     member->lease_until_unix_ms = admission_lease_end(log, identity);
     member->entry = item->id;
     admission_guests_of(log, identity, member);

@@ -198,7 +198,6 @@ static struct admission_admin make_admin(const struct admission *log, uint32_t a
         bool named = item->kind == ADMISSION_ADMIN_ADD && item->subject == identity;
         if (!named && !admission_names_root(control, identity))
             continue;
-        made.granted_by = item->id;
         if (!made.live)
             made.powers |= named ? control->powers : (uint32_t)ADMISSION_POWERS_ALL;
         if (named) {

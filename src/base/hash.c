@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: ISC
 #include "base/hash.h"
 
+#include "base/number.h"
+
 static uint64_t rotate(uint64_t x, int bits)
 {
     return x << bits | x >> (64 - bits);
@@ -30,14 +32,6 @@ static uint64_t load_word(const uint8_t b[static 8])
            (uint64_t)b[7] << 56;
 }
 
-static uint64_t load_rest(const uint8_t *bytes, size_t size)
-{
-    uint64_t word = 0;
-    for (size_t i = 0; i < size; i++)
-        word |= (uint64_t)bytes[i] << (8 * i);
-    return word;
-}
-
 uint64_t ppn_hash64(struct ppn_hash_key key, struct ppn_slice bytes)
 {
     uint64_t v[4] = {key.low ^ 0x736f6d6570736575, key.high ^ 0x646f72616e646f6d,
@@ -51,7 +45,7 @@ uint64_t ppn_hash64(struct ppn_hash_key key, struct ppn_slice bytes)
     }
     uint64_t last = (uint64_t)bytes.size << 56;
     if (bytes.size > whole)
-        last |= load_rest(bytes.data + whole, bytes.size - whole);
+        last |= ppn_read_little(bytes.data + whole, bytes.size - whole);
     v[3] ^= last;
     rounds(v, 2);
     v[0] ^= last;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "node/api/find.h"
 #include "node/api/set_shared.h"
 #include "node/pool/shared_settings.h"
@@ -11,26 +12,20 @@
 
 #define PREFIX "annotations/"
 
-static const char *text_of(const json_t *value, const char *key)
-{
-    const char *text = json_string_value(json_object_get(value, key));
-    return text != NULL ? text : "";
-}
-
 /* Two nodes that were cut off may have chosen different names for one id. The later one counts. */
 static struct node_shared_entry find(const struct node_shared *shared, const char *id)
 {
     struct node_shared_entry entry, found = {0};
     uint32_t cursor = 0;
     while (node_shared_next(shared, PREFIX, &cursor, &entry))
-        if (strcmp(text_of(entry.value, "of"), id) == 0 && entry.revision > found.revision)
+        if (strcmp(ppn_json_text(entry.value, "of"), id) == 0 && entry.revision > found.revision)
             found = entry;
     return found;
 }
 
 const char *node_annotation(const struct node_flows *flows, const char *id, const char *key)
 {
-    return text_of(find(flows->shared, id).value, key);
+    return ppn_json_text(find(flows->shared, id).value, key);
 }
 
 static bool is_unused(const struct node_flows *flows, const json_t *value)
@@ -41,10 +36,10 @@ static bool is_unused(const struct node_flows *flows, const json_t *value)
     struct node_vm vm;
     if (json_object_size(value) == 1)
         return true;
-    if (ppn_request_id_parse(text_of(value, "of"), &ref.id) == PPN_OK)
+    if (ppn_request_id_parse(ppn_json_text(value, "of"), &ref.id) == PPN_OK)
         return node_vm_by_id(flows->directory, &ref.id, &vm) == PPN_ERROR_NOT_FOUND &&
                node_vm_trashed(flows->directory, &ref, NULL, NULL, &vm) == PPN_ERROR_NOT_FOUND;
-    return ppn_unhex(text_of(value, "of"), node.bytes, sizeof(node.bytes)) == PPN_OK &&
+    return ppn_unhex(ppn_json_text(value, "of"), node.bytes, sizeof(node.bytes)) == PPN_OK &&
            !node_member_by_id(flows->pool, &node, &member);
 }
 

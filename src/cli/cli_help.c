@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/number.h"
 #include "cli/common/cli_print.h"
 
 enum { WORD_MAX = CLI_TEXT_MAX, GUESSES_MAX = 4, HELP_INDENT = 19, HELP_WIDTH = 80 };
@@ -122,11 +123,6 @@ int cli_help_command(struct cli *cli)
     return cli_finish(CLI_OK);
 }
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* The edit distance: how many letters must be added, dropped, changed or swapped. */
 static size_t edit_distance(const char *a, const char *b)
 {
@@ -138,10 +134,10 @@ static size_t edit_distance(const char *a, const char *b)
                 edits[i][k] = i + k;
                 continue;
             }
-            edits[i][k] = least(least(edits[i - 1][k], edits[i][k - 1]) + 1,
-                                edits[i - 1][k - 1] + (a[i - 1] != b[k - 1]));
+            edits[i][k] = ppn_min(ppn_min(edits[i - 1][k], edits[i][k - 1]) + 1,
+                                  edits[i - 1][k - 1] + (a[i - 1] != b[k - 1]));
             if (i > 1 && k > 1 && a[i - 1] == b[k - 2] && a[i - 2] == b[k - 1])
-                edits[i][k] = least(edits[i][k], edits[i - 2][k - 2] + 1);
+                edits[i][k] = ppn_min(edits[i][k], edits[i - 2][k - 2] + 1);
         }
     }
     return edits[rows][columns];
@@ -151,7 +147,7 @@ static size_t edit_distance(const char *a, const char *b)
 static size_t distance(const char *word, const char *name)
 {
     size_t size = strlen(word), edits = edit_distance(word, name);
-    return size >= 3 && strncmp(word, name, size) == 0 ? least(edits, 1) : edits;
+    return size >= 3 && strncmp(word, name, size) == 0 ? ppn_min(edits, 1) : edits;
 }
 
 /* Fills `guesses` for the lower-case `word`, and returns their number. */

@@ -70,8 +70,7 @@ static enum ppn_error set_all_aside(const char *state_dir, const char *mark,
         error = os_directory_sync(mark, failure);
     if (error == PPN_OK)
         error = os_directory_sync(state_dir, failure);
-    if (lock >= 0)
-        close(lock);
+    os_close(&lock);
     return error;
 }
 

@@ -185,7 +185,6 @@ static void probe_fail(struct gossip *g, struct ppn_instant now, struct gossip_p
 {
     struct gossip_probe done = *probe;
     gossip_probe_remove(g, probe);
-    g->counters.probes_failed++;
     /* The member signed a new LIFE item or returned since the probe began, so this silence is out
      * of date. */
     if (done.life != g->slots[done.index].life ||

@@ -205,7 +205,6 @@ static void epoch_persisted(struct gossip *g, struct ppn_instant now, uint32_t e
 
 static void was_late(struct gossip *g, struct ppn_instant now, struct ppn_duration late)
 {
-    g->counters.late_ticks++;
     g->late_at = now;
     gossip_detector_restart(g, now);
     gossip_verdicts_postpone(g, now, late);

@@ -219,9 +219,8 @@ struct gossip_counters {
     uint64_t bytes_membership; /* sent, without LOAD items; an upper bound */
     uint64_t bytes_load;
     uint64_t verified, rejected; /* signatures checked; bad items dropped */
-    uint64_t probes, probes_failed, checks;
+    uint64_t probes, checks;
     uint64_t deferred; /* packets held back by the bandwidth cap */
-    uint64_t late_ticks;
     uint32_t health;
 };
 

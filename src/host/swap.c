@@ -8,14 +8,10 @@
 #include <unistd.h>
 
 #include "base/name.h"
+#include "base/text.h"
 #include "host/host_read.h"
 
 enum { LAYERS_MAX = 8, SYS_PATH_MAX = 512, FULL_PATH_MAX = 2048 };
-
-static bool starts_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
 
 static bool is_octal(const char *text)
 {
@@ -61,7 +57,7 @@ static bool parse_area(const char *line, struct host_swap *area)
 bool host_swaps_parse(const char *text, struct host_swaps *swaps)
 {
     swaps->count = 0;
-    if (text[0] != '\0' && !starts_with(text, "Filename"))
+    if (text[0] != '\0' && !ppn_begins(text, "Filename"))
         return false;
     for (const char *end = strchr(text, '\n'); end != NULL && end[1] != '\0';
          end = strchr(end + 1, '\n')) {
@@ -87,7 +83,7 @@ static void folder_of(const char *root, const char *path, char device[static SYS
 {
     const char *slash = strrchr(path, '/');
     const char *name = slash != NULL ? slash + 1 : path;
-    if (starts_with(path, "/dev/mapper/")) {
+    if (ppn_begins(path, "/dev/mapper/")) {
         struct host_names all;
         char mapped[HOST_SWAP_PATH_MAX];
         host_list(root, "/sys/block", &all);
@@ -150,8 +146,8 @@ static bool device_under(const char *root, const char *file, char device[static 
 /* cryptsetup also makes devices that only check, such as CRYPT-VERITY and CRYPT-INTEGRITY. */
 static bool encrypts(const char *uuid)
 {
-    return starts_with(uuid, "CRYPT-LUKS") || starts_with(uuid, "CRYPT-PLAIN-") ||
-           starts_with(uuid, "CRYPT-TCRYPT-") || starts_with(uuid, "CRYPT-BITLK-");
+    return ppn_begins(uuid, "CRYPT-LUKS") || ppn_begins(uuid, "CRYPT-PLAIN-") ||
+           ppn_begins(uuid, "CRYPT-TCRYPT-") || ppn_begins(uuid, "CRYPT-BITLK-");
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): LAYERS_MAX bounds it

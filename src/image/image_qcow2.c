@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "image/image_qcow2.h"
 
+#include "base/number.h"
 #include "base/slice.h"
 #include "image/image_format.h"
 #include "image/image_qcow2_layout.h"
@@ -20,11 +21,6 @@ struct walk {
 
 /* Handles entry number `index`. L2 entries are counted through all their tables. */
 typedef enum ppn_error entry_fn(struct walk *walk, const uint8_t *entry, uint64_t index);
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 static enum ppn_error need(const struct walk *walk, uint64_t offset, uint64_t size)
 {
@@ -58,7 +54,7 @@ static enum ppn_error walk_table(struct walk *walk, const struct table *table)
                         "the tables of this qcow2 image are damaged; download or copy it again");
     walk->budget_bytes -= table->size_bytes;
     for (uint64_t done = 0; !error && done < table->size_bytes; done += sizeof(piece)) {
-        size_t size = least(table->size_bytes - done, sizeof(piece));
+        size_t size = ppn_min(table->size_bytes - done, sizeof(piece));
         error = read_piece(walk, table->offset + done, piece, size);
         for (size_t at = 0; !error && at < size; at += table->entry_bytes)
             error = table->each(walk, piece + at,
@@ -86,14 +82,14 @@ static enum ppn_error l2_entry(struct walk *walk, const uint8_t *bytes, uint64_t
     uint64_t entry = ppn_read_u64(bytes), start = index << walk->cluster_bits;
     if (start >= walk->disk_bytes)
         return PPN_OK;
-    uint64_t size = least(walk->cluster_bytes, walk->disk_bytes - start);
+    uint64_t size = ppn_min(walk->cluster_bytes, walk->disk_bytes - start);
     if ((entry & QCOW2_ENTRY_COMPRESSED) != 0)
         return compressed_cluster(walk, entry, (struct image_qcow2_cluster){start, size});
     if (walk->l2_entry_bytes > sizeof(entry)) {
         uint64_t used = 0;
         for (uint32_t present = ppn_read_u32(bytes + 12); present != 0; present >>= 1)
             used += walk->cluster_bytes / SUBCLUSTERS;
-        size = least(size, used);
+        size = ppn_min(size, used);
     } else if ((entry & QCOW2_ENTRY_ZERO) != 0) {
         size = 0;
     }

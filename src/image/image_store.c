@@ -171,8 +171,7 @@ void image_store_close(struct image_store *store)
     image_save_start(store);
     os_defer_cancel(store->loop, &store->save_soon);
     os_worker_close(store->worker);
-    if (store->confine_fd >= 0)
-        close(store->confine_fd);
+    os_close(&store->confine_fd);
     free(store);
 }
 

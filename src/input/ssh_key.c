@@ -37,15 +37,10 @@ struct draft {
     struct ppn_slice comment;
 };
 
-static bool holds(struct ppn_slice text, const char *part)
-{
-    return input_find(text, part) < text.size;
-}
-
 bool input_ssh_is_private(struct ppn_slice text)
 {
-    return holds(text, "PRIVATE KEY--") || holds(text, "PRIVATE KEY --") ||
-           holds(text, "PuTTY-User-Key-File-");
+    return input_has(text, "PRIVATE KEY--") || input_has(text, "PRIVATE KEY --") ||
+           input_has(text, "PuTTY-User-Key-File-");
 }
 
 static const struct kind *kind_named(struct ppn_slice name)
@@ -116,7 +111,7 @@ static struct ppn_slice next_line(struct input_ssh_reader *reader)
 static bool is_joined(struct ppn_slice comment)
 {
     return comment.size == 0 ||
-           (!holds(comment, "#") && !input_only(input_after(comment, comment.size - 1), " \t"));
+           (!input_has(comment, "#") && !input_only(input_after(comment, comment.size - 1), " \t"));
 }
 
 /* `line` is what follows the name of the kind. */
@@ -153,9 +148,9 @@ static void read_block(struct input_ssh_reader *reader, struct draft *draft)
     while (reader->rest.size > 0) {
         struct input_ssh_reader before = *reader;
         struct ppn_slice line = next_line(reader);
-        bool header = continued || holds(line, ":");
-        if (!header && holds(line, " ")) {
-            if (!holds(line, "END "))
+        bool header = continued || input_has(line, ":");
+        if (!header && input_has(line, " ")) {
+            if (!input_has(line, "END "))
                 *reader = before;
             return;
         }
@@ -211,7 +206,7 @@ static enum ppn_error finish(const struct draft *draft, struct input_ssh_key *ke
 
 static enum ppn_error explain(struct ppn_slice line, struct ppn_failure *failure)
 {
-    if (holds(line, "-cert-v01@openssh.com "))
+    if (input_has(line, "-cert-v01@openssh.com "))
         return ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                         "this is a certificate; give the public key that it was made for");
     if (input_begins(line, "ssh-dss "))

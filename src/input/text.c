@@ -44,6 +44,16 @@ size_t input_find(struct ppn_slice text, const char *part)
     return at;
 }
 
+bool input_is(struct ppn_slice text, const char *word)
+{
+    return text.size == strlen(word) && input_begins(text, word);
+}
+
+bool input_has(struct ppn_slice text, const char *word)
+{
+    return input_find(text, word) < text.size;
+}
+
 bool input_only(struct ppn_slice text, const char *letters)
 {
     for (size_t i = 0; i < text.size; i++) {

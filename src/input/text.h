@@ -40,6 +40,10 @@ struct ppn_slice input_unquote(struct ppn_slice text);
 /* Whether the text begins with this, in small or capital letters. */
 bool input_begins(struct ppn_slice text, const char *start);
 
+/* Whether the text is this word, or has it anywhere, in small or capital letters. */
+bool input_is(struct ppn_slice text, const char *word);
+bool input_has(struct ppn_slice text, const char *word);
+
 /* Where `part` first begins, in small or capital letters; text.size if nowhere. */
 size_t input_find(struct ppn_slice text, const char *part);
 

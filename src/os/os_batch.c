@@ -44,7 +44,7 @@ struct os_batch {
     struct os_loop *loop;
     os_batch_fn *on_packet;
     void *context;
-    struct os_batch_stats stats;
+    uint64_t send_failed;
     uint32_t socket_count, out_count;
     bool no_segments; /* the kernel refused UDP_SEGMENT once */
     uint8_t *bytes;   /* OS_BATCH_PACKETS * OS_BATCH_BYTES; unused pages cost no memory */
@@ -152,7 +152,7 @@ static void send_singly(struct os_batch *batch, const struct outgoing *out)
     while (left > 0) {
         size_t size = left < out->segment ? left : out->segment;
         if (!send_one(batch, out, ppn_slice(bytes, size)))
-            batch->stats.send_failed++;
+            batch->send_failed++;
         bytes += size;
         left -= size;
     }
@@ -167,7 +167,6 @@ static void send_run(struct os_batch *batch, uint32_t socket, struct outgoing **
     while (done < count) {
         int sent = sendmmsg(batch->sockets[socket].fd, batch->ready + done,
                             (unsigned)(count - done), MSG_DONTWAIT | MSG_NOSIGNAL);
-        batch->stats.sent_calls++;
         if (sent > 0) {
             done += (size_t)sent;
             again = false;
@@ -178,7 +177,7 @@ static void send_run(struct os_batch *batch, uint32_t socket, struct outgoing **
             batch->no_segments |= errno == EOPNOTSUPP;
             send_singly(batch, run[done++]);
         } else if (again || errno == EAGAIN || errno == ENOBUFS) {
-            batch->stats.send_failed += segments_of(run[done++]);
+            batch->send_failed += segments_of(run[done++]);
             again = false;
         } else {
             again = true;
@@ -230,7 +229,7 @@ void os_batch_forward(struct os_batch *batch, const struct os_batch_packet *pack
     out->segment = packet->segment;
     out->vector = (struct iovec){(void *)(uintptr_t)packet->bytes.data, packet->bytes.size};
     if (out->to_size == 0) {
-        batch->stats.send_failed += segments_of(out);
+        batch->send_failed += segments_of(out);
         return;
     }
     out->socket = socket;
@@ -248,7 +247,7 @@ bool os_batch_answer(struct os_batch *batch, uint32_t socket, const struct ppn_e
         if (send_one(batch, &out, datagram))
             return true;
     }
-    batch->stats.send_failed++;
+    batch->send_failed++;
     return false;
 }
 
@@ -290,7 +289,6 @@ static bool read_once(struct os_batch *batch, uint32_t number)
                                                .msg_control = batch->in_control[i].bytes,
                                                .msg_controllen = CONTROL_SIZE};
     int count = recvmmsg(socket->fd, batch->in, OS_BATCH_PACKETS, MSG_DONTWAIT, NULL);
-    batch->stats.received_calls++;
     for (int i = 0; i < count; i++) {
         struct os_batch_packet packet = {.socket = number};
         size_t size = batch->in[i].msg_len;
@@ -340,7 +338,7 @@ enum ppn_error os_batch_listen(struct os_batch *batch, uint16_t port, struct ppn
     return PPN_OK;
 }
 
-const struct os_batch_stats *os_batch_stats(const struct os_batch *batch)
+uint64_t os_batch_send_failed(const struct os_batch *batch)
 {
-    return &batch->stats;
+    return batch->send_failed;
 }

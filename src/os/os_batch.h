@@ -42,11 +42,6 @@ struct os_batch_packet {
 
 typedef void os_batch_fn(void *context, const struct os_batch_packet *packet);
 
-struct os_batch_stats {
-    uint64_t received_calls, sent_calls;
-    uint64_t send_failed; /* datagrams that the system did not take */
-};
-
 /* The batch and its sockets live until the process ends. */
 enum ppn_error os_batch_open(struct os_loop *loop, os_batch_fn *on_packet, void *context,
                              struct os_batch **batch, struct ppn_failure *failure) PPN_CHECK;
@@ -65,4 +60,5 @@ void os_batch_forward(struct os_batch *batch, const struct os_batch_packet *pack
 bool os_batch_answer(struct os_batch *batch, uint32_t socket, const struct ppn_endpoint *to,
                      const struct os_batch_own *own, struct ppn_slice datagram);
 
-const struct os_batch_stats *os_batch_stats(const struct os_batch *batch);
+/* The number of datagrams that the system did not take. */
+uint64_t os_batch_send_failed(const struct os_batch *batch);

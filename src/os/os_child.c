@@ -57,24 +57,17 @@ struct os_child {
     struct os_orphan orphan;
 };
 
-static void close_fd(int *fd)
-{
-    if (*fd >= 0)
-        close(*fd);
-    *fd = -1;
-}
-
 static void release(struct os_child *child)
 {
     os_io_stop(&child->io);
     os_timer_stop(&child->timer);
     for (int i = 0; i < 2; i++) {
         os_io_stop(&child->captures[i].io);
-        close_fd(&child->captures[i].fd);
+        os_close(&child->captures[i].fd);
         free(child->captures[i].bytes);
     }
-    close_fd(&child->status_fd);
-    close_fd(&child->pidfd);
+    os_close(&child->status_fd);
+    os_close(&child->pidfd);
     free(child);
 }
 
@@ -231,7 +224,7 @@ static void on_output(void *context, unsigned ready)
     if (got < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     os_io_stop(&capture->io);
-    close_fd(&capture->fd);
+    os_close(&capture->fd);
     if (child->exited && child->captures[0].fd < 0 && child->captures[1].fd < 0)
         finish(child);
 }
@@ -243,10 +236,10 @@ struct ends {
 
 static void close_ends(struct ends *ends)
 {
-    close_fd(&ends->input);
-    close_fd(&ends->output);
-    close_fd(&ends->error);
-    close_fd(&ends->status);
+    os_close(&ends->input);
+    os_close(&ends->output);
+    os_close(&ends->error);
+    os_close(&ends->status);
 }
 
 static bool make_pipe(int *ours, int *theirs)
@@ -452,7 +445,7 @@ void os_child_abandon(struct os_child *child)
     os_loop_orphan_add(child->loop, &child->orphan);
     for (int i = 0; i < 2; i++) {
         os_io_stop(&child->captures[i].io);
-        close_fd(&child->captures[i].fd);
+        os_close(&child->captures[i].fd);
     }
 }
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "os/os_clock.h"
+#include "os/os_worker.h"
 
 enum {
     STAT_BLOCK = 512,
@@ -92,26 +93,11 @@ static void *free_waiting(void *unused)
     return unused;
 }
 
-static bool start_thread(void)
-{
-    sigset_t all, before;
-    pthread_attr_t attributes;
-    pthread_t thread;
-    sigfillset(&all);
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, STACK_SIZE);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* only the loop's thread gets signals */
-    int number = pthread_create(&thread, &attributes, free_waiting, NULL);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    pthread_attr_destroy(&attributes);
-    return number == 0;
-}
-
 static void free_later(int fd)
 {
     pthread_mutex_lock(&waiting.mutex);
-    bool taken = waiting.count < OS_DELETE_WAITING_MAX && (waiting.count > 0 || start_thread());
+    bool taken = waiting.count < OS_DELETE_WAITING_MAX &&
+                 (waiting.count > 0 || os_thread_start(NULL, STACK_SIZE, free_waiting, NULL));
     if (taken)
         waiting.fds[(waiting.first + waiting.count++) % OS_DELETE_WAITING_MAX] = fd;
     pthread_mutex_unlock(&waiting.mutex);

@@ -14,29 +14,23 @@
 /* PPN never nests directories deeper than this, so it refuses to remove deeper ones. */
 enum { REMOVE_DEPTH_MAX = 32 };
 
-static enum ppn_error fail_path(struct ppn_failure *failure, const char *verb, const char *path)
-{
-    int number = errno;
-    return ppn_fail(failure, os_errno(number), "cannot %s %s: %s", verb, path, strerror(number));
-}
-
 enum ppn_error os_directory_make(const char *path, mode_t mode, struct ppn_failure *failure)
 {
     struct stat info;
     bool made = mkdir(path, mode) == 0;
     if (!made && errno != EEXIST)
-        return fail_path(failure, "make the directory", path);
+        return os_fail_path(failure, "make the directory", path);
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
-        return fail_path(failure, "open the directory", path);
+        return os_fail_path(failure, "open the directory", path);
     enum ppn_error error = PPN_OK;
     if (fstat(fd, &info) != 0)
-        error = fail_path(failure, "look at", path);
+        error = os_fail_path(failure, "look at", path);
     else if (info.st_uid != geteuid())
         error = ppn_fail(failure, PPN_ERROR_PERMISSION, "%s belongs to user %u, not to us (%u)",
                          path, (unsigned)info.st_uid, (unsigned)geteuid());
     else if ((info.st_mode & 07777) != mode && fchmod(fd, mode) != 0)
-        error = fail_path(failure, "set the mode of", path);
+        error = os_fail_path(failure, "set the mode of", path);
     close(fd);
     return error;
 }
@@ -49,7 +43,7 @@ enum ppn_error os_directory_make_all(const char *path, mode_t mode, struct ppn_f
     for (char *slash = strchr(parent + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
         *slash = 0;
         if (mkdir(parent, 0755) != 0 && errno != EEXIST)
-            return fail_path(failure, "make the directory", parent);
+            return os_fail_path(failure, "make the directory", parent);
         *slash = '/';
     }
     return os_directory_make(path, mode, failure);
@@ -59,8 +53,8 @@ enum ppn_error os_directory_sync(const char *path, struct ppn_failure *failure)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
-        return fail_path(failure, "open the directory", path);
-    enum ppn_error error = fsync(fd) == 0 ? PPN_OK : fail_path(failure, "sync", path);
+        return os_fail_path(failure, "open the directory", path);
+    enum ppn_error error = fsync(fd) == 0 ? PPN_OK : os_fail_path(failure, "sync", path);
     close(fd);
     return error;
 }
@@ -70,7 +64,7 @@ enum ppn_error os_directory_each(const char *path, os_directory_fn *fn, void *co
 {
     DIR *directory = opendir(path);
     if (!directory)
-        return fail_path(failure, "open the directory", path);
+        return os_fail_path(failure, "open the directory", path);
     bool more = true;
     while (more) {
         errno = 0;
@@ -80,7 +74,7 @@ enum ppn_error os_directory_each(const char *path, os_directory_fn *fn, void *co
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             more = fn(context, entry->d_name);
     }
-    enum ppn_error error = more && errno ? fail_path(failure, "read", path) : PPN_OK;
+    enum ppn_error error = more && errno ? os_fail_path(failure, "read", path) : PPN_OK;
     closedir(directory);
     return error;
 }
@@ -138,10 +132,10 @@ enum ppn_error os_directory_remove(const char *directory, const char *name,
         return ppn_fail(failure, PPN_ERROR_INVALID, "\"%.64s\" is not a name of a file", name);
     int parent = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (parent < 0)
-        return errno == ENOENT ? PPN_OK : fail_path(failure, "open the directory", directory);
+        return errno == ENOENT ? PPN_OK : os_fail_path(failure, "open the directory", directory);
     enum ppn_error error = PPN_OK;
     if (fstat(parent, &info) != 0)
-        error = fail_path(failure, "look at", directory);
+        error = os_fail_path(failure, "look at", directory);
     else if (!remove_entry(parent, name, info.st_dev, 0))
         error = ppn_fail(failure, os_errno(errno), "cannot remove %s in %s: %s", name, directory,
                          strerror(errno));

@@ -6,14 +6,13 @@
 #include <linux/filter.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
-#include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "os/os_file.h"
+#include "os/os_worker.h"
 
 struct os_link {
     struct os_io io;
@@ -131,19 +130,8 @@ static void *close_socket(void *fd)
 static bool close_in_thread(int fd)
 {
     enum { STACK_BYTES = 256 * 1024 };
-    sigset_t all, before;
-    pthread_attr_t attributes;
-    pthread_t thread;
-    sigfillset(&all);
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* only the loop's thread gets signals */
     // NOLINTNEXTLINE(performance-no-int-to-ptr)
-    bool started = pthread_create(&thread, &attributes, close_socket, (void *)(intptr_t)fd) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    pthread_attr_destroy(&attributes);
-    return started;
+    return os_thread_start(NULL, STACK_BYTES, close_socket, (void *)(intptr_t)fd);
 }
 
 void os_link_close(struct os_link *link)

@@ -176,8 +176,7 @@ static enum ppn_error network_cookie(uint64_t *cookie, struct ppn_failure *failu
     int any = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     int got = any < 0 ? -1 : getsockopt(any, SOL_SOCKET, SO_NETNS_COOKIE, cookie, &size);
     int number = errno;
-    if (any >= 0)
-        (void)close(any);
+    os_close(&any);
     return got == 0 ? PPN_OK
                     : ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                                "cannot guard ports: this network has no cookie (%s); it needs "
@@ -208,8 +207,7 @@ enum ppn_error os_port_guard(const struct os_port_range *ranges, uint32_t count,
     for (size_t i = 0; i < sizeof(types) / sizeof(*types) && done; i++)
         done = group >= 0 && replace(group, types[i], code, size);
     int number = errno;
-    if (group >= 0)
-        (void)close(group);
+    os_close(&group);
     if (done)
         return PPN_OK;
     return ppn_fail(failure, number == EPERM ? PPN_ERROR_PERMISSION : PPN_ERROR_UNSUPPORTED,

@@ -25,7 +25,6 @@ struct os_udp {
     os_udp_receive_fn *on_receive;
     os_udp_unreachable_fn *on_unreachable;
     void *context;
-    struct os_udp_stats stats;
     struct ppn_endpoint local;
     bool in_callback, closed;
     struct mmsghdr messages[OS_UDP_BATCH];
@@ -92,7 +91,6 @@ static bool read_error(struct os_udp *udp)
         const struct sock_extended_err *error = (const void *)CMSG_DATA(part);
         if (error->ee_errno == EMSGSIZE)
             continue; /* about the path MTU; the machine may still be reachable */
-        udp->stats.unreachable++;
         if (udp->on_unreachable && !udp->closed)
             udp->on_unreachable(udp->context, &to, from_host(error, &to));
     }
@@ -119,12 +117,8 @@ static bool read_batch(struct os_udp *udp)
     for (int i = 0; i < count && !udp->closed; i++) {
         struct ppn_endpoint from;
         size_t size = udp->messages[i].msg_len;
-        udp->stats.received++;
-        udp->stats.received_bytes += size;
-        if (udp->messages[i].msg_hdr.msg_flags & MSG_TRUNC) {
-            udp->stats.dropped_too_big++;
+        if (udp->messages[i].msg_hdr.msg_flags & MSG_TRUNC)
             continue;
-        }
         if (os_endpoint_from_sockaddr(&udp->from[i], &from))
             udp->on_receive(udp->context, &from, ppn_slice(udp->buffers[i], size));
     }
@@ -218,35 +212,22 @@ bool os_udp_send(struct os_udp *udp, const struct ppn_endpoint *to, struct ppn_s
 {
     PPN_ASSERT(!udp->closed);
     struct sockaddr_storage address;
-    if (udp->family == AF_INET && !os_endpoint_is_ipv4(to)) {
-        udp->stats.dropped_error++;
+    if (udp->family == AF_INET && !os_endpoint_is_ipv4(to))
         return false;
-    }
     socklen_t size = os_endpoint_to_sockaddr(to, udp->family, &address);
     /* A second try, because an ICMP error of an earlier datagram is reported to the next call. */
     for (int attempt = 0; attempt < 2; attempt++) {
         ssize_t sent = sendto(udp->fd, datagram.data, datagram.size, MSG_DONTWAIT | MSG_NOSIGNAL,
                               (struct sockaddr *)&address, size);
-        if (sent >= 0) {
-            udp->stats.sent++;
-            udp->stats.sent_bytes += datagram.size;
+        if (sent >= 0)
             return true;
-        }
-        if (errno == EAGAIN || errno == ENOBUFS) {
-            udp->stats.dropped_full++;
+        if (errno == EAGAIN || errno == ENOBUFS)
             return false;
-        }
     }
-    udp->stats.dropped_error++;
     return false;
 }
 
 struct ppn_endpoint os_udp_local(const struct os_udp *udp)
 {
     return udp->local;
-}
-
-const struct os_udp_stats *os_udp_stats(const struct os_udp *udp)
-{
-    return &udp->stats;
 }

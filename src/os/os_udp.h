@@ -39,14 +39,6 @@ struct os_udp_config {
     void *context;
 };
 
-struct os_udp_stats {
-    uint64_t received, received_bytes, sent, sent_bytes;
-    uint64_t dropped_full;    /* the socket buffer was full */
-    uint64_t dropped_error;   /* no route, not permitted, ... */
-    uint64_t dropped_too_big; /* received, over OS_UDP_DATAGRAM_MAX */
-    uint64_t unreachable;     /* ICMP errors seen */
-};
-
 enum ppn_error os_udp_open(struct os_loop *loop, const struct os_udp_config *config,
                            struct os_udp **udp, struct ppn_failure *failure) PPN_CHECK;
 void os_udp_close(struct os_udp *udp);
@@ -55,9 +47,8 @@ void os_udp_close(struct os_udp *udp);
  * it. EXISTS: it is used by a user other than root and the user of this process. */
 enum ppn_error os_udp_check(const struct ppn_endpoint *bind, struct ppn_failure *failure) PPN_CHECK;
 
-/* False when it was dropped (see the counters); callers usually need not care. */
+/* False when it was dropped; callers usually need not care. */
 bool os_udp_send(struct os_udp *udp, const struct ppn_endpoint *to, struct ppn_slice datagram);
 
 /* The bound address, with the port the system chose. */
 struct ppn_endpoint os_udp_local(const struct os_udp *udp);
-const struct os_udp_stats *os_udp_stats(const struct os_udp *udp);

@@ -108,22 +108,29 @@ static void on_finished(void *context, unsigned ready)
     job.done(job.context, false);
 }
 
-static enum ppn_error start_threads(struct os_worker *worker, uint32_t threads)
+bool os_thread_start(pthread_t *thread, size_t stack_bytes, void *(*fn)(void *), void *context)
 {
     sigset_t all, before;
     pthread_attr_t attributes;
-    int error = 0;
+    pthread_t detached;
     sigfillset(&all);
     pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, STACK_SIZE);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* only the loop's thread gets signals */
-    for (uint32_t i = 0; i < threads && error == 0; i++) {
-        error = pthread_create(&worker->threads[i], &attributes, run, worker);
-        worker->thread_count += error == 0;
-    }
+    pthread_attr_setstacksize(&attributes, stack_bytes);
+    if (!thread)
+        pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    int number = pthread_create(thread ? thread : &detached, &attributes, fn, context);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     pthread_attr_destroy(&attributes);
-    return error == 0 ? PPN_OK : PPN_ERROR_NO_MEMORY;
+    return number == 0;
+}
+
+static enum ppn_error start_threads(struct os_worker *worker, uint32_t threads)
+{
+    for (; worker->thread_count < threads; worker->thread_count++)
+        if (!os_thread_start(&worker->threads[worker->thread_count], STACK_SIZE, run, worker))
+            return PPN_ERROR_NO_MEMORY;
+    return PPN_OK;
 }
 
 enum ppn_error os_worker_open(struct os_loop *loop, uint32_t threads, struct os_worker **out,

@@ -3,6 +3,7 @@
 
 /* A few threads for work that would block the loop: hashing, fsync, name lookup, big copies. */
 
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -31,3 +32,7 @@ enum ppn_error os_worker_submit(struct os_worker *worker, os_work_fn *work, os_w
                                 void *context) PPN_CHECK;
 /* Any thread may call it. */
 bool os_worker_stopping(struct os_worker *worker);
+
+/* A thread outside any pool, with all signals blocked, because only the loop's thread handles them.
+ * thread NULL: nobody joins it. */
+bool os_thread_start(pthread_t *thread, size_t stack_bytes, void *(*fn)(void *), void *context);

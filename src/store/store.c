@@ -84,8 +84,6 @@ static void report(void *context, struct store_job *job)
     store->stats.no_space += job->error == PPN_ERROR_NO_SPACE;
     if (job->batch.count > 0)
         note(store, job->view, job->error);
-    if (job->view && job->error != PPN_OK)
-        store->stats.view_dropped += job->batch.count;
     enum ppn_error error = job->error;
     bool fatal = error == PPN_ERROR_IO && !job->view;
     if (job->done)
@@ -146,8 +144,7 @@ static enum ppn_error open_all(struct store *store, const struct store_config *c
     if (error == PPN_OK)
         error = os_path_join(path, sizeof path, store->directory, "view");
     if (error == PPN_OK)
-        error = open_view(
-            store, path, config->view_max_bytes ? config->view_max_bytes : VIEW_MAX_BYTES, failure);
+        error = open_view(store, path, VIEW_MAX_BYTES, failure);
     /* The names of new files must survive a power cut as their content does. */
     if (error == PPN_OK)
         error = os_directory_sync(store->directory, failure);
@@ -170,7 +167,6 @@ static void flush_view(void *context)
         return;
     struct store_job *job = calloc(1, sizeof *job);
     if (!job) {
-        store->stats.view_dropped += store->view_batch.count;
         store_batch_free(&store->view_batch);
         return;
     }
@@ -215,8 +211,7 @@ void store_close(struct store *store)
     store_env_close(&store->view);
     store_env_close(&store->durable);
     store_batch_free(&store->view_batch);
-    if (store->lock_fd >= 0)
-        close(store->lock_fd);
+    os_close(&store->lock_fd);
     free(store);
 }
 
@@ -280,7 +275,6 @@ static void view_write(struct store *store, bool put, enum store_table table, st
         store_batch_delete(batch, table, key);
     if (batch->error != PPN_OK) {
         batch->error = PPN_OK;
-        store->stats.view_dropped++;
         return;
     }
     if (batch->size >= VIEW_FLUSH_SIZE &&
@@ -367,6 +361,5 @@ struct store_stats store_stats(struct store *store)
     stats.syncs = writer.syncs;
     stats.queued_bytes = writer.queued_bytes;
     stats.durable_bytes = store_env_bytes(&store->durable);
-    stats.view_bytes = store_env_bytes(&store->view);
     return stats;
 }

@@ -60,8 +60,8 @@ typedef void store_fatal_fn(void *context, const char *text);
 
 struct store_config {
     const char *directory; /* made with mode 0700 if missing; holds durable/ and view/ */
-    /* Size limits; 0 means 1 GiB and 256 MiB. The files start small and grow when needed. */
-    uint64_t durable_max_bytes, view_max_bytes;
+    /* 0 means 1 GiB; the view has 256 MiB. The files start small and grow when needed. */
+    uint64_t durable_max_bytes;
     store_fatal_fn *on_fatal; /* called in the loop's thread */
     void *context;
 };
@@ -136,8 +136,8 @@ enum ppn_error store_scan(struct store *store, enum store_table table, struct pp
                           store_scan_fn *fn, void *context) PPN_CHECK;
 
 struct store_stats {
-    uint64_t batches, syncs, durable_bytes, view_bytes, queued_bytes;
-    uint64_t no_space, corrupt, view_dropped;
+    uint64_t batches, syncs, durable_bytes, queued_bytes;
+    uint64_t no_space, corrupt;
 };
-/* durable_bytes and view_bytes are the used sizes of the two files. */
+/* durable_bytes is the used size of that file. */
 struct store_stats store_stats(struct store *store);

@@ -3,13 +3,13 @@
 
 #include <errno.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "os/os_file.h"
+#include "os/os_worker.h"
 #include "store/store_reserve.h"
 
 enum {
@@ -187,15 +187,7 @@ static void on_finished(void *context, unsigned ready)
 
 static bool start(struct store_writer *writer)
 {
-    sigset_t all, before;
-    pthread_attr_t attributes;
-    sigfillset(&all);
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, STACK_SIZE);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* only the loop's thread handles signals */
-    writer->started = pthread_create(&writer->thread, &attributes, run, writer) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    pthread_attr_destroy(&attributes);
+    writer->started = os_thread_start(&writer->thread, STACK_SIZE, run, writer);
     return writer->started;
 }
 

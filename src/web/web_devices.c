@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "os/os_address.h"
 #include "os/os_stream.h"
@@ -16,18 +17,12 @@ struct devices {
     struct ppn_failure *failure;
 };
 
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
 static bool read_device(const json_t *row, struct web_visitor *device)
 {
     const json_t *addresses = json_object_get(row, "addresses");
     *device = (struct web_visitor){0};
     for (enum web_right right = WEB_RIGHT_PERSON; right <= WEB_RIGHT_OWNER; right++) {
-        if (strcmp(text_of(row, "right"), web_right_name(right)) == 0)
+        if (strcmp(ppn_json_text(row, "right"), web_right_name(right)) == 0)
             device->right = right;
     }
     for (size_t i = 0; i < json_array_size(addresses); i++) {
@@ -38,9 +33,9 @@ static bool read_device(const json_t *row, struct web_visitor *device)
             return false;
         memcpy(device->addresses[i], endpoint.address, sizeof(endpoint.address));
     }
-    return device->right != WEB_RIGHT_NONE && ppn_name_valid(text_of(row, "name")) &&
-           ppn_text_copy(device->name, sizeof(device->name), text_of(row, "name")) &&
-           ppn_text_copy(device->id, sizeof(device->id), text_of(row, "id"));
+    return device->right != WEB_RIGHT_NONE && ppn_name_valid(ppn_json_text(row, "name")) &&
+           ppn_text_copy(device->name, sizeof(device->name), ppn_json_text(row, "name")) &&
+           ppn_text_copy(device->id, sizeof(device->id), ppn_json_text(row, "id"));
 }
 
 /* Replaces the table of devices. A row that cannot be parsed gives no right. */
@@ -54,7 +49,7 @@ static void take_table(struct web_server *server, struct ppn_slice line)
         count += read_device(json_array_get(rows, i), &devices[count]);
     if (rows == NULL || count < json_array_size(rows))
         ppn_log(PPN_LOG_WARN, "web-table-not-understood", "devices=%u", count);
-    (void)ppn_text_copy(server->node, sizeof(server->node), text_of(table, "node"));
+    (void)ppn_text_copy(server->node, sizeof(server->node), ppn_json_text(table, "node"));
     web_server_set_https(server, json_object_get(table, "https"),
                          json_is_false(json_object_get(table, "http")));
     json_decref(table);

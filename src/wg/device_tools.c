@@ -13,7 +13,6 @@
 enum {
     DUMP_DEVICE_FIELDS = 4,
     DUMP_PEER_FIELDS = 8,
-    FIELD_MAX = 63,
     IPV4_BITS = 96 /* before an IPv4 address in the form ::ffff:a.b.c.d */
 };
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "fuzz.h"
 #include "guest_disk.h"
 #include "input/text.h"
@@ -23,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
          one++) {
         PPN_ASSERT(one->path[0] == '/' && one->path[1] != '\0' &&
                    strcmp(one[-1].path, one->path) <= 0);
-        PPN_ASSERT(files_after(one->options, "ro,") != NULL &&
+        PPN_ASSERT(ppn_text_after(one->options, "ro,") != NULL &&
                    strchr(one->options + 3, ',') == NULL);
         has_second |= !one->bind && strcmp(one->device, "/dev/sda2") == 0;
         has_logical |= !one->bind && strcmp(one->device, "/dev/my-vg/lv") == 0;

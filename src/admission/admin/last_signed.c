@@ -12,6 +12,7 @@
 
 #include "admission/entry.h"
 #include "base/assert.h"
+#include "os/os_file.h"
 
 enum { PATH_SIZE = 4096 };
 
@@ -21,19 +22,6 @@ static bool path_beside(const char *key_path, const char *suffix, char path[stat
     return length > 0 && length < PATH_SIZE;
 }
 
-static bool write_whole(int fd, struct ppn_slice bytes)
-{
-    while (bytes.size > 0) {
-        ssize_t wrote = write(fd, bytes.data, bytes.size);
-        if (wrote < 0 && errno == EINTR)
-            continue;
-        if (wrote <= 0)
-            return false;
-        bytes = ppn_slice(bytes.data + wrote, bytes.size - (size_t)wrote);
-    }
-    return fsync(fd) == 0;
-}
-
 static bool sync_directory(char *path)
 {
     char *slash = strrchr(path, '/');
@@ -41,8 +29,7 @@ static bool sync_directory(char *path)
         slash[slash == path] = '\0';
     int fd = open(slash != NULL ? path : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     bool done = fd >= 0 && fsync(fd) == 0;
-    if (fd >= 0)
-        (void)close(fd);
+    os_close(&fd);
     return done;
 }
 
@@ -79,7 +66,7 @@ enum ppn_error last_signed_write(const char *key_path, struct ppn_slice envelope
         return ppn_fail(failure, PPN_ERROR_INVALID, "the name of the key's file is too long");
     int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     struct stat key;
-    bool done = fd >= 0 && write_whole(fd, envelope);
+    bool done = fd >= 0 && os_write_all(fd, envelope.data, envelope.size) && fsync(fd) == 0;
     /* If the owner of the key signs once with sudo, he must still be able to read this file
      * later. */
     if (done && geteuid() == 0 && stat(key_path, &key) == 0)

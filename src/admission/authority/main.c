@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "admission/authority/authority.h"
+#include "os/os_file.h"
 
 enum { PAUSE_MS = 100, LISTEN_TRIES = 20, WRITE_MS = 5000, PATH_SIZE = 512 };
 
@@ -21,21 +22,6 @@ struct agent {
     char line[AUTHORITY_LINE_MAX];
 };
 
-static bool write_whole(int fd, const void *bytes, size_t size)
-{
-    const char *at = bytes;
-    while (size > 0) {
-        ssize_t sent = write(fd, at, size);
-        if (sent < 0 && errno == EINTR)
-            continue;
-        if (sent <= 0)
-            return false;
-        at += sent;
-        size -= (size_t)sent;
-    }
-    return true;
-}
-
 /* Writes a new file, syncs it, renames it and syncs the folder. So after a power cut there is
  * either the old state or the new one. */
 static bool save(const struct agent *agent)
@@ -47,14 +33,12 @@ static bool save(const struct agent *agent)
     int fd = directory >= 0 ? openat(directory, "authority.new",
                                      O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)
                             : -1;
-    bool done = fd >= 0 && write_whole(fd, bytes, state.size) && fsync(fd) == 0 &&
+    bool done = fd >= 0 && os_write_all(fd, bytes, state.size) && fsync(fd) == 0 &&
                 renameat(directory, "authority.new", directory, "authority") == 0 &&
                 fsync(directory) == 0;
     sodium_memzero(bytes, sizeof(bytes));
-    if (fd >= 0)
-        (void)close(fd);
-    if (directory >= 0)
-        (void)close(directory);
+    os_close(&fd);
+    os_close(&directory);
     if (!done)
         (void)fprintf(stderr, "ppn-admin: %s: %s\n", agent->directory, strerror(errno));
     return done;
@@ -73,8 +57,7 @@ static bool load(struct agent *agent)
         return save(agent);
     }
     ssize_t got = fd >= 0 ? read(fd, bytes, sizeof(bytes)) : -1;
-    if (fd >= 0)
-        (void)close(fd);
+    os_close(&fd);
     /* A damaged state is never replaced: a new key would have no power, and could hide the loss. */
     if (got < 0 || authority_load(&agent->authority, ppn_slice(bytes, (size_t)got)) != PPN_OK) {
         (void)fprintf(stderr,
@@ -147,8 +130,7 @@ static bool network_card(void)
         char class[16] = "";
         int fd = open(found.gl_pathv[i], O_RDONLY | O_CLOEXEC);
         ssize_t got = fd >= 0 ? read(fd, class, sizeof(class) - 1) : -1;
-        if (fd >= 0)
-            (void)close(fd);
+        os_close(&fd);
         card = card || (got > 4 && strncmp(class, "0x02", 4) == 0);
     }
     globfree(&found);

@@ -3,6 +3,7 @@
 
 #include "app/core/compose_reading.h"
 #include "base/assert.h"
+#include "input/text.h"
 
 /* ---- files ---- */
 
@@ -52,8 +53,8 @@ static void parse_mount(const struct compose_reading *reading, const yaml_node_t
     if (app_yaml_is_mapping(node)) {
         (void)compose_field(reading, node, "source", source);
         (void)compose_field(reading, node, "target", mount->target);
-        mount->read_only = compose_is(compose_field(reading, node, "read_only", other), "true");
-        mount->bind = compose_is(compose_field(reading, node, "type", other), "bind");
+        mount->read_only = input_is(compose_field(reading, node, "read_only", other), "true");
+        mount->bind = input_is(compose_field(reading, node, "type", other), "bind");
         if (!app_is_among(other, "bind volume tmpfs"))
             (void)app_yaml_fail(reading->yaml, node,
                                 "give it a \"type:\" of bind, volume or tmpfs");
@@ -127,7 +128,7 @@ static void read_env_file(const struct compose_reading *reading, const yaml_node
     char path[COMPOSE_VALUE_MAX], required[COMPOSE_VALUE_MAX];
     const yaml_node_t *named =
         app_yaml_is_mapping(node) ? app_yaml_get(reading->yaml, node, "path") : node;
-    bool optional = compose_is(compose_field(reading, node, "required", required), "false");
+    bool optional = input_is(compose_field(reading, node, "required", required), "false");
     if (compose_text(reading, named, "env_file", path)[0] == '\0')
         (void)app_yaml_fail(reading->yaml, node, "name a file, like \"env_file: app.env\"");
     name_file(reading, node, path, optional ? APP_COMPOSE_OPTIONAL_ENV : APP_COMPOSE_ENV, NULL);

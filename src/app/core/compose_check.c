@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "app/core/compose_reading.h"
+#include "input/text.h"
 
 enum { UNVISITED, VISITING, VISITED };
 
@@ -84,7 +85,7 @@ static void check_reference(void *context, const yaml_node_t *node, const yaml_n
     const yaml_node_t *service = compose_refer(reading, node, "services", name);
     if (compose_is_enabled(reading, service))
         check_dependencies(reading, node, service);
-    else if (!compose_is(compose_field(reading, options, "required", required), "false"))
+    else if (!input_is(compose_field(reading, options, "required", required), "false"))
         (void)app_yaml_fail(reading->yaml, node,
                             "\"%.60s\" does not run; add its profile to COMPOSE_PROFILES in .env",
                             name);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "app/core/compose_reading.h"
+#include "input/text.h"
 
 enum { PORT_SSH = 22, PORT_UNPRIVILEGED = 1024 };
 
@@ -141,19 +142,19 @@ static void bind_port(struct compose_reading *reading, const yaml_node_t *node,
     struct ppn_slice address = binding.address;
     if (input_begins(address, "[") && address.size >= 2)
         address = ppn_slice(address.data + 1, address.size - 2);
-    bool udp = compose_is(binding.protocol, "udp");
-    bool any_port = binding.published.size == 0 || compose_is(binding.published, "0");
-    bool local = input_begins(address, "127.") || compose_is(address, "::1");
+    bool udp = input_is(binding.protocol, "udp");
+    bool any_port = binding.published.size == 0 || input_is(binding.published, "0");
+    bool local = input_begins(address, "127.") || input_is(address, "::1");
     unsigned count = read_range(binding.published, &port);
     unsigned targets = read_range(binding.target, &target);
     if (targets == 0 || (!any_port && (count == 0 || (targets > 1 && targets != count))))
         (void)app_yaml_fail(reading->yaml, node,
                             "write a port like \"8080:80\", \"53:53/udp\" or \"8000-8002:80-82\"; "
                             "if it has a variable, check that in .env");
-    else if (!udp && binding.protocol.size > 0 && !compose_is(binding.protocol, "tcp"))
+    else if (!udp && binding.protocol.size > 0 && !input_is(binding.protocol, "tcp"))
         (void)app_yaml_fail(reading->yaml, node, "a port's protocol is tcp or udp");
-    else if (!local && address.size > 0 && !compose_is(address, "0.0.0.0") &&
-             !compose_is(address, "::"))
+    else if (!local && address.size > 0 && !input_is(address, "0.0.0.0") &&
+             !input_is(address, "::"))
         (void)app_yaml_fail(reading->yaml, node,
                             "the VM does not have this address; remove it, and keep the ports");
     else if (!udp && port <= PORT_SSH && port + count > PORT_SSH)
@@ -206,7 +207,7 @@ void compose_read_ports(struct compose_reading *reading)
     const yaml_node_t *service = reading->service, *ports = app_yaml_get(yaml, service, "ports"),
                       *item;
     size_t before = reading->binding_count;
-    bool on_host = compose_is(compose_field(reading, service, "network_mode", text), "host");
+    bool on_host = input_is(compose_field(reading, service, "network_mode", text), "host");
     if (on_host && ports == NULL)
         reading->host_network = app_yaml_get(yaml, service, "network_mode");
     if (compose_field(reading, service, "scale", text).size == 0)
@@ -259,7 +260,7 @@ void compose_choose_address(const struct compose_reading *reading)
     struct ppn_slice port = input_string(compose_text(reading, chosen, "x-ppn-web", text));
     if (chosen != NULL)
         compose->web = input_number(port, UINT16_MAX);
-    if (chosen != NULL && compose->web == 0 && !compose_is(port, "none"))
+    if (chosen != NULL && compose->web == 0 && !input_is(port, "none"))
         (void)app_yaml_fail(reading->yaml, chosen, "\"x-ppn-web\" is a port's number, or none");
     if (reading->https_port == PPN_PORT_HTTPS)
         compose->web = 0;

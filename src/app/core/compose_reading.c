@@ -4,6 +4,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "input/text.h"
+
 void compose_warn(const struct compose_reading *reading, const yaml_node_t *node,
                   const char *format, ...)
 {
@@ -79,7 +81,7 @@ bool compose_is_enabled(const struct compose_reading *reading, const yaml_node_t
         (void)compose_text(reading, item, "profiles", profile);
         for (struct ppn_slice rest = ppn_written(&out); rest.size > 0;) {
             struct ppn_slice one = input_trim(compose_take_last(&rest, ','));
-            if (compose_is(one, profile) || compose_is(one, "*"))
+            if (input_is(one, profile) || input_is(one, "*"))
                 return true;
         }
     }

@@ -33,11 +33,6 @@ struct compose_reading {
     uint8_t visits[APP_YAML_NODES_MAX]; /* for each node, in the search for a dependency cycle */
 };
 
-static inline bool compose_is(struct ppn_slice text, const char *word)
-{
-    return text.size == strlen(word) && input_begins(text, word);
-}
-
 /* Takes what follows the last separator off *text; all of it if there is none. */
 struct ppn_slice compose_take_last(struct ppn_slice *text, uint8_t separator);
 

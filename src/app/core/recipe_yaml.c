@@ -315,17 +315,12 @@ const char *app_yaml_text(struct app_yaml *yaml, const yaml_node_t *node, const 
     return node != NULL ? scalar(node) : "";
 }
 
-static bool is_word(const char *text, const char *word)
-{
-    return strlen(text) == strlen(word) && input_begins(input_string(text), word);
-}
-
 bool app_yaml_flag(struct app_yaml *yaml, const yaml_node_t *node, const char *what)
 {
     const char *text = node != NULL ? scalar(node) : "false";
-    if (is_word(text, "true") || is_word(text, "yes"))
+    if (input_is(input_string(text), "true") || input_is(input_string(text), "yes"))
         return true;
-    if (!is_word(text, "false") && !is_word(text, "no"))
+    if (!input_is(input_string(text), "false") && !input_is(input_string(text), "no"))
         (void)app_yaml_fail(yaml, node, "\"%s\" is true or false", what);
     return false;
 }

@@ -169,8 +169,7 @@ static enum ppn_error check_server(struct restic_job *job)
                        setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) == 0 &&
                        connect(fd, one->ai_addr, one->ai_addrlen) == 0;
         why = answers ? NULL : errno == EINPROGRESS ? "no answer" : strerror(errno);
-        if (fd >= 0)
-            close(fd);
+        os_close(&fd);
     }
     if (all != NULL)
         freeaddrinfo(all);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "image/image_format.h"
+#include "os/os_file.h"
 
 enum { FOLDER_PIECES = 1024, PIECE_TIME = 1000000000, OPEN_FOLDERS = 4 };
 _Static_assert((uint64_t)RESTIC_PIECES_MAX *RESTIC_PIECE_BYTES >= IMAGE_VIRTUAL_MAX, "all fit");
@@ -125,17 +126,6 @@ static bool make_folders(const char *path)
     return (mkdir("disk", 0700) == 0 || errno == EEXIST) && mkdir(folder, 0700) == 0;
 }
 
-static bool write_all(int fd, const uint8_t *bytes, size_t size)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t written = write(fd, bytes + done, size - done);
-        if (written < 0)
-            return false;
-        done += (size_t)written;
-    }
-    return true;
-}
-
 int restic_tree_put(uint32_t number, const struct vm_checksum *sum, const uint8_t *bytes)
 {
     static const struct timespec times[] = {{.tv_sec = PIECE_TIME}, {.tv_sec = PIECE_TIME}};
@@ -150,7 +140,7 @@ int restic_tree_put(uint32_t number, const struct vm_checksum *sum, const uint8_
         fd = open(path, flags, mode);
     if (fd < 0)
         return errno;
-    bool done = (bytes != NULL ? write_all(fd, bytes, size) : ftruncate(fd, (off_t)size) == 0) &&
+    bool done = (bytes != NULL ? os_write_all(fd, bytes, size) : ftruncate(fd, (off_t)size) == 0) &&
                 futimens(fd, times) == 0;
     int error = done ? 0 : errno;
     return close(fd) != 0 && done ? errno : error;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/json.h"
 
 enum { DIGITS_MAX = 18 };
 
@@ -19,16 +20,6 @@ static const char *text_of(const json_t *tags, const char *start)
             return tag + strlen(start);
     }
     return "";
-}
-
-static bool has_tag(const json_t *tags, const char *wanted)
-{
-    for (size_t i = 0; i < json_array_size(tags); i++) {
-        const char *tag = json_string_value(json_array_get(tags, i));
-        if (tag != NULL && strcmp(tag, wanted) == 0)
-            return true;
-    }
-    return false;
 }
 
 static bool read_number(const char *text, uint64_t *number)
@@ -64,7 +55,7 @@ bool restic_snapshot_read(const json_t *entry, struct restic_snapshot *snapshot)
     (void)ppn_text_copy(snapshot->name, sizeof(snapshot->name), text_of(tags, "name="));
     snapshot->format = (uint32_t)format;
     snapshot->unix_ms = (int64_t)unix_ms;
-    snapshot->complete = has_tag(tags, "complete");
+    snapshot->complete = ppn_json_has(tags, "complete");
     uint64_t filled;
     if (!snapshot->complete && read_number(text_of(tags, "filled="), &filled))
         snapshot->filled_bytes = filled;

@@ -21,6 +21,7 @@
 #include "backup/restic/restic_child.h"
 #include "backup/restic/restic_pieces.h"
 #include "base/disk.h"
+#include "base/number.h"
 #include "os/os_clock.h"
 #include "os/os_file.h"
 #include "vm/core/vm_start.h"
@@ -263,11 +264,6 @@ static void end_reading(struct reading *reading)
 
 /* ---- batches ---- */
 
-static uint64_t lesser(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Each run of restic loads its index and looks at every piece, so batches are as large as they may be. */
 static uint64_t batch_pieces(const struct store *store)
 {
@@ -276,9 +272,9 @@ static uint64_t batch_pieces(const struct store *store)
         store->total_bytes > store->parent_bytes ? store->total_bytes : store->parent_bytes;
     uint64_t pieces = (data_bytes >> RESTIC_PIECE_BITS) / BATCH_SHARE;
     if (store->job->folder < 0)
-        pieces = lesser(pieces, store->paced_pieces);
+        pieces = ppn_min(pieces, store->paced_pieces);
     pieces = pieces > BATCH_SMALL ? pieces : BATCH_SMALL;
-    return lesser(wished > 0 ? (uint64_t)wished : pieces, RESTIC_BATCH_PIECES);
+    return ppn_min(wished > 0 ? (uint64_t)wished : pieces, RESTIC_BATCH_PIECES);
 }
 
 /* A batch leaves the room that a round of this machine needs, and half of the rest for its scratch
@@ -291,10 +287,10 @@ static uint64_t room_pieces(int folder)
     uint64_t reserve =
         VM_INCREMENT_RESERVE * vm_room_bytes((uint64_t)disk.f_blocks * disk.f_frsize);
     uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
-    uint64_t pieces = (free_bytes - lesser(free_bytes, reserve)) >> RESTIC_PIECE_BITS >> 1;
+    uint64_t pieces = (free_bytes - ppn_min(free_bytes, reserve)) >> RESTIC_PIECE_BITS >> 1;
     return pieces >= BATCH_MIN
                ? pieces
-               : lesser(restic_spare_bytes(folder) >> RESTIC_PIECE_BITS >> 1, BATCH_SMALL);
+               : ppn_min(restic_spare_bytes(folder) >> RESTIC_PIECE_BITS >> 1, BATCH_SMALL);
 }
 
 static enum ppn_error lacks_room(struct store *store)
@@ -325,9 +321,9 @@ static enum ppn_error measure_room(struct store *store)
             return ppn_fail(&job->failure, PPN_ERROR_NO_SPACE,
                             "%s is full: make room there, or keep fewer backups",
                             job->repo.location.text);
-        room = lesser(room, free_mib - REPOSITORY_RESERVE_MIB);
+        room = ppn_min(room, free_mib - REPOSITORY_RESERVE_MIB);
     }
-    store->room = (uint32_t)lesser(room, batch_pieces(store));
+    store->room = (uint32_t)ppn_min(room, batch_pieces(store));
     return PPN_OK;
 }
 
@@ -590,8 +586,7 @@ static enum ppn_error take_pack(struct store *store)
                  ? open("../../scratch/" VM_PACK_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)
                  : -1;
     int failed = to < 0 || sendfile(to, from, NULL, PACK_MAX) < 0 ? errno : 0;
-    if (to >= 0)
-        close(to);
+    os_close(&to);
     if (failed != 0)
         return local_result(store, failed);
     enum ppn_error error = vm_pack_unpack(folder, &record, NULL);

@@ -5,11 +5,12 @@
 #include <string.h>
 
 #include "backup/usb/usb.h"
+#include "base/json.h"
 #include "input/text.h"
 
 static enum ppn_error obey(struct usb_job *job)
 {
-    const char *verb = usb_text(job->request, "verb");
+    const char *verb = ppn_json_text(job->request, "verb");
     if (strcmp(verb, "mount") == 0 || strcmp(verb, "sync") == 0)
         return usb_mount(job, strcmp(verb, "sync") == 0);
     if (strcmp(verb, "format") == 0)

@@ -29,6 +29,7 @@
 #include <stdbool.h>
 
 #include "base/error.h"
+#include "base/json.h"
 
 enum { USB_DISKS_MAX = 16, USB_VOLUMES_MAX = 16, USB_ID_DIGITS = 8 };
 
@@ -51,15 +52,8 @@ json_t *usb_list(struct usb_job *job);
 enum ppn_error usb_run(struct usb_job *job, const char *const *argv, const char *input,
                        json_t **output) PPN_CHECK;
 
-/* "" if the object has no such text. */
-static inline const char *usb_text(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
 static inline bool usb_is_place(const struct usb_job *job, const json_t *volume)
 {
-    return json_object_get(json_object_get(job->request, "places"), usb_text(volume, "path")) !=
-           NULL;
+    return json_object_get(json_object_get(job->request, "places"),
+                           ppn_json_text(volume, "path")) != NULL;
 }

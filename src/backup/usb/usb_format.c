@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "backup/usb/usb.h"
+#include "base/json.h"
 
 #define IN_USE "this disk is in use: it is mounted, or part of the system. Nothing was changed"
 
@@ -18,7 +19,7 @@ static json_t *find(struct usb_job *job, const char *key, const char *wanted)
     size_t i;
     json_array_foreach(disks, i, disk)
     {
-        if (found == NULL && strcmp(usb_text(disk, key), wanted) == 0)
+        if (found == NULL && strcmp(ppn_json_text(disk, key), wanted) == 0)
             found = json_incref(disk);
     }
     if (found == NULL && disks != NULL)
@@ -43,7 +44,7 @@ static enum ppn_error check(struct usb_job *job, const json_t *disk)
     if (json_is_true(json_object_get(disk, "in_use")))
         return ppn_fail(&job->failure, PPN_ERROR_REFUSED, IN_USE);
     /* The kernel also knows the users that lsblk misses, such as a mount in a container. */
-    int fd = open(usb_text(disk, "device"), O_RDONLY | O_EXCL | O_CLOEXEC);
+    int fd = open(ppn_json_text(disk, "device"), O_RDONLY | O_EXCL | O_CLOEXEC);
     if (fd < 0)
         return ppn_fail(&job->failure, PPN_ERROR_REFUSED, "%s",
                         errno == EBUSY ? IN_USE : strerror(errno));
@@ -55,9 +56,9 @@ static enum ppn_error check(struct usb_job *job, const json_t *disk)
 static enum ppn_error partition(struct usb_job *job, const json_t *disk)
 {
     const json_t *volumes = json_object_get(disk, "volumes");
-    const char *device = usb_text(disk, "device");
+    const char *device = ppn_json_text(disk, "device");
     for (size_t i = json_array_size(volumes); i-- > 0;) {
-        const char *part = usb_text(json_array_get(volumes, i), "device");
+        const char *part = ppn_json_text(json_array_get(volumes, i), "device");
         /* Without --force, wipefs skips a partition table inside a partition. */
         if (usb_run(job, (const char *const[]){"wipefs", "--all", "--force", part, NULL}, NULL,
                     NULL) != PPN_OK)
@@ -74,7 +75,7 @@ static enum ppn_error make_file_system(struct usb_job *job, const char *device)
 {
     json_t *disk = find(job, "device", device);
     const json_t *volumes = json_object_get(disk, "volumes");
-    const char *part = usb_text(json_array_get(volumes, 0), "device");
+    const char *part = ppn_json_text(json_array_get(volumes, 0), "device");
     if (disk != NULL && (json_array_size(volumes) != 1 || strcmp(part, device) == 0))
         (void)ppn_fail(&job->failure, PPN_ERROR_IO,
                        "the new partition does not show: plug the disk in again, and format it");
@@ -96,7 +97,7 @@ static enum ppn_error format_locked(struct usb_job *job, const char *device)
     if (lock < 0)
         return ppn_fail(&job->failure, PPN_ERROR_IO, "%s: %s", device, strerror(errno));
     (void)flock(lock, LOCK_EX);
-    json_t *disk = find(job, "id", usb_text(job->request, "disk"));
+    json_t *disk = find(job, "id", ppn_json_text(job->request, "disk"));
     bool done = disk != NULL && check(job, disk) == PPN_OK && partition(job, disk) == PPN_OK &&
                 make_file_system(job, device) == PPN_OK;
     json_decref(disk);
@@ -106,15 +107,15 @@ static enum ppn_error format_locked(struct usb_job *job, const char *device)
 
 enum ppn_error usb_format(struct usb_job *job)
 {
-    json_t *disk = find(job, "id", usb_text(job->request, "disk"));
-    if (disk != NULL && format_locked(job, usb_text(disk, "device")) == PPN_OK) {
+    json_t *disk = find(job, "id", ppn_json_text(job->request, "disk"));
+    if (disk != NULL && format_locked(job, ppn_json_text(disk, "device")) == PPN_OK) {
         /* udev may read the partitions anew. A machine without udev has nothing to wait for. */
         struct usb_job settle = *job;
         enum ppn_error ignored = usb_run(
             &settle, (const char *const[]){"udevadm", "settle", "--timeout=30", NULL}, NULL, NULL);
         (void)ignored;
         (void)json_object_set_new(job->answer, "disk",
-                                  find(job, "device", usb_text(disk, "device")));
+                                  find(job, "device", ppn_json_text(disk, "device")));
     }
     json_decref(disk);
     return job->failure.code;

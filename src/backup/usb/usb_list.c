@@ -8,6 +8,7 @@
 
 #include "backup/usb/usb.h"
 #include "base/hash.h"
+#include "base/json.h"
 #include "input/text.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
@@ -56,10 +57,11 @@ enum ppn_error usb_run(struct usb_job *job, const char *const *argv, const char 
 /* Returns "" for a file system that PPN does not mount. FAT and exFAT have a UUID such as 1A2B-3C4D. */
 static void place_of(const struct usb_job *job, const json_t *signature, char path[OS_PATH_MAX])
 {
-    const char *type = usb_text(signature, "type");
+    const char *type = ppn_json_text(signature, "type");
     char id[USB_ID_DIGITS + 1] = "";
     size_t size = 0;
-    for (const char *at = usb_text(signature, "uuid"); *at != '\0' && size < USB_ID_DIGITS; at++)
+    for (const char *at = ppn_json_text(signature, "uuid"); *at != '\0' && size < USB_ID_DIGITS;
+         at++)
         if (strchr("0123456789abcdefABCDEF", *at) != NULL)
             id[size++] = input_lower((uint8_t)*at);
     path[0] = '\0';
@@ -71,7 +73,7 @@ static void place_of(const struct usb_job *job, const json_t *signature, char pa
 /* wipefs only reads here. It sees the disk itself, where lsblk has what udev saw at some time. */
 static void add_volume(struct usb_job *job, const json_t *device, json_t *volumes)
 {
-    const char *name = usb_text(device, "path");
+    const char *name = ppn_json_text(device, "path");
     const char *const argv[] = {"wipefs", "--no-act", "--json", "--output=TYPE,UUID,LABEL,USAGE",
                                 name,     NULL};
     struct usb_job probe = *job;
@@ -81,17 +83,17 @@ static void add_volume(struct usb_job *job, const json_t *device, json_t *volume
     bool read = usb_run(&probe, argv, NULL, &found) == PPN_OK;
     json_array_foreach(json_object_get(found, "signatures"), i, signature)
     {
-        if (content == NULL && strcmp(usb_text(signature, "usage"), "partition-table") != 0)
+        if (content == NULL && strcmp(ppn_json_text(signature, "usage"), "partition-table") != 0)
             content = signature;
     }
     place_of(job, content, path);
-    if (!read || content != NULL || strcmp(usb_text(device, "type"), "part") == 0)
+    if (!read || content != NULL || strcmp(ppn_json_text(device, "type"), "part") == 0)
         (void)json_array_append_new(
-            volumes,
-            json_pack("{s:s, s:I, s:s, s:s, s:s, s:s}", "device", name, "size_bytes",
-                      json_integer_value(json_object_get(device, "size")), "type",
-                      read ? usb_text(content, "type") : "unreadable", "label",
-                      usb_text(content, "label"), "uuid", usb_text(content, "uuid"), "path", path));
+            volumes, json_pack("{s:s, s:I, s:s, s:s, s:s, s:s}", "device", name, "size_bytes",
+                               json_integer_value(json_object_get(device, "size")), "type",
+                               read ? ppn_json_text(content, "type") : "unreadable", "label",
+                               ppn_json_text(content, "label"), "uuid",
+                               ppn_json_text(content, "uuid"), "path", path));
     json_decref(found);
 }
 
@@ -100,11 +102,11 @@ static bool is_in_use(const json_t *device)
 {
     const json_t *child;
     size_t i;
-    bool used = usb_text(device, "mountpoint")[0] != '\0';
+    bool used = ppn_json_text(device, "mountpoint")[0] != '\0';
     json_array_foreach(json_object_get(device, "children"), i, child)
     {
-        used = used || strcmp(usb_text(child, "type"), "part") != 0 ||
-               usb_text(child, "mountpoint")[0] != '\0' ||
+        used = used || strcmp(ppn_json_text(child, "type"), "part") != 0 ||
+               ppn_json_text(child, "mountpoint")[0] != '\0' ||
                json_array_size(json_object_get(child, "children")) > 0;
     }
     return used;
@@ -112,7 +114,7 @@ static bool is_in_use(const json_t *device)
 
 static json_t *trimmed(const json_t *device, const char *key)
 {
-    struct ppn_slice text = input_trim(input_string(usb_text(device, key)));
+    struct ppn_slice text = input_trim(input_string(ppn_json_text(device, key)));
     return json_stringn((const char *)text.data, text.size);
 }
 
@@ -124,12 +126,12 @@ static json_t *describe(struct usb_job *job, const json_t *device)
     add_volume(job, device, volumes);
     json_array_foreach(json_object_get(device, "children"), i, child)
     {
-        if (i < USB_VOLUMES_MAX && strcmp(usb_text(child, "type"), "part") == 0)
+        if (i < USB_VOLUMES_MAX && strcmp(ppn_json_text(child, "type"), "part") == 0)
             add_volume(job, child, volumes);
     }
     json_t *disk =
-        json_pack("{s:s, s:o, s:o, s:o, s:I, s:o}", "device", usb_text(device, "path"), "vendor",
-                  trimmed(device, "vendor"), "model", trimmed(device, "model"), "serial",
+        json_pack("{s:s, s:o, s:o, s:o, s:I, s:o}", "device", ppn_json_text(device, "path"),
+                  "vendor", trimmed(device, "vendor"), "model", trimmed(device, "model"), "serial",
                   trimmed(device, "serial"), "size_bytes",
                   json_integer_value(json_object_get(device, "size")), "volumes", volumes);
     char *text = json_dumps(disk, JSON_COMPACT), id[sizeof(uint64_t) * 2 + 1];
@@ -159,8 +161,8 @@ json_t *usb_list(struct usb_job *job)
     /* A card reader without a card has the size 0. */
     json_array_foreach(json_object_get(all, "blockdevices"), i, device)
     {
-        if (strcmp(usb_text(device, "tran"), "usb") == 0 &&
-            strcmp(usb_text(device, "type"), "disk") == 0 &&
+        if (strcmp(ppn_json_text(device, "tran"), "usb") == 0 &&
+            strcmp(ppn_json_text(device, "type"), "disk") == 0 &&
             json_integer_value(json_object_get(device, "size")) > 0 &&
             json_array_size(disks) < USB_DISKS_MAX)
             (void)json_array_append_new(disks, describe(job, device));

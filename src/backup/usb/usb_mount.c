@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "backup/usb/usb.h"
+#include "base/json.h"
 #include "os/os_file.h"
 
 enum { NOBODY = 65534 };
@@ -27,7 +28,7 @@ struct mounts {
 static bool is_mounted_at(const json_t *volume, const char *point)
 {
     struct stat device, folder;
-    return stat(usb_text(volume, "device"), &device) == 0 && stat(point, &folder) == 0 &&
+    return stat(ppn_json_text(volume, "device"), &device) == 0 && stat(point, &folder) == 0 &&
            folder.st_dev == device.st_rdev;
 }
 
@@ -51,7 +52,7 @@ static bool unmount_if_stale(void *context, const char *name)
 
 static void mount_volume(struct usb_job *job, const json_t *volume)
 {
-    const char *path = usb_text(volume, "path"), *type = usb_text(volume, "type");
+    const char *path = ppn_json_text(volume, "path"), *type = ppn_json_text(volume, "type");
     const struct passwd *account = getpwnam("ppn-backup");
     char point[OS_PATH_MAX], options[128] = OPTIONS;
     (void)snprintf(point, sizeof(point), "%.*s", (int)(strrchr(path, '/') - path), path);
@@ -62,8 +63,15 @@ static void mount_volume(struct usb_job *job, const json_t *volume)
         (void)snprintf(options, sizeof(options), OPTIONS ",uid=%u,umask=077%s",
                        account != NULL ? account->pw_uid : NOBODY,
                        strcmp(type, "vfat") == 0 ? ",quiet" : "");
-    const char *const argv[] = {"mount", "--internal-only",          "-t",  type, "-o",
-                                options, usb_text(volume, "device"), point, NULL};
+    const char *const argv[] = {"mount",
+                                "--internal-only",
+                                "-t",
+                                type,
+                                "-o",
+                                options,
+                                ppn_json_text(volume, "device"),
+                                point,
+                                NULL};
     if (os_directory_make(point, 0755, &job->failure) == PPN_OK &&
         usb_run(job, argv, NULL, NULL) == PPN_OK)
         (void)json_object_set_new(job->answer, "mounted", json_true());
@@ -74,7 +82,7 @@ static void mount_volume(struct usb_job *job, const json_t *volume)
 /* Of a disk and its clone, the one that is mounted stays. */
 static void collect(json_t *volumes, json_t *volume)
 {
-    const char *path = usb_text(volume, "path");
+    const char *path = ppn_json_text(volume, "path");
     char point[OS_PATH_MAX];
     if (path[0] == '\0')
         return;

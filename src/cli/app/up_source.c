@@ -105,8 +105,7 @@ int up_open_beside(const struct up_document *document, const char *path, bool an
         (void)ppn_fail(failure, PPN_ERROR_INVALID, "is neither a file nor a folder; remove it");
     else
         return fd;
-    if (fd >= 0)
-        (void)close(fd);
+    os_close(&fd);
     return -1;
 }
 

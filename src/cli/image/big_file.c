@@ -8,13 +8,9 @@
 #include <unistd.h>
 
 #include "base/disk.h"
+#include "base/number.h"
 
 enum { BLOCK = 4096, ROOM_STEP = 16 * 1024 * 1024, READ_BYTES = 256 * 1024 };
-
-static size_t at_most(uint64_t size, size_t most)
-{
-    return size < most ? (size_t)size : most;
-}
 
 uint64_t cli_file_room(int fd)
 {
@@ -31,7 +27,7 @@ static int write_run(int fd, uint64_t offset, const uint8_t *bytes, size_t size,
         uint64_t room = cli_file_room(fd);
         if (room < cost)
             return ENOSPC;
-        *allowed = cost + at_most(room - cost, ROOM_STEP);
+        *allowed = cost + ppn_min(room - cost, ROOM_STEP);
     }
     *allowed -= cost;
     for (size_t done = 0; done < size;) {
@@ -47,7 +43,7 @@ int cli_file_write(int fd, uint64_t offset, struct ppn_slice bytes, uint64_t *al
 {
     int error = 0;
     for (size_t start = 0, at = 0; error == 0 && at < bytes.size;) {
-        size_t piece = at_most(bytes.size - at, BLOCK - (offset + at) % BLOCK);
+        size_t piece = ppn_min(bytes.size - at, BLOCK - (offset + at) % BLOCK);
         bool zero = ppn_all_zero(bytes.data + at, piece);
         size_t end = zero ? at : at + piece;
         at += piece;
@@ -66,7 +62,7 @@ int cli_file_digest(int fd, uint64_t start, uint64_t size, size_t digits,
     EVP_MD_CTX *state = EVP_MD_CTX_new();
     int error = state != NULL && EVP_DigestInit_ex(state, type, NULL) == 1 ? 0 : ENOTSUP;
     for (uint64_t at = 0; error == 0 && at < size;) {
-        ssize_t got = pread(fd, bytes, at_most(size - at, READ_BYTES), (off_t)(start + at));
+        ssize_t got = pread(fd, bytes, ppn_min(size - at, READ_BYTES), (off_t)(start + at));
         if (got <= 0)
             error = got < 0 ? errno : ENODATA;
         else if (EVP_DigestUpdate(state, bytes, (size_t)got) != 1)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/name.h"
 #include "cli/common/cli_print.h"
 #include "cli/image/published.h"
@@ -65,15 +66,6 @@ static const char *fault_of(json_t *entry, json_error_t *why)
     return NULL;
 }
 
-static const json_t *named(const json_t *catalog, const char *name)
-{
-    for (size_t i = 0; i < json_array_size(catalog); i++) {
-        if (strcmp(cli_text(json_array_get(catalog, i), "name"), name) == 0)
-            return json_array_get(catalog, i);
-    }
-    return NULL;
-}
-
 static enum ppn_error add_entries(json_t *catalog, const json_t *entries,
                                   struct ppn_failure *failure)
 {
@@ -83,7 +75,7 @@ static enum ppn_error add_entries(json_t *catalog, const json_t *entries,
     for (size_t i = 0; i < json_array_size(entries); i++) {
         json_t *entry = json_array_get(entries, i);
         const char *fault = fault_of(entry, &why);
-        if (fault == NULL && named(entries, cli_text(entry, "name")) != entry)
+        if (fault == NULL && ppn_json_item(entries, "name", cli_text(entry, "name")) != entry)
             fault = "an earlier image has the same name; rename one";
         if (fault != NULL)
             return ppn_fail(failure, PPN_ERROR_INVALID, "image %zu (%.63s): %s", i + 1,
@@ -91,7 +83,7 @@ static enum ppn_error add_entries(json_t *catalog, const json_t *entries,
     }
     for (size_t i = 0; i < json_array_size(entries); i++) {
         json_t *entry = json_array_get(entries, i);
-        if (named(catalog, cli_text(entry, "name")) == NULL &&
+        if (ppn_json_item(catalog, "name", cli_text(entry, "name")) == NULL &&
             json_array_append(catalog, entry) != 0)
             return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     }
@@ -179,7 +171,7 @@ const json_t *cli_catalog_find(const json_t *catalog, const char *typed)
     char name[PPN_NAME_MAX + 1];
     if (!plain_form(typed, name))
         return NULL;
-    const json_t *found = named(catalog, name);
+    const json_t *found = ppn_json_item(catalog, "name", name);
     for (size_t i = 0; found == NULL && i < json_array_size(catalog); i++) {
         const json_t *aliases = json_object_get(json_array_get(catalog, i), "aliases");
         for (size_t k = 0; k < json_array_size(aliases); k++) {

@@ -32,8 +32,7 @@ static bool is_disk(struct search *search, uint64_t size)
     if (!read && disk_name_is_like_disk(file.name))
         (void)ppn_fail(&search->failure, PPN_ERROR_IO, "cannot read %s: %s", file.name,
                        strerror(errno));
-    if (file.fd >= 0)
-        (void)close(file.fd);
+    os_close(&file.fd);
     /* A flat extent has the bytes of a raw disk, and its descriptor stands for it. */
     return read && disk_file_is_disk(&file, &look) && !disk_name_is_snapshot(file.name) &&
            !(look.kind == DISK_RAW && disk_name_ends(file.name, ".vmdk"));

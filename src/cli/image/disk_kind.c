@@ -112,11 +112,6 @@ static struct ppn_slice text_at(struct ppn_slice bytes, size_t at, size_t most)
     return ppn_slice(bytes.data + at, strnlen((const char *)bytes.data + at, most));
 }
 
-static bool contains(struct ppn_slice text, const char *word)
-{
-    return input_find(text, word) < text.size;
-}
-
 static const struct magic *find_magic(struct ppn_slice head)
 {
     static const struct magic descriptor = {.kind = DISK_VMDK_DESCRIPTOR};
@@ -138,11 +133,11 @@ static const struct magic *find_magic(struct ppn_slice head)
     char start[DISK_TEXT_START_MAX + 1];
     struct ppn_slice text = disk_text_start(head, start), bare = input_trim(text);
     if (input_begins(bare, "<") && bare.size > 4) {
-        if (contains(text, "Envelope"))
+        if (input_has(text, "Envelope"))
             return &ovf;
-        return input_begins(bare, "<?xml") && !contains(text, "<html") ? &xml : &page;
+        return input_begins(bare, "<?xml") && !input_has(text, "<html") ? &xml : &page;
     }
-    if (contains(text, "# Disk DescriptorFile") || contains(text, "\ncreateType="))
+    if (input_has(text, "# Disk DescriptorFile") || input_has(text, "\ncreateType="))
         return &descriptor;
     return NULL;
 }

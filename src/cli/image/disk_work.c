@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/disk.h"
+#include "base/number.h"
 #include "cli/image/big_file.h"
 #include "input/text.h"
 
@@ -53,14 +54,9 @@ static bool read_at(struct disk_work *work, const struct disk_file *file, void *
     return true;
 }
 
-static size_t at_most(uint64_t size, size_t most)
-{
-    return size < most ? (size_t)size : most;
-}
-
 bool disk_look(struct disk_work *work, const struct disk_file *file, struct disk_look *look)
 {
-    size_t head = at_most(file->size, DISK_HEAD_MAX), tail = at_most(file->size, DISK_SECTOR);
+    size_t head = ppn_min(file->size, DISK_HEAD_MAX), tail = ppn_min(file->size, DISK_SECTOR);
     if (!read_at(work, file, look->head, head, 0) ||
         !read_at(work, file, look->tail, tail, file->size - tail))
         return false;

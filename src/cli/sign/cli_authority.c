@@ -11,6 +11,7 @@
 #include "base/name.h"
 #include "cli/common/cli_print.h"
 #include "cli/sign/cli_ask.h"
+#include "os/os_file.h"
 
 enum { PATIENCE_MS = 5000, TRIES = 4, WORDS = 8 };
 
@@ -39,19 +40,6 @@ static int tell(struct cli *cli, const struct cli_authority *authority, const ch
     (void)fprintf(stderr, "ppn %s: the authority in %s %s\n", cli->command->name, authority->vm,
                   what);
     return CLI_REFUSED;
-}
-
-static bool send_all(int fd, const char *text)
-{
-    size_t size = strlen(text);
-    while (size > 0) {
-        ssize_t sent = write(fd, text, size);
-        if (sent <= 0)
-            return false;
-        text += sent;
-        size -= (size_t)sent;
-    }
-    return true;
 }
 
 /* The next whole line into authority->line. */
@@ -90,7 +78,7 @@ static int ask(struct cli *cli, struct cli_authority *authority, const char *req
     (void)snprintf(text, sizeof(text), "\n%s %s\n", authority->tag, request);
     bool heard = false;
     for (int i = 0; i < TRIES && !heard; i++) {
-        if (!send_all(authority->fd, text))
+        if (!os_write_all(authority->fd, text, strlen(text)))
             return tell(cli, authority, "cannot be reached");
         while (!heard && next_line(authority))
             heard = strncmp(authority->line, authority->tag, strlen(authority->tag)) == 0;

@@ -18,6 +18,7 @@
 #include "base/name.h"
 #include "cli/sign/cli_ask.h"
 #include "os/os_child.h"
+#include "os/os_file.h"
 
 enum { HOST_MAX = 255, PORT_TEXT = 6, QUEUE = 8 };
 
@@ -105,8 +106,7 @@ static int listen_private(struct cli_tunnel *tunnel)
     if (fd >= 0 && bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0 &&
         listen(fd, QUEUE) == 0)
         return fd;
-    if (fd >= 0)
-        (void)close(fd);
+    os_close(&fd);
     return -1;
 }
 
@@ -174,8 +174,7 @@ void cli_tunnel_close(struct cli_tunnel *tunnel)
 {
     if (tunnel == NULL)
         return;
-    if (tunnel->alive >= 0)
-        (void)close(tunnel->alive);
+    os_close(&tunnel->alive);
     if (tunnel->pump > 0) {
         (void)os_child_wait(tunnel->pump);
     } else if (tunnel->directory[0] != '\0') {

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/sign/cli_tunnel.h"
+#include "os/os_file.h"
 #include "wire/channel.h"
 #include "wire/join.h"
 
@@ -44,15 +45,7 @@ static void fail(struct far *far, enum ppn_error error, const char *text)
 
 static bool send_all(int fd, struct ppn_slice bytes)
 {
-    while (bytes.size > 0) {
-        ssize_t sent = send(fd, bytes.data, bytes.size, MSG_NOSIGNAL);
-        if (sent < 0 && errno == EINTR)
-            continue;
-        if (sent <= 0)
-            return false;
-        bytes = ppn_slice(bytes.data + sent, bytes.size - (size_t)sent);
-    }
-    return true;
+    return os_send_all(fd, bytes.data, bytes.size);
 }
 
 static void say(struct far *far, const struct wire_join_message *message)

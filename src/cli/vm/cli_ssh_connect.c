@@ -6,6 +6,7 @@
 
 #include "cli/vm/cli_ssh.h"
 #include "os/os_child.h"
+#include "os/os_file.h"
 
 enum {
     TARGET_MAX = 512,
@@ -18,13 +19,7 @@ static bool copy(int from, int to)
 {
     static char bytes[PIECE];
     ssize_t got = read(from, bytes, sizeof(bytes));
-    for (ssize_t done = 0; done < got;) {
-        ssize_t sent = write(to, bytes + done, (size_t)(got - done));
-        if (sent <= 0)
-            return false;
-        done += sent;
-    }
-    return got > 0;
+    return got > 0 && os_write_all(to, bytes, (size_t)got);
 }
 
 /* Each direction has a process of its own, so that neither waits for the other. */

@@ -42,12 +42,8 @@ static bool written(struct export *export, int number)
 
 static bool append(struct export *export, struct ppn_slice bytes)
 {
-    for (size_t done = 0; done < bytes.size;) {
-        ssize_t size = write(export->out.fd, bytes.data + done, bytes.size - done);
-        if (size <= 0)
-            return cannot_write(export, size < 0 ? errno : ENOSPC);
-        done += (size_t)size;
-    }
+    if (!os_write_all(export->out.fd, bytes.data, bytes.size))
+        return cannot_write(export, errno);
     export->size += bytes.size;
     if (export->size - export->flushed < FLUSH_BYTES)
         return true;

@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
 #include "cli/vm/cli_ssh.h"
@@ -56,10 +57,7 @@ static bool forget_if_unused(void *top, const char *name)
 static bool is_machine(struct cli *cli, const char *name)
 {
     json_auto_t *nodes = cli_fetch_list(cli, "/v1/nodes");
-    bool found = false;
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        found = found || strcmp(cli_text(json_array_get(nodes, i), "name"), name) == 0;
-    return found;
+    return ppn_json_item(nodes, "name", name) != NULL;
 }
 
 static int prepare(struct cli *cli, char *top, const char *destination)

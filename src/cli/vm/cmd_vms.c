@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/name.h"
 #include "base/rights.h"
 #include "base/vm.h"
@@ -109,14 +110,8 @@ struct all {
 
 static bool is_rented(const struct all *all, const json_t *vm)
 {
-    const json_t *node;
-    size_t index;
-    json_array_foreach(all->nodes, index, node)
-    {
-        if (strcmp(cli_text(node, "id"), cli_text(vm, "node_id")) == 0)
-            return (cli_take_rights(node) & PPN_RIGHT_RENTED) != 0;
-    }
-    return false;
+    const json_t *node = ppn_json_item(all->nodes, "id", cli_text(vm, "node_id"));
+    return node != NULL && (cli_take_rights(node) & PPN_RIGHT_RENTED) != 0;
 }
 
 static bool is_reached_by(const struct all *all, const json_t *vm, const json_t *other)

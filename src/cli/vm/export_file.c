@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/slice.h"
+#include "os/os_file.h"
 
 static int open_folder(const char *path, int flags)
 {
@@ -70,10 +71,8 @@ void export_file_close(struct export_file *file)
 {
     if (file->part[0] != '\0')
         (void)unlink(file->part);
-    if (file->fd >= 0)
-        (void)close(file->fd);
+    os_close(&file->fd);
     file->part[0] = '\0';
-    file->fd = -1;
 }
 
 /* POSIX ustar. From 8 GiB on the size is in base 256, which all current tars read. */

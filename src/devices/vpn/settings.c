@@ -6,14 +6,9 @@
 #include <string.h>
 
 #include "base/features.h"
+#include "base/json.h"
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
 
 /* ---- the configuration ---- */
 
@@ -49,17 +44,17 @@ bool vpn_is_on(const struct node_flows *flows)
 bool vpn_config_read(const struct node_flows *flows, struct vpn_config *config)
 {
     const json_t *value = node_shared_get(flows->shared, VPN_CONFIG_SETTING);
-    const char *host = text_of(value, "host");
+    const char *host = ppn_json_text(value, "host");
     struct ppn_endpoint address;
     if (!node_shared_trusted(flows->pool, &flows->pool->identity.id) ||
-        os_endpoint_parse(text_of(value, "address"), VPN_PORT, &address) != PPN_OK)
+        os_endpoint_parse(ppn_json_text(value, "address"), VPN_PORT, &address) != PPN_OK)
         return false;
     memcpy(config->lan.address, address.address, sizeof(address.address));
     config->lan.bits = (uint8_t)json_integer_value(json_object_get(value, "bits"));
     config->port = (uint16_t)json_integer_value(json_object_get(value, "port"));
     return node_lan_has(&config->lan, config->lan.address) && host[host_size(host)] == '\0' &&
            ppn_text_copy(config->host, sizeof(config->host), host) &&
-           ppn_unhex(text_of(value, "key"), config->key, sizeof(config->key)) == PPN_OK;
+           ppn_unhex(ppn_json_text(value, "key"), config->key, sizeof(config->key)) == PPN_OK;
 }
 
 json_t *vpn_config_json(const struct vpn_config *config)
@@ -89,7 +84,7 @@ struct ppn_node_id vpn_server_read(const struct node_flows *flows)
 {
     const json_t *value = node_shared_get(flows->shared, VPN_SERVER_SETTING);
     struct ppn_node_id node;
-    if (ppn_unhex(text_of(value, "node"), node.bytes, sizeof(node.bytes)) != PPN_OK ||
+    if (ppn_unhex(ppn_json_text(value, "node"), node.bytes, sizeof(node.bytes)) != PPN_OK ||
         !node_shared_trusted(flows->pool, &node) || !vpn_is_on(flows))
         return (struct ppn_node_id){{0}};
     return node;
@@ -109,7 +104,7 @@ bool vpn_was_reached(const struct node_flows *flows, const struct vpn_config *co
     const json_t *value = node_shared_get(flows->shared, VPN_SERVER_SETTING);
     char router[VPN_ROUTER_TEXT];
     vpn_router_text(config, router);
-    return strcmp(text_of(value, "router"), router) == 0;
+    return strcmp(ppn_json_text(value, "router"), router) == 0;
 }
 
 /* ---- members and devices ---- */

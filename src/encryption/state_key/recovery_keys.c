@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "admission/admission.h"
+#include "base/json.h"
 #include "encryption/state_key/wrap/wrap.h"
 #include "node/pool/flows.h"
 #include "node/pool/shared_settings.h"
@@ -88,7 +89,7 @@ enum ppn_error recovery_key_share(const struct node_flows *flows, const struct a
 {
     char name[NODE_SHARED_NAME_MAX + 1];
     struct ppn_hash hash = admission_recovery_hash(admission_crypto_sodium(), key);
-    json_t *value = json_pack("{so}", "key", state_key_hex(key, sizeof(*key)));
+    json_t *value = json_pack("{so}", "key", ppn_json_hex(key, sizeof(*key)));
     if (value == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     name_setting(&hash, name);

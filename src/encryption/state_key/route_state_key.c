@@ -2,6 +2,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "encryption/keys/sealing.h"
 #include "encryption/state_key/recovery_keys.h"
 #include "encryption/state_key/state_keys.h"
@@ -148,7 +149,7 @@ static void take_passed(const struct node_call *call)
     else if (request->state == STATE_KEY_AGREED)
         api_reply_json(
             call->request,
-            json_pack("{so}", "box", state_key_hex(&request->answer, STATE_KEY_BOX_SIZE)));
+            json_pack("{so}", "box", ppn_json_hex(&request->answer, STATE_KEY_BOX_SIZE)));
     else
         api_reply_json(call->request,
                        json_pack("{sb}", "refused", request->state == STATE_KEY_REFUSED));

@@ -7,6 +7,7 @@
 
 #include "admission/words.h"
 #include "base/features.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "base/step.h"
 #include "encryption/attest/ecdsa.h"
@@ -92,8 +93,8 @@ static void pass_on(struct node_state_keys *keys, const struct state_key_request
     telling->machine = request->machine;
     telling->asker = request->asker;
     tell(telling, "/v1/state-key/requests",
-         json_pack("{so so}", "asker", state_key_hex(&request->asker, sizeof(request->asker)),
-                   "pool", state_key_hex(bytes.data, bytes.size)));
+         json_pack("{so so}", "asker", ppn_json_hex(&request->asker, sizeof(request->asker)),
+                   "pool", ppn_json_hex(bytes.data, bytes.size)));
 }
 
 void node_state_keys_offer(struct node_state_keys *keys, const struct admission_key *recovery)
@@ -104,7 +105,7 @@ void node_state_keys_offer(struct node_state_keys *keys, const struct admission_
         return;
     if (!node_shared_trusted(pool, &pool->identity.id))
         tell(&keys->tellings[STATE_KEY_REQUESTS_MAX], "/v1/recovery-keys",
-             json_pack("{so}", "key", state_key_hex(recovery, sizeof(*recovery))));
+             json_pack("{so}", "key", ppn_json_hex(recovery, sizeof(*recovery))));
     else if (recovery_key_share(keys->flows, recovery, &why) != PPN_OK)
         ppn_log(PPN_LOG_WARN, "recovery-key-unshared", "text=\"%s\"", why.text);
 }

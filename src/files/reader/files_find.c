@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "files/reader/files_guest.h"
 
 enum { FSTAB_MAX = 64 * 1024 };
@@ -77,9 +78,9 @@ static void add(struct files_guest *guest, const struct device *device, const ch
 /* Device-mapper writes /dev/my-vg/lv as my--vg-lv. */
 static bool is_mapped_as(const char *device, const char *mapped)
 {
-    for (device = files_after(device, "/dev/"); device != NULL && *device != '\0'; device++) {
+    for (device = ppn_text_after(device, "/dev/"); device != NULL && *device != '\0'; device++) {
         const char *spelt = *device == '-' ? "--" : *device == '/' ? "-" : (char[]){*device, '\0'};
-        mapped = files_after(mapped, spelt);
+        mapped = ppn_text_after(mapped, spelt);
         if (mapped == NULL)
             return false;
     }
@@ -93,11 +94,11 @@ static bool spells(const char *text, const char *value, bool any_case)
     int quote = *text == '"' || *text == '\'' ? *text++ : '\0';
     for (; *text != quote && *text != '\0'; text++) {
         uint8_t byte = (uint8_t)*text;
-        if (files_after(text, "\\x") != NULL && strnlen(text, 4) == 4) {
+        if (ppn_text_after(text, "\\x") != NULL && strnlen(text, 4) == 4) {
             byte = (uint8_t)strtoul((char[]){text[2], text[3], '\0'}, NULL, 16);
             text += 3;
         }
-        value += byte >= 0x80 && files_after(value, "M-") != NULL ? 2 : 0;
+        value += byte >= 0x80 && ppn_text_after(value, "M-") != NULL ? 2 : 0;
         int wanted = iscntrl(byte & 0x7f) ? (byte & 0x7f) ^ '@' : byte & 0x7f;
         value += *value == (iscntrl(byte & 0x7f) ? '^' : '\\');
         if (any_case ? tolower((uint8_t)*value) != tolower(wanted) : *value != wanted)
@@ -110,7 +111,7 @@ static bool spells(const char *text, const char *value, bool any_case)
 /* `id` has the UUIDs of the volume group and of the logical volume, without their dashes. */
 static bool has_lvm_id(guestfs_h *g, struct device *device, const char *id)
 {
-    if (device->lvm_uuid == NULL && files_after(device->name, "/dev/sda") == NULL)
+    if (device->lvm_uuid == NULL && ppn_text_after(device->name, "/dev/sda") == NULL)
         device->lvm_uuid = guestfs_lvuuid(g, device->name);
     id += strlen(id) / 2;
     for (const char *at = device->lvm_uuid; at != NULL && *at != '\0'; at++) {
@@ -124,7 +125,7 @@ static bool has_lvm_id(guestfs_h *g, struct device *device, const char *id)
 static bool is_partition(const char *field, const char *disk, const struct device *device)
 {
     char pattern[FILES_VOLUME_NAME];
-    const char *number = files_after(device->name, "/dev/sda");
+    const char *number = ppn_text_after(device->name, "/dev/sda");
     return number != NULL && snprintf(pattern, sizeof(pattern), "%s%s", disk, number) > 0 &&
            fnmatch(pattern, field, FNM_EXTMATCH) == 0;
 }
@@ -138,17 +139,17 @@ static bool means(guestfs_h *g, const char *field, struct device *device)
         {"PARTUUID=", "/dev/disk/by-partuuid/", "PART_ENTRY_UUID"},
         {"PARTLABEL=", "/dev/disk/by-partlabel/", "PART_ENTRY_NAME"}};
     for (size_t i = 0; i < sizeof(ways) / sizeof(ways[0]); i++) {
-        const char *value = files_after(field, ways[i][field[0] == '/']);
+        const char *value = ppn_text_after(field, ways[i][field[0] == '/']);
         if (value != NULL)
             return *tag(device, ways[i][2]) != '\0' &&
                    spells(value, tag(device, ways[i][2]), strstr(ways[i][2], "UUID") != NULL);
     }
     const char *rest =
-        files_after(field, field[0] == '/' ? "/dev/disk/by-id/dm-uuid-LVM-" : "ID=dm-uuid-LVM-");
+        ppn_text_after(field, field[0] == '/' ? "/dev/disk/by-id/dm-uuid-LVM-" : "ID=dm-uuid-LVM-");
     if (rest != NULL)
         return has_lvm_id(g, device, rest);
-    rest = files_after(field, field[0] == '/' ? "/dev/disk/by-id/dm-name-" : "ID=dm-name-");
-    rest = rest != NULL ? rest : files_after(field, "/dev/mapper/");
+    rest = ppn_text_after(field, field[0] == '/' ? "/dev/disk/by-id/dm-name-" : "ID=dm-name-");
+    rest = rest != NULL ? rest : ppn_text_after(field, "/dev/mapper/");
     if (rest != NULL)
         return is_mapped_as(device->name, rest);
     return strcmp(field, device->name) == 0 || is_partition(field, "/dev/vda", device);
@@ -159,7 +160,7 @@ static bool means(guestfs_h *g, const char *field, struct device *device)
 static bool may_mean(const struct mntent *line, const struct device *device)
 {
     return (!device->used || has_type(device, "btrfs")) && !has_type(device, "") &&
-           (files_after(line->mnt_type, tag(device, "TYPE")) != NULL ||
+           (ppn_text_after(line->mnt_type, tag(device, "TYPE")) != NULL ||
             strcmp(line->mnt_type, "auto") == 0) &&
            is_partition(line->mnt_fsname,
                         "@(/dev/@(hda|xvda|nvme0n1p|mmcblk0p|disk/by-@(id|path)/*-part)|ID=*-part)",
@@ -206,7 +207,7 @@ static void add_line(struct search *search, const struct mntent *line)
     if (hasmntopt(line, "bind") || hasmntopt(line, "rbind"))
         add(search->guest, &(struct device){line->mnt_fsname, .bind = true}, point, "");
     else if ((strchr(line->mnt_fsname, '=') != NULL ||
-              files_after(line->mnt_fsname, "/dev/") != NULL) &&
+              ppn_text_after(line->mnt_fsname, "/dev/") != NULL) &&
              (!hasmntopt(line, "nofail") || is_empty(search->guest, point)))
         add(search->guest, &(struct device){.name = ""}, point, "");
 }

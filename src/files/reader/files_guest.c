@@ -79,11 +79,6 @@ json_t *files_text(const char *name)
                                                                             : NULL;
 }
 
-const char *files_after(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0 ? text + strlen(start) : NULL;
-}
-
 void files_free_list(char **list)
 {
     for (size_t i = 0; list != NULL && list[i] != NULL; i++)

@@ -116,8 +116,6 @@ enum ppn_error files_refuse(struct files_guest *guest, const char *path,
 json_t *files_with_problem(json_t *object, enum files_problem problem);
 /* A name as the API spells it. NULL stays NULL. */
 json_t *files_text(const char *name);
-/* What follows `start`, or NULL if the text begins otherwise. */
-const char *files_after(const char *text, const char *start);
 bool files_is_within(const char *path, const char *folder);
 /* Frees a list of libguestfs. NULL is allowed. */
 void files_free_list(char **list);

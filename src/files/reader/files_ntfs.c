@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "files/reader/files_guest.h"
 
 #define TAG_SYMLINK 0xa000000cU
@@ -41,7 +42,7 @@ void files_ntfs_add_plugin(guestfs_h *g)
  * volume has such a path too, and would so lead to other files than Windows does. */
 static void mend_target(const struct files_guest *guest, int drive, char *target)
 {
-    const char *rest = files_after(target, "/sysroot"), *unknown = strstr(target, "/.NTFS-3G/");
+    const char *rest = ppn_text_after(target, "/sysroot"), *unknown = strstr(target, "/.NTFS-3G/");
     if (rest == NULL)
         return;
     if (unknown != NULL) {
@@ -71,7 +72,7 @@ enum files_problem files_ntfs_check_link(const struct files_guest *guest, const 
                     ? toupper((uint8_t)data[letter])
                     : 0;
     free(data);
-    if (files_after(target, "unsupported reparse") != NULL)
+    if (ppn_text_after(target, "unsupported reparse") != NULL)
         return (tag & ~TAG_VARIANT) == TAG_CLOUD ? FILES_CLOUD
                : tag == TAG_DEDUP                ? FILES_DEDUPLICATED
                                                  : FILES_REPARSE_POINT;

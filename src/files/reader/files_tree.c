@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <wctype.h>
 
+#include "base/text.h"
 #include "files/reader/files_guest.h"
 
 enum { LINKS_MAX = 40 }; /* in one path, as in Linux */
@@ -157,7 +158,7 @@ enum ppn_error files_resolve(struct files_guest *guest, const char *typed, char 
         size_t end = strlen(path), slash = (size_t)(strrchr(path, '/') - path);
         if (strcmp(name, "..") == 0)
             path[slash > 0 ? slash : 1] = '\0';
-        if (files_after("..", name) != NULL) /* "", "." or ".." */
+        if (ppn_text_after("..", name) != NULL) /* "", "." or ".." */
             continue;
         struct guestfs_statns *about = look_up(guest, path, name);
         if (about == NULL && guest->windows && strcmp(name + 1, ":") == 0 && name[0] != 'C')

@@ -4,20 +4,17 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/text.h"
+
 /* The algorithm id-ecPublicKey with the curve P-256, and the head of an uncompressed point. */
 static const uint8_t p256[] = {0x30, 0x59, 0x30, 0x13, 0x06, 0x07, 0x2a, 0x86, 0x48,
                                0xce, 0x3d, 0x02, 0x01, 0x06, 0x08, 0x2a, 0x86, 0x48,
                                0xce, 0x3d, 0x03, 0x01, 0x07, 0x03, 0x42, 0x00, 0x04};
 
-/* What follows `start` in the text, or NULL if it begins otherwise. */
-static const char *after(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0 ? text + strlen(start) : NULL;
-}
-
 static enum https_request read_key(const char *body, uint8_t key[static HTTPS_PUBLIC_KEY_SIZE])
 {
-    const char *start = after(body, "-----BEGIN PUBLIC KEY-----"), *end = strstr(body, "-----END");
+    const char *start = ppn_text_after(body, "-----BEGIN PUBLIC KEY-----"),
+               *end = strstr(body, "-----END");
     size_t size = 0;
     if (end == NULL)
         return HTTPS_REQUEST_INCOMPLETE;
@@ -39,10 +36,10 @@ enum https_request https_request_read(struct ppn_slice bytes,
     const char *blank_line = strstr(text, "\r\n\r\n");
     if (blank_line == NULL)
         return HTTPS_REQUEST_INCOMPLETE;
-    if (after(text, "GET /people ") != NULL)
+    if (ppn_text_after(text, "GET /people ") != NULL)
         return HTTPS_REQUEST_PEOPLE;
-    if (after(text, "GET /certificate ") != NULL)
+    if (ppn_text_after(text, "GET /certificate ") != NULL)
         return HTTPS_REQUEST_SCRIPT;
-    return after(text, "POST /certificate ") != NULL ? read_key(blank_line + 4, key)
-                                                     : HTTPS_REQUEST_BAD;
+    return ppn_text_after(text, "POST /certificate ") != NULL ? read_key(blank_line + 4, key)
+                                                              : HTTPS_REQUEST_BAD;
 }

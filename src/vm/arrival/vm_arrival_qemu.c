@@ -8,6 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "os/os_file.h"
 #include "vm/arrival/vm_arrival_internal.h"
 
 void vm_arrival_disconnect(struct vm_arrival *arrival)
@@ -18,9 +19,7 @@ void vm_arrival_disconnect(struct vm_arrival *arrival)
     vm_qmp_close(arrival->script.qmp);
     arrival->script.qmp = NULL;
     arrival->loaded = false;
-    if (arrival->directory_fd >= 0)
-        close(arrival->directory_fd);
-    arrival->directory_fd = -1;
+    os_close(&arrival->directory_fd);
 }
 
 void vm_arrival_kill(const struct vm_arrival *arrival)

@@ -8,6 +8,7 @@
 #include <zstd.h>
 
 #include "base/assert.h"
+#include "base/number.h"
 #include "image/image_qcow2_layout.h"
 
 enum { HEADER_BYTES = 112, BITS_MIN_EXTENDED = 14, SUBCLUSTER_BITS = 5, DEFLATE_BITS = 12 };
@@ -42,11 +43,6 @@ struct run {
     uint64_t size;
     uint64_t where; /* DATA: in the file. COMPRESSED: the L2 entry */
 };
-
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 static uint64_t low_bits(uint64_t value, uint32_t bits)
 {
@@ -144,7 +140,7 @@ static bool use_snapshot(struct layer *layer, const uint8_t entry[static SNAPSHO
     if (ppn_read_u32(entry + SNAPSHOT_EXTRA_SIZE_AT) < SNAPSHOT_BYTES - SNAPSHOT_EXTRA_AT ||
         low_bits(l1_offset, layer->cluster_bits) != 0 ||
         l1_offset > layer->file.reader.size_bytes || l1_count > L1_COUNT_MAX ||
-        disk_bytes > least(IMAGE_VIRTUAL_MAX, l1_count << (layer->cluster_bits + layer->l2_bits)))
+        disk_bytes > ppn_min(IMAGE_VIRTUAL_MAX, l1_count << (layer->cluster_bits + layer->l2_bits)))
         return false;
     layer->l1_offset = l1_offset;
     layer->disk_bytes = disk_bytes;
@@ -160,7 +156,7 @@ bool vm_chain_use_snapshot(struct vm_chain *chain, const char *name)
     if (size > sizeof(found) || !read_file(layer, QCOW2_SNAPSHOT_COUNT_AT, table, sizeof(table)))
         return false;
     uint64_t at = ppn_read_u64(table + sizeof(uint32_t));
-    for (uint64_t left = least(ppn_read_u32(table), SNAPSHOTS_MAX);
+    for (uint64_t left = ppn_min(ppn_read_u32(table), SNAPSHOTS_MAX);
          left > 0 && read_file(layer, at, entry, sizeof(entry)); left--) {
         uint32_t sizes = ppn_read_u32(entry + SNAPSHOT_TEXT_SIZES_AT);
         at += SNAPSHOT_EXTRA_AT + (uint64_t)ppn_read_u32(entry + SNAPSHOT_EXTRA_SIZE_AT) +
@@ -187,7 +183,7 @@ static const uint8_t *entry_at(const struct layer *layer, struct page *page, uin
         return NULL;
     if (page->size == 0 || page->offset != start) {
         page->offset = start;
-        page->size = least(PAGE_BYTES, file_bytes - start);
+        page->size = ppn_min(PAGE_BYTES, file_bytes - start);
         if (!read_file(layer, start, page->bytes, page->size))
             page->size = 0;
     }
@@ -245,7 +241,7 @@ static struct run run_at(struct layer *layer, uint64_t offset)
     struct run run = {DATA, UINT64_MAX, offset};
     if (layer->file.format == IMAGE_QCOW2)
         run = run_of_qcow2(layer, offset);
-    run.size = least(run.size, layer->disk_bytes - offset);
+    run.size = ppn_min(run.size, layer->disk_bytes - offset);
     return run;
 }
 
@@ -270,7 +266,7 @@ struct vm_chain_cover vm_chain_cover(struct vm_chain *chain, uint64_t offset, si
         struct run run = run_at(&chain->layers[0], offset + done);
         cover.all &= run.kind != BELOW;
         cover.data |= run.kind != BELOW && run.kind != ZEROS;
-        done += least(run.size, size - done);
+        done += ppn_min(run.size, size - done);
     }
     return cover;
 }
@@ -302,7 +298,8 @@ static bool unpack(struct vm_chain *chain, const struct layer *layer, uint64_t e
     uint32_t count_bits = layer->cluster_bits - 8, offset_bits = 62 - count_bits;
     uint64_t offset = low_bits(entry, offset_bits), file_bytes = layer->file.reader.size_bytes;
     uint64_t sectors = low_bits(entry >> offset_bits, count_bits) + 1;
-    uint64_t size = least((sectors * IMAGE_SECTOR) - (offset % IMAGE_SECTOR), file_bytes - offset);
+    uint64_t size =
+        ppn_min((sectors * IMAGE_SECTOR) - (offset % IMAGE_SECTOR), file_bytes - offset);
     bool (*method)(struct ppn_slice, uint8_t *, size_t) = layer->zstd ? unzstd : inflate_cluster;
     chain->unpacked_layer = NULL;
     if (!read_file(layer, offset, chain->packed, size) ||
@@ -320,7 +317,7 @@ static size_t read_some(struct vm_chain *chain, uint32_t number, uint64_t offset
     for (; number < chain->count; number++) {
         struct layer *layer = &chain->layers[number];
         struct run run = run_at(layer, offset);
-        size = least(size, run.size);
+        size = ppn_min(size, run.size);
         if (run.kind == BELOW)
             continue;
         if (run.kind == ZEROS)

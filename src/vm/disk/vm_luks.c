@@ -43,10 +43,8 @@ void vm_luks_cancel(struct vm_luks *job)
     if (!job)
         return;
     vm_script_close(&job->script);
-    if (job->container >= 0)
-        close(job->container);
-    if (job->scratch >= 0)
-        close(job->scratch);
+    os_close(&job->container);
+    os_close(&job->scratch);
     for (uint32_t i = 0; i < job->config.layer_count; i++)
         free((void *)job->config.layers[i].path);
     free((void *)job->config.path);

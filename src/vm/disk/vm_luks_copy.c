@@ -26,6 +26,7 @@
 #include "base/assert.h"
 #include "base/vm_fields.h"
 #include "encryption/keys/core/vm_key.h"
+#include "os/os_file.h"
 #include "vm/core/vm.h"
 #include "vm/job/vm_img_bitmaps.h"
 
@@ -60,10 +61,8 @@ void vm_luks_copy_cancel(struct vm_luks_copy *copy)
         return;
     vm_script_close(&copy->script);
     for (enum file file = 0; file < IN_MEMORY; file++)
-        if (copy->memory[file] >= 0)
-            close(copy->memory[file]);
-    if (copy->container >= 0)
-        close(copy->container);
+        os_close(&copy->memory[file]);
+    os_close(&copy->container);
     free(copy->file_view);
     free(copy->bare_view);
     free(copy->view);

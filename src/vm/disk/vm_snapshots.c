@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/json.h"
 
 #define TAG_PREFIX       "ppn-"
 #define TEMPORARY_PREFIX "ppn-temporary-"
@@ -122,27 +123,18 @@ void vm_snapshots_free_name(const struct vm_snapshots *list, const char *prefix,
     }
 }
 
-static const char *tag_of(const json_t *found)
-{
-    const char *tag = json_string_value(json_object_get(found, "name"));
-    return tag ? tag : "";
-}
-
 static bool in_disk(const struct vm_snapshot *snapshot, const json_t *found)
 {
     char tag[VM_SNAPSHOT_TAG];
     vm_snapshot_tag(snapshot, tag);
-    for (size_t i = 0; i < json_array_size(found); i++)
-        if (strcmp(tag_of(json_array_get(found, i)), tag) == 0)
-            return true;
-    return false;
+    return ppn_json_item(found, "name", tag) != NULL;
 }
 
 static void recover(struct vm_snapshots *list, const json_t *found)
 {
     struct vm_snapshot snapshot = {.state = VM_SNAPSHOT_READY, .guest = VM_SNAPSHOT_RUNNING};
-    bool temporary = id_between(tag_of(found), TEMPORARY_PREFIX, "", &snapshot.id);
-    if (!temporary && !id_between(tag_of(found), TAG_PREFIX, "", &snapshot.id))
+    bool temporary = id_between(ppn_json_text(found, "name"), TEMPORARY_PREFIX, "", &snapshot.id);
+    if (!temporary && !id_between(ppn_json_text(found, "name"), TAG_PREFIX, "", &snapshot.id))
         return;
     if (vm_snapshots_by_id(list, &snapshot.id) || list->count == VM_SNAPSHOTS_MAX)
         return;

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "os/os_file.h"
 #include "vm/disk/vm_layer.h"
@@ -18,21 +19,15 @@
 
 static const char *const state_names[] = {"taking", "ready", "removing"};
 
-static json_t *id_json(const struct ppn_request_id *id)
-{
-    char uuid[PPN_UUID_TEXT];
-    ppn_request_id_text(id, uuid);
-    return json_string(uuid);
-}
-
 static json_t *snapshot_json(const struct vm_snapshot *snapshot)
 {
-    return json_pack("{s:o, s:s, s:s, s:s, s:I, s:s, s:I, s:I, s:I}", "id", id_json(&snapshot->id),
-                     "name", snapshot->name, "state", state_names[snapshot->state], "guest",
-                     vm_snapshot_guest_name(snapshot->guest), "created_unix_ms",
-                     (json_int_t)snapshot->created_unix_ms, "vm_name", snapshot->vm_name,
-                     "memory_bytes", (json_int_t)snapshot->memory_bytes, "disk_bytes",
-                     (json_int_t)snapshot->disk_bytes, "vcpus", (json_int_t)snapshot->vcpus);
+    return json_pack("{s:o, s:s, s:s, s:s, s:I, s:s, s:I, s:I, s:I}", "id",
+                     ppn_json_uuid(&snapshot->id), "name", snapshot->name, "state",
+                     state_names[snapshot->state], "guest", vm_snapshot_guest_name(snapshot->guest),
+                     "created_unix_ms", (json_int_t)snapshot->created_unix_ms, "vm_name",
+                     snapshot->vm_name, "memory_bytes", (json_int_t)snapshot->memory_bytes,
+                     "disk_bytes", (json_int_t)snapshot->disk_bytes, "vcpus",
+                     (json_int_t)snapshot->vcpus);
 }
 
 char *vm_snapshots_text(const struct vm_snapshots *list)
@@ -41,10 +36,10 @@ char *vm_snapshots_text(const struct vm_snapshots *list)
     bool whole = true;
     for (uint32_t i = 0; i < list->count; i++)
         whole &= json_array_append_new(all, snapshot_json(&list->all[i])) == 0;
-    json_t *root =
-        json_pack("{s:i, s:o, s:o, s:b, s:I, s:o}", "version", VM_SNAPSHOTS_VERSION, "reverting",
-                  id_json(&list->reverting), "reverted", id_json(&list->reverted), "unchecked",
-                  list->unchecked, "held_bytes", (json_int_t)list->held_bytes, "snapshots", all);
+    json_t *root = json_pack("{s:i, s:o, s:o, s:b, s:I, s:o}", "version", VM_SNAPSHOTS_VERSION,
+                             "reverting", ppn_json_uuid(&list->reverting), "reverted",
+                             ppn_json_uuid(&list->reverted), "unchecked", list->unchecked,
+                             "held_bytes", (json_int_t)list->held_bytes, "snapshots", all);
     char *text = root && whole ? json_dumps(root, JSON_INDENT(1)) : NULL;
     json_decref(root);
     return text;
@@ -217,8 +212,7 @@ static enum ppn_error write_in_place(const char *path, struct ppn_slice bytes,
     bool whole = fd >= 0 && write(fd, bytes.data, bytes.size) == (ssize_t)bytes.size &&
                  ftruncate(fd, (off_t)bytes.size) == 0 && fsync(fd) == 0;
     int number = errno;
-    if (fd >= 0)
-        close(fd);
+    os_close(&fd);
     return whole ? PPN_OK : ppn_fail(failure, os_errno(number), "%s: %s", path, strerror(number));
 }
 

@@ -112,8 +112,7 @@ static enum ppn_error spawn(struct vm_freeze *freeze, const char *directory, con
     if (!error)
         error = os_child_spawn(freeze->timer.loop, &config, on_child_end, freeze, &freeze->child,
                                failure);
-    if (agent >= 0)
-        close(agent);
+    os_close(&agent);
     return error;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/number.h"
 #include "os/os_file.h"
 #include "vm/guest/vm_fat.h"
 #include "vm/guest/vm_seed.h"
@@ -53,20 +54,12 @@ bool vm_legacy_lacks_address(const struct vm_record *record)
            !vm_address_set(&record->status.address);
 }
 
-static size_t little_endian(const uint8_t *bytes, size_t count)
-{
-    size_t value = 0;
-    while (count-- > 0)
-        value = value << 8 | bytes[count];
-    return value;
-}
-
 /* The root holds the label, then a long name and an entry for each of the first three files. */
 static bool find_file(struct ppn_slice old, size_t index, struct ppn_slice *bytes)
 {
     const uint8_t *entry = old.data + ROOT_AT + (2 + 2 * index) * ENTRY_BYTES;
-    size_t cluster = little_endian(entry + ENTRY_CLUSTER_AT, 2);
-    size_t size = little_endian(entry + ENTRY_SIZE_AT, 4);
+    size_t cluster = ppn_read_little(entry + ENTRY_CLUSTER_AT, 2);
+    size_t size = ppn_read_little(entry + ENTRY_SIZE_AT, 4);
     if (cluster < FIRST_CLUSTER)
         return false;
     size_t at = DATA_AT + (cluster - FIRST_CLUSTER) * CLUSTER_BYTES;

@@ -22,7 +22,6 @@ enum {
 };
 
 /* The user of a VM for which the person named none. */
-#define VM_LOGIN_USER "ppn"
 
 enum vm_login_key { VM_LOGIN_HOST, VM_LOGIN_AUTHORITY };
 

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "os/os_clock.h"
+#include "os/os_file.h"
 #include "vm/host/vm_fence.h"
 
 enum {
@@ -81,9 +82,7 @@ static void lift(void)
 
 static void hang_up(void)
 {
-    if (watched[DAEMON].fd >= 0)
-        close(watched[DAEMON].fd);
-    watched[DAEMON].fd = -1;
+    os_close(&watched[DAEMON].fd);
 }
 
 static void read_daemon(void)

@@ -39,11 +39,6 @@ static struct path path_of(const char *directory, const char *name)
     return path;
 }
 
-static enum ppn_error fail_at(const char *path, struct ppn_failure *failure)
-{
-    return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
-}
-
 void vm_conversion_discard(const char *directory)
 {
     (void)!os_directory_remove(directory, VM_CONVERSION_NEW, NULL);
@@ -156,9 +151,8 @@ static enum ppn_error renew_list(const struct encrypting *encrypting)
 static enum ppn_error sync_file(const char *path, struct ppn_failure *failure)
 {
     int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    enum ppn_error error = fd >= 0 && fsync(fd) == 0 ? PPN_OK : fail_at(path, failure);
-    if (fd >= 0)
-        close(fd);
+    enum ppn_error error = fd >= 0 && fsync(fd) == 0 ? PPN_OK : os_fail_path(failure, NULL, path);
+    os_close(&fd);
     return error;
 }
 
@@ -198,7 +192,7 @@ struct replacing {
 static bool move_file(struct replacing *replacing, struct path from, struct path to)
 {
     if (rename(from.text, to.text) != 0 && errno != ENOENT)
-        replacing->error = fail_at(to.text, replacing->failure);
+        replacing->error = os_fail_path(replacing->failure, NULL, to.text);
     return !replacing->error;
 }
 
@@ -244,7 +238,7 @@ enum ppn_error vm_conversion_replace(const char *directory, struct ppn_failure *
     if (error || replacing.error)
         return error ? error : replacing.error;
     if (rmdir(replacing.new.text) != 0)
-        return fail_at(replacing.new.text, failure);
+        return os_fail_path(failure, NULL, replacing.new.text);
     error = os_directory_sync(replacing.old.text, failure);
     return error ? error : os_directory_sync(directory, failure);
 }
@@ -284,8 +278,7 @@ void vm_conversion_wipe(const char *directory, struct vm_wipe *wipe)
     bool folder = fd < 0 && errno == EISDIR; /* swtpm's folder, whose state was moved out */
     bool whole =
         fd >= 0 && is_ours_alone(fd) && vm_overwrite_step(fd, &wipe->offset, &wipe->wiped_bytes);
-    if (fd >= 0)
-        close(fd);
+    os_close(&fd);
     if (whole && wipe->offset != VM_OVERWRITE_END)
         return;
     wipe->skipped |= !whole && !folder;

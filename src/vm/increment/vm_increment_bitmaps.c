@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "vm/json/vm_json.h"
 
 #define OURS "ppn/"
@@ -36,12 +37,6 @@ uint32_t vm_bitmap_granularity(uint64_t disk_bytes, uint32_t block_bytes)
     while (disk_bytes / block_bytes > BITS_MAX)
         block_bytes *= 2;
     return block_bytes;
-}
-
-/* Returns the rest of `text` after the prefix `start`, or NULL if it lacks that prefix. */
-static const char *after(const char *text, const char *start)
-{
-    return text && strncmp(text, start, strlen(start)) == 0 ? text + strlen(start) : NULL;
 }
 
 static const json_t *bitmaps_of(const json_t *node)
@@ -80,7 +75,7 @@ const json_t *vm_bitmap_find(const json_t *node, const struct vm_bitmap_key *key
     vm_bitmap_name(key, "", start);
     for (size_t i = 0; i < json_array_size(bitmaps_of(node)); i++) {
         const json_t *bitmap = json_array_get(bitmaps_of(node), i);
-        if (after(name_of(bitmap), start) && strlen(name_of(bitmap)) < VM_BITMAP_NAME &&
+        if (ppn_text_after(name_of(bitmap), start) && strlen(name_of(bitmap)) < VM_BITMAP_NAME &&
             !is_broken(bitmap) && json_is_true(json_object_get(bitmap, "recording")) &&
             json_integer_value(json_object_get(bitmap, "granularity")) >= key->block_bytes)
             return bitmap;
@@ -97,14 +92,14 @@ const char *vm_bitmap_stale(const json_t *node, const struct vm_bitmap_key *key)
     (void)snprintf(epoch, sizeof(epoch), OURS "%" PRIu64 "/", key->epoch);
     for (size_t i = 0; i < json_array_size(bitmaps_of(node)); i++) {
         const json_t *bitmap = json_array_get(bitmaps_of(node), i);
-        const char *name = name_of(bitmap), *consumer = after(name, epoch);
+        const char *name = name_of(bitmap), *consumer = ppn_text_after(name, epoch);
         const char *point = consumer ? strchr(consumer, '/') : NULL;
         if (!name || bitmap == wanted || json_is_true(json_object_get(bitmap, "busy")) ||
-            (after(name, VM_BITMAP_RESYNC) && !is_broken(bitmap)) ||
-            (!after(name, OURS) && !is_broken(bitmap)))
+            (ppn_text_after(name, VM_BITMAP_RESYNC) && !is_broken(bitmap)) ||
+            (!ppn_text_after(name, OURS) && !is_broken(bitmap)))
             continue;
         if (is_broken(bitmap) || !point ||
-            (key->consumer && after(consumer, key->consumer) == point))
+            (key->consumer && ppn_text_after(consumer, key->consumer) == point))
             return name;
         others++;
         if (!oldest || strcmp(point, oldest_point) < 0) { /* point ids sort by time */

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/number.h"
 #include "base/slice.h"
 #include "os/os_file.h"
 #include "vm/core/vm.h"
@@ -30,11 +31,6 @@ struct walk {
 static uint64_t parts(uint64_t bytes, uint64_t part)
 {
     return (bytes + part - 1) / part;
-}
-
-static uint64_t lesser(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 static enum ppn_error damaged(const struct walk *walk)
@@ -69,7 +65,7 @@ static enum ppn_error add_cluster(struct walk *walk, uint64_t offset, uint64_t e
 {
     struct vm_range *run = &walk->run;
     struct vm_range next = {.offset = offset,
-                            .bytes = lesser(walk->cluster, walk->disk_bytes - offset),
+                            .bytes = ppn_min(walk->cluster, walk->disk_bytes - offset),
                             .zero = (entry & ZERO_FLAG) != 0};
     if ((entry & ~(OFFSET_MASK | COPIED_FLAG | ZERO_FLAG)) != 0)
         return damaged(walk);
@@ -115,7 +111,7 @@ static enum ppn_error walk_tables(struct walk *walk, uint64_t l1_at, uint64_t l1
         return damaged(walk);
     for (uint64_t i = 0; !error && i < size; i += ENTRY) {
         if (i % sizeof(entries) == 0)
-            error = read_at(walk, l1_at + i, entries, lesser(sizeof(entries), size - i));
+            error = read_at(walk, l1_at + i, entries, ppn_min(sizeof(entries), size - i));
         uint64_t entry = error ? 0 : ppn_read_u64(entries + i % sizeof(entries));
         if (entry != 0)
             error = walk_table(walk, i / ENTRY * span, entry);
@@ -152,7 +148,7 @@ static uint64_t table_bytes(uint64_t disk_bytes, uint64_t data_bytes, uint64_t c
 {
     uint64_t l1_entries = parts(disk_bytes, cluster / ENTRY * cluster);
     uint64_t clusters =
-        2 + parts(l1_entries * ENTRY, cluster) + lesser(l1_entries, parts(data_bytes, BLOCK));
+        2 + parts(l1_entries * ENTRY, cluster) + ppn_min(l1_entries, parts(data_bytes, BLOCK));
     return (clusters + parts(clusters + parts(data_bytes, cluster), cluster / 2)) * cluster;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "image/image_qcow2_layout.h"
 
 struct drop {
@@ -25,17 +26,6 @@ bool vm_img_has_bitmaps(const char *path)
     bool whole = pread(fd, &features, 1, LOWEST_BYTE_AT) == 1;
     close(fd);
     return whole && (features & BITMAPS) != 0;
-}
-
-static bool is_broken(const json_t *bitmap)
-{
-    const json_t *flags = json_object_get(bitmap, "flags");
-    for (size_t i = 0; i < json_array_size(flags); i++) {
-        const char *flag = json_string_value(json_array_get(flags, i));
-        if (flag && strcmp(flag, "in-use") == 0)
-            return true;
-    }
-    return false;
 }
 
 static void run_img(struct vm_script *script, bool writable, const char *const *arguments)
@@ -68,7 +58,8 @@ static void remove_each(struct vm_script *script)
     const char *name = json_string_value(json_object_get(bitmap, "name"));
     if (bitmap)
         vm_script_again(script);
-    if (name && (drop->which == VM_IMG_DROP_ALL || is_broken(bitmap)))
+    if (name && (drop->which == VM_IMG_DROP_ALL ||
+                 ppn_json_has(json_object_get(bitmap, "flags"), "in-use")))
         run_img(script, true, VM_IMG_ARGUMENTS("bitmap", "--remove", "--", VM_IMG_DISK, name));
 }
 

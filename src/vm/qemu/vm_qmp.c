@@ -199,9 +199,7 @@ static void on_event(struct vm_qmp *qmp)
 static void end_negotiation(struct vm_qmp *qmp)
 {
     os_timer_stop(&qmp->reconnect);
-    if (qmp->socket_file >= 0)
-        close(qmp->socket_file);
-    qmp->socket_file = -1;
+    os_close(&qmp->socket_file);
 }
 
 static void on_line(struct vm_qmp *qmp, struct ppn_slice line)

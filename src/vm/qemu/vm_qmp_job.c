@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/json.h"
 #include "base/name.h"
 #include "vm/qemu/vm_output.h"
 #include "vm/qemu/vm_qmp_call.h"
@@ -36,12 +37,6 @@ static bool is(const json_t *object, const char *key, const char *text)
     return value && strcmp(value, text) == 0;
 }
 
-static uint64_t number(const json_t *object, const char *key)
-{
-    json_int_t value = json_integer_value(json_object_get(object, key));
-    return value > 0 ? (uint64_t)value : 0;
-}
-
 static void concluded(struct vm_qmp_job *job, const json_t *state)
 {
     const char *error = json_string_value(json_object_get(state, "error"));
@@ -60,7 +55,7 @@ static void concluded(struct vm_qmp_job *job, const json_t *state)
 static void go_on(struct vm_qmp_job *job, const json_t *state)
 {
     struct ppn_instant now = os_now(job->loop);
-    uint64_t done_bytes = number(state, "current-progress");
+    uint64_t done_bytes = ppn_json_count(state, "current-progress");
     if (done_bytes != job->done_bytes)
         job->moved = now;
     job->done_bytes = done_bytes;
@@ -71,7 +66,8 @@ static void go_on(struct vm_qmp_job *job, const json_t *state)
     }
     os_timer_after(&job->poll, ppn_ms(job->changed ? 0 : VM_QMP_JOB_POLL_MS));
     if (job->wait.on_progress)
-        job->wait.on_progress(job->wait.context, done_bytes, number(state, "total-progress"));
+        job->wait.on_progress(job->wait.context, done_bytes,
+                              ppn_json_count(state, "total-progress"));
 }
 
 static void on_jobs(void *context, json_t *result, const struct ppn_failure *failure)

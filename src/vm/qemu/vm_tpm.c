@@ -101,8 +101,7 @@ enum ppn_error vm_tpm_create(const char *directory, const struct vm_key *key,
         error = open_key(key, &key_fd, failure);
     if (!error)
         error = manufacture(directory, key_fd, failure);
-    if (key_fd >= 0)
-        close(key_fd);
+    os_close(&key_fd);
     return error ? error : copy_state(directory, VM_TPM_STATE, failure);
 }
 
@@ -228,8 +227,7 @@ enum ppn_error vm_tpm_start(struct os_loop *loop, const struct os_child_config *
         error = spawn(loop, qemu, &h, failure);
     const int fds[] = {h.directory, h.log, h.socket, h.lifeline, h.key};
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
-        if (fds[i] >= 0)
-            close(fds[i]);
+        os_close(&fds[i]);
     return error;
 }
 

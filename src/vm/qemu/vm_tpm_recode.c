@@ -73,8 +73,7 @@ static enum ppn_error run(struct control *control, const char *folder, const str
                                      .ends_with_us = true};
     if (error == PPN_OK)
         error = vm_output_run(&config, "swtpm", failure);
-    if (key_fd >= 0)
-        close(key_fd);
+    os_close(&key_fd);
     return error;
 }
 

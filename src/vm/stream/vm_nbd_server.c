@@ -4,23 +4,14 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
+#include "os/os_file.h"
+
 #define OLDSTYLE_MAGIC UINT64_C(0x00420281861253)
 
 enum { REQUEST_MAGIC = 0x25609513, REPLY_MAGIC = 0x67446698 };
 enum { HAS_FLAGS = 1, READ_ONLY = 2, COMMAND_READ = 0 };
 enum { GREETING_BYTES = 152, REQUEST_BYTES = 28, REPLY_BYTES = 16 };
 enum { AT_COMMAND = 4, AT_COOKIE = 8, AT_OFFSET = 16, AT_SIZE = 24 };
-
-static bool send_all(int socket, const uint8_t *bytes, size_t size)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t sent = send(socket, bytes + done, size - done, MSG_NOSIGNAL);
-        if (sent <= 0)
-            return false;
-        done += (size_t)sent;
-    }
-    return true;
-}
 
 static bool greet(int socket, uint64_t disk_bytes)
 {
@@ -30,7 +21,7 @@ static bool greet(int socket, uint64_t disk_bytes)
     ppn_write_u64(&out, OLDSTYLE_MAGIC);
     ppn_write_u64(&out, disk_bytes);
     ppn_write_u32(&out, HAS_FLAGS | READ_ONLY);
-    return send_all(socket, greeting, sizeof(greeting));
+    return os_send_all(socket, greeting, sizeof(greeting));
 }
 
 void vm_nbd_serve(int socket, uint64_t disk_bytes, vm_nbd_read_fn *read_disk, void *context)
@@ -48,7 +39,7 @@ void vm_nbd_serve(int socket, uint64_t disk_bytes, vm_nbd_read_fn *read_disk, vo
                ppn_read_u32(request + AT_COMMAND) == COMMAND_READ && size <= VM_NBD_READ_MAX &&
                offset <= disk_bytes && size <= disk_bytes - offset &&
                read_disk(context, offset, reply + REPLY_BYTES, size) &&
-               send_all(socket, reply, REPLY_BYTES + size);
+               os_send_all(socket, reply, REPLY_BYTES + size);
     }
     free(reply);
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/number.h"
 #include "os/os_clock.h"
 #include "vm/stream/vm_stream_job.h"
 
@@ -41,11 +42,6 @@ struct sender {
     uint8_t buffer[VM_STREAM_DATA_MAX];
 };
 
-static uint64_t lesser(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 static enum ppn_error nbd_failed(const struct sender *sender)
 {
     const char *why = nbd_get_error();
@@ -76,7 +72,7 @@ static int on_status(void *user, const char *context, uint64_t offset, uint32_t 
     struct sender *sender = user;
     (void)error;
     for (size_t i = 0; i + 1 < count && offset < sender->asked_end; i += 2) {
-        uint64_t end = lesser(offset + entries[i], sender->asked_end);
+        uint64_t end = ppn_min(offset + entries[i], sender->asked_end);
         uint8_t flags = flags_of(sender, context, entries[i + 1]);
         for (uint64_t at = offset - (offset % sender->block); flags && at < end;
              at += sender->block)
@@ -97,9 +93,9 @@ static enum ppn_error ask(struct sender *sender, struct nbd_handle *nbd, uint64_
         if (nbd_block_status(nbd, to - from, from,
                              (nbd_extent_callback){.callback = on_status, .user_data = sender},
                              0) != 0 ||
-            lesser(sender->known[0], sender->known[1]) <= from)
+            ppn_min(sender->known[0], sender->known[1]) <= from)
             return nbd_failed(sender);
-        from = lesser(sender->known[0], sender->known[1]);
+        from = ppn_min(sender->known[0], sender->known[1]);
     }
     return PPN_OK;
 }
@@ -125,7 +121,7 @@ static int on_first(void *user, const char *context, uint64_t offset, uint32_t *
 static enum ppn_error skip_unchanged(struct sender *sender, uint64_t *from, uint64_t limit)
 {
     for (bool more = true; more && *from < limit;) {
-        uint64_t asked = lesser(limit - *from, QUERY_MAX), clean = 0;
+        uint64_t asked = ppn_min(limit - *from, QUERY_MAX), clean = 0;
         if (nbd_block_status(sender->bitmap, asked, *from,
                              (nbd_extent_callback){.callback = on_first, .user_data = &clean},
                              LIBNBD_CMD_FLAG_REQ_ONE) != 0)
@@ -144,7 +140,7 @@ static uint64_t run_end(struct sender *sender, uint64_t from, uint8_t mask)
     uint8_t flags = *at & mask;
     while (at <= last && (*at & mask) == flags)
         at += last - at >= STRIDE && memcmp(at, at + 1, STRIDE) == 0 ? STRIDE : 1;
-    return lesser(sender->start + ((uint64_t)(at - sender->blocks) * sender->block), sender->end);
+    return ppn_min(sender->start + ((uint64_t)(at - sender->blocks) * sender->block), sender->end);
 }
 
 static enum ppn_error survey(struct sender *sender)
@@ -173,7 +169,7 @@ static enum ppn_error send_zeros(struct sender *sender, uint64_t from, uint64_t 
     /* Where the reader has nothing yet, zeros are only needed to hide the base image. */
     uint64_t base_end = sender->source->base_bytes + sender->block - 1;
     if (from >= sender->filled)
-        to = lesser(to, base_end - (base_end % sender->block));
+        to = ppn_min(to, base_end - (base_end % sender->block));
     struct vm_extent extent = {.kind = VM_EXTENT_ZERO, .offset = from, .bytes = to - from};
     return from < to ? vm_stream_write(sender->stream, &extent, sender->failure) : PPN_OK;
 }
@@ -181,7 +177,7 @@ static enum ppn_error send_zeros(struct sender *sender, uint64_t from, uint64_t 
 static bool is_zero(const struct sender *sender, size_t at, size_t size)
 {
     const uint8_t *bytes = sender->buffer + at;
-    return bytes[0] == 0 && memcmp(bytes, bytes + 1, lesser(sender->block, size - at) - 1) == 0;
+    return bytes[0] == 0 && memcmp(bytes, bytes + 1, ppn_min(sender->block, size - at) - 1) == 0;
 }
 
 static int on_chunk(void *user, const void *bytes, size_t size, uint64_t offset, unsigned status,
@@ -201,7 +197,7 @@ static enum ppn_error send_data(struct sender *sender, uint64_t from, size_t siz
     for (size_t at = 0, end = 0; !error && at < size; at = end) {
         bool zero = is_zero(sender, at, size);
         do
-            end = lesser(end + sender->block, size);
+            end = ppn_min(end + sender->block, size);
         while (end < size && is_zero(sender, end, size) == zero);
         struct vm_extent extent = {VM_EXTENT_DATA, from + at, end - at, sender->buffer + at};
         error = zero ? send_zeros(sender, from + at, from + end)
@@ -229,7 +225,7 @@ static enum ppn_error walk(struct sender *sender, uint64_t *offset, uint64_t lim
             if (from < sender->filled && skip_unchanged(sender, &to, limit))
                 return sender->failure->code;
             sender->start = to;
-            sender->end = lesser(to + WINDOW, limit);
+            sender->end = ppn_min(to + WINDOW, limit);
             error = to < limit ? survey(sender) : PPN_OK;
             continue;
         }
@@ -242,7 +238,7 @@ static enum ppn_error walk(struct sender *sender, uint64_t *offset, uint64_t lim
         if (slice_is_over(sender, from))
             break;
         if (!sender->counts) {
-            to = lesser(to, from + VM_STREAM_DATA_MAX);
+            to = ppn_min(to, from + VM_STREAM_DATA_MAX);
             error = send_data(sender, from, to - from);
         }
         sender->data_bytes += to - from;
@@ -320,7 +316,7 @@ enum ppn_error vm_stream_export(struct vm_stream *stream, const struct vm_stream
     if (write(VM_STREAM_FD_CONTROL, &byte, 1) != 1 || read(VM_STREAM_FD_CONTROL, &byte, 1) != 1)
         return ppn_fail(failure, PPN_ERROR_IO, "ppn-node has given the stream up");
     sender.disk_bytes = (uint64_t)size;
-    sender.filled = lesser(source->filled_bytes, sender.disk_bytes);
+    sender.filled = ppn_min(source->filled_bytes, sender.disk_bytes);
     enum ppn_error error = vm_stream_accept(stream, &from, failure);
     if (!error && (from > sender.disk_bytes || (from < sender.disk_bytes && from % sender.block)))
         error = ppn_fail(failure, PPN_ERROR_INVALID, "the other machine asks for a wrong offset");

@@ -291,7 +291,7 @@ static void report(void *context)
 {
     struct shell *shell = context;
     struct relay_stats stats;
-    uint64_t failed = os_batch_stats(shell->batch)->send_failed;
+    uint64_t failed = os_batch_send_failed(shell->batch);
     os_timer_after(&shell->report, ppn_ms(STATS_MS));
     relay_drop(shell->core, RELAY_DROP_SEND, (uint32_t)(failed - shell->failed_before), 0);
     shell->failed_before = failed;

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/endpoint.h"
 #include "wg/relay/relay_internal.h"
 
 static uint32_t *pair_bucket(const struct relay *relay, uint32_t member, uint32_t to)
@@ -21,11 +22,6 @@ static uint32_t *source_bucket(const struct relay *relay, uint32_t to,
     return &relay->by_source[hash & (RELAY_BUCKETS - 1)];
 }
 
-static bool same_source(const struct ppn_endpoint *a, const struct ppn_endpoint *b)
-{
-    return a->port == b->port && memcmp(a->address, b->address, sizeof(a->address)) == 0;
-}
-
 static uint32_t relay_bind_by_pair(const struct relay *relay, uint32_t member, uint32_t to)
 {
     uint32_t index = *pair_bucket(relay, member, to);
@@ -39,8 +35,8 @@ uint32_t relay_bind_by_source(const struct relay *relay, uint32_t to,
                               const struct ppn_endpoint *source)
 {
     uint32_t index = *source_bucket(relay, to, source);
-    while (index != RELAY_NONE &&
-           (relay->binds[index].to != to || !same_source(&relay->binds[index].source, source)))
+    while (index != RELAY_NONE && (relay->binds[index].to != to ||
+                                   !ppn_endpoint_equal(&relay->binds[index].source, source)))
         index = relay->binds[index].next_source;
     return index;
 }

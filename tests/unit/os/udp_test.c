@@ -64,8 +64,6 @@ static void exchange(const char *a_text, const char *b_text)
     rig_until(&rig, &in_b.done);
     cr_assert_eq(in_b.last_size, PPN_DATAGRAM_MAX);
     cr_assert_eq(in_b.from.port, os_udp_local(a).port);
-    cr_assert_eq(os_udp_stats(b)->received, 50);
-    cr_assert_eq(os_udp_stats(a)->sent_bytes, 50 * PPN_DATAGRAM_MAX);
     os_udp_close(a);
     os_udp_close(b);
     rig_close(&rig);
@@ -129,7 +127,7 @@ Test(udp, a_dead_port_is_told_with_its_address)
     dead_port("[::1]:0");
 }
 
-Test(udp, too_large_and_no_route_are_counted)
+Test(udp, too_large_and_no_route_are_dropped)
 {
     struct rig rig;
     struct inbox in_a = {0}, in_b = {.wanted = 1};
@@ -142,8 +140,7 @@ Test(udp, too_large_and_no_route_are_counted)
     cr_assert(os_udp_send(a, &to, ppn_slice("x", 1)));
     cr_assert(!os_udp_send(a, &ipv6, ppn_slice("x", 1)));
     rig_until(&rig, &in_b.done);
-    cr_assert_eq(os_udp_stats(b)->dropped_too_big, 1);
-    cr_assert_eq(os_udp_stats(a)->dropped_error, 1);
+    cr_assert_eq(in_b.last_size, 1, "the large one never arrives");
     os_udp_close(a);
     os_udp_close(b);
     rig_close(&rig);

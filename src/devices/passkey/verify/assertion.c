@@ -9,6 +9,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/json.h"
+
 #define RELYING_PARTY "pool.ppn"
 
 enum { BYTES_MAX = 2048, CHALLENGE_TEXT = 44, GROUP_TEXT = 32 };
@@ -18,15 +20,9 @@ struct bytes {
     size_t size;
 };
 
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
 static bool read_bytes(const json_t *order, const char *key, struct bytes *bytes)
 {
-    const char *hex = text_of(order, key);
+    const char *hex = ppn_json_text(order, key);
     return sodium_hex2bin(bytes->data, BYTES_MAX, hex, strlen(hex), NULL, &bytes->size, NULL) ==
                0 &&
            bytes->size > 0;
@@ -88,7 +84,7 @@ static void challenge_text(const json_t *order, char text[static CHALLENGE_TEXT]
     (void)crypto_hash_sha256_init(&state);
     (void)crypto_hash_sha256_update(&state, (const uint8_t *)name, strlen(name));
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
-        const char *line = text_of(order, lines[i]);
+        const char *line = ppn_json_text(order, lines[i]);
         (void)crypto_hash_sha256_update(&state, (const uint8_t *)"\n", 1);
         (void)crypto_hash_sha256_update(&state, (const uint8_t *)line, strlen(line));
     }
@@ -103,10 +99,10 @@ static const char *check_client_data(const json_t *order, const struct bytes *by
     const char *fault = NULL;
     json_t *data = json_loadb((const char *)bytes->data, bytes->size, JSON_REJECT_DUPLICATES, NULL);
     challenge_text(order, challenge);
-    if (strcmp(text_of(data, "type"), "webauthn.get") != 0 ||
-        strcmp(text_of(data, "challenge"), challenge) != 0)
+    if (strcmp(ppn_json_text(data, "type"), "webauthn.get") != 0 ||
+        strcmp(ppn_json_text(data, "challenge"), challenge) != 0)
         fault = "it is for another request";
-    else if (strcmp(text_of(data, "origin"), "https://" RELYING_PARTY) != 0 ||
+    else if (strcmp(ppn_json_text(data, "origin"), "https://" RELYING_PARTY) != 0 ||
              json_is_true(json_object_get(data, "crossOrigin")))
         fault = "it was given to another page";
     json_decref(data);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/json.h"
 #include "os/os_address.h"
 #include "wire/codec.h"
 #include "wire/keys.h"
@@ -86,7 +87,7 @@ static json_t *encode(struct state_key_wrapped *wrapped, const struct admission_
     wrapped_fields(&c, wrapped);
     PPN_ASSERT(wire_finish(&c) == PPN_OK);
     (void)crypto_sign_detached(bytes, NULL, writer.data, writer.size, machine->secret);
-    return state_key_hex(bytes, crypto_sign_BYTES + writer.size);
+    return ppn_json_hex(bytes, crypto_sign_BYTES + writer.size);
 }
 
 bool state_key_decode(struct ppn_slice bytes, struct state_key_wrapped *wrapped)
@@ -171,14 +172,6 @@ struct ppn_hash state_key_nonce(const struct state_key_wrapped *wrapped,
 
 /* ---- what the machine stores ---- */
 
-json_t *state_key_hex(const void *bytes, size_t size)
-{
-    char text[(2 * STATE_KEY_QUESTION_MAX) + 1];
-    PPN_ASSERT(size <= STATE_KEY_QUESTION_MAX);
-    ppn_hex(bytes, size, text);
-    return json_string(text);
-}
-
 bool state_key_unhex(const json_t *text, void *bytes, size_t size)
 {
     return json_is_string(text) && ppn_unhex(json_string_value(text), bytes, size) == PPN_OK;
@@ -200,7 +193,7 @@ static json_t *digest(const struct state_key *key, const struct admission_key *m
     ppn_write(&writer,
               ppn_slice(plan->endpoints, plan->endpoint_count * sizeof(plan->endpoints[0])));
     struct ppn_hash hash = hash_with(key, bytes, writer.size);
-    return state_key_hex(&hash, sizeof(hash));
+    return ppn_json_hex(&hash, sizeof(hash));
 }
 
 /* It changes with the recipients, so that a former one is left with the box of a former key. */
@@ -211,7 +204,7 @@ static json_t *prefix(const struct state_key_plan *plan)
     (void)crypto_generichash(bytes + MARK_SIZE, PPN_HASH_SIZE, (const uint8_t *)plan->members,
                              plan->member_count * sizeof(plan->members[0]), plan->papers[0].bytes,
                              sizeof(plan->papers[0]));
-    return state_key_hex(bytes, plan->sealed ? PREFIX_SIZE : 0);
+    return ppn_json_hex(bytes, plan->sealed ? PREFIX_SIZE : 0);
 }
 
 json_t *state_key_wrap(const struct state_key *key, const struct admission_keypair *machine,
@@ -230,7 +223,7 @@ json_t *state_key_wrap(const struct state_key *key, const struct admission_keypa
     }
     for (uint32_t i = 0; whole && i < plan->paper_count; i++)
         whole = state_key_seal(key, &id, &plan->papers[i], &box) &&
-                json_array_append_new(papers, state_key_hex(&box, sizeof(box))) == 0;
+                json_array_append_new(papers, ppn_json_hex(&box, sizeof(box))) == 0;
     for (uint32_t i = 0; whole && i < plan->endpoint_count; i++) {
         char text[OS_ENDPOINT_TEXT];
         os_endpoint_text(&plan->endpoints[i], text);

@@ -92,6 +92,4 @@ struct state_key_file {
 /* False: it is damaged. */
 bool state_key_file_read(struct ppn_slice text, struct state_key_file *file);
 
-/* A string of hex digits for at most STATE_KEY_QUESTION_MAX bytes, and the way back. */
-json_t *state_key_hex(const void *bytes, size_t size);
 bool state_key_unhex(const json_t *text, void *bytes, size_t size);
