@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/endpoint.h"
 #include "base/step.h"
 
 void join_limits_init(struct join_limits *limits, struct ppn_instant now, uint64_t seed)
@@ -70,16 +71,10 @@ static void turn_minute(struct join_limits *limits, struct ppn_instant now)
     limits->minute = ppn_after(now, ppn_seconds(60));
 }
 
-static bool is_ipv4(const uint8_t address[static 16])
-{
-    static const uint8_t mapped[12] = {[10] = 0xff, 0xff};
-    return memcmp(address, mapped, sizeof mapped) == 0;
-}
-
 /* A machine can use every address of its IPv6 /64, so all of them count as one network. */
 static bool one_network(const uint8_t a[static 16], const uint8_t b[static 16])
 {
-    return memcmp(a, b, 8) == 0 && !is_ipv4(a) && !is_ipv4(b);
+    return memcmp(a, b, 8) == 0 && !ppn_address_is_ipv4(a) && !ppn_address_is_ipv4(b);
 }
 
 /* A local user can connect from any address of 127.0.0.0/8, so all of them are one source. */
@@ -100,7 +95,7 @@ static bool may_shake_hands(struct join_limits *limits, const uint8_t source[sta
     uint32_t least = JOIN_HANDSHAKES_PER_MIN;
     for (uint32_t row = 0; row < JOIN_SOURCE_ROWS; row++) {
         struct ppn_hash_key key = {limits->key.low + row, limits->key.high};
-        uint64_t hash = ppn_hash64(key, ppn_slice(source, is_ipv4(source) ? 16 : 8));
+        uint64_t hash = ppn_hash64(key, ppn_slice(source, ppn_address_is_ipv4(source) ? 16 : 8));
         counters[row] = &limits->handshakes[row][hash % JOIN_SOURCES];
         least = *counters[row] < least ? *counters[row] : least;
     }

@@ -6,6 +6,7 @@
 
 #include "backup/backup_source.h"
 #include "base/features.h"
+#include "base/json.h"
 #include "base/step.h"
 #include "node/api/rpc.h"
 #include "node/transfer/tunnel.h"
@@ -153,12 +154,6 @@ static void stop_pulling(struct node_remote_job *remote)
 
 /* ---- polling ---- */
 
-static uint64_t bytes_of(const json_t *answer, const char *key)
-{
-    json_int_t bytes = json_integer_value(json_object_get(answer, key));
-    return bytes > 0 ? (uint64_t)bytes : 0;
-}
-
 static void on_answer(void *context, json_t *answer, const struct ppn_failure *failure)
 {
     struct node_remote_job *remote = context;
@@ -183,8 +178,8 @@ static void on_answer(void *context, json_t *answer, const struct ppn_failure *f
         follow_dump(remote, state);
     } else if (!ready) {
         stop_pulling(remote);
-        remote->config.progress(remote->config.context, bytes_of(answer, "done_bytes"),
-                                bytes_of(answer, "total_bytes"));
+        remote->config.progress(remote->config.context, ppn_json_count(answer, "done_bytes"),
+                                ppn_json_count(answer, "total_bytes"));
     } else if (remote->ready == NULL) {
         remote->ready = json_incref(answer);
         pull_next(remote);

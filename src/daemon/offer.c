@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/endpoint.h"
 #include "host/facts.h"
 #include "os/os_address.h"
 #include "placement/placement.h"
@@ -22,7 +23,7 @@ static void add_candidate(struct ppn_profile *profile, const uint8_t address[sta
     candidate->endpoint.port = port;
     candidate->kind = kind;
     for (uint32_t i = 0; i < profile->candidate_count; i++) {
-        if (os_endpoint_equal(&profile->candidates[i].endpoint, &candidate->endpoint))
+        if (ppn_endpoint_equal(&profile->candidates[i].endpoint, &candidate->endpoint))
             return;
     }
     profile->candidate_count++;

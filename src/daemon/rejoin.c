@@ -49,8 +49,7 @@ static enum ppn_error set_aside(const char *state_dir, const char *mark, const c
     if (error != PPN_OK || os_file_exists(to) || !os_file_exists(from))
         return error;
     if (rename(from, to) != 0)
-        return ppn_fail(failure, os_errno(errno), "cannot move %s to %s: %s", from, to,
-                        strerror(errno));
+        return os_fail(failure, "cannot move %s to %s", from, to);
     return PPN_OK;
 }
 
@@ -155,8 +154,7 @@ static enum ppn_error change_identity(struct os_loop *loop, const char *state_di
     if (rmdir(mark) == 0) /* there was no identity */
         return os_directory_sync(state_dir, failure);
     if (rename(mark, old) != 0)
-        return ppn_fail(failure, os_errno(errno), "cannot move %s to %s: %s", mark, old,
-                        strerror(errno));
+        return os_fail(failure, "cannot move %s to %s", mark, old);
     ppn_log(PPN_LOG_INFO, "rejoin", "text=\"new identity\" old=%s", old);
     return os_directory_sync(state_dir, failure);
 }

@@ -8,6 +8,7 @@
 
 #include "admission/admission.h"
 #include "base/advice_json.h"
+#include "base/json.h"
 #include "failover/takeover.h"
 #include "failover/takeover_plan.h"
 #include "node/api/action.h"
@@ -162,7 +163,7 @@ static void answer(struct asking *asking)
         (void)json_object_del(json_array_get(asking->rows, i), "offer");
     api_reply_json(asking->request,
                    json_pack("{ss so sb sO sO}", "node", asking->dead_name, "node_id",
-                             node_takeover_hex(asking->params.dead.bytes, PPN_ID_SIZE), "dry_run",
+                             ppn_json_hex(asking->params.dead.bytes, PPN_ID_SIZE), "dry_run",
                              asking->dry_run, "vms", asking->rows, "silent", asking->heard.silent));
     free_asking(asking);
 }

@@ -4,15 +4,8 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/json.h"
 #include "wire/ownership.h"
-
-json_t *node_takeover_hex(const uint8_t *bytes, size_t size)
-{
-    char text[2 * WIRE_VM_GRANT_MAX + 1];
-    PPN_ASSERT(size <= WIRE_VM_GRANT_MAX);
-    ppn_hex(bytes, size, text);
-    return json_string(text);
-}
 
 bool node_takeover_unhex(const json_t *object, const char *key, uint8_t *bytes, size_t size)
 {
@@ -26,9 +19,8 @@ json_t *node_takeover_order_json(const struct node_takeover_order *order)
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     enum ppn_error error = wire_vm_grant_encode(&order->grant, &writer);
     PPN_ASSERT(error == PPN_OK);
-    return json_pack("{s:o, s:o, s:b}", "grant",
-                     node_takeover_hex(bytes, ppn_written(&writer).size), "dead",
-                     node_takeover_hex(order->dead.bytes, PPN_ID_SIZE), "start", order->start);
+    return json_pack("{s:o, s:o, s:b}", "grant", ppn_json_hex(bytes, ppn_written(&writer).size),
+                     "dead", ppn_json_hex(order->dead.bytes, PPN_ID_SIZE), "start", order->start);
 }
 
 bool node_takeover_order_read(const json_t *object, struct node_takeover_order *order)

@@ -23,5 +23,4 @@ bool node_takeover_order_read(const json_t *object, struct node_takeover_order *
 bool node_takeover_offer_read(const json_t *offer, struct ppn_vm_info *info,
                               struct ppn_node_id *source);
 
-json_t *node_takeover_hex(const uint8_t *bytes, size_t size);
 bool node_takeover_unhex(const json_t *object, const char *key, uint8_t *bytes, size_t size);

@@ -7,6 +7,7 @@
 
 #include "base/advice_json.h"
 #include "base/endpoint.h"
+#include "base/json.h"
 #include "failover/takeover.h"
 #include "failover/takeover_key.h"
 #include "failover/takeover_losses.h"
@@ -17,12 +18,6 @@
 
 enum { OFFERS_MAX = 4 * VM_REPLICAS_MAX, TEXT_MAX = 2 * PPN_FAILURE_TEXT_MAX };
 
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
 static int64_t number_of(const json_t *object, const char *key)
 {
     int64_t number = json_integer_value(json_object_get(object, key));
@@ -31,17 +26,16 @@ static int64_t number_of(const json_t *object, const char *key)
 
 static bool has(const json_t *object, const char *key)
 {
-    return text_of(object, key)[0] != '\0';
+    return ppn_json_text(object, key)[0] != '\0';
 }
 
 /* ---- reports ---- */
 
 static json_t *assignment_json(const struct ppn_vm_assignment *assignment)
 {
-    return json_pack("{so sI so}", "signer",
-                     node_takeover_hex(assignment->owner.bytes, PPN_ID_SIZE), "attempt",
-                     (json_int_t)assignment->attempt, "signature",
-                     node_takeover_hex(assignment->signature, PPN_ASSIGNMENT_SIGNATURE));
+    return json_pack("{so sI so}", "signer", ppn_json_hex(assignment->owner.bytes, PPN_ID_SIZE),
+                     "attempt", (json_int_t)assignment->attempt, "signature",
+                     ppn_json_hex(assignment->signature, PPN_ASSIGNMENT_SIGNATURE));
 }
 
 static json_t *offer_json(const struct node_takeover_offer *offer)
@@ -53,16 +47,16 @@ static json_t *offer_json(const struct node_takeover_offer *offer)
     json_t *json = json_pack(
         "{ss ss ss sI so so so so sI sb sI sI sI ss ss ss so so so}", "id", id, "name",
         info.config.name, "group", info.config.group, "epoch", (json_int_t)info.ownership.epoch,
-        "source", node_takeover_hex(offer->replica.source.bytes, PPN_ID_SIZE), "requester",
-        node_takeover_hex(ppn_vm_requester(&info.ownership)->bytes, PPN_ID_SIZE), "assignment",
+        "source", ppn_json_hex(offer->replica.source.bytes, PPN_ID_SIZE), "requester",
+        ppn_json_hex(ppn_vm_requester(&info.ownership)->bytes, PPN_ID_SIZE), "assignment",
         assignment_json(&info.ownership.assignment), "ipv6",
-        node_takeover_hex(info.status.address.ipv6, sizeof(info.status.address.ipv6)), "age_ms",
+        ppn_json_hex(info.status.address.ipv6, sizeof(info.status.address.ipv6)), "age_ms",
         (json_int_t)offer->replica.age_ms, "wanted", offer->wanted, "memory_bytes",
         (json_int_t)info.config.demand.memory_bytes, "need_bytes", (json_int_t)offer->need_bytes,
         "free_bytes", (json_int_t)offer->free_bytes, "problem", offer->problem.text, "no_room",
         offer->no_room.text, "onward", offer->onward, "key_id",
-        node_takeover_hex(lock->key_id, PPN_KEY_ID_SIZE), "pool_key_id",
-        node_takeover_hex(lock->pool_key_id, PPN_POOL_KEY_ID_SIZE), "settings",
+        ppn_json_hex(lock->key_id, PPN_KEY_ID_SIZE), "pool_key_id",
+        ppn_json_hex(lock->pool_key_id, PPN_POOL_KEY_ID_SIZE), "settings",
         node_takeover_settings(&info.config));
     (void)ppn_advice_set(json, "problem_advice", &offer->problem.advice);
     return ppn_advice_set(json, "no_room_advice", &offer->no_room.advice);
@@ -97,7 +91,8 @@ void node_takeover_hear(const struct node_pool *pool, struct node_takeover_surve
         return;
     }
     for (enum node_life life = NODE_LIFE_NONE; life < NODE_LIFE_KINDS; life++) {
-        if (life > survey->life && strcmp(text_of(report, "life"), node_life_words[life]) == 0) {
+        if (life > survey->life &&
+            strcmp(ppn_json_text(report, "life"), node_life_words[life]) == 0) {
             survey->life = life;
             (void)ppn_text_copy(survey->witness, sizeof(survey->witness), holder.name);
         }
@@ -105,10 +100,10 @@ void node_takeover_hear(const struct node_pool *pool, struct node_takeover_surve
     for (size_t i = 0; i < json_array_size(offers); i++) {
         json_t *offer = json_array_get(offers, i);
         if (node_takeover_offer_read(offer, &info, &source) &&
-            json_object_update_new(offer, json_pack("{ss so sb}", "node", holder.name, "node_id",
-                                                    node_takeover_hex(member->bytes, PPN_ID_SIZE),
-                                                    "rented",
-                                                    (holder.rights & PPN_RIGHT_RENTED) != 0)) == 0)
+            json_object_update_new(offer,
+                                   json_pack("{ss so sb}", "node", holder.name, "node_id",
+                                             ppn_json_hex(member->bytes, PPN_ID_SIZE), "rented",
+                                             (holder.rights & PPN_RIGHT_RENTED) != 0)) == 0)
             (void)json_array_append(survey->offers, offer);
     }
 }
@@ -191,9 +186,9 @@ warn(json_t *row, const char *code, struct ppn_advice advice, const char *format
     (void)json_array_append_new(
         json_object_get(row, "warnings"),
         ppn_advice_add(json_pack("{ss ss}", "code", code, "text", text), &advice));
-    (void)json_object_set_new(
-        row, "warning",
-        json_sprintf("%s%s%s", text_of(row, "warning"), has(row, "warning") ? "; and " : "", text));
+    (void)json_object_set_new(row, "warning",
+                              json_sprintf("%s%s%s", ppn_json_text(row, "warning"),
+                                           has(row, "warning") ? "; and " : "", text));
 }
 
 /* The row's problem quotes a text of its holder, so it gets that text's advice. */
@@ -257,7 +252,7 @@ static bool is_elsewhere(const struct planning *planning, const json_t *offer)
 {
     struct ppn_request_id id;
     struct node_vm vm;
-    return ppn_request_id_parse(text_of(offer, "id"), &id) != PPN_OK ||
+    return ppn_request_id_parse(ppn_json_text(offer, "id"), &id) != PPN_OK ||
            (node_vm_by_id(planning->flows->directory, &id, &vm) == PPN_OK &&
             !ppn_node_id_equal(&vm.node, &planning->params->dead) &&
             node_vm_trusted(planning->flows->pool, &vm));
@@ -266,13 +261,13 @@ static bool is_elsewhere(const struct planning *planning, const json_t *offer)
 static void add_offer(struct planning *planning, json_t *offer)
 {
     const char *node;
-    json_t *row = is_elsewhere(planning, offer)
-                      ? NULL
-                      : row_for(planning, text_of(offer, "id"), text_of(offer, "name"), &node);
+    json_t *row = is_elsewhere(planning, offer) ? NULL
+                                                : row_for(planning, ppn_json_text(offer, "id"),
+                                                          ppn_json_text(offer, "name"), &node);
     if (row == NULL)
         return;
     const json_t *other = json_object_get(row, "offer");
-    if (node[0] != '\0' && strcmp(node, text_of(offer, "node")) != 0)
+    if (node[0] != '\0' && strcmp(node, ppn_json_text(offer, "node")) != 0)
         refuse(row, "no-copy-there", "the machine that you named has no copy of it",
                PPN_CAUSE(NONE), "leave out @NODE");
     else if (other == NULL || is_better(offer, other))
@@ -334,10 +329,11 @@ static bool judge_encryption(const struct planning *planning, json_t *row,
              "its copy is from before it was encrypted: repeat {next} afterwards");
     if (!info->config.demand.encrypted)
         return true;
-    if (!node_member_by_name(flows->pool, text_of(offer, moves ? "onward" : "node"), &runner) ||
+    if (!node_member_by_name(flows->pool, ppn_json_text(offer, moves ? "onward" : "node"),
+                             &runner) ||
         (runner.rights & PPN_RIGHT_RENTED) != 0) {
         refuse(row, "no-machine",
-               has(offer, "problem") ? text_of(offer, "problem") : "no machine can run it",
+               has(offer, "problem") ? ppn_json_text(offer, "problem") : "no machine can run it",
                PPN_CAUSE(NONE), "its copy stays. Try again when a machine of your own can take it");
         pass_on(row, "problem_advice");
         return false;
@@ -379,7 +375,7 @@ static json_t *losses(const struct planning *planning, const struct ppn_request_
 static void judge(const struct planning *planning, json_t *row, json_t *used)
 {
     const json_t *offer = json_object_get(row, "offer");
-    const char *node = text_of(offer, "node"), *no_room = text_of(offer, "no_room");
+    const char *node = ppn_json_text(offer, "node"), *no_room = ppn_json_text(offer, "no_room");
     bool start = json_is_true(json_object_get(offer, "wanted")) && !planning->params->stopped;
     int64_t need = number_of(offer, "need_bytes");
     char problem[TEXT_MAX];
@@ -400,13 +396,13 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
     (void)json_object_set_new(row, "lost", losses(planning, &info.id, offer));
     if (!judge_encryption(planning, row, &info))
         return;
-    const char *runner = has(row, "onward") ? text_of(row, "onward") : node;
+    const char *runner = has(row, "onward") ? ppn_json_text(row, "onward") : node;
     int64_t taken = number_of(used, runner);
     if (no_room[0] == '\0' && need > number_of(offer, "free_bytes") - taken)
         no_room = "the other VMs take its memory";
     if (has(offer, "problem") || error != PPN_OK) {
         (void)snprintf(problem, sizeof(problem), "on %s: %s", node,
-                       has(offer, "problem") ? text_of(offer, "problem") : failure.text);
+                       has(offer, "problem") ? ppn_json_text(offer, "problem") : failure.text);
         refuse(row, "copy-unusable", problem, PPN_NEXT(LIST_BACKUPS),
                "if that cannot be mended, see {next}");
         pass_on(row, "problem_advice");
@@ -428,7 +424,7 @@ static int compare(const void *one, const void *two)
     const json_t *a = *(json_t *const *)one, *b = *(json_t *const *)two;
     int64_t x = number_of(json_object_get(a, "offer"), "memory_bytes"),
             y = number_of(json_object_get(b, "offer"), "memory_bytes");
-    return x != y ? (x > y) - (x < y) : strcmp(text_of(a, "id"), text_of(b, "id"));
+    return x != y ? (x > y) - (x < y) : strcmp(ppn_json_text(a, "id"), ppn_json_text(b, "id"));
 }
 
 /* Judges the rows in the order of what_if_order, so that `ppn what-if` predicts the same plan. */
@@ -460,8 +456,8 @@ static enum ppn_error check_requested(const struct planning *planning, const jso
         const char *node;
         bool found = false;
         for (size_t k = 0; !found && k < json_array_size(rows); k++)
-            found = names(word, text_of(json_array_get(rows, k), "id"),
-                          text_of(json_array_get(rows, k), "name"), &node);
+            found = names(word, ppn_json_text(json_array_get(rows, k), "id"),
+                          ppn_json_text(json_array_get(rows, k), "name"), &node);
         if (!found)
             return ppn_fail_with(failure, PPN_ERROR_NOT_FOUND, PPN_NEXT(LIST_VMS),
                                  "%s has no VM %.*s, or it was taken over already; see {next}",

@@ -15,7 +15,7 @@
 #include "os/os_process.h"
 #include "vm/secret/vm_handover.h"
 
-enum { NOBODY = 65534, VARIABLES_MAX = 16 };
+enum { VARIABLES_MAX = 16 };
 enum { OOM_SCORE = 900 }; /* the kernel kills the reader before any guest */
 
 /* The variables of libguestfs and supermin let an administrator choose the reader's kernel. */
@@ -39,8 +39,8 @@ static void choose_user(bool kvm, struct os_child_config *config)
     const struct passwd *account = getpwnam("ppn-files");
     struct stat device;
     config->set_user = config->drop_bounding_set = os_process_is_root();
-    config->uid = !config->set_user ? getuid() : account != NULL ? account->pw_uid : NOBODY;
-    config->gid = account != NULL ? account->pw_gid : NOBODY;
+    config->uid = !config->set_user ? getuid() : account != NULL ? account->pw_uid : OS_NOBODY;
+    config->gid = account != NULL ? account->pw_gid : OS_NOBODY;
     if (kvm && stat("/dev/kvm", &device) == 0 && device.st_gid != 0)
         config->groups[config->group_count++] = device.st_gid;
 }
@@ -67,8 +67,7 @@ static enum ppn_error prepare(struct files_child *child, const struct vm_key *ke
     if (child->requests >= 0)
         child->disk = add_socket(config, SOCK_STREAM, FILES_FD_DISK);
     if (child->disk < 0)
-        return ppn_fail(failure, os_errno(errno), "the reader of files cannot start: %s",
-                        strerror(errno));
+        return os_fail(failure, "the reader of files cannot start");
     if (key == NULL)
         return PPN_OK;
     if (vm_handover_key(key, VM_KEY_LUKS, config->set_user ? config->uid : 0, &passphrase,

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/number.h"
 #include "base/slice.h"
 #include "base/step.h"
 
@@ -43,14 +44,6 @@ struct scan {
     uint32_t count;
     uint64_t starts[PARTITIONS_MAX];
 };
-
-static uint64_t little(const uint8_t *bytes, size_t size)
-{
-    uint64_t value = 0;
-    while (size > 0)
-        value = value << 8 | bytes[--size];
-    return value;
-}
 
 /* Whole sectors, valid until the next call. NULL: they are not on the disk, or cannot be read. */
 static const uint8_t *sectors(struct scan *scan, uint64_t first, size_t size)
@@ -115,7 +108,7 @@ static void read_gpt_entries(struct scan *scan, uint64_t first, uint64_t count, 
             continue;
         scan->has_esp |= memcmp(entry, esp, sizeof(esp)) == 0;
         scan->windows |= memcmp(entry, microsoft_reserved, sizeof(esp)) == 0;
-        add_partition(scan, little(entry + 32, 8), little(entry + 40, 8) + 1);
+        add_partition(scan, ppn_read_little(entry + 32, 8), ppn_read_little(entry + 40, 8) + 1);
     }
 }
 
@@ -132,10 +125,11 @@ static void read_gpt(struct scan *scan)
     if (header == NULL || memcmp(header, magic, strlen(magic)) != 0)
         return;
     /* A disk boots without its backup GPT, but Linux rejects one whose usable area is cut. */
-    uint64_t usable_end = little(header + 48, 8) + 1;
+    uint64_t usable_end = ppn_read_little(header + 48, 8) + 1;
     if (usable_end > scan->end)
         scan->end = usable_end;
-    read_gpt_entries(scan, little(header + 72, 8), little(header + 80, 4), little(header + 84, 4));
+    read_gpt_entries(scan, ppn_read_little(header + 72, 8), ppn_read_little(header + 80, 4),
+                     ppn_read_little(header + 84, 4));
 }
 
 static bool is_extended(uint8_t type)
@@ -153,12 +147,12 @@ static void read_logical_partitions(struct scan *scan)
         if (sector == NULL || !has_signature(sector))
             return;
         const uint8_t *entry = sector + MBR_TABLE, *link = entry + MBR_ENTRY;
-        uint64_t first = at + little(entry + 8, 4), count = little(entry + 12, 4);
+        uint64_t first = at + ppn_read_little(entry + 8, 4), count = ppn_read_little(entry + 12, 4);
         if (entry[4] != 0 && count != 0) {
             scan->has_esp |= entry[4] == MBR_TYPE_ESP;
             add_partition(scan, first, first + count);
         }
-        at = is_extended(link[4]) ? scan->extended + little(link + 8, 4) : 0;
+        at = is_extended(link[4]) ? scan->extended + ppn_read_little(link + 8, 4) : 0;
     }
     scan->partly_seen |= at != 0;
 }
@@ -174,7 +168,7 @@ static void read_tables(struct scan *scan)
     for (size_t i = 0; i < MBR_ENTRIES; i++) {
         const uint8_t *entry = table + i * MBR_ENTRY;
         uint8_t type = entry[4];
-        uint64_t first = little(entry + 8, 4), count = little(entry + 12, 4);
+        uint64_t first = ppn_read_little(entry + 8, 4), count = ppn_read_little(entry + 12, 4);
         if (type == 0 || first == 0 || count == 0)
             continue;
         scan->has_table = true;
@@ -243,10 +237,10 @@ static bool bios_boots(struct scan *scan)
 
 static bool is_fat(const uint8_t *sector)
 {
-    uint64_t sector_bytes = little(sector + 11, 2);
+    uint64_t sector_bytes = ppn_read_little(sector + 11, 2);
     return (sector[0] == 0xeb || sector[0] == 0xe9) && sector_bytes >= SECTOR &&
            sector_bytes <= SECTOR_4KN && (sector_bytes & (sector_bytes - 1)) == 0 &&
-           sector[13] != 0 && little(sector + 14, 2) != 0 && sector[16] != 0;
+           sector[13] != 0 && ppn_read_little(sector + 14, 2) != 0 && sector[16] != 0;
 }
 
 /* OVMF starts a loader from any FAT file system, whatever the type of its partition. */
@@ -255,13 +249,13 @@ static bool fat_may_hold_loader(struct scan *scan, uint64_t first)
     const uint8_t *fat = sectors(scan, first, SECTOR);
     if (fat == NULL || !is_fat(fat))
         return false;
-    uint64_t scale = little(fat + 11, 2) / SECTOR;
-    bool fat32 = little(fat + 22, 2) == 0;
-    uint64_t root =
-        little(fat + 14, 2) + fat[16] * (fat32 ? little(fat + 36, 4) : little(fat + 22, 2));
+    uint64_t scale = ppn_read_little(fat + 11, 2) / SECTOR;
+    bool fat32 = ppn_read_little(fat + 22, 2) == 0;
+    uint64_t root = ppn_read_little(fat + 14, 2) +
+                    fat[16] * (fat32 ? ppn_read_little(fat + 36, 4) : ppn_read_little(fat + 22, 2));
     size_t size = FAT_ROOT_BYTES;
     if (fat32) {
-        root += (uint64_t)(uint32_t)(little(fat + 44, 4) - 2) * fat[13];
+        root += (uint64_t)(uint32_t)(ppn_read_little(fat + 44, 4) - 2) * fat[13];
         if (fat[13] * scale * SECTOR < size)
             size = fat[13] * scale * SECTOR;
     }

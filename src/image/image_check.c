@@ -75,8 +75,7 @@ static enum ppn_error hash_file(struct image_check *check)
         ssize_t got = pread(check->fd, bytes, READ_BYTES, (off_t)size);
         if (got <= 0) {
             if (got < 0)
-                error = ppn_fail(&check->failure, os_errno(errno), "%s: %s", check->path,
-                                 strerror(errno));
+                error = os_fail(&check->failure, "%s", check->path);
             break;
         }
         os_sha256_add(&state, ppn_slice(bytes, (size_t)got));
@@ -93,7 +92,7 @@ static enum ppn_error hash_file(struct image_check *check)
 
 static enum ppn_error file_failure(struct image_check *check)
 {
-    return ppn_fail(&check->failure, os_errno(errno), "%s: %s", check->path, strerror(errno));
+    return os_fail(&check->failure, "%s", check->path);
 }
 
 static enum ppn_error inspect(struct image_check *check)

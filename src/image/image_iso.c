@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/number.h"
 #include "base/step.h"
 
 enum {
@@ -31,14 +32,6 @@ enum {
 
 /* Tools write the directories of an EFI boot image before its files, so they are near its start. */
 enum { LOADER_SEARCH_BYTES = 1024 * 1024, PIECE = 32 * 1024, EFI_IMAGES_MAX = 4 };
-
-static uint32_t little(const uint8_t *bytes, size_t size)
-{
-    uint32_t value = 0;
-    while (size-- > 0)
-        value = value << 8 | bytes[size];
-    return value;
-}
 
 static bool has_mark(struct ppn_slice header, size_t at, const char *mark)
 {
@@ -73,8 +66,8 @@ enum ppn_error image_iso_check_size(struct ppn_slice header, uint64_t file_bytes
     const uint8_t *primary = descriptor(header, TYPE_PRIMARY);
     uint64_t volume_bytes = FIRST_DESCRIPTOR + BLOCK; /* the least that any disc has */
     if (primary != NULL)
-        volume_bytes =
-            (uint64_t)little(primary + VOLUME_BLOCKS_AT, 4) * little(primary + BLOCK_BYTES_AT, 2);
+        volume_bytes = (uint64_t)(uint32_t)ppn_read_little(primary + VOLUME_BLOCKS_AT, 4) *
+                       (uint32_t)ppn_read_little(primary + BLOCK_BYTES_AT, 2);
     if (file_bytes >= volume_bytes)
         return PPN_OK;
     return ppn_fail(failure, PPN_ERROR_INVALID,
@@ -141,7 +134,9 @@ static struct loaders read_catalog(struct reading *reading, uint64_t offset)
         if (platform == PLATFORM_PC)
             found.bios = true;
         else if (platform == PLATFORM_EFI && searched++ < EFI_IMAGES_MAX &&
-                 !is_for_other_cpu(reading, (uint64_t)little(entry + ENTRY_START_AT, 4) * BLOCK))
+                 !is_for_other_cpu(reading,
+                                   (uint64_t)(uint32_t)ppn_read_little(entry + ENTRY_START_AT, 4) *
+                                       BLOCK))
             found.uefi = true;
         else
             found.other = true;
@@ -158,7 +153,8 @@ enum ppn_error image_iso_firmware(const struct image_reader *iso, enum ppn_firmw
     const uint8_t *boot = descriptor(header, TYPE_BOOT);
     struct loaders found = {0};
     if (boot != NULL)
-        found = read_catalog(&reading, (uint64_t)little(boot + CATALOG_AT, 4) * BLOCK);
+        found = read_catalog(&reading,
+                             (uint64_t)(uint32_t)ppn_read_little(boot + CATALOG_AT, 4) * BLOCK);
     *firmware = found.uefi ? PPN_FIRMWARE_UEFI : PPN_FIRMWARE_BIOS;
     if (reading.failed)
         return ppn_fail(failure, PPN_ERROR_IO, "the ISO cannot be read from this node's disk");

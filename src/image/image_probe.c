@@ -15,11 +15,10 @@
 #include "image/image_qcow2.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
-#include "os/os_process.h"
 #include "os/os_worker.h"
 #include "unpack/protocol.h"
 
-enum { NOBODY = 65534, QEMU_IMG_TIMEOUT_S = 30, QUOTE_MAX = 120, OPTIONS_MAX = 200 };
+enum { QEMU_IMG_TIMEOUT_S = 30, QUOTE_MAX = 120, OPTIONS_MAX = 200 };
 
 /* qemu-img reads untrusted bytes. So it runs as the user nobody, with limits on memory, time and
  * output, and under the seccomp filter of ppn-confine.so. Without that module it can open neither
@@ -35,8 +34,7 @@ _Static_assert(IMAGE_READ_MAX == 131072, "the limit on the output");
 
 static enum ppn_error system_failure(struct image_probe *probe)
 {
-    return ppn_fail(probe->failure, os_errno(errno), "the image cannot be checked: %s",
-                    strerror(errno));
+    return os_fail(probe->failure, "the image cannot be checked");
 }
 
 static bool stopping(struct image_probe *probe)
@@ -64,18 +62,13 @@ static enum ppn_error run_confined(struct image_probe *probe, const char *const 
     int read_only = open(path, O_RDONLY | O_CLOEXEC);
     if (read_only < 0)
         return system_failure(probe);
-    bool root = os_process_is_root();
     struct os_child_config config = {
         .argv = argv,
         .fds = {{read_only, 3}, {probe->confine_fd, 4}, {out_fd, 5}},
         .fd_count = out_fd >= 0 ? 3 : 2,
-        .set_user = root,
-        .uid = NOBODY,
-        .gid = NOBODY,
-        .no_new_privileges = true,
-        .drop_bounding_set = root,
         .timeout = ppn_seconds(QEMU_IMG_TIMEOUT_S),
     };
+    os_child_as_nobody(&config);
     enum ppn_error error = os_child_run_sync(&config, result, probe->failure);
     close(read_only);
     if (error || (!result->error && !result->signal))

@@ -137,18 +137,13 @@ const char *input_stick_key(enum input_stick_key key)
     return keys[key].name;
 }
 
-static bool is_word(struct ppn_slice text, const char *word)
-{
-    return text.size == strlen(word) && input_begins(text, word);
-}
-
 /* INPUT_STICK_KEYS: there is no such key. */
 static enum input_stick_key find_key(struct ppn_slice name)
 {
     enum input_stick_key key = INPUT_STICK_INVITE;
-    while (key < INPUT_STICK_KEYS && !is_word(name, keys[key].name))
+    while (key < INPUT_STICK_KEYS && !input_is(name, keys[key].name))
         key++;
-    return is_word(name, "token") ? INPUT_STICK_INVITE : key;
+    return input_is(name, "token") ? INPUT_STICK_INVITE : key;
 }
 
 static bool is_printable(struct ppn_slice text)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/advice_json.h"
+#include "base/json.h"
 #include "base/name.h"
 #include "move/moves.h"
 #include "move/reboot_host.h"
@@ -42,17 +43,12 @@ struct drain {
     bool going_down; /* the machine has accepted its reboot */
 };
 
-static const char *text_in(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
 static struct ppn_request_id id_in(const json_t *object, const char *key)
 {
     struct ppn_request_id id;
-    return ppn_request_id_parse(text_in(object, key), &id) == PPN_OK ? id
-                                                                     : (struct ppn_request_id){{0}};
+    return ppn_request_id_parse(ppn_json_text(object, key), &id) == PPN_OK
+               ? id
+               : (struct ppn_request_id){{0}};
 }
 
 static bool is_here(const struct drain *drain)
@@ -212,7 +208,7 @@ static void return_next(struct drain *drain)
                   json_array_size(json_object_get(drain->state, "away"));
     const json_t *vm = json_array_get(json_object_get(drain->state, "moved"), done);
     if (vm != NULL)
-        begin_move(drain, RETURN, text_in(vm, "id"), text_in(vm, "name"));
+        begin_move(drain, RETURN, ppn_json_text(vm, "id"), ppn_json_text(vm, "name"));
     else if (json_is_true(json_object_get(json_object_get(drain->state, "host"), "cordoned")))
         store(drain, CORDON_AGAIN, NULL);
     else
@@ -234,7 +230,7 @@ static void settle(struct drain *drain, bool moved, const char *outcome, struct 
     const char *list = returns(drain) ? (moved ? "returned" : "away") : (moved ? "moved" : "left");
     (void)json_array_append(json_object_get(drain->state, list), vm);
     node_task_advise(drain->task, advice, moved ? "%s moved to %s" : "%s stays: %s",
-                     text_in(vm, "name"), text);
+                     ppn_json_text(vm, "name"), text);
     if (returns(drain))
         return_next(drain);
     else
@@ -252,9 +248,10 @@ static void follow(struct drain *drain, const json_t *move)
         node_task_progress(drain->task, (uint64_t)done, (uint64_t)total);
         node_task_repeat(drain->task, ppn_ms(POLL_MS));
     } else if (error != NULL) {
-        settle(drain, false, text_in(error, "message"), ppn_advice_read(error));
+        settle(drain, false, ppn_json_text(error, "message"), ppn_advice_read(error));
     } else {
-        settle(drain, true, text_in(json_object_get(move, "result"), "target"), PPN_CAUSE(NONE));
+        settle(drain, true, ppn_json_text(json_object_get(move, "result"), "target"),
+               PPN_CAUSE(NONE));
     }
 }
 
@@ -310,7 +307,7 @@ static bool on_answer(void *context, const struct ppn_node_id *member, json_t *a
     if (answer != NULL && error == NULL)
         drain->answer.code = PPN_OK;
     else if (answer != NULL)
-        (void)ppn_fail(&drain->answer, PPN_ERROR_REFUSED, "%s", text_in(error, "message"));
+        (void)ppn_fail(&drain->answer, PPN_ERROR_REFUSED, "%s", ppn_json_text(error, "message"));
     return false;
 }
 
@@ -362,7 +359,7 @@ static void set_cordon(void *work)
         return;
     }
     if (!is_here(drain)) {
-        (void)snprintf(path, sizeof(path), "/v1/nodes/%s/%s", text_in(drain->state, "node"),
+        (void)snprintf(path, sizeof(path), "/v1/nodes/%s/%s", ppn_json_text(drain->state, "node"),
                        cordoned ? "cordon" : "uncordon");
         post(drain, path, NULL, on_cordoned);
         return;
@@ -408,7 +405,8 @@ static void cancel_drain(void *work)
     if (drain->asking || drain->survey != NULL)
         return; /* a cancellation waits for that answer, or it could overtake the move's start */
     if (!is_here(drain) && json_object_get(drain->state, "move") != NULL) {
-        (void)snprintf(path, sizeof(path), "/v1/tasks/%s/cancel", text_in(drain->state, "move"));
+        (void)snprintf(path, sizeof(path), "/v1/tasks/%s/cancel",
+                       ppn_json_text(drain->state, "move"));
         post(drain, path, NULL, on_move_cancelled);
         return;
     }
@@ -447,7 +445,7 @@ static void on_checked(void *context)
             end(drain, &failure, NULL);
         return;
     }
-    (void)ppn_text_copy(boot_id, sizeof(boot_id), text_in(drain->reply, "boot_id"));
+    (void)ppn_text_copy(boot_id, sizeof(boot_id), ppn_json_text(drain->reply, "boot_id"));
     (void)json_object_set_new(drain->state, "host",
                               json_pack("{ss sb}", "boot_id", boot_id, "cordoned",
                                         json_is_true(json_object_get(drain->reply, "cordoned"))));
@@ -461,7 +459,7 @@ static void check(void *work)
 
 static const char *first_boot_id(const struct drain *drain)
 {
-    return text_in(json_object_get(drain->state, "host"), "boot_id");
+    return ppn_json_text(json_object_get(drain->state, "host"), "boot_id");
 }
 
 static void let_vms_return(struct drain *drain)
@@ -477,7 +475,8 @@ static void on_reboot_asked(void *context)
     enum ppn_error error = drain->answer.code;
     struct ppn_failure failure;
     drain->survey = NULL;
-    if (error == PPN_OK && strcmp(text_in(drain->reply, "boot_id"), first_boot_id(drain)) != 0) {
+    if (error == PPN_OK &&
+        strcmp(ppn_json_text(drain->reply, "boot_id"), first_boot_id(drain)) != 0) {
         node_task_note(drain->task, "%s has rebooted.", name);
         let_vms_return(drain);
     } else if (error != PPN_OK && error != PPN_ERROR_UNREACHABLE && !drain->going_down) {
@@ -522,7 +521,7 @@ static const char *first_not_started(const struct drain *drain)
         struct ppn_request_id id = id_in(json_array_get(left, i), "id");
         if (node_vm_by_id(drain->flows->directory, &id, &vm) != PPN_OK ||
             (vm.info.status.state != PPN_VM_RUNNING && vm.info.status.state != PPN_VM_STOPPED))
-            return text_in(json_array_get(left, i), "name");
+            return ppn_json_text(json_array_get(left, i), "name");
     }
     return NULL;
 }
@@ -534,10 +533,10 @@ static void wait_for_vms(void *work)
     const json_t *away = json_array_get(json_object_get(drain->state, "away"), 0);
     struct ppn_failure failure = {0};
     char message[TEXT_MAX + 1];
-    if (text_in(drain->state, "refused")[0] != '\0') {
+    if (ppn_json_text(drain->state, "refused")[0] != '\0') {
         (void)ppn_fail_with(&failure, PPN_ERROR_REFUSED,
                             ppn_advice_read(json_object_get(drain->state, "refused_advice")), "%s",
-                            text_in(drain->state, "refused"));
+                            ppn_json_text(drain->state, "refused"));
     } else if (off != NULL && !node_task_waited(drain->task, ppn_seconds(SETTLE_S))) {
         node_task_repeat(drain->task, ppn_ms(POLL_MS));
         return;
@@ -546,7 +545,7 @@ static void wait_for_vms(void *work)
                             "%s has rebooted, but %s does not run yet; see {next}", name, off);
     } else if (away != NULL) {
         (void)ppn_fail_with(&failure, PPN_ERROR_REFUSED,
-                            PPN_NEXT(MOVE, text_in(away, "name"), name),
+                            PPN_NEXT(MOVE, ppn_json_text(away, "name"), name),
                             "%s has rebooted, but not all VMs came back. Try: {next}", name);
     }
     (void)snprintf(message, sizeof(message), "%s is back, with all its VMs.", name);
@@ -573,7 +572,7 @@ static bool open_drain(void *work, struct node_task *task, void *flows)
     drain->task = task;
     drain->reboots = strcmp(node_task_kind_name(task), node_reboot_kind.name) == 0;
     drain->state = json_deep_copy(node_task_state(task));
-    if (ppn_unhex(text_in(drain->state, "node"), drain->node.bytes, PPN_ID_SIZE) == PPN_OK)
+    if (ppn_unhex(ppn_json_text(drain->state, "node"), drain->node.bytes, PPN_ID_SIZE) == PPN_OK)
         return true;
     node_task_end(task, &PPN_FAILURE(PPN_ERROR_CORRUPT, "run the command again"), NULL);
     return false;

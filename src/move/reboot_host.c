@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "base/step.h"
 #include "node/vms/directory.h"
@@ -22,12 +23,7 @@ bool node_consent_covers(const json_t *consent, const struct ppn_request_id *vm)
 {
     char id[PPN_UUID_TEXT];
     ppn_request_id_text(vm, id);
-    for (size_t i = 0; i < json_array_size(consent); i++) {
-        const char *each = json_string_value(json_array_get(consent, i));
-        if (each != NULL && strcmp(each, id) == 0)
-            return true;
-    }
-    return json_is_true(consent);
+    return ppn_json_has(consent, id) || json_is_true(consent);
 }
 
 struct search {

@@ -12,11 +12,6 @@
 
 static const uint8_t mapped_prefix[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 
-bool os_endpoint_equal(const struct ppn_endpoint *a, const struct ppn_endpoint *b)
-{
-    return a->port == b->port && memcmp(a->address, b->address, sizeof a->address) == 0;
-}
-
 bool os_endpoint_is_ipv4(const struct ppn_endpoint *endpoint)
 {
     return memcmp(endpoint->address, mapped_prefix, sizeof mapped_prefix) == 0;

@@ -16,7 +16,6 @@
 enum { OS_ENDPOINT_TEXT = 56 }; /* enough for "[IPv6]:65535" and NUL */
 enum { OS_HOST_MAX = 253, OS_RESOLVED_MAX = 8 };
 
-bool os_endpoint_equal(const struct ppn_endpoint *a, const struct ppn_endpoint *b);
 bool os_endpoint_is_ipv4(const struct ppn_endpoint *endpoint);
 /* "192.0.2.1:7441" or "[fd00::1]:7441". */
 void os_endpoint_text(const struct ppn_endpoint *endpoint, char text[static OS_ENDPOINT_TEXT]);

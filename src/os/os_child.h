@@ -81,6 +81,10 @@ struct os_child_config {
     void *context;                  /* of these two */
 };
 
+/* For a child that reads what strangers made. If we are root it runs as nobody, and can never get a
+ * capability. In any case it gains no privileges. */
+void os_child_as_nobody(struct os_child_config *config);
+
 /* How the child ended. Values of `error`: OK: it ran to its end, with any exit code. TIMEOUT: it
  * took too long and was killed. NOT_FOUND, PERMISSION, IO: it could not be started; `text` says
  * why. */

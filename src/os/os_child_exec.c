@@ -294,6 +294,13 @@ enum ppn_error os_exec_failed(int status, const char *name, struct ppn_failure *
     return error;
 }
 
+void os_child_as_nobody(struct os_child_config *config)
+{
+    config->set_user = config->drop_bounding_set = os_process_is_root();
+    config->uid = config->gid = OS_NOBODY;
+    config->no_new_privileges = true;
+}
+
 static pid_t start(const struct os_child_config *config, const char *program,
                    struct ppn_failure *failure)
 {

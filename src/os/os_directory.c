@@ -19,18 +19,18 @@ enum ppn_error os_directory_make(const char *path, mode_t mode, struct ppn_failu
     struct stat info;
     bool made = mkdir(path, mode) == 0;
     if (!made && errno != EEXIST)
-        return os_fail_path(failure, "make the directory", path);
+        return os_fail(failure, "cannot make the directory %s", path);
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
-        return os_fail_path(failure, "open the directory", path);
+        return os_fail(failure, "cannot open the directory %s", path);
     enum ppn_error error = PPN_OK;
     if (fstat(fd, &info) != 0)
-        error = os_fail_path(failure, "look at", path);
+        error = os_fail(failure, "cannot look at %s", path);
     else if (info.st_uid != geteuid())
         error = ppn_fail(failure, PPN_ERROR_PERMISSION, "%s belongs to user %u, not to us (%u)",
                          path, (unsigned)info.st_uid, (unsigned)geteuid());
     else if ((info.st_mode & 07777) != mode && fchmod(fd, mode) != 0)
-        error = os_fail_path(failure, "set the mode of", path);
+        error = os_fail(failure, "cannot set the mode of %s", path);
     close(fd);
     return error;
 }
@@ -43,7 +43,7 @@ enum ppn_error os_directory_make_all(const char *path, mode_t mode, struct ppn_f
     for (char *slash = strchr(parent + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
         *slash = 0;
         if (mkdir(parent, 0755) != 0 && errno != EEXIST)
-            return os_fail_path(failure, "make the directory", parent);
+            return os_fail(failure, "cannot make the directory %s", parent);
         *slash = '/';
     }
     return os_directory_make(path, mode, failure);
@@ -53,8 +53,8 @@ enum ppn_error os_directory_sync(const char *path, struct ppn_failure *failure)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
-        return os_fail_path(failure, "open the directory", path);
-    enum ppn_error error = fsync(fd) == 0 ? PPN_OK : os_fail_path(failure, "sync", path);
+        return os_fail(failure, "cannot open the directory %s", path);
+    enum ppn_error error = fsync(fd) == 0 ? PPN_OK : os_fail(failure, "cannot sync %s", path);
     close(fd);
     return error;
 }
@@ -64,7 +64,7 @@ enum ppn_error os_directory_each(const char *path, os_directory_fn *fn, void *co
 {
     DIR *directory = opendir(path);
     if (!directory)
-        return os_fail_path(failure, "open the directory", path);
+        return os_fail(failure, "cannot open the directory %s", path);
     bool more = true;
     while (more) {
         errno = 0;
@@ -74,7 +74,7 @@ enum ppn_error os_directory_each(const char *path, os_directory_fn *fn, void *co
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             more = fn(context, entry->d_name);
     }
-    enum ppn_error error = more && errno ? os_fail_path(failure, "read", path) : PPN_OK;
+    enum ppn_error error = more && errno ? os_fail(failure, "cannot read %s", path) : PPN_OK;
     closedir(directory);
     return error;
 }
@@ -132,13 +132,13 @@ enum ppn_error os_directory_remove(const char *directory, const char *name,
         return ppn_fail(failure, PPN_ERROR_INVALID, "\"%.64s\" is not a name of a file", name);
     int parent = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (parent < 0)
-        return errno == ENOENT ? PPN_OK : os_fail_path(failure, "open the directory", directory);
+        return errno == ENOENT ? PPN_OK
+                               : os_fail(failure, "cannot open the directory %s", directory);
     enum ppn_error error = PPN_OK;
     if (fstat(parent, &info) != 0)
-        error = os_fail_path(failure, "look at", directory);
+        error = os_fail(failure, "cannot look at %s", directory);
     else if (!remove_entry(parent, name, info.st_dev, 0))
-        error = ppn_fail(failure, os_errno(errno), "cannot remove %s in %s: %s", name, directory,
-                         strerror(errno));
+        error = os_fail(failure, "cannot remove %s in %s", name, directory);
     close(parent);
     return error;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/openat2.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,12 +81,15 @@ enum ppn_error os_errno(int number)
 }
 
 /* "cannot VERB PATH: why", from errno. */
-enum ppn_error os_fail_path(struct ppn_failure *failure, const char *verb, const char *path)
+enum ppn_error os_fail(struct ppn_failure *failure, const char *format, ...)
 {
+    char what[PPN_FAILURE_TEXT_MAX];
     int number = errno;
-    if (!verb)
-        return ppn_fail(failure, os_errno(number), "%s: %s", path, strerror(number));
-    return ppn_fail(failure, os_errno(number), "cannot %s %s: %s", verb, path, strerror(number));
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(what, sizeof what, format, arguments);
+    va_end(arguments);
+    return ppn_fail(failure, os_errno(number), "%s: %s", what, strerror(number));
 }
 
 enum ppn_error os_path_join(char *path, size_t capacity, const char *directory, const char *name)
@@ -169,7 +173,7 @@ static enum ppn_error read_growing(int fd, const char *path, size_t max, uint8_t
         capacity = next;
         ssize_t got = read_all(fd, bytes + size, capacity - 1 - size);
         if (got < 0) {
-            enum ppn_error error = os_fail_path(failure, "read", path);
+            enum ppn_error error = os_fail(failure, "cannot read %s", path);
             free(bytes);
             return error;
         }
@@ -194,7 +198,7 @@ enum ppn_error os_file_read(const char *path, size_t max, uint8_t **bytes, size_
     *size = 0;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
     if (fd < 0)
-        return os_fail_path(failure, "open", path);
+        return os_fail(failure, "cannot open %s", path);
     enum ppn_error error = read_growing(fd, path, max, bytes, size, failure);
     close(fd);
     return error;
@@ -246,14 +250,14 @@ enum ppn_error os_file_replace(const char *path, struct ppn_slice bytes, mode_t 
         return ppn_fail(failure, PPN_ERROR_TOO_BIG, "the path %.100s... is too long", path);
     int fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, mode);
     if (fd < 0)
-        return os_fail_path(failure, "make", temporary);
+        return os_fail(failure, "cannot make %s", temporary);
     enum ppn_error error = PPN_OK;
     if (fchmod(fd, mode) != 0 || !os_write_all(fd, bytes.data, bytes.size) || fsync(fd) != 0)
-        error = os_fail_path(failure, "write", temporary);
+        error = os_fail(failure, "cannot write %s", temporary);
     if (close(fd) != 0 && error == PPN_OK)
-        error = os_fail_path(failure, "write", temporary);
+        error = os_fail(failure, "cannot write %s", temporary);
     if (error == PPN_OK && rename(temporary, path) != 0)
-        error = os_fail_path(failure, "replace", path);
+        error = os_fail(failure, "cannot replace %s", path);
     if (error != PPN_OK) {
         unlink(temporary);
         return error;
@@ -267,13 +271,13 @@ static enum ppn_error write_over(const char *path, struct ppn_slice bytes, mode_
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, mode);
     if (fd < 0)
-        return os_fail_path(failure, "make", path);
+        return os_fail(failure, "cannot make %s", path);
     enum ppn_error error = PPN_OK;
     if (fchmod(fd, mode) != 0 || !os_write_all(fd, bytes.data, bytes.size) ||
         ftruncate(fd, (off_t)bytes.size) != 0 || fsync(fd) != 0)
-        error = os_fail_path(failure, "write", path);
+        error = os_fail(failure, "cannot write %s", path);
     if (close(fd) != 0 && error == PPN_OK)
-        error = os_fail_path(failure, "write", path);
+        error = os_fail(failure, "cannot write %s", path);
     return error;
 }
 
@@ -287,10 +291,10 @@ enum ppn_error os_file_exchange(const char *path, const char *other, struct ppn_
         return sync_parent(path, failure);
     bool first = errno == ENOENT;
     if (!first && errno != EINVAL && errno != ENOSYS)
-        return os_fail_path(failure, "replace", path);
+        return os_fail(failure, "cannot replace %s", path);
     /* The file does not exist yet, or the file system cannot exchange names. */
     if (rename(other, path) != 0)
-        return os_fail_path(failure, "replace", path);
+        return os_fail(failure, "cannot replace %s", path);
     error = write_over(other, bytes, mode, failure);
     return error != PPN_OK ? error : sync_parent(path, failure);
 }
@@ -300,10 +304,10 @@ enum ppn_error os_file_write_control(const char *path, const char *text,
 {
     int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
     if (fd < 0)
-        return os_fail_path(failure, "open", path);
+        return os_fail(failure, "cannot open %s", path);
     enum ppn_error error = PPN_OK;
     if (write(fd, text, strlen(text)) != (ssize_t)strlen(text))
-        error = os_fail_path(failure, "write to", path);
+        error = os_fail(failure, "cannot write to %s", path);
     close(fd);
     return error;
 }
@@ -318,7 +322,7 @@ enum ppn_error os_file_remove(const char *path, struct ppn_failure *failure)
 {
     if (os_unlink_gently(AT_FDCWD, path) == 0 || errno == ENOENT)
         return PPN_OK;
-    return os_fail_path(failure, "remove", path);
+    return os_fail(failure, "cannot remove %s", path);
 }
 
 enum ppn_error os_file_open_beneath(const char *directory, const char *path, int flags, mode_t mode,
@@ -331,13 +335,11 @@ enum ppn_error os_file_open_beneath(const char *directory, const char *path, int
     *fd = -1;
     int root = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (root < 0)
-        return os_fail_path(failure, "open", directory);
+        return os_fail(failure, "cannot open %s", directory);
     long result = syscall(SYS_openat2, root, path, &how, sizeof how);
-    int number = errno;
-    close(root);
+    os_close(&root);
     if (result < 0)
-        return ppn_fail(failure, os_errno(number), "cannot open %s in %s: %s", path, directory,
-                        strerror(number));
+        return os_fail(failure, "cannot open %s in %s", path, directory);
     *fd = (int)result;
     return PPN_OK;
 }
@@ -348,7 +350,7 @@ enum ppn_error os_file_lock(const char *path, int *out, struct ppn_failure *fail
     *out = -1;
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
-        return os_fail_path(failure, "open", path);
+        return os_fail(failure, "cannot open %s", path);
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         int number = errno;
         ssize_t size = pread(fd, owner, sizeof owner - 1, 0);
@@ -376,7 +378,7 @@ enum ppn_error os_file_space(const char *path, struct os_space *space, struct pp
     struct statvfs info;
     *space = (struct os_space){0};
     if (statvfs(path, &info) != 0)
-        return os_fail_path(failure, "look at the file system of", path);
+        return os_fail(failure, "cannot look at the file system of %s", path);
     space->total_bytes = (uint64_t)info.f_blocks * info.f_frsize;
     space->free_bytes = (uint64_t)info.f_bavail * info.f_frsize;
     return PPN_OK;

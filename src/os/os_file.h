@@ -47,8 +47,9 @@ void os_close(int *fd);
 bool os_read_all(int fd, void *bytes, size_t size);
 bool os_write_all(int fd, const void *bytes, size_t size);
 bool os_send_all(int fd, const void *bytes, size_t size);
-/* Fails with errno, as "cannot VERB PATH: ..." or, if `verb` is NULL, as "PATH: ...". */
-enum ppn_error os_fail_path(struct ppn_failure *failure, const char *verb, const char *path);
+/* Like ppn_fail, with the error for errno, and with ": " and its text appended. */
+enum ppn_error os_fail(struct ppn_failure *failure, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 
 bool os_file_exists(const char *path);
 /* Succeeds also if the file does not exist. */

@@ -58,12 +58,10 @@ enum ppn_error os_net_watch_open(struct os_loop *loop, os_fn *on_change, void *c
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "no memory to watch the network");
     watch->fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
     if (watch->fd < 0 || bind(watch->fd, (struct sockaddr *)&address, sizeof address) != 0) {
-        int number = errno;
-        if (watch->fd >= 0)
-            close(watch->fd);
+        enum ppn_error error = os_fail(failure, "cannot watch the network for changes");
+        os_close(&watch->fd);
         free(watch);
-        return ppn_fail(failure, os_errno(number), "cannot watch the network for changes: %s",
-                        strerror(number));
+        return error;
     }
     watch->on_change = on_change;
     watch->context = context;

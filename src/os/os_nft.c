@@ -163,12 +163,10 @@ enum ppn_error os_nft_watch_open(struct os_loop *loop, const char *table, os_fn 
     watch->fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
     if (watch->fd < 0 || bind(watch->fd, (struct sockaddr *)&address, sizeof address) != 0 ||
         setsockopt(watch->fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &group, sizeof group) != 0) {
-        int number = errno;
-        if (watch->fd >= 0)
-            close(watch->fd);
+        enum ppn_error error = os_fail(failure, "cannot watch the firewall for changes");
+        os_close(&watch->fd);
         free(watch);
-        return ppn_fail(failure, os_errno(number), "cannot watch the firewall for changes: %s",
-                        strerror(number));
+        return error;
     }
     /* A failure is harmless: a smaller buffer can only cause an unnecessary reload. */
     (void)setsockopt(watch->fd, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof bytes);

@@ -175,13 +175,12 @@ static enum ppn_error network_cookie(uint64_t *cookie, struct ppn_failure *failu
     socklen_t size = sizeof(*cookie);
     int any = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     int got = any < 0 ? -1 : getsockopt(any, SOL_SOCKET, SO_NETNS_COOKIE, cookie, &size);
-    int number = errno;
     os_close(&any);
     return got == 0 ? PPN_OK
                     : ppn_fail(failure, PPN_ERROR_UNSUPPORTED,
                                "cannot guard ports: this network has no cookie (%s); it needs "
                                "Linux 5.14",
-                               strerror(number));
+                               strerror(errno));
 }
 
 enum ppn_error os_port_guard(const struct os_port_range *ranges, uint32_t count, uid_t user,
@@ -206,12 +205,11 @@ enum ppn_error os_port_guard(const struct os_port_range *ranges, uint32_t count,
         group = open("/sys/fs/cgroup", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     for (size_t i = 0; i < sizeof(types) / sizeof(*types) && done; i++)
         done = group >= 0 && replace(group, types[i], code, size);
-    int number = errno;
     os_close(&group);
     if (done)
         return PPN_OK;
-    return ppn_fail(failure, number == EPERM ? PPN_ERROR_PERMISSION : PPN_ERROR_UNSUPPORTED,
+    return ppn_fail(failure, errno == EPERM ? PPN_ERROR_PERMISSION : PPN_ERROR_UNSUPPORTED,
                     "cannot guard ports: %s; it needs root outside of containers, cgroup version 2 "
                     "and a kernel with CONFIG_CGROUP_BPF",
-                    strerror(number));
+                    strerror(errno));
 }

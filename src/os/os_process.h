@@ -11,6 +11,8 @@
 
 #include "base/error.h"
 
+enum { OS_NOBODY = 65534 }; /* the user and the group */
+
 /* No core dumps and no ptrace by the same user, since keys are in memory; umask 077. */
 void os_process_harden(void);
 /* The only place that changes the user; false with errno. Safe between fork and exec. */

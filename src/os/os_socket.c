@@ -123,8 +123,7 @@ static enum ppn_error configure(int fd, int family, const struct os_socket_confi
     if (config->interface && config->interface[0] &&
         setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, config->interface,
                    (socklen_t)strlen(config->interface)) != 0)
-        return ppn_fail(failure, os_errno(errno), "cannot use the interface %s: %s",
-                        config->interface, strerror(errno));
+        return os_fail(failure, "cannot use the interface %s", config->interface);
     if (config->bind_skip_any && is_any(config->bind) && config->bind->port == 0)
         return PPN_OK;
     struct sockaddr_storage address;
@@ -151,7 +150,7 @@ enum ppn_error os_socket_open(const struct os_socket_config *config, int *out, i
         fd = socket(family, type, 0);
     }
     if (fd < 0)
-        return ppn_fail(failure, os_errno(errno), "cannot make a socket: %s", strerror(errno));
+        return os_fail(failure, "cannot make a socket");
     enum ppn_error error = configure(fd, family, config, failure);
     if (error != PPN_OK) {
         close(fd);

@@ -84,12 +84,10 @@ enum ppn_error os_stream_connect_unix(struct os_loop *loop, const char *path,
     memcpy(address.sun_path, path, strlen(path));
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
-        return ppn_fail(failure, os_errno(errno), "cannot make a socket: %s", strerror(errno));
+        return os_fail(failure, "cannot make a socket");
     if (connect(fd, (struct sockaddr *)&address, sizeof address) != 0) {
-        int number = errno;
-        close(fd);
-        return ppn_fail(failure, os_errno(number), "cannot connect to %s: %s", path,
-                        strerror(number));
+        os_close(&fd);
+        return os_fail(failure, "cannot connect to %s", path);
     }
     return os_stream_make(loop, fd, true, config, stream, failure);
 }
@@ -101,10 +99,9 @@ enum ppn_error os_stream_adopt(struct os_loop *loop, int fd, const struct os_str
     int family = AF_UNSPEC;
     socklen_t size = sizeof family;
     if (getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &family, &size) != 0) {
-        int number = errno;
         *stream = NULL;
-        close(fd);
-        return ppn_fail(failure, os_errno(number), "not a socket: %s", strerror(number));
+        os_close(&fd);
+        return os_fail(failure, "not a socket");
     }
     if (family != AF_UNIX)
         tune_tcp(fd, config);
@@ -115,5 +112,5 @@ enum ppn_error os_stream_pair(int fds[static 2], struct ppn_failure *failure)
 {
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, fds) == 0)
         return PPN_OK;
-    return ppn_fail(failure, os_errno(errno), "cannot make a socket pair: %s", strerror(errno));
+    return os_fail(failure, "cannot make a socket pair");
 }

@@ -88,7 +88,7 @@ static enum ppn_error check_metas(int fd, const char *path, uint64_t max_bytes, 
     if (wanted > size && wanted > max_bytes)
         return damaged(path, "its header gives a size over the limit", failure);
     if (wanted > size && ftruncate(fd, (off_t)wanted) != 0)
-        return ppn_fail(failure, os_errno(errno), "cannot extend %s: %s", path, strerror(errno));
+        return os_fail(failure, "cannot extend %s", path);
     return PPN_OK;
 }
 
@@ -254,7 +254,7 @@ static enum ppn_error check_pages(const char *directory, const char *path, bool 
     if (pid == 0)
         visit_in_child(directory, durable, max_bytes);
     if (pid < 0)
-        return ppn_fail(failure, os_errno(errno), "cannot check %s: %s", path, strerror(errno));
+        return os_fail(failure, "cannot check %s", path);
     return explain(os_child_wait(pid), path, failure);
 }
 
@@ -272,7 +272,7 @@ enum ppn_error store_check(const char *directory, bool durable, uint64_t max_byt
     if (fd < 0 && errno == ENOENT)
         return PPN_OK;
     if (fd < 0)
-        return ppn_fail(failure, os_errno(errno), "cannot open %s: %s", path, strerror(errno));
+        return os_fail(failure, "cannot open %s", path);
     error = check_metas(fd, path, max_bytes, &filled, failure);
     close(fd);
     if (error == PPN_OK && filled)

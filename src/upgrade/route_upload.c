@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "node/api/action.h"
+#include "os/os_file.h"
 #include "upgrade/release_check.h"
 #include "upgrade/upgrade_state.h"
 
@@ -53,8 +54,7 @@ static enum ppn_error write_block(struct upload *upload, struct ppn_failure *fai
         upload->out = fopen(upload->path, "w+e");
     if (upload->out == NULL || fwrite(block.data, 1, block.size, upload->out) != block.size ||
         (upload->last && (fflush(upload->out) != 0 || fsync(fileno(upload->out)) != 0)))
-        return ppn_fail(failure, os_errno(errno), "the release cannot be stored: %s",
-                        strerror(errno));
+        return os_fail(failure, "the release cannot be stored");
     return PPN_OK;
 }
 

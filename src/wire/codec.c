@@ -6,6 +6,7 @@
 #include <msgpack/pack.h>
 
 #include "base/assert.h"
+#include "base/endpoint.h"
 #include "base/name.h"
 
 /* No msgpack item begins with this byte. */
@@ -462,17 +463,12 @@ void wire_labels(struct wire_codec *c, struct ppn_label *labels, uint32_t *count
 /* ::ffff:0:0/96, under which IPv4 addresses are kept (RFC 4291, 2.5.5.2). */
 static const uint8_t mapped_prefix[12] = {[10] = 0xff, [11] = 0xff};
 
-static bool is_mapped(const struct ppn_endpoint *endpoint)
-{
-    return memcmp(endpoint->address, mapped_prefix, sizeof(mapped_prefix)) == 0;
-}
-
 static void take_address(struct wire_codec *c, struct ppn_slice address,
                          struct ppn_endpoint *endpoint)
 {
     if (address.size == sizeof(endpoint->address)) {
         memcpy(endpoint->address, address.data, address.size);
-        if (is_mapped(endpoint))
+        if (ppn_address_is_ipv4(endpoint->address))
             wire_fail(c, PPN_ERROR_INVALID); /* an IPv4 address must be sent as 4 bytes */
     } else if (address.size == sizeof(endpoint->address) - sizeof(mapped_prefix)) {
         memcpy(endpoint->address, mapped_prefix, sizeof(mapped_prefix));
@@ -484,7 +480,8 @@ static void take_address(struct wire_codec *c, struct ppn_slice address,
 
 void wire_endpoint(struct wire_codec *c, struct ppn_endpoint *endpoint)
 {
-    size_t prefix = !wire_reads(c) && is_mapped(endpoint) ? sizeof(mapped_prefix) : 0;
+    size_t prefix =
+        !wire_reads(c) && ppn_address_is_ipv4(endpoint->address) ? sizeof(mapped_prefix) : 0;
     struct ppn_slice address =
         ppn_slice(endpoint->address + prefix, sizeof(endpoint->address) - prefix);
     wire_tuple(c, 2);

@@ -22,7 +22,7 @@
 #include "os/os_file.h"
 #include "os/os_process.h"
 
-enum { NOBODY = 65534, NICENESS = 10, DAY_S = 86400, CONNECT_S = 15, OPEN_FOLDERS = 8 };
+enum { NICENESS = 10, DAY_S = 86400, CONNECT_S = 15, OPEN_FOLDERS = 8 };
 
 #define PREPARE "prepare its folder for backups"
 
@@ -183,8 +183,8 @@ enum ppn_error restic_job_enter(struct restic_job *job, bool alone)
 {
     const struct restic_repository *repo = &job->repo;
     const struct passwd *account = getpwnam("ppn-backup");
-    gid_t group = account != NULL ? account->pw_gid : NOBODY;
-    uid_t user = !os_process_is_root() ? getuid() : account != NULL ? account->pw_uid : NOBODY;
+    gid_t group = account != NULL ? account->pw_gid : OS_NOBODY;
+    uid_t user = !os_process_is_root() ? getuid() : account != NULL ? account->pw_uid : OS_NOBODY;
     bool create = json_is_true(json_object_get(job->order, "create"));
     /* Without keys, restic would look for credentials elsewhere, such as a cloud metadata service. */
     if (repo->location.kind == RESTIC_S3 &&

@@ -19,6 +19,7 @@
 #include "backup/restic/restic_child.h"
 #include "backup/restic/restic_pieces.h"
 #include "base/step.h"
+#include "os/os_file.h"
 #include "vm/stream/vm_stream_file.h"
 
 enum { TABLES_MIB = 32 }; /* room for the tables of the qcow2 file */
@@ -207,31 +208,20 @@ static enum ppn_error fill_from_server(struct fetch *fetch)
 
 /* ---- from a folder ---- */
 
-static bool receive(int fd, void *bytes, size_t size)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t got = recv(fd, (uint8_t *)bytes + done, size - done, MSG_WAITALL);
-        if (got <= 0)
-            return false;
-        done += (size_t)got;
-    }
-    return true;
-}
-
 static enum ppn_error read_archive(struct fetch *fetch, int fd)
 {
     uint8_t header[RESTIC_TAR_BLOCK];
-    while (receive(fd, header, sizeof(header))) {
+    while (os_read_all(fd, header, sizeof(header))) {
         char path[RESTIC_PIECE_PATH];
         struct vm_checksum sum;
         uint32_t number;
         size_t size;
         /* Two blocks of zeros end an archive. restic fails if it cannot write the second. */
         if (header[0] == '\0')
-            return receive(fd, header, sizeof(header)) ? PPN_OK : cut_off(fetch->job);
+            return os_read_all(fd, header, sizeof(header)) ? PPN_OK : cut_off(fetch->job);
         if (!restic_tar_parse(header, path, &size))
             return damaged(fetch->job, "it has a file that is no piece");
-        if (!receive(fd, fetch->bytes, size + -size % RESTIC_TAR_BLOCK))
+        if (!os_read_all(fd, fetch->bytes, size + -size % RESTIC_TAR_BLOCK))
             break;
         if (!restic_piece_parse(path, &number, &sum))
             continue;
@@ -319,12 +309,12 @@ enum ppn_error restic_job_dump(struct restic_job *job)
 static enum ppn_error fill_from_stream(struct fetch *fetch)
 {
     uint32_t prefix;
-    if (!receive(RESTIC_STREAM_FD, &prefix, sizeof(prefix)))
+    if (!os_read_all(RESTIC_STREAM_FD, &prefix, sizeof(prefix)))
         return cut_off(fetch->job);
     size_t size = be32toh(prefix);
     if (size > sizeof(fetch->bytes))
         return damaged(fetch->job, "its manifest makes no sense");
-    if (!receive(RESTIC_STREAM_FD, fetch->bytes, size))
+    if (!os_read_all(RESTIC_STREAM_FD, fetch->bytes, size))
         return cut_off(fetch->job);
     if (take_manifest(fetch->job, ppn_slice(fetch->bytes, size)) != PPN_OK ||
         begin_disk(fetch) != PPN_OK)

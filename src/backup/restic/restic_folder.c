@@ -91,8 +91,7 @@ static enum ppn_error explain_missing(struct restic_job *job)
         fd = open(above, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     }
     bool on_its_disk = fd >= 0 && (job->repo.system_disk || !is_on_system_disk(job, fd));
-    if (fd >= 0)
-        close(fd);
+    os_close(&fd);
     if (strstr(path, USB_MOUNTS) != NULL && (!on_its_disk || strstr(above, USB_MOUNTS) == NULL))
         return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
                         "the USB disk of %s is not plugged in, or cannot be read", repo);

@@ -14,8 +14,7 @@
 #include "backup/usb/usb.h"
 #include "base/json.h"
 #include "os/os_file.h"
-
-enum { NOBODY = 65534 };
+#include "os/os_process.h"
 
 #define OPTIONS "nosuid,nodev,noexec"
 
@@ -61,7 +60,7 @@ static void mount_volume(struct usb_job *job, const json_t *volume)
     /* FAT and exFAT have one owner for all files, which must be restic's user. */
     if (strcmp(type, "ext4") != 0)
         (void)snprintf(options, sizeof(options), OPTIONS ",uid=%u,umask=077%s",
-                       account != NULL ? account->pw_uid : NOBODY,
+                       account != NULL ? account->pw_uid : OS_NOBODY,
                        strcmp(type, "vfat") == 0 ? ",quiet" : "");
     const char *const argv[] = {"mount",
                                 "--internal-only",

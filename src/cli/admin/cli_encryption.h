@@ -7,9 +7,6 @@
 #include "admission/entry.h"
 #include "cli/common/cli.h"
 
-/* Fetches the state, and prints nothing. NULL: the node gave none. The caller releases it. */
-json_t *cli_encryption_state(struct cli *cli);
-
 /* Creates the pool key from the recovery phrase, which the user types. If the pool has a key
  * already, this only sets the default for new VMs. Prints the result, and returns an exit code. */
 int cli_encryption_on(struct cli *cli, bool by_default, bool new_phrase);

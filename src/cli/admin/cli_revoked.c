@@ -18,7 +18,7 @@ struct cli_revoked cli_revoked_before(struct cli *cli, const char *who)
                         ppn_unhex(cli_text(node, "id"), revoked.id.bytes, PPN_ID_SIZE) == PPN_OK;
     }
     json_decref(nodes);
-    revoked.keys = cli_encryption_state(cli);
+    revoked.keys = cli_fetch(cli, "/v1/encryption");
     return revoked;
 }
 

@@ -133,12 +133,8 @@ static int find_person(struct cli *cli, const char *who, const json_t *node, str
 /* False: the VPN is off, or this node does not know it. */
 static bool find_vpn(struct cli *cli, const char *host, struct place *place)
 {
-    const struct api_client_call call = {.method = API_GET, .target = "/v1/vpn"};
-    struct api_client_failure failure;
-    char *text = NULL;
+    json_auto_t *vpn = cli_fetch(cli, "/v1/vpn");
     size_t size = 0;
-    bool answered = api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK;
-    json_auto_t *vpn = answered ? json_loads(text, 0, NULL) : NULL;
     const char *key = cli_text(vpn, "public_key"), *usual = cli_text(vpn, "endpoint");
     const char *port = strrchr(usual, ':');
     place->vpn = sodium_base642bin(place->vpn_key, sizeof(place->vpn_key), key, strlen(key), NULL,
@@ -147,7 +143,6 @@ static bool find_vpn(struct cli *cli, const char *host, struct place *place)
     (void)snprintf(place->endpoint, sizeof(place->endpoint), "%s%s", host != NULL ? host : usual,
                    place->vpn && host != NULL && strchr(host, ':') == NULL ? port : "");
     (void)ppn_text_copy(place->name, sizeof(place->name), "the VPN");
-    free(text);
     return place->vpn;
 }
 
@@ -159,14 +154,8 @@ static int refuse_endpoint(struct cli *cli)
 /* An error counts as no, because an older node does not know the question. */
 static bool has_authority(struct cli *cli)
 {
-    const struct api_client_call call = {.method = API_GET, .target = "/v1/sealing"};
-    struct api_client_failure failure;
-    char *text = NULL;
-    bool answered = api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK;
-    json_auto_t *sealing = answered ? json_loads(text, 0, NULL) : NULL;
-    bool has = cli_flag(sealing, "authority");
-    free(text);
-    return has;
+    json_auto_t *sealing = cli_fetch(cli, "/v1/sealing");
+    return cli_flag(sealing, "authority");
 }
 
 /* This machine's address in its own network. False: it has none. */

@@ -31,7 +31,7 @@ static bool key_status_is_known(const json_t *state, const char *who)
 void cli_encryption_joined(struct cli *cli, const char *who)
 {
     json_auto_t *state =
-        cli_encryption_await(cli, cli_encryption_state(cli), key_status_is_known, who);
+        cli_encryption_await(cli, cli_fetch(cli, "/v1/encryption"), key_status_is_known, who);
     if (cli_flag(state, "on") && cli_flag(find_node(state, who), "known"))
         cli_encryption_warn_of(cli, state, find_node(state, who), stderr);
 }
@@ -158,7 +158,7 @@ static int name_helpers(struct cli *cli, bool any, int count, char **names)
 /* Without an option, a pool that has a key keeps its default. */
 static int switch_on(struct cli *cli, bool changes, bool by_default, bool new_phrase)
 {
-    json_auto_t *state = changes ? NULL : cli_encryption_state(cli);
+    json_auto_t *state = changes ? NULL : cli_fetch(cli, "/v1/encryption");
     bool on = cli_flag(state, "on");
     return on ? show(cli, NULL) : cli_encryption_on(cli, by_default, new_phrase);
 }

@@ -207,7 +207,7 @@ static void share_next(struct cli *cli, const struct recovering *asked)
 
 static void keep_paper(struct cli *cli)
 {
-    json_auto_t *state = cli_encryption_state(cli);
+    json_auto_t *state = cli_fetch(cli, "/v1/encryption");
     if (state == NULL || cli_flag(state, "on"))
         cli_advise(cli, stderr, PPN_NEXT(ROTATE_KEY),
                    "Keep the old paper if you have encrypted VMs: only {next} changes their key, "

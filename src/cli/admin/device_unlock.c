@@ -34,7 +34,7 @@ int cli_device_unlock(struct cli *cli, const char *id)
 bool cli_device_unlock_or_warn(struct cli *cli, const char *id, const char *name)
 {
     struct api_client_failure failure;
-    json_t *state = cli_encryption_state(cli);
+    json_t *state = cli_fetch(cli, "/v1/encryption");
     /* With --node the state cannot be read. Without it, no state means a release without locks. */
     bool unknown = state == NULL && cli->node != NULL;
     bool locked = cli_flag(state, "on") && !ask(cli, id, &failure);

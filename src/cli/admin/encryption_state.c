@@ -10,18 +10,6 @@
 enum { POLL_NS = 250000000 };
 enum { PATIENCE_MS = 16000 /* the pool learns a member's key status within this */ };
 
-json_t *cli_encryption_state(struct cli *cli)
-{
-    struct api_client_call call = {.method = API_GET, .target = "/v1/encryption"};
-    struct api_client_failure failure;
-    char *text = NULL;
-    if (api_client_do(cli_api(cli), &call, &text, &failure) != PPN_OK)
-        return NULL;
-    json_t *state = json_loads(text, 0, NULL);
-    free(text);
-    return state;
-}
-
 const json_t *cli_encryption_self(const json_t *state)
 {
     const json_t *nodes = json_object_get(state, "nodes");
@@ -38,7 +26,7 @@ json_t *cli_encryption_await(struct cli *cli, json_t *state,
          state != NULL && !settled(state, who) && cli_now_ms() < end_ms;) {
         (void)nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
         json_decref(state);
-        state = cli_encryption_state(cli);
+        state = cli_fetch(cli, "/v1/encryption");
     }
     return state;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/step.h"
 #include "cli/app/up_guest.h"
 #include "cli/app/up_tar.h"
@@ -107,15 +108,6 @@ static int ask_setting(struct up *up, const struct app_setting *setting)
                      setting->name);
 }
 
-static bool contains(const json_t *texts, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(texts); i++) {
-        if (strcmp(json_string_value(json_array_get(texts, i)), text) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* Asks only for what the guest has no value for. */
 static int ask_settings(struct up *up)
 {
@@ -130,7 +122,7 @@ static int ask_settings(struct up *up)
             continue;
         if (stored == NULL && up->vm != NULL)
             code = up_guest_settings(up->cli, up->vm, stored = json_array());
-        if (code == CLI_OK && !contains(stored, one->name))
+        if (code == CLI_OK && !ppn_json_has(stored, one->name))
             code = ask_setting(up, one);
     }
     return code;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/step.h"
 #include "cli/backup/cli_sftp.h"
 #include "cli/common/cli_older.h"
@@ -135,11 +136,7 @@ static int add_repository(struct cli *cli, const struct cli_repository *repo,
 
 static bool is_listed(const json_t *answer, const char *location)
 {
-    const json_t *repos = json_object_get(answer, "places");
-    for (size_t i = 0; i < json_array_size(repos); i++)
-        if (strcmp(cli_text(json_array_get(repos, i), "location"), location) == 0)
-            return true;
-    return false;
+    return ppn_json_item(json_object_get(answer, "places"), "location", location) != NULL;
 }
 
 /* A folder is registered on its own machine, so this node learns of it a moment later. */
@@ -196,18 +193,13 @@ static int register_repository(struct cli *cli, const struct cli_repository *rep
 
 json_t *cli_repository_scheduled(struct cli *cli)
 {
-    struct api_client_call call = {.method = API_GET, .target = "/v1/backup-schedule"};
-    struct api_client_failure failure;
-    char *text = NULL;
-    bool answered = api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK;
-    json_t *answer = answered ? json_loads(text, 0, NULL) : NULL, *repos = json_array();
+    json_auto_t *answer = cli_fetch(cli, "/v1/backup-schedule");
+    json_t *repos = json_array();
     const json_t *schedule = json_object_get(answer, "schedule");
     (void)json_array_append(repos, json_object_get(schedule, "place"));
     if (cli_text(schedule, "other_place")[0] != '\0')
         (void)json_array_append(repos, json_object_get(schedule, "other_place"));
     (void)json_array_extend(repos, json_object_get(schedule, "spare_places"));
-    json_decref(answer);
-    free(text);
     return repos;
 }
 

@@ -77,7 +77,9 @@ bool cli_split_pair(char *text, char **key, char **value);
  * False: it printed why. */
 bool cli_read_file(const char *path, size_t max, char **bytes, size_t *size);
 
-/* The list "ports" of "/v1/ports", and so on. NULL after an error, which is not printed. */
+/* The answer to a GET. NULL after an error, which is not printed. */
+json_t *cli_fetch(struct cli *cli, const char *target);
+/* The list "ports" of "/v1/ports", and so on; likewise. */
 json_t *cli_fetch_list(struct cli *cli, const char *target);
 /* Whether `typed` is the name or id of this VM. */
 bool cli_vm_meant(const json_t *vm, const char *typed);

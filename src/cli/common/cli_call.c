@@ -45,17 +45,21 @@ json_t *cli_call(struct cli *cli, enum api_method method, const char *target, js
     return json;
 }
 
-json_t *cli_fetch_list(struct cli *cli, const char *target)
+json_t *cli_fetch(struct cli *cli, const char *target)
 {
     struct api_client_failure failure;
     struct api_client_call call = {.method = API_GET, .target = target};
     char *text = NULL;
     bool answered = api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK;
     json_t *answer = answered ? json_loads(text, 0, NULL) : NULL;
-    json_t *list = json_incref(json_object_get(answer, strrchr(target, '/') + 1));
-    json_decref(answer);
     free(text);
-    return list;
+    return answer;
+}
+
+json_t *cli_fetch_list(struct cli *cli, const char *target)
+{
+    json_auto_t *answer = cli_fetch(cli, target);
+    return json_incref(json_object_get(answer, strrchr(target, '/') + 1));
 }
 
 bool cli_vm_meant(const json_t *vm, const char *typed)

@@ -13,7 +13,6 @@
 #include "os/os_process.h"
 
 enum {
-    NOBODY = 65534,
     MEMORY_MIB = 2048,
     CPU_SECONDS = 3600, /* and one for each MiB of input; a few KiB can unpack to many GiB */
     PIPE_BYTES = 1024 * 1024
@@ -96,8 +95,8 @@ static pid_t fork_as_nobody(const struct disk_helper *helper, int out, int err)
         .foreground = true,
         .closes_fds = true,
         .set_user = os_process_is_root(),
-        .uid = NOBODY,
-        .gid = NOBODY,
+        .uid = OS_NOBODY,
+        .gid = OS_NOBODY,
         .no_new_privileges = true,
         .ends_with_us = true,
         .death_signal = SIGKILL};

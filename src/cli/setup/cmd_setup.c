@@ -169,7 +169,7 @@ static int read_present(struct setup *setup)
     free(file.bytes);
     use_socket(setup, setup->old);
     json_decref(setup->status);
-    setup->status = setup_status(setup->cli);
+    setup->status = cli_fetch(setup->cli, "/v1/status");
     /* A purge deletes the settings but keeps the pool. --check must not open the store. */
     const char *given = setup_given(&setup->given, "state-dir");
     read_path(setup->old, "state-dir", SETUP_STATE_DIR, folder);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/endpoint.h"
+#include "base/json.h"
 #include "cli/common/cli_older.h"
 #include "cli/setup/enroll.h"
 #include "cli/setup/invite.h"
@@ -181,14 +182,8 @@ static void set_peer_endpoint(struct enroll *enroll, const char *id_text)
 
 static json_t *find_node(struct enroll *enroll)
 {
-    json_t *nodes = cli_fetch_list(enroll->cli, "/v1/nodes"), *found = NULL;
-    for (size_t i = 0; i < json_array_size(nodes) && found == NULL; i++) {
-        json_t *node = json_array_get(nodes, i);
-        if (strcmp(cli_text(node, "id"), cli_text(enroll->there, "id")) == 0)
-            found = json_incref(node);
-    }
-    json_decref(nodes);
-    return found;
+    json_auto_t *nodes = cli_fetch_list(enroll->cli, "/v1/nodes");
+    return json_incref(ppn_json_item(nodes, "id", cli_text(enroll->there, "id")));
 }
 
 int enroll_wait_in_mesh(struct enroll *enroll, json_t **node)

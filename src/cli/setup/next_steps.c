@@ -20,17 +20,6 @@ FILE *setup_out(const struct cli *cli)
     return cli->json ? stderr : stdout;
 }
 
-json_t *setup_status(struct cli *cli)
-{
-    struct api_client_failure failure;
-    struct api_client_call call = {.method = API_GET, .target = "/v1/status"};
-    char *text = NULL;
-    bool answered = api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK;
-    json_t *status = answered ? json_loads(text, 0, NULL) : NULL;
-    free(text);
-    return status;
-}
-
 /* Leaves `text` alone if the file does not have the key. */
 static void copy_setting(struct ppn_slice file, const char *key, char text[static ADDRESS_MAX])
 {
@@ -99,7 +88,7 @@ static void print_steps(FILE *out, const json_t *status, struct ppn_slice file)
 
 void setup_next_steps(struct cli *cli, struct ppn_slice file)
 {
-    json_t *status = setup_status(cli);
+    json_t *status = cli_fetch(cli, "/v1/status");
     glob_t lids;
     for (int64_t end_ms = setup_clock_ms() + WAIT_MS; setup_clock_ms() < end_ms;) {
         if (cli_in_phase(status, "member") || cli_in_phase(status, "waiting") ||
@@ -107,7 +96,7 @@ void setup_next_steps(struct cli *cli, struct ppn_slice file)
             break;
         json_decref(status);
         setup_pause_ms(POLL_MS);
-        status = setup_status(cli);
+        status = cli_fetch(cli, "/v1/status");
     }
     (void)fputc('\n', setup_out(cli));
     (void)cli_status.run(cli);

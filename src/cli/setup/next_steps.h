@@ -6,9 +6,6 @@
 #include "base/slice.h"
 #include "cli/common/cli.h"
 
-/* The status of the node; NULL if it does not answer. Prints nothing. The caller releases it. */
-json_t *setup_status(struct cli *cli);
-
 /* Waits a moment for the node to become a member, then shows its status and what to do next.
  * file: the text of its settings. */
 void setup_next_steps(struct cli *cli, struct ppn_slice file);

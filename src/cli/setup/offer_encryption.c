@@ -41,7 +41,7 @@ int setup_encryption_check(struct cli *cli, const struct setup_encryption *wish,
 {
     if (!wish->by_default || has_terminal())
         return CLI_OK;
-    json_t *state = cli_encryption_state(cli);
+    json_t *state = cli_fetch(cli, "/v1/encryption");
     bool needs_phrase = !cli_flag(state, "on") && (founds || cli_encryption_self(state) != NULL);
     json_decref(state);
     if (!needs_phrase)
@@ -61,7 +61,7 @@ static bool self_opens(const json_t *state, const char *how)
 static void wait_for_notice(struct cli *cli)
 {
     for (int64_t end_ms = setup_clock_ms() + NOTICE_MS; setup_clock_ms() < end_ms;) {
-        json_t *state = cli_encryption_state(cli);
+        json_t *state = cli_fetch(cli, "/v1/encryption");
         bool stale = self_opens(state, "swap");
         json_decref(state);
         if (!stale)
@@ -123,7 +123,7 @@ static int set_default(struct cli *cli, bool by_default)
 
 int setup_encryption_apply(struct cli *cli, const struct setup_encryption *wish, bool asks)
 {
-    json_t *state = asks || wish->sets_default ? cli_encryption_state(cli) : NULL;
+    json_t *state = asks || wish->sets_default ? cli_fetch(cli, "/v1/encryption") : NULL;
     bool on = cli_flag(state, "on");
     bool sets = wish->sets_default && (wish->by_default || on);
     bool by_default = wish->by_default;

@@ -106,19 +106,12 @@ static int ask(struct cli *cli, struct scratch *scratch, const struct admission_
 
 void cli_phrase_warn(struct cli *cli)
 {
-    struct api_client_call call = {.method = API_GET, .target = "/v1/encryption"};
-    struct api_client_failure failure;
-    char *text = NULL;
-    if (api_client_do(cli_api(cli), &call, &text, &failure) != PPN_OK)
-        return;
-    json_t *state = json_loads(text, 0, NULL);
-    free(text);
+    json_auto_t *state = cli_fetch(cli, "/v1/encryption");
     if (cli_flag(state, "was_sealed") && !cli_flag(state, "self_sealed"))
         (void)fputs(
             "Warning: the paper also opens your sealed VMs, and this machine is not sealed. "
             "If you type it here, whoever controls it could read them. Ctrl-C stops.\n",
             stderr);
-    json_decref(state);
 }
 
 int cli_phrase_ask(struct cli *cli, struct cli_phrase *phrase)

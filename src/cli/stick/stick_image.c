@@ -65,7 +65,7 @@ enum ppn_error stick_image_open(struct stick_image *image, const char *path,
                         usual[0], usual[1]);
     image->fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (image->fd < 0 || fstat(image->fd, &about) != 0)
-        return ppn_fail(failure, os_errno(errno), "cannot read %.120s: %s", path, strerror(errno));
+        return os_fail(failure, "cannot read %.120s", path);
     image->size = about.st_size;
     enum ppn_error error = check_table(image, failure);
     if (error != PPN_OK)

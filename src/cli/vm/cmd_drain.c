@@ -152,7 +152,7 @@ static int begin(struct cli *cli, const struct cli_task *task, const char *targe
 /* Without a helper, a machine that has booted opens no encrypted VM by itself. */
 static void warn_of_paper(struct cli *cli, const char *who)
 {
-    json_auto_t *state = cli_encryption_state(cli);
+    json_auto_t *state = cli_fetch(cli, "/v1/encryption");
     if (strcmp(cli_text(find_node(state, who), "opens"), "paper") == 0)
         (void)fputs(
             "No other machine can help it to open encrypted VMs. After the reboot they wait "

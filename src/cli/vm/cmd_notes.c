@@ -30,16 +30,10 @@ static void print_lines(const struct cli *cli, const char *notes, bool in_show)
 void cli_notes_show(struct cli *cli, const json_t *vm)
 {
     char target[TARGET_MAX];
-    struct api_client_failure failure;
-    struct api_client_call call = {.method = API_GET, .target = target};
-    char *text = NULL;
-    if (cli_target(target, sizeof(target), "vms", cli_text(vm, "id"), "/notes") &&
-        api_client_do(cli_api(cli), &call, &text, &failure) == PPN_OK) {
-        json_t *answer = json_loads(text, 0, NULL);
+    bool fits = cli_target(target, sizeof(target), "vms", cli_text(vm, "id"), "/notes");
+    json_auto_t *answer = fits ? cli_fetch(cli, target) : NULL;
+    if (answer != NULL)
         print_lines(cli, cli_text(answer, "notes"), true);
-        json_decref(answer);
-    }
-    free(text);
 }
 
 static int print_notes(struct cli *cli, const char *target)

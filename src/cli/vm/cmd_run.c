@@ -7,6 +7,7 @@
 #include "base/advice_json.h"
 #include "base/disk.h"
 #include "base/features.h"
+#include "base/json.h"
 #include "base/limits.h"
 #include "cli/common/cli.h"
 #include "cli/common/cli_print.h"
@@ -297,10 +298,7 @@ static int check_firmware(struct cli *cli, const struct run_request *ask)
 static bool name_is_taken(struct cli *cli, const char *name)
 {
     json_auto_t *vms = name[0] != '\0' ? cli_fetch_list(cli, "/v1/vms") : NULL;
-    bool taken = false;
-    for (size_t i = 0; i < json_array_size(vms); i++)
-        taken = taken || strcmp(cli_text(json_array_get(vms, i), "name"), name) == 0;
-    return taken;
+    return ppn_json_item(vms, "name", name) != NULL;
 }
 
 /* The node also checks the request's fields. It cannot know yet what the image will need. */

@@ -5,19 +5,13 @@
 #include <string.h>
 
 #include "base/advice_json.h"
+#include "base/json.h"
 #include "base/step.h"
 #include "encryption/sealing/policy.h"
 #include "node/api/sealed.h"
 #include "upgrade/upgrade.h"
 
 /* ---- the list ---- */
-
-static json_t *hash_json(const uint8_t bytes[static PPN_HASH_SIZE])
-{
-    char text[PPN_HEX_MAX];
-    ppn_hex(bytes, PPN_HASH_SIZE, text);
-    return json_string(text);
-}
 
 static const struct attest_release *release_on(const struct node_flows *flows,
                                                const struct ppn_node_id *node)
@@ -35,10 +29,11 @@ static json_t *machine_json(const struct node_flows *flows, const struct ppn_nod
     struct node_member member;
     const struct node_sealing_state state =
         node_member_by_id(flows->pool, id, &member) ? node_sealing_state(flows->keys, id) : gone;
-    json_t *json = json_pack(
-        "{ss so sb ss ss ss so*}", "name", node_member_name(flows->pool, id, scratch), "id",
-        hash_json(id->bytes), "pinned", state.pinned, "state", state.word, "cause", state.cause,
-        "fix", state.fix, "release", release != NULL ? hash_json(release->file.bytes) : NULL);
+    json_t *json =
+        json_pack("{ss so sb ss ss ss so*}", "name", node_member_name(flows->pool, id, scratch),
+                  "id", ppn_json_hex(id->bytes, PPN_HASH_SIZE), "pinned", state.pinned, "state",
+                  state.word, "cause", state.cause, "fix", state.fix, "release",
+                  release != NULL ? ppn_json_hex(release->file.bytes, PPN_HASH_SIZE) : NULL);
     return ppn_advice_add(json, &state.advice);
 }
 
@@ -67,9 +62,10 @@ static json_t *releases_json(const struct node_flows *flows, const struct attest
                 (void)json_array_append_new(
                     nodes, json_string(node_member_name(flows->pool, node, scratch)));
         }
-        (void)json_array_append_new(list, json_pack("{so so}", "sha256",
-                                                    hash_json(policy->releases[i].file.bytes),
-                                                    "nodes", nodes));
+        (void)json_array_append_new(
+            list,
+            json_pack("{so so}", "sha256",
+                      ppn_json_hex(policy->releases[i].file.bytes, PPN_HASH_SIZE), "nodes", nodes));
     }
     return list;
 }

@@ -27,8 +27,7 @@ enum {
     SERVER_DAYS = 7,
     BACKDATED_DAYS = 1, /* for a client whose clock is behind */
     SERIAL_BITS = 127,
-    TEXT_MAX = 128,
-    NOBODY = 65534
+    TEXT_MAX = 128
 };
 
 /* A kind of name that the constraints do not mention would be free, so all addresses are excluded.
@@ -221,7 +220,7 @@ static json_t *certify(const json_t *authority, const char *label, const char *p
 
 int main(void)
 {
-    need(!os_process_is_root() || os_process_become(NOBODY, NULL) == PPN_OK, "give up root");
+    need(!os_process_is_root() || os_process_become(OS_NOBODY, NULL) == PPN_OK, "give up root");
     os_process_harden();
     json_t *order = json_loadf(stdin, 0, NULL);
     const json_t *authority = json_object_get(order, "authority");

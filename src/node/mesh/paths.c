@@ -72,7 +72,7 @@ static void seen_at(struct node_paths *paths, struct ppn_endpoint *by,
     bool was = node_paths_seen(paths, &before);
     *by = *observed;
     bool is = node_paths_seen(paths, &after);
-    if (was != is || (is && !os_endpoint_equal(&before, &after)))
+    if (was != is || (is && !ppn_endpoint_equal(&before, &after)))
         node_tell_self(paths->pool);
 }
 
@@ -198,7 +198,7 @@ static void on_receive(void *context, const struct ppn_endpoint *from, struct pp
 bool node_paths_seen(const struct node_paths *paths, struct ppn_endpoint *endpoint)
 {
     if (paths == NULL || paths->seen_by_node.port == 0 ||
-        !os_endpoint_equal(&paths->seen_by_node, &paths->seen_by_relay))
+        !ppn_endpoint_equal(&paths->seen_by_node, &paths->seen_by_relay))
         return false;
     *endpoint = paths->seen_by_node;
     return true;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/endpoint.h"
 #include "base/log.h"
 #include "base/step.h"
 #include "node/pool/pool.h"
@@ -140,7 +141,7 @@ void node_settings_add_seed(struct node_pool *pool, const struct ppn_endpoint *s
 {
     struct wire_settings *settings = &pool->settings;
     for (uint32_t i = 0; i < settings->seed_count; i++) {
-        if (os_endpoint_equal(&settings->seeds[i], seed))
+        if (ppn_endpoint_equal(&settings->seeds[i], seed))
             return;
     }
     if (settings->seed_count < PPN_SEEDS_MAX)

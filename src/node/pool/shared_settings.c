@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/step.h"
+#include "base/text.h"
 #include "node/pool/pool.h"
 #include "os/os_clock.h"
 
@@ -215,19 +216,14 @@ const struct ppn_node_id *node_shared_legacy_member(const struct node_shared *sh
     return NULL;
 }
 
-static bool begins(const char *name, const char *prefix)
-{
-    return strncmp(name, prefix, strlen(prefix)) == 0;
-}
-
 static enum ppn_error check_room(const struct node_shared *shared, const char *name,
                                  struct ppn_failure *failure)
 {
     char scratch[PPN_FINGERPRINT_TEXT];
     const struct ppn_node_id *legacy = node_shared_legacy_member(shared, NULL);
-    bool ordinary =
-        begins(name, "person/") || begins(name, "annotations/") || begins(name, "alerts/");
-    bool block = begins(name, NODE_SHARED_BLOCK_PREFIX);
+    bool ordinary = ppn_begins(name, "person/") || ppn_begins(name, "annotations/") ||
+                    ppn_begins(name, "alerts/");
+    bool block = ppn_begins(name, NODE_SHARED_BLOCK_PREFIX);
     uint32_t limit = ordinary ? NODE_SHARED_ORDINARY_MAX
                               : NODE_SHARED_NAMES_MAX - (block ? 0 : NODE_SHARED_RESERVE);
     if (shared->count >= limit && block)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "node/tasks/task_record.h"
 #include "base/advice_json.h"
+#include "base/json.h"
 
 #include <string.h>
 
@@ -48,40 +49,28 @@ void task_text_copy(char *to, size_t capacity, const char *from)
     }
 }
 
-static bool put(json_t *object, const char *key, json_t *value)
-{
-    return json_object_set_new(object, key, value) == 0;
-}
-
-static json_t *id_json(const struct ppn_request_id *id)
-{
-    char text[PPN_UUID_TEXT];
-    ppn_request_id_text(id, text);
-    return json_string(text);
-}
-
 json_t *task_record_json(const struct task_record *record)
 {
     static const struct ppn_request_id none;
     char asker[PPN_HEX_MAX];
     ppn_hex(record->asker.bytes, sizeof(record->asker.bytes), asker);
     json_t *json = json_object();
-    bool made = put(json, "id", id_json(&record->id)) &&
-                put(json, "kind", json_string(record->kind)) &&
-                put(json, "subject", json_string(record->subject)) &&
-                put(json, "asked_by_id", json_string(asker)) &&
-                put(json, "created_unix_ms", json_integer(record->created_unix_ms)) &&
-                put(json, "updated_unix_ms", json_integer(record->updated_unix_ms)) &&
-                put(json, "state", json_string(task_state_name(record->state))) &&
-                put(json, "step", json_string(record->step)) &&
-                put(json, "text", json_string(record->text)) &&
-                put(json, "notes", json_copy(record->notes));
+    bool made = ppn_json_put(json, "id", ppn_json_uuid(&record->id)) &&
+                ppn_json_put(json, "kind", json_string(record->kind)) &&
+                ppn_json_put(json, "subject", json_string(record->subject)) &&
+                ppn_json_put(json, "asked_by_id", json_string(asker)) &&
+                ppn_json_put(json, "created_unix_ms", json_integer(record->created_unix_ms)) &&
+                ppn_json_put(json, "updated_unix_ms", json_integer(record->updated_unix_ms)) &&
+                ppn_json_put(json, "state", json_string(task_state_name(record->state))) &&
+                ppn_json_put(json, "step", json_string(record->step)) &&
+                ppn_json_put(json, "text", json_string(record->text)) &&
+                ppn_json_put(json, "notes", json_copy(record->notes));
     if (made && json_array_size(record->notes_advice) > 0)
-        made = put(json, "notes_advice", json_copy(record->notes_advice));
+        made = ppn_json_put(json, "notes_advice", json_copy(record->notes_advice));
     if (made && !ppn_request_id_equal(&record->vm, &none))
-        made = put(json, "vm_id", id_json(&record->vm));
+        made = ppn_json_put(json, "vm_id", ppn_json_uuid(&record->vm));
     if (made && record->failure.code != PPN_OK)
-        made = put(json, "error", ppn_failure_json(&record->failure));
+        made = ppn_json_put(json, "error", ppn_failure_json(&record->failure));
     if (made)
         return json;
     json_decref(json);
@@ -91,11 +80,11 @@ json_t *task_record_json(const struct task_record *record)
 char *task_record_encode(const struct task_record *record)
 {
     json_t *json = task_record_json(record);
-    bool made = put(json, "version", json_integer(TASK_RECORD_VERSION)) &&
-                put(json, "kind_version", json_integer(record->kind_version)) &&
-                put(json, "sequence", json_integer(record->sequence)) &&
-                put(json, "no_return", json_boolean(record->no_return)) &&
-                (record->data == NULL || put(json, "data", json_incref(record->data)));
+    bool made = ppn_json_put(json, "version", json_integer(TASK_RECORD_VERSION)) &&
+                ppn_json_put(json, "kind_version", json_integer(record->kind_version)) &&
+                ppn_json_put(json, "sequence", json_integer(record->sequence)) &&
+                ppn_json_put(json, "no_return", json_boolean(record->no_return)) &&
+                (record->data == NULL || ppn_json_put(json, "data", json_incref(record->data)));
     char *text = made ? json_dumps(json, JSON_COMPACT) : NULL;
     json_decref(json);
     return text;

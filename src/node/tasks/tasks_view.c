@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include <string.h>
 
+#include "base/json.h"
 #include "base/step.h"
 #include "base/task_id.h"
 #include "base/vm.h"
@@ -183,11 +184,6 @@ enum ppn_error node_tasks_check_free(const struct node_tasks *tasks,
                          task->record.subject, task->record.kind);
 }
 
-static bool put(json_t *object, const char *key, json_t *value)
-{
-    return json_object_set_new(object, key, value) == 0;
-}
-
 static json_t *bytes_json(uint64_t bytes)
 {
     return json_integer(bytes > INT64_MAX ? INT64_MAX : (json_int_t)bytes);
@@ -201,18 +197,19 @@ json_t *node_task_json(const struct node_task *task)
     const char *asker = own ? pool->name : node_member_name(pool, &task->record.asker, scratch);
     ppn_hex(pool->identity.id.bytes, sizeof(pool->identity.id.bytes), node_id);
     json_t *json = task_record_json(&task->record);
-    bool made = put(json, "node", json_string(pool->name)) &&
-                put(json, "node_id", json_string(node_id)) &&
-                put(json, "asked_by", json_string(asker)) &&
-                put(json, "who", json_string(task->origin.who)) &&
-                put(json, "via", json_string(task->origin.via[0] ? task->origin.via : "pool")) &&
-                put(json, "finished", json_boolean(node_task_finished(task))) &&
-                put(json, "cancellable", json_boolean(is_cancellable(task)));
+    bool made =
+        ppn_json_put(json, "node", json_string(pool->name)) &&
+        ppn_json_put(json, "node_id", json_string(node_id)) &&
+        ppn_json_put(json, "asked_by", json_string(asker)) &&
+        ppn_json_put(json, "who", json_string(task->origin.who)) &&
+        ppn_json_put(json, "via", json_string(task->origin.via[0] ? task->origin.via : "pool")) &&
+        ppn_json_put(json, "finished", json_boolean(node_task_finished(task))) &&
+        ppn_json_put(json, "cancellable", json_boolean(is_cancellable(task)));
     if (made && (task->done_bytes > 0 || task->total_bytes > 0))
-        made = put(json, "done_bytes", bytes_json(task->done_bytes)) &&
-               put(json, "total_bytes", bytes_json(task->total_bytes));
+        made = ppn_json_put(json, "done_bytes", bytes_json(task->done_bytes)) &&
+               ppn_json_put(json, "total_bytes", bytes_json(task->total_bytes));
     if (made && node_task_finished(task) && task->record.data != NULL)
-        made = put(json, "result", json_incref(task->record.data));
+        made = ppn_json_put(json, "result", json_incref(task->record.data));
     if (made)
         return json;
     json_decref(json);

@@ -55,8 +55,7 @@ enum ppn_error vm_layer_sync(const char *directory, uint32_t number, uint64_t *d
         return error;
     ssize_t size = pread(fd, header, sizeof(header), 0);
     if (size < 0 || fsync(fd) != 0)
-        error =
-            ppn_fail(failure, os_errno(errno), "%s/%s: %s", directory, layer.file, strerror(errno));
+        error = os_fail(failure, "%s/%s", directory, layer.file);
     close(fd);
     if (!error)
         error = vm_layer_check(ppn_slice(header, (size_t)size), disk_bytes, failure);
@@ -92,7 +91,7 @@ enum ppn_error vm_layer_create(const char *directory, uint32_t number, uid_t use
         return error;
     error = run_create(directory, number, disk_bytes, failure);
     if (!error && (chmod(path, 0600) != 0 || (user != 0 && chown(path, user, user) != 0)))
-        error = ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+        error = os_fail(failure, "%s", path);
     if (!error)
         error = vm_layer_sync(directory, number, &disk_bytes, failure);
     if (error)

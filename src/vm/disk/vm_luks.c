@@ -254,7 +254,7 @@ static enum ppn_error open_files(struct vm_luks *job, struct ppn_failure *failur
         return error;
     job->container = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (job->container < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+        return os_fail(failure, "%s", path);
     return PPN_OK;
 }
 

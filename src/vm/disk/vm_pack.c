@@ -93,8 +93,7 @@ struct pack {
 static void failed(struct pack *pack, const char *name)
 {
     if (!pack->error)
-        pack->error = ppn_fail(pack->failure, os_errno(errno), "%s/%s: %s", pack->directory, name,
-                               strerror(errno));
+        pack->error = os_fail(pack->failure, "%s/%s", pack->directory, name);
 }
 
 static void damaged(struct pack *pack)

@@ -8,6 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "os/os_child.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
@@ -16,11 +17,9 @@
 #include "vm/json/vm_json.h"
 #include "vm/qemu/vm_launch.h"
 
-enum { NOBODY = 65534 };
-
 bool vm_freeze_has_agent(const json_t *ports)
 {
-    return json_is_true(json_object_get(vm_json_item(ports, "label", "agent"), "frontend-open"));
+    return json_is_true(json_object_get(ppn_json_item(ports, "label", "agent"), "frontend-open"));
 }
 
 static void hang_up(struct vm_freeze *freeze)
@@ -75,12 +74,12 @@ static enum ppn_error connect_agent(const char *directory, int *fd, struct ppn_f
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     int at = open(directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (at < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", directory, strerror(errno));
+        return os_fail(failure, "%s", directory);
     vm_socket_path(at, "agent.sock", address.sun_path);
     *fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     enum ppn_error error = PPN_OK;
     if (*fd < 0 || connect(*fd, (const struct sockaddr *)&address, sizeof(address)) != 0)
-        error = ppn_fail(failure, os_errno(errno), "%s/agent.sock: %s", directory, strerror(errno));
+        error = os_fail(failure, "%s/agent.sock", directory);
     close(at);
     return error;
 }
@@ -95,20 +94,15 @@ static enum ppn_error spawn(struct vm_freeze *freeze, const char *directory, con
     if (!program[0])
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "ppn-freeze is missing; install PPN again");
     enum ppn_error error = connect_agent(directory, &agent, failure);
-    bool root = os_process_is_root();
     const char *const argv[] = {program, verb, NULL};
     struct os_child_config config = {
         .argv = argv,
         .output = OS_CHILD_NULL,
         .fds = {{agent, VM_AGENT_FD_GUEST}, {parent_fd, VM_AGENT_FD_PARENT}},
         .fd_count = parent_fd < 0 ? 1 : 2,
-        .set_user = root,
-        .uid = NOBODY,
-        .gid = NOBODY,
-        .no_new_privileges = true,
-        .drop_bounding_set = root,
         .new_session = true,
     };
+    os_child_as_nobody(&config);
     if (!error)
         error = os_child_spawn(freeze->timer.loop, &config, on_child_end, freeze, &freeze->child,
                                failure);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "base/step.h"
 #include "vm/host/vm_instance.h"
@@ -78,7 +79,7 @@ static uint32_t set_in(const json_t *disks, uint32_t drive)
     char device[NAME_BYTES];
     const char *file = NULL;
     (void)snprintf(device, sizeof(device), VM_CD_DEVICE "%" PRIu32, drive);
-    json_t *medium = json_object_get(vm_json_item(disks, "qdev", device), "inserted");
+    json_t *medium = json_object_get(ppn_json_item(disks, "qdev", device), "inserted");
     if (json_unpack(medium, "{s:s}", "file", &file) != 0 ||
         strncmp(file, VM_BLOCK_FD_SET, strlen(VM_BLOCK_FD_SET)) != 0)
         return 0;

@@ -17,7 +17,6 @@
 #include "vm/guest/vm_login.h"
 
 enum {
-    NOBODY = 65534,
     FIRST_FD = 3,
     CERTIFICATE_S = 24 * 3600 /* the guest's clock may be ahead, even by a time zone */
 };
@@ -58,7 +57,7 @@ static enum ppn_error add_files(const struct vm_guest *guest, struct os_child_co
         if (fd >= 0)
             config->fds[config->fd_count++] = (struct os_child_fd){fd, FIRST_FD + i};
         if (fd < 0 || write(fd, texts[i], strlen(texts[i])) < 0 || fchmod(fd, 0400) != 0 ||
-            (config->set_user && fchown(fd, NOBODY, NOBODY) != 0))
+            (config->set_user && fchown(fd, OS_NOBODY, OS_NOBODY) != 0))
             error = ppn_fail(failure, PPN_ERROR_IO, "cannot make a key: %s", strerror(errno));
     }
     sodium_memzero(texts, sizeof(texts));
@@ -84,18 +83,14 @@ enum ppn_error vm_command_run(struct os_loop *loop, const struct vm_guest *guest
         "-oConnectTimeout=60", "-oServerAliveInterval=10", "-oServerAliveCountMax=18",
         "-oBatchMode=yes", "-l", guest->user, host, command->line, NULL};
     // clang-format on
-    bool root = os_process_is_root();
     struct os_child_config config = {.argv = argv,
                                      .input = command->input,
                                      .output =
                                          command->output_max ? OS_CHILD_CAPTURE : OS_CHILD_NULL,
                                      .output_max = command->output_max,
-                                     .set_user = root,
-                                     .uid = NOBODY,
-                                     .gid = VM_COMMAND_GID,
-                                     .no_new_privileges = true,
-                                     .drop_bounding_set = root,
                                      .timeout = ppn_seconds(command->timeout_s + 2)};
+    os_child_as_nobody(&config);
+    config.gid = VM_COMMAND_GID;
     enum ppn_error error = add_files(guest, &config, failure);
     if (error == PPN_OK)
         error = os_child_spawn(loop, &config, done, context, child, failure);

@@ -151,7 +151,7 @@ static enum ppn_error renew_list(const struct encrypting *encrypting)
 static enum ppn_error sync_file(const char *path, struct ppn_failure *failure)
 {
     int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-    enum ppn_error error = fd >= 0 && fsync(fd) == 0 ? PPN_OK : os_fail_path(failure, NULL, path);
+    enum ppn_error error = fd >= 0 && fsync(fd) == 0 ? PPN_OK : os_fail(failure, "%s", path);
     os_close(&fd);
     return error;
 }
@@ -192,7 +192,7 @@ struct replacing {
 static bool move_file(struct replacing *replacing, struct path from, struct path to)
 {
     if (rename(from.text, to.text) != 0 && errno != ENOENT)
-        replacing->error = os_fail_path(replacing->failure, NULL, to.text);
+        replacing->error = os_fail(replacing->failure, "%s", to.text);
     return !replacing->error;
 }
 
@@ -238,7 +238,7 @@ enum ppn_error vm_conversion_replace(const char *directory, struct ppn_failure *
     if (error || replacing.error)
         return error ? error : replacing.error;
     if (rmdir(replacing.new.text) != 0)
-        return os_fail_path(failure, NULL, replacing.new.text);
+        return os_fail(failure, "%s", replacing.new.text);
     error = os_directory_sync(replacing.old.text, failure);
     return error ? error : os_directory_sync(directory, failure);
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/step.h"
+#include "os/os_file.h"
 #include "os/os_process.h"
 #include "vm/host/vm_instance.h"
 
@@ -38,18 +39,12 @@ static int address_of(const struct vm_host *host, const struct ppn_request_id *v
     return folder;
 }
 
-static void close_fd(int fd)
-{
-    if (fd >= 0)
-        close(fd);
-}
-
 bool vm_fence_exists(const struct vm_host *host, const struct ppn_request_id *vm)
 {
     struct sockaddr_un address;
     int folder = address_of(host, vm, &address);
     bool exists = folder >= 0 && access(address.sun_path, F_OK) == 0;
-    close_fd(folder);
+    os_close(&folder);
     return exists;
 }
 
@@ -59,7 +54,7 @@ static void remove_socket(const struct vm_fence *fence)
     int folder = address_of(fence->host, &fence->vm, &address);
     if (folder >= 0)
         (void)unlink(address.sun_path);
-    close_fd(folder);
+    os_close(&folder);
 }
 
 void vm_fence_close(struct vm_fence *fence)
@@ -100,9 +95,9 @@ static int connect_fence(struct vm_fence *fence)
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (!error && (fd < 0 || connect(fd, (const struct sockaddr *)&address, sizeof(address)) != 0))
         error = errno;
-    close_fd(folder);
+    os_close(&folder);
     if (error) {
-        close_fd(fd);
+        os_close(&fd);
         return error;
     }
     fence->fd = fd;
@@ -135,11 +130,11 @@ static int listen_for(struct vm_fence *fence)
     int fd = folder < 0 ? -1 : socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) != 0 ||
         listen(fd, BACKLOG) != 0) {
-        (void)!ppn_fail(&fence->failure, os_errno(errno), "%s: %s", path, strerror(errno));
-        close_fd(fd);
+        (void)!os_fail(&fence->failure, "%s", path);
+        os_close(&fd);
         fd = -1;
     }
-    close_fd(folder);
+    os_close(&folder);
     return fd;
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/step.h"
 #include "os/os_delete.h"
+#include "os/os_file.h"
 #include "vm/disk/vm_flatten_protocol.h"
 #include "vm/disk/vm_layer.h"
 #include "vm/host/vm_instance.h"
@@ -53,7 +54,7 @@ bool vm_flatten_reads(const char *directory, const struct ppn_request_id *snapsh
 static enum ppn_error open_path(const char *path, int flags, int *fd, struct ppn_failure *failure)
 {
     *fd = open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
-    return *fd >= 0 ? PPN_OK : ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+    return *fd >= 0 ? PPN_OK : os_fail(failure, "%s", path);
 }
 
 static enum ppn_error open_layers(struct vm_flatten *flat, const struct vm_instance *instance,

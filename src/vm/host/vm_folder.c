@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "os/os_delete.h"
+#include "os/os_file.h"
 #include "vm/disk/vm_pack.h"
 
 void vm_move_directory(const char *root, const struct ppn_request_id *id,
@@ -35,8 +36,7 @@ enum ppn_error vm_move_delete(const char *directory, struct ppn_failure *failure
     if (error)
         return error;
     if (rename(directory, gone) != 0 && errno != ENOENT)
-        return ppn_fail(failure, os_errno(errno), "cannot remove %s: %s", directory,
-                        strerror(errno));
+        return os_fail(failure, "cannot remove %s", directory);
     return os_delete(gone, failure);
 }
 

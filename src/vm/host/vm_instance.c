@@ -28,9 +28,7 @@ static void forget_process(struct vm_instance *instance)
     instance->console = NULL;
     vm_console_close(instance->channel);
     instance->channel = NULL;
-    if (instance->directory_fd >= 0)
-        close(instance->directory_fd);
-    instance->directory_fd = -1;
+    os_close(&instance->directory_fd);
     instance->exited = false;
     os_timer_stop(&instance->retry);
 }

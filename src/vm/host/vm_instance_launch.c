@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/step.h"
+#include "os/os_file.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
@@ -91,10 +92,8 @@ struct vm_event vm_instance_launch(struct vm_instance *instance, os_child_exit_f
     instance->log_boot = vm_log_end(vm_instance_log(instance).path, instance->log_base);
     enum ppn_error error = vm_host_launch(host, &what, &instance->process, text);
     vm_cds_close(&what);
-    if (what.tap_fd >= 0)
-        close(what.tap_fd);
-    if (what.lan_fd >= 0)
-        close(what.lan_fd);
+    os_close(&what.tap_fd);
+    os_close(&what.lan_fd);
     if (error)
         return failed;
     (void)ppn_text_copy(text->text, sizeof(text->text), lacks);

@@ -33,7 +33,7 @@ enum ppn_error vm_files_remove(const char *root, const char *name, struct ppn_fa
     if (error)
         return error;
     if (rename(from, to) != 0 && errno != ENOENT)
-        return ppn_fail(failure, os_errno(errno), "cannot remove %s: %s", from, strerror(errno));
+        return os_fail(failure, "cannot remove %s", from);
     return os_directory_remove(root, gone, failure);
 }
 

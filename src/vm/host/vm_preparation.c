@@ -308,8 +308,7 @@ static enum ppn_error make_directory(struct vm_preparation *preparation,
         return error;
     uid_t uid = vm_host_uid(preparation->host, preparation->record.slot);
     if (uid != 0 && chown(preparation->directory, 0, uid) < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", preparation->directory,
-                        strerror(errno));
+        return os_fail(failure, "%s", preparation->directory);
     return PPN_OK;
 }
 

@@ -44,7 +44,7 @@ static enum ppn_error map_table(struct vm_runtime *runtime, struct ppn_failure *
     if (errno == 0)
         table = mmap(NULL, TABLE_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, runtime->table_fd, 0);
     if (table == MAP_FAILED)
-        return ppn_fail(failure, os_errno(errno), "%s/keys: %s", runtime->path, strerror(errno));
+        return os_fail(failure, "%s/keys", runtime->path);
     (void)os_process_lock_memory(table, TABLE_BYTES);
     (void)madvise(table, TABLE_BYTES, MADV_DONTDUMP);
     (void)madvise(table, TABLE_BYTES, MADV_DONTFORK);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "base/step.h"
 #include "base/vm_fields.h"
@@ -198,7 +199,7 @@ static void query_image(struct vm_script *script)
 static const json_t *queried_image(const struct vm_snapshot_op *op)
 {
     const json_t *result = op->script.result;
-    return op->runs ? json_object_get(vm_json_item(result, "node-name", "disk"), "image") : result;
+    return op->runs ? json_object_get(ppn_json_item(result, "node-name", "disk"), "image") : result;
 }
 
 static void check_image(struct vm_script *script)

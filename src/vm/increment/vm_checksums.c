@@ -93,14 +93,14 @@ enum ppn_error vm_checksums_each(const char *list, uint64_t blocks, vm_checksums
 {
     FILE *file = fopen(list, "re");
     if (!file)
-        return os_fail_path(failure, NULL, list);
+        return os_fail(failure, "%s", list);
     enum ppn_error error = PPN_OK;
     for (uint64_t lowest = 0; !error;) {
         uint8_t bytes[VM_CHECKSUMS_ENTRY] = {0};
         size_t size = fread(bytes, 1, sizeof(bytes), file);
         struct vm_checksums_entry entry = vm_checksums_entry_decode(bytes);
         if (ferror(file)) {
-            error = os_fail_path(failure, NULL, list);
+            error = os_fail(failure, "%s", list);
             break;
         }
         if (size == 0)
@@ -126,7 +126,7 @@ static enum ppn_error put(const struct table *table, uint64_t offset, struct ppn
 {
     errno = ENOSPC; /* a short write sets no errno */
     if (pwrite(table->fd, bytes.data, bytes.size, (off_t)offset) != (ssize_t)bytes.size)
-        return os_fail_path(table->failure, NULL, table->path);
+        return os_fail(table->failure, "%s", table->path);
     return PPN_OK;
 }
 
@@ -144,7 +144,7 @@ enum ppn_error vm_checksums_merge(const struct vm_checksums_merging *merging,
     struct table table = {merging->table, open(merging->table, flags, 0600), failure};
     uint8_t header[VM_CHECKSUMS_HEADER];
     if (table.fd < 0)
-        return os_fail_path(failure, NULL, table.path);
+        return os_fail(failure, "%s", table.path);
     vm_checksums_header(merging->block_bits, header);
     enum ppn_error error =
         merging->anew ? put(&table, 0, ppn_slice(header, sizeof(header))) : PPN_OK;
@@ -152,7 +152,7 @@ enum ppn_error vm_checksums_merge(const struct vm_checksums_merging *merging,
         error = vm_checksums_each(merging->list, blocks, put_entry, &table, failure);
     if (!error &&
         (ftruncate(table.fd, (off_t)vm_checksums_offset(blocks)) != 0 || fsync(table.fd) != 0))
-        error = os_fail_path(failure, NULL, table.path);
+        error = os_fail(failure, "%s", table.path);
     close(table.fd);
     return error;
 }

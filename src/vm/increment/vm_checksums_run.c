@@ -33,7 +33,7 @@ static enum ppn_error add_file(struct os_child_config *child, const char *path, 
     struct stat about;
     int fd = open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+        return os_fail(failure, "%s", path);
     child->fds[child->fd_count++] = (struct os_child_fd){fd, child_fd};
     if (fstat(fd, &about) == 0)
         child->timeout.ns += ppn_seconds(about.st_blocks / (SLOWEST_BYTES_PER_S / 512)).ns;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/json.h"
 #include "base/text.h"
 #include "vm/json/vm_json.h"
 
@@ -56,7 +57,7 @@ static bool is_broken(const json_t *bitmap)
 
 const json_t *vm_bitmap_named(const json_t *node, const char *name)
 {
-    return vm_json_item(bitmaps_of(node), "name", name);
+    return ppn_json_item(bitmaps_of(node), "name", name);
 }
 
 uint64_t vm_bitmap_bytes(const json_t *bitmap)

@@ -8,9 +8,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "base/name.h"
 #include "base/retry.h"
+#include "os/os_file.h"
 #include "os/os_stream.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/job/vm_control.h"
@@ -89,8 +91,7 @@ static void pass_server(struct vm_script *script)
         vm_script_fail_with(script, &failure);
     else
         vm_control_pass_fd(script, SERVER_FD, session->server_fd);
-    if (folder >= 0)
-        close(folder);
+    os_close(&folder);
 }
 
 static void close_fd(int *fd)
@@ -155,7 +156,7 @@ static void query_exports(struct vm_script *script)
 /* An export lives until its last request has ended. */
 static void await_no_export(struct vm_script *script)
 {
-    if (!vm_json_item(script->result, "id", vm_session_of(script)->names.target))
+    if (!ppn_json_item(script->result, "id", vm_session_of(script)->names.target))
         return;
     vm_script_go_to(script, query_exports);
     vm_script_sleep(script, ppn_ms(VM_SCRIPT_POLL_MS));
@@ -265,7 +266,7 @@ enum ppn_error vm_session_send(struct vm_session *session, int fd, struct ppn_fa
     os_io_want(&session->control, OS_READABLE);
     /* QEMU accepts nothing in a drain, so the first handshake is on the later connection. */
     int folder = open_folder(&session->script), earlier = connect_to_server(folder);
-    const int fds[] = {connect_to_server(folder), earlier, folder, control[1]};
+    int fds[] = {connect_to_server(folder), earlier, folder, control[1]};
     session->sender = (struct vm_stream_job){.done = on_sent, .context = session};
     enum ppn_error error =
         fds[0] < 0 || fds[1] < 0
@@ -275,7 +276,6 @@ enum ppn_error vm_session_send(struct vm_session *session, int fd, struct ppn_fa
     if (error)
         end_handshake(session);
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
-        if (fds[i] >= 0)
-            close(fds[i]);
+        os_close(&fds[i]);
     return error;
 }

@@ -40,7 +40,7 @@ static enum ppn_error damaged(const struct walk *walk)
 
 static enum ppn_error unreadable(struct ppn_failure *failure)
 {
-    return ppn_fail(failure, os_errno(errno), "cannot read the increment: %s", strerror(errno));
+    return os_fail(failure, "cannot read the increment");
 }
 
 static bool inside(const struct walk *walk, uint64_t at, uint64_t bytes)

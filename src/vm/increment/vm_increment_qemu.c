@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/json.h"
+#include "os/os_file.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/json/vm_json.h"
@@ -76,7 +78,7 @@ static enum ppn_error open_monitor(struct vm_script *script, struct ppn_failure 
     char path[VM_SOCKET_PATH];
     int directory = open(script->directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (directory < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", script->directory, strerror(errno));
+        return os_fail(failure, "%s", script->directory);
     vm_socket_path(directory, "qmp.sock", path);
     enum ppn_error error =
         vm_qmp_open(script->loop, path, "", &handler, script->owner, &script->qmp, failure);
@@ -154,7 +156,7 @@ void vm_session_disconnect(struct vm_script *script)
 
 const json_t *vm_session_node(const struct vm_script *script, const char *name)
 {
-    return vm_json_item(script->result, "node-name", name);
+    return ppn_json_item(script->result, "node-name", name);
 }
 
 struct vm_bitmap_key vm_session_key(const struct vm_script *script)

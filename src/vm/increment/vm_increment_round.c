@@ -16,6 +16,7 @@
 #include "base/name.h"
 #include "os/os_clock.h"
 #include "os/os_delete.h"
+#include "os/os_file.h"
 #include "vm/core/vm_start.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
@@ -251,7 +252,7 @@ static enum ppn_error give_to_qemu(struct vm_work *work)
     enum ppn_error error = os_path_join(disk, sizeof(disk), work->directory, vm_layer(0).file);
     if (!error && (stat(disk, &about) != 0 || chmod(work->other, 0600) != 0 ||
                    chown(work->other, about.st_uid, about.st_gid) != 0))
-        error = ppn_fail(&work->failure, os_errno(errno), "%s: %s", work->other, strerror(errno));
+        error = os_fail(&work->failure, "%s", work->other);
     return error;
 }
 

@@ -7,7 +7,7 @@
 #include "os/os_process.h"
 #include "vm/qemu/vm_output.h"
 
-enum { NOBODY = 65534, OUTPUT_MAX = 1024 };
+enum { OUTPUT_MAX = 1024 };
 
 struct vm_helper {
     struct os_child *child;
@@ -43,9 +43,8 @@ enum ppn_error vm_helper_run(const struct vm_helper_config *config, struct os_ch
     helper->config = *config;
     child->argv = argv;
     child->output_max = OUTPUT_MAX;
-    child->set_user = child->drop_bounding_set = os_process_is_root();
-    child->uid = child->gid = NOBODY;
-    child->no_new_privileges = child->ends_with_us = true;
+    child->ends_with_us = true;
+    os_child_as_nobody(child);
     enum ppn_error error =
         os_child_spawn(config->loop, child, on_end, helper, &helper->child, failure);
     child->argv = NULL;

@@ -20,7 +20,6 @@
 #include "unpack/protocol.h"
 #include "vm/qemu/vm_output.h"
 
-enum { NOBODY = 65534 };
 enum { FD_CONFINE = 3, FD_LOCK, FD_OUTPUT, FD_FIRST_LAYER };
 enum { FD_KEY = FD_FIRST_LAYER + VM_IMG_LAYERS_MAX, FD_OLD_KEY = FD_KEY - 1 };
 _Static_assert(FD_KEY + 1 - FD_CONFINE <= OS_CHILD_FDS_MAX, "all fit");
@@ -57,7 +56,7 @@ static enum ppn_error add_file(struct os_child_config *child, const char *path, 
 {
     int fd = open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+        return os_fail(failure, "%s", path);
     child->fds[child->fd_count++] = (struct os_child_fd){fd, child_fd};
     return PPN_OK;
 }
@@ -69,7 +68,7 @@ static enum ppn_error add_layer(struct os_child_config *child, const struct vm_i
         return add_file(child, layer->path, layer->writable ? O_RDWR : O_RDONLY, child_fd, failure);
     int fd = fcntl(layer->fd, F_DUPFD_CLOEXEC, 0);
     if (fd < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", layer->path, strerror(errno));
+        return os_fail(failure, "%s", layer->path);
     child->fds[child->fd_count++] = (struct os_child_fd){fd, child_fd};
     return PPN_OK;
 }
@@ -90,7 +89,7 @@ static enum ppn_error add_lock(struct os_child_config *child, const char *direct
         return error;
     if (errno == EWOULDBLOCK)
         return ppn_fail(failure, PPN_ERROR_BUSY, "another process of this VM still runs");
-    return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+    return os_fail(failure, "%s", path);
 }
 
 /* Refuses a qcow2 header that names an external data file. No option of qemu-img overrides that,
@@ -100,7 +99,7 @@ static enum ppn_error check_header(int fd, const char *path, struct ppn_failure 
     uint8_t header[QCOW2_FEATURES_AT + sizeof(uint64_t)];
     ssize_t size = pread(fd, header, sizeof(header), 0);
     if (size < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+        return os_fail(failure, "%s", path);
     if (size < (ssize_t)sizeof(header) ||
         (ppn_read_u32(header + QCOW2_VERSION_AT) != 2 &&
          (ppn_read_u64(header + QCOW2_FEATURES_AT) & QCOW2_DATA_FILE) != 0))
@@ -134,7 +133,7 @@ static enum ppn_error add_key(struct os_child_config *child, const struct vm_key
     char text[KEYS_TEXT];
     int ends[2];
     if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
-        return ppn_fail(failure, os_errno(errno), "pipe: %s", strerror(errno));
+        return os_fail(failure, "pipe");
     child->fds[child->fd_count++] = (struct os_child_fd){ends[0], child_fd};
     vm_key_text(key, VM_KEY_LUKS, text);
     bool whole = write(ends[1], text, KEYS_TEXT - 1) == KEYS_TEXT - 1;
@@ -266,15 +265,10 @@ enum ppn_error vm_img_run(const struct vm_img_config *config, struct vm_img **ou
     PPN_ASSERT(config->done);
     const char *argv[PREFIX_COUNT + VM_IMG_ARGUMENTS_MAX + 3] = {0};
     char *words[VM_IMG_ARGUMENTS_MAX] = {0};
-    bool root = os_process_is_root();
     struct os_child_config child = {.argv = argv,
-                                    .set_user = root,
-                                    .uid = NOBODY,
-                                    .gid = NOBODY,
-                                    .no_new_privileges = true,
                                     .ends_with_us = true,
-                                    .drop_bounding_set = root,
                                     .timeout = config->timeout};
+    os_child_as_nobody(&child);
     struct vm_img *img = calloc(1, sizeof(*img));
     if (!img)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");

@@ -332,13 +332,3 @@ void vm_config_bind(struct ppn_vm_config *config, const struct ppn_request_id *i
         memcpy(port->ipv6, address->ipv6, sizeof(port->ipv6));
     }
 }
-
-const json_t *vm_json_item(const json_t *list, const char *key, const char *text)
-{
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const char *value = json_string_value(json_object_get(json_array_get(list, i), key));
-        if (value && strcmp(value, text) == 0)
-            return json_array_get(list, i);
-    }
-    return NULL;
-}

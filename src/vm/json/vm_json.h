@@ -34,6 +34,3 @@ const char *vm_json_load(const struct ppn_fields *fields, const json_t *object, 
 /* Like vm_json_store and vm_json_load, for the keys "ipv4", "ipv6" and "lan_mac". */
 bool vm_json_store_address(const struct vm_address *address, json_t *object);
 const char *vm_json_load_address(const json_t *object, struct vm_address *address);
-
-/* The item of a JSON array whose `key` is this text; NULL: there is none. */
-const json_t *vm_json_item(const json_t *list, const char *key, const char *text);

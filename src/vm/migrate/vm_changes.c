@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
+#include "os/os_file.h"
 #include "vm/host/vm_folder.h"
 #include "vm/json/vm_json.h"
 #include "vm/migrate/vm_migrate_internal.h"
@@ -90,7 +92,7 @@ static void open_file(struct vm_script *script)
 /* A point is random, so it is in the name of one bitmap only (vm/increment/vm_increment.h). */
 static const char *find_bitmap(const struct vm_script *script)
 {
-    const json_t *disk = vm_json_item(script->result, "node-name", vm_layer(0).node);
+    const json_t *disk = ppn_json_item(script->result, "node-name", vm_layer(0).node);
     const json_t *bitmaps = json_object_get(disk, "dirty-bitmaps");
     char point[PPN_UUID_TEXT];
     ppn_request_id_text(&((const struct vm_departure *)script->owner)->point, point);
@@ -149,7 +151,7 @@ static enum ppn_error rename_file(struct vm_work *work)
     enum ppn_error error =
         vm_layer_sync(work->directory, work->number, &disk_bytes, &work->failure);
     if (!error && rename(from, to) != 0)
-        error = ppn_fail(&work->failure, os_errno(errno), "%s: %s", from, strerror(errno));
+        error = os_fail(&work->failure, "%s", from);
     return error ? error : os_directory_sync(work->directory, &work->failure);
 }
 

@@ -13,6 +13,7 @@
 #include "base/vm_fields.h"
 #include "image/image_qcow2_layout.h"
 #include "os/os_delete.h"
+#include "os/os_file.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
 #include "vm/migrate/vm_migrate_internal.h"
@@ -363,8 +364,7 @@ static void move_out(struct vm_script *script)
     vm_move_directory(host->moves->outgoing, &script->scope->id, path);
     if (!os_directory_make(host->moves->outgoing, 0700, &failure) &&
         !vm_move_delete(path, &failure) && rename(script->directory, path) != 0)
-        (void)ppn_fail(&failure, os_errno(errno), "cannot move %s: %s", script->directory,
-                       strerror(errno));
+        (void)os_fail(&failure, "cannot move %s", script->directory);
     if (failure.code) {
         vm_script_fail_with(script, &failure);
         return;

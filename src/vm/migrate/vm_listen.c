@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/vm_fields.h"
+#include "os/os_file.h"
 #include "os/os_stream.h"
 #include "vm/arrival/vm_arrival_internal.h"
 #include "vm/host/vm_encrypted.h"
@@ -29,13 +30,6 @@ struct vm_listener {
     struct vm_qmp_call events, aside;
 };
 
-static void close_fd(int *fd)
-{
-    if (*fd >= 0)
-        close(*fd);
-    *fd = -1;
-}
-
 static void close_listener(struct vm_listener *listener)
 {
     vm_compat_check_cancel(listener->compat);
@@ -43,9 +37,9 @@ static void close_listener(struct vm_listener *listener)
     vm_qmp_cancel(&listener->aside);
     vm_relay_close(listener->relay);
     vm_flusher_close(listener->flusher);
-    close_fd(&listener->server_fd);
-    close_fd(&listener->disk_fd);
-    close_fd(&listener->memory_fd);
+    os_close(&listener->server_fd);
+    os_close(&listener->disk_fd);
+    os_close(&listener->memory_fd);
     free(listener);
 }
 
@@ -112,9 +106,9 @@ static enum ppn_error match_cards(const struct vm_arrival *arrival, struct vm_la
 {
     const struct vm_machine *machine = &arrival->listener->machine;
     if (!machine->network)
-        close_fd(&what->tap_fd);
+        os_close(&what->tap_fd);
     if (!machine->lan)
-        close_fd(&what->lan_fd);
+        os_close(&what->lan_fd);
     if ((machine->network && what->tap_fd < 0) || (machine->lan && what->lan_fd < 0))
         return ppn_fail(failure, PPN_ERROR_CONFLICT, "the target lacks a network card for it: %s",
                         lacks);
@@ -163,8 +157,8 @@ static void launch(struct vm_script *script)
     else
         os_child_abandon(child);
     vm_cds_close(&what);
-    close_fd(&what.tap_fd);
-    close_fd(&what.lan_fd);
+    os_close(&what.tap_fd);
+    os_close(&what.lan_fd);
 }
 
 static void check_start(struct vm_script *script)
@@ -210,7 +204,7 @@ static void pass_server(struct vm_script *script)
 
 static void start_server(struct vm_script *script)
 {
-    close_fd(&listener_of(script)->server_fd);
+    os_close(&listener_of(script)->server_fd);
     vm_script_command(script, "nbd-server-start",
                       json_pack("{s:{s:s, s:{s:s}}, s:i}", "addr", "type", "fd", "data", "str",
                                 VM_DISK_FD, "max-connections", 1));
@@ -235,7 +229,7 @@ static void join_server(struct vm_script *script)
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0 || connect(fd, (const struct sockaddr *)&address, sizeof(address)) != 0) {
         vm_script_fail(script, os_errno(errno), "QEMU's NBD server: %s", strerror(errno));
-        close_fd(&fd);
+        os_close(&fd);
         return;
     }
     (void)unlink(address.sun_path);
@@ -283,7 +277,7 @@ static void receive(struct vm_script *script)
 {
     struct vm_arrival *arrival = script->owner;
     struct vm_listener *listener = arrival->listener;
-    close_fd(&listener->memory_fd);
+    os_close(&listener->memory_fd);
     vm_qmp_watch(&listener->events, script->loop, script->qmp, on_event, arrival);
     vm_script_command(script, "migrate-incoming", json_pack("{s:s}", "uri", "fd:" VM_MEMORY_FD));
 }

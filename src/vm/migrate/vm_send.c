@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "os/os_file.h"
 #include "vm/migrate/vm_migrate_internal.h"
 #include "vm/migrate/vm_steps.h"
 #include "vm/qemu/vm_output.h"
@@ -26,13 +27,6 @@ static struct vm_sending *sending_of(struct vm_script *script)
     return &((struct vm_departure *)script->owner)->sending;
 }
 
-static void close_fd(int *fd)
-{
-    if (*fd >= 0)
-        close(*fd);
-    *fd = -1;
-}
-
 void vm_send_cut(struct vm_departure *departure)
 {
     struct vm_sending *sending = &departure->sending;
@@ -43,8 +37,8 @@ void vm_send_cut(struct vm_departure *departure)
     sending->relay = NULL;
     if (sending->memory_fd >= 0)
         (void)shutdown(sending->memory_fd, SHUT_RDWR);
-    close_fd(&sending->memory_fd);
-    close_fd(&sending->disk_fd);
+    os_close(&sending->memory_fd);
+    os_close(&sending->disk_fd);
 }
 
 /* ---- undoing ---- */
@@ -220,7 +214,7 @@ static void pass_disk(struct vm_script *script)
 static void open_peer(struct vm_script *script)
 {
     struct vm_sending *sending = sending_of(script);
-    close_fd(&sending->disk_fd);
+    os_close(&sending->disk_fd);
     sending->blocked = sending->moved = os_now(script->loop);
     os_timer_after(&sending->watchdog, ppn_ms(WATCH_MS));
     vm_qmp_watch(&sending->events, script->loop, vm_script_qmp(script), on_event, script);

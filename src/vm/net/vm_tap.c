@@ -253,8 +253,7 @@ enum ppn_error vm_tap_open(const char *prefix, uint32_t slot, int *tap_fd,
     (void)snprintf(request.ifr_name, sizeof(request.ifr_name), "%s%u", prefix, slot);
     int fd = open("/dev/net/tun", O_RDWR | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
-        return ppn_fail(failure, os_errno(errno), "/dev/net/tun cannot be opened: %s",
-                        strerror(errno));
+        return os_fail(failure, "/dev/net/tun cannot be opened");
     if (ioctl(fd, TUNSETIFF, &request) < 0) {
         int error = errno;
         close(fd);

@@ -43,8 +43,7 @@ static void close_all(struct handles *h)
                   &h->log,       &h->cgroup, &h->agent, &h->vhost[0], &h->vhost[1], &h->key,
                   &h->seed,      &h->console_log};
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
-        if (*fds[i] >= 0)
-            close(*fds[i]);
+        os_close(fds[i]);
 }
 
 static int take_lock(int directory)
@@ -66,8 +65,7 @@ bool vm_process_alive(const char *directory)
         return false;
     int fd = take_lock(at);
     bool alive = fd < 0 && errno == EWOULDBLOCK;
-    if (fd >= 0)
-        close(fd);
+    os_close(&fd);
     close(at);
     return alive;
 }
@@ -81,8 +79,7 @@ static enum ppn_error give_file(const struct vm_launch *launch, int directory, c
         fstatat(directory, name, &about, AT_SYMLINK_NOFOLLOW) == 0 && about.st_uid == launch->uid;
     if (given || fchownat(directory, name, launch->uid, launch->uid, AT_SYMLINK_NOFOLLOW) == 0)
         return PPN_OK;
-    return ppn_fail(failure, os_errno(errno), "%s/%s: %s", launch->directory, name,
-                    strerror(errno));
+    return os_fail(failure, "%s/%s", launch->directory, name);
 }
 
 /* QEMU's user owns the files that it writes. We own the directory, so QEMU cannot replace a
@@ -95,7 +92,7 @@ static enum ppn_error give_files(const struct vm_launch *launch, int directory,
     /* A folder from another machine or a backup may get a new slot, and so a new user. That user
      * needs access. */
     if (chown(launch->directory, 0, launch->uid) < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", launch->directory, strerror(errno));
+        return os_fail(failure, "%s", launch->directory);
     enum ppn_error error = PPN_OK;
     for (uint32_t i = 0; !error && i <= launch->record->transit.overlays; i++)
         error = give_file(launch, directory, vm_layer(i).file, failure);
@@ -105,8 +102,7 @@ static enum ppn_error give_files(const struct vm_launch *launch, int directory,
     if (launch->record->config.demand.firmware == PPN_FIRMWARE_UEFI &&
         (fchownat(directory, VM_UEFI_VARS, launch->uid, launch->uid, AT_SYMLINK_NOFOLLOW) < 0 ||
          fchmodat(directory, VM_UEFI_VARS, 0600, 0) < 0))
-        return ppn_fail(failure, os_errno(errno), "%s/" VM_UEFI_VARS ": %s", launch->directory,
-                        strerror(errno));
+        return os_fail(failure, "%s/" VM_UEFI_VARS "", launch->directory);
     return PPN_OK;
 }
 
@@ -131,15 +127,13 @@ static enum ppn_error give_seed_and_log(const struct vm_launch *launch, int dire
                         "record.json from its copy or a backup");
     int log = openat(directory, "console.log", O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (log < 0)
-        return ppn_fail(failure, os_errno(errno), "%s/console.log: %s", launch->directory,
-                        strerror(errno));
+        return os_fail(failure, "%s/console.log", launch->directory);
     close(log);
     if (launch->uid == 0)
         return PPN_OK;
     if (fchownat(directory, VM_SEED_FILE, 0, launch->uid, AT_SYMLINK_NOFOLLOW) < 0 ||
         fchmodat(directory, VM_SEED_FILE, 0640, 0) < 0)
-        return ppn_fail(failure, os_errno(errno), "%s/" VM_SEED_FILE ": %s", launch->directory,
-                        strerror(errno));
+        return os_fail(failure, "%s/" VM_SEED_FILE "", launch->directory);
     return give_file(launch, directory, "console.log", failure);
 }
 
@@ -158,7 +152,7 @@ static enum ppn_error check_lan_card(const struct vm_record *record, int seed,
                      ? mmap(NULL, (size_t)about.st_size, PROT_READ, MAP_PRIVATE, seed, 0)
                      : MAP_FAILED;
     if (text == MAP_FAILED)
-        return ppn_fail(failure, os_errno(errno), "its seed cannot be read: %s", strerror(errno));
+        return os_fail(failure, "its seed cannot be read");
     bool named = memmem(text, (size_t)about.st_size, mac, strlen(mac)) != NULL;
     (void)munmap(text, (size_t)about.st_size);
     return named ? PPN_OK
@@ -197,18 +191,16 @@ static enum ppn_error open_disk(const struct vm_launch *launch, struct handles *
 {
     h->directory = open(launch->directory, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (h->directory < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", launch->directory, strerror(errno));
+        return os_fail(failure, "%s", launch->directory);
     h->lock = take_lock(h->directory);
     if (h->lock < 0 && errno == EWOULDBLOCK)
         return ppn_fail(failure, PPN_ERROR_BUSY, "another process of this VM still runs");
     if (h->lock < 0)
-        return ppn_fail(failure, os_errno(errno), "%s/lock: %s", launch->directory,
-                        strerror(errno));
+        return os_fail(failure, "%s/lock", launch->directory);
     bool based = !vm_standalone(launch->record);
     h->base = based ? open(launch->image->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
     if (based && h->base < 0)
-        return ppn_fail(failure, os_errno(errno), "the image %s cannot be opened: %s",
-                        launch->image->path, strerror(errno));
+        return os_fail(failure, "the image %s cannot be opened", launch->image->path);
     return PPN_OK;
 }
 
@@ -221,8 +213,7 @@ static enum ppn_error open_all(const struct vm_launch *launch, struct handles *h
     h->log = openat(h->directory, "qemu.log",
                     O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (h->log < 0)
-        return ppn_fail(failure, os_errno(errno), "%s/qemu.log: %s", launch->directory,
-                        strerror(errno));
+        return os_fail(failure, "%s/qemu.log", launch->directory);
     error = launch->record->config.demand.encrypted
                 ? open_secrets(launch, h, failure)
                 : give_seed_and_log(launch, h->directory, failure);
@@ -271,10 +262,8 @@ static enum ppn_error spawn_with_tpm(const struct vm_launch *launch, struct os_c
         error =
             os_child_spawn(launch->loop, config, launch->on_exit, launch->context, child, failure);
     }
-    if (ends.control >= 0)
-        close(ends.control);
-    if (ends.lifeline >= 0)
-        close(ends.lifeline);
+    os_close(&ends.control);
+    os_close(&ends.lifeline);
     return error;
 }
 

@@ -308,10 +308,8 @@ enum ppn_error vm_qmp_open(struct os_loop *loop, const char *path, const char *u
     os_timer_init(&qmp->look, loop, look_for_ready, qmp);
     os_timer_init(&qmp->reconnect, loop, reconnect, qmp);
     qmp->socket_file = open(path, O_PATH | O_CLOEXEC); /* the path may not outlive this call */
-    enum ppn_error error =
-        qmp->socket_file >= 0
-            ? connect_stream(qmp, path, failure)
-            : ppn_fail(failure, os_errno(errno), "cannot connect to %s: %s", path, strerror(errno));
+    enum ppn_error error = qmp->socket_file >= 0 ? connect_stream(qmp, path, failure)
+                                                 : os_fail(failure, "cannot connect to %s", path);
     if (error) {
         end_negotiation(qmp);
         free(qmp);

@@ -39,7 +39,7 @@ static enum ppn_error open_key(const struct vm_key *key, int *fd, struct ppn_fai
 
 static enum ppn_error failed(const char *directory, const char *name, struct ppn_failure *failure)
 {
-    return ppn_fail(failure, os_errno(errno), "%s/%s: %s", directory, name, strerror(errno));
+    return os_fail(failure, "%s/%s", directory, name);
 }
 
 static enum ppn_error check_program(struct ppn_failure *failure)
@@ -225,7 +225,7 @@ enum ppn_error vm_tpm_start(struct os_loop *loop, const struct os_child_config *
         error = open_key(key, &h.key, failure);
     if (!error)
         error = spawn(loop, qemu, &h, failure);
-    const int fds[] = {h.directory, h.log, h.socket, h.lifeline, h.key};
+    int fds[] = {h.directory, h.log, h.socket, h.lifeline, h.key};
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
         os_close(&fds[i]);
     return error;

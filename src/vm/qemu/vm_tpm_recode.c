@@ -139,7 +139,7 @@ static enum ppn_error recode(struct recoding *work, struct ppn_slice state,
 {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0)
-        return ppn_fail(failure, os_errno(errno), "no socket for swtpm: %s", strerror(errno));
+        return os_fail(failure, "no socket for swtpm");
     const int room = ANSWERS_MAX;
     (void)setsockopt(pair[0], SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
     (void)setsockopt(pair[1], SOL_SOCKET, SO_SNDBUF, &room, sizeof(room));
@@ -166,7 +166,7 @@ enum ppn_error vm_tpm_recode(const char *scratch, struct ppn_slice state, const 
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     enum ppn_error error = os_path_join(work->folder, sizeof(work->folder), scratch, "tpm.XXXXXX");
     if (error == PPN_OK && mkdtemp(work->folder) == NULL)
-        error = ppn_fail(failure, os_errno(errno), "%s: %s", scratch, strerror(errno));
+        error = os_fail(failure, "%s", scratch);
     if (error == PPN_OK) {
         error = recode(work, state, from, to, failure);
         if (error == PPN_OK)

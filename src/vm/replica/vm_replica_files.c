@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "os/os_file.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica_pack.h"
 #include "vm/replica/vm_replica_shred.h"
@@ -50,7 +51,7 @@ static struct vm_replica_job *job_of(const struct vm_work *work)
 
 static enum ppn_error fail_file(struct vm_work *work, const char *name)
 {
-    return ppn_fail(&work->failure, os_errno(errno), "%s: %s", name, strerror(errno));
+    return os_fail(&work->failure, "%s", name);
 }
 
 /* Returns zeros if the file is missing. */

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "os/os_file.h"
 #include "os/os_random.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
@@ -22,7 +23,7 @@ static enum ppn_error link_anew(const char *from, const char *to, struct ppn_fai
 {
     enum ppn_error error = os_file_remove(to, failure);
     if (!error && link(from, to) != 0)
-        error = ppn_fail(failure, os_errno(errno), "%s: %s", to, strerror(errno));
+        error = os_fail(failure, "%s", to);
     return error;
 }
 
@@ -93,7 +94,7 @@ static enum ppn_error give_files(struct vm_work *work)
     vm_move_path(work->directory, 0, from);
     vm_replica_file(work->other, VM_REPLICA_IN_DISK, to);
     if (!error && lchown(from, geteuid(), getegid()) != 0) /* another VM may get its QEMU's user */
-        error = ppn_fail(&work->failure, os_errno(errno), "%s: %s", from, strerror(errno));
+        error = os_fail(&work->failure, "%s", from);
     return error ? error : link_anew(from, to, &work->failure);
 }
 

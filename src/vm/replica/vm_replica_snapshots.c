@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/disk.h"
+#include "base/json.h"
 #include "os/os_random.h"
 #include "vm/json/vm_json.h"
 #include "vm/replica/vm_replica_internal.h"
@@ -150,7 +151,7 @@ static void write_list(struct vm_script *script)
     job->update.has_slice &= job->update.next_block == 0;
     job->update.wanted.count = 0;
     for (uint32_t i = 0; i < wanted->count; i++)
-        if (vm_json_item(found, "name", vm_replica_tag(&wanted->all[i], false).text))
+        if (ppn_json_item(found, "name", vm_replica_tag(&wanted->all[i], false).text))
             job->update.wanted.all[job->update.wanted.count++] = wanted->all[i];
     vm_replica_log_step(script->owner, "snapshot-list");
     vm_script_work(script, &(struct vm_work){.run = vm_replica_work_list_snapshots, .data = job});

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "os/os_file.h"
 #include "os/os_sparse.h"
 #include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica_files.h"
@@ -142,7 +143,7 @@ struct walk {
 static bool note_result(const struct walk *walk, int result, const char *path)
 {
     if (result != 0 && errno != EEXIST)
-        (void)ppn_fail(&walk->work->failure, os_errno(errno), "%s: %s", path, strerror(errno));
+        (void)os_fail(&walk->work->failure, "%s", path);
     return !walk->work->failure.code;
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/log.h"
 #include "base/name.h"
 #include "base/step.h"
@@ -323,8 +324,8 @@ static void repair(struct vm_script *script)
 
 static void revert_if_kept(struct vm_script *script)
 {
-    if (vm_json_item(json_object_get(script->result, "snapshots"), "name",
-                     vm_replica_present_tag(script->owner).text))
+    if (ppn_json_item(json_object_get(script->result, "snapshots"), "name",
+                      vm_replica_present_tag(script->owner).text))
         vm_replica_step_revert(script);
 }
 

@@ -68,7 +68,7 @@ enum ppn_error vm_stream_receive(struct vm_stream_job *job, struct os_loop *loop
         return error;
     int file = open(path, O_RDWR | O_NOFOLLOW | O_CLOEXEC | (anew ? O_CREAT | O_EXCL : 0), 0600);
     if (file < 0)
-        return ppn_fail(failure, os_errno(errno), "%s: %s", path, strerror(errno));
+        return os_fail(failure, "%s", path);
     struct os_child_config child = {.fds = {{fd, VM_STREAM_FD_SOCKET}, {file, VM_STREAM_FD_FILE}},
                                     .fd_count = 2};
     error = run(job, loop, &order, &child, failure);

@@ -4,9 +4,8 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/endpoint.h"
 #include "wg/bridge/frame.h"
-
-static const uint8_t mapped[12] = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 
 void tcp_limits_init(struct tcp_limits *limits, const struct tcp_limits_config *config)
 {
@@ -19,7 +18,7 @@ void tcp_limits_init(struct tcp_limits *limits, const struct tcp_limits_config *
 static void source_of(const struct ppn_endpoint *endpoint, uint8_t source[static 16])
 {
     memcpy(source, endpoint->address, 16);
-    if (memcmp(source, mapped, sizeof(mapped)) != 0)
+    if (!ppn_address_is_ipv4(source))
         memset(source + 8, 0, 8);
 }
 
@@ -89,7 +88,7 @@ enum tcp_limits_verdict tcp_limits_down(struct tcp_limits *limits, struct ppn_in
 {
     PPN_ASSERT(index < TCP_LIMITS_SLOTS);
     struct tcp_limits_slot *slot = &limits->slots[index];
-    bool local = memcmp(from->address, mapped, sizeof(mapped)) == 0 && from->address[12] == 127;
+    bool local = ppn_address_is_loopback4(from->address);
     bool relay =
         from->port >= limits->config.relay_first && from->port <= limits->config.relay_last;
     if (!is_open(slot) || !local || !(relay || from->port == limits->config.wireguard)) {

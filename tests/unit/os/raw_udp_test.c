@@ -4,6 +4,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/endpoint.h"
 #include "os/os_address.h"
 #include "os/os_raw_udp.h"
 #include "os/os_udp.h"
@@ -74,7 +75,7 @@ static void beside_the_owner(const char *address)
     cr_assert_eq(raw_b.count, 1, "WireGuard's packets are not seen");
     cr_assert_eq(raw_b.size, sizeof bytes);
     cr_assert_eq(raw_b.last, 0x77);
-    cr_assert(os_endpoint_equal(&raw_b.from, &at_a));
+    cr_assert(ppn_endpoint_equal(&raw_b.from, &at_a));
     cr_assert_eq(owner_b.count, 2, "the checksum is right");
     cr_assert_eq(raw_a.count, 0);
     os_raw_udp_close(a);

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/endpoint.h"
 #include "os/os_address.h"
 #include "os/os_socket.h"
 #include "os/os_udp.h"
@@ -91,7 +92,7 @@ Test(udp, any_address_takes_ipv4_and_says_so)
     cr_assert(os_udp_send(a, &to, ppn_slice("x", 1)));
     rig_until(&rig, &in_b.done);
     struct ppn_endpoint local = os_udp_local(a);
-    cr_assert(os_endpoint_equal(&in_b.from, &local));
+    cr_assert(ppn_endpoint_equal(&in_b.from, &local));
     os_udp_close(a);
     os_udp_close(b);
     rig_close(&rig);
@@ -109,7 +110,7 @@ static void dead_port(const char *address)
     rig_until(&rig, &in_a.done);
     cr_assert_eq(in_a.unreachable, 1);
     cr_assert(in_a.host_answers);
-    cr_assert(os_endpoint_equal(&in_a.from, &to));
+    cr_assert(ppn_endpoint_equal(&in_a.from, &to));
     /* The error of one datagram does not cost the next one to somebody else. */
     b = bound(&rig, address, &in_b);
     struct ppn_endpoint alive = os_udp_local(b);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "track_rig.h"
+#include "base/json.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -121,9 +122,9 @@ void guest_pauses(bool paused)
 size_t bitmap_count(void)
 {
     json_t *nodes = qmp("query-named-block-nodes", NULL), *jobs = qmp("query-jobs", NULL);
-    size_t count =
-        json_array_size(json_object_get(vm_json_item(nodes, "node-name", "disk"), "dirty-bitmaps"));
-    CHECK(json_array_size(jobs) == 0 && !vm_json_item(nodes, "node-name", "increment"));
+    size_t count = json_array_size(
+        json_object_get(ppn_json_item(nodes, "node-name", "disk"), "dirty-bitmaps"));
+    CHECK(json_array_size(jobs) == 0 && !ppn_json_item(nodes, "node-name", "increment"));
     json_decref(nodes);
     json_decref(jobs);
     return count;

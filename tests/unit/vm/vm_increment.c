@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "os/os_clock.h"
 #include "track_rig.h"
 #include "vm/core/vm_start.h"
@@ -436,7 +437,7 @@ static uint64_t bitmap_memory_bytes(uint64_t disk_bytes)
     json_t *nodes = qmp("query-named-block-nodes", NULL), *bitmap;
     uint64_t bytes = 0;
     size_t i;
-    json_array_foreach(json_object_get(vm_json_item(nodes, "node-name", "disk"), "dirty-bitmaps"),
+    json_array_foreach(json_object_get(ppn_json_item(nodes, "node-name", "disk"), "dirty-bitmaps"),
                        i, bitmap) bytes +=
         disk_bytes / 8 / (uint64_t)json_integer_value(json_object_get(bitmap, "granularity"));
     json_decref(nodes);

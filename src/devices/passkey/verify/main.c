@@ -11,11 +11,9 @@
 #include "devices/passkey/verify/assertion.h"
 #include "os/os_process.h"
 
-enum { NOBODY = 65534 };
-
 int main(int argc, char **argv)
 {
-    if (argc != 2 || (os_process_is_root() && os_process_become(NOBODY, NULL) != PPN_OK))
+    if (argc != 2 || (os_process_is_root() && os_process_become(OS_NOBODY, NULL) != PPN_OK))
         return EXIT_FAILURE;
     os_process_harden();
     fido_init(0);
