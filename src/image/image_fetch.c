@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/step.h"
 
-enum { CHUNK_WAIT_S = 10, CORRUPT_MAX = IMAGE_PEERS_MAX };
+enum { CHUNK_WAIT_S = 10 };
 
 #define NO_OFFSET UINT64_MAX
 

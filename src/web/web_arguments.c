@@ -6,14 +6,10 @@
 
 #include "base/assert.h"
 #include "base/name.h"
+#include "base/text.h"
 #include "input/text.h"
 
 enum { ID_DIGITS = 64 };
-
-static bool begins(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
 
 static bool is_line(const json_t *value)
 {
@@ -54,11 +50,11 @@ static const char *fault(enum web_kind kind, const json_t *value)
     case WEB_NAME:
         return ppn_image_name_valid(text) || is_id(text) ? NULL : "1 to 63 of a-z, 0-9 and '-'";
     case WEB_URL:
-        return begins(text, "https://") || begins(text, "http://")
+        return ppn_begins(text, "https://") || ppn_begins(text, "http://")
                    ? NULL
                    : "a URL with https:// or http://";
     case WEB_SFTP:
-        return begins(text, "sftp:") ? NULL : "like sftp:USER@HOST:PATH";
+        return ppn_begins(text, "sftp:") ? NULL : "like sftp:USER@HOST:PATH";
     case WEB_FIRMWARE:
         return strcmp(text, "uefi") == 0 || strcmp(text, "bios") == 0 ? NULL : "uefi or bios";
     case WEB_RIGHT:

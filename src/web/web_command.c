@@ -18,6 +18,7 @@
 #include "base/name.h"
 #include "input/secret.h"
 #include "os/os_child.h"
+#include "os/os_file.h"
 #include "web/web_ppn.h"
 
 enum {
@@ -34,17 +35,6 @@ static json_t *failed(const struct ppn_failure *failure)
     json_t *answer = web_ppn_error(ppn_error_name(failure->code), failure->text);
     (void)ppn_advice_add(json_object_get(answer, "error"), &failure->advice);
     return answer;
-}
-
-static bool read_all(void *bytes, size_t size)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t got = read(WEB_COMMAND_FD, (char *)bytes + done, size - done);
-        if (got <= 0)
-            return false;
-        done += (size_t)got;
-    }
-    return true;
 }
 
 static void begin_answer(void)
@@ -90,7 +80,7 @@ static enum ppn_error store_upload(uint64_t size, struct ppn_failure *failure)
         size_t part = left < sizeof(block) ? (size_t)left : sizeof(block);
         if (left > upload_room())
             return cannot_store(failure, ENOSPC);
-        if (!read_all(block, part))
+        if (!os_read_all(WEB_COMMAND_FD, block, part))
             return ppn_fail(failure, PPN_ERROR_CLOSED, "The upload broke off. Try again.");
         ssize_t written = write(WEB_UPLOAD_FD, block, part);
         if (written != (ssize_t)part)
@@ -225,7 +215,7 @@ static json_t *command(const struct web_command_call *call)
     (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(rest, "?"), rest);
     if (call->size == 0)
         fields = json_object();
-    else if (call->size <= sizeof(body) && read_all(body, call->size))
+    else if (call->size <= sizeof(body) && os_read_all(WEB_COMMAND_FD, body, call->size))
         fields = json_loadb(body, call->size, JSON_REJECT_DUPLICATES, NULL);
     begin_answer();
     const struct web_command *row = web_command_find(name, strlen(name));

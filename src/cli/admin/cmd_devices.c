@@ -29,7 +29,7 @@
 /* Phones and laptops without PPN. Their private key is generated here and appears only in the
  * printed settings. */
 
-enum { CONFIG_MAX = 1024, PAGE_MAX = 32, COMMAND_MISSING = 127 /* exit code of a shell */ };
+enum { CONFIG_MAX = 1024, PAGE_MAX = 32 };
 
 struct asked {
     struct cli_keys keys;

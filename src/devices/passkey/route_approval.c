@@ -7,17 +7,12 @@
 #include <string.h>
 
 #include "api/api_internal.h"
+#include "base/json.h"
 #include "base/log.h"
 #include "devices/passkey/approved.h"
 #include "devices/passkey/passkey.h"
 #include "node/api/sealed.h"
 #include "web/core/web_commands.h"
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
 
 /* It only checks the fields. They are read from the call's body. */
 static void check_texts(struct api_fields *fields, const char *const *keys)
@@ -48,9 +43,10 @@ static enum ppn_error read_request(const json_t *body, struct approved *asked,
 {
     char stars[API_STARS_MAX][API_SEGMENT_MAX + 1];
     struct api_query query;
-    *asked = (struct approved){.target = text_of(body, "target"), .body = text_of(body, "body")};
+    *asked = (struct approved){.target = ppn_json_text(body, "target"),
+                               .body = ppn_json_text(body, "body")};
     *key = WEB_KEY_UNUSED;
-    if (api_method_parse(text_of(body, "method"), &asked->method) != PPN_OK ||
+    if (api_method_parse(ppn_json_text(body, "method"), &asked->method) != PPN_OK ||
         !is_target(asked->target))
         return ppn_fail(failure, PPN_ERROR_INVALID,
                         "the fields \"method\" and \"target\" must name "
@@ -129,7 +125,7 @@ static void give_nonce(const struct node_call *call)
         return;
     passkey_new_nonce(call->flows, &device, nonce);
     api_reply_json(call->request,
-                   json_pack("{ss ss}", "nonce", nonce, "id", text_of(passkey, "id")));
+                   json_pack("{ss ss}", "nonce", nonce, "id", ppn_json_text(passkey, "id")));
 }
 
 const struct node_action node_action_nonce = {
@@ -190,7 +186,7 @@ static void approve(const struct node_call *call)
     const json_t *passkey = accept_here(call, &device);
     if (passkey == NULL)
         return;
-    if (!passkey_take_nonce(call->flows, &device, text_of(call->body, "nonce"))) {
+    if (!passkey_take_nonce(call->flows, &device, ppn_json_text(call->body, "nonce"))) {
         api_reply_error(call->request, PPN_ERROR_STALE,
                         "the passkey's answer came too late, or was used already; try again");
         return;
