@@ -267,7 +267,7 @@ static void print_result(const struct up *up, const json_t *logins)
     if (strcmp(up->app.address, "smb") == 0 && cli_flag(up->vm, "lan"))
         (void)fputs("In the office, Windows also lists it under Network.\n", stderr);
     else if (strcmp(up->app.address, "smb") == 0)
-        cli_advise(up->cli, stderr, PPN_NEXT(LIST_PORTS),
+        cli_advise(up->cli, stderr, PPN_NEXT(LIST_PUBLISHED),
                    "In the office, open \\\\ADDRESS from {next}, without :445.");
 }
 

@@ -147,7 +147,7 @@ static enum ppn_error check_lan_port(const struct move *move,
                              "like %s, and %s is in none. First: {next}",
                              port, name, address, move->target.name);
     if (!node_lan_in(&lan, &before, &after))
-        note(move, PPN_NEXT(LIST_PORTS),
+        note(move, PPN_NEXT(LIST_PUBLISHED),
              "port %u%s at %s goes to another network with the same addresses; see {next}",
              publication->port, udp, address);
     else if (!has_successor(move, publication, &after))

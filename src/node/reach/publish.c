@@ -388,7 +388,7 @@ static enum ppn_error keep(struct node_publish *publish, const struct ppn_public
                         pool->name);
     enum ppn_error error = vm_host_publish(host, publication);
     if (error == PPN_ERROR_FULL)
-        return ppn_fail_with(failure, error, PPN_NEXT(LIST_PORTS),
+        return ppn_fail_with(failure, error, PPN_NEXT(LIST_PUBLISHED),
                              "%s has %d published ports already, which is the most; see {next}",
                              info.config.name, PPN_PUBLICATIONS_OF_VM_MAX);
     return error == PPN_OK

@@ -121,7 +121,6 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "eject": atVm("Eject the ISO of"),
   "list-snapshots": atVm("Snapshots of"),
   "list-published": link("VMs", "vms"),
-  "list-ports": link("VMs", "vms"),
   "republish": link("VMs", "vms"),
   "unpublish-any": link("VMs", "vms"),
   "publish": atVm("Publish"),
