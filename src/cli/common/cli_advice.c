@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "cli/common/cli_advice.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/advice_json.h"
@@ -10,13 +11,24 @@
 
 enum { KEY_MAX = 64 };
 
-/* A machine that is not listed is taken to be like this one. The question has a connection of its
- * own, because the command's may be without a timeout. */
+/* This has a connection of its own, because the command's may be without a timeout. */
+static json_t *fetch_nodes(const struct cli *cli)
+{
+    struct api_client *client = api_client_open(cli->socket);
+    struct api_client_call call = {.method = API_GET, .target = "/v1/nodes"};
+    struct api_client_failure failure;
+    char *text = NULL;
+    bool answered = client != NULL && api_client_do(client, &call, &text, &failure) == PPN_OK;
+    json_auto_t *answer = answered ? json_loads(text, 0, NULL) : NULL;
+    free(text);
+    api_client_close(client);
+    return json_incref(json_object_get(answer, "nodes"));
+}
+
+/* A machine that is not listed is taken to be like this one. */
 static bool runs_os(const struct cli *cli, const char *machine)
 {
-    struct cli asker = {.socket = cli->socket};
-    json_auto_t *nodes = machine[0] != '\0' ? cli_fetch_list(&asker, "/v1/nodes") : NULL;
-    api_client_close(asker.api);
+    json_auto_t *nodes = machine[0] != '\0' ? fetch_nodes(cli) : NULL;
     for (size_t i = 0; i < json_array_size(nodes); i++) {
         const json_t *node = json_array_get(nodes, i);
         if (strcmp(cli_text(node, "name"), machine) == 0 && !cli_flag(node, "self"))
@@ -92,11 +104,35 @@ void cli_advise(const struct cli *cli, FILE *out, struct ppn_advice advice, cons
     (void)fprintf(out, "%s\n", cli_advised(cli, text, &advice, worded));
 }
 
+int cli_exit_code(enum ppn_error error)
+{
+    switch ((int)error) {
+    case PPN_ERROR_OK:
+        return CLI_OK;
+    case PPN_ERROR_REFUSED:
+    case PPN_ERROR_NO_CANDIDATE:
+    case PPN_ERROR_UNAUTHORIZED:
+        return CLI_REFUSED;
+    case PPN_ERROR_NOT_FOUND:
+        return CLI_NOT_FOUND;
+    case PPN_ERROR_TIMEOUT:
+        return CLI_TIMEOUT;
+    case PPN_ERROR_UNSUPPORTED:
+    case PPN_ERROR_VERSION:
+        return CLI_UNSUPPORTED;
+    default:
+        return CLI_FAILED;
+    }
+}
+
 bool cli_failure_line(const struct cli *cli, const struct ppn_failure *failure)
 {
-    if (cli->json_failures)
-        cli_print_json(json_pack("{so}", "failure", ppn_failure_json(failure)));
-    return cli->json_failures;
+    if (!cli->json_failures)
+        return false;
+    json_auto_t *line = json_pack("{so}", "failure", ppn_failure_json(failure));
+    (void)json_dumpf(line, stdout, JSON_COMPACT);
+    (void)putchar('\n');
+    return true;
 }
 
 int cli_fail(const struct cli *cli, enum ppn_error error, struct ppn_advice advice,

@@ -21,27 +21,6 @@ struct api_client *cli_api(struct cli *cli)
     return cli->api;
 }
 
-int cli_exit_code(enum ppn_error error)
-{
-    switch ((int)error) {
-    case PPN_ERROR_OK:
-        return CLI_OK;
-    case PPN_ERROR_REFUSED:
-    case PPN_ERROR_NO_CANDIDATE:
-    case PPN_ERROR_UNAUTHORIZED:
-        return CLI_REFUSED;
-    case PPN_ERROR_NOT_FOUND:
-        return CLI_NOT_FOUND;
-    case PPN_ERROR_TIMEOUT:
-        return CLI_TIMEOUT;
-    case PPN_ERROR_UNSUPPORTED:
-    case PPN_ERROR_VERSION:
-        return CLI_UNSUPPORTED;
-    default:
-        return CLI_FAILED;
-    }
-}
-
 int cli_failed(struct cli *cli, const struct api_client_failure *failure)
 {
     const struct ppn_failure *why = &failure->failure;
