@@ -42,7 +42,7 @@ struct report_event {
     bool app; /* in place of the sign APP, which 0.3.0 cannot read */
     char note[PPN_PROTECTION_NOTE_MAX + 1];
     struct ppn_packed_advice advice; /* of the note */
-    bool own; /* this node wrote it; not stored */
+    bool own;                        /* this node wrote it; not stored */
 };
 
 static inline const char *report_sign_word(const struct report_event *event)

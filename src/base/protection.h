@@ -52,6 +52,6 @@ struct ppn_protection_status {
     uint32_t restore_test_boot_s;
     bool restore_test_app; /* in that test its app answered */
     char restore_test_note[PPN_PROTECTION_NOTE_MAX + 1];
-    /* What each of these notes advises. */
-    struct ppn_packed_advice replica_advice, voter_advice, backup_advice, restore_test_advice;
+    /* What three of these notes advise. */
+    struct ppn_packed_advice replica_advice, backup_advice, restore_test_advice;
 };

@@ -73,9 +73,9 @@ static void measure(const struct node_flows *flows, struct node_takeover_offer *
 
 /* Where an encrypted VM goes when the holder of its replica must not run it. */
 struct onward {
-    char node[PPN_NAME_MAX + 1];      /* a machine that is not rented */
-    uint64_t need_bytes, free_bytes;  /* of its memory */
-    struct ppn_failure no_room;       /* why the VM could not start there now, or zeros */
+    char node[PPN_NAME_MAX + 1];     /* a machine that is not rented */
+    uint64_t need_bytes, free_bytes; /* of its memory */
+    struct ppn_failure no_room;      /* why the VM could not start there now, or zeros */
 };
 
 static size_t keep_own(const struct node_pool *pool, const struct ppn_node_id *dead, bool sealed,

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/advice_json.h"
-#include "node/pool/older.h"
 #include "node/pool/flows.h"
+#include "node/pool/older.h"
 
 static void drop_text(struct node_rpc *call)
 {

@@ -159,7 +159,6 @@ export interface Vm {
   copy_note_advice?: Advice;
   has_keepers?: boolean;
   keeper_note?: string;
-  keeper_note_advice?: Advice;
   backup_unix_ms?: number;
   backup_node?: string;
   backup_note?: string;

@@ -58,7 +58,7 @@ export function Safety({ vm }: { vm: Vm }) {
         ["Copy", <><Badge {...copyAge(vm, now)} />{remark(vm.copy_note, vm.copy_note_advice)}</>],
         ["Backup", <>{capital(ago(vm.backup_unix_ms, now))}{vm.no_backup && ", and the schedule leaves it out"}{remark(vm.backup_note, vm.backup_note_advice, FAILED)}</>],
         ["Proof", Boolean(vm.backup_unix_ms) && <>{capital(ago(vm.proof_unix_ms, now))}{vm.proof_app && ": the app answers"}{remark(vm.proof_note, vm.proof_note_advice, FAILED)}</>],
-        [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{(hasCopy(vm) && !vm.copy_down && copyNeeds(vm, keys)) || fate(vm)}{remark(vm.keeper_note, vm.keeper_note_advice)}</>],
+        [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{(hasCopy(vm) && !vm.copy_down && copyNeeds(vm, keys)) || fate(vm)}{remark(vm.keeper_note, undefined)}</>],
       ]} />
       <div class="row">
         {may && hasCopy(vm) && !vm.copy_down && <Button small onClick={update}>Update the copy now</Button>}
