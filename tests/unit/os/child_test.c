@@ -322,6 +322,25 @@ Test(child, in_the_foreground_inherits_as_from_a_shell)
     os_child_result_free(&result);
 }
 
+Test(child, becomes_an_account_or_does_not_start)
+{
+    struct os_child_result result;
+    struct passwd account = {
+        .pw_name = "no-such-user", .pw_uid = 4711, .pw_gid = 4712, .pw_dir = "/home/far"};
+    struct os_child_config config = {.argv = SHELL("echo $(id -u) $(id -G) $HOME $USER $LOGNAME"),
+                                     .directory = "/",
+                                     .foreground = true,
+                                     .account = &account,
+                                     .ends_with_us = true};
+    cr_assert_eq(os_child_run_sync(&config, &result, NULL), PPN_OK);
+    if (geteuid() == 0)
+        cr_assert_str_eq((const char *)result.out.data,
+                         "4711 4712 /home/far no-such-user no-such-user\n");
+    else
+        cr_assert_eq(result.error, PPN_ERROR_PERMISSION);
+    os_child_result_free(&result);
+}
+
 Test(child, keeps_the_end_of_a_long_output)
 {
     static const size_t limits[] = {7, 5000};
