@@ -91,3 +91,31 @@ Test(step, packed_advice_of_a_newer_or_a_bad_peer_is_dropped)
         ppn_advice_unpack(&(struct ppn_packed_advice){"new|move a;b --yes c|new d|e"});
     cr_assert_arr_eq(&read, &PPN_NEXT(MOVE), sizeof(read));
 }
+
+Test(step, any_packed_text_gives_safe_arguments_and_survives_packing)
+{
+    static const char *const pieces[] = {"|",      "|move ", "|rights ", "|why ", " ",   "frozen",
+                                         "shop",   "a,b",    "-",        "--yes", "$(",  ";",
+                                         "\033[H", "\n",     "\xff",     "%s",    "{vm}"};
+    uint32_t seed = 1, steps = 0;
+    for (unsigned round = 0; round < 20000; round++) {
+        struct ppn_packed_advice sent = {""};
+        for (unsigned i = 0; i < round % 24; i++) {
+            seed = seed * 1664525U + 1013904223U;
+            strncat(sent.text, pieces[(seed >> 16) % (sizeof(pieces) / sizeof(pieces[0]))],
+                    PPN_PACKED_ADVICE_MAX - strlen(sent.text));
+        }
+        struct ppn_advice read = ppn_advice_unpack(&sent);
+        struct ppn_packed_advice packed = ppn_advice_pack(read);
+        struct ppn_advice again = ppn_advice_unpack(&packed);
+        bool safe = true;
+        for (size_t i = 0; i < PPN_STEP_ARGUMENTS; i++) {
+            const char *argument = read.next.arguments[i];
+            safe = safe && argument[0] != '-' && strpbrk(argument, " |$;%{\033\n\xff") == NULL;
+        }
+        if (!safe || memcmp(&again, &read, sizeof(read)) != 0)
+            cr_assert_fail("round %u", round);
+        steps += read.next.arguments[0][0] != '\0';
+    }
+    cr_assert_gt(steps, 100);
+}
