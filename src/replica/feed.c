@@ -10,6 +10,8 @@
 #include "base/step.h"
 #include "encryption/keys/keys.h"
 #include "node/membership/time.h"
+#include "node/pool/shared_settings.h"
+#include "node/pool/untrusted_advice.h"
 #include "node/tasks/tasks.h"
 #include "node/transfer/tunnel.h"
 #include "node/vms/own_vms.h"
@@ -478,6 +480,15 @@ static bool waits_for_unlock(const struct node_feed *feed)
            vm_host_find(flows->host, &feed->vm, &info) && info.config.demand.encrypted;
 }
 
+/* The holder may have sent it. */
+static struct ppn_failure round_failure(const struct node_feed *feed)
+{
+    struct ppn_failure failure = feed->core.failure;
+    if (!node_shared_trusted(feed->flows->pool, &feed->core.holder))
+        failure.advice = node_untrusted_advice(failure.advice, feed->name);
+    return failure;
+}
+
 static void note(const struct node_feed *feed, struct ppn_protection_status *status)
 {
     const struct replica_source *core = &feed->core;
@@ -494,7 +505,7 @@ static void note(const struct node_feed *feed, struct ppn_protection_status *sta
         (void)ppn_fail_with(&why, PPN_ERROR_BUSY, PPN_NEXT(UNLOCK, feed->flows->pool->name),
                             "its machine is on another network; see {next}");
     else if (core->failures > 0)
-        why = core->failure;
+        why = round_failure(feed);
     else if (feed->cannot_run.code != PPN_OK && core->confirmed)
         (void)ppn_fail_with(&why, PPN_ERROR_REFUSED, cannot_start, "%s could not start it: %s",
                             holder, feed->cannot_run.text);

@@ -8,6 +8,8 @@
 #include "node/pool/older.h"
 #include "node/peers/peers.h"
 #include "node/pool/owners.h"
+#include "node/pool/shared_settings.h"
+#include "node/pool/untrusted_advice.h"
 #include "node/vms/directory_internal.h"
 #include "node/vms/own_vms.h"
 #include "node/vms/publication.h"
@@ -211,8 +213,12 @@ static bool take_list(struct list *list, struct ppn_slice bytes)
         return false;
     }
     count = believe(list, infos, count);
-    for (uint32_t i = 0; i < count; i++)
+    bool trusted = node_shared_trusted(list->directory->pool, &list->id);
+    for (uint32_t i = 0; i < count; i++) {
         node_older_vm(&infos[i]);
+        if (!trusted)
+            node_untrusted_vm(&infos[i]);
+    }
     struct ppn_vm_info *fitted = realloc(infos, (count + 1) * sizeof(*infos));
     replace(list, digest, fitted != NULL ? fitted : infos, count);
     take_publications(list, &publications);

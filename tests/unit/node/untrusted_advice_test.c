@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+
+#include "base/field.h"
+#include "base/step.h"
+#include "base/vm_fields.h"
+#include "node/pool/untrusted_advice.h"
+
+static void expect_reason(struct ppn_packed_advice sent, const char *kept)
+{
+    struct ppn_vm_info info = {.config.name = "shop", .status.reason_advice = sent};
+    node_untrusted_vm(&info);
+    cr_assert_str_eq(info.status.reason_advice.text, kept, "%s", sent.text);
+}
+
+Test(untrusted_advice, steps_that_cost_data_secrets_or_trust_are_dropped)
+{
+    static const struct ppn_packed_advice sent[] = {
+        {"|revoke attic"},        {"|rights cloud host,operate"}, {"|takeover attic"},
+        {"|remove shop"},         {"|empty-trash attic"},         {"|allow-rented shop"},
+        {"|unlock-paper cloud"},  {"|install ppn- attic"},        {"|rejoin"},
+        {"|protect-rented shop"}, {"||remove-lost shop"}};
+    for (size_t i = 0; i < sizeof(sent) / sizeof(sent[0]); i++)
+        expect_reason(sent[i], "");
+}
+
+Test(untrusted_advice, only_steps_for_the_same_vm_stay)
+{
+    expect_reason((struct ppn_packed_advice){"frozen|thaw shop"}, "frozen|thaw shop");
+    expect_reason((struct ppn_packed_advice){"frozen|thaw wages"}, "frozen");
+    expect_reason((struct ppn_packed_advice){"|revoke attic|logs shop"}, "|logs shop");
+    expect_reason((struct ppn_packed_advice){"|list-nodes|restart wages"}, "|list-nodes");
+}
+
+Test(untrusted_advice, no_note_of_a_vm_is_left_out)
+{
+    size_t notes = 0;
+    for (size_t i = 0; i < ppn_vm_status_fields.count; i++) {
+        const struct ppn_field *field = &ppn_vm_status_fields.rows[i];
+        struct ppn_vm_info info = {.config.name = "shop"};
+        if ((field->flags & PPN_FIELD_ADVICE) == 0)
+            continue;
+        struct ppn_packed_advice *note = ppn_field_at(field, &info.status);
+        *note = ppn_advice_pack(PPN_NEXT(REVOKE, "attic"));
+        node_untrusted_vm(&info);
+        cr_assert_str_empty(note->text, "%s", field->key);
+        notes++;
+    }
+    cr_assert_gt(notes, 0);
+}
