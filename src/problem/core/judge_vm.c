@@ -60,7 +60,16 @@ static void count_vm(struct problem_pool *pool, struct problem_node *node,
         count_name(&pool->without_copy, info->config.name);
 }
 
-/* For the rows whose values are a note, an age and a time. A time of 0 means never. */
+/* Whether the advice of a note has a step that the row does not offer. */
+static bool adds_step(enum problem_row row, const struct ppn_packed_advice *advice)
+{
+    enum ppn_action action = ppn_advice_unpack(advice).next.action;
+    const struct problem_type *type = problem_type(row);
+    return action != PPN_ACTION_NONE && action != type->next && action != type->other;
+}
+
+/* For the rows whose values are a note, an age and a time. A time of 0 means never. The note's step
+ * takes the first place that the row leaves free. */
 static struct problem *add_noted(const struct trial *t, enum problem_row row, const char *note,
                                  const struct ppn_packed_advice *advice, int64_t unix_ms)
 {
@@ -69,8 +78,9 @@ static struct problem *add_noted(const struct trial *t, enum problem_row row, co
                                               unix_ms > 0 ? PROBLEM_NUMBER(unix_ms) : NULL);
     struct ppn_advice noted = ppn_advice_unpack(advice);
     problem->advice.cause = noted.cause;
-    if (problem->advice.other.action == PPN_ACTION_NONE &&
-        noted.next.action != problem->advice.next.action)
+    if (problem->advice.next.action == PPN_ACTION_NONE)
+        problem->advice.next = noted.next;
+    else if (problem->advice.other.action == PPN_ACTION_NONE && adds_step(row, advice))
         problem->advice.other = noted.next;
     return problem;
 }
@@ -189,11 +199,15 @@ static void judge_backups(const struct trial *t)
 {
     const struct ppn_protection_status *status = &t->status->protection;
     const struct problem_report *retention = &t->vm->retention.report;
+    enum problem_row backup = PROBLEM_BACKUP_FAILED, proof = PROBLEM_PROOF_FAILED;
+    if (adds_step(backup, &status->backup_advice))
+        backup = PROBLEM_BACKUP_FAILED_ADVISED;
+    if (adds_step(proof, &status->restore_test_advice))
+        proof = PROBLEM_PROOF_FAILED_ADVISED;
     if (status->backup_note[0] != '\0')
-        add_noted(t, PROBLEM_BACKUP_FAILED, status->backup_note, &status->backup_advice,
-                  status->backup_unix_ms);
+        add_noted(t, backup, status->backup_note, &status->backup_advice, status->backup_unix_ms);
     if (status->restore_test_note[0] != '\0')
-        add_noted(t, PROBLEM_PROOF_FAILED, status->restore_test_note, &status->restore_test_advice,
+        add_noted(t, proof, status->restore_test_note, &status->restore_test_advice,
                   status->restore_test_unix_ms);
     if (retention->cause == NULL)
         return;

@@ -247,6 +247,26 @@ Test(judge, copies_and_backups)
     cr_expect_eq(alert(ALERT_BACKUP, true), ALERT_GOOD);
 }
 
+Test(judge, a_failed_backup_offers_the_step_of_its_cause)
+{
+    WITH(SET(protection->backup_note, "refused; run ppn backup --new-keys"),
+         protection->backup_advice = ppn_advice_pack(PPN_NEXT(BACKUP_NEW_KEYS)));
+    const struct ppn_advice *advice = &RAISED("backup-failed")->advice;
+    cr_expect(advice->next.action == PPN_ACTION_BACKUP_NEW_KEYS &&
+              advice->other.action == PPN_ACTION_BACKUP);
+    cr_assert_eq(problem_conditions(&list, true, PPN_READER_NO_SHELL, &condition, 1), 1);
+    cr_expect_null(strstr(condition.text, "ppn "), "%s", condition.text);
+
+    WITH(SET(protection->restore_test_note, "it gets no key; see ppn encryption"),
+         protection->restore_test_advice = ppn_advice_pack(PPN_NEXT(SHOW_ENCRYPTION)));
+    cr_expect_eq(RAISED("proof-failed")->advice.next.action, PPN_ACTION_SHOW_ENCRYPTION);
+    cr_expect_eq(alert(ALERT_RESTORE_TEST, true), ALERT_BAD);
+
+    WITH(protection->backup_advice = ppn_advice_pack(PPN_NEXT(BACKUP, "web")));
+    cr_expect_eq(RAISED("backup-failed")->advice.next.action, PPN_ACTION_LIST_BACKUPS,
+                 "no step is offered twice");
+}
+
 Test(judge, the_pool)
 {
     WITH(has_vm = false, pool.machines = 1, pool.channels = 0, pool.no_recovery = true);
