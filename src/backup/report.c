@@ -133,11 +133,6 @@ uint64_t node_report_last_made(const struct node_report *report, const char *rep
     return last;
 }
 
-bool node_report_empty(const struct node_report *report)
-{
-    return report->count == 0;
-}
-
 struct search {
     const struct node_report *report;
     bool *listed; /* for each event */

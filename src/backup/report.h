@@ -31,4 +31,3 @@ const struct report_event *node_report_find(const struct node_report *report,
                                             const char *repo);
 /* The order of the latest backup of any VM at this repository; 0: there is none. */
 uint64_t node_report_last_made(const struct node_report *report, const char *repo);
-bool node_report_empty(const struct node_report *report);

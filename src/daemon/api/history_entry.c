@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
+
 enum { NODE_ID_BYTES = 4 /* of the node's id, in the id of an entry */ };
 
 /* A member may send any time, and a browser throws an error for one that it cannot show. */
@@ -46,36 +48,30 @@ json_t *history_entry_json(const struct history_entry *entry, const struct ppn_n
                      or_null(entry->note));
 }
 
-static const char *text_of(const json_t *json, const char *key)
-{
-    const char *text = json_string_value(json_object_get(json, key));
-    return text != NULL ? text : "";
-}
-
 bool history_entry_read(const json_t *json, struct history_entry *entry)
 {
     const json_t *error = json_object_get(json, "error");
-    const char *dash = strchr(text_of(json, "id"), '-');
+    const char *dash = strchr(ppn_json_text(json, "id"), '-');
     struct ppn_request_id task;
     *entry =
         (struct history_entry){.number = dash != NULL ? strtoull(dash + 1, NULL, 10) : 0,
                                .unix_ms = json_integer_value(json_object_get(json, "time_unix_ms")),
                                .result = HISTORY_UNKNOWN};
-    if (!api_actor_read(text_of(json, "via"), text_of(json, "who"), &entry->actor) &&
-        strcmp(text_of(json, "via"), "pool") != 0)
+    if (!api_actor_read(ppn_json_text(json, "via"), ppn_json_text(json, "who"), &entry->actor) &&
+        strcmp(ppn_json_text(json, "via"), "pool") != 0)
         entry->actor = (struct api_actor){.via = "cli"};
     for (size_t i = 0; i < sizeof(results) / sizeof(*results); i++) {
-        if (strcmp(text_of(json, "result"), results[i]) == 0)
+        if (strcmp(ppn_json_text(json, "result"), results[i]) == 0)
             entry->result = (enum history_result)i;
     }
-    history_text(entry->node, sizeof(entry->node), text_of(json, "node"));
-    history_text(entry->action, sizeof(entry->action), text_of(json, "action"));
-    history_text(entry->subject, sizeof(entry->subject), text_of(json, "subject"));
-    history_text(entry->note, sizeof(entry->note), text_of(json, "note"));
-    history_text(entry->code, sizeof(entry->code), text_of(error, "code"));
+    history_text(entry->node, sizeof(entry->node), ppn_json_text(json, "node"));
+    history_text(entry->action, sizeof(entry->action), ppn_json_text(json, "action"));
+    history_text(entry->subject, sizeof(entry->subject), ppn_json_text(json, "subject"));
+    history_text(entry->note, sizeof(entry->note), ppn_json_text(json, "note"));
+    history_text(entry->code, sizeof(entry->code), ppn_json_text(error, "code"));
     if (entry->code[0] != '\0')
-        history_text(entry->message, sizeof(entry->message), text_of(error, "message"));
-    if (ppn_request_id_parse(text_of(json, "task"), &task) == PPN_OK)
+        history_text(entry->message, sizeof(entry->message), ppn_json_text(error, "message"));
+    if (ppn_request_id_parse(ppn_json_text(json, "task"), &task) == PPN_OK)
         ppn_request_id_text(&task, entry->task);
     return entry->number > 0 && entry->unix_ms > 0 && entry->unix_ms < YEAR_10000_MS &&
            entry->action[0] != '\0';

@@ -9,6 +9,7 @@
 #include "admission/admission.h"
 #include "api/api_backend.h"
 #include "base/features.h"
+#include "base/json.h"
 #include "daemon/api/history.h"
 #include "daemon/api/views.h"
 #include "node/api/survey.h"
@@ -46,12 +47,6 @@ struct node_requests {
 static bool starts(const char *text, const char *start)
 {
     return strncmp(text, start, strlen(start)) == 0;
-}
-
-static const char *text_of(const json_t *json, const char *key)
-{
-    const char *text = json_string_value(json_object_get(json, key));
-    return text != NULL ? text : "";
 }
 
 static struct note *add_note(struct node_requests *requests, const struct note *model)
@@ -116,8 +111,8 @@ static void name_subject(const struct node_flows *flows, const struct api_reques
         return;
     if (starts(pattern, "devices/") && node_device_by_id(flows->pool, name, &device))
         name = device.name;
-    else if (strcmp(pattern, "vms") == 0 && ppn_name_valid(text_of(body, "name")))
-        name = text_of(body, "name");
+    else if (strcmp(pattern, "vms") == 0 && ppn_name_valid(ppn_json_text(body, "name")))
+        name = ppn_json_text(body, "name");
     else if (ppn_request_id_parse(name, &ref.id) == PPN_OK &&
              (node_vm_by_id(flows->directory, &ref.id, &vm) == PPN_OK ||
               node_vm_trashed(flows->directory, &ref, NULL, NULL, &vm) == PPN_OK))
@@ -195,8 +190,8 @@ static bool report_actor(const struct note *note, const json_t *task)
     char path[sizeof("/v1/tasks//asker") + PPN_UUID_TEXT];
     struct ppn_request_id id;
     struct ppn_node_id node;
-    if (ppn_request_id_parse(text_of(task, "id"), &id) != PPN_OK ||
-        ppn_unhex(text_of(task, "node_id"), node.bytes, sizeof(node.bytes)) != PPN_OK ||
+    if (ppn_request_id_parse(ppn_json_text(task, "id"), &id) != PPN_OK ||
+        ppn_unhex(ppn_json_text(task, "node_id"), node.bytes, sizeof(node.bytes)) != PPN_OK ||
         ppn_node_id_is_zero(&node))
         return false;
     if (ppn_node_id_equal(&node, &flows->pool->identity.id)) {
@@ -266,24 +261,24 @@ static void describe_error(struct note *note, const json_t *error)
 {
     static const char *const plain[] = {"vms", "trash", "nodes", "joins", "images", "tasks"};
     struct history_entry *entry = &note->entry;
-    history_text(entry->code, sizeof(entry->code), text_of(error, "code"));
+    history_text(entry->code, sizeof(entry->code), ppn_json_text(error, "code"));
     if (strcmp(entry->code, ppn_error_name(PPN_ERROR_INVALID)) == 0)
         return;
     for (size_t i = 0; i < sizeof(plain) / sizeof(*plain); i++) {
         if (starts(note->pattern, plain[i]))
-            history_text(entry->message, sizeof(entry->message), text_of(error, "message"));
+            history_text(entry->message, sizeof(entry->message), ppn_json_text(error, "message"));
     }
 }
 
 static void describe_success(struct note *note, const json_t *answer)
 {
-    const char *vm = text_of(json_object_get(answer, "vm"), "name");
-    const char *node = text_of(json_object_get(answer, "node"), "name");
+    const char *vm = ppn_json_text(json_object_get(answer, "vm"), "name");
+    const char *node = ppn_json_text(json_object_get(answer, "node"), "name");
     if (strcmp(note->pattern, "log/entries") == 0)
         describe_signed(note);
     else if (starts(note->pattern, "people"))
         history_text(note->entry.subject, sizeof(note->entry.subject),
-                     text_of(json_object_get(answer, "person"), "name"));
+                     ppn_json_text(json_object_get(answer, "person"), "name"));
     else if (vm[0] != '\0' && note->entry.subject[0] == '\0')
         history_text(note->entry.subject, sizeof(note->entry.subject), vm);
     else if (node[0] != '\0')

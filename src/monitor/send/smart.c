@@ -4,13 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { NVME_TOO_HOT = 2, CAUSE_MAX = 80 };
+#include "base/json.h"
 
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
+enum { NVME_TOO_HOT = 2, CAUSE_MAX = 80 };
 
 static const json_t *inner(const json_t *object, const char *outer, const char *key)
 {
@@ -23,7 +19,7 @@ static json_int_t unreadable_sectors(const json_t *answer)
     const json_t *table = inner(answer, "ata_smart_attributes", "table");
     for (size_t i = 0; i < json_array_size(table); i++) {
         const json_t *row = json_array_get(table, i);
-        if (strcmp(text_of(row, "name"), "Current_Pending_Sector") == 0)
+        if (strcmp(ppn_json_text(row, "name"), "Current_Pending_Sector") == 0)
             return json_integer_value(inner(row, "raw", "value"));
     }
     return 0;
@@ -49,8 +45,8 @@ static json_t *earlier_verdict(const char *name, const json_t *report)
     const json_t *disks = json_object_get(report, "disks");
     for (size_t i = 0; i < json_array_size(disks); i++) {
         json_t *row = json_array_get(disks, i);
-        const char *state = text_of(row, "state");
-        if (strcmp(text_of(row, "name"), name) == 0 &&
+        const char *state = ppn_json_text(row, "state");
+        if (strcmp(ppn_json_text(row, "name"), name) == 0 &&
             (strcmp(state, "good") == 0 || strcmp(state, "failing") == 0))
             return json_incref(row);
     }
@@ -61,7 +57,7 @@ json_t *alert_smart_row(const char *name, struct ppn_slice output, const json_t 
 {
     char cause[CAUSE_MAX] = "", note[ALERT_NOTE_MAX + 1] = "";
     json_t *answer = json_loadb((const char *)output.data, output.size, 0, NULL);
-    const char *state = state_of(answer, cause), *model = text_of(answer, "model_name");
+    const char *state = state_of(answer, cause), *model = ppn_json_text(answer, "model_name");
     bool asleep =
         json_integer_value(inner(answer, "smartctl", "exit_status")) == ALERT_SMART_ASLEEP;
     if (cause[0] != '\0')
@@ -84,13 +80,13 @@ struct alert_disks alert_disks_of(const json_t *report)
                                 .smartctl = json_is_true(json_object_get(report, "smartctl"))};
     for (; disks.count < json_array_size(rows); disks.count++) {
         const json_t *row = json_array_get(rows, disks.count);
-        const char *state = text_of(row, "state");
+        const char *state = ppn_json_text(row, "state");
         disks.good += strcmp(state, "good") == 0;
         if (disks.verdict != ALERT_BAD && strcmp(state, "asleep") == 0)
             disks.verdict = ALERT_UNKNOWN;
         if (disks.verdict != ALERT_BAD && strcmp(state, "failing") == 0) {
             disks.verdict = ALERT_BAD;
-            (void)ppn_text_copy(disks.note, sizeof(disks.note), text_of(row, "note"));
+            (void)ppn_text_copy(disks.note, sizeof(disks.note), ppn_json_text(row, "note"));
             alert_clean(disks.note);
         }
     }
