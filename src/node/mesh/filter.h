@@ -13,7 +13,8 @@
  *
  * The rules are loaded before the mesh interface is up, and stay when ppn-node ends. If other
  * software removes them, they are loaded again at once (os/os_nft_table.h). Until then the mesh
- * stays up, because an admin may have no other access to this machine; alarms.c reports it.
+ * stays up, because an admin may have no other access to this machine, and the node has the
+ * problem `mesh-unfiltered`.
  *
  * The rules for VMs are in a table of their own. If the kernel cannot load one of the tables, the
  * other still works. A VM without its rules has no network. */
