@@ -281,6 +281,37 @@ Test(judge, the_pool)
     cr_expect(RAISED("settings-limit") && RAISED("upgrade-failed"));
 }
 
+Test(judge, a_machine_sends_only_the_alerts_that_its_rights_let_it_know)
+{
+    WITH(SET(protection->backup_note, "no place"), pool.trusted = false);
+    cr_expect_eq(alert(ALERT_BACKUP, true), ALERT_UNKNOWN);
+    WITH(pool.operates = false, node.away = true, node.liveness = PROBLEM_DOWN, has_vm = false);
+    cr_expect_eq(alert(ALERT_AWAY, false), ALERT_UNKNOWN);
+    cr_expect_eq(alert(ALERT_SILENT, false), ALERT_BAD);
+    cr_expect_not_null(strstr(condition.text, "ppn takeover attic"), "%s", condition.text);
+}
+
+Test(judge, a_locked_disk_that_gets_no_key_is_an_alert)
+{
+    WITH(node.disk_key.words = "six secret words", node.disk_key.refused = true,
+         node.disk_key.unsealed = (struct problem_report){"other loader", "repair it", {0}});
+    cr_expect_null(problem_value(RAISED("disk-locked"), "words"), "nobody may agree to it");
+    cr_expect_eq(alert(ALERT_DISK_LOCKED, false), ALERT_BAD);
+}
+
+Test(judge, the_alerts_of_the_pool_have_zeros_as_their_subject)
+{
+    const struct alert_key retention = {.kind = ALERT_RETENTION}, upgrade = {.kind = ALERT_UPGRADE};
+    judge();
+    cr_expect(problem_is_over(&list, &retention) && problem_is_over(&list, &upgrade));
+    WITH(pool.retention.report.cause = "some go");
+    cr_assert_eq(problem_conditions(&list, true, PPN_READER_SHELL, &condition, 1), 1);
+    cr_expect_arr_eq(&condition.key, &retention, sizeof(retention));
+    WITH(mend(), pool.upgrade.cause = "no boot", pool.upgrade.node = node.subject);
+    cr_assert_eq(problem_conditions(&list, true, PPN_READER_SHELL, &condition, 1), 1);
+    cr_expect_arr_eq(&condition.key, &upgrade, sizeof(upgrade));
+}
+
 Test(judge, what_if_is_not_told_twice)
 {
     struct problem_what_if unsafe = {
