@@ -111,11 +111,13 @@ static void step(void *context)
 {
     struct node_alerts *alerts = context;
     const struct node_pool *pool = alerts->flows->pool;
-    bool soon = false;
+    bool soon = false, has_channel = alerts->channel_count > 0;
     node_health_measure(&alerts->health);
-    if (alerts->channel_count > 0 && pool->phase == NODE_MEMBER && pool->gossip != NULL) {
+    /* A sound machine in a pool without a channel stays silent, so that it opens no connections. */
+    if ((has_channel || alerts->health.had_trouble) && pool->phase == NODE_MEMBER &&
+        pool->gossip != NULL) {
         node_senders_update(&alerts->senders);
-        node_health_spread(&alerts->health, &alerts->senders, alerts->news);
+        node_health_spread(&alerts->health, &alerts->senders, alerts->news, has_channel);
         alerts->news = false;
         soon = alerts->channels[0] != NULL && step_channels(alerts);
     }

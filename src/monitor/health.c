@@ -9,7 +9,7 @@
 #include "node/pool/pool.h"
 #include "os/os_file.h"
 
-enum { REPEAT_S = 300 };
+enum { REPEAT_S = 300, STALE_S = 3 * REPEAT_S };
 
 /* Reads what ppn-disks.service or ppn-updates.service has left in /run. NULL: there is nothing. */
 static json_t *read_report(const struct node_pool *pool, const char *file)
@@ -71,16 +71,18 @@ void node_health_measure(struct node_health *health)
     health->disks = disks;
     health->changed =
         health->changed || own.full != health->own.full || own.failing != health->own.failing;
+    health->had_trouble = health->had_trouble || own.full == ALERT_BAD || own.failing == ALERT_BAD;
     health->own = own;
 }
 
-void node_health_spread(struct node_health *health, const struct node_senders *senders, bool all)
+void node_health_spread(struct node_health *health, const struct node_senders *senders, bool all,
+                        bool has_channel)
 {
     struct ppn_instant now = os_now(health->pool->loop);
     struct wire_alert alert = {.type = WIRE_ALERT_HEALTH, .health = health->own};
     all = all || health->changed || ppn_due(health->repeat_at, now);
     for (uint32_t i = 0; i < senders->count; i++) {
-        if (all || senders->list[i].fresh)
+        if ((all || senders->list[i].fresh) && (has_channel || senders->list[i].trusted))
             node_senders_send(senders, &senders->list[i].id, &alert, NULL);
     }
     health->changed = false;
@@ -114,7 +116,8 @@ void node_health_hear(struct node_health *health, const struct ppn_node_id *from
         health->rows = rows;
         row = &rows[health->count++];
     }
-    *row = (struct node_health_row){*from, *theirs};
+    *row = (struct node_health_row){*from, *theirs,
+                                    ppn_after(os_now(health->pool->loop), ppn_seconds(STALE_S))};
 }
 
 const struct alert_health *node_health_of(const struct node_health *health,
@@ -124,7 +127,12 @@ const struct alert_health *node_health_of(const struct node_health *health,
     if (ppn_node_id_equal(node, &health->pool->identity.id))
         return &health->own;
     const struct node_health_row *row = find(health, node);
-    return row != NULL ? &row->health : &unknown;
+    if (row == NULL)
+        return &unknown;
+    /* Without a channel, a machine that has restarted with a new disk reports nothing. */
+    bool stale =
+        ppn_due(row->stale_at, os_now(health->pool->loop)) && node_member_alive(health->pool, node);
+    return stale ? &unknown : &row->health;
 }
 
 void node_health_free(struct node_health *health)

@@ -12,6 +12,7 @@
 struct node_health_row {
     struct ppn_node_id node;
     struct alert_health health;
+    struct ppn_instant stale_at;
 };
 
 /* The caller zeroes it, and sets `pool`. */
@@ -20,6 +21,7 @@ struct node_health {
     struct alert_health own;
     struct alert_disks disks; /* what smartctl says of them here */
     bool changed;
+    bool had_trouble; /* since this daemon started */
     struct ppn_instant repeat_at;
     struct node_health_row *rows; /* at most one for each member */
     uint32_t count;
@@ -29,14 +31,16 @@ void node_health_free(struct node_health *health);
 
 /* Checks this machine's disks. */
 void node_health_measure(struct node_health *health);
-/* Sends this machine's health to new senders, or to all after a change, with `all`, and periodically. */
-void node_health_spread(struct node_health *health, const struct node_senders *senders, bool all);
+/* Sends this machine's health to new senders, or to all after a change, with `all`, and periodically.
+ * Without a channel for alerts only the trusted senders get it, for their lists of problems. */
+void node_health_spread(struct node_health *health, const struct node_senders *senders, bool all,
+                        bool has_channel);
 
 /* This machine's pending updates, as they were last counted. */
 struct metrics_updates node_health_updates(const struct node_pool *pool);
 
 void node_health_hear(struct node_health *health, const struct ppn_node_id *from,
                       const struct alert_health *theirs);
-/* Unknown for a member that has said nothing. */
+/* Unknown for a member that has said nothing, or that runs and has long stopped reporting. */
 const struct alert_health *node_health_of(const struct node_health *health,
                                           const struct ppn_node_id *node);

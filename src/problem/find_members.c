@@ -101,8 +101,8 @@ static void read_gossip(const struct node_pool *pool, struct machine *machine)
         node->version_order = strverscmp(node->profile->version, PPN_VERSION);
 }
 
-/* A member reports its disks to those who send alerts. Others know them, and its updates, only while
- * somebody asks for its metrics. */
+/* A member reports trouble with its disks by itself (monitor/health.h). Its updates, and the disks of
+ * an older member, are known only while somebody asks for its metrics. */
 static void read_health(const struct node_flows *flows, bool whole, struct machine *machine)
 {
     struct problem_node *node = &machine->facts;

@@ -25,10 +25,12 @@ static void print_problem(struct cli *cli, const char *label, enum cli_colour co
         cli_fact(cli, "", CLI_PLAIN, "%s", fix);
 }
 
-/* What can wait is only counted, because the screen of PPN OS has few lines. */
+/* The screen of PPN OS has few lines, and the errors come first. So that they stay on it, hints are
+ * only counted, and so are warnings that repeat a code. */
 static void print_problems(struct cli *cli, const json_t *problems)
 {
-    unsigned hints = 0;
+    unsigned hints = 0, repeated = 0;
+    const char *last_warning = "";
     for (size_t i = 0; i < json_array_size(problems); i++) {
         const json_t *problem = json_array_get(problems, i);
         const char *code = cli_text(problem, "code"), *severity = cli_text(problem, "severity");
@@ -36,13 +38,20 @@ static void print_problems(struct cli *cli, const json_t *problems)
         if (strcmp(code, "node-problem") == 0 || strcmp(code, "not-a-member") == 0 ||
             strcmp(code, "what-if") == 0)
             continue;
-        if (strcmp(severity, "error") == 0)
+        if (strcmp(severity, "error") == 0) {
             print_problem(cli, "ALARM", CLI_RED, problem);
-        else if (strcmp(severity, "warning") == 0)
-            print_problem(cli, "warning", CLI_YELLOW, problem);
-        else
+        } else if (strcmp(severity, "warning") != 0) {
             hints++;
+        } else if (strcmp(code, last_warning) == 0) {
+            repeated++;
+        } else {
+            print_problem(cli, "warning", CLI_YELLOW, problem);
+            last_warning = code;
+        }
     }
+    if (repeated > 0)
+        cli_fact(cli, "warning", CLI_YELLOW, "%u more of the same kind; see %s", repeated,
+                 STEP_WORDS(cli, DOCTOR));
     if (hints > 0)
         cli_fact(cli, "hints", CLI_PLAIN, "%u; see %s", hints, STEP_WORDS(cli, DOCTOR));
 }
