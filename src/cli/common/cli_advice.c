@@ -60,14 +60,18 @@ static void word_step(const struct cli *cli, const struct ppn_step *step,
     (void)ppn_text_copy(was, sizeof(was), text);
     const char *found = find_command(was, command, longer);
     size_t size = strlen(was), end = size - (size > 0 && was[size - 1] == '.');
-    if (found == NULL)
+    if (found == NULL) {
         (void)snprintf(text + end, CLI_ADVISED_MAX - end, " (%s)%s", no_shell ? words : command,
                        was + end);
-    else if (no_shell && host_runs_os())
-        (void)snprintf(text + (found - was), CLI_ADVISED_MAX - (size_t)(found - was), "%s%s", words,
-                       found + strlen(command));
-    else if (no_shell)
+    } else if (no_shell && host_runs_os()) {
+        size_t from = (size_t)(found - was), to = from + strlen(command);
+        /* The name of a button has quotes of its own. */
+        size_t quotes = words[0] == '"' && from > 0 && was[from - 1] == '"' && was[to] == '"';
+        (void)snprintf(text + from - quotes, CLI_ADVISED_MAX - from, "%s%s", words,
+                       was + to + quotes);
+    } else if (no_shell) {
         (void)snprintf(text + end, CLI_ADVISED_MAX - end, "; on PPN OS: %s%s", words, was + end);
+    }
 }
 
 const char *cli_advised(const struct cli *cli, const char *text, const struct ppn_advice *advice,

@@ -192,8 +192,10 @@ static void replace_command(const struct ppn_step *step, char text[static PROBLE
     char *at = strstr(text, command);
     if (at == NULL)
         return;
-    (void)ppn_text_copy(rest, sizeof(rest), at + strlen(command));
-    *at = '\0';
+    const char *end = at + strlen(command);
+    int quotes = words[0] == '"' && at > text && at[-1] == '"' && *end == '"'; /* it has its own */
+    (void)ppn_text_copy(rest, sizeof(rest), end + quotes);
+    at[-quotes] = '\0';
     append(text, words);
     append(text, rest);
 }

@@ -21,6 +21,7 @@ Test(words, each_row_is_worded_for_both_readers)
         for (unsigned i = 0; i < 2 * PROBLEM_PARTS; i++) {
             problem_words(problem, i / 2, i % 2, text);
             cr_expect_null(strpbrk(text, "{}[]"), "%s", text);
+            cr_expect_null(strstr(text, "\"\""), "%s", text);
         }
         /* `ppn doctor` finds these flags by the code and the severity. */
         unsigned first =

@@ -45,6 +45,8 @@ Test(wording, ppn_os_gets_the_key_or_the_page, .init = pretend_ppn_os)
                      "With the paper: keys p, u on its screen.");
     cr_expect_str_eq(worded("It is off", PPN_NEXT(TAKEOVER, "attic")),
                      "It is off (\"Take over\" for attic on the page)");
+    cr_expect_str_eq(worded("\"ppn start web\" tries again", PPN_NEXT(START, "web")),
+                     "\"Start\" for web on the page tries again");
     cr_expect_str_eq(worded("There: sudo apt install ovmf", PPN_NEXT(INSTALL, "ovmf")),
                      "There: sudo apt install ovmf");
 }
