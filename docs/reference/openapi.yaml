@@ -1803,6 +1803,7 @@ paths:
                       next_unix_ms: { type: integer }
                       runner: { type: string, description: "the node that makes the backups; empty: none is alive" }
                       retention_note: { type: string }
+                      retention_note_advice: { $ref: '#/components/schemas/Advice' }
                       other_place: { type: string, description: "the second disk; empty: none" }
                       second_place: { type: string, description: "gets every backup too; empty: none" }
                       spare_places: { type: array, items: { type: string }, description: "folders beside the place; they get backups while it is away, and keep all" }

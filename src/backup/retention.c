@@ -35,8 +35,10 @@ static void end(struct node_retention *retention, enum report_kind kind,
     enum ppn_error error = failure != NULL ? failure->code : PPN_OK;
     struct report_event event = retention->event;
     event.kind = kind;
-    if (failure != NULL)
+    if (failure != NULL) {
         report_note(event.note, "%s", failure->text);
+        event.advice = ppn_advice_pack(failure->advice);
+    }
     ppn_log(failure != NULL ? PPN_LOG_WARN : PPN_LOG_INFO, "backup-retention",
             "work=%s error=\"%s\"", report_kind_words[kind], failure != NULL ? failure->text : "");
     if (error != PPN_ERROR_BUSY && error != PPN_ERROR_UNREACHABLE &&

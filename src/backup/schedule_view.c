@@ -194,16 +194,19 @@ static bool add_vm(void *context, const struct node_vm *vm)
     return true;
 }
 
-/* Returns why old backups cannot be removed, or "" if retention works. */
-static const char *retention_note(const struct node_schedule *schedule)
+/* Its note says why old backups cannot be removed, and is "" if retention works. */
+static const struct report_event *retention_event(const struct node_schedule *schedule)
 {
-    const char *keys[] = {schedule->key, schedule->second->key}, *note = "";
-    for (size_t i = 0; note[0] == '\0' && i < (schedule->second->on ? 2U : 1U); i++) {
-        note = node_report_find(schedule->report, NULL, REPORT_THINNED, keys[i])->note;
-        if (note[0] == '\0')
-            note = node_report_find(schedule->report, NULL, REPORT_PRUNED, keys[i])->note;
+    const char *keys[] = {schedule->key, schedule->second->key};
+    const struct report_event *event = NULL;
+    for (size_t i = 0; i < (schedule->second->on ? 2U : 1U); i++) {
+        event = node_report_find(schedule->report, NULL, REPORT_THINNED, keys[i]);
+        if (event->note[0] == '\0')
+            event = node_report_find(schedule->report, NULL, REPORT_PRUNED, keys[i]);
+        if (event->note[0] != '\0')
+            break;
     }
-    return note;
+    return event;
 }
 
 /* Only a runner of 0.3 deletes recent backups, which later versions keep. */
@@ -233,11 +236,14 @@ static json_t *setting_json(const struct node_schedule *schedule)
                            ? node_member_name(schedule->flows->pool, &runner, scratch)
                            : "";
     int64_t next_ms = backup_next_slot_ms(&schedule->setting.plan, schedule_clock(schedule));
+    const struct report_event *retention = retention_event(schedule);
+    struct ppn_advice advice = ppn_advice_unpack(&retention->advice);
     (void)json_object_del(object, "version");
     (void)json_object_del(object, "second_since_unix_ms");
-    (void)json_object_update_new(object, json_pack("{s:s, s:I, s:s}", "runner", name,
-                                                   "next_unix_ms", (json_int_t)next_ms,
-                                                   "retention_note", retention_note(schedule)));
+    (void)json_object_update_new(object,
+                                 json_pack("{s:s, s:I, s:s}", "runner", name, "next_unix_ms",
+                                           (json_int_t)next_ms, "retention_note", retention->note));
+    (void)ppn_advice_set(object, "retention_note_advice", &advice);
     (void)json_object_update_new(
         object, json_pack("{s:s, s:o, s:b}", "present_place", schedule->repo.location.text,
                           "spare_places", unnamed_json(schedule), "runner_outdated",
@@ -257,7 +263,7 @@ json_t *node_schedule_json(const struct node_schedule *schedule)
 
 const char *node_schedule_prune_failure(const struct node_schedule *schedule)
 {
-    return schedule != NULL && schedule->on ? retention_note(schedule) : "";
+    return schedule != NULL && schedule->on ? retention_event(schedule)->note : "";
 }
 
 /* ---- changes that wait ---- */

@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { step } from "../browser/scenes";
 import type { Problem, Step } from "../src/api/types";
-import { placeSteps, STEPS, wayOf } from "../src/lib/steps";
+import { sentenceStart } from "../src/lib/format";
+import { placeInBoth, placeSteps, STEPS, wayOf } from "../src/lib/steps";
 import { named, poolOf } from "./pools";
 import { seeded } from "./random";
 
@@ -63,6 +64,25 @@ test("a step takes the place of its whole command, or else follows the sentence"
   assert.equal(shown("ppn stop web --force", stop), "ppn stop web --force[stop]");
   assert.equal(shown("ppn publish web, see ppn publish", list, publish), "[publish], see [list]");
   assert.equal(shown("nonsense", stop, step("empty", "")), "nonsense[stop][empty]");
+});
+
+test("a command in the details of a problem is worded there, and not again in its advice", () => {
+  const [rejoin, log] = [step("rejoin", "sudo ppn-node --rejoin"), step("daemon-log", "sudo journalctl")];
+  assert.deepEqual(placeInBoth("to keep its VMs: sudo ppn-node --rejoin", "wait", [rejoin, log]),
+    { details: ["to keep its VMs: ", rejoin], fix: ["wait"], left: [log] });
+});
+
+test("advice that begins with a command can be typed as it is shown", () => {
+  assert.deepEqual(["sudo rm /etc/a", "ppn publish web", "plug it in"].map(sentenceStart), ["sudo rm /etc/a", "ppn publish web", "Plug it in"]);
+});
+
+test("a screen that shows a sentence of the daemon also takes its advice", () => {
+  const fields = new Set(readFileSync("../docs/reference/openapi.yaml", "utf8").match(/\b\w+(?=_advice:)/g));
+  assert.ok(fields.size > 8, "the fields were not found");
+  const screens = readdirSync("src/screens", { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".tsx"));
+  const uses = screens.flatMap((file) => readFileSync(`src/screens/${file}`, "utf8").match(/<Prose .*? \/>/g) ?? []);
+  const shows = (use: string) => [...fields].some((field) => new RegExp(`\\.${field}\\b`).test(use));
+  assert.deepEqual(uses.filter((use) => shows(use) && !use.includes(" advice=")), []);
 });
 
 test("placing steps loses no step and no word", () => {

@@ -52,6 +52,8 @@ export function list(names: readonly string[], most = 3): string {
 }
 
 export const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+/** A command keeps its small letter, because somebody will type it. */
+export const sentenceStart = (text: string): string => (/^(sudo|ppn)\b/.test(text) ? text : capital(text));
 
 /** For messages that name no next step themselves. */
 const STEPS: Partial<Record<string, string>> = {

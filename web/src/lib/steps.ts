@@ -129,7 +129,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "remove": atVm("Remove"),
   "remove-lost": atVm("Remove"),
   "list-trash": link("Trash", "settings", "trash"),
-  "empty-trash": link("Trash", "settings", "trash"),
+  "empty-trash": link("Empty the trash", "settings", "trash"),
   "restore-from-trash": link("Trash", "settings", "trash"),
   "list-images": link("Images", "settings", "images"),
   "add-image": link("Add an image", "settings", "images"),
@@ -275,4 +275,10 @@ export function placeSteps(text: string, steps: readonly Step[]): { parts: (stri
     else left.push(step);
   }
   return { parts: parts.filter((part) => part !== ""), left: steps.filter((step) => left.includes(step)) };
+}
+
+/** A problem has two sentences, and a command may be in either. The advice gets the steps that neither has. */
+export function placeInBoth(details: string, fix: string, steps: readonly Step[]) {
+  const [first, second] = [placeSteps(details, steps), placeSteps(fix, steps)];
+  return { details: first.parts, fix: second.parts, left: second.left.filter((step) => first.left.includes(step)) };
 }

@@ -1,10 +1,10 @@
 // Sentences of the daemon, with the steps that it advises.
 import type { Advice, Problem, Step } from "../api/types";
 import { Cell } from "../lib/cell";
-import { capital } from "../lib/format";
+import { sentenceStart } from "../lib/format";
 import { stepsOf } from "../lib/older";
 import { parseRoute } from "../lib/route";
-import { type Opening, placeSteps, type Reader, type Way, wayOf } from "../lib/steps";
+import { type Opening, placeInBoth, placeSteps, type Reader, type Way, wayOf } from "../lib/steps";
 import { usePool } from "../store/live";
 import { useMay } from "../store/session";
 
@@ -46,19 +46,24 @@ export function Prose({ text, advice }: { text: string; advice?: Advice }) {
   );
 }
 
-/** For a row that has its buttons beside its text: the advice, which only names them, and the buttons. */
-export function useFix(fix: string, advice: Advice, problem?: Problem) {
+/** For a row that has its buttons beside its text: the details and the advice, which only name them, and the buttons. */
+export function useFix(fix: string, advice: Advice, details = "", problem?: Problem) {
   const [steps, reader] = useSteps(advice, fix);
   const way = (step: Step) => wayOf(step, reader, problem);
-  const { parts, left } = placeSteps(fix, steps);
-  const pieces = [...parts];
-  for (const step of left.filter((one) => !isButton(way(one)))) {
+  const placed = placeInBoth(details, fix, steps);
+  const pieces = [...placed.fix];
+  for (const step of placed.left.filter((one) => !isButton(way(one)))) {
     pieces.push(`${pieces.length > 0 ? ". " : ""}${step === advice.other ? "Or" : "Next"}: `, step);
   }
-  const words = pieces.map((piece, at) => {
-    if (typeof piece === "string") return withCode(at === 0 ? capital(piece) : piece);
+  const named = (piece: string | Step) => {
+    if (typeof piece === "string") return withCode(piece);
     return isButton(way(piece)) ? `“${way(piece).text}”` : <WayButton way={way(piece)} look="" />;
-  });
+  };
+  const words = pieces.map((piece, at) => named(at === 0 && typeof piece === "string" ? sentenceStart(piece) : piece));
   const saysMore = pieces.some((piece) => typeof piece === "string" || !isButton(way(piece)));
-  return { words: saysMore && [...words, fix.endsWith(".") ? "" : "."], buttons: steps.map(way).filter(isButton) };
+  return {
+    details: placed.details.map(named),
+    words: saysMore && [...words, fix.endsWith(".") ? "" : "."],
+    buttons: steps.map(way).filter(isButton),
+  };
 }

@@ -96,7 +96,9 @@ export function ScheduleCard(props: Props) {
       {schedule && <Waiting schedule={schedule} onChange={onChange} />}
       {schedule?.runner_outdated && <Note tone="warn">{schedule.runner} runs PPN 0.3, which deletes backups before they are 48 hours old. Upgrade it.</Note>}
       {schedule?.runner === "" && <Note tone="bad">No machine that opens the place is on, so no backup is made.</Note>}
-      {schedule?.retention_note && <Note tone="warn"><Prose text={`Old backups cannot be removed: ${schedule.retention_note}`} /></Note>}
+      {schedule?.retention_note && (
+        <Note tone="warn"><Prose text={`Old backups cannot be removed: ${schedule.retention_note}`} advice={schedule.retention_note_advice} /></Note>
+      )}
     </Card>
   );
 }

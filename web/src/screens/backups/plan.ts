@@ -1,4 +1,5 @@
 // The schedule and the places of backups, as the API has them and as people read them. Pure.
+import type { Advice } from "../../api/types";
 import { count, list } from "../../lib/format";
 
 export interface Place {
@@ -16,6 +17,7 @@ export interface Schedule {
   next_unix_ms: number;
   runner: string;
   retention_note: string;
+  retention_note_advice?: Advice;
   /** The second disk, or "". */
   other_place?: string;
   /** It gets every backup too; or "". */

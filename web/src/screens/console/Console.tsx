@@ -41,7 +41,7 @@ function useDisplay(vm: Vm, kind: ConsoleKind, takeCtrl: () => boolean) {
     else display?.recall?.();
     return () => controller.abort();
   }, [display, runs, vm.node]);
-  return { parent, display, runs, open: connection.open, failure: connection.problem ? { code: "refused", message: connection.problem } : failure };
+  return { parent, display, runs, open: connection.open, failure: connection.problem ?? failure };
 }
 
 function KeyRow({ display, ctrl, onCtrl }: { display: Display | undefined; ctrl: boolean; onCtrl: () => void }) {

@@ -1,12 +1,13 @@
 // Keeps a console connected: its stream ends whenever the VM restarts or moves, or ppn-node restarts.
 import { send, socketUrl, toError } from "../../api/client";
+import type { Failure } from "../../api/types";
 import { login } from "../../store/session";
 import type { Display } from "./display";
 
 export interface Connection {
   open: boolean;
   /** Why the last try failed. */
-  problem?: string;
+  problem?: Failure;
 }
 
 const REFUSED = 4000;
@@ -23,7 +24,7 @@ async function allow(url: string, signal: AbortSignal): Promise<void> {
 }
 
 /** Gives the reason for a refusal. */
-async function connectOnce(url: string, display: Display, onOpen: () => void, signal: AbortSignal): Promise<string | undefined> {
+async function connectOnce(url: string, display: Display, onOpen: () => void, signal: AbortSignal): Promise<Failure | undefined> {
   await allow(url, signal);
   const address = await socketUrl(url);
   if (signal.aborted) return undefined;
@@ -34,7 +35,7 @@ async function connectOnce(url: string, display: Display, onOpen: () => void, si
   display.attach(socket);
   const end = await new Promise<CloseEvent>((resolve) => socket.addEventListener("close", resolve));
   signal.removeEventListener("abort", close);
-  return end.code === REFUSED ? end.reason : undefined;
+  return end.code === REFUSED ? { code: "refused", message: end.reason } : undefined;
 }
 
 export async function stayConnected(url: string, display: Display, onChange: (connection: Connection) => void, signal: AbortSignal): Promise<void> {
@@ -45,9 +46,9 @@ export async function stayConnected(url: string, display: Display, onChange: (co
     const began = performance.now();
     let declined = false as boolean; // Who has closed the passkey's prompt does not want another.
     const problem = await connectOnce(url, display, () => tell({ open: true }), signal).catch((thrown: unknown) => {
-      const { code, message } = toError(thrown);
+      const { code, message, next, other } = toError(thrown);
       declined = code === "page";
-      return code === "offline" ? undefined : message;
+      return code === "offline" ? undefined : { code: "refused", message, next, other };
     });
     tell({ open: false, problem });
     if (declined) return;

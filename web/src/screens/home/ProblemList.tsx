@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import type { Problem } from "../../api/types";
-import { capital } from "../../lib/format";
+import { sentenceStart } from "../../lib/format";
 import { problemsOf } from "../../lib/older";
 import { usePool } from "../../store/live";
 import { Button, Card } from "../../ui";
@@ -11,18 +11,18 @@ const SEVERITIES = { error: "Error", warning: "Warning", info: "Hint" };
 
 function Row({ problem, alike, first }: { problem: Problem; alike: number; first: boolean }) {
   const { severity, title, text, subject } = problem;
-  const { words, buttons } = useFix(problem.fix, problem, problem);
+  // The text may begin with the name of its subject, which keeps its small letter.
+  const sentence = subject.name && text.startsWith(subject.name) ? text : sentenceStart(text);
+  const { details, words, buttons } = useFix(problem.fix, problem, sentence.replace(/\.?$/, "."), problem);
   const toSubject = subjectWay(problem, usePool());
   const ways = buttons.length === 0 && toSubject ? [toSubject] : buttons;
-  // The text may begin with the name of its subject, which keeps its small letter.
-  const details = subject.name && text.startsWith(subject.name) ? text : capital(text);
   return (
     <li class={TONES[severity]}>
       <div>
         <span class="unseen">{SEVERITIES[severity]}: </span>
         <strong>{title}</strong>
         {alike > 0 && <span class="muted"> and {alike} more like it</span>}
-        {details && <p class="muted">{details.replace(/\.?$/, ".")}</p>}
+        {text && <p class="muted">{details}</p>}
         <p>{words} <a href={helpOf(problem)}>Explain<span class="unseen"> this problem</span></a></p>
       </div>
       <div class="row">

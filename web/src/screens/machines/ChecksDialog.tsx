@@ -3,24 +3,28 @@ import type { Finding } from "../../api/types";
 import { count } from "../../lib/format";
 import { useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
-import { Dialog, ErrorNote, Icon, Loading, Note, Prose } from "../../ui";
+import { Dialog, ErrorNote, Icon, Loading, Note } from "../../ui";
+import { useFix, WayButton } from "../../ui/Advice";
 
 const LOOKS = { problem: ["bad", "warning"], hint: ["quiet", "info"], ok: ["good", "check"] } as const;
 
-function Findings({ findings }: { findings: Finding[] }) {
+function Row({ finding }: { finding: Finding }) {
+  const { severity, text, fix } = finding;
+  const { details, words, buttons } = useFix(fix, finding, text);
   return (
-    <ul class="rows fates">
-      {findings.map(({ severity, text, fix, next, other }) => (
-        <li key={text} class={LOOKS[severity][0]}>
-          <Icon name={LOOKS[severity][1]} />
-          <div>
-            <span class="unseen">{severity}: </span><Prose text={text} />
-            {(fix || next) && <span class="hint"><Prose text={fix} advice={{ next, other }} /></span>}
-          </div>
-        </li>
-      ))}
-    </ul>
+    <li class={LOOKS[severity][0]}>
+      <Icon name={LOOKS[severity][1]} />
+      <div>
+        <span class="unseen">{severity}: </span>{details}
+        {words && <span class="hint">{words}</span>}
+        {buttons.length > 0 && <div class="row">{buttons.map((way) => <WayButton key={way.text} way={way} look="plain small" />)}</div>}
+      </div>
+    </li>
   );
+}
+
+function Findings({ findings }: { findings: Finding[] }) {
+  return <ul class="rows fates">{findings.map((finding) => <Row key={finding.text} finding={finding} />)}</ul>;
 }
 
 /** ppn doctor. Where the page is served, it also works while ppn-node does not answer. */

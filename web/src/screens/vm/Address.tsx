@@ -63,7 +63,7 @@ function Published({ vm, port, onDone }: { vm: Vm; port: Port; onDone: () => voi
           {port.domain ? records && `Where you manage the domain, set: ${records}` : `To port ${port.vm_port}${port.protocol === "udp" ? " (UDP)" : ""}${port.lan_only ? ", for the office only" : ""}`}
         </span>
         {port.protocol === "tcp" && port.port === 445 && <span class="hint">Windows takes this address for the internet, so Office blocks macros there. On each PC, add it under Internet Options, Security, Local intranet, Sites, Advanced.</span>}
-        {port.problem && <span class="hint warn toned"><Prose text={`It does not answer: ${port.problem}`} /></span>}
+        {port.problem && <span class="hint warn toned"><Prose text={`It does not answer: ${port.problem}`} advice={port.problem_advice} /></span>}
       </div>
       {useMay().operate && !isOutOfReach(vm) && <Opens small label={`Unpublish ${name}`} dialog={dialog}>Unpublish</Opens>}
     </li>

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { path } from "../../api/client";
+import type { Advice } from "../../api/types";
 import { bytes } from "../../lib/format";
 import { useGet } from "../../store/hooks";
 import { Dialog, ErrorNote, FormDialog, Note, Prose, TaskProgress } from "../../ui";
@@ -22,20 +23,32 @@ export const CONVERSIONS = {
 } as const;
 export type Conversion = keyof typeof CONVERSIONS;
 
+interface Outcome {
+  message?: string;
+  /** Each of these is also a line of the message. */
+  remains?: string[];
+  remains_advice?: Advice[];
+}
+
+function Remains({ outcome: { message = "", remains = [], remains_advice: advice = [] } }: { outcome: Outcome }) {
+  const adviceOf = (line: string) => advice[remains.findIndex((place) => line.endsWith(place))];
+  return <Note>{message.split("\n").map((line) => <div key={line}><Prose text={line} advice={adviceOf(line)} /></div>)}</Note>;
+}
+
 /** It stays open at the end, because it says what may remain of the old data. */
 export function Encrypt({ vm, kind, onClose }: VmDialog & { kind: Conversion }) {
   const { field, button, title, done, text } = CONVERSIONS[kind];
   const url = path`/v1/vms/${vm.id}/encrypt`;
   const { task, run } = useTask();
   const [begun, setBegun] = useState(false);
-  const [message, setMessage] = useState<string>();
+  const [outcome, setOutcome] = useState<Outcome>();
   const plan = useGet<Plan>(begun ? null : field ? `${url}?${field}=1` : url);
   const encrypt = async () => {
     setBegun(true);
-    setMessage((await run(url, field && { [field]: true })).result?.message ?? "");
+    setOutcome((await run(url, field && { [field]: true })).result ?? {});
     return "stay";
   };
-  if (message !== undefined) return <Dialog title={`${vm.name} ${done}`} onClose={onClose}><Note><Prose text={message} /></Note></Dialog>;
+  if (outcome !== undefined) return <Dialog title={`${vm.name} ${done}`} onClose={onClose}><Remains outcome={outcome} /></Dialog>;
   return (
     <FormDialog title={title(vm.name)} action={button} disabled={!begun && plan.data === undefined} onClose={onClose} onSubmit={encrypt}>
       <p>Its disk and its snapshots are encrypted{vm.encrypted && " anew"} on {vm.node}{plan.data && `, which needs ${bytes(plan.data.needed_bytes)} of room for a while`}. {text}</p>

@@ -13,6 +13,7 @@ export interface Port {
   lan_only: boolean;
   addresses: string[];
   problem: string;
+  problem_advice?: Advice;
 }
 
 export const isOutOfReach = (vm: Vm): boolean => vm.state === "lost" || vm.state === "unknown";
