@@ -6,7 +6,9 @@
 #include "monitor/core/notifier.h"
 #include "problem/core/list.h"
 
-enum { PROBLEM_CONDITIONS_MAX = 2 * ALERT_LEDGER_MAX };
+/* Every problem may become one. A silent machine is sorted after the failed backups of all VMs, and
+ * it is the ledger that keeps room for it. */
+enum { PROBLEM_CONDITIONS_MAX = PROBLEMS_MAX };
 
 /* Fills at most `capacity` conditions, the most urgent of a sorted list first, and returns their
  * number. A machine that does not operate sees too little, and leaves all to others but the

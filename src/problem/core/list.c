@@ -28,13 +28,16 @@ struct problem *problem_add(struct problem_list *list, enum problem_row row,
                             const char *const values[static PROBLEM_VALUES_MAX])
 {
     struct problem *problem = &list->dropped;
-    struct problem *items =
-        with_room(list->items, sizeof(*items), list->count, &list->capacity, PROBLEMS_MAX);
+    struct problem *items = NULL;
+    if (problem_type(row)->subject != PROBLEM_SUBJECT_VM || list->count < PROBLEMS_OF_VMS_MAX)
+        items = with_room(list->items, sizeof(*items), list->count, &list->capacity, PROBLEMS_MAX);
     if (items != NULL) {
         list->items = items;
         problem = &items[list->count++];
+    } else {
+        list->incomplete = true;
+        list->dropped_count++;
     }
-    list->incomplete = list->incomplete || items == NULL;
     problem_init(problem, row, subject, values);
     return problem;
 }

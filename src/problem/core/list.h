@@ -7,8 +7,9 @@
 #include "monitor/core/condition.h"
 #include "problem/core/problem.h"
 
-/* Two problems for each VM of eight full machines. */
-enum { PROBLEMS_MAX = 4096, PROBLEM_SUBJECTS_MAX = 65536 };
+/* VMs may have two problems each on seven full machines. They are judged first, so the rest of the
+ * list is kept for the machines and the pool. */
+enum { PROBLEMS_MAX = 4096, PROBLEMS_OF_VMS_MAX = 3584, PROBLEM_SUBJECTS_MAX = 65536 };
 
 #define PROBLEM_UNKNOWN(kind) (UINT32_C(1) << ALERT_##kind)
 #define PROBLEM_ALL_UNKNOWN   UINT32_MAX
@@ -26,6 +27,7 @@ struct problem_list {
     uint32_t judged_count, judged_capacity;
     bool has_all_vms; /* a VM that was not judged is gone */
     bool incomplete;  /* a limit was reached, or memory was short */
+    uint32_t dropped_count;
     struct problem dropped;
 };
 

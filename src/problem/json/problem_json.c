@@ -112,7 +112,7 @@ void problem_json_add_lists(json_t *status, const struct problem_list *list)
 {
     json_t *problems = json_array(), *implied = json_array(), *findings = json_array();
     json_auto_t *alarms = json_array();
-    json_int_t left_out = 0;
+    json_int_t left_out = list->dropped_count;
     uint32_t of_row[2] = {0};
     for (uint32_t i = 0; i < list->count; i++) {
         const struct problem *problem = &list->items[i];
