@@ -31,6 +31,8 @@ struct survey {
     struct problem_list *list;
     struct machine *machines;
     uint32_t machine_count;
+    struct ppn_request_id *ids; /* of all listings */
+    uint32_t id_count;
     struct problem_vm_name *names;
     uint32_t name_count, name_capacity;
 };
@@ -188,12 +190,22 @@ static bool count_vm(void *context, const struct node_vm *vm)
     return true;
 }
 
-/* If two nodes list one VM, only the directory's choice counts. That lookup is slow, so only a VM
- * with problems gets it. */
+static bool note_id(void *context, const struct node_vm *vm)
+{
+    struct survey *s = context;
+    s->ids[s->id_count++] = vm->info.id;
+    return true;
+}
+
+/* If two nodes list one VM, only the directory's choice counts. That lookup copies every VM of the
+ * pool, so only a VM that is listed twice gets it. */
 static bool is_second_listing(const struct survey *s, const struct node_vm *vm)
 {
     struct node_vm counted;
-    return node_vm_by_id(s->flows->directory, &vm->info.id, &counted) == PPN_OK &&
+    uint32_t listings = 0;
+    for (uint32_t i = 0; i < s->id_count; i++)
+        listings += ppn_request_id_equal(&s->ids[i], &vm->info.id);
+    return listings > 1 && node_vm_by_id(s->flows->directory, &vm->info.id, &counted) == PPN_OK &&
            !ppn_node_id_equal(&counted.node, &vm->node);
 }
 
@@ -265,7 +277,8 @@ void node_problems_find_in_members(const struct node_flows *flows, bool whole,
     node_vm_each(flows->directory, count_vm, &s);
     s.machines = calloc(count, sizeof(*s.machines));
     s.names = calloc(s.name_capacity + 1, sizeof(*s.names));
-    if (s.machines != NULL && s.names != NULL) {
+    s.ids = calloc(s.name_capacity + 1, sizeof(*s.ids));
+    if (s.machines != NULL && s.names != NULL && s.ids != NULL) {
         for (uint32_t cursor = 0; is_member && node_member_next(flows->pool, &cursor, &member);)
             read_machine(flows, whole, &member, &s.machines[s.machine_count++]);
         if (!is_member)
@@ -276,6 +289,7 @@ void node_problems_find_in_members(const struct node_flows *flows, bool whole,
             if (one->facts.liveness == PROBLEM_UP && !one->list_is_current)
                 list->has_all_vms = false;
         }
+        node_vm_each(flows->directory, note_id, &s);
         node_vm_each(flows->directory, judge_vm, &s);
         problem_judge_vm_names(list, s.names, s.name_count);
         judge_machines(&s);
@@ -284,4 +298,5 @@ void node_problems_find_in_members(const struct node_flows *flows, bool whole,
     }
     free(s.machines);
     free(s.names);
+    free(s.ids);
 }
