@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ApiError } from "../src/api/client";
-import type { Vm } from "../src/api/types";
+import type { Problem, Vm } from "../src/api/types";
 import { GIB, MIB } from "../src/lib/format";
 import { everyText, keepFor, keepsLess, otherDisks, readKeep, restoreSource, writeKeep } from "../src/screens/backups/plan";
 import { afterLog, codesOf, isLeaveKey, strokesOf, textChange, translate, withCtrl } from "../src/screens/console/keys";
@@ -108,6 +108,8 @@ test("a VM says why it is in its state, and how old its copy is", () => {
   assert.equal(stateNote(vm), undefined);
   assert.match(stateNote({ ...vm, state: "waiting", reason: "the battery is low" })?.text ?? "", /by itself.*The battery is low\.$/);
   assert.match(stateNote({ ...vm, state: "lost" })?.text ?? "", /from its copy/);
+  const locked = { code: "disk-locked", subject: { type: "node", name: vm.node } } as Problem;
+  assert.doesNotMatch(stateNote({ ...vm, state: "lost" }, [locked])?.text ?? "copy", /copy/);
   assert.doesNotMatch(stateNote({ ...vm, state: "lost", copy_state: "first" })?.text ?? "", /copy/);
   assert.deepEqual(copyAge(vm, 601_000), { tone: "warn", word: "On bee, 10 min old" });
 });

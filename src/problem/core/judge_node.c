@@ -34,9 +34,7 @@ static void judge_liveness(struct problem_list *list, const struct problem_pool 
     /* The VMs on a locked disk are whole, so a takeover would lose their last writes for nothing. */
     bool locked = node->disk_key.words != NULL;
     struct problem *stranded =
-        node->liveness >= PROBLEM_DOWN ? judge_stranded(list, pool, node) : NULL;
-    if (stranded != NULL)
-        stranded->implied = locked;
+        node->liveness >= PROBLEM_DOWN && !locked ? judge_stranded(list, pool, node) : NULL;
     if (node->liveness == PROBLEM_SUSPECT || node->liveness == PROBLEM_DOWN) {
         enum problem_row down = pool->operates ? PROBLEM_NODE_DOWN : PROBLEM_NODE_DOWN_UNSEEN;
         PROBLEM_ADD_ROW(list, node->liveness == PROBLEM_DOWN ? down : PROBLEM_NODE_SUSPECT,

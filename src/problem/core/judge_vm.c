@@ -244,7 +244,8 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
                       vm->current && pool->operates ? 0 : PROBLEM_ALL_UNKNOWN};
     count_vm(pool, node, info);
     if (node->liveness >= PROBLEM_DOWN) {
-        bool copied = has_copy(protection);
+        /* A machine that asks for the key of its disk has newer data than the copy. */
+        bool copied = has_copy(protection) && node->disk_key.words == NULL;
         PROBLEM_ADD_ROW(list, copied ? PROBLEM_VM_LOST_WITH_COPY : PROBLEM_VM_LOST, &t.subject,
                         node->subject.name, copied ? protection->replica_node : info->status.reason)
             ->implied = true;

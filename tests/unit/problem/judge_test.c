@@ -107,7 +107,8 @@ Test(judge, a_dead_machine_is_one_thing_to_do)
     cr_expect_not_null(strstr(condition.text, "ppn takeover attic"), "%s", condition.text);
     WITH(node.disk_key.words = "six secret words");
     cr_expect_str_eq(problem_value(RAISED("disk-locked"), "words"), "six secret words");
-    cr_expect(RAISED("takeover")->implied, "its VMs are whole");
+    for (uint32_t i = 0; i < list.count; i++)
+        cr_expect_neq(list.items[i].advice.next.action, PPN_ACTION_TAKEOVER, "its VMs are whole");
     cr_expect_eq(alert(ALERT_DISK_LOCKED, false), ALERT_BAD);
     cr_expect_null(strstr(condition.text, "secret"));
     WITH(node.disk_key.words = NULL, node.orphans = 0);

@@ -38,7 +38,7 @@ function pendingText(vm: Vm): string {
 /** Why the VM is as it is, and what is being done to it. */
 export function State({ vm }: { vm: Vm }) {
   const tasks = usePool().tasks.filter((task) => (task.vm_id ? task.vm_id === vm.id : task.subject === vm.name && !["drain", "reboot"].includes(task.kind)));
-  const note = stateNote(vm);
+  const note = stateNote(vm, usePool().status?.problems);
   const pending = pendingText(vm);
   const [last] = tasks;
   return (

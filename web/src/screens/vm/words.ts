@@ -1,5 +1,5 @@
 // What the screen of a VM says about it. Pure.
-import type { Advice, Vm } from "../../api/types";
+import type { Advice, Problem, Vm } from "../../api/types";
 import { bytes, capital, count, duration } from "../../lib/format";
 import { appFails, hasCopy, type Shown, type Tone } from "../../lib/states";
 
@@ -24,13 +24,15 @@ export function sizeText({ vcpus = 1, memory_bytes, disk_bytes }: Pick<Vm, "vcpu
 }
 
 /** Why it is in its state, unless that needs no words. */
-export function stateNote(vm: Vm): { tone: Tone; text: string; advice?: Advice } | undefined {
+export function stateNote(vm: Vm, problems: readonly Problem[] = []): { tone: Tone; text: string; advice?: Advice } | undefined {
   const said = capital(vm.problem || vm.reason || "").replace(/([^.])$/, "$1.");
   const advice = vm.problem ? vm.problem_advice : vm.reason_advice;
   const note = (tone: Tone, ...sentences: string[]) =>
     ({ tone, text: sentences.filter(Boolean).join(" "), advice: sentences.includes(said) ? advice : undefined });
   switch (vm.state) {
     case "lost":
+      if (problems.some(({ code, subject }) => code === "disk-locked" && subject.name === vm.node))
+        return note("bad", `The disk of its machine ${vm.node} is locked, and the VM on it is whole. Home says how to go on.`);
       return note("bad", `Its machine ${vm.node} does not answer. The VM was last seen ${vm.last_state ?? "there"}. Switch that machine on${hasCopy(vm) ? ", or start the VM from its copy" : ""}.`);
     case "unknown":
       return note("warn", `${vm.node} has a newer PPN than this machine. Upgrade this one.`);
