@@ -64,7 +64,8 @@ def api():
         yield from (f"route {method} {path}?{key}" for key in query.split())
     yield from (f"request-field {key}" for key in re.findall(r'\bapi_field_\w+\(&?\w+,\s*"(\w+)"', text))
     yield from (f"answer-field {key}" for key in re.findall(r'\badd\w*\(&?\w+,\s*"(\w+)"', text))
-    for file in SOURCE.glob("src/problem/json/*.c"):  # the lists of the status, which json_pack makes
+    # The lists of the status and the errors are made by json_pack.
+    for file in (*SOURCE.glob("src/problem/json/*.c"), *SOURCE.glob("src/base/advice_json.c")):
         yield from (f"answer-field {key}" for key in re.findall(r'"(\w+)",', file.read_text()))
     yield from tables()
     yield from routes()
