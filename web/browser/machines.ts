@@ -108,7 +108,7 @@ async function protect(page: Page): Promise<void> {
 }
 
 async function drain(page: Page): Promise<void> {
-  await button(page, "Move its VMs away").click();
+  await button(page, "Move its VMs away").first().click();
   await page.getByRole("dialog").getByText("Goes to n1").waitFor();
   await assertAccessible(page);
   await confirm(page, "Move them");
