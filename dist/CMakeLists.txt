@@ -13,6 +13,7 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/ppn-disks.service ppn-disks.timer
 configure_file(ppn-usb@.service.in ${CMAKE_CURRENT_BINARY_DIR}/ppn-usb@.service @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/ppn-usb@.service ppn-usb.socket
     DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/system)
+add_subdirectory(hardware)
 install(FILES ppn.sysusers DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/sysusers.d RENAME ppn.conf)
 install(FILES ppn.tmpfiles DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/tmpfiles.d RENAME ppn.conf)
 install(FILES ppn.networkmanager

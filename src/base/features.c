@@ -39,6 +39,10 @@ static const struct words {
     {"restore-in-place", "restore in place, or read files in backups and snapshots"},
     {"maintenance", "show its journal or checks, reboot, or set a guest's password"},
     {"problems", "list its problems and their next steps"},
+    {"wake", "wake a machine, or be woken"},
+    {"usb-devices", "give a USB device to a VM"},
+    {"time-zone", "follow the pool's time zone"},
+    {"hardware", "report on its hardware"},
 };
 
 _Static_assert(PPN_FEATURE(sizeof(words) / sizeof(words[0])) - 1 == PPN_FEATURES_ALL,

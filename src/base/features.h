@@ -44,9 +44,13 @@
 #define PPN_FEATURE_RESTORE_IN_PLACE    PPN_FEATURE(29) /* it restores a backup into an existing VM */
 #define PPN_FEATURE_MAINTENANCE         PPN_FEATURE(30) /* it shows its journal and checks, and reboots */
 #define PPN_FEATURE_PROBLEMS            PPN_FEATURE(31) /* it gives problems and next steps as data */
+#define PPN_FEATURE_WAKE                PPN_FEATURE(32) /* it wakes other machines, and says how it returns */
+#define PPN_FEATURE_USB_DEVICES         PPN_FEATURE(33) /* it gives a USB device to a VM */
+#define PPN_FEATURE_TIME_ZONE           PPN_FEATURE(34) /* it follows the pool's time zone */
+#define PPN_FEATURE_HARDWARE            PPN_FEATURE(35) /* it reports on its hardware */
 /* clang-format on */
 
-#define PPN_FEATURES_ALL (PPN_FEATURE(32) - 1)
+#define PPN_FEATURES_ALL (PPN_FEATURE(36) - 1)
 
 /* Both describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The name is
  * the word in JSON ("root-login"). The text completes "it cannot ...". */

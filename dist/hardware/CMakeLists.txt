@@ -1,0 +1,12 @@
+# The units beneath ppn-hardware.target, and the scripts that they run.
+set(PPN_LIBEXEC ${CMAKE_INSTALL_FULL_LIBEXECDIR}/ppn)
+file(GLOB units CONFIGURE_DEPENDS *.target *.path *.timer *.service)
+file(GLOB templates RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.service.in)
+foreach(template ${templates})
+    string(REGEX REPLACE "\\.in$" "" unit ${template})
+    configure_file(${template} ${unit} @ONLY)
+    list(APPEND units ${CMAKE_CURRENT_BINARY_DIR}/${unit})
+endforeach()
+install(FILES ${units} DESTINATION ${CMAKE_INSTALL_PREFIX}/lib/systemd/system)
+file(GLOB scripts CONFIGURE_DEPENDS bin/*)
+install(PROGRAMS ${scripts} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
