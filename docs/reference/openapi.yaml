@@ -3570,7 +3570,7 @@ components:
           type: object
           description: What the node that answers has seen. Only the answer of a sealed one is to be relied on. A change comes as node-updated.
           properties:
-            state: { type: string, enum: [sealed, unsealed, "off", rented, no-os, no-uefi, no-tpm, no-iommu, no-uki, unknown, no-quote, bad-quote, old-quote, other-tpm, other-command-line, other-system, other-state, other-loader, other-firmware, other-option-roms] }
+            state: { type: string, enum: [sealed, unsealed, "off", rented, no-os, no-uefi, no-tpm, no-iommu, no-uki, shared-cores, unknown, no-quote, bad-quote, old-quote, other-tpm, other-command-line, other-system, other-state, other-loader, other-firmware, other-option-roms] }
             cause: { type: string, description: why it is not sealed; empty if it is }
             fix: { type: string, description: what would change that }
             next: { $ref: '#/components/schemas/Step' }

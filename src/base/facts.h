@@ -40,6 +40,7 @@ enum ppn_sealable {
     PPN_SEALABLE_NO_TPM,
     PPN_SEALABLE_NO_IOMMU,
     PPN_SEALABLE_NO_UKI, /* its initrd is not measured */
+    PPN_SEALABLE_SMT,    /* its sibling threads leak, and cannot be switched off */
     PPN_SEALABLE_OTHER   /* an obstacle of a newer version */
 };
 

@@ -11,7 +11,8 @@ static enum ppn_sealable obstacle_named(const char *name)
     static const char *const names[] = {[PPN_SEALABLE_NO_UEFI] = "uefi",
                                         [PPN_SEALABLE_NO_TPM] = "tpm",
                                         [PPN_SEALABLE_NO_IOMMU] = "iommu",
-                                        [PPN_SEALABLE_NO_UKI] = "uki"};
+                                        [PPN_SEALABLE_NO_UKI] = "uki",
+                                        [PPN_SEALABLE_SMT] = "smt"};
     enum ppn_sealable found = PPN_SEALABLE_NO_UEFI;
     while (found < PPN_SEALABLE_OTHER && strcmp(names[found], name) != 0)
         found++;

@@ -73,6 +73,12 @@ static const struct node_sealing_state obstacles[] = {
     [PPN_SEALABLE_NO_UKI] = {false, false, "no-uki", "its TPM does not measure its initrd",
                              "restart it. With Secure Boot, first press b on its screen",
                              ADVISE(REBOOT, NONE)},
+    [PPN_SEALABLE_SMT] = {false,
+                          false,
+                          "shared-cores",
+                          "its processor leaks data between threads, which it cannot switch off",
+                          "switch off Hyper-Threading or SMT in its firmware's settings",
+                          {0}},
     [PPN_SEALABLE_OTHER] = {
         false, false, "unknown", "this PPN is too old to know why", "ask on another machine", {0}}};
 

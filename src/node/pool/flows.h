@@ -23,6 +23,7 @@ struct node_flows {
     struct node_gossip *gossip;
     struct node_shared *shared;
     struct node_shared_sync *shared_sync;
+    struct node_zone *zone;
 
     struct node_mesh *mesh;
     struct node_relay *relay;

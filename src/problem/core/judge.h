@@ -61,6 +61,11 @@ struct problem_pool {
         struct problem_subject old_node; /* one with a lower limit, if it has a name */
         uint32_t old_limit;
     } settings;
+    struct {
+        const char *name; /* NULL: the pool has none */
+        bool missing;     /* this machine lacks its file */
+        bool matters;     /* something runs by the hour of a machine that has no zone of its own */
+    } zone;
 
     /* The judges of VMs and machines count these. */
     uint32_t vms, vms_to_back_up, vms_backed_up, machines_up, machines_with_kvm;

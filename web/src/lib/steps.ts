@@ -193,6 +193,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "list-alerts": link("Alerts", "settings", "alerts"),
   "test-alerts": link("Test the channel", "settings", "alerts"),
   "add-alerts": link("Set up alerts", "settings", "alerts"),
+  "set-time-zone": link("Time zone", "settings", "time-zone"),
   "open-page": NONE,
   "open-page-as-root": NONE,
 
