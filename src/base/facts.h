@@ -79,6 +79,32 @@ struct ppn_image_tag {
     uint8_t bytes[PPN_IMAGE_TAG_SIZE];
 };
 
+/* What helps a machine to return after a power cut. The bits are sent. */
+enum ppn_wake_ability {
+    PPN_WAKE_MANAGED = 1, /* PPN may suspend it and switch it off (ppn-hardware.target) */
+    PPN_WAKE_BATTERY = 2,
+    PPN_WAKE_ALARM = 4, /* it can suspend, and its clock's alarm resumes it */
+    PPN_WAKE_LAN = 8,   /* wake-on-LAN is armed */
+    PPN_WAKE_AC = 16    /* its firmware starts it when mains returns */
+};
+
+/* Why a machine is about to go down. The numbers are sent: a new one goes before OTHER. */
+enum ppn_shutdown {
+    PPN_SHUTDOWN_NONE,
+    PPN_SHUTDOWN_POWER, /* its battery is low */
+    PPN_SHUTDOWN_OWNER, /* somebody switches it off, or reboots it */
+    PPN_SHUTDOWN_OTHER  /* a reason of a newer version */
+};
+
+enum { PPN_MAC_SIZE = 6 };
+
+/* This is part of the profile, because members store that, and need it while the machine is down. */
+struct ppn_wake {
+    uint8_t mac[PPN_MAC_SIZE]; /* of its wired network card; zero: it has none */
+    uint8_t abilities;         /* enum ppn_wake_ability */
+    enum ppn_shutdown shutdown;
+};
+
 struct ppn_profile {
     char arch[PPN_ARCH_MAX + 1];       /* uname -m */
     char version[PPN_VERSION_MAX + 1]; /* of ppn-node */
@@ -105,6 +131,7 @@ struct ppn_profile {
     struct ppn_image_tag os_release; /* the release of PPN OS that it runs; zero: it runs Debian */
     uint32_t os_packages_day;        /* when that release got Debian's packages, in days since 1970 */
     enum ppn_sealable sealable;
+    struct ppn_wake wake;
 };
 
 enum { PPN_VCPUS_PER_CPU = 4, PPN_VCPUS_PER_CPU_MAX = 128 }; /* most VMs are idle */
@@ -123,6 +150,8 @@ struct ppn_load {
     uint32_t vm_count;
     enum ppn_power power;
     uint8_t battery_percent; /* 255: no battery or unknown */
+    uint16_t battery_minutes; /* left, while it runs on its battery; 0: unknown */
+    bool battery_low;         /* its VMs stop until mains is back */
     bool lid_closed;
     bool throttled;
     bool disk_failed;   /* the node cannot write its state */

@@ -16,11 +16,13 @@ enum {
     FLAG_SWTPM = 32,
     FLAG_ORPHANS = 64,
     FLAG_CLEAR_SWAP = 128,
+    FLAG_BATTERY_LOW = 256,
     FIRST_WORD_FEATURES = 31,
     CANDIDATE_SIZE = 1 + WIRE_SIZE_ENDPOINT + 1,
     /* The fields after the image tags. */
     TAIL_SIZE = 3 * WIRE_SIZE_U16 + 1 + PPN_CLOUD_MAX + WIRE_SIZE_U32 + 2 * WIRE_SIZE_U8 +
-                2 + PPN_IMAGE_TAG_SIZE + WIRE_SIZE_U32 + 1 + WIRE_SIZE_U32,
+                2 + PPN_IMAGE_TAG_SIZE + WIRE_SIZE_U32 + 1 + WIRE_SIZE_U32 +
+                2 + PPN_MAC_SIZE + WIRE_SIZE_U8 + 1,
     /* A label's own array header and its two string headers at their longest. */
     LABEL_OVERHEAD = 5,
     /* Everything but labels and image tags, at its largest. The array header takes 3 bytes. */
@@ -28,7 +30,7 @@ enum {
                         2 * WIRE_SIZE_UINT + 3 + WIRE_SIZE_BOOL + 1 +
                         PPN_ENDPOINTS_MAX * CANDIDATE_SIZE + 3 + 3 + TAIL_SIZE,
     LOAD_SIZE_MAX = 1 + 1 + 3 * WIRE_SIZE_UINT + 3 * WIRE_SIZE_U32 + 1 + WIRE_SIZE_U8 +
-                    WIRE_SIZE_U32 + WIRE_SIZE_UINT
+                    WIRE_SIZE_U32 + WIRE_SIZE_UINT + WIRE_SIZE_U16
 };
 
 _Static_assert(PROFILE_FIXED_MAX + WIRE_LABELS_BYTES_MAX <= WIRE_PROFILE_MAX,
@@ -97,7 +99,7 @@ static void profile_fields(struct wire_codec *c, struct ppn_profile *profile)
      * own. */
     uint32_t features = (uint32_t)(profile->features & INT32_MAX);
     uint32_t later_features = (uint32_t)(profile->features >> FIRST_WORD_FEATURES);
-    wire_message(c, FACTS_MAJOR, 24);
+    wire_message(c, FACTS_MAJOR, 27);
     wire_text(c, profile->arch, PPN_ARCH_MAX);
     wire_text(c, profile->version, PPN_VERSION_MAX);
     wire_u32(c, &profile->cpus);
@@ -132,6 +134,12 @@ static void profile_fields(struct wire_codec *c, struct ppn_profile *profile)
         wire_enum(c, &profile->sealable, PPN_SEALABLE_OTHER, PPN_SEALABLE_OTHER);
     if (wire_more(c))
         wire_u32(c, &later_features);
+    if (wire_more(c))
+        wire_bytes(c, profile->wake.mac, PPN_MAC_SIZE);
+    if (wire_more(c))
+        wire_u8(c, &profile->wake.abilities, UINT8_MAX);
+    if (wire_more(c))
+        wire_enum(c, &profile->wake.shutdown, PPN_SHUTDOWN_OTHER, PPN_SHUTDOWN_OTHER);
     if (!c->writer)
         profile->features = (features & INT32_MAX) | (uint64_t)later_features << FIRST_WORD_FEATURES;
     wire_end(c);
@@ -162,7 +170,8 @@ static void load_flags(struct wire_codec *c, struct ppn_load *load)
                      (load->admin_key ? FLAG_ADMIN_KEY : 0u) | (load->swtpm ? FLAG_SWTPM : 0u) |
                      (load->throttled ? FLAG_THROTTLED : 0u) | (load->orphans ? FLAG_ORPHANS : 0u) |
                      (load->disk_failed ? FLAG_DISK_FAILED : 0u) |
-                     (load->clear_swap ? FLAG_CLEAR_SWAP : 0u);
+                     (load->clear_swap ? FLAG_CLEAR_SWAP : 0u) |
+                     (load->battery_low ? FLAG_BATTERY_LOW : 0u);
     wire_u32(c, &flags);
     if (wire_reads(c)) {
         load->ovmf = (flags & FLAG_OVMF) != 0;
@@ -170,6 +179,7 @@ static void load_flags(struct wire_codec *c, struct ppn_load *load)
         load->admin_key = (flags & FLAG_ADMIN_KEY) != 0;
         load->orphans = (flags & FLAG_ORPHANS) != 0;
         load->clear_swap = (flags & FLAG_CLEAR_SWAP) != 0;
+        load->battery_low = (flags & FLAG_BATTERY_LOW) != 0;
         load->lid_closed = (flags & FLAG_LID_CLOSED) != 0;
         load->throttled = (flags & FLAG_THROTTLED) != 0;
         load->disk_failed = (flags & FLAG_DISK_FAILED) != 0;
@@ -178,7 +188,7 @@ static void load_flags(struct wire_codec *c, struct ppn_load *load)
 
 static void load_fields(struct wire_codec *c, struct ppn_load *load)
 {
-    wire_message(c, FACTS_MAJOR, 11);
+    wire_message(c, FACTS_MAJOR, 12);
     wire_u64(c, &load->memory_available_bytes);
     wire_u64(c, &load->memory_reserved_bytes);
     wire_u64(c, &load->disk_free_bytes);
@@ -189,6 +199,8 @@ static void load_fields(struct wire_codec *c, struct ppn_load *load)
     wire_u8(c, &load->battery_percent, UINT8_MAX);
     load_flags(c, load);
     wire_u64(c, &load->vm_digest);
+    if (wire_more(c))
+        wire_u16(c, &load->battery_minutes);
     wire_end(c);
 }
 

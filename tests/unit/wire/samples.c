@@ -65,6 +65,9 @@ struct ppn_profile sample_profile(bool maximal)
     profile.os_release.bytes[0] = maximal ? UINT8_MAX : 0;
     profile.os_packages_day = maximal ? UINT32_MAX : 0;
     profile.sealable = maximal ? PPN_SEALABLE_OTHER : PPN_SEALABLE_NO_OS;
+    memset(profile.wake.mac, maximal ? UINT8_MAX : 0, PPN_MAC_SIZE);
+    profile.wake.abilities = maximal ? UINT8_MAX : 0;
+    profile.wake.shutdown = maximal ? PPN_SHUTDOWN_OTHER : PPN_SHUTDOWN_NONE;
     profile.candidate_count = maximal ? PPN_ENDPOINTS_MAX : 1;
     for (uint32_t i = 0; i < profile.candidate_count; i++) {
         profile.candidates[i].endpoint = endpoint(maximal, (uint8_t)i);

@@ -49,6 +49,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "upgrade": link("Show the releases", "machines"),
   "upgrade-to": link("Show the releases", "machines"),
   "switch-on": NONE,
+  "wake": link("Wake {node}", "machines", "{node}"),
 
   "restart-daemon": NONE,
   "start-daemon": NONE,
@@ -59,6 +60,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "advertise": NONE,
   "advertise-public": NONE,
   "encrypt-swap": NONE,
+  "manage-hardware": NONE,
   "rejoin": NONE,
   "vms-off": NONE,
   "set-clock": NONE,
