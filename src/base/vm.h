@@ -16,6 +16,7 @@
 #include "base/protection.h"
 #include "base/publication.h"
 #include "base/task_id.h"
+#include "base/usb.h"
 #include "base/vm_lock.h"
 
 enum { PPN_USER_MAX = 31, PPN_PASSWORD_HASH_MAX = 127, PPN_REASON_MAX = 160, PPN_MODEL_MAX = 23 };
@@ -92,6 +93,7 @@ struct ppn_vm_config {
     enum ppn_restart restart;
     struct ppn_protection protection;
     struct ppn_vm_lock lock; /* of an encrypted VM; zero in a request, until its node has made it */
+    struct ppn_packed_usb usb[PPN_USB_DEVICES_MAX];
     uint32_t publication_count;
     struct ppn_publication publications[PPN_PUBLICATIONS_OF_VM_MAX];
 };
@@ -185,6 +187,8 @@ struct ppn_vm_status {
     bool locked; /* it is encrypted, and its node does not have the key; not stored */
     enum ppn_health health; /* of its app; not stored */
     struct ppn_last_update last_update;
+    enum ppn_usb_state usb[PPN_USB_DEVICES_MAX]; /* of those in the config; not stored */
+    char usb_note[PPN_REASON_MAX + 1];           /* why the first that has failed did; likewise */
 };
 
 /* A VM as its own node publishes it. A VM's id is its request's id. */

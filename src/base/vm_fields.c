@@ -121,6 +121,10 @@ static const struct ppn_field config_rows[] = {
      .valid = ppn_app_address_valid, .rule = "smb, http or https; the last two may end in :PORT"},
     {CONFIG(demand.app.update, "update", WORD), .flags = RARE | ASKED | SHOWN,
      .change = PPN_CHANGE_NOW, .tag = 34, .max = PPN_UPDATE_NIGHTLY, .words = schedules},
+    /* Only attach and detach change these. The API shows them as "usb_devices". */
+    {CONFIG(usb[0], "usb1", TEXT), .flags = RARE | EMPTY, .tag = 35},
+    {CONFIG(usb[1], "usb2", TEXT), .flags = RARE | EMPTY, .tag = 36},
+    {CONFIG(usb[2], "usb3", TEXT), .flags = RARE | EMPTY, .tag = 37},
 };
 
 /* The address has no row, because each encoding has its own form for it. */
@@ -176,6 +180,13 @@ static const struct ppn_field status_rows[] = {
     {STATUS(protection.backup_advice, "backup_note_advice", TEXT), .flags = ADVICE, .tag = 34},
     {STATUS(protection.restore_test_advice, "proof_note_advice", TEXT), .flags = ADVICE, .tag = 35},
     {STATUS(last_update.advice, "update_note_advice", TEXT), .flags = RARE | ADVICE, .tag = 36},
+    {STATUS(usb[0], "usb1_state", WORD), .tag = 37, .max = PPN_USB_FAILED,
+     .words = ppn_usb_state_words},
+    {STATUS(usb[1], "usb2_state", WORD), .tag = 38, .max = PPN_USB_FAILED,
+     .words = ppn_usb_state_words},
+    {STATUS(usb[2], "usb3_state", WORD), .tag = 39, .max = PPN_USB_FAILED,
+     .words = ppn_usb_state_words},
+    {STATUS(usb_note, "usb_note", TEXT), .flags = EMPTY, .tag = 40},
 };
 
 const struct ppn_fields ppn_vm_config_fields = {config_rows,
@@ -184,6 +195,7 @@ const struct ppn_fields ppn_vm_status_fields = {status_rows,
                                                 sizeof(status_rows) / sizeof(status_rows[0])};
 
 _Static_assert(sizeof(config_rows) / sizeof(config_rows[0]) <= PPN_FIELDS_MAX, "a bit for each");
+_Static_assert(PPN_USB_DEVICES_MAX == 3, "rows for each");
 
 uint64_t ppn_vm_field_bit(const char *key)
 {

@@ -222,6 +222,25 @@ static bool peer_finished(struct os_stream *stream)
     return leave(stream);
 }
 
+static ssize_t receive(struct os_stream *stream, uint8_t *scratch)
+{
+    if (stream->farewell || !stream->handler->on_fd)
+        return recv(stream->fd, scratch, OS_SCRATCH_SIZE, MSG_DONTWAIT);
+    /* The room is for exactly one descriptor, so the kernel drops any others. */
+    _Alignas(struct cmsghdr) char control[CMSG_LEN(sizeof(int))];
+    struct iovec part = {scratch, OS_SCRATCH_SIZE};
+    struct msghdr message = {
+        .msg_iov = &part, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof(control)};
+    ssize_t got = recvmsg(stream->fd, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+    struct cmsghdr *rights = got > 0 ? CMSG_FIRSTHDR(&message) : NULL;
+    if (rights && rights->cmsg_type == SCM_RIGHTS && rights->cmsg_len == sizeof(control)) {
+        int fd = -1;
+        memcpy(&fd, CMSG_DATA(rights), sizeof(fd));
+        stream->handler->on_fd(stream->context, fd);
+    }
+    return got;
+}
+
 /* False: closed. */
 static bool on_readable(struct os_stream *stream)
 {
@@ -230,7 +249,7 @@ static bool on_readable(struct os_stream *stream)
         os_stream_fail(stream, PPN_ERROR_NO_MEMORY, "no memory for received bytes");
         return true;
     }
-    ssize_t got = recv(stream->fd, scratch, OS_SCRATCH_SIZE, MSG_DONTWAIT);
+    ssize_t got = receive(stream, scratch);
     if (got > 0) {
         stream->active_at = os_now(stream->loop);
         return take_in(stream, ppn_slice(scratch, (size_t)got));

@@ -43,6 +43,9 @@ struct os_stream_handler {
     void (*on_drain)(void *context);
     /* The peer finished sending; we may still write. NULL: the stream ends (CLOSED). */
     void (*on_finish)(void *context);
+    /* Takes over a descriptor that the peer has passed, before on_read gets its bytes. It must not
+     * close the stream. NULL: the kernel drops descriptors. */
+    void (*on_fd)(void *context, int fd);
     void (*on_close)(void *context, enum ppn_error reason, const char *text);
 };
 

@@ -56,6 +56,7 @@ struct node_flows {
     struct node_schedule *schedule;
     struct node_updates *updates;
     struct node_files *files;
+    struct usb_devices *usb_devices;
     struct node_replicas *replicas;
     struct node_alerts *alerts;
     struct node_reports *reports;

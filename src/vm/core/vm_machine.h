@@ -44,6 +44,7 @@ struct vm_machine {
     uint32_t generation; /* 0: PPN 0.2.0 or older started it */
     bool kvm, uefi;
     bool network, lan;      /* it has the pool's network card; a LAN card */
+    bool usb;               /* it has a USB controller only for the devices of the host */
     uint8_t gateway_mac[6]; /* as in the guest's ARP cache */
     char type[PPN_MODEL_MAX + 1];
     uint64_t memory_bytes;

@@ -197,6 +197,7 @@ void vm_config_of_copy(struct ppn_vm_config *config)
     config->revision = 0;
     config->publication_count = 0;
     memset(config->publications, 0, sizeof(config->publications));
+    memset(config->usb, 0, sizeof(config->usb));
     config->demand.image_hash = (struct ppn_hash){0};
     config->demand.image_bytes = 0;
     memset(config->demand.node, 0, sizeof(config->demand.node));

@@ -26,6 +26,7 @@ struct vm_launch {
     enum ppn_cpu_type best_cpu; /* of this machine, under KVM */
     const char *incoming_cpu; /* as in struct vm_qemu */
     uint32_t generation;      /* likewise */
+    bool usb;                 /* with incoming_cpu: as in struct vm_machine */
     int cd_fds[PPN_CDS];      /* the ISOs; 0: an empty drive. They stay the caller's */
     int tap_fd; /* -1: no network card; stays the caller's */
     int lan_fd; /* likewise, of the card on the LAN */

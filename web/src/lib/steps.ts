@@ -121,6 +121,8 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "import": NONE,
   "clone": atVm("Clone"),
   "eject": atVm("Eject the ISO of"),
+  "detach": atVm("USB devices of"),
+  "list-usb-devices": atVm("USB devices of"),
   "list-snapshots": atVm("Snapshots of"),
   "list-published": link("VMs", "vms"),
   "republish": link("VMs", "vms"),
