@@ -3474,7 +3474,7 @@ components:
       type: object
       required: [code, text, fix]
       properties:
-        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-certificates, no-vpn, no-domains, settings-limit, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, retention-shorter, proof-failed, clock-off, away, vm-locked, disk-locked, device-locked, unsealed] }
+        code: { type: string, enum: [frozen, contradiction, seal-conflict, clone, mesh-unfiltered, guests-ipv6, no-names, no-page, no-certificates, no-vpn, no-domains, settings-limit, disk-low, disk-failed, peer-refuses, newer-version, takeover, vm-doubted, backup-failed, retention-shorter, proof-failed, clock-off, away, vm-locked, disk-locked, disk-missing, device-locked, unsealed] }
         text: { type: string, description: what is wrong }
         fix: { type: string, description: what to do }
         next: { $ref: '#/components/schemas/Step' }

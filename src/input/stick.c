@@ -130,6 +130,7 @@ static const struct {
     [INPUT_STICK_GATEWAY] = {"gateway", check_ip},
     [INPUT_STICK_DNS] = {"dns", check_ip},
     [INPUT_STICK_ERASE] = {"erase", check_serial},
+    [INPUT_STICK_ERASE_FOR_VMS] = {"erase-for-vms", check_serial},
 };
 
 const char *input_stick_key(enum input_stick_key key)
@@ -186,7 +187,7 @@ enum ppn_error input_stick_set(struct input_stick *stick, struct ppn_slice key,
     if (found == INPUT_STICK_KEYS) /* it may be the start of a password, so it is not quoted */
         return REFUSE("there is no such setting; use invite, seed, found, name, advertise, "
                       "admin-key, recovery-key, keyboard, wifi, wifi-password, address, gateway, "
-                      "dns or erase");
+                      "dns, erase or erase-for-vms");
     const char *name = keys[found].name;
     if (value.size == 0)
         return PPN_OK;
@@ -286,7 +287,8 @@ enum ppn_error input_stick_review(struct input_stick *stick, struct ppn_failure 
                  {INPUT_STICK_RECOVERY_KEY, INPUT_STICK_FOUND, true},
                  {INPUT_STICK_WIFI_PASSWORD, INPUT_STICK_WIFI, true},
                  {INPUT_STICK_GATEWAY, INPUT_STICK_ADDRESS, true},
-                 {INPUT_STICK_DNS, INPUT_STICK_ADDRESS, true}};
+                 {INPUT_STICK_DNS, INPUT_STICK_ADDRESS, true},
+                 {INPUT_STICK_ERASE_FOR_VMS, INPUT_STICK_ERASE, true}};
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
         const char *key = keys[rules[i].key].name, *other = keys[rules[i].other].name;
         bool has_other = stick->values[rules[i].other][0] != '\0';
@@ -296,6 +298,10 @@ enum ppn_error input_stick_review(struct input_stick *stick, struct ppn_failure 
         return has_other ? REFUSE("%s joins a pool, and found starts one; remove one of them", key)
                          : REFUSE("%s works only with %s; add that, or remove %s", key, other, key);
     }
+    const char *for_vms = stick->values[INPUT_STICK_ERASE_FOR_VMS];
+    stick->line = stick->lines[INPUT_STICK_ERASE_FOR_VMS];
+    if (for_vms[0] != '\0' && strcmp(for_vms, stick->values[INPUT_STICK_ERASE]) == 0)
+        return REFUSE("erase-for-vms: name a second disk; with one disk, remove this line");
     struct ppn_slice address = without_prefix(stick->values[INPUT_STICK_ADDRESS]);
     struct ppn_slice gateway = input_string(stick->values[INPUT_STICK_GATEWAY]);
     stick->line = stick->lines[INPUT_STICK_GATEWAY];

@@ -24,6 +24,7 @@ enum input_stick_key {
     INPUT_STICK_GATEWAY,
     INPUT_STICK_DNS,
     INPUT_STICK_ERASE,
+    INPUT_STICK_ERASE_FOR_VMS,
     INPUT_STICK_KEYS
 };
 

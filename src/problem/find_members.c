@@ -142,6 +142,10 @@ static void read_keys(const struct node_flows *flows, struct machine *machine)
     for (uint32_t cursor = 0; (request = node_state_keys_next(flows->state_keys, &cursor));) {
         if (!ppn_node_id_equal(&request->machine, &machine->id))
             continue;
+        if (request->state == STATE_KEY_NO_DISK) {
+            node->missing_disk = request->missing_disk;
+            continue;
+        }
         state = node_state_keys_cause(flows->state_keys, request);
         node->disk_key.words = request->words;
         node->disk_key.refused = state.pinned && !state.sealed;

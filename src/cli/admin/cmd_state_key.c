@@ -231,7 +231,25 @@ static int ask_pool(struct cli *cli, const struct state_key_file *file)
     return reply == OPENED ? print_key(&key) : cli_admin_failed(cli, why.code, &why);
 }
 
-static const char *key_path;
+/* No member has an answer to this, so it ends only after ASK_S, or when the machine is revoked. */
+static int tell_missing(struct cli *cli, const struct state_key_file *file, const char *disk)
+{
+    struct admission_keypair pair;
+    struct state_key key;
+    struct ppn_failure why = {0};
+    struct state_key_question question = {.wrapped = ppn_slice(file->bytes, file->size)};
+    uint8_t bytes[STATE_KEY_QUESTION_MAX];
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    if (file->endpoint_count == 0)
+        return failed(cli, PPN_ERROR_REFUSED, "this machine knows no other one");
+    (void)snprintf(question.missing_disk, sizeof(question.missing_disk), "%s", disk);
+    (void)crypto_sign_keypair(pair.key.bytes, pair.secret);
+    state_key_question_encode(&question, &writer);
+    enum reply reply = keep_asking(file, ppn_written(&writer), &pair, &key, &why);
+    return reply == REFUSED ? cli_admin_failed(cli, why.code, &why) : CLI_OK;
+}
+
+static const char *key_path, *missing_disk;
 
 static int run(struct cli *cli)
 {
@@ -241,8 +259,9 @@ static int run(struct cli *cli)
     const char *verb = cli->args[0], *path = cli->args[1];
     if (strcmp(verb, "wrap") == 0 && path == NULL)
         return cli_finish(wrap(cli));
-    if ((strcmp(verb, "paper") != 0 && strcmp(verb, "ask") != 0) || path == NULL)
-        return cli_usage(cli, "say wrap, paper FILE or ask FILE");
+    bool tells = strcmp(verb, "tell") == 0 && missing_disk != NULL && missing_disk[0] != '\0';
+    if ((strcmp(verb, "paper") != 0 && strcmp(verb, "ask") != 0 && !tells) || path == NULL)
+        return cli_usage(cli, "say wrap, paper FILE, ask FILE or tell FILE --missing DISK");
     if (sodium_init() < 0 || !cli_read_file(path, STATE_KEY_FILE_MAX, &text, &size))
         return CLI_FAILED;
     bool valid = state_key_file_read(ppn_slice(text, size), &file);
@@ -250,6 +269,8 @@ static int run(struct cli *cli)
     if (!valid)
         return failed(cli, PPN_ERROR_CORRUPT,
                       "the wrapped key is damaged, or was made by a later version of PPN");
+    if (tells)
+        return cli_finish(tell_missing(cli, &file, missing_disk));
     return cli_finish(strcmp(verb, "ask") == 0 ? ask_pool(cli, &file)
                                                : open_with_paper(cli, &file, key_path));
 }
@@ -258,11 +279,15 @@ static const struct cli_option options[] = {
     {"wrap", .help = "reads the key from standard input, and prints it wrapped"},
     {"paper FILE", .help = "prints the key, if you type the words on the paper"},
     {"ask FILE", .help = "prints the key, once the owner agrees on another machine"},
+    {"tell FILE", .help = "tells the pool for 30 minutes that the disk of the VMs is missing"},
+    {"--missing DISK", "with tell: the words by which the owner knows that disk",
+     .text = &missing_disk},
     {"--recovery KEY", "with paper: the recovery key is this file, and has no words",
      .text = &key_path, .complete = ":files"},
     {0}};
 
-CLI_COMMAND(cli_state_key, "state-key", "wrap | paper FILE [--recovery KEY] | ask FILE",
+CLI_COMMAND(cli_state_key, "state-key",
+            "wrap | paper FILE [--recovery KEY] | ask FILE | tell FILE --missing DISK",
             "Keeps the key of a disk of PPN OS for the paper and the pool; its screen runs this",
-            .run = run, .options = options, .arguments = {1, 2, "wrap paper ask|:files"},
+            .run = run, .options = options, .arguments = {1, 2, "wrap paper ask tell|:files"},
             .examples = "ppn state-key paper wrapped.json\n");

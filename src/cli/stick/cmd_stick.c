@@ -239,7 +239,8 @@ static int run(struct cli *cli)
 
 static const struct cli_option options[] = {
     {"KEY=VALUE", .help = "for ppn.txt: name, wifi, wifi-password, address, gateway, dns, "
-                          "keyboard, advertise, erase; found=NAME starts a new pool instead"},
+                          "keyboard, advertise, erase, erase-for-vms; found=NAME starts a new pool "
+                          "instead"},
     {"--settings FILE", "take settings from this ppn.txt; other users do not see them there",
      .text = &stick.settings_path},
     {"--image FILE", "default: ppn-os.img, or else build/os/ppn-os.img", .text = &stick.image_path,

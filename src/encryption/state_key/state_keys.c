@@ -178,6 +178,11 @@ static void repin(struct node_state_keys *keys)
 
 /* ---- requests ---- */
 
+static bool is_open(const struct state_key_request *request)
+{
+    return request->state == STATE_KEY_WAITING || request->state == STATE_KEY_NO_DISK;
+}
+
 const struct state_key_request *node_state_keys_ask(struct node_state_keys *keys,
                                                     const struct ppn_node_id *asker,
                                                     struct ppn_slice bytes, bool direct,
@@ -194,6 +199,7 @@ const struct state_key_request *node_state_keys_ask(struct node_state_keys *keys
         return NULL;
     }
     struct state_key_request asked = {.machine = wrapped.machine, .asker = *asker};
+    memcpy(asked.missing_disk, question.missing_disk, sizeof(asked.missing_disk));
     (void)state_key_box_of(&wrapped, &pool->identity.id, &asked.own);
     admission_words(admission_crypto_sodium(), &pool->network, &asked.machine, asker->bytes,
                     asked.words);
@@ -204,10 +210,12 @@ const struct state_key_request *node_state_keys_ask(struct node_state_keys *keys
         state_key_asked(&keys->requests, os_now(pool->loop), &asked,
                         node_member_by_id(pool, &asked.machine, &member), failure);
     if (request != NULL && !known) {
-        ppn_log(PPN_LOG_WARN, "state-key-requested", "name=%s", member.name);
+        ppn_log(PPN_LOG_WARN,
+                request->state == STATE_KEY_NO_DISK ? "disk-missing" : "state-key-requested",
+                "name=%s", member.name);
         node_tell_alarms(pool);
     }
-    if (request != NULL && direct && request->state == STATE_KEY_WAITING)
+    if (request != NULL && direct && is_open(request))
         pass_on(keys, request, bytes);
     return request;
 }
@@ -289,8 +297,7 @@ const struct state_key_request *node_state_keys_next(const struct node_state_key
     struct node_member member;
     while (keys != NULL && *cursor < STATE_KEY_REQUESTS_MAX) {
         const struct state_key_request *request = &keys->requests.rows[(*cursor)++];
-        if (request->state == STATE_KEY_WAITING &&
-            node_member_by_id(keys->flows->pool, &request->machine, &member))
+        if (is_open(request) && node_member_by_id(keys->flows->pool, &request->machine, &member))
             return request;
     }
     return NULL;

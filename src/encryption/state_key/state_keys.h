@@ -29,7 +29,8 @@ enum ppn_error node_state_keys_decide(struct node_state_keys *keys,
                                       const struct ppn_node_id *machine, const char *words,
                                       bool sealed, struct ppn_failure *failure) PPN_CHECK;
 
-/* The requests that wait: start with *cursor = 0; NULL at the end. `keys` may be NULL. */
+/* The requests that wait or tell of a missing disk: start with *cursor = 0; NULL at the end. `keys`
+ * may be NULL. */
 const struct state_key_request *node_state_keys_next(const struct node_state_keys *keys,
                                                      uint32_t *cursor);
 

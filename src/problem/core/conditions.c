@@ -10,6 +10,7 @@ static const struct {
     enum alert_kind kind;
 } alerts[] = {{PROBLEM_NODE_DOWN, ALERT_SILENT},
               {PROBLEM_NODE_DOWN_UNSEEN, ALERT_SILENT},
+              {PROBLEM_DISK_MISSING, ALERT_DISK_FAILING},
               {PROBLEM_DISK_FAILED, ALERT_DISK_FAILING},
               {PROBLEM_DISK_FAILING, ALERT_DISK_FAILING},
               {PROBLEM_DISK_NEARLY_FULL, ALERT_DISK_FULL},

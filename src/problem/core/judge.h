@@ -106,6 +106,7 @@ struct problem_node {
         struct problem_report unsealed;
         bool refused;
     } disk_key;
+    const char *missing_disk; /* NULL unless it has said that it lacks the disk of its VMs */
     const char *first_orphan;
     uint32_t orphans; /* its VMs that can start from a copy now */
 

@@ -28,6 +28,12 @@ static struct problem *judge_stranded(struct problem_list *list, const struct pr
     return NULL;
 }
 
+/* What it has said lasts a minute longer than its trouble. */
+static bool lacks_disk(const struct problem_node *node)
+{
+    return node->missing_disk != NULL && node->liveness != PROBLEM_UP;
+}
+
 static void judge_liveness(struct problem_list *list, const struct problem_pool *pool,
                            const struct problem_node *node)
 {
@@ -35,11 +41,15 @@ static void judge_liveness(struct problem_list *list, const struct problem_pool 
     bool locked = node->disk_key.words != NULL;
     struct problem *stranded =
         node->liveness >= PROBLEM_DOWN && !locked ? judge_stranded(list, pool, node) : NULL;
+    if (stranded != NULL && node->orphans == 0)
+        stranded->implied = lacks_disk(node); /* it would advise to switch the machine on */
+    if (lacks_disk(node))
+        PROBLEM_ADD(list, DISK_MISSING, &node->subject, node->missing_disk);
     if (node->liveness == PROBLEM_SUSPECT || node->liveness == PROBLEM_DOWN) {
         enum problem_row down = pool->operates ? PROBLEM_NODE_DOWN : PROBLEM_NODE_DOWN_UNSEEN;
         PROBLEM_ADD_ROW(list, node->liveness == PROBLEM_DOWN ? down : PROBLEM_NODE_SUSPECT,
                         &node->subject, node->state, node->detail)
-            ->implied = locked || stranded != NULL;
+            ->implied = locked || stranded != NULL || lacks_disk(node);
     }
     if (node->revocation_pending && node->liveness != PROBLEM_UP)
         PROBLEM_ADD(list, REVOCATION_PENDING, &node->subject);
@@ -90,7 +100,7 @@ static void judge_disks(struct problem_list *list, const struct problem_node *no
     /* A daemon whose disk fails ends within seconds, and says why in its load. */
     bool failed = load != NULL && load->disk_failed;
     if (failed && !node->subject.self)
-        PROBLEM_ADD(list, DISK_FAILED, &node->subject);
+        PROBLEM_ADD(list, DISK_FAILED, &node->subject)->implied = lacks_disk(node);
     if (node->health.failing == ALERT_BAD)
         PROBLEM_ADD(list, DISK_FAILING, &node->subject, node->health.failing_note,
                     PROBLEM_NUMBER(node->vms.count))
@@ -153,7 +163,7 @@ static uint32_t unknown_of(const struct problem_node *node)
     if (health->full != ALERT_BAD && (!up || health->full == ALERT_UNKNOWN))
         unknown |= PROBLEM_UNKNOWN(DISK_FULL);
     if (health->failing != ALERT_BAD && (!up || health->failing == ALERT_UNKNOWN) &&
-        (node->load == NULL || !node->load->disk_failed))
+        (node->load == NULL || !node->load->disk_failed) && !lacks_disk(node))
         unknown |= PROBLEM_UNKNOWN(DISK_FAILING);
     return unknown;
 }

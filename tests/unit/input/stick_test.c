@@ -70,6 +70,16 @@ static void expect_refusal_unless_in_use(const char *text, const char *words)
     cr_expect_eq(input_stick_read(&stick, input_string(text), &why), PPN_OK, "%s", text);
 }
 
+Test(stick, the_vms_go_onto_a_second_disk)
+{
+    cr_expect_eq(read_text(input_string("erase = A\nerase-for-vms = B")), PPN_OK, "%s", why.text);
+    cr_expect_str_eq(stick.values[INPUT_STICK_ERASE_FOR_VMS], "B");
+    cr_expect_eq(read_text(input_string("erase-for-vms = B")), PPN_ERROR_INVALID);
+    cr_expect_not_null(strstr(why.text, "works only with erase"), "%s", why.text);
+    cr_expect_eq(read_text(input_string("erase = A\nerase-for-vms = A")), PPN_ERROR_INVALID);
+    cr_expect_eq(stick.line, 2);
+}
+
 Test(stick, refuses_what_cannot_work)
 {
     static const char *const cases[][2] = {

@@ -121,6 +121,19 @@ Test(judge, a_dead_machine_is_one_thing_to_do)
     cr_expect_eq(alert(ALERT_SILENT, false), ALERT_GOOD);
 }
 
+Test(judge, a_missing_disk_comes_before_the_takeover)
+{
+    WITH(node.missing_disk = "Seagate, 500 GB");
+    cr_expect_null(problem_find(&list, "disk-missing", NULL), "the machine is back");
+    WITH(node.liveness = PROBLEM_DOWN, node.orphans = 1, node.first_orphan = "web");
+    cr_expect_eq(RAISED("disk-missing"), &list.items[0]);
+    cr_expect_not(RAISED("takeover")->implied);
+    cr_expect_eq(alert(ALERT_DISK_FAILING, false), ALERT_BAD);
+    cr_expect_not_null(strstr(condition.text, "Seagate, 500 GB"), "%s", condition.text);
+    WITH(node.orphans = 0);
+    cr_expect(RAISED("vms-stranded")->implied && RAISED("node-not-alive")->implied);
+}
+
 Test(judge, keys_and_trust)
 {
     WITH(info.status.locked = true, info.status.state = PPN_VM_STOPPED);

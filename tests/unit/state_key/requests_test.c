@@ -69,3 +69,13 @@ Test(requests, they_are_bounded_and_expire_unless_repeated)
     cr_expect(by_words(0, "words 0") && !by_words(0, "words 2"));
     cr_expect_eq(ask(0, 1, true)->state, STATE_KEY_WAITING);
 }
+
+Test(requests, nobody_can_agree_to_a_missing_disk)
+{
+    struct state_key_request told = {.machine = {{1}}, .words = "words", .missing_disk = "Seagate"};
+    struct state_key_request *row = state_key_asked(&requests, now, &told, true, &why);
+    cr_assert_eq(row->state, STATE_KEY_NO_DISK);
+    cr_expect_null(by_words(1, "words"));
+    cr_expect_not(state_key_decide(row, true, &box));
+    cr_expect(state_key_expire(&requests, ppn_after(now, ppn_seconds(STATE_KEY_EXPIRY_S))));
+}

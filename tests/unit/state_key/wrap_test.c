@@ -92,7 +92,7 @@ Test(wrap, the_largest_question_fits_and_a_cut_one_is_refused)
     uint8_t bytes[STATE_KEY_QUESTION_MAX];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     struct state_key_question read,
-        sent = {ppn_slice(file.bytes, sizeof(file.bytes)), true, {.quote = {7}}};
+        sent = {ppn_slice(file.bytes, sizeof(file.bytes)), true, {.quote = {7}}, ""};
     sent.evidence.boot.event_count = ATTEST_EVENTS_MAX;
     sent.evidence.quote_size = ATTEST_QUOTE_MAX;
     state_key_question_encode(&sent, &writer);
@@ -127,4 +127,18 @@ Test(wrap, the_digest_changes_only_with_the_key_or_the_plan)
         after = store();
         cr_expect_not(ppn_hash_equal(&before, &after));
     }
+}
+
+Test(wrap, a_missing_disk_is_told_in_a_version_that_older_members_refuse)
+{
+    uint8_t bytes[STATE_KEY_QUESTION_MAX];
+    struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
+    struct state_key_question read,
+        told = {.wrapped = ppn_slice("key", 3), .missing_disk = "Seagate\033"};
+    state_key_question_encode(&told, &writer);
+    cr_expect_eq(bytes[1], 2);
+    cr_assert(state_key_question_decode(ppn_written(&writer), &read));
+    cr_expect_str_eq(read.missing_disk, "Seagate?");
+    for (size_t size = 0; size < writer.size; size++)
+        cr_expect_not(state_key_question_decode(ppn_slice(bytes, size), &read));
 }

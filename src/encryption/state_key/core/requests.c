@@ -33,7 +33,7 @@ static struct state_key_request *add(struct state_key_requests *requests,
     if (row == NULL || same >= STATE_KEY_REQUESTS_PER_MACHINE)
         return NULL;
     *row = *asked;
-    row->state = STATE_KEY_WAITING;
+    row->state = asked->missing_disk[0] != '\0' ? STATE_KEY_NO_DISK : STATE_KEY_WAITING;
     return row;
 }
 

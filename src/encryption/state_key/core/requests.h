@@ -7,6 +7,7 @@
  *
  *     FREE --asked--> WAITING --the owner agrees, here or on a trusted member--> AGREED
  *                        '-----he refuses, likewise----------------------------> REFUSED
+ *     FREE --told---> NO_DISK: the machine asks for nothing, and only says which disk it lacks
  *     any state --not repeated for STATE_KEY_EXPIRY_S--> FREE
  *
  * Invariants:
@@ -30,6 +31,7 @@ enum {
     STATE_KEY_REQUESTS_PER_MACHINE = 4,
     STATE_KEY_EXPIRY_S = 50,
     STATE_KEY_WORDS_TEXT = 42,
+    STATE_KEY_DISK_MAX = 120,
     STATE_KEY_BOX_SIZE = 128
 };
 
@@ -38,7 +40,13 @@ struct state_key_box {
     uint8_t bytes[STATE_KEY_BOX_SIZE];
 };
 
-enum state_key_state { STATE_KEY_FREE, STATE_KEY_WAITING, STATE_KEY_AGREED, STATE_KEY_REFUSED };
+enum state_key_state {
+    STATE_KEY_FREE,
+    STATE_KEY_WAITING,
+    STATE_KEY_AGREED,
+    STATE_KEY_REFUSED,
+    STATE_KEY_NO_DISK
+};
 
 struct state_key_request {
     enum state_key_state state;
@@ -49,6 +57,7 @@ struct state_key_request {
     struct ppn_instant expires;
     enum attest_verdict quote; /* GOOD: a TPM vouches for `boot`, to this asker. Else why not */
     struct attest_boot boot;
+    char missing_disk[STATE_KEY_DISK_MAX + 1]; /* "" unless it is NO_DISK */
 };
 
 /* The caller zeroes it. A request keeps its place in the table. */

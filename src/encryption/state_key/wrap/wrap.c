@@ -11,6 +11,7 @@
 #include "wire/keys.h"
 
 enum { MAJOR = 1, LABEL_SIZE = 16, ROW_SIZE = PPN_ID_SIZE + STATE_KEY_BOX_SIZE, ITEMS_MAX = 64 };
+enum { NO_DISK_MAJOR = 2 }; /* an older member must not take that message for a locked disk */
 enum { MARK_SIZE = 6, PREFIX_SIZE = MARK_SIZE + 4 };
 
 static const uint8_t label[LABEL_SIZE] = "ppn-state-key-1";
@@ -141,10 +142,21 @@ static void question_fields(struct wire_codec *c, struct state_key_question *que
     wire_end(c);
 }
 
+static void no_disk_fields(struct wire_codec *c, struct state_key_question *question)
+{
+    wire_message(c, NO_DISK_MAJOR, 3);
+    wire_bin(c, &question->wrapped, 1, STATE_KEY_WRAPPED_MAX);
+    wire_text(c, question->missing_disk, STATE_KEY_DISK_MAX);
+    wire_end(c);
+}
+
 void state_key_question_encode(struct state_key_question *question, struct ppn_writer *writer)
 {
     struct wire_codec c = wire_writing(writer);
-    question_fields(&c, question);
+    if (question->missing_disk[0] != '\0')
+        no_disk_fields(&c, question);
+    else
+        question_fields(&c, question);
     PPN_ASSERT(wire_finish(&c) == PPN_OK);
 }
 
@@ -153,7 +165,11 @@ bool state_key_question_decode(struct ppn_slice bytes, struct state_key_question
     struct wire_codec c = wire_reading(bytes, &limits);
     *question = (struct state_key_question){0};
     question_fields(&c, question);
-    return wire_finish(&c) == PPN_OK;
+    if (wire_finish(&c) != PPN_ERROR_VERSION)
+        return wire_finish(&c) == PPN_OK;
+    c = wire_reading(bytes, &limits);
+    no_disk_fields(&c, question);
+    return wire_finish(&c) == PPN_OK && question->missing_disk[0] != '\0';
 }
 
 struct ppn_hash state_key_nonce(const struct state_key_wrapped *wrapped,

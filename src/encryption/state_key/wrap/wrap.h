@@ -51,11 +51,12 @@ bool state_key_box_of(const struct state_key_wrapped *wrapped, const struct ppn_
                       struct state_key_box *box);
 bool state_key_fits(const struct state_key_wrapped *wrapped, const struct state_key *key);
 
-/* What a locked machine sends. */
+/* What a locked machine sends, or one that lacks the disk of its VMs. */
 struct state_key_question {
     struct ppn_slice wrapped; /* for state_key_decode; borrowed */
     bool has_evidence;
     struct attest_evidence evidence;
+    char missing_disk[STATE_KEY_DISK_MAX + 1]; /* printable; "": it asks for its key */
 };
 
 void state_key_question_encode(struct state_key_question *question, struct ppn_writer *writer);
