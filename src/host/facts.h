@@ -50,6 +50,9 @@ uint32_t host_load_per_mille(const char *root, uint32_t cpus);
 struct host_power {
     enum ppn_power power;    /* BATTERY only if a battery discharges and mains power is off */
     uint8_t battery_percent; /* 255: no battery or unknown */
+    uint16_t minutes;        /* that all batteries last at the present rate; 0: unknown */
+    bool has_battery;
+    bool worn; /* together they hold less than half of what they were designed for */
 };
 
 void host_power(const char *root, struct host_power *power);
@@ -62,6 +65,8 @@ bool host_throttled(const char *root);
 
 /* The link that carries the default route: Wi-Fi, cable, or unknown (virtual, none). */
 enum ppn_link host_link(const char *root);
+/* The address of that link's card. Unless it is a cable, `mac` stays as it is. */
+void host_wired_mac(const char *root, uint8_t mac[static PPN_MAC_SIZE]);
 
 /* Whether this is a public IPv4 address (v4-mapped): not private and not behind a carrier's NAT. */
 bool host_public_ipv4(const uint8_t address[static 16]);

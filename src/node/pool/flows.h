@@ -66,7 +66,6 @@ struct node_flows {
     struct node_vpn *vpn;
     struct node_state_keys *state_keys;
     struct node_upgrade *upgrade;
-    struct node_waker *waker;
     const struct node_reboot_hook *reboot_hook; /* of the upgrade; see move/drain.h */
 
     struct node_events *events;

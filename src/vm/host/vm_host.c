@@ -420,6 +420,7 @@ struct vm_host_usage vm_host_usage(const struct vm_host *host)
         usage.memory_bytes += memory;
         usage.waiting_bytes += waits ? memory : 0;
         usage.vcpus += held.vcpus;
+        usage.windows |= record->config.demand.windows;
     }
     for (uint32_t i = 0; i < host->damaged_count; i++)
         usage.memory_bytes += host->damaged[i].memory_bytes;

@@ -217,6 +217,7 @@ struct vm_host_usage {
     uint64_t waiting_bytes; /* the part for VMs that wait to start */
     uint64_t disk_bytes;    /* by how much overlays may still grow */
     uint32_t vcpus, vm_count;
+    bool windows; /* one of the VMs that count for memory_bytes is slow to shut down */
 };
 struct vm_host_usage vm_host_usage(const struct vm_host *host);
 /* The free bytes of the VMs' disk at this moment, less what their overlays may still take. */
