@@ -89,6 +89,13 @@ earlier_image() { # COMMIT
 # of mac80211_hwsim, and has its network card.
 as_laptop() { devices+=(-smbios "type=1,product=laptop"); }
 
+# Lets the test run commands as root in a machine of quick_image: to stage a fault, or to read what an owner cannot see.
+as_inspected() {
+    devices+=(-smbios "type=1,version=inspected" -chardev "socket,id=inside,path=$work/inside.sock,server=on,wait=off"
+        -device "isa-serial,chardev=inside,index=1")
+}
+inside() { python3 "$root/tests/lib/os_inside.py" "$work/inside.sock" "$@"; } # COMMAND
+
 # The router has 10.99.0.200. It gives out addresses, knows no names, and leads nowhere.
 os_lab() { # NODES [OPTION OF tools/lab...]
     up "$@"
@@ -147,7 +154,8 @@ run_qemu() {
 }
 # Each boot gets a new QEMU. After a reset of the old one, OVMF can be so slow that it only serves its own timer.
 power_on() {
-    while run_qemu; do :; done </dev/null 2>>"$work/serial" &
+    printf '\n\n\n' >>"$work/serial"
+    while run_qemu && ! tail -n 3 "$work/serial" | contains -a 'reboot: Power down'; do :; done </dev/null 2>>"$work/serial" &
     power=$!
     within 60 test -s "$work/qemu.pid" || fail "QEMU: $(tail -n 3 "$work/serial")"
 }

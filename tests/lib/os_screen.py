@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: ISC
-"""os_screen.py QMP-SOCKET read | peek | type TEXT | keys KEY... | picture FILE | command NAME [JSON]
+"""os_screen.py QMP-SOCKET read | peek | type TEXT | keys KEY... | picture FILE | state | command NAME [JSON]
 
 Sits in front of a machine in QEMU: reads the text on its screen, and presses the keys of an American keyboard.
 `read` wakes a dark screen, and `peek` does not. The machine's vmlinuz must lie beside the socket."""
@@ -91,6 +91,8 @@ def main(path, action, *words):
         read(monitor, path + ".ppm", action == "read")
     elif action == "picture":
         monitor("screendump", filename=words[0], format="png")
+    elif action == "state":
+        print(monitor("query-status")["status"])
     elif action == "command":
         monitor(words[0], **json.loads(words[1] if len(words) > 1 else "{}"))
     else:
