@@ -7,11 +7,11 @@ masked=({getty,serial-getty,autovt}@.service {debug-shell,emergency,rescue,conso
     {sleep,suspend,hibernate,hybrid-sleep,getty}.target ppn-updates.timer
     systemd-{firstboot,sysusers,remount-fs,update-done,hwdb-update,journal-catalog-update,machine-id-commit}.service
     systemd-{tpm2-setup,tpm2-setup-early,pcrmachine,pcrphase,pcrphase-sysinit,boot-random-seed,binfmt}.service
-    systemd-{pstore,network-generator,user-sessions,networkd-persistent-storage}.service ldconfig.service
+    systemd-{network-generator,user-sessions,networkd-persistent-storage}.service ldconfig.service
     {dev-hugepages,dev-mqueue,sys-kernel-debug,sys-kernel-tracing,sys-kernel-config,sys-fs-fuse-connections}.mount
-    proc-sys-fs-binfmt_misc.automount modprobe@{configfs,drm,efi_pstore,fuse}.service
+    proc-sys-fs-binfmt_misc.automount modprobe@{configfs,drm,fuse}.service
     systemd-{ask-password-console,ask-password-wall}.path systemd-modules-load.service)
-enabled=(ppn-node ppn-hardware.target systemd-{networkd,resolved,timesyncd} ppn-os-{setup,screen,protect.timer,slot.socket})
+enabled=(ppn-node ppn-hardware.target systemd-{networkd,resolved,timesyncd,pstore} ppn-os-{setup,screen,protect.timer,slot.socket})
 
 # The files of $debian are linked and not copied, so none may be written in place.
 add_files() { tar -x --unlink-first --keep-directory-symlink --no-same-owner -C "$1"; } # ROOT
@@ -27,6 +27,13 @@ choose_units() { # ROOT
     chroot "$1" systemctl --quiet mask "${masked[@]}"
 }
 
+# Of Marvell's firmware, laptops such as the Surfaces need only this.
+add_marvell_firmware() { # ROOT
+    install -D -m 644 -t "$1/usr/lib/firmware/mrvl" \
+        "$debian"/parts/usr/lib/firmware/mrvl/{{pcie8897,sd8897,usb8797}_uapsta,pcie{uart,usb}8997_combo_v4}.bin
+    install -D -m 644 {"$debian/parts","$1"}/usr/share/doc/firmware-libertas/copyright
+}
+
 make_root() {
     local root=$work/root
     cp -al "$debian/root" "$root"
@@ -35,6 +42,7 @@ make_root() {
     dpkg-deb --fsys-tarfile "$deb" | tar -x --keep-directory-symlink --no-overwrite-dir -C "$root"
     add_folder "$root" "$os/root"
     choose_units "$root"
+    add_marvell_firmware "$root"
     # This firmware is for phones and routers.
     rm -rf "$root"/usr/lib/firmware/{ath11k/{IPQ,QCN,WCN6750}*,mediatek/mt{79[89],8}*} "$root"/usr/bin/qemu-system-{i386,*microvm}
     [ "$firmware" = 1 ] || rm -r "$root/usr/lib/firmware"

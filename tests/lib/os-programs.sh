@@ -55,7 +55,7 @@ tiny_stick() {
     truncate -s 341M "$work/stick.raw"
     bash -ec 'for name in common entries disk; do . "$1/lib/$name.sh"; done
         make_fat "$1/stick.raw" setup 16 PPN-SETUP "$1/empty"
-        write_system "$1/stick.raw" "$1/esp" "$1/one/root.img" plain
+        write_system "$1/stick.raw" "$1/esp" "$1/one/root.img" plain safe
         write_table "$1/stick.raw" 1' - "$work" || fail "no stick"
     plug stick 341M
     runs_from stick a stick

@@ -58,6 +58,7 @@ lock() { exec 9>"$run/lock" && flock 9; }
 
 is_uefi() { [ -d /sys/firmware/efi ]; }
 command_line() { cat /proc/cmdline; }
+is_safe_boot() { [[ " $(command_line) " = *' ppn.safe '* ]]; }
 efi_variable() { echo /sys/firmware/efi/efivars/"$1"-*; } # NAME: its file
 secure_boot() { [[ $(od -An -tu1 -j4 "$(efi_variable SecureBoot)" 2>/dev/null) = *1 ]]; }
 has_pool() { [ -e /etc/ppn/ppn-node.conf ]; }

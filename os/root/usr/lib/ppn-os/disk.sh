@@ -39,7 +39,7 @@ verify_root() { # DEVICE MANIFEST
 }
 
 # Writes the ESP and slot a, and leaves the table, the settings and the state alone.
-write_system() { # DISK FOLDER-OF-ESP ROOT plain|uki
+write_system() { # DISK FOLDER-OF-ESP ROOT plain|uki [safe]
     local tree uncached=() manifest=$2/ppn/a/release
     tree=$(mktemp -d)
     cp -rs "$2/EFI" "$tree"
@@ -48,6 +48,7 @@ write_system() { # DISK FOLDER-OF-ESP ROOT plain|uki
     ln -s "$2"/ppn/a/{release,vmlinuz,initrd.img,uki.efi} "$tree/ppn/a"
     write_entry "$tree" a "$4" "$manifest"
     set_default "$tree" a
+    [ -z "${5-}" ] || add_safe_entry "$tree" "$manifest"
     [ ! -b "$1" ] || uncached=(iflag=direct oflag=direct) # the cache would only cost time, and push the stick's programs out
     write_at "$1" "${start_mib[a]}" if="$3" iflag=count_bytes count="$(value bytes "$manifest")" "${uncached[@]}"
     write_at "$1" "${start_mib[bios]}" <"$2/ppn/core.img"

@@ -4,22 +4,38 @@
 #   uki      kernel, initrd and command line in one file, which the firmware measures as a whole. Secure Boot is off.
 #   signed   the same file, signed with this machine's own key, which the owner has enrolled in shim
 
+# shellcheck disable=SC2016 # GRUB's variable
+grub_entry() { # SLOT OPTIONS
+    printf 'linux /ppn/%s/vmlinuz %s ppn.slot=%s ppn.esp=$esp\ninitrd /ppn/%s/initrd.img\nboot\n' "$1" "$2" "$1" "$1"
+}
+plain_entry() { printf 'linux /ppn/%s/vmlinuz\ninitrd /ppn/%s/initrd.img\noptions %s\n' "$1" "$1" "$2"; } # SLOT OPTIONS
+
 write_entry() { # ESP SLOT plain|uki|signed MANIFEST
     local options
     options=$(value options "$4")
     mkdir -p "$1/loader/entries"
-    # shellcheck disable=SC2016 # GRUB's variable
-    printf 'linux /ppn/%s/vmlinuz %s ppn.slot=%s ppn.esp=$esp\ninitrd /ppn/%s/initrd.img\nboot\n' \
-        "$2" "$options" "$2" "$2" | replace "$1/ppn/$2/grub.cfg" || return
+    grub_entry "$2" "$options" | replace "$1/ppn/$2/grub.cfg" || return
     {
         echo "title PPN OS $(value version "$4")"
         if [ "$3" = plain ]; then
-            printf 'linux /ppn/%s/vmlinuz\ninitrd /ppn/%s/initrd.img\noptions %s\n' "$2" "$2" "$options"
+            plain_entry "$2" "$options"
         else
             echo "efi /ppn/$2/$3.efi"
         fi
     } | replace "$1/loader/entries/$2.conf"
 }
+
+# Only the image has the safe entry, and no installation copies it. It is verbose, needs no graphics driver and no IOMMU,
+# and never restarts by itself. systemd-boot shows a menu, and os/grub.cfg a question.
+add_safe_entry() { # ESP MANIFEST
+    local options
+    options=$(value options "$2" | tr ' ' '\n' | grep -vE '^(quiet$|(loglevel|consoleblank|panic|intel_iommu|iommu\.[a-z]+)=)' | xargs)
+    options+=" ppn.safe loglevel=7 panic=0 nomodeset intel_iommu=off amd_iommu=off"
+    grub_entry a "$options" >"$1/ppn/safe.cfg"
+    { echo "title Safe start: choose this if PPN OS does not start" && plain_entry a "$options"; } >"$1/loader/entries/a-safe.conf"
+    set_default "$1" a 5
+}
+remove_safe_entry() { set_default "$1" a && rm -f "$1/loader/entries/a-safe.conf" "$1/ppn/safe.cfg"; } # ESP
 
 # Both files keep their size and change in their first sector alone, so a power cut leaves the old or the new one.
 overwrite() { dd of="$1" iflag=fullblock bs=1024 conv=notrunc,fsync status=none; } # FILE
@@ -30,9 +46,9 @@ write_grub_environment() { # ESP KEY=VALUE...
     { printf %s "$text" && head -c $((1024 - ${#text})) /dev/zero | tr '\0' '#'; } | overwrite "$1/ppn/grubenv"
 }
 
-set_default() { # ESP SLOT
+set_default() { # ESP SLOT [SECONDS-OF-THE-MENU]: one digit
     write_grub_environment "$1" "slot=$2" &&
-        printf 'default %s.conf\ntimeout 0\neditor no\n' "$2" | overwrite "$1/loader/loader.conf"
+        printf 'default %s.conf\ntimeout %s\neditor no\n' "$2" "${3:-0}" | overwrite "$1/loader/loader.conf"
 }
 
 default_slot() { # ESP

@@ -19,14 +19,18 @@ choose_keyboard() {
 }
 
 show_logs() {
-    local rows columns pages=1
+    local rows columns pages=1 panic='' lines=(journalctl --quiet --no-pager --no-hostname --priority info --lines 5000)
+    ! "$lib/last-panic" >/dev/null || panic=1
     read -r rows columns < <(stty size)
     while true; do
         printf '\e[H\e[J'
-        journalctl --quiet --no-pager --no-hostname --priority info --lines $((pages * (rows - 2))) |
-            head -n $((rows - 2)) | printable | cut -c "1-$columns"
-        ask "Space: earlier lines. Enter: back." -sn 1 && [ "$answer" = ' ' ] || return 0
-        pages=$((pages + 1))
+        "${lines[@]}" | tail -n $((pages * (rows - 2))) | head -n $((rows - 2)) | printable | cut -c "1-$columns"
+        ask "Space: earlier lines. ${panic:+p: the last panic. }Enter: back." -sn 1 || return 0
+        case $answer in
+        ' ') pages=$((pages + 1)) ;;
+        p) pages=1 lines=("$lib/last-panic") panic='' ;;
+        *) return 0 ;;
+        esac
     done
 }
 
@@ -35,7 +39,7 @@ print_report() {
     for command in "cat $run/release $run/mode $run/notices $run/protection $run/state.log" 'ppn status' 'ppn nodes' \
         'ppn doctor' 'systemctl --failed' 'ip address' 'ip route' 'lsblk -o +MODEL,FSTYPE' 'free -m' \
         'cat /sys/class/dmi/id/sys_vendor /sys/class/dmi/id/product_name /sys/class/dmi/id/bios_version' \
-        'journalctl --no-pager --lines 5000'; do
+        "$lib/last-panic" 'journalctl --no-pager --lines 5000'; do
         printf '\n==== %s\n' "$command"
         # shellcheck disable=SC2086 # the words of the command
         timeout 120 $command 2>&1 </dev/null
