@@ -183,6 +183,8 @@ static void payload(struct wire_codec *c, struct wire_peer_frame *frame)
     case WIRE_PEER_PONG:
         wire_u64(c, &frame->pong.token);
         wire_u64(c, &frame->pong.unix_ms);
+        if (wire_more(c))
+            wire_u32(c, &frame->pong.source);
         return;
     case WIRE_PEER_LOG_HEADS:
         wire_packed(c, &frame->heads.bytes, PPN_HASH_SIZE, WIRE_LOG_HASHES_MAX);

@@ -48,7 +48,7 @@ enum wire_peer_rule {
     X(HELLO, 1, CONNECTION, 6)       /* range, name, software, nonce; once, first */               \
     X(PROOF, 11, CONNECTION, 1)      /* the node key's signature over both HELLOs' nonces; once */ \
     X(PING, 2, CONNECTION, 1)        /* token, answered by PONG */                                 \
-    X(PONG, 3, CONNECTION, 2)        /* the same token, the sender's wall clock */                 \
+    X(PONG, 3, CONNECTION, 3)        /* the token, the sender's wall clock, its source */          \
     X(LOG_HEADS, 4, CONNECTION, 1)   /* hashes of the entries without children */                  \
     X(LOG_WANT, 5, CONNECTION, 2)    /* hashes that the sender has, and where to continue */       \
     X(LOG_ENTRIES, 6, CONNECTION, 1) /* a batch, in answer to LOG_WANT */                          \
@@ -127,6 +127,7 @@ struct wire_hello {
 struct wire_pong {
     uint64_t token;   /* of the PING */
     uint64_t unix_ms; /* at most INT64_MAX */
+    uint32_t source;  /* enum node_clock_source, or a newer one */
 };
 
 /* Hashes back to back, size a multiple of PPN_HASH_SIZE; borrowed when decoded. */

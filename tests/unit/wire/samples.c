@@ -463,7 +463,7 @@ static void add_plain_frames(struct samples *samples, bool maximal)
     size_t small = 40;
     struct wire_peer_frame frames[] = {
         {.kind = WIRE_PEER_PING, .token = UINT64_MAX},
-        {.kind = WIRE_PEER_PONG, .pong = {UINT64_MAX, INT64_MAX}},
+        {.kind = WIRE_PEER_PONG, .pong = {UINT64_MAX, INT64_MAX, UINT32_MAX}},
         {.kind = WIRE_PEER_PROOF, .proof = {1}},
         {.kind = WIRE_PEER_LOG_HEADS, .heads = hashes},
         {.kind = WIRE_PEER_LOG_WANT, .want = {hashes, {{7}}}},
