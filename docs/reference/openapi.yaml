@@ -269,6 +269,26 @@ paths:
             application/json:
               schema: { type: object, required: [schema, findings], properties: { schema: { type: integer, enum: [1] }, findings: { type: array, items: { $ref: '#/components/schemas/Finding' } } } }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/hardware:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    get:
+      operationId: node_hardware
+      x-from: members
+      summary: What `ppn doctor --hardware` finds there; another machine answers only an own one with `operate`
+      responses:
+        "200":
+          description: A report without serial numbers, addresses, host names or keys
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, hardware, findings]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  hardware: { $ref: '#/components/schemas/Hardware' }
+                  findings: { type: array, items: { $ref: '#/components/schemas/Finding' } }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/figures:
     get:
       operationId: figures
@@ -3500,6 +3520,45 @@ components:
         type: { type: string, enum: [pool, node, vm, device, key] }
         id: { type: string, description: empty for the pool }
         name: { type: string }
+    Hardware:
+      type: object
+      description: hardware.md explains the fields. One that the machine does not tell is absent.
+      required: [ppn_version, virtualization, network, disks, batteries, watchdogs, without_driver]
+      properties:
+        ppn_version: { type: string }
+        kernel: { type: string }
+        maker: { type: string }
+        model: { type: string }
+        model_version: { type: string }
+        firmware_version: { type: string }
+        firmware_date: { type: string }
+        cpu: { type: string }
+        smt: { type: string }
+        tpm_version: { type: string }
+        sleep_states: { type: string }
+        suspend_modes: { type: string }
+        uefi: { type: boolean }
+        tpm: { type: boolean }
+        iommu: { type: boolean }
+        rtc_alarm: { type: boolean }
+        charge_limit: { type: boolean }
+        hides_disks: { type: boolean }
+        memory_bytes: { type: integer }
+        celsius: { type: integer }
+        virtualization: { type: string, enum: ["on", "off", absent] }
+        watchdogs: { type: array, items: { type: string } }
+        network:
+          type: array
+          items: { type: object, properties: { kind: { type: string, enum: [ethernet, wifi] }, id: { type: string }, driver: { type: string }, state: { type: string, enum: [connected, ready, blocked, no-firmware, no-driver] } } }
+        disks:
+          type: array
+          items: { type: object, properties: { name: { type: string }, model: { type: string }, size_bytes: { type: integer }, health: { type: string, enum: [good, failing, asleep, unknown] }, wear_percent: { type: integer } } }
+        batteries:
+          type: array
+          items: { type: object, properties: { maker: { type: string }, model: { type: string }, health_percent: { type: integer }, cycles: { type: integer }, charge_limit_percent: { type: integer } } }
+        without_driver:
+          type: array
+          items: { type: object, properties: { bus: { type: string, enum: [pci, usb] }, id: { type: string }, class: { type: string } } }
     Finding:
       type: object
       required: [code, severity, text, fix]

@@ -187,7 +187,6 @@ void host_fill_load(const char *root, const char *vm_path, struct ppn_load *load
     load->power = power.power;
     load->battery_percent = power.battery_percent;
     load->lid_closed = host_lid_closed(root);
-    load->throttled = host_throttled(root);
     load->ovmf = exists(root, PPN_OVMF_CODE) && exists(root, PPN_OVMF_VARS);
     load->swtpm = exists(root, PPN_SWTPM);
     load->clear_swap = host_has_unencrypted_swap(root);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads facts about this machine from /proc and /sys: memory, CPUs, disk, power, lid, heat, link.
+/* Reads facts about this machine from /proc and /sys: memory, CPUs, disk, power, lid, link.
  * `root` is a prefix for these paths, so that tests can use their own files; "" is the real system.
  * A missing or malformed file gives "unknown" (0, or UNKNOWN of the enum) and no error, unless the
  * function says otherwise. All reads are short and may run on the loop. */
@@ -60,9 +60,6 @@ void host_power(const char *root, struct host_power *power);
 /* Whether the lid is closed. False if /proc/acpi/button/lid shows no lid. */
 bool host_lid_closed(const char *root);
 
-/* Whether the processors are slowed down because of heat. */
-bool host_throttled(const char *root);
-
 /* The link that carries the default route: Wi-Fi, cable, or unknown (virtual, none). */
 enum ppn_link host_link(const char *root);
 /* The address of that link's card. Unless it is a cable, `mac` stays as it is. */
@@ -79,5 +76,5 @@ void host_cloud(const char *root, bool public_address, char cloud[static PPN_CLO
  * vm_path: where VMs are kept. */
 void host_fill_profile(const char *root, const char *vm_path, struct ppn_profile *profile);
 
-/* Fills memory_available_bytes, disk_free_bytes, load, power, lid, heat, ovmf and swtpm; leaves the rest alone. */
+/* Fills memory_available_bytes, disk_free_bytes, load, power, lid, ovmf and swtpm; leaves the rest alone. */
 void host_fill_load(const char *root, const char *vm_path, struct ppn_load *load);

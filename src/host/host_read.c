@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 #include "host/host_read.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -84,4 +85,51 @@ bool host_has_flag(const char *flags, const char *flag)
         flags += length + strspn(flags + length, " ");
     }
     return false;
+}
+
+void host_each(const char *root, const char *pattern, void (*visit)(void *context, const char *path),
+               void *context)
+{
+    char full[FULL_PATH_MAX];
+    glob_t found = {0};
+    if (full_path(root, pattern, full) && glob(full, 0, NULL, &found) == 0) {
+        for (size_t i = 0; i < found.gl_pathc; i++)
+            visit(context, found.gl_pathv[i]);
+    }
+    globfree(&found);
+}
+
+static void note_match(void *found, const char *path)
+{
+    (void)path;
+    *(bool *)found = true;
+}
+
+bool host_has(const char *folder, const char *name)
+{
+    char pattern[HOST_PATH_MAX];
+    bool found = false;
+    (void)snprintf(pattern, sizeof(pattern), "/%s", name);
+    host_each(folder, pattern, note_match, &found);
+    return found;
+}
+
+bool host_attribute(const char *folder, const char *name, char text[static HOST_TEXT_MAX])
+{
+    char path[HOST_PATH_MAX];
+    (void)snprintf(path, sizeof(path), "/%s", name);
+    return host_read(folder, path, text);
+}
+
+bool host_is(const char *folder, const char *name, const char *text)
+{
+    char found[HOST_TEXT_MAX];
+    return host_attribute(folder, name, found) && strcmp(found, text) == 0;
+}
+
+uint64_t host_count(const char *folder, const char *name)
+{
+    char text[HOST_TEXT_MAX];
+    uint64_t value = 0;
+    return host_attribute(folder, name, text) && host_number(text, &value) ? value : 0;
 }

@@ -28,3 +28,13 @@ void host_list(const char *root, const char *path, struct host_names *names);
 
 /* Whether the line that begins at `flags` has this word. */
 bool host_has_flag(const char *flags, const char *flag);
+
+/* Calls `visit` with the whole path of each match of a glob(7) pattern, in the order of names. */
+void host_each(const char *root, const char *pattern, void (*visit)(void *context, const char *path),
+               void *context);
+
+/* These read the attribute `name` in such a path. The name of host_has may be a pattern. */
+bool host_has(const char *folder, const char *name);
+bool host_is(const char *folder, const char *name, const char *text);
+uint64_t host_count(const char *folder, const char *name); /* 0 if it has no number */
+bool host_attribute(const char *folder, const char *name, char text[static HOST_TEXT_MAX]);

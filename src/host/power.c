@@ -31,7 +31,7 @@ void host_power(const char *root, struct host_power *power)
     static const char supplies[] = "/sys/class/power_supply";
     struct host_names names;
     bool mains = false, discharging = false, battery = false;
-    *power = (struct host_power){PPN_POWER_UNKNOWN, BATTERY_UNKNOWN};
+    *power = (struct host_power){.power = PPN_POWER_UNKNOWN, .battery_percent = BATTERY_UNKNOWN};
     host_list(root, supplies, &names);
     for (uint32_t i = 0; i < names.count; i++) {
         const char *name = names.names[i];
@@ -65,25 +65,6 @@ bool host_lid_closed(const char *root)
         char path[ENTRY_MAX], text[HOST_TEXT_MAX];
         snprintf(path, sizeof(path), "%s/%s/state", lids, names.names[i]);
         if (host_read(root, path, text) && strstr(text, "closed") != NULL)
-            return true;
-    }
-    return false;
-}
-
-/* Only cooling devices that slow a processor down count. Fans do not. */
-bool host_throttled(const char *root)
-{
-    static const char thermal[] = "/sys/class/thermal";
-    struct host_names names;
-    host_list(root, thermal, &names);
-    for (uint32_t i = 0; i < names.count; i++) {
-        const char *name = names.names[i];
-        uint64_t state;
-        if (strncmp(name, "cooling_device", strlen("cooling_device")) != 0)
-            continue;
-        bool processor = word_is(root, thermal, name, "type", "Processor") ||
-                         word_is(root, thermal, name, "type", "intel_powerclamp");
-        if (processor && number_of(root, thermal, name, "cur_state", &state) && state > 0)
             return true;
     }
     return false;

@@ -54,14 +54,41 @@ static void measure_room(const struct node_pool *pool, bool was, struct alert_he
     }
 }
 
+static void measure_sensors(struct node_health *health, struct alert_health *own)
+{
+    struct node_pool *pool = health->pool;
+    char root[HOST_PATH_MAX];
+    own->heat = health->own.heat;
+    own->battery = health->own.battery;
+    if (health->sampled && !ppn_due(health->sample_at, os_now(pool->loop)))
+        return;
+    host_sensors_root(pool->options.socket, root);
+    struct host_heat heat = host_heat(root);
+    pool->load.throttled = host_throttled(health->sampled ? &health->heat : NULL, &heat);
+    if (!health->sampled)
+        health->heat_count = ALERT_HEAT_START;
+    alert_measure_heat(
+        &own->heat, &health->heat_count,
+        (struct alert_heat_sample){heat.celsius, heat.near_limit, pool->load.throttled});
+    alert_measure_battery(&own->battery, host_worst_battery(root));
+    health->heat = heat;
+    health->sampled = true;
+    health->sample_at = ppn_after(os_now(pool->loop), ppn_seconds(ALERT_HEAT_SAMPLE_S));
+}
+
+static void note_verdict(struct node_health *health, enum alert_verdict was, enum alert_verdict is)
+{
+    health->changed = health->changed || is != was;
+    health->had_trouble = health->had_trouble || is == ALERT_BAD;
+}
+
 void node_health_measure(struct node_health *health)
 {
     struct node_pool *pool = health->pool;
     json_t *report = read_report(pool, ALERT_DISKS_FILE);
     struct alert_disks disks = alert_disks_of(report);
     json_decref(report);
-    struct alert_health own = {.failing = disks.verdict};
-    memcpy(own.failing_note, disks.note, sizeof(own.failing_note));
+    struct alert_health own = alert_health_of(&disks);
     if (store_disk_error(pool->store) != PPN_OK) {
         own.failing = ALERT_BAD;
         (void)ppn_text_copy(own.failing_note, sizeof(own.failing_note),
@@ -69,9 +96,12 @@ void node_health_measure(struct node_health *health)
     }
     measure_room(pool, health->own.full == ALERT_BAD, &own);
     health->disks = disks;
-    health->changed =
-        health->changed || own.full != health->own.full || own.failing != health->own.failing;
-    health->had_trouble = health->had_trouble || own.full == ALERT_BAD || own.failing == ALERT_BAD;
+    measure_sensors(health, &own);
+    note_verdict(health, health->own.full, own.full);
+    note_verdict(health, health->own.failing, own.failing);
+    note_verdict(health, health->own.heat.verdict, own.heat.verdict);
+    note_verdict(health, health->own.battery.verdict, own.battery.verdict);
+    note_verdict(health, health->own.wear.verdict, own.wear.verdict);
     health->own = own;
 }
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The health of this machine's disks, and what members have reported about theirs. Each machine
- * reports to the senders, because it may have no channel itself, or no route to the internet. */
+/* The health of this machine's disks and battery, its heat, and what members have reported about
+ * theirs. Each machine reports to the senders, because it may have no channel itself, or no route
+ * to the internet. */
 
+#include "host/sensors.h"
 #include "monitor/core/condition.h"
 #include "monitor/core/metrics.h"
 #include "monitor/send/smart.h"
@@ -20,7 +22,10 @@ struct node_health {
     struct node_pool *pool;
     struct alert_health own;
     struct alert_disks disks; /* what smartctl says of them here */
-    bool changed;
+    struct host_heat heat;    /* the last sample, if `sampled` */
+    uint32_t heat_count;
+    struct ppn_instant sample_at;
+    bool sampled, changed;
     bool had_trouble; /* since this daemon started */
     struct ppn_instant repeat_at;
     struct node_health_row *rows; /* at most one for each member */
@@ -29,7 +34,7 @@ struct node_health {
 
 void node_health_free(struct node_health *health);
 
-/* Checks this machine's disks. */
+/* Checks this machine, and sets `throttled` in its load. */
 void node_health_measure(struct node_health *health);
 /* Sends this machine's health to new senders, or to all after a change, with `all`, and periodically.
  * Without a channel for alerts only the trusted senders get it, for their lists of problems. */

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: ISC
-/* The journal and the checks of a machine, for somebody who has no shell there. That machine runs
- * journalctl or ppn doctor, and answers only its own users and the owner's machines. */
+/* The journal, the checks and the hardware of a machine, for somebody who has no shell there. That
+ * machine runs journalctl or ppn doctor, and answers only its own users and the owner's machines. */
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "node/api/action.h"
 #include "node/api/find.h"
 #include "node/pool/shared_settings.h"
 #include "os/os_child.h"
+#include "os/os_lab.h"
 #include "os/os_process.h"
 
 enum {
@@ -28,7 +30,7 @@ struct job {
 static unsigned running;
 
 /* False: the request was refused, or forwarded to the machine that it names. */
-static bool is_for_here(const struct node_call *call)
+static bool is_for_here(const struct node_call *call, uint64_t feature)
 {
     const struct node_pool *pool = call->flows->pool;
     struct node_member member;
@@ -44,7 +46,7 @@ static bool is_for_here(const struct node_call *call)
     else if (here)
         return true;
     else
-        node_call_forward(call, &member.id, PPN_FEATURE_MAINTENANCE);
+        node_call_forward(call, &member.id, feature);
     return false;
 }
 
@@ -68,9 +70,11 @@ static void on_gone(void *context, struct api_request *request)
 }
 
 static void run_program(const struct node_flows *flows, struct api_request *request,
-                        const char *const *argv, os_child_exit_fn *on_exit)
+                        const char *const *argv, const char *const *environment,
+                        os_child_exit_fn *on_exit)
 {
     struct os_child_config config = {.argv = argv,
+                                     .environment = environment,
                                      .output_max = OUTPUT_MAX,
                                      .no_new_privileges = true,
                                      .ends_with_us = true,
@@ -134,12 +138,12 @@ static void serve_journal(const struct node_call *call)
     const struct journal *asked = call->arguments;
     char lines[sizeof("--lines=4294967295")];
     (void)snprintf(lines, sizeof(lines), "--lines=%u", asked->lines);
-    if (is_for_here(call))
+    if (is_for_here(call, PPN_FEATURE_MAINTENANCE))
         run_program(call->flows, call->request,
                     (const char *const[]){"journalctl", "--unit=ppn-node.service", lines,
                                           "--reverse", "--output=short-iso", "--no-hostname",
                                           "--quiet", NULL},
-                    on_journal);
+                    NULL, on_journal);
 }
 
 const struct node_action node_action_node_journal = {.no_vm = true,
@@ -156,7 +160,9 @@ static void on_checked(void *context, const struct os_child_result *result)
     json_t *answer = json_loadb((const char *)result->out.data, result->out.size, 0, NULL);
     json_t *findings = json_object_get(answer, "findings");
     if (json_is_array(findings))
-        api_reply_json(request, json_pack("{s:O}", "findings", findings));
+        api_reply_json(request,
+                       json_pack("{s:O*,s:O}", "hardware", json_object_get(answer, "hardware"),
+                                 "findings", findings));
     else
         api_reply_error(request, PPN_ERROR_IO, "that machine cannot run its checks: %s",
                         result->text);
@@ -168,12 +174,26 @@ static void serve_checks(const struct node_call *call)
     const struct node_flows *flows = call->flows;
     char program[OS_PROGRAM_MAX];
     os_process_program("ppn", program);
-    if (is_for_here(call))
+    if (is_for_here(call, PPN_FEATURE_MAINTENANCE))
         run_program(flows, call->request,
                     (const char *const[]){program, "doctor", "--json", "--socket",
                                           flows->pool->options.socket, NULL},
-                    on_checked);
+                    NULL, on_checked);
 }
 
 const struct node_action node_action_node_checks = {
     .no_vm = true, .star = NODE_STAR_NODE, .run = serve_checks};
+
+static void serve_hardware(const struct node_call *call)
+{
+    char program[OS_PROGRAM_MAX];
+    os_process_program("ppn", program);
+    if (is_for_here(call, PPN_FEATURE_HARDWARE))
+        run_program(call->flows, call->request,
+                    (const char *const[]){program, "doctor", "--hardware", "--json", "--socket",
+                                          call->flows->pool->options.socket, NULL},
+                    os_in_lab() ? (const char *const *)environ : NULL, on_checked);
+}
+
+const struct node_action node_action_node_hardware = {
+    .no_vm = true, .star = NODE_STAR_NODE, .run = serve_hardware};

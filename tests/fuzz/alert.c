@@ -75,6 +75,7 @@ static void fuzz_json(struct ppn_slice input)
     struct alert_disks disks = alert_disks_of(report);
     PPN_ASSERT(disks.count == 1);
     assert_one_line(disks.note);
+    assert_one_line(disks.worn);
     json_decref(report);
     struct metrics_updates counted = alert_updates_count(input), read = alert_updates_of(json);
     PPN_ASSERT(counted.security <= counted.pending && read.security <= read.pending);

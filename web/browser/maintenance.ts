@@ -1,4 +1,6 @@
 // A machine's checks, log and reboot, and a restore in place; tests/system/web/maintenance starts it.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { assertAccessible, button, confirm, visit } from "./lab";
@@ -24,6 +26,12 @@ await visit("n1", async (here) => {
     await button(page, "Read its log").click();
     await shows(page, "log", /<b>text<\/b> \?/);
     await button(page, "Close").click();
+  });
+  await here.step("its hardware report", async () => {
+    const [file] = await Promise.all([page.waitForEvent("download"), button(page, "Hardware report").click()]);
+    const report = readFileSync(await file.path(), "utf8");
+    assert.match(report, /"virtualization"/);
+    assert.doesNotMatch(file.suggestedFilename() + report, /n2/);
   });
   await here.step("a reboot", async () => {
     await button(page, "Reboot").click();

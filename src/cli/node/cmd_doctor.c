@@ -14,6 +14,7 @@
 #include "cli/common/cli_advice.h"
 #include "cli/common/cli_print.h"
 #include "cli/node/doctor_dns.h"
+#include "cli/node/doctor_hardware.h"
 #include "cli/node/problem_words.h"
 #include "cli/sign/cli_admin.h"
 #include "host/os_release.h"
@@ -208,8 +209,39 @@ static size_t show(const struct doctor *doctor, const char *severity, const char
     return count;
 }
 
+/* The worst comes last, where a terminal or a small screen still shows it. Returns its number. */
+static size_t show_all(const struct doctor *doctor)
+{
+    (void)show(doctor, "ok", "✓", CLI_GREEN);
+    (void)show(doctor, "hint", "!", CLI_YELLOW);
+    return show(doctor, "problem", "✗", CLI_RED);
+}
+
+/* The report is what was asked for, so it succeeds whatever it says. */
+static int report_hardware(struct cli *cli)
+{
+    char target[API_TARGET_MAX];
+    int code = CLI_OK;
+    if (cli->arg_count > 0 && !cli_target(target, sizeof(target), "nodes", cli->args[0], "/hardware"))
+        return cli_usage(cli, "give the name of a node");
+    json_auto_t *report = cli->arg_count > 0 ? cli_call(cli, API_GET, target, NULL, NULL, &code)
+                                             : cli_hardware_report(cli);
+    if (report != NULL && cli->json) {
+        cli_print_json(json_incref(report));
+    } else if (report != NULL) {
+        cli_hardware_print(json_object_get(report, "hardware"));
+        (void)putchar('\n');
+        (void)show_all(&(struct doctor){.cli = cli, .findings = json_object_get(report, "findings")});
+    }
+    return cli_finish(code);
+}
+
+static bool hardware;
+
 static int cmd_doctor(struct cli *cli)
 {
+    if (hardware)
+        return report_hardware(cli);
     int code = CLI_OK;
     json_auto_t *findings = json_array();
     struct doctor doctor = {.cli = cli, .findings = findings};
@@ -218,10 +250,7 @@ static int cmd_doctor(struct cli *cli)
     else
         check_here(&doctor);
     problem_list_free(&doctor.own);
-    /* The worst comes last, where a terminal or a small screen still shows it. */
-    (void)show(&doctor, "ok", "✓", CLI_GREEN);
-    (void)show(&doctor, "hint", "!", CLI_YELLOW);
-    size_t problems = show(&doctor, "problem", "✗", CLI_RED);
+    size_t problems = show_all(&doctor);
     if (cli->json && code == CLI_OK)
         cli_print_json(json_pack("{si sO}", "schema", API_SCHEMA, "findings", findings));
     else if (doctor.left_out > 0)
@@ -229,6 +258,12 @@ static int cmd_doctor(struct cli *cli)
     return cli_finish(problems > 0 ? CLI_PROBLEMS : code);
 }
 
-CLI_COMMAND(cli_doctor, "doctor", "[NODE]",
+static const struct cli_option options[] = {
+    {"--hardware", "report what works on this model, without serial numbers or addresses",
+     .flag = &hardware},
+    {0}};
+
+CLI_COMMAND(cli_doctor, "doctor", "[NODE] [--hardware]",
             "Looks for problems, here or on NODE, and says how to fix them", .run = cmd_doctor,
-            .arguments = {0, 1, "/v1/nodes"}, .examples = "ppn doctor\nppn doctor attic\n");
+            .options = options, .arguments = {0, 1, "/v1/nodes"},
+            .examples = "ppn doctor\nppn doctor attic\nppn doctor --hardware >report.txt\n");

@@ -18,13 +18,25 @@ static const struct wire_scan_limits limits = {.bytes_max = PPN_FRAME_MAX,
                                                .depth_max = WIRE_DEPTH_MAX,
                                                .minimal = true};
 
+static void gauge_fields(struct wire_codec *c, struct alert_gauge *gauge)
+{
+    wire_range(c, &gauge->verdict, 0, ALERT_BAD);
+    wire_u8(c, &gauge->value, UINT8_MAX);
+}
+
 static void health_fields(struct wire_codec *c, struct alert_health *health)
 {
-    wire_array(c, 4);
+    wire_array(c, 11);
     wire_range(c, &health->full, 0, ALERT_BAD);
     wire_text(c, health->full_note, ALERT_NOTE_MAX);
     wire_range(c, &health->failing, 0, ALERT_BAD);
     wire_text(c, health->failing_note, ALERT_NOTE_MAX);
+    if (wire_more(c)) {
+        gauge_fields(c, &health->heat);
+        gauge_fields(c, &health->battery);
+        gauge_fields(c, &health->wear);
+        wire_text(c, health->wear_note, ALERT_NOTE_MAX);
+    }
     wire_end(c);
 }
 

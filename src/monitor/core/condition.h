@@ -27,6 +27,9 @@ enum alert_kind {
     ALERT_UNSEALED,    /* about a node, like ALERT_AWAY */
     ALERT_APP,
     ALERT_UPDATE, /* the last update of a guest was reverted, or failed */
+    ALERT_HEAT,   /* this and the next two are about a node, like ALERT_AWAY */
+    ALERT_BATTERY_WORN,
+    ALERT_DISK_WORN,
     ALERT_KINDS
 };
 
@@ -53,10 +56,20 @@ struct alert_condition {
     char text[ALERT_TEXT_MAX + 1]; /* details, and what to do */
 };
 
+/* A measured value and its verdict. The value is 0 if there is none. */
+struct alert_gauge {
+    enum alert_verdict verdict;
+    uint8_t value;
+};
+
 /* What only a machine itself knows. A note is "" unless its verdict is ALERT_BAD. */
 struct alert_health {
     enum alert_verdict full, failing;
     char full_note[ALERT_NOTE_MAX + 1], failing_note[ALERT_NOTE_MAX + 1];
+    struct alert_gauge heat;    /* degrees Celsius */
+    struct alert_gauge battery; /* percent of its design capacity */
+    struct alert_gauge wear;    /* percent of its rated life that the most worn disk has used */
+    char wear_note[ALERT_NOTE_MAX + 1];
 };
 
 static inline bool alert_is_about_vm(const struct alert_key *key)
@@ -67,6 +80,20 @@ static inline bool alert_is_about_vm(const struct alert_key *key)
 /* Nearly full means under a tenth and under 20 GiB free. A disk that `was` needs a fifth more to
  * clear. */
 bool alert_is_nearly_full(uint64_t total_bytes, uint64_t free_bytes, bool was);
+
+/* A battery is worn below half of its design capacity. Its own estimate wanders, so up to 60 percent
+ * the verdict stays as it was. `percent` 0: there is no battery. */
+void alert_measure_battery(struct alert_gauge *battery, uint8_t percent);
+
+/* Heat counts when it lasts. A hot sample raises the count and a cool one lowers it. The verdict is
+ * bad when the count reaches its top, and good again at zero. Begin with ALERT_HEAT_START, so that a
+ * daemon that has restarted does not call the heat over at once. */
+enum { ALERT_HEAT_SAMPLE_S = 10, ALERT_HEAT_START = 6, ALERT_HEAT_TOP = 60 };
+struct alert_heat_sample {
+    uint8_t celsius;
+    bool near_limit, throttled;
+};
+void alert_measure_heat(struct alert_gauge *heat, uint32_t *count, struct alert_heat_sample sample);
 
 /* Replaces all but printable ASCII by '?'. */
 void alert_clean(char *text);

@@ -32,7 +32,10 @@ static const struct {
     [ALERT_UPGRADE] = {"upgrade", {"the upgrade of ", " has failed", " had failed"}},
     [ALERT_UNSEALED] = {"unsealed", {"", " is no longer sealed", " was not sealed"}},
     [ALERT_APP] = {"app", {"the app ", " does not answer", " did not answer"}},
-    [ALERT_UPDATE] = {"update", {"the update of ", " has failed", " had failed"}}};
+    [ALERT_UPDATE] = {"update", {"the update of ", " has failed", " had failed"}},
+    [ALERT_HEAT] = {"heat", {"", " is too hot", " was too hot"}},
+    [ALERT_BATTERY_WORN] = {"battery-worn", {"the battery of ", " is worn", " was worn"}},
+    [ALERT_DISK_WORN] = {"disk-worn", {"a disk of ", " is worn", " was worn"}}};
 
 const char *alert_kind_name(const struct alert_key *key)
 {

@@ -11,8 +11,10 @@
  * gets. The failure has neither the secret nor the path of the URL. */
 enum ppn_error alert_deliver(const json_t *order, struct ppn_failure *failure) PPN_CHECK;
 
-/* Asks smartctl about the disks in the folder `block`, as /sys/block lists them, and replaces the
- * report at `path`. */
+/* Asks smartctl about the disks in the folder `block`, as /sys/block lists them, and returns the
+ * report, or NULL. `before` is the last report, and may be NULL. `ppn doctor` calls this too. */
+json_t *alert_ask_disks(const char *block, const json_t *before, struct ppn_failure *failure);
+/* Replaces the report at `path` by a new one. `failure` must be zeroed. */
 enum ppn_error alert_check_disks(const char *block, const char *path,
                                  struct ppn_failure *failure) PPN_CHECK;
 

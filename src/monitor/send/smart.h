@@ -4,7 +4,9 @@
 /* Judges disks by the output of smartctl --json. "ppn-alert disks" writes a report, which the
  * daemon reads:
  *
- *   {"version":1,"smartctl":true,"disks":[{"name":"sda","state":"failing","note":"..."}]} */
+ *   {"version":1,"smartctl":true,"disks":[{"name":"sda","state":"failing","note":"..."}]}
+ *
+ * The row of a flash disk that tells its wear also has "model" and "wear_percent". */
 
 #include <jansson.h>
 
@@ -15,6 +17,7 @@
 
 enum {
     ALERT_DISKS_MAX = 64,
+    ALERT_WORN_PERCENT = 90,
     ALERT_DISKS_FILE_MAX = 64 * 1024,
     ALERT_SMART_ASLEEP = 3 /* the exit code that smartctl is told to use for a sleeping disk */
 };
@@ -23,13 +26,20 @@ enum {
  * disk that tells nothing, such as a virtual one. A disk that gives no verdict now keeps that of
  * the report `before`, which may be NULL. NULL: out of memory. */
 json_t *alert_smart_row(const char *name, struct ppn_slice output, const json_t *before);
+/* The same for an eMMC, from its attributes life_time and pre_eol_info in sysfs. */
+json_t *alert_emmc_row(const char *name, const char *model, const char *life_time,
+                       const char *pre_eol_info);
 
 struct alert_disks {
     enum alert_verdict verdict; /* unknown without a report, or if a disk was always asleep */
     bool smartctl;
     uint32_t count, good;
     char note[ALERT_NOTE_MAX + 1]; /* about the first failing disk */
+    uint8_t wear_percent;          /* of the most worn disk, */
+    char worn[ALERT_NOTE_MAX + 1]; /* which this names */
 };
 
 /* `report` may be NULL. */
 struct alert_disks alert_disks_of(const json_t *report);
+/* The verdicts on failure and wear that follow from it; the others are unknown. */
+struct alert_health alert_health_of(const struct alert_disks *disks);

@@ -13,6 +13,11 @@ static const struct {
               {PROBLEM_DISK_MISSING, ALERT_DISK_FAILING},
               {PROBLEM_DISK_FAILED, ALERT_DISK_FAILING},
               {PROBLEM_DISK_FAILING, ALERT_DISK_FAILING},
+              {PROBLEM_DISK_FAILING_HERE, ALERT_DISK_FAILING},
+              {PROBLEM_TOO_HOT, ALERT_HEAT},
+              {PROBLEM_BATTERY_WORN, ALERT_BATTERY_WORN},
+              {PROBLEM_DISK_WORN, ALERT_DISK_WORN},
+              {PROBLEM_DISK_WORN_OUT, ALERT_DISK_WORN},
               {PROBLEM_DISK_NEARLY_FULL, ALERT_DISK_FULL},
               {PROBLEM_VM_RESTARTED, ALERT_RESTARTED},
               {PROBLEM_COPY_OLD, ALERT_REPLICA},
@@ -122,6 +127,7 @@ bool problem_is_over(const void *context, const struct alert_key *key)
     if (judged != NULL)
         return !is_unknown(judged, key);
     bool about_node = !alert_is_about_vm(key) || key->kind == ALERT_AWAY ||
+                      (key->kind >= ALERT_HEAT && key->kind <= ALERT_DISK_WORN) ||
                       key->kind == ALERT_DISK_LOCKED || key->kind == ALERT_UNSEALED;
     return about_node || list->has_all_vms; /* the machine is no member, or the VM is gone */
 }

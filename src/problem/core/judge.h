@@ -7,6 +7,7 @@
 
 #include "base/facts.h"
 #include "base/vm.h"
+#include "host/hardware_facts.h"
 #include "host/kvm.h"
 #include "host/prerequisites.h"
 #include "problem/core/list.h"
@@ -182,6 +183,16 @@ void problem_judge_host(struct problem_list *list, const struct problem_host *ho
 /* `ppn doctor` calls this too, if no daemon does. */
 void problem_judge_prerequisites(struct problem_list *list, const struct problem_subject *self,
                                  const struct host_prerequisites *found);
+
+/* ---- hardware ---- */
+
+/* Heat and wear, of any member. Only a machine that is `up` can be hot. */
+void problem_judge_wear(struct problem_list *list, const struct problem_subject *node,
+                        const struct alert_health *health, bool up);
+/* For `ppn doctor --hardware`, and so for the stick. It includes the wear. */
+void problem_judge_hardware(struct problem_list *list, const struct problem_subject *self,
+                            const struct host_hardware *hardware,
+                            const struct alert_health *health);
 
 /* ---- what only `ppn doctor` can find out ---- */
 

@@ -165,6 +165,12 @@ static uint32_t unknown_of(const struct problem_node *node)
     if (health->failing != ALERT_BAD && (!up || health->failing == ALERT_UNKNOWN) &&
         (node->load == NULL || !node->load->disk_failed) && !lacks_disk(node))
         unknown |= PROBLEM_UNKNOWN(DISK_FAILING);
+    if (!up || health->heat.verdict == ALERT_UNKNOWN)
+        unknown |= PROBLEM_UNKNOWN(HEAT);
+    if (!up || health->battery.verdict == ALERT_UNKNOWN)
+        unknown |= health->battery.verdict != ALERT_BAD ? PROBLEM_UNKNOWN(BATTERY_WORN) : 0;
+    if (!up || health->wear.verdict == ALERT_UNKNOWN)
+        unknown |= health->wear.verdict != ALERT_BAD ? PROBLEM_UNKNOWN(DISK_WORN) : 0;
     return unknown;
 }
 
@@ -175,6 +181,7 @@ void problem_judge_node(struct problem_list *list, struct problem_pool *pool,
     judge_keys(list, node);
     judge_trust(list, pool, node);
     judge_disks(list, node);
+    problem_judge_wear(list, &node->subject, &node->health, node->liveness == PROBLEM_UP);
     judge_software(list, pool, node);
     judge_battery(list, node);
     problem_note_judged(list, &node->subject, unknown_of(node));

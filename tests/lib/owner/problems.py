@@ -11,6 +11,7 @@ ALERT_KINDS = {"node-not-alive": "silent", "disk-failing": "disk-failing", "disk
                "disk-full": "disk-full", "vm-restarted": "restarted", "copy-old": "copy", "copy-missing": "copy",
                "copy-damaged": "copy", "backup-failed": "backup", "proof-failed": "proof", "vm-locked": "locked",
                "away": "away", "disk-locked": "disk-locked", "upgrade-failed": "upgrade", "unsealed": "unsealed",
+               "heat": "heat", "battery-worn": "battery-worn", "disk-worn": "disk-worn",
                "app-down": "app", "update-failed": "update"}
 
 

@@ -4,6 +4,8 @@
 run=$OS_WORK/run data=$OS_WORK/data esp=$OS_WORK/run/esp
 PATH=$OS_WORK/bin:$PPN_BIN:$PATH
 
+# `ppn doctor --hardware` reads the folder hardware beside this socket, and not this machine's /sys.
+[ -n "${PPN_SOCKET-}" ] || export PPN_LAB=1 PPN_SOCKET=$run/ppn.sock
 ! command -v gojq >/dev/null || jq() { gojq "$@"; } # it starts ten times faster
 is_uefi() { false; }
 secure_boot() { false; }

@@ -175,21 +175,13 @@ Test(host, power_is_unknown_without_supplies_or_sense)
     cr_assert(power.battery_percent == 255);
 }
 
-Test(host, lid_and_heat)
+Test(host, lid)
 {
-    cr_assert(!host_lid_closed(root) && !host_throttled(root));
+    cr_assert(!host_lid_closed(root));
     plant("/proc/acpi/button/lid/LID0/state", "state:      open\n");
     cr_assert(!host_lid_closed(root));
     plant("/proc/acpi/button/lid/LID0/state", "state:      closed\n");
     cr_assert(host_lid_closed(root));
-    plant("/sys/class/thermal/cooling_device0/type", "Fan\n");
-    plant("/sys/class/thermal/cooling_device0/cur_state", "3\n");
-    cr_assert(!host_throttled(root));
-    plant("/sys/class/thermal/cooling_device1/type", "Processor\n");
-    plant("/sys/class/thermal/cooling_device1/cur_state", "0\n");
-    cr_assert(!host_throttled(root));
-    plant("/sys/class/thermal/cooling_device1/cur_state", "2\n");
-    cr_assert(host_throttled(root));
 }
 
 Test(host, the_link_of_the_default_route_counts)

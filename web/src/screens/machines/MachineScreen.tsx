@@ -3,6 +3,7 @@ import { path, request } from "../../api/client";
 import type { Advice, Effect, Machine, Updates } from "../../api/types";
 import { bytes, capital, count, dateTime } from "../../lib/format";
 import { href } from "../../lib/route";
+import { save } from "../../lib/save";
 import { isDown, machineState } from "../../lib/states";
 import { useFigures } from "../../store/figures";
 import { useGet, useTick } from "../../store/hooks";
@@ -135,10 +136,16 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
     await request("POST", path`/v1/nodes/${id}/${cordoned ? "uncordon" : "cordon"}`);
     toast(cordoned ? `${name} takes new VMs again.` : `${name} takes no new VMs. Those that it has run on.`);
   };
+  const saveReport = async () => {
+    const report = await request("GET", path`/v1/nodes/${id}/hardware`);
+    save(new Blob([JSON.stringify(report, null, 2)], { type: "application/json" }), "ppn-hardware.json");
+    toast("The report has no serial numbers, addresses or keys, so you can send it to anybody.");
+  };
   return (
     <>
       {may.operate && !up && hasVms && <Button kind="primary" onClick={() => setOpen("takeover")}>Take over its VMs</Button>}
       {up && <Button onClick={() => setOpen("checks")}>Run the checks</Button>}
+      {up && machine.features?.includes("hardware") && <Button onClick={saveReport}>Hardware report</Button>}
       {may.own && up && <Button onClick={() => setOpen("journal")}>Read its log</Button>}
       {may.operate && up && <Button onClick={cordon}>{cordoned ? "Uncordon" : "Cordon"}</Button>}
       {may.operate && up && hasVms && <Button icon="move" onClick={() => setOpen("drain")}>Move its VMs away</Button>}

@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError, path, request, send, toError } from "../../api/client";
 import { bytes, count, dateTime } from "../../lib/format";
+import { save } from "../../lib/save";
 import { useLoad } from "../../store/hooks";
 import { Button, ErrorNote, Icon, Loading, Search } from "../../ui";
 import { useLifetime } from "./hooks";
@@ -34,18 +35,11 @@ interface Props {
 const ROWS_MAX = 300;
 const NAMED_MAX = 10;
 /** The browser has begun to save the file by then. */
-const SAVE_MS = 60_000;
 /** The API takes no longer parameter. The page itself looks for the rest of the text. */
 const SEARCH_BYTES = 80;
 
 const searchable = (text: string) => text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(SEARCH_BYTES)).read);
 const total = ({ unreadable, omitted }: Checked) => unreadable.length + omitted;
-
-function save(blob: Blob, name: string): void {
-  const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(blob), download: name });
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), SAVE_MS);
-}
 
 function Unreadable({ checked, onRest }: { checked: Checked; onRest: () => Promise<void> }) {
   const lines = checked.unreadable.map((one) => `${one.path}: ${one.message}`);

@@ -38,8 +38,7 @@ print_report() {
     local command
     for command in "cat $run/release $run/mode $run/notices $run/protection $run/state.log" 'ppn status' 'ppn nodes' \
         'ppn doctor' 'systemctl --failed' 'ip address' 'ip route' 'lsblk -o +MODEL,FSTYPE' 'free -m' \
-        'cat /sys/class/dmi/id/sys_vendor /sys/class/dmi/id/product_name /sys/class/dmi/id/bios_version' \
-        "$lib/last-panic" 'journalctl --no-pager --lines 5000'; do
+        'ppn doctor --hardware' "$lib/last-panic" 'journalctl --no-pager --lines 5000'; do
         printf '\n==== %s\n' "$command"
         # shellcheck disable=SC2086 # the words of the command
         timeout 120 $command 2>&1 </dev/null
@@ -66,7 +65,8 @@ onto_stick() { with_stick "$@" && paragraph "The stick now has $1, and can be re
 write_report() { print_report | printable | sed 's/$/\r/' >"$1"; } # FILE
 save_report() {
     title "Save a report"
-    paragraph "It has this machine's status and logs, with names and addresses, but no keys."
+    paragraph "It has this machine's status and logs, with names, addresses and serial numbers, but no keys." \
+        "For strangers, take the hardware report (key h) instead."
     onto_stick "ppn-report-$(date +%Y%m%d-%H%M%S).txt" write_report
     pause
 }

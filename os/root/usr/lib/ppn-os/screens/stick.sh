@@ -12,6 +12,8 @@ stick_begin() {
 }
 
 stick_page() {
+    [ -n "${checked-}" ] || { checks_page; return; }
+    offer c "Back to the checks" repeat_checks
     local i serial state description
     refresh_s=5
     mapfile -t disks < <("$lib/install" list | head -n 9)

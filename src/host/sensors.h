@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Reads how hot this machine is, and how worn its battery. `root` is as in host/facts.h. It asks
+ * only the processor and the firmware, because the sensor of a disk or a radio may take seconds. */
+
+#include "host/facts.h"
+
+/* "" outside a lab. In one it is the folder "hardware" beside the daemon's socket. */
+void host_sensors_root(const char *socket, char root[static HOST_PATH_MAX]);
+
+struct host_heat {
+    uint8_t celsius; /* of the hottest sensor; 0: there is none */
+    bool near_limit; /* a sensor is close to the temperature that its maker calls critical */
+    bool slowed;     /* the kernel slows the processors down; fans do not count */
+    uint64_t throttle_events; /* how often an Intel CPU has slowed itself down since the boot */
+};
+
+struct host_heat host_heat(const char *root);
+
+/* Whether heat has slowed the processors down since `before`, which is NULL at the first reading. */
+bool host_throttled(const struct host_heat *before, const struct host_heat *now);
+
+/* The percentage of its design capacity that a battery still holds, from 1 to 100. 0: this folder
+ * of /sys/class/power_supply is no battery of the machine, or does not say. */
+uint8_t host_battery_health(const char *folder);
+/* The same for the most worn battery. */
+uint8_t host_worst_battery(const char *root);

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: ISC
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/json.h"
+#include "host/hardware.h"
+#include "host/sensors.h"
+#include "os/os_file.h"
+
+static char root[] = "/tmp/ppn-sensors-XXXXXX";
+
+/* Takes "NAME=TEXT" for each file. */
+#define PLANT(folder, ...) plant(folder, (const char *const[]){__VA_ARGS__, NULL})
+static void plant(const char *folder, const char *const *files)
+{
+    char path[512];
+    for (; *files != NULL; files++) {
+        const char *text = strchr(*files, '=');
+        (void)snprintf(path, sizeof(path), "%s/%s", root, folder);
+        cr_assert_eq(os_directory_make_all(path, 0700, NULL), PPN_OK);
+        (void)snprintf(path, sizeof(path), "%s/%s/%.*s", root, folder, (int)(text - *files),
+                       *files);
+        FILE *file = fopen(path, "we");
+        cr_assert(file != NULL && fprintf(file, "%s\n", text + 1) > 0 && fclose(file) == 0);
+    }
+}
+
+static void make_root(void)
+{
+    cr_assert_not_null(mkdtemp(root));
+}
+
+static void remove_root(void)
+{
+    cr_assert_eq(os_directory_remove("/tmp", root + strlen("/tmp/"), NULL), PPN_OK);
+}
+
+TestSuite(sensors, .init = make_root, .fini = remove_root);
+
+#define ZONE "sys/class/thermal/thermal_zone"
+
+Test(sensors, only_a_critical_trip_point_is_a_limit)
+{
+    cr_expect_eq(host_heat(root).celsius, 0);
+    PLANT(ZONE "0", "temp=61000", "trip_point_0_type=passive", "trip_point_0_temp=55000",
+          "trip_point_1_type=critical", "trip_point_1_temp=103000");
+    PLANT(ZONE "1", "temp=128000", "trip_point_0_type=critical", "trip_point_0_temp=105000");
+    PLANT(ZONE "2", "temp=20000", "trip_point_0_type=hot", "trip_point_0_temp=-274000");
+    PLANT(ZONE "3", "temp=-273200", "trip_point_0_type=critical", "trip_point_0_temp=99000");
+    cr_expect(host_heat(root).celsius == 61 && !host_heat(root).near_limit);
+    PLANT(ZONE "0", "temp=98000");
+    cr_expect(host_heat(root).celsius == 98 && host_heat(root).near_limit);
+}
+
+Test(sensors, intel_names_its_limit_and_amd_does_not)
+{
+    PLANT("sys/class/hwmon/hwmon0", "name=nvme", "temp1_input=84850", "temp1_crit=84850");
+    PLANT("sys/class/hwmon/hwmon1", "name=coretemp", "temp1_input=96000", "temp1_crit=105000");
+    cr_expect(host_heat(root).celsius == 96 && !host_heat(root).near_limit);
+    PLANT("sys/class/hwmon/hwmon2", "name=k10temp", "temp1_input=95125");
+    cr_expect(host_heat(root).near_limit);
+}
+
+Test(sensors, throttling_is_a_rising_counter_or_a_slowed_processor)
+{
+    static const char cpu[] = "sys/devices/system/cpu/cpu3/thermal_throttle";
+    PLANT(cpu, "core_throttle_count=4711", "package_throttle_count=20");
+    PLANT("sys/class/thermal/cooling_device0", "type=Fan", "cur_state=3");
+    PLANT("sys/class/thermal/cooling_device1", "type=Processor", "cur_state=0");
+    struct host_heat before = host_heat(root), now = before;
+    cr_expect(!host_throttled(NULL, &now) && !host_throttled(&before, &now));
+    PLANT(cpu, "package_throttle_count=21");
+    now = host_heat(root);
+    cr_expect(host_throttled(&before, &now));
+    PLANT("sys/class/thermal/cooling_device1", "cur_state=2");
+    now = host_heat(root);
+    cr_expect(host_throttled(NULL, &now));
+}
+
+#define SUPPLY "sys/class/power_supply/"
+
+Test(sensors, the_most_worn_battery_of_the_machine_counts)
+{
+    PLANT(SUPPLY "AC", "type=Mains", "online=1");
+    PLANT(SUPPLY "BAT2", "type=Battery", "energy_full=0", "energy_full_design=0");
+    PLANT(SUPPLY "hidpp_battery_0", "type=Battery", "scope=Device", "charge_full=1000",
+          "charge_full_design=2000000");
+    cr_expect_eq(host_worst_battery(root), 0);
+    PLANT(SUPPLY "BAT0", "type=Battery", "energy_full=24530000", "energy_full_design=23480000");
+    cr_expect_eq(host_worst_battery(root), 100);
+    PLANT(SUPPLY "BAT1", "type=Battery", "charge_full=2312000", "charge_full_design=5605000");
+    cr_expect_eq(host_worst_battery(root), 41);
+    PLANT(SUPPLY "BAT1", "charge_full=0");
+    cr_expect_eq(host_worst_battery(root), 1);
+}
+
+static struct host_hardware facts;
+
+static void read_hardware(const char *log)
+{
+    json_auto_t *report = host_hardware(root, log, NULL, &facts);
+    cr_assert(json_is_array(json_object_get(report, "network")));
+}
+
+Test(sensors, the_log_tells_off_from_absent)
+{
+    read_hardware("");
+    cr_expect(facts.virtualization == HOST_VT_ABSENT && facts.memory_bytes == 0);
+    read_hardware("SVM disabled (by BIOS) in MSR_VM_CR\n");
+    cr_expect_eq(facts.virtualization, HOST_VT_OFF);
+    PLANT("proc", "cpuinfo=processor\t: 0\nmodel name\t: AMD A8-7410\nflags\t\t: fpu svm_lock");
+    read_hardware("");
+    cr_expect_eq(facts.virtualization, HOST_VT_ABSENT);
+    PLANT("proc", "cpuinfo=processor\t: 0\nflags\t\t: fpu svm svm_lock");
+    read_hardware("");
+    cr_expect_eq(facts.virtualization, HOST_VT_ON);
+    read_hardware("kvm: support for 'kvm_amd' disabled by bios\n");
+    cr_expect_eq(facts.virtualization, HOST_VT_OFF);
+}
+
+#define PCI "sys/bus/pci/devices/0000:"
+
+Test(sensors, a_card_without_an_interface_lacks_its_firmware_or_its_driver)
+{
+    PLANT(PCI "02:00.0", "class=0x028000", "vendor=0x8086", "device=0x24fd");
+    PLANT(PCI "03:00.0", "class=0x028000", "vendor=0x14e4", "device=0x43a0", "bcma0:1=");
+    read_hardware("iwlwifi 0000:02:00.0: Direct firmware load for iwlwifi-8265-36.ucode failed "
+                  "with error -2\nb43-phy0 ERROR: FOUND UNSUPPORTED PHY (Analog 12, Type 11 (AC))");
+    cr_assert_eq(facts.card_count, 2);
+    cr_expect(facts.cards[0].wifi && facts.cards[0].state == HOST_CARD_NO_FIRMWARE);
+    cr_expect_eq(facts.cards[1].state, HOST_CARD_NO_DRIVER);
+    cr_expect_str_eq(facts.cards[1].id, "14e4:43a0");
+}
+
+/* iwlwifi logs a failure for each version of its firmware that it tries before the right one. */
+Test(sensors, a_card_with_an_interface_works_unless_its_switch_is_off)
+{
+    static const char log[] =
+        "iwlwifi 0000:02:00.0: firmware: failed to load iwlwifi-22.ucode (-2)";
+    PLANT(PCI "02:00.0", "class=0x028000", "vendor=0x8086", "device=0x24fd");
+    PLANT(PCI "02:00.0/net/wlan0", "carrier=0");
+    PLANT("sys/class/net/wlan0/device", "class=0x028000", "vendor=0x8086", "device=0x24fd");
+    PLANT("sys/class/net/wlan0/phy80211/rfkill1", "hard=0");
+    PLANT("sys/class/net/wwan0", "device=", "uevent=DEVTYPE=wwan");
+    read_hardware(log);
+    cr_expect(facts.card_count == 1 && facts.cards[0].state == HOST_CARD_READY);
+    PLANT("sys/class/net/wlan0/phy80211/rfkill1", "hard=1");
+    read_hardware(log);
+    cr_expect(facts.cards[0].wifi && facts.cards[0].state == HOST_CARD_BLOCKED);
+}
+
+Test(sensors, raid_mode_hides_disks_only_where_linux_cannot_look)
+{
+    PLANT(PCI "00:17.0", "class=0x010400", "driver=", "remapped_nvme=0");
+    read_hardware("");
+    cr_expect_not(facts.hides_disks);
+    PLANT(PCI "05:00.0", "class=0x010400");
+    read_hardware("");
+    cr_expect(facts.hides_disks);
+}
+
+Test(sensors, any_text_of_the_firmware_stays_one_printable_line)
+{
+    PLANT("sys/class/dmi/id", "sys_vendor=  Acer\x1b[2J\xff  \nmore", "product_name=    ");
+    json_auto_t *report = host_hardware(root, "", NULL, &facts);
+    cr_expect_str_eq(ppn_json_text(report, "maker"), "Acer?[2J?");
+    cr_expect_null(json_object_get(report, "model"));
+}
