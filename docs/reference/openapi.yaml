@@ -731,6 +731,7 @@ paths:
                       properties:
                         node: { type: string }
                         safe: { type: boolean }
+                        power_cut: { $ref: '#/components/schemas/PowerCut' }
                         needs_paper: { type: boolean, description: "without it, some encrypted VM opens only with the paper" }
                         sentence: { type: string }
                         effect: { $ref: '#/components/schemas/Effect' }
@@ -759,6 +760,7 @@ paths:
                   node: { type: string }
                   safe: { type: boolean }
                   unknown: { type: string, description: why the lists may be incomplete }
+                  power_cut: { $ref: '#/components/schemas/PowerCut' }
                   vms:
                     type: array
                     description: its own, and those of a machine that is down whose copy it has
@@ -941,6 +943,43 @@ paths:
           content:
             application/json:
               schema: { type: object, required: [schema, node], properties: { schema: { type: integer, enum: [1] }, node: { $ref: '#/components/schemas/Member' } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/wake:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    post:
+      operationId: wake
+      x-from: local
+      summary: Has the members in a machine's LAN send it a wake-on-LAN packet
+      description: Refused on a machine that is rented or may not operate, if the MAC address is unknown, and if no member is in that LAN.
+      responses:
+        "200":
+          description: The packet is sent, or the machine is up. Nothing says whether it wakes
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, node, up, sent_by]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  node: { type: string }
+                  up: { type: boolean }
+                  armed: { type: boolean, description: PPN had armed wake-on-LAN there }
+                  sent_by: { type: array, items: { type: string } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/nodes/{who}/wake-packet:
+    parameters:
+      - { $ref: '#/components/parameters/who' }
+    post:
+      operationId: wake_packet
+      x-from: members
+      summary: Sends that packet from this machine only, for a member that may operate and is not rented
+      responses:
+        "200":
+          description: Whether this machine is in that LAN, and has sent it
+          content:
+            application/json:
+              schema: { type: object, required: [schema, sent], properties: { schema: { type: integer, enum: [1] }, sent: { type: boolean } } }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms:
     get:
@@ -3310,6 +3349,15 @@ components:
     Effect:
       type: object
       description: The worst entry of /v1/what-if/{who}, which the sentence tells of
+    PowerCut:
+      type: object
+      description: Why the machine may stay off after a long power cut. It does not affect `safe`
+      required: [code, text, fix]
+      properties:
+        code: { type: string, enum: [not-managed, no-battery, wifi-only, no-alarm, no-waker] }
+        text: { type: string }
+        fix: { type: string }
+        next: { $ref: '#/components/schemas/Step' }
     Rights:
       type: string
       default: host,operate
@@ -3622,6 +3670,7 @@ components:
         vm_count: { type: integer }
         power: { type: string, enum: [unknown, mains, battery] }
         battery_percent: { type: integer }
+        battery_minutes: { type: integer, description: "left, while it runs on its battery and can tell" }
         lid_closed: { type: boolean }
         throttled: { type: boolean }
         disk_failed: { type: boolean, description: the node cannot write to its disk }

@@ -88,6 +88,8 @@ static void add_load(struct maker *m, const struct ppn_load *load)
     add_text(m, "power", power_name(load->power));
     if (load->battery_percent <= 100)
         add_u64(m, "battery_percent", load->battery_percent);
+    if (load->battery_minutes > 0)
+        add_u64(m, "battery_minutes", load->battery_minutes);
     add_bool(m, "lid_closed", load->lid_closed);
     add_bool(m, "throttled", load->throttled);
     add_bool(m, "disk_failed", load->disk_failed);

@@ -360,7 +360,7 @@ enum ppn_error node_open_vms(struct node *node, struct ppn_failure *failure)
     if (error == PPN_OK)
         error = open_autostart(node, failure);
     if (error == PPN_OK)
-        error = node_power_open(&node->pool, node_own_vms_host(node->flows.own_vms), &node->power,
+        error = node_power_open(&node->flows, node_own_vms_host(node->flows.own_vms), &node->power,
                                 failure);
     if (error == PPN_OK)
         error = open_directory(node, failure);

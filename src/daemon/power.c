@@ -1,25 +1,36 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/power.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
 #include "base/log.h"
+#include "encryption/keys/keys.h"
+#include "host/os_release.h"
 #include "host/power_policy.h"
-#include "node/pool/pool.h"
+#include "node/pool/flows.h"
 #include "os/os_file.h"
 #include "os/os_lab.h"
 #include "os/os_supervisor.h"
 #include "problem/core/judge.h"
 #include "vm/host/vm_host.h"
+#include "wake/waker.h"
 
 /* An empty file here also masks PPN's settings for logind, so one switch covers both. */
 #define OPT_OUT_FILE "/etc/systemd/logind.conf.d/ppn.conf"
 
 enum { CHECK_PERIOD_S = 2, RETRY_MAX_S = 300, CAUSE_MAX = 200 };
 
+/* Batteries are slow to read, so on mains only every third check does. */
+enum { CHECKS_PER_READING = 3 };
+
+/* Each start by the alarm takes from the battery, so a nearly empty one gets few. */
+enum { OFF_ALARM_S = 3600, OFF_ALARM_EMPTY_S = 4 * 3600 };
+
 struct node_power {
+    const struct node_flows *flows;
     struct node_pool *pool;
     struct vm_host *vms;
     struct os_timer timer;
@@ -27,6 +38,14 @@ struct node_power {
     bool held;             /* logind has granted the inhibitor */
     char cause[CAUSE_MAX]; /* why it has not; "": no failure */
     struct problem_power facts;
+    struct host_power supply;
+    struct host_power_policy policy;
+    struct node_waker waker;
+    uint32_t checks;
+    time_t console_read; /* when a key was last read from the machine's screen */
+    bool died;           /* the boot before this one ended without its owner's shutdown */
+    char folder[HOST_PATH_MAX], os_folder[HOST_PATH_MAX];
+    char request[OS_PATH_MAX], running[OS_PATH_MAX];
 };
 
 /* The inner shell starts only when the inhibitor is held, and says so on the control socket. */
@@ -71,41 +90,162 @@ static void inhibit(struct node_power *power, bool wanted)
     }
 }
 
+static bool has_file(const char *folder, const char *name)
+{
+    char path[OS_PATH_MAX];
+    return os_path_join(path, sizeof(path), folder, name) == PPN_OK && os_file_exists(path);
+}
+
+static uint8_t read_abilities(const struct node_power *power, bool opted_out)
+{
+    unsigned abilities = power->supply.has_battery ? PPN_WAKE_BATTERY : 0;
+    if (!opted_out && has_file(power->folder, "managed"))
+        abilities |= PPN_WAKE_MANAGED | (has_file(power->folder, "alarm") ? PPN_WAKE_ALARM : 0U) |
+                     (has_file(power->folder, "lan") ? PPN_WAKE_LAN : 0U) |
+                     (has_file(power->folder, "ac") ? PPN_WAKE_AC : 0U);
+    return (uint8_t)abilities;
+}
+
+static bool was_key_pressed(struct node_power *power)
+{
+    struct stat console;
+    if (os_in_lab() || stat("/dev/tty1", &console) != 0 || console.st_atime == power->console_read)
+        return false;
+    power->console_read = console.st_atime;
+    return true;
+}
+
+static struct host_power_decision decide(struct node_power *power, uint8_t abilities)
+{
+    const struct node_pool *pool = power->pool;
+    struct vm_host_usage usage = vm_host_usage(power->vms);
+    struct host_power_input input = {
+        .now = os_now(pool->loop),
+        .supply = power->supply,
+        .abilities = abilities,
+        .stop_s = usage.windows ? PPN_SHUTDOWN_WINDOWS_S : PPN_SHUTDOWN_S,
+        .vms_run = vm_host_running(power->vms) > 0,
+        .vms_wait = !vm_host_is_off(power->vms) && usage.waiting_bytes > 0,
+        .shuts_down = vm_host_is_off(power->vms),
+        .sealed = node_keys_sealed(power->flows->keys, &pool->identity.id) ||
+                  has_file(power->os_folder, "sealed"),
+        .trial = has_file(power->os_folder, "trial"),
+        .key_pressed = was_key_pressed(power),
+        .requested = os_file_exists(power->request)};
+    return host_power_step(&power->policy, &input);
+}
+
+/* Makes or withdraws the request for the phase that has begun. The policy repeats one that fails. */
+static void request_phase(const struct node_power *power, bool empty)
+{
+    struct ppn_failure failure = {0};
+    char line[32];
+    if (power->policy.phase <= HOST_LOW) {
+        (void)!os_file_remove(power->request, NULL);
+        return;
+    }
+    bool off = power->policy.phase == HOST_OFF;
+    int alarm_s = empty ? OFF_ALARM_EMPTY_S : OFF_ALARM_S;
+    (void)snprintf(line, sizeof(line), "%s %d\n", off ? "off" : "suspend",
+                   off ? alarm_s : host_power_empty_percent(&power->supply));
+    (void)!os_file_replace(power->request, ppn_slice(line, strlen(line)), 0600, &failure);
+    ppn_log(PPN_LOG_WARN, off ? "power-off" : "suspend", "percent=%u failure=\"%s\"",
+            power->supply.battery_percent, failure.text);
+}
+
+static void publish(struct node_power *power, const struct host_power_decision *decision,
+                    uint8_t abilities)
+{
+    struct node_pool *pool = power->pool;
+    struct ppn_wake *wake = &pool->profile.wake;
+    if (decision->battery_low != pool->battery_low)
+        ppn_log(PPN_LOG_WARN, "battery", "low=%d percent=%u minutes=%u", decision->battery_low,
+                power->supply.battery_percent, decision->minutes);
+    /* The charge and the minutes can wait for the next load that is sent anyway. */
+    if (pool->load.power != power->supply.power || pool->battery_low != decision->battery_low ||
+        wake->shutdown != decision->shutdown || wake->abilities != abilities)
+        node_tell_self(pool);
+    wake->abilities = abilities;
+    wake->shutdown = decision->shutdown;
+    pool->load.power = power->supply.power;
+    pool->load.battery_percent = power->supply.battery_percent;
+    pool->load.battery_minutes = decision->minutes;
+    pool->load.battery_low = pool->battery_low = decision->battery_low;
+}
+
+/* The file `running` has the id of this boot until the owner shuts the machine down. So a machine
+ * without a battery learns of a power cut at its next start. */
+static void note_boot(struct node_power *power)
+{
+    struct host_identity identity;
+    char last[HOST_BOOT_ID_MAX + 2] = "";
+    host_identity("", &identity);
+    (void)!os_file_read_text(power->running, last, sizeof(last));
+    if (strcmp(last, identity.boot_id) == 0)
+        return;
+    power->died = last[0] != '\0';
+    (void)!os_file_replace(power->running, ppn_slice(identity.boot_id, strlen(identity.boot_id)),
+                           0600, NULL);
+}
+
+static void act(struct node_power *power, const struct host_power_decision *decision)
+{
+    const struct node_pool *pool = power->pool;
+    if (decision->battery_low)
+        vm_host_park(power->vms);
+    if (decision->shutdown == PPN_SHUTDOWN_OWNER)
+        (void)!os_file_remove(power->running, NULL);
+    node_waker_step(&power->waker, pool, power->died || power->supply.power == PPN_POWER_BATTERY);
+    power->died = power->died && pool->gossip == NULL;
+}
+
 static void check(void *context)
 {
     struct node_power *power = context;
-    struct node_pool *pool = power->pool;
     struct stat file;
-    bool opted_out = stat(OPT_OUT_FILE, &file) == 0 && file.st_size == 0;
-    struct host_power_state state = {.supply = {pool->load.power, pool->load.battery_percent},
-                                     .vms_run = vm_host_running(power->vms) > 0,
-                                     .vms_wait = !vm_host_is_off(power->vms) &&
-                                                 vm_host_usage(power->vms).waiting_bytes > 0,
-                                     .was_low = pool->battery_low};
-    /* Battery hardware is slow to read, so use the load's value, except at the start. */
-    if (state.supply.power == PPN_POWER_UNKNOWN)
-        host_power("", &state.supply);
-    struct host_power_decision decision = {0};
-    if (!opted_out)
-        decision = host_power_decide(&state);
-    if (decision.battery_low != pool->battery_low)
-        ppn_log(PPN_LOG_WARN, "battery", "low=%d percent=%u", decision.battery_low,
-                state.supply.battery_percent);
-    pool->battery_low = decision.battery_low;
-    if (decision.battery_low)
-        vm_host_park(power->vms);
-    inhibit(power, decision.stay_awake);
+    /* The nodes of a lab run on a developer's machine, whose battery is none of their business. */
+    bool watches = !os_in_lab() || os_file_exists(power->folder);
+    bool opted_out = !os_in_lab() && stat(OPT_OUT_FILE, &file) == 0 && file.st_size == 0;
+    enum host_power_phase was = power->policy.phase;
+    if (was != HOST_ON_MAINS || power->checks++ % CHECKS_PER_READING == 0)
+        host_power("", &power->supply);
+    uint8_t abilities = read_abilities(power, opted_out);
+    struct host_power_decision decision = {
+        .shutdown = vm_host_is_off(power->vms) ? PPN_SHUTDOWN_OWNER : PPN_SHUTDOWN_NONE};
+    if (watches && !opted_out)
+        decision = decide(power, abilities);
+    else
+        power->policy = (struct host_power_policy){0};
+    publish(power, &decision, abilities);
+    if (power->policy.phase != was)
+        request_phase(power, decision.empty);
+    os_timer_after(&power->timer, ppn_seconds(CHECK_PERIOD_S));
+    if (!watches)
+        return;
+    act(power, &decision);
+    inhibit(power, decision.stay_awake && !os_in_lab());
     power->facts = (struct problem_power){.opt_out_file = opted_out ? OPT_OUT_FILE : NULL,
                                           .cause = power->cause,
                                           .battery_low = decision.battery_low,
-                                          .on_battery = state.supply.power == PPN_POWER_BATTERY,
+                                          .on_battery = power->supply.power == PPN_POWER_BATTERY,
                                           .awake = power->held};
-    os_timer_after(&power->timer, ppn_seconds(CHECK_PERIOD_S));
 }
 
-enum ppn_error node_power_open(struct node_pool *pool, struct vm_host *vms, struct node_power **out,
-                               struct ppn_failure *failure)
+static void find_files(struct node_power *power)
 {
+    const struct node_options *options = &power->pool->options;
+    const char *slash = strrchr(options->socket, '/');
+    (void)snprintf(power->folder, sizeof(power->folder), "%.*spower",
+                   slash != NULL ? (int)(slash + 1 - options->socket) : 0, options->socket);
+    (void)snprintf(power->request, sizeof(power->request), "%s/request", power->folder);
+    (void)snprintf(power->running, sizeof(power->running), "%s/running", options->state_dir);
+    host_os_folder(options->socket, power->os_folder);
+}
+
+enum ppn_error node_power_open(const struct node_flows *flows, struct vm_host *vms,
+                               struct node_power **out, struct ppn_failure *failure)
+{
+    struct node_pool *pool = flows->pool;
     struct node_power *power = calloc(1, sizeof(*power));
     if (power == NULL)
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
@@ -116,14 +256,19 @@ enum ppn_error node_power_open(struct node_pool *pool, struct vm_host *vms, stru
                                              .ended = on_inhibitor_ended,
                                              .control_fd = 3,
                                              .read = on_granted};
+    power->flows = flows;
     power->pool = pool;
     power->vms = vms;
     pool->power = &power->facts;
     os_supervisor_init(&power->inhibitor, pool->loop, &inhibitor);
     os_timer_init(&power->timer, pool->loop, check, power);
-    /* The nodes of a lab run on a developer's machine, which they must not keep awake. */
-    if (!os_in_lab())
-        os_timer_after(&power->timer, ppn_ms(0));
+    find_files(power);
+    if (!os_in_lab() || os_file_exists(power->folder))
+        note_boot(power);
+    /* A request of the daemon before this one must not suspend the guests that start now. */
+    (void)!os_file_remove(power->request, NULL);
+    pool->load.battery_percent = UINT8_MAX;
+    os_timer_after(&power->timer, ppn_ms(0));
     *out = power;
     return PPN_OK;
 }

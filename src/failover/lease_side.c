@@ -147,7 +147,8 @@ enum lease_later node_lease_later(const struct node_lease_side *side, const stru
 
 bool node_lease_leaves(const struct node_lease_side *side)
 {
-    return side->leaving || vm_host_is_off(node_own_vms_host(side->config.own_vms));
+    return side->leaving || side->config.pool->battery_low ||
+           vm_host_is_off(node_own_vms_host(side->config.own_vms));
 }
 
 void node_lease_log(const struct node_lease_side *side, const struct lease *lease, const char *what)

@@ -21,6 +21,7 @@
 #include "node/vms/spawn/placement_view.h"
 #include "os/os_clock.h"
 #include "placement/what_if.h"
+#include "wake/what_if_cut.h"
 
 enum { EFFECTS_MAX = PPN_VMS_MAX + WHAT_IF_KINDS };
 
@@ -312,8 +313,9 @@ static json_t *node_json(struct survey *s, uint32_t node)
         safe &= !effect->blocks;
         (void)json_array_append_new(effect->vm != NULL ? vms : others, effect_json(effect));
     }
-    return json_pack("{ss sb so so}", "node", s->nodes[node].name, "safe", safe, "vms", vms,
-                     "effects", others);
+    return json_pack("{ss sb so so so*}", "node", s->nodes[node].name, "safe", safe, "vms", vms,
+                     "effects", others, "power_cut",
+                     node_what_if_cut(s->nodes, s->pool.node_count, node));
 }
 
 static void run_node(const struct node_call *call)
@@ -460,6 +462,11 @@ static json_t *pool_json(struct survey *s)
     uint32_t worst = judge_pool(s, &verdict, rows);
     json_t *answer = verdict_json(&verdict);
     (void)json_object_update(answer, json_array_get(rows, worst));
+    for (uint32_t i = 0; i < json_array_size(rows); i++) {
+        json_t *cut = node_what_if_cut(s->nodes, s->pool.node_count, i);
+        if (cut != NULL)
+            (void)json_object_set_new(json_array_get(rows, i), "power_cut", cut);
+    }
     (void)json_object_set_new(answer, "nodes", rows);
     if (verdict.result == NODE_WHAT_IF_UNKNOWN)
         (void)json_object_set_new(answer, "unknown", json_string(blindness(s)));

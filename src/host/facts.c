@@ -178,14 +178,10 @@ void host_fill_load(const char *root, const char *vm_path, struct ppn_load *load
 {
     struct host_memory memory;
     struct host_disk disk;
-    struct host_power power;
     load->memory_available_bytes =
         host_memory(root, &memory) == PPN_OK ? memory.available_bytes : 0;
     load->disk_free_bytes = host_disk(vm_path, &disk) == PPN_OK ? disk.free_bytes : 0;
     load->load_per_mille = host_load_per_mille(root, host_cpus(root));
-    host_power(root, &power);
-    load->power = power.power;
-    load->battery_percent = power.battery_percent;
     load->lid_closed = host_lid_closed(root);
     load->ovmf = exists(root, PPN_OVMF_CODE) && exists(root, PPN_OVMF_VARS);
     load->swtpm = exists(root, PPN_SWTPM);

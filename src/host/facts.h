@@ -76,5 +76,5 @@ void host_cloud(const char *root, bool public_address, char cloud[static PPN_CLO
  * vm_path: where VMs are kept. */
 void host_fill_profile(const char *root, const char *vm_path, struct ppn_profile *profile);
 
-/* Fills memory_available_bytes, disk_free_bytes, load, power, lid, ovmf and swtpm; leaves the rest alone. */
+/* Fills memory_available_bytes, disk_free_bytes, load, lid, ovmf and swtpm; leaves the rest alone. */
 void host_fill_load(const char *root, const char *vm_path, struct ppn_load *load);

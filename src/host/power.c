@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: ISC
+#include <netinet/ether.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -6,7 +7,10 @@
 #include "host/facts.h"
 #include "host/host_read.h"
 
-enum { BATTERY_UNKNOWN = 255, ENTRY_MAX = 192 };
+#define SUPPLIES "/sys/class/power_supply"
+
+/* The voltage only weighs one battery against another, so it need not be exact. */
+enum { BATTERY_UNKNOWN = 255, ENTRY_MAX = 192, NOMINAL_VOLTS = 11, MINUTES_MAX = 6000 };
 
 static bool word_is(const char *root, const char *directory, const char *entry, const char *file,
                     const char *word)
@@ -24,14 +28,31 @@ static bool number_of(const char *root, const char *directory, const char *entry
     return host_read_number(root, path, value);
 }
 
+/* The energy in microwatt hours, or the power in microwatts; 0: unknown. A driver gives either that
+ * or the charge and the current, and some give a discharge a minus sign. */
+static double energy_of(const char *root, const char *entry, const char *in_watts,
+                        const char *in_amperes)
+{
+    const char *files[] = {in_watts, in_amperes};
+    for (size_t i = 0; i < 2; i++) {
+        char path[ENTRY_MAX], text[HOST_TEXT_MAX];
+        uint64_t value;
+        snprintf(path, sizeof(path), SUPPLIES "/%s/%s", entry, files[i]);
+        if (host_read(root, path, text) && host_number(text + (text[0] == '-'), &value))
+            return (double)value * (i == 0 ? 1 : NOMINAL_VOLTS);
+    }
+    return 0;
+}
+
 /* With several batteries the fullest one counts, because the machine runs until all are empty.
  * Batteries of devices such as a mouse (scope Device) are ignored. */
 void host_power(const char *root, struct host_power *power)
 {
-    static const char supplies[] = "/sys/class/power_supply";
+    static const char supplies[] = SUPPLIES;
     struct host_names names;
     bool mains = false, discharging = false, battery = false;
-    *power = (struct host_power){.power = PPN_POWER_UNKNOWN, .battery_percent = BATTERY_UNKNOWN};
+    double energy = 0, rate = 0, full = 0, design = 0;
+    *power = (struct host_power){.battery_percent = BATTERY_UNKNOWN};
     host_list(root, supplies, &names);
     for (uint32_t i = 0; i < names.count; i++) {
         const char *name = names.names[i];
@@ -44,8 +65,14 @@ void host_power(const char *root, struct host_power *power)
             continue;
         }
         battery = true;
-        if (word_is(root, supplies, name, "status", "Discharging"))
+        power->has_battery |= !word_is(root, supplies, name, "present", "0");
+        energy += energy_of(root, name, "energy_now", "charge_now");
+        full += energy_of(root, name, "energy_full", "charge_full");
+        design += energy_of(root, name, "energy_full_design", "charge_full_design");
+        if (word_is(root, supplies, name, "status", "Discharging")) {
             discharging = true;
+            rate += energy_of(root, name, "power_now", "current_now");
+        }
         if (number_of(root, supplies, name, "capacity", &value) && value <= 100 &&
             (power->battery_percent == BATTERY_UNKNOWN || value > power->battery_percent))
             power->battery_percent = (uint8_t)value;
@@ -54,6 +81,9 @@ void host_power(const char *root, struct host_power *power)
         power->power = PPN_POWER_MAINS;
     else if (discharging)
         power->power = PPN_POWER_BATTERY;
+    power->worn = full > 0 && full < design / 2;
+    if (power->power == PPN_POWER_BATTERY && energy > 0 && energy * 60 < rate * MINUTES_MAX)
+        power->minutes = energy * 60 < rate ? 1 : (uint16_t)(energy * 60 / rate);
 }
 
 bool host_lid_closed(const char *root)
@@ -105,7 +135,7 @@ static bool default_interface(const char *root, char name[static 16])
     return name[0] != '\0';
 }
 
-enum ppn_link host_link(const char *root)
+static enum ppn_link default_card(const char *root, char card[static ENTRY_MAX])
 {
     char name[16], path[ENTRY_MAX];
     struct host_names ports, names;
@@ -116,9 +146,8 @@ enum ppn_link host_link(const char *root)
     host_list(root, path, &ports);
     bool device = false;
     for (uint32_t port = 0; port == 0 || (!device && port < ports.count); port++) {
-        snprintf(path, sizeof(path), "/sys/class/net/%s",
-                 ports.count > 0 ? ports.names[port] : name);
-        host_list(root, path, &names);
+        snprintf(card, ENTRY_MAX, "/sys/class/net/%s", ports.count > 0 ? ports.names[port] : name);
+        host_list(root, card, &names);
         for (uint32_t i = 0; i < names.count; i++) {
             if (strcmp(names.names[i], "wireless") == 0 || strcmp(names.names[i], "phy80211") == 0)
                 return PPN_LINK_WIFI;
@@ -126,4 +155,21 @@ enum ppn_link host_link(const char *root)
         }
     }
     return device ? PPN_LINK_CABLE : PPN_LINK_UNKNOWN;
+}
+
+enum ppn_link host_link(const char *root)
+{
+    char card[ENTRY_MAX];
+    return default_card(root, card);
+}
+
+void host_wired_mac(const char *root, uint8_t mac[static PPN_MAC_SIZE])
+{
+    char card[ENTRY_MAX], path[ENTRY_MAX + sizeof("/address")], text[HOST_TEXT_MAX];
+    struct ether_addr address;
+    if (default_card(root, card) != PPN_LINK_CABLE)
+        return;
+    snprintf(path, sizeof(path), "%s/address", card);
+    if (host_read(root, path, text) && ether_aton_r(text, &address) != NULL)
+        memcpy(mac, &address, PPN_MAC_SIZE);
 }

@@ -1,29 +1,94 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Decides whether a machine may sleep, and whether its VMs may run on the battery. Pure. */
+/* Decides what a machine does while mains is off (docs/reference/power.md). Pure.
+ *
+ *   MAINS    -> BATTERY   mains fails
+ *   BATTERY  -> MAINS     it is back
+ *   BATTERY  -> LOW       the minutes left only suffice to stop the guests, or the charge is at its floor
+ *   LOW      -> MAINS     mains has been back for HOST_STEADY_S
+ *   LOW      -> SUSPEND   the guests are off, nobody uses the machine, and an alarm can resume it
+ *   LOW      -> OFF       the same without an alarm, or sealed, or nearly empty, or a guest cannot be ended
+ *   SUSPEND  -> LOW       it has resumed for good: mains is back, the battery is empty, or somebody woke it
+ *   OFF      -> LOW       the shutdown has not begun within HOST_REQUEST_S
+ *
+ * Invariants:
+ *   1. From LOW on no guest starts, and only mains ends that.
+ *   2. No guest runs in a suspended machine, so none needs its fence.
+ *   3. Only a managed machine goes down, only on its battery, and never one that its owner shuts down.
+ *   4. A sealed machine never suspends, because its keys would stay in memory.
+ *
+ *   failure                             result
+ *   the driver gives no rate            the fall of the charge gives the minutes
+ *   it gives no charge either           a managed machine runs on for HOST_BLIND_S; another may sleep
+ *   a worn battery dies early           its floor is twice as high
+ *   a guest ignores the power button    it is killed after its time, as in every shutdown
+ *   suspend fails                       the machine loses PPN_WAKE_ALARM, and switches off
+ *   nobody carries a request out        it is withdrawn when mains is back
+ *   a release is on trial               it stays up, because switching off would fail the trial */
 
 #include <stdbool.h>
 
+#include "base/time.h"
 #include "host/facts.h"
 
 enum {
-    /* Guests shut down at this charge. Old batteries drop suddenly, so it leaves a margin. */
+    /* Guests shut down at this charge at the latest. The rest feeds the suspended machine. */
     HOST_BATTERY_LOW_PERCENT = 20,
-    /* The machine stops waiting for mains power, so that it can sleep before the battery dies. */
-    HOST_BATTERY_EMPTY_PERCENT = 5
+    /* The machine stops waiting for mains power, so that it goes down before the battery dies. */
+    HOST_BATTERY_EMPTY_PERCENT = 5,
+    HOST_RESERVE_S = 300, /* beyond the time that the guests may take to stop */
+    HOST_SETTLE_S = 30,   /* gauges are wrong just after mains has failed */
+    HOST_BLIND_S = 300,
+    HOST_STEADY_S = 20,
+    HOST_IDLE_S = 180, /* after a start, a resume, a key or the failure of mains */
+    HOST_IDLE_EMPTY_S = 30,
+    HOST_ANNOUNCE_S = 10, /* for the other members to hear why it goes down */
+    HOST_REQUEST_S = 60
 };
 
-struct host_power_state {
+enum host_power_phase {
+    HOST_ON_MAINS,
+    HOST_ON_BATTERY,
+    HOST_LOW,
+    HOST_SUSPEND,
+    HOST_OFF
+};
+
+struct host_power_input {
+    struct ppn_instant now; /* it stands still while the machine is suspended */
     struct host_power supply;
-    bool vms_run;  /* also while they shut down */
-    bool vms_wait; /* they start by themselves when they may */
-    bool was_low;  /* battery_low of the last decision */
+    uint8_t abilities; /* enum ppn_wake_ability */
+    uint32_t stop_s;   /* the longest that a guest may take to stop */
+    bool vms_run;      /* also while they shut down */
+    bool vms_wait;     /* they start by themselves when they may */
+    bool shuts_down;   /* vm_host_is_off */
+    bool sealed, trial;
+    bool key_pressed; /* since the last step */
+    bool requested;   /* the request to go down has not been carried out yet */
+};
+
+/* The caller zeroes it. */
+struct host_power_policy {
+    bool begun;
+    enum host_power_phase phase;
+    struct ppn_instant stepped, since, unplugged, last_on_battery, last_used;
+    struct ppn_instant stop_deadline;
+    double drain; /* the share of the remaining charge that a minute takes, smoothed; 0: unknown */
+    struct ppn_instant marked; /* when the charge was `marked_percent` */
+    uint8_t marked_percent;
 };
 
 struct host_power_decision {
     bool stay_awake;  /* also with a closed lid */
     bool battery_low; /* guests shut down, and none starts */
+    bool empty;
+    uint16_t minutes; /* left on the battery; 0: unknown */
+    enum ppn_shutdown shutdown;
 };
 
-struct host_power_decision host_power_decide(const struct host_power_state *state);
+/* Call it every few seconds, and request SUSPEND or OFF when that phase begins. */
+struct host_power_decision host_power_step(struct host_power_policy *policy,
+                                           const struct host_power_input *in);
+
+uint8_t host_power_empty_percent(const struct host_power *supply);

@@ -15,6 +15,7 @@
 #include "node/pool/owners.h"
 #include "node/vms/directory.h"
 #include "problem/parts.h"
+#include "wake/core/wake_plan.h"
 
 /* The facts of a machine, and what they point to. */
 struct machine {
@@ -41,6 +42,15 @@ struct survey {
 
 const char *node_state_detail(const struct gossip_member *member)
 {
+    struct ppn_profile profile;
+    struct ppn_load load;
+    bool silent = member->state != GOSSIP_ALIVE && member->state != GOSSIP_LEFT &&
+                  member->cause <= GOSSIP_CAUSE_NO_ANSWER;
+    if (silent && node_member_profile(member, &profile) &&
+        wake_lacks_power(&profile.wake, node_member_load(member, &load) ? &load : NULL))
+        return profile.wake.shutdown == PPN_SHUTDOWN_POWER
+                   ? "it went down for lack of power"
+                   : "the machine does not answer, and was last on its battery";
     switch (member->state) {
     case GOSSIP_UNKNOWN:
         return "admitted, no contact yet";

@@ -40,6 +40,13 @@ void cli_what_if_sentence(struct cli *cli)
     free(text);
 }
 
+static void print_power_cut(const struct cli *cli, const json_t *node)
+{
+    const json_t *cut = json_object_get(node, "power_cut");
+    print_line(cli, CLI_PLAIN, "", cli_text(cut, "text"));
+    print_line(cli, CLI_PLAIN, "  Next: ", CLI_ADVISED(cli, cut, "fix"));
+}
+
 static void print_pool(const struct cli *cli, const json_t *answer)
 {
     const json_t *nodes = json_object_get(answer, "nodes");
@@ -50,6 +57,8 @@ static void print_pool(const struct cli *cli, const json_t *answer)
         print_sentence(cli, answer);
     else
         (void)puts("All that one machine takes with it: ppn what-if NODE");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        print_power_cut(cli, json_array_get(nodes, i));
 }
 
 static void print_effects(const struct cli *cli, const json_t *effects)
@@ -73,6 +82,7 @@ static void print_node(const struct cli *cli, const json_t *answer)
         (void)puts("- it has no VM");
     print_effects(cli, json_object_get(answer, "vms"));
     print_effects(cli, json_object_get(answer, "effects"));
+    print_power_cut(cli, answer);
 }
 
 static int run(struct cli *cli)

@@ -14,15 +14,20 @@
 #include "node/vms/own_vms.h"
 #include "vm/host/vm_host.h"
 #include "vm/host/vm_log_jobs.h"
+#include "wake/core/wake_plan.h"
 
 enum { LOG_POLL_MS = 200, KEYS_RETRY_MS = 50, OFF_POLL_MS = 100, TAIL_SCAN_MAX = 1024 * 1024 };
 
 /* ---- the machine shuts down ---- */
 
+/* The members that could wake this machine must first hear that its owner switches it off. */
+enum { ANNOUNCE_OFF_S = 5 };
+
 struct going_off {
     const struct node_flows *flows;
     struct api_request *request;
     struct os_timer timer;
+    struct ppn_instant announced;
 };
 
 static void end_going_off(struct going_off *off)
@@ -35,7 +40,8 @@ static void look_whether_off(void *context)
 {
     struct going_off *off = context;
     struct api_request *request = off->request;
-    if (vm_host_running(node_own_vms_host(off->flows->own_vms)) > 0) {
+    if (vm_host_running(node_own_vms_host(off->flows->own_vms)) > 0 ||
+        !ppn_due(off->announced, os_now(off->flows->pool->loop))) {
         os_timer_after(&off->timer, ppn_ms(OFF_POLL_MS));
         return;
     }
@@ -58,6 +64,8 @@ static void serve_vms_off(const struct node_call *call)
         return;
     struct api_watch watch = {.context = off, .gone = on_off_gone};
     *off = (struct going_off){.flows = flows, .request = call->request};
+    if (wake_has_mac(&flows->pool->profile.wake))
+        off->announced = ppn_after(os_now(flows->pool->loop), ppn_seconds(ANNOUNCE_OFF_S));
     os_timer_init(&off->timer, flows->pool->loop, look_whether_off, off);
     api_request_watch(call->request, &watch);
     vm_host_off(node_own_vms_host(flows->own_vms));

@@ -30,10 +30,12 @@ enum alert_kind {
     ALERT_HEAT,   /* this and the next two are about a node, like ALERT_AWAY */
     ALERT_BATTERY_WORN,
     ALERT_DISK_WORN,
+    ALERT_MAINS, /* about a node, like ALERT_AWAY */
     ALERT_KINDS
 };
 
 enum { ALERT_REPLICA_OLD = 1, ALERT_REPLICA_MISSING, ALERT_REPLICA_DAMAGED }; /* the levels */
+enum { ALERT_MAINS_LOW = 2 }; /* the level at which the VMs stop */
 
 /* The numbers are sent to other nodes, and must not change. */
 enum alert_verdict { ALERT_UNKNOWN, ALERT_GOOD, ALERT_BAD };

@@ -31,6 +31,7 @@ static const struct {
     [ALERT_DISK_LOCKED] = {"disk-locked", {"the disk of ", " is locked", " was locked"}},
     [ALERT_UPGRADE] = {"upgrade", {"the upgrade of ", " has failed", " had failed"}},
     [ALERT_UNSEALED] = {"unsealed", {"", " is no longer sealed", " was not sealed"}},
+    [ALERT_MAINS] = {"mains", {"", " has lost mains power", " had lost mains power"}},
     [ALERT_APP] = {"app", {"the app ", " does not answer", " did not answer"}},
     [ALERT_UPDATE] = {"update", {"the update of ", " has failed", " had failed"}},
     [ALERT_HEAT] = {"heat", {"", " is too hot", " was too hot"}},

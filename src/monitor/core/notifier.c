@@ -42,7 +42,9 @@ static int64_t hold_s(const struct alert_notifier *notifier, const struct alert_
         return notifier->silent_s;
     if (news->key.kind == ALERT_APP) /* it may wait for its turn after a power cut */
         return base_s(notifier) / 2;
-    return base_s(notifier) / (news->key.kind == ALERT_RESTARTED ? 20 : 5);
+    /* A router with a battery of its own does not last long. */
+    bool urgent = news->key.kind == ALERT_RESTARTED || news->key.kind == ALERT_MAINS;
+    return base_s(notifier) / (urgent ? 20 : 5);
 }
 
 void alert_notifier_init(struct alert_notifier *notifier, const struct ppn_node_id *self,
@@ -119,11 +121,34 @@ static const struct alert_news *find_same(const struct alert_news *news,
     return same != NULL && same->over == news->over ? same : NULL;
 }
 
+static bool is_power_cut(const struct alert_news *news)
+{
+    return news->key.kind == ALERT_MAINS && !news->over;
+}
+
+/* A power cut usually takes the router too, so one that could not be sent is sent afterwards. */
+static uint32_t add_unsent_cuts(const struct alert_notifier *notifier, struct alert_news *found,
+                                uint32_t count)
+{
+    uint32_t all = count;
+    for (uint32_t i = 0; i < notifier->news_count && all < ALERT_LEDGER_MAX; i++) {
+        const struct alert_news *news = &notifier->news[i];
+        if (notifier->failures == 0 || !news->chosen || !is_power_cut(news) ||
+            is_told(alert_ledger_find(&notifier->ledger, &news->key), &news->key, 0) ||
+            find_same(news, found, count) != NULL)
+            continue;
+        found[all] = *news;
+        found[all++].text = "This could not be sent earlier, and mains may be back by now.";
+    }
+    qsort(found, all, sizeof(*found), compare_news);
+    return all;
+}
+
 /* While a message is being sent the list is frozen, but news that lapses restarts its hold time. */
 static void update_news(struct alert_notifier *notifier, const struct alert_view *view)
 {
     struct alert_news *found = notifier->news + notifier->news_count;
-    uint32_t count = find_news(notifier, view, found);
+    uint32_t count = add_unsent_cuts(notifier, found, find_news(notifier, view, found));
     if (notifier->phase == ALERT_SENDING) {
         for (uint32_t i = 0; i < notifier->news_count; i++) {
             if (find_same(&notifier->news[i], found, count) == NULL)
@@ -148,7 +173,9 @@ static bool choose(struct alert_notifier *notifier, const struct alert_view *vie
     for (uint32_t i = 0; i < notifier->news_count; i++) {
         struct alert_news *news = &notifier->news[i];
         struct ppn_instant ripe = ppn_after(news->since, ppn_seconds(hold_s(notifier, news)));
-        news->chosen = ppn_due(ripe, view->now);
+        /* Machines notice one power cut some seconds apart, and share a message. */
+        int64_t early_s = is_power_cut(news) ? hold_s(notifier, news) / 2 : 0;
+        news->chosen = ppn_due(ripe, ppn_after(view->now, ppn_seconds(early_s)));
         due = due || ppn_due(ppn_after(ripe, wait), view->now);
     }
     return due;
@@ -206,6 +233,10 @@ void alert_notifier_sent(struct alert_notifier *notifier, const char *by, const 
     notifier->failures = failed ? (uint32_t)at_most(notifier->failures + 1, DOUBLINGS_MAX) : 0;
     /* After a failure the notifier pauses at least two turns, so that the next sender gets one. */
     int64_t rest_s = failed ? turn_s(notifier) << notifier->failures : base_s(notifier) / 10;
+    for (uint32_t i = 0; i < notifier->news_count; i++) {
+        if (is_power_cut(&notifier->news[i]))
+            rest_s = at_most(rest_s, turn_s(notifier) * RANK_MAX);
+    }
     notifier->rest_until = ppn_after(now, ppn_seconds(at_most(rest_s, RETRY_MAX_S)));
 }
 

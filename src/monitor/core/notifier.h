@@ -22,6 +22,7 @@
  *   the first sender is dead               the next one sends, also about that death
  *   it dies while it sends                 the next one sends after ALERT_BUSY_S, maybe a second time
  *   it cannot reach the server             the next one tries; each retries, in the end hourly
+ *   a power cut takes the router           it is retried every few minutes, also after the cut
  *   a daemon starts again                  its ledger is stored, and a claim brings it the others'
  *   the senders are partitioned            each side sends what it sees; the ledgers merge later
  *   two senders disagree for ever          that is flapping: in the end two messages a day

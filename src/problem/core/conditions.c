@@ -19,6 +19,10 @@ static const struct {
               {PROBLEM_DISK_WORN, ALERT_DISK_WORN},
               {PROBLEM_DISK_WORN_OUT, ALERT_DISK_WORN},
               {PROBLEM_DISK_NEARLY_FULL, ALERT_DISK_FULL},
+              {PROBLEM_MAINS_FAILED, ALERT_MAINS},
+              {PROBLEM_MAINS_FAILED_LOW, ALERT_MAINS},
+              {PROBLEM_OUT_OF_POWER, ALERT_MAINS},
+              {PROBLEM_OUT_OF_POWER_VMS, ALERT_MAINS},
               {PROBLEM_VM_RESTARTED, ALERT_RESTARTED},
               {PROBLEM_COPY_OLD, ALERT_REPLICA},
               {PROBLEM_COPY_MISSING, ALERT_REPLICA},
@@ -64,7 +68,8 @@ static const struct problem *explanation(const struct problem_list *list,
 {
     const struct problem *found = NULL;
     if (problem->row == PROBLEM_NODE_DOWN || problem->row == PROBLEM_NODE_DOWN_UNSEEN) {
-        static const char *const codes[] = {"disk-locked", "takeover", "vms-stranded"};
+        static const char *const codes[] = {"disk-locked", "out-of-power", "takeover",
+                                            "vms-stranded"};
         for (size_t i = 0; found == NULL && i < sizeof(codes) / sizeof(codes[0]); i++)
             found = problem_find(list, codes[i], problem->subject.name);
     }

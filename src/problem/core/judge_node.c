@@ -34,6 +34,13 @@ static bool lacks_disk(const struct problem_node *node)
     return node->missing_disk != NULL && node->liveness != PROBLEM_UP;
 }
 
+static bool is_out_of_power(const struct problem_node *node)
+{
+    return node->liveness == PROBLEM_DOWN && node->profile != NULL &&
+           node->profile->wake.shutdown == PPN_SHUTDOWN_POWER && node->disk_key.words == NULL &&
+           !lacks_disk(node);
+}
+
 static void judge_liveness(struct problem_list *list, const struct problem_pool *pool,
                            const struct problem_node *node)
 {
@@ -43,13 +50,15 @@ static void judge_liveness(struct problem_list *list, const struct problem_pool 
         node->liveness >= PROBLEM_DOWN && !locked ? judge_stranded(list, pool, node) : NULL;
     if (stranded != NULL && node->orphans == 0)
         stranded->implied = lacks_disk(node); /* it would advise to switch the machine on */
+    if (stranded != NULL && is_out_of_power(node))
+        stranded->implied = true; /* it returns by itself, with the last writes of its VMs */
     if (lacks_disk(node))
         PROBLEM_ADD(list, DISK_MISSING, &node->subject, node->missing_disk);
     if (node->liveness == PROBLEM_SUSPECT || node->liveness == PROBLEM_DOWN) {
         enum problem_row down = pool->operates ? PROBLEM_NODE_DOWN : PROBLEM_NODE_DOWN_UNSEEN;
         PROBLEM_ADD_ROW(list, node->liveness == PROBLEM_DOWN ? down : PROBLEM_NODE_SUSPECT,
                         &node->subject, node->state, node->detail)
-            ->implied = locked || stranded != NULL || lacks_disk(node);
+            ->implied = locked || stranded != NULL || lacks_disk(node) || is_out_of_power(node);
     }
     if (node->revocation_pending && node->liveness != PROBLEM_UP)
         PROBLEM_ADD(list, REVOCATION_PENDING, &node->subject);
@@ -140,10 +149,25 @@ static void judge_software(struct problem_list *list, const struct problem_pool 
 static void judge_battery(struct problem_list *list, const struct problem_node *node)
 {
     const struct ppn_load *load = node->load;
-    if (node->liveness < PROBLEM_DOWN && load != NULL && load->power == PPN_POWER_BATTERY &&
-        load->vm_count > 0)
-        PROBLEM_ADD(list, VMS_ON_BATTERY, &node->subject, PROBLEM_NUMBER(load->vm_count),
-                    load->battery_percent <= 100 ? PROBLEM_NUMBER(load->battery_percent) : NULL);
+    if (is_out_of_power(node))
+        PROBLEM_ADD_ROW(list, node->vms.count > 0 ? PROBLEM_OUT_OF_POWER_VMS : PROBLEM_OUT_OF_POWER,
+                        &node->subject, node->vms.count > 0 ? node->vms.text : NULL)
+            ->level = ALERT_MAINS_LOW;
+    if (node->liveness >= PROBLEM_DOWN || load == NULL || load->power != PPN_POWER_BATTERY)
+        return;
+    const char *percent =
+        load->battery_percent <= 100 ? PROBLEM_NUMBER(load->battery_percent) : NULL;
+    if (load->battery_low) {
+        struct problem *low = PROBLEM_ADD(list, MAINS_FAILED_LOW, &node->subject, percent);
+        low->level = ALERT_MAINS_LOW;
+        low->implied = node->subject.self; /* it has battery-low */
+    } else {
+        PROBLEM_ADD(list, MAINS_FAILED, &node->subject, percent,
+                    load->battery_minutes > 0 ? PROBLEM_NUMBER(load->battery_minutes) : NULL);
+    }
+    if (load->vm_count > 0)
+        PROBLEM_ADD(list, VMS_ON_BATTERY, &node->subject, PROBLEM_NUMBER(load->vm_count), percent)
+            ->implied = true;
 }
 
 /* A machine that does not answer cannot say that a trouble is over. */
@@ -154,6 +178,8 @@ static uint32_t unknown_of(const struct problem_node *node)
     uint32_t unknown = 0;
     if (node->liveness == PROBLEM_SUSPECT)
         unknown |= PROBLEM_UNKNOWN(SILENT);
+    if ((!up || node->load == NULL) && !is_out_of_power(node))
+        unknown |= PROBLEM_UNKNOWN(MAINS);
     if (!up && !node->away)
         unknown |= PROBLEM_UNKNOWN(AWAY);
     if (!up && node->disk_key.words == NULL)

@@ -64,6 +64,39 @@ static void wrong(enum alert_kind kind, uint32_t subject, uint64_t level)
                                  "Details. To see more: ppn show web"};
 }
 
+Test(notifier, a_power_cut_is_told_soon_and_a_loose_plug_seldom)
+{
+    wrong(ALERT_MAINS, 1, 0);
+    cr_expect_eq(pass(10), 0);
+    wrong(ALERT_MAINS, 2, 0);
+    cr_expect_eq(pass(30), 1);
+    cr_expect_str_eq(message.subject, "PPN shop: web has lost mains power (and 1 more)");
+    uint32_t messages = 0;
+    for (int i = 0; i < 100; i++) {
+        condition_count = 0;
+        messages += pass(5 * MINUTE);
+        condition_count = 1;
+        messages += pass(MINUTE);
+    }
+    cr_expect_leq(messages, 3);
+}
+
+Test(notifier, a_power_cut_that_took_the_router_is_told_afterwards)
+{
+    wrong(ALERT_MAINS, 1, 0);
+    error = "no route";
+    cr_expect_geq(pass(2 * HOUR), 25);
+    condition_count = 0;
+    cr_expect_geq(pass(5 * MINUTE), 1);
+    error = "";
+    uint32_t waited = 0;
+    while (pass(5) == 0)
+        cr_assert_lt(waited += 5, 5 * MINUTE);
+    cr_expect_str_eq(message.subject, "PPN shop: web has lost mains power");
+    cr_expect_eq(pass(DAY), 1);
+    cr_expect_str_eq(message.subject, "PPN shop: over: web had lost mains power");
+}
+
 Test(notifier, a_reboot_is_not_told_and_a_death_once)
 {
     wrong(ALERT_SILENT, 1, 1);

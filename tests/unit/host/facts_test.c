@@ -132,6 +132,30 @@ Test(host, a_laptop_on_battery_is_told_from_one_on_mains)
     cr_assert(power.power == PPN_POWER_MAINS && power.battery_percent == 57);
 }
 
+Test(host, the_minutes_count_all_batteries_whatever_their_units)
+{
+    struct host_power power;
+    plant("/sys/class/power_supply/BAT0/type", "Battery\n");
+    plant("/sys/class/power_supply/BAT0/status", "Discharging\n");
+    plant("/sys/class/power_supply/BAT0/charge_now", "1000000\n");
+    plant("/sys/class/power_supply/BAT0/current_now", "0\n");
+    host_power(root, &power);
+    cr_expect(power.has_battery && power.minutes == 0 && !power.worn);
+    plant("/sys/class/power_supply/BAT0/current_now", "-2000000\n");
+    host_power(root, &power);
+    cr_expect_eq(power.minutes, 30);
+    plant("/sys/class/power_supply/BAT1/type", "Battery\n");
+    plant("/sys/class/power_supply/BAT1/status", "Not charging\n");
+    plant("/sys/class/power_supply/BAT1/energy_now", "22000000\n");
+    plant("/sys/class/power_supply/BAT1/energy_full", "22000000\n");
+    plant("/sys/class/power_supply/BAT1/energy_full_design", "50000000\n");
+    host_power(root, &power);
+    cr_expect(power.minutes == 90 && power.worn);
+    plant("/sys/class/power_supply/AC/online", "1\n");
+    host_power(root, &power);
+    cr_expect(power.power == PPN_POWER_MAINS && power.minutes == 0, "it discharges to its limit");
+}
+
 Test(host, a_programmable_usb_supply_is_mains)
 {
     struct host_power power;

@@ -387,6 +387,25 @@ Test(judge, the_services_of_this_machine)
     cr_expect(RAISED("no-smartctl") && RAISED("lab"));
 }
 
+Test(judge, a_power_cut_is_told_apart_from_a_death)
+{
+    WITH(load.power = PPN_POWER_BATTERY, load.battery_minutes = 42);
+    cr_expect(strstr(WORDS(RAISED("mains-failed"), TEXT), "42 minutes"));
+    cr_expect(alert(ALERT_MAINS, false) == ALERT_BAD && condition.level < ALERT_MAINS_LOW);
+    WITH(load.battery_low = true);
+    cr_expect(alert(ALERT_MAINS, false) == ALERT_BAD && condition.level == ALERT_MAINS_LOW);
+    WITH(node.liveness = PROBLEM_DOWN);
+    NOT_RAISED("out-of-power");
+    cr_expect_eq(alert(ALERT_MAINS, false), ALERT_UNKNOWN);
+    WITH(profile.wake.shutdown = PPN_SHUTDOWN_POWER);
+    cr_expect(!RAISED("out-of-power")->implied && RAISED("vms-stranded")->implied);
+    cr_expect(alert(ALERT_SILENT, false) == ALERT_BAD && strstr(condition.text, "battery"));
+    WITH(has_vm = false);
+    cr_expect(RAISED("out-of-power") && RAISED("node-not-alive")->implied);
+    WITH(mend());
+    cr_expect_eq(alert(ALERT_MAINS, false), ALERT_GOOD);
+}
+
 Test(judge, kvm_and_power_of_this_machine)
 {
     struct problem_kvm kvm = {.probed = true, .remedy.module = "kvm_amd"};

@@ -104,6 +104,7 @@ export interface Machine {
   vm_count?: number;
   power?: "unknown" | "mains" | "battery";
   battery_percent?: number;
+  battery_minutes?: number;
   lid_closed?: boolean;
   throttled?: boolean;
   disk_failed?: boolean;

@@ -4,7 +4,7 @@ import type { Advice, Effect, Machine, Updates } from "../../api/types";
 import { bytes, capital, count, dateTime } from "../../lib/format";
 import { href } from "../../lib/route";
 import { save } from "../../lib/save";
-import { isDown, machineState } from "../../lib/states";
+import { isDown, isRented, machineState } from "../../lib/states";
 import { useFigures } from "../../store/figures";
 import { useGet, useTick } from "../../store/hooks";
 import { usePool } from "../../store/live";
@@ -35,11 +35,11 @@ function useFirst<T>(all: T[]) {
   return { shown: whole ? all : all.slice(0, ROWS_AT_FIRST), rest };
 }
 
-function Fate({ effect }: { effect: Effect }) {
+function Fate({ effect, warns = effect.blocks }: { effect: Effect; warns?: boolean }) {
   const { words, buttons } = useFix(effect.fix, effect);
   return (
-    <li class={effect.blocks ? "warn" : "quiet"}>
-      <Icon name={effect.blocks ? "warning" : "check"} />
+    <li class={warns ? "warn" : "quiet"}>
+      <Icon name={warns ? "warning" : "check"} />
       <div>{effect.plain_text ?? effect.text}.{words && <span class="hint">{words}</span>}</div>
       {buttons.map((way) => <WayButton key={way.text} way={way} look="plain" />)}
     </li>
@@ -48,7 +48,7 @@ function Fate({ effect }: { effect: Effect }) {
 
 function IfItDies({ machine }: { machine: Machine }) {
   const { seen } = usePool();
-  const { data, error } = useGet<{ safe: boolean; unknown?: string; vms: Effect[]; effects: Effect[] }>(path`/v1/what-if/${machine.id}`, [seen["what-if"], machine.vm_count, useTick(30_000)]);
+  const { data, error } = useGet<{ safe: boolean; unknown?: string; vms: Effect[]; effects: Effect[]; power_cut?: Effect }>(path`/v1/what-if/${machine.id}`, [seen["what-if"], machine.vm_count, useTick(30_000)]);
   const { shown, rest } = useFirst([...(data?.vms ?? []), ...(data?.effects ?? [])].sort((a, b) => Number(b.blocks) - Number(a.blocks)));
   const badge = data && !data.unknown && !isDown(machine) && <Badge tone={data.safe ? "good" : "warn"} word={data.safe ? "You can lose it" : "Not safe if it fails"} />;
   return (
@@ -63,6 +63,7 @@ function IfItDies({ machine }: { machine: Machine }) {
         </ul>
       )}
       {rest}
+      {data?.power_cut && <ul class="rows fates"><Fate effect={data.power_cut} warns /></ul>}
     </Card>
   );
 }
@@ -110,7 +111,7 @@ function About({ machine, updates }: { machine: Machine; updates: Updates | unde
       <Facts rows={[
         ["Virtualisation", kvm],
         ["Room for VMs", `${bytes(machine.memory_free_bytes)} of memory`],
-        ["Power", machine.power !== "unknown" && `${capital(machine.power ?? "")}${machine.lid_closed ? ", lid closed" : ""}`],
+        ["Power", machine.power !== "unknown" && `${capital(machine.power ?? "")}${machine.battery_minutes ? `, about ${count(machine.battery_minutes, "minute")} left` : ""}${machine.lid_closed ? ", lid closed" : ""}`],
         ["Rights", machine.rights?.replaceAll(",", ", ")],
         ["Sealed", machine.sealing && (isSealed(machine) ? "Yes" : <>No. <Prose text={sealState(machine.sealing).text} advice={machine.sealing} /></>)],
         ["Member until", machine.lease_until_unix_ms !== undefined && dateTime(machine.lease_until_unix_ms)],
@@ -141,8 +142,13 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
     save(new Blob([JSON.stringify(report, null, 2)], { type: "application/json" }), "ppn-hardware.json");
     toast("The report has no serial numbers, addresses or keys, so you can send it to anybody.");
   };
+  const wake = async () => {
+    const { armed } = await request<{ armed?: boolean }>("POST", path`/v1/nodes/${id}/wake`);
+    toast(armed === false ? `The packet is sent, but wake-on-LAN is not armed on ${name}.` : `If ${name} has power, it is up in a few minutes.`);
+  };
   return (
     <>
+      {may.operate && !up && !isRented(machine) && machine.features?.includes("wake") && <Button icon="power" onClick={wake}>Wake</Button>}
       {may.operate && !up && hasVms && <Button kind="primary" onClick={() => setOpen("takeover")}>Take over its VMs</Button>}
       {up && <Button onClick={() => setOpen("checks")}>Run the checks</Button>}
       {up && machine.features?.includes("hardware") && <Button onClick={saveReport}>Hardware report</Button>}

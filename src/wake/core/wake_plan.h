@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides when this machine wakes another, and predicts which machines return after a power cut.
+ *
+ * Invariants:
+ *   1. It wakes only while it has mains, and only a machine that lacked power or vanished in a cut.
+ *   2. It never wakes one that has said that its owner switches it off.
+ *   3. It sends WAKE_TRIES packets at most, until mains returns here again or the other is well. */
+
+#include "base/facts.h"
+#include "base/time.h"
+
+enum { WAKE_TRIES = 10, WAKE_FIRST_WAIT_S = 15, WAKE_MARGIN_S = 90 };
+
+/* The last power cut that this machine has seen. */
+struct wake_cut {
+    bool seen, lasts;
+    struct ppn_instant began, ended;
+};
+
+/* A member that is down, or has not had mains since it was. */
+struct wake_target {
+    struct ppn_node_id id;
+    struct ppn_instant vanished, next;
+    uint32_t tries;
+};
+
+/* `load` is the last that was heard, or NULL. */
+bool wake_lacks_power(const struct ppn_wake *wake, const struct ppn_load *load);
+
+/* Whether to send a packet to this silent member now. If so, the try is counted. */
+bool wake_is_due(struct wake_target *target, const struct wake_cut *cut,
+                 const struct ppn_wake *wake, const struct ppn_load *load, struct ppn_instant now);
+
+bool wake_has_mac(const struct ppn_wake *wake);
+
+/* What keeps a machine from returning after a power cut that outlasts its battery. */
+enum wake_obstacle {
+    WAKE_RETURNS,
+    WAKE_NOT_MANAGED,
+    WAKE_NO_BATTERY,
+    WAKE_WIFI_ONLY,
+    WAKE_NO_ALARM,
+    WAKE_NO_LAN
+};
+
+/* Whether it is up again soon after mains, without another member's help. */
+bool wake_returns_alone(const struct ppn_wake *wake, bool sealed);
+/* `has_waker`: a member in its LAN returns alone, and would wake it. */
+enum wake_obstacle wake_obstacle(const struct ppn_profile *profile, bool sealed, bool has_waker);

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Sends magic packets: the shell of wake/core/wake_plan.h. */
+
+#include "wake/core/wake_plan.h"
+
+struct node_pool;
+
+enum { NODE_WAKE_TARGETS_MAX = 256 }; /* further members that are down are not woken */
+
+/* The owner embeds it, zeroed. */
+struct node_waker {
+    struct wake_cut cut;
+    uint32_t count;
+    struct wake_target targets[NODE_WAKE_TARGETS_MAX];
+};
+
+/* Call it every few seconds. `in_cut`: this machine lacks mains, or has just started after it died. */
+void node_waker_step(struct node_waker *waker, const struct node_pool *pool, bool in_cut);
+
+/* Broadcasts the packet in each IPv4 network of this machine in which the member had an address.
+ * False: there is none, or the member has told no MAC address. */
+bool node_wake_send(const struct node_pool *pool, const struct ppn_node_id *member);

@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: ISC
+# shellcheck shell=bash disable=SC2154 # os.sh and alerts.sh set these
+# A power cut on booted PPN OS. QEMU cannot start a machine that is off, so there the alarm and the packet are checked.
+# shellcheck source=tests/lib/alerts.sh
+. "$root/tests/lib/alerts.sh"
+
+power_is() { [ "$(power_state)" = "$1" ]; }
+attic_has_problem() { on n1 ppn status --json | jq -e --arg c "$1" 'any(.problems[]; .code == $c and .subject.name == "attic")'; }
+ledger_says() { patiently on n1 ppn logs ledger | contains "$1"; } # PATTERN
+
+a_long_cut_ends_by_itself() {
+    on n1 ppn image add "$PPN_IMAGES/tiny.qcow2" --name obedient >/dev/null || fail "image add"
+    run_vm ledger attic obedient --memory 192M --allow-emulation
+    step_s=900 await "the guest has booted" ledger_says 'TINY ready'
+    battery 70 120
+    mains off
+    await "Home shows the cut" attic_has_problem mains-failed
+    await "the alert arrives" was_told hook 'attic has lost mains power'
+    battery 60 2
+    await "the guest is off" vm_is n1 ledger waiting
+    ledger_says 'Power down' || fail "the guest did not shut down in order"
+    await "it suspends" power_is suspended
+    await "Home says why it is down" attic_has_problem out-of-power
+    mains on
+    await "the alarm resumes it" power_is running
+    await_member
+    await "the VM runs again" vm_is n1 ledger running attic
+    patiently on n1 ppn kill ledger >/dev/null && patiently on n1 ppn rm ledger >/dev/null || fail "rm"
+}
+
+an_empty_battery_switches_it_off() {
+    local mac
+    mac=$(inside 'cat /sys/class/net/e*/address' | tr -dc 0-9a-f)
+    forget_log
+    captures n1 900 "$work/packets" -l -x -i eth0 udp port 9
+    battery 4 2
+    mains off
+    await "it switches off" eval "logs_now 'reboot: Power down' && power_is off"
+    logs_now 'rtcwake: wakeup using' || fail "the alarm is not armed"
+    await "n1 sends the packet" eval "grep -v IP $work/packets | cut -d : -f 2 | tr -d ' \n' | contains -E 'f{12}($mac){16}'"
+    kill "$capture"
+}
+
+laptop_power() {
+    image_built "$PPN_IMAGES/tiny.qcow2" image-tiny
+    post_office n9
+    on n1 ppn alerts add webhook "https://$server/hook" "${ca[@]}" --name cut --silent-after 2m 2>/dev/null || fail "no channel"
+    inside 'cd /run/ppn/power && ls managed alarm lan' >/dev/null || fail "abilities: $(inside 'ls /run/ppn/power')"
+    inside 'cd /run/systemd/system && mkdir -p ppn-power-down.service.d &&
+        printf "[Service]\nEnvironment=PPN_ALARM_S=40\n" >ppn-power-down.service.d/test.conf && systemctl daemon-reload' ||
+        fail "no shorter alarm"
+    a_long_cut_ends_by_itself
+    an_empty_battery_switches_it_off
+    on n1 ppn alerts remove cut >/dev/null || fail "the channel stays"
+    restarts_as_member
+}

@@ -1,0 +1,1 @@
+ppn_test(unit_wake SOURCES wake_test.c LINK ppn_wake)
