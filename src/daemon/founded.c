@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "admission/admission.h"
@@ -36,6 +37,64 @@ enum ppn_error node_founded_check(const struct node_options *options, struct ppn
         "%s was founded here before, and %.60s is empty: is its disk mounted? If it is lost: "
         "ppn-node --rejoin, with --seed HOST to join others or --found NAME to begin again",
         network, options->state_dir);
+}
+
+struct disk_mark {
+    char path[MARK_PATH_MAX], folder[MARK_PATH_MAX];
+    bool own_disk; /* the folder lies on another file system than the configuration, or the state */
+};
+
+static struct disk_mark disk_mark(const struct node_options *options, bool vms)
+{
+    struct disk_mark mark;
+    struct stat folder, other;
+    (void)snprintf(mark.path, sizeof(mark.path), "%s.%s-disk", options->config,
+                   vms ? "vms" : "state");
+    (void)snprintf(mark.folder, sizeof(mark.folder), "%s%s", options->state_dir, vms ? "/vms" : "");
+    mark.own_disk = stat(mark.folder, &folder) == 0 &&
+                    stat(vms ? options->state_dir : options->config, &other) == 0 &&
+                    folder.st_dev != other.st_dev;
+    return mark;
+}
+
+static bool is_marked(const struct disk_mark *mark)
+{
+    char folder[MARK_PATH_MAX];
+    return os_file_read_text(mark->path, folder, sizeof(folder)) == PPN_OK &&
+           strcmp(folder, mark->folder) == 0;
+}
+
+static bool note_entry(void *context, const char *name)
+{
+    (void)name;
+    *(bool *)context = true;
+    return false;
+}
+
+enum ppn_error node_founded_check_disks(const struct node_options *options, bool has_state,
+                                        struct ppn_failure *failure)
+{
+    struct disk_mark mark = disk_mark(options, has_state);
+    bool moved = false; /* the owner may have copied the VMs beside the state */
+    if (options->config[0] == '\0' || !is_marked(&mark) || (has_state && mark.own_disk) ||
+        (has_state && os_directory_each(mark.folder, note_entry, &moved, NULL) == PPN_OK && moved))
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_CONFLICT,
+                    "%.60s was on a disk of its own, and is empty now: mount that disk. Only if "
+                    "it is lost for good, delete %.60s to begin without it",
+                    mark.folder, mark.path);
+}
+
+void node_founded_remember_disks(const struct node_options *options)
+{
+    for (int vms = 0; vms <= 1 && options->config[0] != '\0'; vms++) {
+        struct disk_mark mark = disk_mark(options, vms);
+        struct ppn_failure failure = {0};
+        if (mark.own_disk != is_marked(&mark) &&
+            (mark.own_disk ? os_file_replace(mark.path, input_string(mark.folder), 0644, &failure)
+                           : os_file_remove(mark.path, &failure)) != PPN_OK)
+            ppn_log(PPN_LOG_WARN, "disk-mark", "text=\"%s\"", failure.text);
+    }
 }
 
 enum ppn_error node_founded_range(struct node_options *options, struct ppn_failure *failure)

@@ -14,6 +14,14 @@
 enum ppn_error node_founded_check(const struct node_options *options,
                                   struct ppn_failure *failure) PPN_CHECK;
 
+/* A member must not begin anew either, and a folder `vms` that looks empty would tell the pool that
+ * its VMs are removed. So CONFIG.state-disk and CONFIG.vms-disk name these folders while each lies on
+ * a disk of its own. CONFLICT when one of them has lost its content. */
+enum ppn_error node_founded_check_disks(const struct node_options *options, bool has_state,
+                                        struct ppn_failure *failure) PPN_CHECK;
+/* Writes or removes those two files. A failure is only logged. */
+void node_founded_remember_disks(const struct node_options *options);
+
 /* Chooses the range for guests if the options name none. CONFLICT when this machine is in a network
  * that overlaps it. */
 enum ppn_error node_founded_range(struct node_options *options,

@@ -92,10 +92,10 @@ static enum ppn_error make_directories(struct node *node, struct ppn_failure *fa
     return error;
 }
 
-static bool state_exists(const struct node *node)
+static bool state_has(const struct node *node, const char *name)
 {
     char path[NODE_PATH_MAX + 16];
-    (void)snprintf(path, sizeof(path), "%s/format", node->pool.options.state_dir);
+    (void)snprintf(path, sizeof(path), "%s/%s", node->pool.options.state_dir, name);
     return os_file_exists(path);
 }
 
@@ -110,8 +110,11 @@ static enum ppn_error open_state(struct node *node, struct ppn_failure *failure)
         .directory = node->pool.options.state_dir, .on_fatal = on_store_fatal, .context = node};
     enum ppn_error error = PPN_OK;
     /* Check before any file is created: a disk that is not mounted leaves an empty directory. */
-    if (!state_exists(node))
+    bool exists = state_has(node, "format"), rejoins = state_has(node, "rejoin");
+    if (!exists)
         error = node_founded_check(&node->pool.options, failure);
+    if (error == PPN_OK)
+        error = node_founded_check_disks(&node->pool.options, exists || rejoins, failure);
     if (error == PPN_OK)
         error = make_directories(node, failure);
     if (error == PPN_OK)
@@ -126,6 +129,7 @@ static enum ppn_error open_state(struct node *node, struct ppn_failure *failure)
         error = os_worker_open(node->pool.loop, WORKER_THREADS, &node->pool.worker, failure);
     if (error != PPN_OK)
         return error;
+    node_founded_remember_disks(&node->pool.options);
     node->pool.network = node->pool.settings.network;
     (void)ppn_text_copy(node->pool.network_name, sizeof(node->pool.network_name),
                         node->pool.settings.network_name);

@@ -368,6 +368,34 @@ Test(rejoin, a_file_founds_once)
     cr_assert_eq(node_founded_check(&options, &failure), PPN_OK, "and the next start does it");
 }
 
+Test(rejoin, a_disk_that_is_not_mounted_is_no_new_state)
+{
+    char other[] = "/tmp/ppn-state-XXXXXX", link[sizeof(state) + 8];
+    char *argv[] = {"ppn-node", "--config", config, "--state-dir", state};
+    make_node();
+    file(config, "");
+    cr_assert_eq(node_options_parse(5, argv, &options, &failure), PPN_OK);
+    node_founded_remember_disks(&options);
+    cr_expect_eq(node_founded_check_disks(&options, false, &failure), PPN_OK, "it has one disk");
+
+    cr_assert_not_null(mkdtemp(other));
+    argv[4] = other;
+    (void)snprintf(link, sizeof(link), "%s/vms", other);
+    cr_assert_eq(symlink(state, link), 0);
+    cr_assert_eq(node_options_parse(5, argv, &options, &failure), PPN_OK);
+    node_founded_remember_disks(&options);
+    cr_expect_eq(node_founded_check_disks(&options, true, &failure), PPN_OK);
+    cr_expect(unlink(link) == 0 && mkdir(link, 0700) == 0);
+    cr_expect_eq(node_founded_check_disks(&options, true, &failure), PPN_ERROR_CONFLICT);
+    cr_expect_not_null(strstr(failure.text, ".vms-disk to begin"), "%s", failure.text);
+    cr_expect(rmdir(link) == 0 && rmdir(other) == 0);
+    cr_expect_eq(node_founded_check_disks(&options, false, &failure), PPN_ERROR_CONFLICT);
+
+    argv[4] = state;
+    cr_assert_eq(node_options_parse(5, argv, &options, &failure), PPN_OK);
+    cr_expect_eq(node_founded_check_disks(&options, false, &failure), PPN_OK, "another folder");
+}
+
 /* A row of a later program in a store of this one. */
 Test(rejoin, newer_settings_are_left_alone)
 {
