@@ -1665,7 +1665,7 @@ paths:
     get:
       operationId: usb_disks
       x-from: members
-      summary: Lists the USB disks of the owner's machines; a member gets only those of this one
+      summary: Lists the USB disks and the spare internal disks of the owner's machines; a member gets only those of this one
       responses:
         "200":
           description: The disks
@@ -1676,6 +1676,7 @@ paths:
                 properties:
                   schema: { type: integer, enum: [1] }
                   silent: { type: array, items: { type: string }, description: machines that did not list theirs }
+                  internal_disks: { type: array, items: { type: object }, description: "as in `disks`: those inside a machine that it uses for nothing but backups" }
                   disks:
                     type: array
                     items:
@@ -1690,6 +1691,7 @@ paths:
                         size_bytes: { type: integer }
                         in_use: { type: boolean, description: "mounted, swap, or part of LUKS, RAID or LVM" }
                         read_only: { type: boolean }
+                        internal: { type: boolean }
                         volumes:
                           type: array
                           items:
@@ -1708,9 +1710,9 @@ paths:
     post:
       operationId: usb_format
       x-from: members
-      summary: Erases a USB disk, and gives it one partition with ext4
+      summary: Erases a listed disk, and gives it one partition with ext4
       description: |
-        `not-found`: no USB disk has this id now. `refused`: it is in use, or has a place of this pool.
+        `not-found`: no listed disk has this id now. `refused`: it is in use, or has a place of this pool.
       requestBody:
         content:
           application/json:

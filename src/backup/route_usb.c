@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
-/* The routes that list the USB disks of the owner's machines, and format one. */
+/* The routes that list the spare disks of the owner's machines, and format one. Internal disks have
+ * a list of their own, so that no older client erases one as a USB disk. */
 
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +33,7 @@ struct listing {
     struct api_request *request;
     struct node_usb_call *own;
     struct node_survey *others;
-    json_t *disks, *silent;
+    json_t *disks, *internal, *silent;
 };
 
 static void drop_listing(void *context, struct api_request *request)
@@ -43,6 +44,7 @@ static void drop_listing(void *context, struct api_request *request)
     if (listing->others != NULL)
         node_survey_cancel(listing->others);
     json_decref(listing->disks);
+    json_decref(listing->internal);
     json_decref(listing->silent);
     free(listing);
 }
@@ -53,7 +55,7 @@ static void answer_if_complete(struct listing *listing)
         return;
     api_request_watch(listing->request, &(struct api_watch){.context = NULL});
     api_reply_json(listing->request,
-                   json_pack("{s:O, s:O}", "disks", listing->disks, "silent", listing->silent));
+                   json_pack("{s:O, s:O, s:O}", "disks", listing->disks, "internal_disks", listing->internal, "silent", listing->silent));
     drop_listing(listing, NULL);
 }
 
@@ -68,11 +70,14 @@ static bool add_disks(void *context, const struct ppn_node_id *member, json_t *a
         return true;
     if (disks == NULL || json_array_size(json_object_get(answer, "silent")) > 0)
         (void)json_array_append_new(listing->silent, json_string(name));
+    (void)json_array_extend(disks, json_object_get(answer, "internal_disks"));
     json_array_foreach(disks, i, disk)
     {
-        if (json_array_size(listing->disks) < DISKS_MAX &&
+        json_t *list =
+            json_is_true(json_object_get(disk, "internal")) ? listing->internal : listing->disks;
+        if (json_array_size(list) < DISKS_MAX &&
             json_object_set_new(disk, "node", json_string(name)) == 0)
-            (void)json_array_append(listing->disks, disk);
+            (void)json_array_append(list, disk);
     }
     return true;
 }
@@ -106,6 +111,7 @@ static void run_list(const struct node_call *call)
     *listing = (struct listing){.pool = call->flows->pool,
                                 .request = call->request,
                                 .disks = json_array(),
+                                .internal = json_array(),
                                 .silent = json_array()};
     api_request_watch(call->request, &(struct api_watch){.context = listing, .gone = drop_listing});
     if (api_request_asker(call->request).local)

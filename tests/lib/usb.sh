@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # USB disks for the machines of a lab, after lab.sh and once $work exists. Each disk is a file on a loop device. The real
 # ppn-usb runs, but its lsblk knows only these devices, so it can touch no disk of this machine.
+# A disk whose name begins with "inner" is an internal one.
 # Call usb_end before $work is removed. A program can plug a disk in too: "$work/usb-disks/plug" NODE DISK.
 # shellcheck disable=SC2154 # the script sets work
 usb_disks=$work/usb-disks
@@ -20,7 +21,8 @@ usb_begin() {
 cd "$(dirname "$0")/ports" && shopt -s nullglob || exit
 for disk in *; do
     /usr/bin/lsblk "$@" "$(readlink "$disk")" |
-        jq --arg name "$disk" '.blockdevices[] + {type: "disk", tran: "usb", vendor: "Lab ", model: $name, serial: $name}'
+        jq --arg name "$disk" '.blockdevices[] + {type: "disk", subsystems: "block:scsi:pci", vendor: "Lab ", model: $name,
+            serial: $name, tran: (if $name | startswith("inner") then "sata" else "usb" end)}'
 done | jq -s '{blockdevices: .}'
 SCRIPT
     # Some kernels of build machines read no partition tables, so partx tells them.

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { contentText, obstacle, usablePath, type UsbDisk } from "../src/screens/backups/usb";
+import { chosenDisk, contentText, diskTitle, obstacle, usablePath, type UsbDisk } from "../src/screens/backups/usb";
 
 const boot = { size_bytes: 2, type: "vfat", label: "EFI", path: "/media/ppn-usb/1a2b3c4d/ppn" };
 const data = { size_bytes: 998, type: "ntfs", label: "", path: "" };
@@ -16,4 +16,12 @@ test("a disk is offered unless it is in use or a place on that machine", () => {
   assert.equal(obstacle(disk, [`office:${boot.path}`]), "");
   assert.match(obstacle(disk, [`attic:${boot.path}`]), /already/);
   assert.match(obstacle({ ...disk, in_use: true }, []), /in use/);
+});
+
+test("an internal disk is never chosen for the owner", () => {
+  const inner = { ...disk, id: "2", internal: true };
+  assert.equal(chosenDisk([inner], ""), undefined);
+  assert.equal(chosenDisk([inner, disk], ""), disk);
+  assert.equal(chosenDisk([inner, disk], "attic:2"), inner);
+  assert.match(diskTitle(inner), /inside attic$/);
 });

@@ -94,7 +94,7 @@ static enum ppn_error explain_missing(struct restic_job *job)
     os_close(&fd);
     if (strstr(path, USB_MOUNTS) != NULL && (!on_its_disk || strstr(above, USB_MOUNTS) == NULL))
         return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
-                        "the USB disk of %s is not plugged in, or cannot be read", repo);
+                        "the disk of %s is not plugged in, or cannot be read", repo);
     if (!on_its_disk)
         return ppn_fail(&job->failure, PPN_ERROR_UNREACHABLE,
                         "%s does not exist; is its disk mounted?", repo);

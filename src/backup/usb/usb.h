@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* ppn-usb lists, mounts and formats USB disks for ppn-node, whose service may do none of that.
- * systemd starts it for each connection to ppn-usb.socket. It reads one JSON request, writes one
+/* ppn-usb lists, mounts and formats USB disks and spare internal ones for ppn-node, whose service may
+ * do none of that. systemd starts it for each connection to ppn-usb.socket. It reads one JSON request, writes one
  * answer, with "error" and "text" after a failure, and keeps no state.
  *
  *   verb     further fields     what it does
@@ -15,10 +15,11 @@
  * digits of its UUID. So it has the same path at every port and on every machine.
  *
  * Invariants:
- * 1. No device and no path comes from a request. Requests only choose among what lsblk calls USB.
+ * 1. No device and no path comes from a request. Requests only choose among the listed disks.
  * 2. A disk's id is a hash of all that the list says of its content. So a disk is formatted only if
  *    it still is what the owner was shown.
  * 3. A disk that is in use, or that has one of the places, is never formatted.
+ * 4. An internal disk that the machine uses for anything but backups is not even listed.
  *
  *   what fails                      then
  *   the disk is pulled              its mount goes at the next sync; ext4 replays its journal later

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* Erases a USB disk, and gives it one partition with ext4. */
+/* Erases a disk, and gives it one partition with ext4. */
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,7 +24,7 @@ static json_t *find(struct usb_job *job, const char *key, const char *wanted)
     }
     if (found == NULL && disks != NULL)
         (void)ppn_fail(&job->failure, PPN_ERROR_NOT_FOUND,
-                       "that USB disk is gone, or what is on it has changed: list the disks again");
+                       "that disk is gone, or what is on it has changed: list the disks again");
     json_decref(disks);
     return found;
 }

@@ -14,6 +14,7 @@
 #include "os/os_file.h"
 
 enum { QUESTION_S = 60, WORK_S = 15 * 60 };
+enum { INTERNAL_BYTES_MIN = 128 << 20 }; /* the boot areas of an eMMC show as smaller disks */
 
 /* A label may have any bytes, and JSON only UTF-8. */
 static json_t *read_json(struct ppn_slice printed)
@@ -87,12 +88,14 @@ static void add_volume(struct usb_job *job, const json_t *device, json_t *volume
             content = signature;
     }
     place_of(job, content, path);
+    /* Such a partition is encrypted, and has no signature. */
+    bool has_vms = content == NULL && strcmp(ppn_json_text(device, "partlabel"), "ppn-vms") == 0;
     if (!read || content != NULL || strcmp(ppn_json_text(device, "type"), "part") == 0)
         (void)json_array_append_new(
             volumes, json_pack("{s:s, s:I, s:s, s:s, s:s, s:s}", "device", name, "size_bytes",
                                json_integer_value(json_object_get(device, "size")), "type",
                                read ? ppn_json_text(content, "type") : "unreadable", "label",
-                               ppn_json_text(content, "label"), "uuid",
+                               has_vms ? "VMs of PPN OS" : ppn_json_text(content, "label"), "uuid",
                                ppn_json_text(content, "uuid"), "path", path));
     json_decref(found);
 }
@@ -148,24 +151,68 @@ static json_t *describe(struct usb_job *job, const json_t *device)
     return disk;
 }
 
+/* Whether ppn-usb itself has mounted the device, or one of its partitions. */
+static bool has_place(const struct usb_job *job, const json_t *device)
+{
+    const json_t *children = json_object_get(device, "children");
+    bool found = input_begins(input_string(ppn_json_text(device, "mountpoint")), job->media);
+    for (size_t i = 0; i < json_array_size(children) && !found; i++)
+        found = input_begins(
+            input_string(ppn_json_text(json_array_get(children, i), "mountpoint")), job->media);
+    return found;
+}
+
+/* On Debian a volume may belong to the machine although lsblk shows no use of it now: as one of
+ * several members, or by fstab. PPN OS uses neither, so there it is left from an earlier system. */
+static bool is_claimed(const struct usb_job *job, const json_t *disk)
+{
+    static const char *const members[] = {"_member", "btrfs", "bcache", "crypto_LUKS"};
+    const json_t *volumes = json_object_get(disk, "volumes");
+    bool claimed = false, on_os = os_file_exists("/run/ppn-os/release");
+    for (size_t i = 0; i < json_array_size(volumes) && !claimed && !on_os; i++) {
+        const json_t *volume = json_array_get(volumes, i);
+        const char *const argv[] = {
+            "findmnt", "--fstab", "--evaluate", "--source", ppn_json_text(volume, "device"), NULL};
+        struct usb_job probe = *job;
+        claimed = usb_run(&probe, argv, NULL, NULL) == PPN_OK;
+        for (size_t k = 0; k < sizeof(members) / sizeof(members[0]); k++)
+            claimed = claimed || strstr(ppn_json_text(volume, "type"), members[k]) != NULL;
+    }
+    return claimed;
+}
+
+/* NULL: it is no disk for backups. A card reader without a card has the size 0, and a disk in memory
+ * or in the network has no subsystem but "block", or a transport such as iSCSI. */
+static json_t *offer(struct usb_job *job, const json_t *device)
+{
+    const char *transport = ppn_json_text(device, "tran");
+    json_int_t size = json_integer_value(json_object_get(device, "size"));
+    bool internal = strcmp(transport, "usb") != 0, ours = has_place(job, device);
+    if (strcmp(ppn_json_text(device, "type"), "disk") != 0 || size <= 0)
+        return NULL;
+    if (internal && (size < INTERNAL_BYTES_MIN || (is_in_use(device) && !ours) ||
+                     strchr(ppn_json_text(device, "subsystems"), ':') == NULL ||
+                     strcmp(transport, "iscsi") == 0 || strcmp(transport, "fc") == 0))
+        return NULL;
+    json_auto_t *disk = describe(job, device);
+    (void)json_object_set_new(disk, "internal", json_boolean(internal));
+    return internal && !ours && is_claimed(job, disk) ? NULL : json_incref(disk);
+}
+
 json_t *usb_list(struct usb_job *job)
 {
     const char *const argv[] = {
         "lsblk", "--json", "--bytes",
-        "--output=NAME,PATH,TYPE,TRAN,SIZE,RO,VENDOR,MODEL,SERIAL,MOUNTPOINT", NULL};
+        "--output=NAME,PATH,TYPE,TRAN,SIZE,RO,VENDOR,MODEL,SERIAL,MOUNTPOINT,PARTLABEL,SUBSYSTEMS", NULL};
     json_t *all = NULL, *device;
     size_t i;
     if (usb_run(job, argv, NULL, &all) != PPN_OK)
         return NULL;
     json_t *disks = json_array();
-    /* A card reader without a card has the size 0. */
     json_array_foreach(json_object_get(all, "blockdevices"), i, device)
     {
-        if (strcmp(ppn_json_text(device, "tran"), "usb") == 0 &&
-            strcmp(ppn_json_text(device, "type"), "disk") == 0 &&
-            json_integer_value(json_object_get(device, "size")) > 0 &&
-            json_array_size(disks) < USB_DISKS_MAX)
-            (void)json_array_append_new(disks, describe(job, device));
+        if (json_array_size(disks) < USB_DISKS_MAX)
+            (void)json_array_append_new(disks, offer(job, device));
     }
     json_decref(all);
     return disks;

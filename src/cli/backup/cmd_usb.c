@@ -7,6 +7,8 @@
 
 enum { CONTENT_TEXT = 1024 };
 
+#define INTERNAL_WARNING "A theft or a fire takes an internal disk with its machine: back up to a second place too.\n"
+
 static void content_text(const json_t *disk, char text[static CONTENT_TEXT])
 {
     const json_t *volume;
@@ -57,7 +59,7 @@ static void print_disks(const struct cli *cli, const json_t *disks)
         content_text(disk, content);
         cli_cell(&table, CLI_DIM, "%s", cli_text(disk, "id"));
         cli_cell(&table, CLI_PLAIN, "%s", cli_text(disk, "node"));
-        cli_cell(&table, CLI_BOLD, "%s", cli_text(disk, "model"));
+        cli_cell(&table, CLI_BOLD, "%s%s", cli_text(disk, "model"), cli_flag(disk, "internal") ? " (internal)" : "");
         cli_cell(&table, CLI_PLAIN, "%s", size);
         cli_cell(&table, CLI_PLAIN, "%s%s", content, cli_flag(disk, "in_use") ? " (in use)" : "");
         if (volume != NULL)
@@ -68,9 +70,9 @@ static void print_disks(const struct cli *cli, const json_t *disks)
     cli_table_print(cli, &table, stdout);
 }
 
-static void show(const struct cli *cli, json_t *answer)
+static void show(const struct cli *cli, json_t *answer, const json_t *disks)
 {
-    const json_t *disks = json_object_get(answer, "disks"), *name;
+    const json_t *name;
     size_t i;
     if (cli->json) {
         cli_print_json(json_incref(answer));
@@ -80,6 +82,8 @@ static void show(const struct cli *cli, json_t *answer)
         print_disks(cli, disks);
     else
         (void)fputs("No USB disk is plugged in.\n", stderr);
+    if (json_array_size(json_object_get(answer, "internal_disks")) > 0)
+        (void)fputs(INTERNAL_WARNING, stderr);
     json_array_foreach(json_object_get(answer, "silent"), i, name)
     {
         (void)fprintf(stderr, "%s does not list its disks: it is off, or needs an upgrade.\n",
@@ -97,6 +101,8 @@ static int format(struct cli *cli, const json_t *disk, bool yes)
     (void)ppn_text_copy(model, sizeof(model), cli_text(disk, "model"));
     cli_clean(model);
     (void)fprintf(stderr, "%s, %s, on %s has: %s\n", model, size, node, content);
+    if (cli_flag(disk, "internal"))
+        (void)fputs("It is inside that machine. " INTERNAL_WARNING, stderr);
     int code = cli_confirm(cli, yes, "Erase all of it for good?");
     if (code != CLI_OK || !cli_target(target, sizeof(target), "nodes", node, "/format-usb-disk"))
         return code != CLI_OK ? code : CLI_FAILED;
@@ -123,7 +129,7 @@ static int format_by_id(struct cli *cli, const json_t *disks, const char *id, bo
     }
     if (found != NULL)
         return format(cli, found, yes);
-    (void)ppn_fail(&failure, PPN_ERROR_NOT_FOUND, "no USB disk has the id %.64s; see ppn usb", id);
+    (void)ppn_fail(&failure, PPN_ERROR_NOT_FOUND, "no disk has the id %.64s; see ppn usb", id);
     return cli_admin_failed(cli, failure.code, &failure);
 }
 
@@ -135,10 +141,12 @@ static int run(struct cli *cli)
     int code = CLI_OK;
     api_client_timeout(cli_api(cli), CLI_REPOSITORY_TIMEOUT_S);
     json_auto_t *answer = cli_call(cli, API_GET, "/v1/usb-disks", NULL, NULL, &code);
+    json_auto_t *disks = json_copy(json_object_get(answer, "disks"));
+    (void)json_array_extend(disks, json_object_get(answer, "internal_disks"));
     if (answer != NULL && id != NULL)
-        code = format_by_id(cli, json_object_get(answer, "disks"), id, yes);
+        code = format_by_id(cli, disks, id, yes);
     else if (answer != NULL)
-        show(cli, answer);
+        show(cli, answer, disks);
     return cli_finish(code);
 }
 
@@ -146,5 +154,5 @@ static const struct cli_option options[] = {
     {"--format ID", "erase this disk, and give it ext4", .text = &id}, CLI_YES_OPTION(&yes), {0}};
 
 CLI_COMMAND(cli_usb, "usb", "[--format ID]",
-            "Lists the USB disks of all machines, as places for backups", .run = run,
+            "Lists the USB disks and spare internal disks of all machines, as places for backups", .run = run,
             .options = options, .examples = "ppn usb\nppn usb --format 5c0e7a41d2b9f368\n");

@@ -9,7 +9,7 @@ import { sharePlace } from "./share";
 import { UsbChoice, useUsbChoice } from "./UsbChoice";
 
 const KINDS = [
-  { value: "usb", title: "USB disk", text: "at any machine" },
+  { value: "usb", title: "USB disk", text: "or a spare one inside a machine" },
   { value: "smb", title: "NAS", text: "a Windows share" },
   { value: "sftp", title: "SSH server", text: "by SFTP" },
   { value: "s3", title: "S3", text: "at a provider" },

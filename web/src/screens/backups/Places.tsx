@@ -34,7 +34,7 @@ export function Places({ places, schedule, onAdd, onPrint, onChange }: Props) {
       <ul class="rows">
         {places.map((place) => (
           <li key={place.key}>
-            <div><strong>{place.location}</strong><span class="hint">{isUsb(place) ? "A USB disk" : KINDS[place.kind]}</span></div>
+            <div><strong>{place.location}</strong><span class="hint">{isUsb(place) ? "A disk in or at a machine" : KINDS[place.kind]}</span></div>
             {own && (
               <div class="row">
                 <Button small label={`Print the password of ${place.location}`} onClick={() => onPrint(place)}>Print the password</Button>

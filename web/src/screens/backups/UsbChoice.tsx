@@ -4,21 +4,19 @@ import { list } from "../../lib/format";
 import { useGet, useTick } from "../../store/hooks";
 import { Checkbox, Choices, ErrorNote, Loading, Note } from "../../ui";
 import type { Place } from "./plan";
-import { contentText, diskTitle, obstacle, usablePath, type UsbDisk } from "./usb";
-
-const keyOf = ({ node, id }: UsbDisk) => `${node}:${id}`;
+import { chosenDisk, contentText, diskTitle, keyOf, obstacle, usablePath, type UsbDisk } from "./usb";
 
 /** Consent to erase is for one disk with one content, because a disk's id changes with its content. */
 export function useUsbChoice(active: boolean, places: readonly Place[]) {
-  const { data, error, reload } = useGet<{ disks: UsbDisk[]; silent: string[] }>(active ? "/v1/usb-disks" : null, [useTick(4000)]);
+  const { data, error, reload } = useGet<{ disks: UsbDisk[]; internal_disks?: UsbDisk[]; silent: string[] }>(active ? "/v1/usb-disks" : null, [useTick(4000)]);
   const [picked, pick] = useState("");
   const [doomed, setDoomed] = useState("");
   // While the work goes on, the list changes under it.
   const [frozen, setFrozen] = useState<typeof data>();
-  const shown = frozen ?? data;
+  const shown = frozen ?? (data && { ...data, disks: [...data.disks, ...(data.internal_disks ?? [])] });
   const obstacleOf = (disk: UsbDisk) => obstacle(disk, places.map(({ location }) => location));
   const free = shown?.disks.filter((disk) => !obstacleOf(disk)) ?? [];
-  const disk = free.length === 1 ? free[0] : free.find((one) => keyOf(one) === picked);
+  const disk = chosenDisk(free, picked);
   const erase = disk !== undefined && doomed === keyOf(disk);
   /** Formats the disk if that was chosen, and hands its location to `add`. */
   const prepare = async <T,>(add: (location: string) => Promise<T>): Promise<T | undefined> => {
@@ -41,11 +39,13 @@ export function UsbChoice({ choice: { shown, error, free, disk, erase, obstacleO
   const usable = disk && usablePath(disk) !== undefined;
   return (
     <div class="stack usb">
-      {free.length === 0 ? <Note>Plug a USB disk into one of your machines. It shows here in a few seconds.</Note> : (
+      {free.every((one) => one.internal) && <Note>Plug a USB disk into one of your machines. It shows here in a few seconds.</Note>}
+      {free.length > 0 && (
         <Choices label="Disk" value={disk ? keyOf(disk) : ""} onChange={pick} options={free.map((one) => ({ value: keyOf(one), title: diskTitle(one), text: `It has ${contentText(one)}.` }))} />
       )}
       {shown.disks.filter(obstacleOf).map((one) => <p key={keyOf(one)} class="hint">{diskTitle(one)}, {obstacleOf(one)}.</p>)}
       {shown.silent.length > 0 && <p class="hint">No answer from {list(shown.silent)}.</p>}
+      {disk?.internal && <Note tone="warn">This disk is inside {disk.node}. A theft or a fire takes it with that machine, so back up to a second place too.</Note>}
       {disk && !disk.in_use && <Checkbox label="Erase this disk, and format it for backups" checked={erase} onChange={setErase}
         hint={usable ? "Without this, its files stay, and the backups go into a folder “ppn”." : "PPN cannot use it as it is."} />}
       {disk && erase && <Note tone="warn">This erases {disk.volumes.length > 0 ? contentText(disk) : "the disk"} for good. Windows cannot read the disk afterwards.</Note>}

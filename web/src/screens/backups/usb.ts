@@ -1,4 +1,4 @@
-// USB disks, as the API lists them and as people read them. Pure.
+// USB disks and spare internal ones, as the API lists them and as people read them. Pure.
 import { bytes } from "../../lib/format";
 
 export interface Volume {
@@ -17,12 +17,23 @@ export interface UsbDisk {
   size_bytes: number;
   in_use: boolean;
   read_only: boolean;
+  /** An older machine leaves it out. */
+  internal?: boolean;
   volumes: Volume[];
 }
 
 const TYPES = new Map([["ntfs", "NTFS"], ["exfat", "exFAT"], ["vfat", "FAT"], ["apfs", "APFS"], ["hfsplus", "Mac OS"], ["crypto_LUKS", "encrypted"], ["", "unknown"]]);
 
-export const diskTitle = (disk: UsbDisk): string => `${`${disk.vendor} ${disk.model}`.trim() || "USB disk"}, ${bytes(disk.size_bytes)}, on ${disk.node}`;
+export const keyOf = ({ node, id }: UsbDisk): string => `${node}:${id}`;
+
+export const diskTitle = (disk: UsbDisk): string =>
+  `${`${disk.vendor} ${disk.model}`.trim() || (disk.internal ? "Disk" : "USB disk")}, ${bytes(disk.size_bytes)}, ${disk.internal ? "inside" : "on"} ${disk.node}`;
+
+/** The owner's choice. Without one, only a single USB disk is meant: an internal disk is never chosen for him. */
+export function chosenDisk(free: readonly UsbDisk[], picked: string): UsbDisk | undefined {
+  const plugged = free.filter((disk) => !disk.internal);
+  return free.find((disk) => keyOf(disk) === picked) ?? (plugged.length === 1 ? plugged[0] : undefined);
+}
 
 export function contentText({ volumes }: UsbDisk): string {
   const one = ({ label, type, size_bytes }: Volume) => `${label ? `“${label}”` : "a volume without a name"} (${TYPES.get(type) ?? type}, ${bytes(size_bytes)})`;
