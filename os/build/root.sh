@@ -11,7 +11,7 @@ masked=({getty,serial-getty,autovt}@.service {debug-shell,emergency,rescue,conso
     {dev-hugepages,dev-mqueue,sys-kernel-debug,sys-kernel-tracing,sys-kernel-config,sys-fs-fuse-connections}.mount
     proc-sys-fs-binfmt_misc.automount modprobe@{configfs,drm,fuse}.service
     systemd-{ask-password-console,ask-password-wall}.path systemd-modules-load.service)
-enabled=(ppn-node ppn-hardware.target systemd-{networkd,resolved,timesyncd,pstore} ppn-os-{setup,screen,protect.timer,slot.socket})
+enabled=(ppn-node ppn-hardware.target systemd-{networkd,resolved,timesyncd,pstore} ppn-os-{vms-disk,setup,screen,protect.timer,slot.socket})
 
 # The files of $debian are linked and not copied, so none may be written in place.
 add_files() { tar -x --unlink-first --keep-directory-symlink --no-same-owner -C "$1"; } # ROOT

@@ -14,7 +14,8 @@ function settingsOf(seed: number): Settings {
   const oneOf = (...texts: string[]) => texts[below(texts.length)] ?? "";
   const text = (least: number, more: number) => Array.from({ length: least + below(more) }, () => oneOf(...LETTERS)).join("");
   const [address = "", gateway = ""] = oneOf("", "10.0.0.2/8 10.0.0.1", "2001:db8::2/64 fe80::1").split(" ");
-  return { name: oneOf("", "attic-2"), wifi: text(1, 8), "wifi-password": oneOf("", text(8, 8), "0a".repeat(32)), address, gateway, advertise: oneOf("", "203.0.113.7", "a.example.org", "2001:db8::7") };
+  const [erase = "", second = ""] = oneOf("", "S1", "S1 WD-2").split(" ");
+  return { erase, "erase-for-vms": second, name: oneOf("", "attic-2"), wifi: text(1, 8), "wifi-password": oneOf("", text(8, 8), "0a".repeat(32)), address, gateway, advertise: oneOf("", "203.0.113.7", "a.example.org", "2001:db8::7") };
 }
 
 test("ppn stick reads back what the page writes", { skip: !existsSync(PPN) && "ppn is not built" }, () => {

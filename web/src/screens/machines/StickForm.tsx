@@ -20,15 +20,16 @@ interface Made {
   file: string;
   id: string;
   until: number;
+  erases: boolean;
 }
 
-function Steps({ file, id, until, rented }: Made & { rented: boolean }) {
+function Steps({ file, id, until, erases, rented }: Made & { rented: boolean }) {
   return (
     <>
       <ol class="stack" aria-label="Steps">
         <li>1. Write <code>ppn-os.img</code> onto a USB stick, with Rufus or balenaEtcher. That erases the stick. The image is built on a Debian, as the manual says.</li>
         <li>2. Plug the stick in again, and copy the file to its drive PPN-SETUP, in place of the <code>ppn.txt</code> there. Keep exactly that name. If Windows offers to format a drive, choose Cancel.</li>
-        <li>3. Start the new machine from the stick. Its screen asks before it erases a disk. Then the machine appears here.</li>
+        <li>3. Start the new machine from the stick. {erases ? "It erases the disks that you have named, without a question." : "Its screen asks before it erases a disk."} Then the machine appears here.</li>
       </ol>
       {rented && <p>A provider takes no stick: give it the image as the server’s disk, and the text of this file as its user data.</p>}
       <Note tone="warn">Whoever has the file gets in, so delete it from this PC afterwards. It is good for one machine, until {dateTime(until)}. If you lose it, close {id} under “Open invites”.</Note>
@@ -45,13 +46,13 @@ export function StickForm({ rented, children }: { rented: boolean; children: Com
   const [made, setMade] = useState<Made>();
   const { busy, error, run } = useAction();
   const make = async () => {
-    const settings = tidy({ ...form, ...(rented ? { wifi: "", "wifi-password": "" } : { advertise: "" }) });
+    const settings = tidy({ ...form, ...(rented ? { wifi: "", "wifi-password": "", erase: "", "erase-for-vms": "" } : { advertise: "" }) });
     const mistake = machines.some(({ name }) => name === settings.name) ? `There is a machine ${settings.name} already. Choose another name.` : mistakeIn(settings);
     if (mistake !== undefined) throw new ApiError("invalid", mistake);
     const rights = rented && { rights: relay ? "host,relay,rented" : "host,rented" };
     const invite = await request<{ id: string; token: string; expires_unix_ms: number }>("POST", "/v1/invites", { ttl_seconds: INVITE_TTL_S, ...rights });
     const file = stickFile(settings, invite.token);
-    setMade({ file, id: invite.id, until: invite.expires_unix_ms });
+    setMade({ file, id: invite.id, until: invite.expires_unix_ms, erases: settings.erase !== "" });
     save(file);
   };
   if (made !== undefined) return <Steps {...made} rented={rented} />;
@@ -70,6 +71,16 @@ export function StickForm({ rented, children }: { rented: boolean; children: Com
           <TextField label="Router" placeholder="192.168.1.1" {...bind("gateway")} />
         </div>
       </details>
+      {!rented && (
+        <details>
+          <summary>Disks</summary>
+          <div class="stack">
+            <Note tone="warn">Leave these empty to choose on the machine’s screen, which also shows the serial numbers. A disk that you name here is erased without a question.</Note>
+            <TextField label="Serial number of the disk for the system" {...bind("erase")} />
+            <TextField label="Serial number of a second disk for the VMs" hint="Without one, the VMs lie on the system’s disk." {...bind("erase-for-vms")} />
+          </div>
+        </details>
+      )}
       <ErrorNote error={error} />
       <Button kind="primary" busy={busy} onClick={() => run(make)}>Download ppn.txt</Button>
     </>

@@ -1,9 +1,9 @@
 // ppn.txt, the settings of a machine with PPN OS. src/input/stick.c reads it. Pure.
 
 /** By their keys in the file. "" is not set. */
-export type Settings = Record<"name" | "wifi" | "wifi-password" | "address" | "gateway" | "advertise", string>;
+export type Settings = Record<"name" | "wifi" | "wifi-password" | "address" | "gateway" | "advertise" | "erase" | "erase-for-vms", string>;
 
-export const NO_SETTINGS: Settings = { name: "", wifi: "", "wifi-password": "", address: "", gateway: "", advertise: "" };
+export const NO_SETTINGS: Settings = { name: "", wifi: "", "wifi-password": "", address: "", gateway: "", advertise: "", erase: "", "erase-for-vms": "" };
 
 const bytes = (text: string) => new TextEncoder().encode(text).length;
 
@@ -38,10 +38,11 @@ const isHost = (ip: string, network: string): boolean =>
 
 /** As people mean them. Blanks may be part of a Wi-Fi's name and password. */
 export const tidy = (typed: Settings): Settings =>
-  ({ ...typed, name: typed.name.trim(), address: typed.address.trim(), gateway: typed.gateway.trim(), advertise: typed.advertise.trim() });
+  ({ ...typed, name: typed.name.trim(), address: typed.address.trim(), gateway: typed.gateway.trim(), advertise: typed.advertise.trim(),
+    erase: typed.erase.trim(), "erase-for-vms": typed["erase-for-vms"].trim() });
 
 /** What the machine would refuse. It must be found here: there it shows only after the installation. */
-export function mistakeIn({ name, wifi, "wifi-password": password, address, gateway, advertise }: Settings): string | undefined {
+export function mistakeIn({ name, wifi, "wifi-password": password, address, gateway, advertise, erase, "erase-for-vms": second }: Settings): string | undefined {
   const [ip = "", length = bitsOf(ip) === 32 ? "24" : "", ...more] = address.split("/");
   const network = `${ip}/${length}`;
   const rules: [value: string, right: boolean, words: string][] = [
@@ -57,6 +58,8 @@ export function mistakeIn({ name, wifi, "wifi-password": password, address, gate
       `The router is outside the network of ${network}. Correct one of the two, or the number after the /. If a provider gave you both, write /${bitsOf(ip)}.`],
     [gateway, address !== "", "A router needs a fixed address too. Give both, or neither."],
     [advertise, bitsOf(advertise) > 0 || /^(?![\d.]+$)[a-z\d][a-z\d.-]{0,252}$/i.test(advertise), "Write the public address like 203.0.113.7 or server.example.org."],
+    [erase + second, [erase, second].every((serial) => /^[ -~]{0,128}$/.test(serial)), "That is no serial number. The stick’s screen shows them."],
+    [second, erase !== "" && erase !== second, "The VMs get a second disk only beside the system’s. Give two different serial numbers."],
   ];
   return rules.find(([value, right]) => value !== "" && !right)?.[2];
 }

@@ -11,6 +11,8 @@ esp=$run/esp
 declare -A number=([setup]=1 [bios]=2 [esp]=3 [a]=4 [b]=5 [state]=6)
 declare -A start_mib=([setup]=1 [bios]=17 [esp]=18 [a]=338 [b]=1874 [state]=3410)
 slot_mib=1536 disk_min_mib=7000
+# A second disk: where it is mounted, how long the boot waits for it, and how often it is looked for.
+vms_folder=/var/lib/ppn vms_mapped=/dev/mapper/vms vms_wait_s=45 vms_look_s=2
 
 fail() {
     echo "$*" >&2
@@ -25,6 +27,7 @@ partition() { # DISK NAME
     if [[ $1 = *[0-9] ]]; then echo "$1p${number[$2]}"; else echo "$1${number[$2]}"; fi
 }
 own_partition() { partition "$(fact disk)" "$1"; } # NAME
+partition_by_uuid() { realpath -qe "/dev/disk/by-partuuid/$1"; }
 
 # A FAT has no journal, so it is mounted only while it is needed, and checked before it is written.
 with_fat() { # ro|rw DEVICE FOLDER COMMAND...

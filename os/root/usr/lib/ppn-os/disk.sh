@@ -26,6 +26,16 @@ write_table() { # DISK [MIB-OF-IMAGE-SLOT]
         fail "The partition table cannot be written."
 }
 
+# The one partition of a second disk is named ppn-vms-new until it is made, and then ppn-vms.
+write_vms_table() { # DISK UUID
+    printf '%s\n' 'label: gpt' "start=1MiB, type=linux, uuid=$2, name=ppn-vms-new" |
+        sfdisk --quiet --force --no-reread --no-tell-kernel --wipe never --wipe-partitions never "$1" 2>/dev/null ||
+        fail "The partition table of the disk for the VMs cannot be written."
+}
+
+make_ext4() { mkfs.ext4 -q -F -m 0 -i 131072 -E nodiscard,lazy_journal_init "$1"; } # DEVICE
+check_ext4() { e2fsck -p "$1" >&2 || [ $? -lt 4 ] || e2fsck -y "$1" >&2 || [ $? -lt 4 ]; } # DEVICE: nobody could answer it
+
 make_fat() { # DISK NAME MIB LABEL FOLDER
     local image=$1@@${start_mib[$2]}M files=("$5"/*) fat32=()
     [ "$3" -lt 64 ] || fat32=(-F)

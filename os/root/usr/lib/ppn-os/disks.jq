@@ -1,5 +1,6 @@
 # Turns the JSON of lsblk into one line for each disk but $own: path, serial, state, and a description, between tabs.
-# The state is "ppn" for a PPN OS that has been started, "usable", or else why PPN OS cannot use the disk.
+# The state is "ppn" for a PPN OS that has been started, "vms" for its second disk, "usable", or else why PPN OS cannot
+# use the disk.
 def text: (. // "") | gsub("[^ -~]"; "?") | gsub("^ +| +$"; "");
 def gb: if . < 1e9 then "\(. / 1e6 | round) MB" else "\(. / 1e9 | round) GB" end;
 def kind:
@@ -23,11 +24,14 @@ def part: kind + (if .label then " \"\(.label | text)\"" else "" end) + " (\(.si
    (if .ro then "it is write-protected"
     elif [.. | .mountpoint? | strings] != [] then "it is in use"
     elif $ppn then "ppn"
+    elif $names == ["ppn-vms"] and .["log-sec"] == 512 then "vms"
     elif .["log-sec"] != 512 then "its sectors are not of 512 bytes"
     elif .size < $least then "it is smaller than 8 GB"
     else "usable" end),
    "\(.model | text | if . == "" then "Disk" else . end), \(.size | gb)\(if .tran == "usb" then ", USB" else "" end): "
    + (if $ppn then "PPN OS, with its keys and VMs"
+      elif $names | index("ppn-vms") then "the VMs of a PPN OS that is on another disk, encrypted"
+      elif $names | index("ppn-vms-new") then "prepared for the VMs of a PPN OS, never used"
       elif $names | index("ppn-esp") then "PPN OS, never started"
       elif $parts == [] then "no partition or file system found"
       else $parts | sort_by(-.size) | map(part) | join(", ") end)]

@@ -17,14 +17,15 @@ stick_page() {
     local i serial state description
     refresh_s=5
     mapfile -t disks < <("$lib/install" list | head -n 9)
-    paragraph "PPN OS makes this machine a node. It needs a whole disk, and changes no other."
+    paragraph "PPN OS makes this machine a node. It needs a whole disk, and can put its VMs on a second one." \
+        "It changes no other."
     [ ${#disks[@]} -gt 0 ] || paragraph "No disk was found. In the firmware's settings, set the SATA mode to AHCI."
     for i in "${!disks[@]}"; do
         IFS=$'\t' read -r _ serial state description <<<"${disks[i]}"
         printf '\nDisk %d: %s\n' $((i + 1)) "$description" | fold -s -w 78
         echo "Serial number: $serial"
         case $state in
-        usable) offer $((i + 1)) "Erase disk $((i + 1)) and install" "erase_disk $i" ;;
+        usable | vms) offer $((i + 1)) "Erase disk $((i + 1)) and install" "erase_disk $i" ;;
         ppn) offer $((i + 1)) "Repair or erase disk $((i + 1))" "repair_disk $i" ;;
         *) echo "PPN OS cannot use it: $state." ;;
         esac
@@ -32,21 +33,46 @@ stick_page() {
 }
 
 # Once the stick is out, no program can be read from it any more, so the shell alone restarts the machine.
-run_install() { # erase|repair INDEX
-    (trap '' INT && "$lib/install" "$1" "${disks[$2]}") || { pause && return; }
+run_install() { # erase|repair INDEX [INDEX-FOR-VMS]
+    (trap '' INT && "$lib/install" "$1" "${disks[$2]}" ${3:+"${disks[$3]}"}) || { pause && return; }
     sync
     read -rsp $'\nRemove the stick, and press Enter to restart.'
     reset_machine
 }
 
-erase_disk() { # INDEX
-    title "Erase disk $(($1 + 1))"
+# Sets $second to the index of the disk for the VMs, or to nothing.
+choose_vms_disk() { # INDEX-OF-THE-SYSTEM
+    local i others=''
+    for i in "${!disks[@]}"; do
+        [[ $i != "$1" && $(cut -f 3 <<<"${disks[i]}") =~ ^(usable|ppn|vms)$ ]] || continue
+        [ -n "$others" ] || { title "Where do the VMs go?" &&
+            paragraph "Disk $(($1 + 1)) gets the system. The VMs can lie there too, or on a second disk, which is then erased as well."; }
+        paragraph "Disk $((i + 1)): $(cut -f 4 <<<"${disks[i]}")"
+        others+=$((i + 1))
+    done
+    [ -n "$others" ] || return 0
+    echo
+    while ask "The number of the disk for the VMs, or only Enter for disk $(($1 + 1)):"; do
+        [[ -n $answer && $answer != $(($1 + 1)) ]] || return 0
+        [[ $answer = ["$others"] ]] && second=$((answer - 1)) && return
+    done
+    return 1
+}
+
+confirm_erase() { # INDEX [PURPOSE]
+    title "Erase disk $(($1 + 1))${2-}"
     paragraph "$(cut -f 4 <<<"${disks[$1]}")"
     paragraph "Everything on this disk will be lost, for good. Copy what you still need to another place first."
     echo
     ask 'Type the word "erase" to go on, or only Enter to go back:' || return
-    [ "${answer,,}" = erase ] || { [ -z "$answer" ] || { echo "Nothing was erased." && pause; }; return; }
-    run_install erase "$1"
+    [ "${answer,,}" = erase ] || { [ -z "$answer" ] || { echo "Nothing was erased." && pause; }; return 1; }
+}
+
+erase_disk() { # INDEX
+    local second=''
+    choose_vms_disk "$1" && confirm_erase "$1" || return
+    [ -z "$second" ] || confirm_erase "$second" ", for the VMs" || return
+    run_install erase "$1" "$second"
 }
 
 has_newer_release() { # DISK
