@@ -122,7 +122,7 @@ void cli_list_rows(struct cli *cli, const struct cli_command *command, struct cl
         {"--json", "print JSON, for programs", .flag = &cli->json},
         {"--socket PATH", "socket of ppn-node (or PPN_SOCKET; " CLI_DEFAULT_SOCKET ")",
          .text = &cli->socket, .flag = &cli->socket_given},
-        {"-h, --help", "this text; more in \"man ppn\"", .flag = &cli->help},
+        {"-h, --help", "this text; more in \"man ppn\"", .alias = "h", .flag = &cli->help},
         {0}};
     rows->count = 0;
     add_table(rows, command->options, false);

@@ -2,6 +2,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "admission/token.h"
 #include "base/endpoint.h"
@@ -17,7 +18,7 @@
 /* Each run looks at the other machine and does what is missing: the package, the invite, the
  * settings, the first contact. So the same command finishes an interrupted one, and upgrades. */
 
-enum { INSTALL_S = 2 * 3600, SHA256_TEXT = 2 * crypto_hash_sha256_BYTES + 1 };
+enum { INSTALL_S = 2 * 3600, CONSENT_LINES = 7, SHA256_TEXT = 2 * crypto_hash_sha256_BYTES + 1 };
 
 struct plan {
     bool invites, installs;
@@ -319,6 +320,23 @@ static int report(struct enroll *enroll, const struct plan *plan, const json_t *
     return (asked & ~has & PPN_RIGHT_RENTED) != 0 ? CLI_REFUSED : CLI_OK;
 }
 
+static int settle_consent(struct enroll *enroll, bool asks)
+{
+    if (enroll->consent == SETUP_CONSENT_UNSAID && asks &&
+        enroll_step(enroll, "the check", "laptop", ppn_slice("", 0)) == CLI_OK &&
+        enroll_fact_is(enroll_ssh_report(&enroll->ssh), "undecided", "yes"))
+        enroll->consent = setup_consent_ask(enroll->host);
+    if (enroll->consent == SETUP_CONSENT_UNSAID)
+        return CLI_OK;
+    bool manage = enroll->consent == SETUP_CONSENT_MANAGE;
+    int code = enroll_step(enroll, "ppn setup",
+                           manage ? "setup --hardware manage" : "setup --hardware leave",
+                           ppn_slice("", 0));
+    if (code == CLI_OK)
+        setup_show(&enroll->ssh.result.out, CONSENT_LINES);
+    return code;
+}
+
 static int run(struct enroll *enroll, bool json)
 {
     struct plan plan = {0};
@@ -344,6 +362,8 @@ static int run(struct enroll *enroll, bool json)
         code = report(enroll, &plan, node, json);
     if (code == CLI_OK)
         cli_encryption_joined(enroll->cli, cli_text(node, "id"));
+    if (code == CLI_OK)
+        code = settle_consent(enroll, !json && enroll->cli->terminal && isatty(STDIN_FILENO) == 1);
     return code;
 }
 
@@ -363,6 +383,11 @@ static int take_ssh_option(const struct cli_arg *arg)
     ssh->options[ssh->option_count++] = letter == 'p' ? "-p" : letter == 'i' ? "-i" : "-o";
     ssh->options[ssh->option_count++] = arg->value;
     return CLI_OK;
+}
+
+static int take_hardware(const struct cli_arg *arg)
+{
+    return setup_consent_parse(arg, &enroll.consent);
 }
 
 static int read_arguments(struct cli *cli)
@@ -411,6 +436,8 @@ static const struct cli_option options[] = {
     {"--own", "it is yours; a machine outside your local network needs one of the two",
      .flag = &enroll.own},
     {"--relay", "it may also relay for others", .flag = &relay},
+    {"--hardware HOW", "manage or leave, as for ppn setup", .take = take_hardware,
+     .complete = "manage leave"},
     {"--package FILE", "install this .deb (default: the package of this machine)",
      .text = &package},
     {"-p PORT", "as for ssh", .take = take_ssh_option},

@@ -11,6 +11,7 @@
 #include "admission/token.h"
 #include "cli/common/cli_print.h"
 #include "cli/setup/ask.h"
+#include "cli/setup/consent.h"
 #include "cli/setup/next_steps.h"
 #include "cli/setup/offer_encryption.h"
 #include "cli/setup/program.h"
@@ -36,6 +37,7 @@ struct setup {
     bool check, terminal;
     struct setup_settings given;
     struct setup_encryption encryption;
+    enum setup_consent consent;
     struct ppn_slice old, merged; /* the text of the settings file */
     json_t *status;               /* before the change; NULL: there is no node */
     char socket[PATH_MAX];
@@ -394,6 +396,8 @@ static int run(struct setup *setup)
         return CLI_FAILED;
     }
     int code = check_ipv6();
+    if (code == CLI_OK)
+        code = setup_consent_check(setup->consent);
     if (code == CLI_OK && !setup->check)
         code = lock();
     if (code == CLI_OK)
@@ -406,8 +410,14 @@ static int run(struct setup *setup)
         return code;
     /* Alone, these options leave the settings and the service as they are. */
     if (!setup->check && setup->given.count == 0 &&
-        (wish->sets_default ? is_member(setup) : wish->swap != SETUP_SWAP_ASK))
-        return setup_encryption_apply(setup->cli, wish, setup->terminal && wish->by_default);
+        (wish->sets_default
+             ? is_member(setup)
+             : wish->swap != SETUP_SWAP_ASK || setup->consent != SETUP_CONSENT_UNSAID)) {
+        code = setup_consent_apply(setup->cli, setup->consent, false);
+        return code == CLI_OK
+                   ? setup_encryption_apply(setup->cli, wish, setup->terminal && wish->by_default)
+                   : code;
+    }
     if (setup->terminal && !setup->check && setup->given.count == 0 &&
         !has_pool(setup, setup->old) && !setup_ask(&setup->given)) {
         (void)fputs("ppn setup: no answer; nothing was changed\n", stderr);
@@ -422,6 +432,8 @@ static int run(struct setup *setup)
     code = add_recovery_key(setup);
     if (code == CLI_OK)
         code = apply(setup);
+    if (code == CLI_OK)
+        code = setup_consent_apply(setup->cli, setup->consent, asks);
     return code == CLI_OK ? setup_encryption_apply(setup->cli, wish, asks) : code;
 }
 
@@ -433,6 +445,11 @@ static int take_swap(const struct cli_arg *arg)
     if (!setup_swap_wish_parse(arg->value, &setup.encryption.swap))
         return cli_usage(arg->cli, "--swap: encrypt, off or keep");
     return CLI_OK;
+}
+
+static int take_hardware(const struct cli_arg *arg)
+{
+    return setup_consent_parse(arg, &setup.consent);
 }
 
 static int take_node_option(const struct cli_arg *arg)
@@ -487,11 +504,14 @@ static const struct cli_option options[] = {
     {"--no-encrypt", "it does not", .flag = &no_encrypt},
     {"--swap HOW", "encrypt, off or keep: encrypted VMs need the first or second",
      .take = take_swap, .complete = "encrypt off keep"},
+    {"--hardware HOW", "manage or leave: may PPN change power, clock and network cards here?",
+     .take = take_hardware, .complete = "manage leave"},
     {"--check", "only check the settings; change nothing", .flag = &setup.check},
     {.include = setting_options},
     {0}};
 
-CLI_COMMAND(cli_setup, "setup", "[--check] [--encrypt | --no-encrypt] [--swap HOW] [KEY=VALUE]...",
+CLI_COMMAND(cli_setup, "setup",
+            "[--check] [--encrypt | --no-encrypt] [--swap HOW] [--hardware HOW] [KEY=VALUE]...",
             "Makes this machine a node, or changes its settings; asks on a terminal",
             .run = cmd_setup, .options = options, .arguments = {0, CLI_MANY, NULL},
             .examples = "ppn setup found=office\nppn setup token=@invite.txt\n");

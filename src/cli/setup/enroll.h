@@ -4,6 +4,7 @@
 /* The state of one ppn enroll, which cmd_enroll.c and join.c share. */
 
 #include "cli/common/cli_print.h"
+#include "cli/setup/consent.h"
 #include "cli/setup/package.h"
 #include "cli/setup/settings.h"
 #include "cli/setup/ssh.h"
@@ -18,6 +19,7 @@ struct enroll {
     uint32_t rights;
     bool own;      /* --own */
     bool recalled; /* it is rented because an earlier command said so */
+    enum setup_consent consent;
     struct cli_keys keys;
     struct setup_settings settings;
     struct enroll_package package;

@@ -107,6 +107,12 @@ step_start() {
     step_status
 }
 
+# As in consent.c. An older PPN has no such choice.
+step_laptop() {
+    [ -e /usr/lib/systemd/system/ppn-hardware.target ] && [ ! -e /etc/ppn/hardware-chosen ] || return 0
+    for part in /proc/acpi/button/lid/* /sys/class/power_supply/BAT*; do fact_if undecided test -e "$part"; done
+}
+
 step_setup() { exec ppn setup "$@"; }
 
 step=step_$1
