@@ -102,6 +102,11 @@ void node_health_measure(struct node_health *health)
     note_verdict(health, health->own.heat.verdict, own.heat.verdict);
     note_verdict(health, health->own.battery.verdict, own.battery.verdict);
     note_verdict(health, health->own.wear.verdict, own.wear.verdict);
+    report = read_report(pool, "card-reset.json"); /* of ppn-network-cards.service */
+    own.card_reset = report != NULL;
+    json_decref(report);
+    note_verdict(health, health->own.card_reset ? ALERT_BAD : ALERT_GOOD,
+                 own.card_reset ? ALERT_BAD : ALERT_GOOD);
     health->own = own;
 }
 

@@ -26,7 +26,7 @@ static void gauge_fields(struct wire_codec *c, struct alert_gauge *gauge)
 
 static void health_fields(struct wire_codec *c, struct alert_health *health)
 {
-    wire_array(c, 11);
+    wire_array(c, 12);
     wire_range(c, &health->full, 0, ALERT_BAD);
     wire_text(c, health->full_note, ALERT_NOTE_MAX);
     wire_range(c, &health->failing, 0, ALERT_BAD);
@@ -36,6 +36,7 @@ static void health_fields(struct wire_codec *c, struct alert_health *health)
         gauge_fields(c, &health->battery);
         gauge_fields(c, &health->wear);
         wire_text(c, health->wear_note, ALERT_NOTE_MAX);
+        wire_bool(c, &health->card_reset);
     }
     wire_end(c);
 }

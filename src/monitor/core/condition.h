@@ -72,6 +72,7 @@ struct alert_health {
     struct alert_gauge battery; /* percent of its design capacity */
     struct alert_gauge wear;    /* percent of its rated life that the most worn disk has used */
     char wear_note[ALERT_NOTE_MAX + 1];
+    bool card_reset; /* a network card has hung within a day, and a reset has helped */
 };
 
 static inline bool alert_is_about_vm(const struct alert_key *key)

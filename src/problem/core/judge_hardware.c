@@ -20,6 +20,8 @@ void problem_judge_wear(struct problem_list *list, const struct problem_subject 
         PROBLEM_ADD(list, TOO_HOT, node, gauge_text(health->heat, text));
     if (health->battery.verdict == ALERT_BAD)
         PROBLEM_ADD(list, BATTERY_WORN, node, PROBLEM_NUMBER(health->battery.value));
+    if (health->card_reset)
+        PROBLEM_ADD(list, CARD_RESET, node);
     if (health->wear.verdict != ALERT_BAD)
         return;
     struct problem *worn = PROBLEM_ADD_ROW(list, spent ? PROBLEM_DISK_WORN_OUT : PROBLEM_DISK_WORN,

@@ -57,6 +57,12 @@ Test(hardware, the_network)
     cr_expect(RAISED("card-no-driver") && RAISED("network"));
 }
 
+Test(hardware, a_card_that_works_again_is_only_a_note)
+{
+    MEMBER(node.health.card_reset = true);
+    cr_expect_eq(SEVERITY(RAISED("card-reset")), PROBLEM_SEVERITY_INFO);
+}
+
 static bool is_over(enum alert_kind kind)
 {
     return problem_is_over(&list, &(struct alert_key){.kind = (uint8_t)kind, .subject = {1}});
