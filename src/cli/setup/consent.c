@@ -18,7 +18,7 @@
 static const char changes[] =
     "  - In a power cut it sleeps or switches off before its battery is empty, and returns.\n"
     "  - Wake-on-LAN is switched on, and wake-on-AC in its firmware. Charging ends at 80 %.\n"
-    "  - It takes the pool's time zone, and the pool's time if its clock is far off.\n"
+    "  - Its clock takes the pool's time if it is wrong and NTP does not answer.\n"
     "  - Its watchdog resets it if it freezes. A laptop's power key only wakes the screen.\n"
     "  - Wi-Fi saves no power, e1000e does no offload, and a network card that hangs is reset.\n";
 
@@ -79,7 +79,7 @@ int setup_consent_apply(struct cli *cli, enum setup_consent consent, bool asks)
         setup_out(cli),
         "PPN %s this machine's hardware%s\n%sTo change that: sudo ppn setup --hardware %s\n",
         manage ? "manages" : "does not manage",
-        manage ? "." : ". The time zone and the firmware stay as they are now.",
+        manage ? "." : ". The firmware's settings stay as they are now.",
         manage && !asks ? changes : "", manage ? "leave" : "manage");
     return CLI_OK;
 }
