@@ -73,10 +73,22 @@ put_sector() { # FILE OFFSET SECTOR: as GRUB's code reads it, in two bytes, the 
     printf '%b' "$(printf '\\x%02x' $(($3 & 255)) $(($3 >> 8)))" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 
+# Firmware from before 2023 trusts no other authority, and Debian's shims may one day have only the newer one.
+check_shim() { # FILE
+    local signatures
+    cp "$1" "$work/root/tmp/shim.efi"
+    signatures=$(in_root sbverify --list /tmp/shim.efi) || true
+    rm "$work/root/tmp/shim.efi"
+    grep -A 1 -x 'image signature issuers:' <<<"$signatures" | grep -F '/CN=Microsoft Corporation UEFI CA 2011' >/dev/null && return
+    echo "${1##*/} lacks the signature of Microsoft's UEFI CA 2011, so old machines would not start it with Secure Boot" >&2
+    return 1
+}
+
 # Debian's shim starts grubx64.efi, so systemd-boot gets that name. GRUB is patched as grub-install would do it.
 make_esp() {
     local tree=$work/esp parts=$debian/parts/usr/lib sector=$((start_mib[bios] << 11))
     mkdir -p "$tree"/{EFI/BOOT,ppn/a}
+    check_shim "$parts/shim/shimx64.efi.signed" || return
     cp "$parts/shim/shimx64.efi.signed" "$tree/EFI/BOOT/BOOTX64.EFI"
     cp "$parts/shim/mmx64.efi.signed" "$tree/EFI/BOOT/mmx64.efi"
     cp "$parts/systemd/boot/efi/systemd-bootx64.efi.signed" "$tree/EFI/BOOT/grubx64.efi"

@@ -152,6 +152,7 @@ static void collect(void *context)
     facts->pool->profile.cordoned = facts->pool->settings.cordoned;
     facts->pool->profile.link = host_link("");
     host_wired_mac("", facts->pool->profile.wake.mac);
+    facts->pool->profile.cpus = host_cpus(""); /* sealing may switch threads off */
     facts->hooks.add_services(facts->hooks.context, &facts->pool->profile);
     collect_load(facts);
     facts->pool->load.admin_key = holds_admin_key(facts->pool);

@@ -43,18 +43,42 @@ prepare_paper() {
     fi
 }
 
+agree_to_own_cores() {
+    threads_leak || return 0
+    paragraph "On this processor a VM can read the data of another that runs on the same core. So sealing switches" \
+        "Hyper-Threading off. The machine then has half as many CPUs for VMs, and does up to a third less work when it is busy."
+    ask "Go on? [y/N]" && [ "${answer,}" = y ]
+}
+
+seal_with_own_cores() {
+    local needed=0 leaked=0
+    ! needs_own_cores || needed=1
+    ! threads_leak || leaked=1
+    if ! replace "$data/own-cores" </dev/null || ! stop_leak 2>/dev/null; then
+        paragraph "This machine is not sealed, because Hyper-Threading cannot be switched off. Do that in its firmware's settings."
+    elif ppn sealing on >/dev/null; then
+        return
+    fi
+    # After an error the pool may have sealed it all the same.
+    if [ $needed = 0 ] && own_node '.sealing.state == "unsealed"' >/dev/null; then
+        rm -f "$data/own-cores"
+        [ $leaked = 0 ] || set_threads on 2>/dev/null
+    fi
+    return 1
+}
+
 seal_machine() {
-    if own_node '.sealing.state | test("^(rented|no-(uefi|tpm|iommu|uki))$")' >/dev/null; then
+    if own_node '.sealing.state | test("^(rented|shared-cores|no-(uefi|tpm|iommu|uki))$")' >/dev/null; then
         paragraph "This machine cannot be sealed: $(why_unsealed)."
         return
     fi
-    is_owner_if_sealed && prepare_paper || return
+    agree_to_own_cores && is_owner_if_sealed && prepare_paper || return
     # The clear slot must be gone before the state has anything of the sealing key.
     if ! "$lib/protect" >/dev/null 2>&1 || ! grep -qsxE 'tpm|sealed' "$run/key-place"; then
         paragraph "This machine is not sealed, because the key of its disk is not in the TPM yet. Try again in ten minutes."
         return
     fi
-    ppn sealing on >/dev/null || return
+    seal_with_own_cores || return
     if "$lib/protect" >/dev/null 2>&1 && disk_is_sealed; then
         paragraph "This machine is sealed. Press d next, to add a device that may use sealed VMs."
     else
