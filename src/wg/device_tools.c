@@ -312,6 +312,8 @@ static bool parse_allowed(char *text, struct wg_allowed *allowed)
     return allowed->count + allowed->single_count > 0;
 }
 
+enum { CLOCK_STEP_MS = 60000, UNKNOWN_AGE_MS = 3600000 };
+
 static bool parse_handshake(const char *text, struct ppn_wall now, struct wg_observed *peer)
 {
     uint64_t seconds;
@@ -319,6 +321,9 @@ static bool parse_handshake(const char *text, struct ppn_wall now, struct wg_obs
         return false;
     peer->has_handshake = seconds > 0;
     int64_t age_ms = now.unix_ms - (int64_t)seconds * 1000;
+    /* After the clock was put back, the age is unknown. The session must not seem new for hours. */
+    if (age_ms < -CLOCK_STEP_MS)
+        age_ms = UNKNOWN_AGE_MS;
     peer->handshake_age = ppn_ms(peer->has_handshake && age_ms > 0 ? age_ms : 0);
     return true;
 }

@@ -31,6 +31,8 @@ struct member_path {
     bool has_profile, is_public;
     struct ppn_profile profile;
     struct ppn_instant probe_requested_at; /* time of its last probe request */
+    struct ppn_instant remind_at;          /* see tell in paths_step.c */
+    uint64_t rx_bytes;                     /* from it, at the last step */
     bool proven;                           /* the path in use was proven after the last step */
     uint16_t keepalive_s, mtu;             /* the last values that mesh.c got */
     struct ppn_endpoint logged;            /* the endpoint in the last log line; port 0: none */

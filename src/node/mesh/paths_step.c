@@ -16,6 +16,11 @@
 _Static_assert((int)PATH_MTU_MAX == (int)WG_MTU && (int)PATH_MTU_MIN == (int)WG_MTU_MIN,
                "the path core and the interface have the same limits");
 
+enum {
+    SILENCE_S = 6, /* WireGuard has repeated its handshake by then */
+    REMIND_S = 20  /* longer than the mesh needs for all its tries to add a peer again */
+};
+
 struct member_path *node_paths_find(const struct node_paths *paths, const struct ppn_node_id *id)
 {
     for (uint32_t i = 0; paths != NULL && i < paths->count; i++) {
@@ -131,10 +136,20 @@ static void tell(struct node_paths *paths, struct member_path *member, bool move
                                       .proven = true,
                                       .keepalive_s = path_keepalive_s(&member->core, behind_nat),
                                       .mtu = path_mtu(&member->core)}};
-    if (moves || !was_proven)
+    /* WireGuard drops a handshake whose timestamp is older than the peer's last one, as after its
+     * clock was put back. Then pings are answered, and packets are not. The event makes the mesh add
+     * a peer without a session again, so that WireGuard forgets that timestamp. */
+    struct ppn_instant now = os_now(paths->pool->loop);
+    if (member->rx_bytes != member->core.rx_bytes)
+        member->remind_at = ppn_after(now, ppn_seconds(SILENCE_S));
+    member->rx_bytes = member->core.rx_bytes;
+    bool reminds = member->core.unanswered && ppn_due(member->remind_at, now);
+    if (moves || !was_proven || reminds) {
         event.path.endpoint = candidate->endpoint;
-    else if (member->keepalive_s == event.path.keepalive_s && member->mtu == event.path.mtu)
+        member->remind_at = ppn_after(now, ppn_seconds(REMIND_S));
+    } else if (member->keepalive_s == event.path.keepalive_s && member->mtu == event.path.mtu) {
         return;
+    }
     member->keepalive_s = event.path.keepalive_s;
     member->mtu = event.path.mtu;
     paths->on_event(paths->context, &event);

@@ -36,6 +36,16 @@ Test(wg_dump, reads_peers_as_the_tool_prints_them)
     free(peers);
 }
 
+Test(wg_dump, a_handshake_from_before_the_clock_was_put_back_is_not_new)
+{
+    struct wg_observed *peers;
+    size_t count;
+    cr_assert(parse(DEVICE PEER("192.0.2.7:40000", "(none)", "1700007300\t1\t1\toff"), &peers,
+                    &count) == PPN_OK);
+    cr_assert_gt(ppn_to_ms(peers[0].handshake_age), 180000);
+    free(peers);
+}
+
 Test(wg_dump, single_addresses_are_compared_by_their_sum)
 {
     struct wg_observed *peers;
