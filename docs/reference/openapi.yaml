@@ -1915,7 +1915,7 @@ paths:
                 other_place: { type: string, description: "another folder of that machine, used while the place is away; empty, or a new place: none" }
                 second_place: { type: string, description: "another place that the pool knows, which gets every backup too; empty: none" }
                 every: { type: string, description: "hour, day (at first), week, or like 6h, 2d, 4w" }
-                at: { type: string, description: "the runner's local time; at first 03:00" }
+                at: { type: string, description: "in the pool's time zone, or else the runner's; at first 03:00" }
                 keep: { type: string, description: "or all; at first that of the last schedule, or 7d,4w,12m" }
                 prove_every: { type: string, description: "as every, or never; at first week" }
       responses:
@@ -3018,6 +3018,43 @@ paths:
       operationId: vpn_on
       x-from: local
       summary: Switches the VPN on with a free address, unless it is on
+      responses:
+        "200":
+          description: Done
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Done' }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/time-zone:
+    get:
+      operationId: time_zone
+      x-from: local
+      summary: The pool's time zone
+      responses:
+        "200":
+          description: The zone
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, zone]
+                properties:
+                  schema: { type: integer }
+                  zone: { type: string, description: "empty: each machine goes by its own" }
+        default: { $ref: '#/components/responses/Failure' }
+    post:
+      operationId: set_time_zone
+      x-from: local
+      summary: Sets or removes the pool's time zone
+      description: An old name such as Asia/Calcutta is stored as the present one. A member without the feature `time-zone` does not follow it.
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [zone]
+              properties:
+                zone: { type: string, description: "a name from tzdata, or empty for none" }
       responses:
         "200":
           description: Done

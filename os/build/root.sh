@@ -53,6 +53,7 @@ make_root() {
         "$root"/usr/bin/{apt,apt-*,su,login} "$root"/usr/sbin/{agetty,getty,sulogin}
     mkdir -p "$root/etc/ppn"
     : >"$root/etc/machine-id"
+    touch "$root/usr/lib/clock-epoch" # systemd starts no clock before its date
     printf '127.0.0.1 localhost\n::1 localhost\n' >"$root/etc/hosts"
     ln -s ../run/systemd/resolve/stub-resolv.conf "$root/etc/resolv.conf"
     mkfs.erofs --quiet -zlz4 "$work/root.img" "$root"

@@ -11,8 +11,8 @@
 #include "node/membership/time.h"
 #include "node/pool/flows.h"
 #include "node/vms/directory.h"
-#include "os/os_clock.h"
 #include "os/os_random.h"
+#include "os/os_zone.h"
 #include "vm/host/vm_host.h"
 #include "vm/increment/vm_increment.h"
 
@@ -90,7 +90,7 @@ static void look(void *context)
                             .backups = node_schedule_last(flows->schedule, &setting)
                                            ? setting.plan
                                            : backup_plan_default(),
-                            .now = {node_time_now(flows->time).unix_ms, os_clock_utc_offset_s}};
+                            .now = {node_time_now(flows->time).unix_ms, os_zone_offset_s}};
     node_vm_each(flows->directory, begin_if_due, &search);
 }
 

@@ -9,13 +9,13 @@
 #include "node/membership/time.h"
 #include "node/pool/shared_settings.h"
 #include "node/vms/directory.h"
-#include "os/os_clock.h"
+#include "os/os_zone.h"
 
 struct backup_clock schedule_clock(const struct node_schedule *schedule)
 {
     int64_t unix_ms = node_time_now(schedule->flows->time).unix_ms;
     unix_ms = unix_ms < 1 ? 1 : unix_ms > BACKUP_TIME_MAX_MS ? BACKUP_TIME_MAX_MS : unix_ms;
-    return (struct backup_clock){unix_ms, os_clock_utc_offset_s};
+    return (struct backup_clock){unix_ms, os_zone_offset_s};
 }
 
 bool schedule_covers(const struct ppn_vm_info *vm)
@@ -278,7 +278,7 @@ bool node_schedule_notice(const struct node_schedule *schedule, const struct ppn
     if (due_ms == 0)
         return false;
     const struct schedule_waiting *waiting = &schedule->setting.waiting;
-    time_t seconds = backup_local_s(os_clock_utc_offset_s, due_ms);
+    time_t seconds = backup_local_s(os_zone_offset_s, due_ms);
     if (gmtime_r(&seconds, &local) != NULL)
         (void)strftime(day, sizeof(day), "%Y-%m-%d", &local);
     backup_keep_text(&schedule->setting.plan.keep, now);

@@ -30,6 +30,7 @@
 #include "upgrade/upgrade.h"
 #include "vm/host/vm_conversion.h"
 #include "vm/host/vm_growth.h"
+#include "zone/zone.h"
 
 static void on_task(void *context, const struct node_task *task)
 {
@@ -58,6 +59,12 @@ enum ppn_error node_open_tasks(struct node *node, struct ppn_failure *failure)
     struct node_tasks_config config = {
         .pool = &node->pool, .context = node, .changed = on_task, .may_end = is_replicated};
     return node_tasks_open(&config, &node->flows.tasks, failure);
+}
+
+static enum ppn_error open_zone(struct node *node, struct ppn_failure *failure)
+{
+    node->flows.zone = node_zone_open(&node->flows);
+    return node->flows.zone ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }
 
 static enum ppn_error open_growth(struct node *node, struct ppn_failure *failure)
@@ -195,9 +202,10 @@ typedef enum ppn_error open_fn(struct node *node, struct ppn_failure *failure);
 
 /* The subjects, in the order of opening. Each registers its kinds of tasks. */
 static open_fn *const openers[] = {
-    open_growth,     open_replicas, open_moves_and_clones, open_takeovers, open_backups,
-    open_state_keys, open_upgrade,  open_alerts,           open_metrics,   open_people,
-    open_https,      open_vpn,      open_devices,          open_updates,   NULL,
+    open_zone,      open_growth,  open_replicas,   open_moves_and_clones,
+    open_takeovers, open_backups, open_state_keys, open_upgrade,
+    open_alerts,    open_metrics, open_people,     open_https,
+    open_vpn,       open_devices, open_updates,    NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -216,6 +224,8 @@ enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure
 /* A service that was never opened is NULL. */
 void node_close_subjects(struct node *node)
 {
+    node_zone_close(node->flows.zone);
+    node->flows.zone = NULL;
     node_vpn_close(node->flows.vpn);
     node->flows.vpn = NULL;
     node_https_close(node->flows.https);

@@ -19,14 +19,11 @@
 #include "base/assert.h"
 #include "os/os_file.h"
 #include "os/os_process.h"
+#include "os/os_zone.h"
 
 enum { CAPABILITY_MAX = 64, STANDARD_FDS = 3 };
 
 static const char default_path[] = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-static char *const default_environment[] = {
-    "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8", "HOME=/",
-    NULL};
-
 enum stage {
     STAGE_SESSION,
     STAGE_CGROUP,
@@ -210,6 +207,10 @@ static void execute(const struct os_exec_plan *plan, int folder)
         execvpe(plan->program, argv, environment ? environment : environ);
         return;
     }
+    /* QEMU takes the time of a Windows guest's clock from the zone. */
+    char *const default_environment[] = {
+        "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8",
+        "HOME=/", os_zone_variable(), NULL};
     environment = environment ? environment : default_environment;
     execve(plan->program, argv, environment);
     /* The new user may be allowed to run the program but not to search its path, for example below

@@ -14,6 +14,7 @@
 #include "node/pool/shared_settings.h"
 #include "os/os_clock.h"
 #include "upgrade/upgrade.h"
+#include "zone/zone.h"
 
 /* Gossip has proven these. One is found again after a restart, when both machines send. */
 static void add_clones(const struct node_flows *flows, struct problem_list *list)
@@ -135,6 +136,7 @@ void node_problems_find(const struct node_flows *flows, bool whole, struct probl
     read_joins(flows, &facts, words);
     read_upgrade(flows, &facts);
     read_settings(flows, &facts);
+    facts.zone.name = node_zone_name(flows);
     node_problems_find_in_log(pool, &facts.subject, list);
     add_clones(flows, list);
     add_clocks(flows, list);

@@ -44,6 +44,10 @@ bool update_due(const struct backup_plan *backups, struct backup_clock now, int6
 {
     struct backup_plan nightly = {.every_s = BACKUP_DAY_S,
                                   .at_s = (backups->at_s + UPDATE_DELAY_S) % BACKUP_DAY_S};
+    /* A change of the zone may begin a slot at noon. Summer time adds an hour to the window. */
+    int64_t into_s = (backup_local_s(now.zone, now.unix_ms) - nightly.at_s) % BACKUP_DAY_S;
+    if (into_s >= UPDATE_WINDOW_S + BACKUP_HOUR_S)
+        return false;
     /* After a clock was put back, the last update seems to lie ahead. */
     return llabs(now.unix_ms - last_ms) >= UPDATE_MIN_INTERVAL_S * INT64_C(1000) &&
            backup_due(&nightly, now, last_ms) &&

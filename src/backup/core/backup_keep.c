@@ -238,7 +238,8 @@ static size_t keep_periods(const struct backup_retention *retention, enum backup
         if (items[i].doubted)
             continue;
         int64_t number = period_of(retention, kind, items[i].unix_ms);
-        if (number == last)
+        /* After a change to a zone further west a day may begin twice. It counts once. */
+        if (number == last || (kind != BACKUP_HOURS && period.last != NULL && number > last))
             continue;
         period.before = &items[i];
         if (period.last != NULL && spare > 0 && may_be_invented(retention, &period))

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "cli/common/cli_print.h"
+#include "os/os_path.h"
 
 /* For a long option, getopt returns FIRST_ROW plus the index of its row. */
 enum { FIRST_ROW = 256, WORD_MAX = 1024 };
@@ -210,6 +211,15 @@ bool cli_read_options(struct cli *cli, const struct cli_command *command, int ar
     return true;
 }
 
+/* Times are shown and read in the pool's zone (zone/zone.h), unless TZ names another. */
+static void follow_zone(const struct cli *cli)
+{
+    char link[OS_PATH_MAX];
+    os_path_beside(link, cli->socket, "localtime");
+    if (link[0] == '/' && os_file_exists(link))
+        (void)setenv("TZ", link, 0);
+}
+
 int cli_execute(struct cli *cli, const struct cli_command *command, int argc, char **argv)
 {
     json_t *outer = cli->body; /* of a command that runs this one */
@@ -219,6 +229,7 @@ int cli_execute(struct cli *cli, const struct cli_command *command, int argc, ch
     bool valid = command->order == CLI_OPTIONS_MIXED ||
                  (cli_read_options(cli, command, argc, argv) &&
                   cli_arguments(cli, command->arguments.min, command->arguments.max));
+    follow_zone(cli);
     int code = valid ? command->run(cli) : cli->exit;
     json_decref(cli->body);
     cli->body = outer;

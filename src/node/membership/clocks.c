@@ -29,7 +29,7 @@ static struct node_clock reading(struct ppn_instant steady, struct ppn_wall wall
 
 static bool counts(const struct node_clock *clock, struct ppn_instant steady)
 {
-    return !ppn_due(clock->until, steady) &&
+    return !ppn_due(clock->until, steady) && clock->source != NODE_CLOCK_RESTORED &&
            clock->zero_ms + steady.ns / 1000000 >= NODE_CLOCKS_FIRST_MS;
 }
 
@@ -67,6 +67,7 @@ struct ppn_wall node_clocks_now(struct node_clocks *clocks, struct ppn_instant s
                                 struct ppn_wall wall)
 {
     struct node_clock own = reading(steady, wall);
+    own.source = clocks->source;
     if (clocks->own.until.ns != 0 && apart(own.zero_ms, clocks->own.zero_ms)) {
         /* Keep the old reading as a vote, unless the majority already disagreed with it. */
         struct agreement was = agree(clocks, steady);
@@ -82,8 +83,8 @@ struct ppn_wall node_clocks_now(struct node_clocks *clocks, struct ppn_instant s
     return wall;
 }
 
-void node_clocks_heard(struct node_clocks *clocks, const struct ppn_node_id *id, bool leased,
-                       struct ppn_instant steady, struct ppn_wall wall)
+struct node_clock *node_clocks_heard(struct node_clocks *clocks, const struct ppn_node_id *id,
+                                     bool leased, struct ppn_instant steady, struct ppn_wall wall)
 {
     uint32_t at = 0, oldest = 0;
     for (; at < clocks->count && !ppn_node_id_equal(&clocks->list[at].id, id); at++) {
@@ -97,6 +98,41 @@ void node_clocks_heard(struct node_clocks *clocks, const struct ppn_node_id *id,
     clocks->list[at] = reading(steady, wall);
     clocks->list[at].id = *id;
     clocks->list[at].leased = leased;
+    return &clocks->list[at];
+}
+
+/* Whether more clocks agree with `leader` than not. NTP breaks a tie, if it has only one side. The
+ * reading from before a step has no vote here, or it would undo what an administrator has set. */
+static bool leads(const struct node_clocks *clocks, struct ppn_instant steady,
+                  const struct node_clock *leader)
+{
+    int32_t margin = 0;
+    bool ntp_against = false;
+    for (uint32_t i = 0; i <= clocks->count; i++) {
+        const struct node_clock *clock = i < clocks->count ? &clocks->list[i] : &clocks->own;
+        bool against = apart(clock->zero_ms, leader->zero_ms);
+        if (!counts(clock, steady))
+            continue;
+        margin += against ? -1 : 1;
+        ntp_against |= against && clock->source == NODE_CLOCK_NTP;
+    }
+    return margin > 0 || (margin == 0 && leader->source == NODE_CLOCK_NTP && !ntp_against);
+}
+
+bool node_clocks_target(const struct node_clocks *clocks, struct ppn_instant steady,
+                        int64_t *zero_ms)
+{
+    const struct node_clock *own = &clocks->own, *best = NULL;
+    for (const struct node_clock *clock = clocks->list; clock < clocks->list + clocks->count;
+         clock++) {
+        if (clock->trusted && !clock->leased && counts(clock, steady) &&
+            (best == NULL || clock->source == NODE_CLOCK_NTP) && leads(clocks, steady, clock))
+            best = clock;
+    }
+    if (best == NULL || own->source == NODE_CLOCK_NTP)
+        return false;
+    *zero_ms = best->zero_ms;
+    return own->source == NODE_CLOCK_RESTORED || apart(own->zero_ms, best->zero_ms);
 }
 
 int64_t node_clocks_lead_ms(const struct node_clocks *clocks, struct ppn_instant steady,

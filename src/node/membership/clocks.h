@@ -10,6 +10,19 @@
  * The offset that this machine's clock had before it was last set has a vote, too. So even with two
  * machines it is clear whose clock jumped.
  *
+ * A clock that only goes on from a saved time does not vote, since its machine cannot know how long
+ * it was off. node_clocks_target decides when this machine's clock is set:
+ *
+ *   the clocks                                then
+ *   most agree, one of them trusted           the others are set to that time
+ *   two differ, and one is restored           that one is set
+ *   two differ, and NTP has set one           the other is set
+ *   two differ otherwise, or all are restored none is set, and the problem clock-off stays
+ *   only rented members disagree              none is set
+ *
+ * Invariants: a clock that NTP has set is never moved. Each move makes the leading group larger,
+ * so machines do not chase each other.
+ *
  * All functions are pure; time.c reads the clocks. */
 
 #include <stdbool.h>
@@ -29,9 +42,18 @@ enum {
 /* 2025-01-01: a clock that shows an earlier time is wrong whatever others say. */
 #define NODE_CLOCKS_FIRST_MS INT64_C(1735689600000)
 
+/* Where a clock has its time from. The numbers are sent. */
+enum node_clock_source {
+    NODE_CLOCK_RTC, /* or its member does not say */
+    NODE_CLOCK_NTP,
+    NODE_CLOCK_RESTORED /* from a file, because the RTC had lost its time */
+};
+
 struct node_clock {
     struct ppn_node_id id;
     bool leased;              /* it has a lease, so it may lie: see node_clocks_now */
+    bool trusted;             /* it is no rented machine, and may operate */
+    enum node_clock_source source;
     int64_t zero_ms;          /* milliseconds since 1970 at the steady clock's zero */
     struct ppn_instant until; /* it counts until then; zero: never read */
 };
@@ -39,6 +61,7 @@ struct node_clock {
 /* Initialise it with zero. */
 struct node_clocks {
     struct node_clock own, before; /* this machine's clock now, and before it was last set */
+    enum node_clock_source source; /* of this machine's next readings; the caller sets it */
     uint32_t count;
     struct node_clock list[NODE_CLOCKS_MAX];
 };
@@ -58,9 +81,15 @@ struct node_clock_off {
 struct ppn_wall node_clocks_now(struct node_clocks *clocks, struct ppn_instant steady,
                                 struct ppn_wall wall);
 
-/* Records that a member's clock showed `wall` when this machine's steady clock showed `steady`. */
-void node_clocks_heard(struct node_clocks *clocks, const struct ppn_node_id *id, bool leased,
-                       struct ppn_instant steady, struct ppn_wall wall);
+/* Records that a member's clock showed `wall` when this machine's steady clock showed `steady`.
+ * The caller may set `trusted` and `source` in the result. */
+struct node_clock *node_clocks_heard(struct node_clocks *clocks, const struct ppn_node_id *id,
+                                     bool leased, struct ppn_instant steady, struct ppn_wall wall);
+
+/* Whether this machine's clock should be set, and to which `zero_ms`. A restored clock is set even
+ * if it is right, so that its RTC is. */
+bool node_clocks_target(const struct node_clocks *clocks, struct ppn_instant steady,
+                        int64_t *zero_ms);
 
 /* How far a time that this member has from its node_clocks_now is ahead of this machine's clock.
  * 0: its clock was never read. An old reading counts, since the member may be dead by now. */

@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: ISC
 #include "node/membership/time.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/log.h"
 #include "node/peers/peers.h"
 #include "node/pool/pool.h"
+#include "node/pool/shared_settings.h"
 #include "os/os_clock.h"
+#include "os/os_lab.h"
+#include "os/os_path.h"
 
 /* A slower answer is ignored, because one of the two machines may have been asleep. */
 enum { ROUND_TRIP_MAX_S = 10 };
@@ -17,6 +22,11 @@ enum { ROUND_TRIP_MAX_S = 10 };
 #define LEAD_PREFIX "clock-lead/"
 enum { LEAD_KEY_SIZE = sizeof(LEAD_PREFIX) - 1 + PPN_ID_SIZE, LEAD_STEP_MS = 1000 };
 
+enum {
+    NTP_VALID_S = 24 * 3600, /* systemd-timesyncd asks at least every 35 minutes */
+    SET_AGAIN_S = 300        /* if the clock is still wrong, or its RTC takes no time */
+};
+
 struct node_time {
     const struct node_pool *pool;
     struct node_peers *peers;
@@ -24,7 +34,36 @@ struct node_time {
     struct ppn_node_id asked; /* last, and when */
     struct ppn_instant asked_at;
     bool told; /* the alarm about a wrong clock was raised */
+    bool polled; /* all members were asked since this clock seems to need setting */
+    struct ppn_instant set_at; /* the next request for that is not made before */
 };
+
+/* A lab's nodes share one machine, so each has these files beside its socket. */
+static const char *host_file(const struct node_time *time, const char *path,
+                             char scratch[static OS_PATH_MAX])
+{
+    os_path_beside(scratch, time->pool->options.socket, strrchr(path, '/') + 1);
+    return os_in_lab() ? scratch : path;
+}
+
+/* The sandbox forbids adjtimex. When systemd restores a saved time, it leaves the RTC as it is. */
+static enum node_clock_source read_source(const struct node_time *time)
+{
+    char scratch[OS_PATH_MAX], rtc[32];
+    struct stat file;
+    int64_t now_s = os_clock_wall().unix_ms / 1000;
+    if (stat(host_file(time, "/run/systemd/timesync/synchronized", scratch), &file) == 0 &&
+        llabs(now_s - file.st_mtime) < NTP_VALID_S)
+        return NODE_CLOCK_NTP;
+    const char *path = host_file(time, "/sys/class/rtc/rtc0/since_epoch", scratch);
+    if (!os_file_exists(path))
+        return NODE_CLOCK_RTC;
+    /* The kernel refuses to read an RTC whose date is invalid. */
+    return os_file_read_text(path, rtc, sizeof(rtc)) == PPN_OK &&
+                   llabs(now_s - strtoll(rtc, NULL, 10)) <= NODE_CLOCKS_APART_S
+               ? NODE_CLOCK_RTC
+               : NODE_CLOCK_RESTORED;
+}
 
 struct node_time *node_time_new(const struct node_pool *pool, struct node_peers *peers)
 {
@@ -32,6 +71,7 @@ struct node_time *node_time_new(const struct node_pool *pool, struct node_peers 
     if (time != NULL) {
         time->pool = pool;
         time->peers = peers;
+        time->clocks.source = read_source(time);
     }
     return time;
 }
@@ -109,11 +149,12 @@ void node_time_ask(struct node_time *time, const struct ppn_node_id *id)
         ppn_log(PPN_LOG_DEBUG, "clock-unasked", "cause=\"%s\"", ppn_error_text(error));
 }
 
-static void answer(struct node_link *link, uint64_t token)
+static void answer(const struct node_time *time, struct node_link *link, uint64_t token)
 {
     struct wire_peer_frame frame = {.kind = WIRE_PEER_PONG};
     frame.pong.token = token;
     frame.pong.unix_ms = (uint64_t)os_clock_wall().unix_ms;
+    frame.pong.source = time->clocks.source;
     if (node_link_send(link, &frame) != PPN_OK)
         ppn_log(PPN_LOG_DEBUG, "peer-pong-unsent", "token=%llu", (unsigned long long)token);
 }
@@ -124,7 +165,7 @@ bool node_time_frame(struct node_time *time, struct node_link *link,
     struct node_member member;
     struct ppn_instant now = os_clock_boottime();
     if (frame->kind == WIRE_PEER_PING) {
-        answer(link, frame->token);
+        answer(time, link, frame->token);
         return false;
     }
     /* Ignore the answers to keepalive PINGs: their tokens are not recent times. */
@@ -134,8 +175,12 @@ bool node_time_frame(struct node_time *time, struct node_link *link,
     if (!recent || !node_member_by_id(time->pool, node_link_peer(link), &member))
         return false;
     int64_t before_ms = lead_of(time, &member.id);
-    node_clocks_heard(&time->clocks, &member.id, member.lease_until_unix_ms != 0, now,
-                      (struct ppn_wall){(int64_t)frame->pong.unix_ms});
+    struct node_clock *clock =
+        node_clocks_heard(&time->clocks, &member.id, member.lease_until_unix_ms != 0, now,
+                          (struct ppn_wall){(int64_t)frame->pong.unix_ms});
+    clock->trusted = node_shared_trusted(time->pool, &member.id);
+    if (frame->pong.source <= NODE_CLOCK_RESTORED)
+        clock->source = (enum node_clock_source)frame->pong.source;
     int64_t lead_ms = node_clocks_lead_ms(&time->clocks, now, &member.id);
     store_lead(time, &member.id, lead_ms);
     return lead_ms - LEAD_STEP_MS > (before_ms > 0 ? before_ms : 0);
@@ -152,10 +197,52 @@ uint32_t node_time_off(const struct node_time *time,
     return node_clocks_off(&time->clocks, os_clock_boottime(), off);
 }
 
+/* False: some member does not seem to be on. */
+static bool ask_all(struct node_time *time)
+{
+    struct node_member member;
+    bool all = true;
+    for (uint32_t cursor = 0; node_member_next(time->pool, &cursor, &member);) {
+        if (ppn_node_id_equal(&member.id, &time->pool->identity.id))
+            continue;
+        if (node_member_alive(time->pool, &member.id))
+            node_time_ask(time, &member.id);
+        else
+            all = false;
+    }
+    return all;
+}
+
+/* ppn-clock.path waits for this file. It names the time of the boot, which does not grow old. */
+static void request_setting(struct node_time *time)
+{
+    char path[OS_PATH_MAX], text[32];
+    struct ppn_failure failure;
+    struct ppn_instant now = os_clock_boottime();
+    int64_t zero_ms;
+    os_path_beside(path, time->pool->options.socket, "set-clock");
+    if (!node_clocks_target(&time->clocks, now, &zero_ms)) {
+        if (time->set_at.ns != 0 && os_file_remove(path, NULL) == PPN_OK)
+            time->set_at.ns = 0;
+        time->polled = false;
+    } else if (ppn_due(time->set_at, now) && !time->polled) {
+        /* The readings may be old, or lack the members that would outvote them. */
+        time->polled = ask_all(time) || node_settled(time->pool);
+    } else if (ppn_due(time->set_at, now)) {
+        int size = snprintf(text, sizeof(text), "%lld\n", (long long)zero_ms);
+        if (os_file_replace(path, ppn_slice(text, (size_t)size), 0600, &failure) != PPN_OK)
+            ppn_log(PPN_LOG_WARN, "clock-request", "cause=\"%s\"", failure.text);
+        time->set_at = ppn_after(now, ppn_seconds(SET_AGAIN_S));
+        time->polled = false;
+    }
+}
+
 bool node_time_check(struct node_time *time)
 {
     struct node_clock_off off[NODE_CLOCKS_OFF_MAX];
+    time->clocks.source = read_source(time);
     (void)node_time_now(time);
+    request_setting(time);
     bool wrong = node_time_off(time, off) > 0;
     if (wrong && !time->told)
         ppn_log(PPN_LOG_WARN, "clock-off",

@@ -34,7 +34,8 @@ bool node_time_frame(struct node_time *time, struct node_link *link,
  * to have ended, because this machine's clock is wrong. */
 void node_time_knock(struct node_time *time, const struct ppn_node_id *id, struct ppn_wall wall);
 
-/* Returns whether a clock is wrong, and updates the alarms. Call it every few seconds. */
+/* Returns whether a clock is wrong, and updates the alarms. If it is this machine's, it asks
+ * ppn-clock.service to set it. Call it every few seconds. */
 bool node_time_check(struct node_time *time);
 /* Clocks that are wrong, as node_clocks_off says. */
 uint32_t node_time_off(const struct node_time *time,

@@ -64,8 +64,7 @@ struct problem_pool {
     } settings;
     struct {
         const char *name; /* NULL: the pool has none */
-        bool missing;     /* this machine lacks its file */
-        bool matters;     /* something runs by the hour of a machine that has no zone of its own */
+        bool matters;     /* by the judge of machines: one runs PPN OS, which has no zone */
     } zone;
 
     /* The judges of VMs and machines count these. */

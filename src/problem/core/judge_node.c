@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: ISC
+#include "base/features.h"
 #include "base/limits.h"
 #include "base/rights.h"
+#include "base/slice.h"
 #include "problem/core/judge.h"
 
 enum { DAY_MS = 86400000, LEASE_SHORT_DAYS = 7, RELEASE_OLD_DAYS = 30 };
@@ -200,6 +202,17 @@ static uint32_t unknown_of(const struct problem_node *node)
     return unknown;
 }
 
+static void judge_zone(struct problem_list *list, struct problem_pool *pool,
+                       const struct problem_node *node)
+{
+    const struct ppn_profile *profile = node->profile;
+    if (profile == NULL || node->liveness >= PROBLEM_DOWN)
+        return;
+    pool->zone.matters |= !ppn_all_zero(profile->os_release.bytes, PPN_IMAGE_TAG_SIZE);
+    if (pool->zone.name != NULL && (profile->features & PPN_FEATURE_TIME_ZONE) == 0)
+        PROBLEM_ADD(list, TIME_ZONE_IGNORED, &node->subject, pool->zone.name);
+}
+
 void problem_judge_node(struct problem_list *list, struct problem_pool *pool,
                         const struct problem_node *node)
 {
@@ -209,6 +222,7 @@ void problem_judge_node(struct problem_list *list, struct problem_pool *pool,
     judge_disks(list, node);
     problem_judge_wear(list, &node->subject, &node->health, node->liveness == PROBLEM_UP);
     judge_software(list, pool, node);
+    judge_zone(list, pool, node);
     judge_battery(list, node);
     problem_note_judged(list, &node->subject, unknown_of(node));
     if (node->liveness < PROBLEM_DOWN && node->profile != NULL) {

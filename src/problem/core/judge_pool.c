@@ -47,6 +47,8 @@ void problem_judge_pool(struct problem_list *list, const struct problem_pool *po
     judge_settings(list, pool);
     if (pool->machines_up > 0 && pool->machines_with_kvm == 0)
         PROBLEM_ADD(list, POOL_WITHOUT_KVM, &pool->subject);
+    if (pool->zone.name == NULL && pool->zone.matters && pool->trusted)
+        PROBLEM_ADD(list, NO_TIME_ZONE, &pool->subject);
     if (pool->no_recovery)
         PROBLEM_ADD(list, NO_RECOVERY, &pool->subject);
     if (pool->joins > 0)

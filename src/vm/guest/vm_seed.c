@@ -269,6 +269,16 @@ static json_t *root_login(const struct vm_seed *seed, const char *type, const ch
                      json_sprintf(root_script, authority, file));
 }
 
+/* cloud-init's own "timezone" fails the first boot of an image without tzdata. This runs before it,
+ * so user-data can still name another zone. */
+static const char zone_script[] =
+    "#!/bin/sh\n"
+    "zone=%s\n"
+    "[ ! -e /var/lib/cloud/ppn-zone ] && echo $zone >/var/lib/cloud/ppn-zone || exit 0\n"
+    "[ -f /usr/share/zoneinfo/$zone ] || exit 0\n"
+    "ln -sf ../usr/share/zoneinfo/$zone /etc/localtime\n"
+    "[ ! -f /etc/timezone ] || echo $zone >/etc/timezone\n";
+
 /* The user, the host key, and the two scripts that tell how far the first boot is. */
 static char *vendor_data(const struct vm_seed *seed, const char *uuid)
 {
@@ -285,6 +295,9 @@ static char *vendor_data(const struct vm_seed *seed, const char *uuid)
     if (seed->copied)
         json_array_append_new(archive, json_pack("{s:s, s:o}", "type", "text/cloud-boothook",
                                                  "content", json_sprintf(renew_script, uuid)));
+    else if (seed->zone != NULL)
+        json_array_append_new(archive, json_pack("{s:s, s:o}", "type", "text/cloud-boothook",
+                                                 "content", json_sprintf(zone_script, seed->zone)));
     if (strcmp(seed->spec->config.user, "root") == 0) {
         json_array_append_new(archive, root_login(seed, "text/cloud-boothook", "authorized_keys2"));
         json_array_append_new(archive, root_login(seed, "text/x-shellscript", "authorized_keys"));

@@ -24,6 +24,7 @@ struct vm_seed {
     const uint8_t *login_secret;    /* vm_login.h */
     struct vm_address address;      /* not set: no network card */
     bool copied;                    /* its disk was another VM's: a clone or an import */
+    const char *zone;               /* from os_zone_name; NULL: the guest keeps its own */
 };
 
 /* Checks what a person gave: user name, keys, user-data. INVALID names the field. */

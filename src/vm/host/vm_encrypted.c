@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "os/os_zone.h"
 #include "vm/guest/vm_seed.h"
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
@@ -113,8 +114,11 @@ enum ppn_error vm_host_new_seed(struct vm_host *host, const struct vm_record *re
                                 uint8_t file[static VM_SEED_BYTES_MAX], struct ppn_failure *failure)
 {
     uint8_t secret[VM_LOGIN_SECRET];
-    struct vm_seed seed = {
-        .spec = spec, .login_secret = secret, .address = record->status.address, .copied = copied};
+    struct vm_seed seed = {.spec = spec,
+                           .login_secret = secret,
+                           .address = record->status.address,
+                           .copied = copied,
+                           .zone = os_zone_name()};
     enum ppn_error error = vm_host_login_secret(host, record, secret, failure);
     if (error != PPN_OK)
         return error;

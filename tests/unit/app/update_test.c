@@ -168,6 +168,34 @@ Test(update, it_is_due_once_a_night_and_never_by_day)
     cr_expect_eq(updates_in_a_week(23 * hour + 1800, 0, 1800), 7);
 }
 
+#define CHANGE_MS (INT64_C(20000) * BACKUP_DAY_S * 1000)
+static int32_t offset_after_s;
+
+static int32_t changes_zone(int64_t unix_ms)
+{
+    return unix_ms < CHANGE_MS ? 0 : offset_after_s;
+}
+
+Test(update, a_change_of_the_zone_brings_none_by_day_and_no_date_has_two)
+{
+    const struct backup_plan backups = backup_plan_default();
+    for (offset_after_s = -12 * 3600; offset_after_s <= 14 * 3600; offset_after_s += 1800) {
+        int64_t last_ms = 0, last_day = 0, count = 0;
+        for (int64_t minute = -3 * INT64_C(1440); minute < 3 * INT64_C(1440); minute += 10) {
+            struct backup_clock now = {CHANGE_MS + minute * 60000, changes_zone};
+            int64_t local_s = backup_local_s(now.zone, now.unix_ms), hour = local_s / 3600 % 24;
+            if (!update_due(&backups, now, last_ms))
+                continue;
+            if (hour < 4 || hour > 6 || local_s / BACKUP_DAY_S <= last_day)
+                cr_assert_fail("offset %d, minute %ld", offset_after_s, minute);
+            last_ms = now.unix_ms;
+            last_day = local_s / BACKUP_DAY_S;
+            count++;
+        }
+        cr_assert_geq(count, 5);
+    }
+}
+
 Test(update, a_vm_that_was_just_made_or_updated_is_left_alone)
 {
     const int64_t hour_ms = BACKUP_HOUR_S * INT64_C(1000);

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <string.h>
 
+#include "base/random.h"
 #include "node/membership/clocks.h"
 
 /* 2026-12-17, when this machine had been on for an hour. */
@@ -203,5 +205,97 @@ Test(clocks, words_for_people)
         char text[NODE_CLOCKS_AHEAD_TEXT];
         node_clocks_ahead_text(cases[i].ahead_ms, text);
         cr_assert_str_eq(text, cases[i].text);
+    }
+}
+
+/* ---- setting a clock ---- */
+
+struct machine {
+    int64_t ahead_s;
+    enum node_clock_source source;
+    bool rented;
+};
+
+/* Whether machine `self` would be set after it has heard all others, and how far ahead it is then. */
+static bool would_set(const struct machine *pool, uint32_t count, uint32_t self, int64_t *ahead_s)
+{
+    static struct node_clocks clocks;
+    int64_t zero_ms = 0;
+    clocks = (struct node_clocks){.source = pool[self].source};
+    for (uint32_t i = 0; i < count; i++) {
+        struct ppn_node_id id = id_of(i);
+        if (i == self)
+            continue;
+        struct node_clock *clock =
+            node_clocks_heard(&clocks, &id, false, at(0), wall(0, pool[i].ahead_s));
+        clock->source = pool[i].source;
+        clock->trusted = !pool[i].rented;
+    }
+    (void)node_clocks_now(&clocks, at(1), wall(1, pool[self].ahead_s));
+    bool sets = node_clocks_target(&clocks, at(1), &zero_ms);
+    *ahead_s = sets ? (zero_ms - NOW_MS) / 1000 + ON_S : pool[self].ahead_s;
+    return sets;
+}
+
+Test(clocks, who_is_set)
+{
+    const struct machine plain = {0}, ntp = {0, NODE_CLOCK_NTP, false},
+                         rented = {0, NODE_CLOCK_NTP, true}, windows = {.ahead_s = 7200},
+                         in_2012 = {.ahead_s = -14 * YEAR_S},
+                         saved = {-7200, NODE_CLOCK_RESTORED, false},
+                         saved_now = {-5, NODE_CLOCK_RESTORED, false},
+                         wrong_ntp = {7200, NODE_CLOCK_NTP, false};
+    const struct {
+        struct machine pool[4];
+        const char *set; /* 'x' for each machine that is set to the true time */
+    } cases[] = {{{plain, in_2012}, "-x"},
+                 {{plain, saved}, "-x"},
+                 {{plain, saved_now}, "-x"},
+                 {{plain, saved, saved}, "-xx"},
+                 {{ntp, windows}, "-x"},
+                 {{plain, windows}, "--"},
+                 {{plain, plain, windows}, "--x"},
+                 {{plain, plain, wrong_ntp}, "---"},
+                 {{saved, saved_now, in_2012}, "---"},
+                 {{rented, rented, saved}, "---"},
+                 {{rented, plain, windows}, "--x"},
+                 {{ntp, plain, windows, windows}, "--xx"},
+                 {{ntp, plain, wrong_ntp, windows}, "----"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        uint32_t count = (uint32_t)strlen(cases[i].set);
+        for (uint32_t self = 0; self < count; self++) {
+            int64_t ahead_s;
+            bool sets = would_set(cases[i].pool, count, self, &ahead_s);
+            cr_expect(sets == (cases[i].set[self] == 'x') && (!sets || ahead_s == 0),
+                      "case %zu, machine %u", i, self);
+        }
+    }
+}
+
+/* In each round some machines step at once, by what they have heard before it. */
+Test(clocks, random_pools_come_to_rest)
+{
+    enum { MACHINES = 6, ROUNDS = 12 };
+    for (uint64_t seed = 0; seed < 1000; seed++) {
+        struct ppn_random random;
+        struct machine pool[MACHINES], heard[MACHINES];
+        uint32_t steps[MACHINES] = {0};
+        ppn_random_init(&random, seed);
+        uint32_t count = 2 + (uint32_t)ppn_random_below(&random, MACHINES - 1);
+        for (uint32_t i = 0; i < count; i++)
+            pool[i] = (struct machine){(int64_t)ppn_random_below(&random, 3) * 3600,
+                                       (enum node_clock_source)ppn_random_below(&random, 3),
+                                       ppn_random_below(&random, 4) == 0};
+        for (uint32_t round = 0; round < ROUNDS; round++) {
+            memcpy(heard, pool, count * sizeof(*pool));
+            for (uint32_t i = 0; i < count; i++) {
+                if (ppn_random_below(&random, 2) == 0 ||
+                    !would_set(heard, count, i, &pool[i].ahead_s))
+                    continue;
+                if (pool[i].source == NODE_CLOCK_NTP || ++steps[i] > 1)
+                    cr_assert_fail("seed %lu: machine %u is set against NTP, or twice", seed, i);
+                pool[i].source = NODE_CLOCK_RTC;
+            }
+        }
     }
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/features.h"
 #include "base/rights.h"
 #include "problem/core/conditions.h"
 #include "problem/core/judge.h"
@@ -279,6 +280,19 @@ Test(judge, a_failed_backup_offers_the_step_of_its_cause)
     WITH(protection->backup_advice = ppn_advice_pack(PPN_NEXT(BACKUP, "web")));
     cr_expect_eq(RAISED("backup-failed")->advice.next.action, PPN_ACTION_LIST_BACKUPS,
                  "no step is offered twice");
+}
+
+Test(judge, the_time_zone)
+{
+    WITH(pool.zone.name = NULL);
+    NOT_RAISED("no-time-zone");
+    WITH(profile.os_release.bytes[0] = 1);
+    cr_expect_eq(RAISED("no-time-zone")->advice.next.action, PPN_ACTION_SET_TIME_ZONE);
+    WITH(pool.zone.name = "Europe/Kyiv");
+    NOT_RAISED("no-time-zone");
+    cr_expect(RAISED("time-zone-ignored"));
+    WITH(profile.features = PPN_FEATURE_TIME_ZONE);
+    NOT_RAISED("time-zone-ignored");
 }
 
 Test(judge, the_pool)

@@ -298,3 +298,22 @@ Test(keep, daylight_saving_moves_no_backup_into_another_month)
         (void)check_wanted(world, 0);
     }
 }
+
+/* Twenty hours further west, from two hours after the backup of the tenth night. */
+static int32_t moves_west(int64_t unix_ms)
+{
+    return unix_ms < START_MS + 9 * DAY_MS + DAY_MS / 12 ? 0 : -20 * BACKUP_HOUR_S;
+}
+
+Test(keep, a_day_that_begins_twice_counts_once)
+{
+    struct world *world = new_world("7d");
+    world->retention.zone = moves_west;
+    for (int64_t night = 0; night < 10; night++)
+        back_up(world, START_MS + night * DAY_MS, START_MS + night * DAY_MS);
+    int64_t by_hand_ms = START_MS + 9 * DAY_MS + DAY_MS / 8;
+    back_up(world, by_hand_ms, by_hand_ms);
+    back_up(world, by_hand_ms + DAY_MS, by_hand_ms + DAY_MS);
+    for (size_t night = 3; night < 8; night++) /* the two days after these have later backups */
+        cr_expect(has(world, night), "night %zu", night);
+}

@@ -95,6 +95,14 @@ Test(requests, admissions_and_invites)
     expect(API_POST, targets[1], "{'relay':true}", "invalid");
 }
 
+Test(requests, the_time_zone)
+{
+    expect(API_POST, "/v1/time-zone", "{'zone':'Asia/Kolkata'}", "{'zone':'Asia/Kolkata'}");
+    expect(API_POST, "/v1/time-zone", "{'zone':''}", "{}");
+    expect(API_POST, "/v1/time-zone", "{}", "invalid");
+    expect(API_POST, "/v1/time-zone", "{'zone':'" HASH "'}", "invalid");
+}
+
 Test(requests, rights_revocations_and_the_log)
 {
     expect(API_POST, "/v1/nodes/n9/rights", "{'rights':'none'}", "{'rights':'none'}");

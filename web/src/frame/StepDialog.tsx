@@ -11,6 +11,7 @@ import { RevokeDialog } from "../screens/machines/RevokeDialog";
 import { RightsDialog } from "../screens/machines/RightsDialog";
 import { TakeoverDialog } from "../screens/machines/TakeoverDialog";
 import { UnlockDialog } from "../screens/machines/UnlockDialog";
+import { TimeZoneDialog } from "../screens/settings/TimeZone";
 import { KeepCopies } from "../screens/vm/KeepCopies";
 import { Thaw } from "../screens/vm/State";
 import { pool } from "../store/live";
@@ -32,6 +33,7 @@ function Opened({ opening }: { opening: Opening }) {
   };
   const gone = <Dialog title={`${subject} is not there any more`} onClose={onClose}><p>Nothing was changed.</p></Dialog>;
   if (dialog === "invite") return <InviteDialog onClose={onClose} />;
+  if (dialog === "time-zone") return <TimeZoneDialog onClose={onClose} />;
   if (dialog === "unlock-disk") {
     const { words = "", cause } = problem?.values ?? {};
     return <LockedDiskDialog node={subject} words={words} cause={cause} onClose={onClose} />;

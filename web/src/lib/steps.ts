@@ -6,7 +6,7 @@ import { href } from "./route";
 
 export type DialogName =
   | "admit" | "drain" | "invite" | "journal" | "protect" | "reboot" | "revoke" | "rights"
-  | "takeover" | "thaw" | "unlock" | "unlock-disk";
+  | "takeover" | "thaw" | "time-zone" | "unlock" | "unlock-disk";
 
 /** "{vm}" stands for that argument of the step. In a route, an argument that is missing leaves the list. */
 type Row =
@@ -197,7 +197,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "list-alerts": link("Alerts", "settings", "alerts"),
   "test-alerts": link("Test the channel", "settings", "alerts"),
   "add-alerts": link("Set up alerts", "settings", "alerts"),
-  "set-time-zone": link("Time zone", "settings", "time-zone"),
+  "set-time-zone": { button: "Use this device’s time zone", dialog: "time-zone", right: "operate" },
   "open-page": NONE,
   "open-page-as-root": NONE,
 

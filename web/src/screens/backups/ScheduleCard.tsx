@@ -2,6 +2,7 @@ import { request } from "../../api/client";
 import { capital, dateTime } from "../../lib/format";
 import { useMay, useSession } from "../../store/session";
 import { Button, Card, Facts, FormDialog, Note, Prose, Select, TextField } from "../../ui";
+import { useZone } from "../settings/TimeZone";
 import { useForm } from "../shared/hooks";
 import { Opens } from "../shared/Opens";
 import { everyText, keepFor, keepsLess, keepText, otherDisks, PERIOD_LETTERS, PERIODS, type Place, readKeep, type Schedule, writeKeep } from "./plan";
@@ -21,6 +22,7 @@ function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => 
   const { form, set, bind } = useForm({ place, other_place, second_place, every, at, prove_every, keep: readKeep(keep) });
   const fewer = schedule !== undefined && keepsLess(readKeep(keep), form.keep);
   const atOnce = !useSession().device;
+  const zone = useZone().data?.zone;
   const others = otherDisks(places, form.place).map(({ location }) => [location, location] as const);
   const other = others.some(([location]) => location === form.other_place) ? form.other_place : "";
   const seconds = places.filter(({ location }) => location !== form.place && location !== other).map(({ location }) => [location, location] as const);
@@ -40,7 +42,7 @@ function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => 
       {seconds.length > 0 && <Select label="Second place, which gets every backup too" value={second} options={[["", "None"], ...seconds]} onChange={set("second_place")} />}
       <div class="fields">
         <Select label="Back up" value={form.every} options={everyOptions(["hour", "6h", "day", "week"], every)} onChange={chooseEvery} />
-        <TextField label="At" type="time" required {...bind("at")} />
+        <TextField label="At" type="time" hint={zone ? `In ${zone}` : undefined} required {...bind("at")} />
         <Select label="Prove" value={form.prove_every} options={everyOptions(["day", "week", "4w", "never"], prove_every)} onChange={set("prove_every")} />
       </div>
       <fieldset class="keep">

@@ -6,6 +6,7 @@ import { Encryption } from "./Encryption";
 import { Https } from "./Https";
 import { Images } from "./Images";
 import "./settings.css";
+import { TimeZone } from "./TimeZone";
 import { Trash } from "./Trash";
 
 const PARTS = [
@@ -14,6 +15,7 @@ const PARTS = [
   { key: "alerts", text: "Alerts", Part: Alerts },
   { key: "encryption", text: "Encryption", Part: Encryption },
   { key: "images", text: "Images", Part: Images },
+  { key: "time-zone", text: "Time zone", Part: TimeZone },
   { key: "trash", text: "Trash", Part: Trash },
 ] as const;
 

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The time zone of this process and of its children. It is the machine's own until os_zone_use
+ * names another, which changes nothing outside of them. Only for the thread of the loop. */
+
+#include "base/error.h"
+#include "base/time.h"
+
+#define OS_ZONE_FOLDER "/usr/share/zoneinfo/"
+
+enum { OS_ZONE_SIZE = 64, OS_ZONE_PERIODS_MAX = 64 };
+
+/* A zone, and since when it was used. The name "" stands for the machine's own. */
+struct os_zone_period {
+    char name[OS_ZONE_SIZE];
+    int64_t since_unix_ms;
+};
+
+/* Gives the name under which every Debian has this zone, such as Asia/Kolkata for Asia/Calcutta.
+ * INVALID: tzdata has no such zone. NOT_FOUND: tzdata is not installed. */
+enum ppn_error os_zone_find(const char *name, char found[static OS_ZONE_SIZE]) PPN_CHECK;
+
+/* Copies the periods, oldest first; the last one is the present. Before the first, and in place of
+ * a zone that is not installed, the machine's own counts. False: that is so for the present one. */
+bool os_zone_use(const struct os_zone_period *periods, uint32_t count);
+
+/* The present zone. NULL: the machine's own. */
+const char *os_zone_name(void);
+/* "TZ=..." for a child, or NULL likewise. */
+char *os_zone_variable(void);
+
+/* How far local time was ahead of UTC at that moment, in the zone that was used then. So a change
+ * of the zone is like the beginning of summer time: the past keeps its dates. */
+int32_t os_zone_offset_s(int64_t unix_ms);

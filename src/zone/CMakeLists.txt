@@ -1,0 +1,1 @@
+ppn_subject(zone LINK ppn_node_api)

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The pool's time zone, which this daemon and its children follow (docs/reference/time.md). The
+ * shared setting is a list of [name, since_unix_ms], oldest first, with "" for no zone. The link
+ * `localtime` beside the socket shows the zone to `ppn` and to the screen of PPN OS. */
+
+#include "node/pool/flows.h"
+
+/* NULL: out of memory. */
+struct node_zone *node_zone_open(const struct node_flows *flows);
+/* NULL is allowed. */
+void node_zone_close(struct node_zone *zone);
+
+/* NULL: the pool has none. */
+const char *node_zone_name(const struct node_flows *flows);

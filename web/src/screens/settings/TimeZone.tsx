@@ -1,0 +1,38 @@
+import { useState } from "preact/hooks";
+import { request } from "../../api/client";
+import { zoneOptions } from "../../lib/zones";
+import { useGet } from "../../store/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Card, ErrorNote, Facts, FormDialog, Loading, Select } from "../../ui";
+import { Opens } from "../shared/Opens";
+
+const URL = "/v1/time-zone";
+const browserZone = () => new Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+export const useZone = () => useGet<{ zone: string }>(URL, [usePool().seen.history]);
+
+/** While the pool has no zone, it proposes the browser's. */
+export function TimeZoneDialog({ current = "", onChange, onClose }: { current?: string; onChange?: () => void; onClose: () => void }) {
+  const [zone, setZone] = useState(current || browserZone());
+  const options = zoneOptions(current, browserZone(), Intl.supportedValuesOf("timeZone"));
+  return (
+    <FormDialog title="Time zone of the pool" action="Use this zone" onClose={onClose} onSubmit={() => request("POST", URL, { zone }).then(onChange)}>
+      <Select label="Time zone" value={zone} options={options} onChange={setZone} hint={`This device is set to ${browserZone()}.`} />
+      <p>Backups and nightly updates follow it at once, and new VMs get it.</p>
+      <p class="hint">A Windows VM gets this local time at its next start, so choose the same zone in Windows.</p>
+    </FormDialog>
+  );
+}
+
+export function TimeZone() {
+  const { data, error, reload } = useZone();
+  const change = (close: () => void) => <TimeZoneDialog current={data?.zone} onChange={reload} onClose={close} />;
+  return (
+    <Card title="Time zone" actions={useMay().operate && data && <Opens small dialog={change}>{data.zone ? "Change" : "Set the time zone"}</Opens>}>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading />}
+      {data && <Facts rows={[["The pool", data.zone || "None. Each machine goes by its own, and PPN OS by UTC"], ["This device", browserZone()]]} />}
+    </Card>
+  );
+}
