@@ -72,7 +72,7 @@ int setup_consent_apply(struct cli *cli, enum setup_consent consent, bool asks)
                     stderr);
         return CLI_FAILED;
     }
-    if (os_directory_make_all("/etc/ppn", 0755, &failure) != PPN_OK ||
+    if ((!os_file_exists("/etc/ppn") && os_directory_make("/etc/ppn", 0755, &failure) != PPN_OK) ||
         os_file_replace(CHOSEN, ppn_slice("", 0), 0644, &failure) != PPN_OK)
         (void)fprintf(stderr, "ppn setup: it will ask again, because %s\n", failure.text);
     (void)fprintf(
