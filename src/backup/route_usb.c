@@ -55,7 +55,8 @@ static void answer_if_complete(struct listing *listing)
         return;
     api_request_watch(listing->request, &(struct api_watch){.context = NULL});
     api_reply_json(listing->request,
-                   json_pack("{s:O, s:O, s:O}", "disks", listing->disks, "internal_disks", listing->internal, "silent", listing->silent));
+                   json_pack("{s:O, s:O, s:O}", "disks", listing->disks, "internal_disks",
+                             listing->internal, "silent", listing->silent));
     drop_listing(listing, NULL);
 }
 

@@ -157,8 +157,8 @@ static bool has_place(const struct usb_job *job, const json_t *device)
     const json_t *children = json_object_get(device, "children");
     bool found = input_begins(input_string(ppn_json_text(device, "mountpoint")), job->media);
     for (size_t i = 0; i < json_array_size(children) && !found; i++)
-        found = input_begins(
-            input_string(ppn_json_text(json_array_get(children, i), "mountpoint")), job->media);
+        found = input_begins(input_string(ppn_json_text(json_array_get(children, i), "mountpoint")),
+                             job->media);
     return found;
 }
 
@@ -203,7 +203,8 @@ json_t *usb_list(struct usb_job *job)
 {
     const char *const argv[] = {
         "lsblk", "--json", "--bytes",
-        "--output=NAME,PATH,TYPE,TRAN,SIZE,RO,VENDOR,MODEL,SERIAL,MOUNTPOINT,PARTLABEL,SUBSYSTEMS", NULL};
+        "--output=NAME,PATH,TYPE,TRAN,SIZE,RO,VENDOR,MODEL,SERIAL,MOUNTPOINT,PARTLABEL,SUBSYSTEMS",
+        NULL};
     json_t *all = NULL, *device;
     size_t i;
     if (usb_run(job, argv, NULL, &all) != PPN_OK)

@@ -7,7 +7,8 @@
 
 enum { CONTENT_TEXT = 1024 };
 
-#define INTERNAL_WARNING "A theft or a fire takes an internal disk with its machine: back up to a second place too.\n"
+#define INTERNAL_WARNING                                                                           \
+    "A theft or a fire takes an internal disk with its machine: back up to a second place too.\n"
 
 static void content_text(const json_t *disk, char text[static CONTENT_TEXT])
 {
@@ -59,7 +60,8 @@ static void print_disks(const struct cli *cli, const json_t *disks)
         content_text(disk, content);
         cli_cell(&table, CLI_DIM, "%s", cli_text(disk, "id"));
         cli_cell(&table, CLI_PLAIN, "%s", cli_text(disk, "node"));
-        cli_cell(&table, CLI_BOLD, "%s%s", cli_text(disk, "model"), cli_flag(disk, "internal") ? " (internal)" : "");
+        cli_cell(&table, CLI_BOLD, "%s%s", cli_text(disk, "model"),
+                 cli_flag(disk, "internal") ? " (internal)" : "");
         cli_cell(&table, CLI_PLAIN, "%s", size);
         cli_cell(&table, CLI_PLAIN, "%s%s", content, cli_flag(disk, "in_use") ? " (in use)" : "");
         if (volume != NULL)
@@ -154,5 +156,6 @@ static const struct cli_option options[] = {
     {"--format ID", "erase this disk, and give it ext4", .text = &id}, CLI_YES_OPTION(&yes), {0}};
 
 CLI_COMMAND(cli_usb, "usb", "[--format ID]",
-            "Lists the USB disks and spare internal disks of all machines, as places for backups", .run = run,
-            .options = options, .examples = "ppn usb\nppn usb --format 5c0e7a41d2b9f368\n");
+            "Lists the USB disks and spare internal disks of all machines, as places for backups",
+            .run = run, .options = options,
+            .examples = "ppn usb\nppn usb --format 5c0e7a41d2b9f368\n");
