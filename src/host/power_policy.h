@@ -47,13 +47,7 @@ enum {
     HOST_REQUEST_S = 60
 };
 
-enum host_power_phase {
-    HOST_ON_MAINS,
-    HOST_ON_BATTERY,
-    HOST_LOW,
-    HOST_SUSPEND,
-    HOST_OFF
-};
+enum host_power_phase { HOST_ON_MAINS, HOST_ON_BATTERY, HOST_LOW, HOST_SUSPEND, HOST_OFF };
 
 struct host_power_input {
     struct ppn_instant now; /* it stands still while the machine is suspended */

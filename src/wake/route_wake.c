@@ -71,8 +71,9 @@ static void on_done(void *context)
                        "no machine in the network of %s is up to send the packet; {next}",
                        waking->name);
     else
-        api_reply_json(waking->request, json_pack("{ss sb sb sO}", "node", waking->name, "up", false,
-                                                  "armed", waking->armed, "sent_by", waking->senders));
+        api_reply_json(waking->request,
+                       json_pack("{ss sb sb sO}", "node", waking->name, "up", false, "armed",
+                                 waking->armed, "sent_by", waking->senders));
     end_waking(waking);
 }
 
@@ -115,9 +116,10 @@ static void serve_wake(const struct node_call *call)
         api_reply_json(call->request,
                        json_pack("{ss sb s[]}", "node", member.name, "up", true, "sent_by"));
     else if (!node_profile_by_id(pool, &member.id, &profile) || !wake_has_mac(&profile.wake))
-        api_reply_with(call->request, PPN_ERROR_REFUSED, PPN_NEXT(SWITCH_ON, member.name),
-                       "%s cannot be woken: it had no network cable, or runs an older version; {next}",
-                       member.name);
+        api_reply_with(
+            call->request, PPN_ERROR_REFUSED, PPN_NEXT(SWITCH_ON, member.name),
+            "%s cannot be woken: it had no network cable, or runs an older version; {next}",
+            member.name);
     else
         ask_members(call, &member, (profile.wake.abilities & PPN_WAKE_LAN) != 0);
 }

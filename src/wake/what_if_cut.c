@@ -18,10 +18,17 @@ static const struct {
     const char *code, *cause, *fix;
 } obstacles[] = {
     [WAKE_NOT_MANAGED] = {"not-managed", "PPN may not manage its power", NULL},
-    [WAKE_NO_BATTERY] = {"no-battery", "it has no battery, and PPN cannot tell whether its firmware starts it", FIRMWARE},
-    [WAKE_WIFI_ONLY] = {"wifi-only", "once its battery is empty, nothing can wake it over Wi-Fi", "give it a network cable, or " FIRMWARE},
-    [WAKE_NO_ALARM] = {"no-alarm", "it cannot suspend with an alarm, and no other machine can wake it", "put it on a cable with wake-on-LAN beside a second laptop, or " FIRMWARE},
-    [WAKE_NO_LAN] = {"no-waker", "once its battery is empty, no other machine can wake it", "switch wake-on-LAN on in its firmware and put a second laptop in its network, or " FIRMWARE}};
+    [WAKE_NO_BATTERY] = {"no-battery",
+                         "it has no battery, and PPN cannot tell whether its firmware starts it",
+                         FIRMWARE},
+    [WAKE_WIFI_ONLY] = {"wifi-only", "once its battery is empty, nothing can wake it over Wi-Fi",
+                        "give it a network cable, or " FIRMWARE},
+    [WAKE_NO_ALARM] = {"no-alarm",
+                       "it cannot suspend with an alarm, and no other machine can wake it",
+                       "put it on a cable with wake-on-LAN beside a second laptop, or " FIRMWARE},
+    [WAKE_NO_LAN] = {"no-waker", "once its battery is empty, no other machine can wake it",
+                     "switch wake-on-LAN on in its firmware and put a second laptop in its "
+                     "network, or " FIRMWARE}};
 
 static bool share_a_lan(const struct ppn_profile *one, const struct ppn_profile *other)
 {
@@ -69,5 +76,6 @@ json_t *node_what_if_cut(const struct placement_node *nodes, uint32_t count, uin
     json_t *text = json_sprintf("After a long power cut %s may stay off: %s", node->name,
                                 obstacles[obstacle].cause);
     return ppn_advice_add(
-        json_pack("{ss so ss}", "code", obstacles[obstacle].code, "text", text, "fix", fix), &advice);
+        json_pack("{ss so ss}", "code", obstacles[obstacle].code, "text", text, "fix", fix),
+        &advice);
 }

@@ -132,7 +132,7 @@ bool problem_is_over(const void *context, const struct alert_key *key)
     if (judged != NULL)
         return !is_unknown(judged, key);
     bool about_node = !alert_is_about_vm(key) || key->kind == ALERT_AWAY ||
-                      (key->kind >= ALERT_HEAT && key->kind <= ALERT_DISK_WORN) ||
+                      (key->kind >= ALERT_HEAT && key->kind <= ALERT_MAINS) ||
                       key->kind == ALERT_DISK_LOCKED || key->kind == ALERT_UNSEALED;
     return about_node || list->has_all_vms; /* the machine is no member, or the VM is gone */
 }

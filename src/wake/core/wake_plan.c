@@ -6,8 +6,9 @@
 /* The switch may fail before the member can say that its battery is low. */
 bool wake_lacks_power(const struct ppn_wake *wake, const struct ppn_load *load)
 {
-    return wake->shutdown == PPN_SHUTDOWN_POWER || (wake->shutdown == PPN_SHUTDOWN_NONE &&
-                                                    load != NULL && load->power == PPN_POWER_BATTERY);
+    return wake->shutdown == PPN_SHUTDOWN_POWER ||
+           (wake->shutdown == PPN_SHUTDOWN_NONE && load != NULL &&
+            load->power == PPN_POWER_BATTERY);
 }
 
 static bool vanished_in(const struct wake_target *target, const struct wake_cut *cut)

@@ -152,7 +152,8 @@ static void simulate(uint64_t seed)
     }
     in.supply.power = PPN_POWER_MAINS;
     in.requested = false;
-    cr_assert(policy.phase == HOST_OFF || pass(HOST_STEADY_S + 4) == HOST_ON_MAINS, "seed %lu", seed);
+    cr_assert(policy.phase == HOST_OFF || pass(HOST_STEADY_S + 4) == HOST_ON_MAINS, "seed %lu",
+              seed);
 }
 
 Test(host_power, no_battery_runs_flat_and_no_guest_stops_early)
