@@ -116,6 +116,8 @@ paths:
                 allow_restart: { type: boolean, description: any guest may be restarted if it cannot move live }
                 allow_rented: { type: boolean, description: any VM may go to a rented machine }
                 rented_vms: { type: array, items: { type: string }, description: ids of the VMs that may go to a rented machine }
+                allow_usb_loss: { type: boolean, description: any VM may leave its USB devices behind }
+                usb_loss_vms: { type: array, items: { type: string }, description: ids of the VMs that may leave their USB devices behind }
                 restart_vms: { type: array, items: { type: string }, description: ids of the VMs that may be restarted }
       responses:
         "200": { $ref: '#/components/responses/Task' }
@@ -772,7 +774,7 @@ paths:
                         name: { type: string }
                         fate: { type: string, enum: [restarts, takeover, no-room, no-operator, sealed, backup, lost] }
                         code: { type: string, description: the same as fate }
-                        values: { type: object, description: "those of vm, holder and count that apply" }
+                        values: { type: object, description: "those of vm, holder, count and usb_devices (how many it would start without) that apply" }
                         plain_text: { type: string, description: the text without its commands }
                         cause_code: { type: string, description: "first-copy: it is on its way, and nobody has to act" }
                         next: { $ref: '#/components/schemas/Step' }
@@ -1661,6 +1663,87 @@ paths:
             application/json:
               schema: { type: object }
         default: { $ref: '#/components/responses/Failure' }
+  /v1/usb-devices:
+    get:
+      operationId: usb_devices
+      x-from: members
+      summary: Lists the USB devices of a machine. It needs the feature usb-devices
+      parameters:
+        - { name: node, in: query, schema: { type: string }, description: "default: the node that is asked" }
+      responses:
+        "200":
+          description: The devices. Their texts are printable ASCII
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  node: { type: string }
+                  devices:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        id: { type: string, description: "vendor:product" }
+                        port: { type: string }
+                        serial: { type: string }
+                        name: { type: string }
+                        vm: { type: string, description: the VM that has it }
+                        vm_id: { type: string }
+                        refusal: { type: string, description: why no VM can get it now }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/attach:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: attach
+      x-from: members
+      summary: Gives a VM a USB device of its machine
+      description: The answer waits up to 15 s for QEMU, and `usb_devices` says whether the guest has it. Sending it again is safe. The VM's node needs the feature usb-devices.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [device]
+              properties:
+                device: { type: string, description: "vendor:product, a port, a serial number, or a part of the name" }
+            example: { device: "0529:0001" }
+      responses:
+        "200":
+          description: The VM
+          content:
+            application/json:
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/detach:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: detach
+      x-from: members
+      summary: Takes a USB device from a VM
+      description: The VM's node needs the feature usb-devices.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                device: { type: string, description: "as for attach; without it, all of them" }
+            example: { device: "0529:0001" }
+      responses:
+        "200":
+          description: The VM
+          content:
+            application/json:
+              schema: { type: object, required: [schema, vm], properties: { schema: { type: integer, enum: [1] }, vm: { $ref: '#/components/schemas/Vm' }, copy_warning: { $ref: '#/components/schemas/CopyWarning' }, copy_warning_advice: { $ref: '#/components/schemas/Advice' } } }
+        default: { $ref: '#/components/responses/Failure' }
   /v1/usb-disks:
     get:
       operationId: usb_disks
@@ -1949,6 +2032,7 @@ paths:
                 dry_run: { type: boolean, description: answer with the plan alone; needs no id }
                 allow_restart: { type: boolean, description: "the guest may be restarted, also after three failed live tries" }
                 allow_rented: { type: boolean, description: placement may take it from an own machine to a rented one }
+                allow_usb_loss: { type: boolean, description: it may leave its USB devices behind }
                 restart: { type: boolean, description: do not move it live; implies allow_restart }
       responses:
         "200":
@@ -1971,6 +2055,7 @@ paths:
                       way: { type: string, enum: [live, restart, stopped] }
                       why: { type: string, nullable: true, description: why it needs a restart }
                       to_rented: { type: boolean, description: from an own machine to a rented one }
+                      loses_usb: { type: boolean, description: it has a USB device of its present machine }
                       disk_bytes: { type: integer }
                       image_bytes: { type: integer, description: 0 if the target has the image }
                       memory_bytes: { type: integer, description: 0 unless it moves live }
@@ -3817,6 +3902,19 @@ components:
         backup_note_advice: { $ref: '#/components/schemas/Advice' }
         proof_note_advice: { $ref: '#/components/schemas/Advice' }
         update_note_advice: { $ref: '#/components/schemas/Advice' }
+        usb_devices:
+          type: array
+          description: left out if it has none
+          items:
+            type: object
+            properties:
+              id: { type: string, description: "vendor:product" }
+              name: { type: string }
+              serial: { type: string }
+              port: { type: string, description: "empty: any" }
+              node: { type: string, description: the machine that has the device }
+              state: { type: string, enum: [waiting, attached, unplugged, elsewhere, needs-restart, failed] }
+        usb_note: { type: string, description: why the first of them that has failed did }
         lan: { type: boolean }
         user: { type: string }
         pending:

@@ -57,6 +57,26 @@ static void add_pending(struct maker *m, const struct ppn_vm_info *info)
         json_decref(pending.object);
 }
 
+static void add_usb_devices(struct maker *m, const struct ppn_vm_info *info)
+{
+    json_t *devices = json_array();
+    for (uint32_t slot = 0; slot < PPN_USB_DEVICES_MAX; slot++) {
+        struct ppn_usb_device device = ppn_usb_unpack(&info->config.usb[slot]);
+        if (info->config.usb[slot].text[0] == '\0')
+            continue;
+        (void)json_array_append_new(
+            devices, json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "id", device.id, "name",
+                               device.name, "serial", device.serial, "port", device.port, "node",
+                               device.node, "state", ppn_usb_state_words[info->status.usb[slot]]));
+        if (info->status.usb[slot] == PPN_USB_FAILED)
+            add_text(m, "usb_note", info->status.usb_note);
+    }
+    if (json_array_size(devices) > 0)
+        add(m, "usb_devices", devices);
+    else
+        json_decref(devices);
+}
+
 json_t *api_json_vm(const struct api_vm_view *vm)
 {
     const struct ppn_vm_status *status = &vm->info.status;
@@ -96,5 +116,6 @@ json_t *api_json_vm(const struct api_vm_view *vm)
     ppn_app_url(&vm->info.config.demand.app, vm->info.config.name, url);
     add_text(&m, "app_url", url);
     add_pending(&m, &vm->info);
+    add_usb_devices(&m, &vm->info);
     return made(&m);
 }

@@ -24,6 +24,7 @@ struct node_usb_call {
     LIST_ENTRY(node_usb_call) link;
     struct node_usb *usb;
     struct os_stream *stream;
+    int fd;
     node_usb_fn *done;
     void *context;
 };
@@ -50,14 +51,26 @@ void node_usb_cancel(struct node_usb_call *call)
     LIST_REMOVE(call, link);
     call->usb->call_count--;
     os_stream_close(call->stream);
+    os_close(&call->fd);
     free(call);
 }
 
 static void finish(struct node_usb_call *call, json_t *answer, const struct ppn_failure *failure)
 {
     struct node_usb_call ended = *call;
+    call->fd = -1;
     node_usb_cancel(call);
+    if (ended.fd >= 0)
+        (void)json_object_set_new(answer, "fd", json_integer(ended.fd));
     ended.done(ended.context, failure == NULL ? answer : NULL, failure);
+    os_close(&ended.fd);
+}
+
+static void on_fd(void *context, int fd)
+{
+    struct node_usb_call *call = context;
+    os_close(&call->fd);
+    call->fd = fd;
 }
 
 static size_t on_read(void *context, struct ppn_slice bytes)
@@ -91,7 +104,8 @@ static void on_close(void *context, enum ppn_error reason, const char *text)
 
 static enum ppn_error send_request(struct node_usb_call *call, const char *text)
 {
-    static const struct os_stream_handler handler = {.on_read = on_read, .on_close = on_close};
+    static const struct os_stream_handler handler = {
+        .on_read = on_read, .on_fd = on_fd, .on_close = on_close};
     const struct node_pool *pool = call->usb->pool;
     const char *socket = pool->options.socket, *slash = strrchr(socket, '/');
     struct os_stream_config config = {
@@ -118,7 +132,7 @@ struct node_usb_call *node_usb_ask(struct node_usb *usb, json_t *request, node_u
                        usb->pool->name);
         return NULL;
     }
-    *call = (struct node_usb_call){.usb = usb, .done = done, .context = context};
+    *call = (struct node_usb_call){.usb = usb, .fd = -1, .done = done, .context = context};
     LIST_INSERT_HEAD(&usb->calls, call, link);
     usb->call_count++;
     enum ppn_error error = send_request(call, text);

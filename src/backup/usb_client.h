@@ -13,7 +13,8 @@ struct node_pool;
 struct node_usb;
 struct node_usb_call;
 
-/* One of `answer` and `failure` is NULL. UNSUPPORTED: nothing listens on the socket. */
+/* One of `answer` and `failure` is NULL. UNSUPPORTED: nothing listens on the socket. A descriptor
+ * that ppn-usb has passed is "fd" in the answer, and is closed after the call. */
 typedef void node_usb_fn(void *context, json_t *answer, const struct ppn_failure *failure);
 
 /* Takes over `request`. `done` comes once, from the loop, and the call is freed by then. NULL: see

@@ -17,6 +17,7 @@ extern const struct cli_command cli_admin, cli_admins, cli_admit, cli_alerts, cl
     cli_ssh, cli_ssh_config, cli_start, cli_state_key, cli_stick, cli_stop, cli_takeover, cli_tasks,
     cli_thaw, cli_time_zone, cli_top, cli_trash, cli_type, cli_uncordon, cli_unlock, cli_unpublish, cli_up,
     cli_update, cli_upgrade, cli_usb, cli_vms_off, cli_vpn, cli_wake, cli_web, cli_what_if, cli_why;
+extern const struct cli_command cli_attach, cli_detach, cli_usb_devices;
 
 #define COMMANDS(...) ((const struct cli_command *const[]){__VA_ARGS__, NULL})
 
@@ -40,6 +41,7 @@ const struct cli_section cli_sections[] = {
     {"Change VMs", CLI_RARE,
      COMMANDS(&cli_change, &cli_rename, &cli_eject, &cli_notes, &cli_update, &cli_kill, &cli_move,
               &cli_trash)},
+    {"USB devices for VMs", CLI_RARE, COMMANDS(&cli_usb_devices, &cli_attach, &cli_detach)},
     {"Make VMs from images and files", CLI_RARE,
      COMMANDS(&cli_image, &cli_explain, &cli_clone, &cli_export, &cli_import)},
     {"Backups, snapshots and copies", CLI_RARE,

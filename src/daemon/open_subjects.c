@@ -28,6 +28,7 @@
 #include "replica/replica_link.h"
 #include "replica/replicas.h"
 #include "upgrade/upgrade.h"
+#include "usb/devices.h"
 #include "vm/host/vm_conversion.h"
 #include "vm/host/vm_growth.h"
 #include "zone/zone.h"
@@ -120,6 +121,13 @@ static enum ppn_error open_backups(struct node *node, struct ppn_failure *failur
     return PPN_OK;
 }
 
+static enum ppn_error open_usb_devices(struct node *node, struct ppn_failure *failure)
+{
+    struct node_flows *flows = &node->flows;
+    flows->usb_devices = usb_devices_open(flows);
+    return flows->usb_devices ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+}
+
 static enum ppn_error open_updates(struct node *node, struct ppn_failure *failure)
 {
     node->flows.updates = node_updates_open(&node->flows);
@@ -205,7 +213,8 @@ static open_fn *const openers[] = {
     open_zone,      open_growth,  open_replicas,   open_moves_and_clones,
     open_takeovers, open_backups, open_state_keys, open_upgrade,
     open_alerts,    open_metrics, open_people,     open_https,
-    open_vpn,       open_devices, open_updates,    NULL,
+    open_vpn,       open_devices, open_updates,    open_usb_devices,
+    NULL,
 };
 
 enum ppn_error node_open_subjects(struct node *node, struct ppn_failure *failure)
@@ -244,6 +253,8 @@ void node_close_subjects(struct node *node)
     node->flows.state_keys = NULL;
     vm_growth_close(node->flows.growth);
     node->flows.growth = NULL;
+    usb_devices_close(node->flows.usb_devices);
+    node->flows.usb_devices = NULL;
     node_files_close(node->flows.files);
     node->flows.files = NULL;
     node_updates_close(node->flows.updates);

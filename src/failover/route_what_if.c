@@ -280,6 +280,8 @@ static json_t *values_json(const struct what_if_effect *e)
                                "holder", e->node[0] != '\0' ? e->node : NULL);
     if (e->count > 0)
         (void)json_object_set_new(values, "count", json_integer(e->count));
+    if (e->usb_devices > 0)
+        (void)json_object_set_new(values, "usb_devices", json_integer(e->usb_devices));
     return values;
 }
 
@@ -369,6 +371,7 @@ struct row {
     const struct what_if_effect *worst;
     int weight;
     bool needs_recovery_phrase;
+    const char *loses_usb; /* the name of a VM that would start without a USB device, or NULL */
 };
 
 static void judge(struct survey *s, uint32_t index, struct row *row)
@@ -380,6 +383,8 @@ static void judge(struct survey *s, uint32_t index, struct row *row)
     (void)ppn_text_copy(verdict->node, sizeof(verdict->node), node->name);
     for (const struct what_if_effect *effect = s->effects; effect < s->effects + count; effect++) {
         row->needs_recovery_phrase |= effect->needs_recovery_phrase;
+        if (effect->usb_devices > 0)
+            row->loses_usb = effect->vm->config.name;
         if (weight(node, effect) > row->weight) {
             row->worst = effect;
             row->weight = weight(node, effect);
@@ -425,6 +430,7 @@ static json_t *row_json(const struct row *row)
 static uint32_t judge_pool(struct survey *s, struct node_what_if_verdict *verdict, json_t *rows)
 {
     const char *blind = blindness(s), *phrase_without = NULL;
+    char usb[WHAT_IF_TEXT] = "";
     uint32_t worst = WHAT_IF_NOWHERE;
     struct row row;
     int most = 0;
@@ -434,6 +440,9 @@ static uint32_t judge_pool(struct survey *s, struct node_what_if_verdict *verdic
         judge(s, i, &row);
         if (phrase_without == NULL && row.needs_recovery_phrase)
             phrase_without = s->nodes[i].name;
+        if (row.loses_usb != NULL)
+            (void)snprintf(usb, sizeof(usb), " Without %s, %s lacks a USB device.",
+                           s->nodes[i].name, row.loses_usb);
         if (row.weight > most) {
             most = row.weight;
             worst = i;
@@ -452,6 +461,9 @@ static uint32_t judge_pool(struct survey *s, struct node_what_if_verdict *verdic
                        "You can lose any one machine. Without %s, encrypted VMs need the paper.",
                        phrase_without);
     }
+    size_t size = strlen(verdict->sentence);
+    if (verdict->result == NODE_WHAT_IF_SAFE)
+        (void)ppn_text_copy(verdict->sentence + size, sizeof(verdict->sentence) - size, usb);
     return worst;
 }
 

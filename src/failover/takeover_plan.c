@@ -368,7 +368,15 @@ static json_t *losses(const struct planning *planning, const struct ppn_request_
         return json_array();
     vm.info.config.publication_count = 0;
     node_publication_each(directory, add_publication, &vm);
-    return node_takeover_losses(&vm.info, offer);
+    json_t *lost = node_takeover_losses(&vm.info, offer);
+    for (uint32_t i = 0; i < PPN_USB_DEVICES_MAX; i++) {
+        struct ppn_usb_device device = ppn_usb_unpack(&vm.info.config.usb[i]);
+        if (device.id[0] != '\0' && strcmp(device.node, ppn_json_text(offer, "node")) != 0)
+            (void)json_array_append_new(lost,
+                                        json_sprintf("its USB device %s, until it is back on %s",
+                                                     device.name, device.node));
+    }
+    return lost;
 }
 
 /* `used` maps each node to the memory that earlier rows take there. */

@@ -25,9 +25,9 @@ enum {
 
 enum step { CORDON, MOVE, CHECK, REBOOT, UNCORDON, RETURN, CORDON_AGAIN, WAIT, STEPS };
 
-/* The state has "node", "may_restart", "may_rent", the arrays "moved" and "left", and in the step "move" also
- * "vm" {"id", "name"} and the id of its "move". A reboot adds "may_shut_down", the "host" as it was at
- * first, the arrays "returned" and "away", and a failure if the machine refused. */
+/* The state has "node", "may_restart", "may_rent", "may_lose_usb", the arrays "moved" and "left", and in the
+ * step "move" also "vm" {"id", "name"} and the id of its "move". A reboot adds "may_shut_down", the
+ * "host" as it was at first, the arrays "returned" and "away", and a failure if the machine refused. */
 struct drain {
     const struct node_flows *flows;
     struct node_task *task;
@@ -282,6 +282,8 @@ static void ask_for_move(void *work)
     params.may_restart =
         node_consent_covers(json_object_get(drain->state, "may_restart"), &params.vm);
     params.may_rent = node_consent_covers(json_object_get(drain->state, "may_rent"), &params.vm);
+    params.may_lose_usb =
+        node_consent_covers(json_object_get(drain->state, "may_lose_usb"), &params.vm);
     if (returns(drain))
         params.target = drain->node;
     struct ppn_request_id id = id_in(drain->state, "move");
@@ -596,19 +598,20 @@ static void fail(void *work, const struct ppn_failure *failure)
 const struct node_task_kind node_drain_kind = KIND("drain"), node_reboot_kind = KIND("reboot");
 
 struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json_t *may_restart,
-                                            json_t *may_rent)
+                                            json_t *may_rent, json_t *may_lose_usb)
 {
     char id[PPN_HEX_MAX];
     ppn_hex(node->bytes, PPN_ID_SIZE, id);
-    return (struct node_task_step){.row = CORDON,
-                                   .state = json_pack("{ss so so s[] s[]}", "node", id,
-                                                      "may_restart", may_restart, "may_rent",
-                                                      may_rent, "moved", "left")};
+    return (struct node_task_step){
+        .row = CORDON,
+        .state = json_pack("{ss so so so s[] s[]}", "node", id, "may_restart", may_restart,
+                           "may_rent", may_rent, "may_lose_usb", may_lose_usb, "moved", "left")};
 }
 
 struct node_task_step node_reboot_first_step(const struct ppn_node_id *node, json_t *may_shut_down)
 {
-    struct node_task_step step = node_drain_first_step(node, json_false(), json_false());
+    struct node_task_step step =
+        node_drain_first_step(node, json_false(), json_false(), json_false());
     (void)json_object_update_new(
         step.state, json_pack("{so s[] s[]}", "may_shut_down", may_shut_down, "returned", "away"));
     step.row = CHECK;

@@ -45,6 +45,6 @@ extern const struct node_task_kind node_drain_kind, node_reboot_kind;
 /* `may_restart` and `may_rent` say which VMs may be restarted, or go to a rented machine. Each is
  * true for all VMs, or an array of ids. This takes ownership of both. */
 struct node_task_step node_drain_first_step(const struct ppn_node_id *node, json_t *may_restart,
-                                            json_t *may_rent);
+                                            json_t *may_rent, json_t *may_lose_usb);
 /* Likewise: `may_shut_down` says which VMs may still run on the machine when it reboots. */
 struct node_task_step node_reboot_first_step(const struct ppn_node_id *node, json_t *may_shut_down);

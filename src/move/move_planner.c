@@ -208,14 +208,27 @@ static enum ppn_error begin_task(const struct node_flows *flows, const struct pp
     return node_task_begin(flows->tasks, &request, begun, context, failure);
 }
 
+/* How many USB devices of this machine the VM has. `first` may be NULL. */
+static uint32_t usb_here(const struct node_move_question *question, struct ppn_usb_device *first)
+{
+    return ppn_usb_count(question->record.config.usb, question->flows->pool->name, first);
+}
+
 static void conclude(struct node_move_question *question)
 {
     const struct move_plan *plan = &question->answer.plan;
     const struct wire_move *asked = &question->asked;
     const char *name = question->record.config.name;
     struct ppn_failure failure;
+    struct ppn_usb_device device;
     if (!question->chosen || asked->kind == WIRE_MOVE_PLAN) {
         finish(question, question->chosen ? NULL : &question->refusal);
+    } else if (usb_here(question, &device) > 0 && !asked->params.may_lose_usb) {
+        (void)ppn_fail_with(&failure, PPN_ERROR_CONFLICT, PPN_NEXT(MOVE_AWAY, name),
+                            "%s would lose its USB device %s. Agree in {next}, or with "
+                            "\"allow_usb_loss\" in the API",
+                            name, device.name);
+        finish(question, &failure);
     } else if (plan->way == MOVE_WAY_RESTART && !asked->params.may_restart) {
         (void)ppn_fail(&failure, PPN_ERROR_CONFLICT,
                        "%s would be restarted, because %.140s. Agree with --restart, or "
@@ -273,6 +286,18 @@ static void note_replica(struct node_move_question *question, bool on_replica)
                question->flows->pool->name);
 }
 
+static void note_usb(struct node_move_question *question)
+{
+    struct move_plan *plan = &question->answer.plan;
+    const char *here = question->flows->pool->name;
+    for (uint32_t i = 0; i < PPN_USB_DEVICES_MAX && plan->note_count < MOVE_NOTES_MAX; i++) {
+        struct ppn_usb_device device = ppn_usb_unpack(&question->record.config.usb[i]);
+        if (strcmp(device.node, here) == 0)
+            (void)snprintf(plan->notes[plan->note_count++], sizeof(plan->notes[0]),
+                           "It loses its USB device %s until it is back on %s", device.name, here);
+    }
+}
+
 static void choose(struct node_move_question *question, const struct move_plan *told)
 {
     const struct node_move_candidate *candidate = &question->candidates[question->tried - 1];
@@ -294,6 +319,7 @@ static void choose(struct node_move_question *question, const struct move_plan *
         (void)ppn_text_copy(plan->notes[i], sizeof(plan->notes[i]), question->notes.list[i]);
         plan->note_advice[i] = ppn_advice_pack(question->notes.advice[i]);
     }
+    note_usb(question);
     note_new_pin(question);
     note_replica(question, candidate->on_replica);
     question->on_replica = candidate->on_replica;
@@ -456,6 +482,9 @@ static void make_plan(struct node_move_question *question)
                                               .text = "its machine does not have its key any more"};
     static const struct ppn_failure asked_for = {.code = PPN_ERROR_REFUSED,
                                                  .text = "a restart was asked for"};
+    /* The guest may be writing to it, so it shuts down as it would before the plug is pulled. */
+    static const struct ppn_failure has_usb = {.code = PPN_ERROR_REFUSED,
+                                               .text = "it has a USB device of its machine"};
     const struct wire_move *asked = &question->asked;
     const struct ppn_node_id *target =
         asked->kind == WIRE_MOVE_START ? &asked->grant.record.node : &asked->params.target;
@@ -467,6 +496,8 @@ static void make_plan(struct node_move_question *question)
         finish(question, &failure);
     else if (question->runs && lacks_key(question))
         on_described(question, &no_key);
+    else if (usb_here(question, NULL) > 0)
+        on_described(question, &has_usb);
     else if (question->runs && !asked->params.restart)
         vm_departure_describe(question->departure, &question->machine, on_described, question);
     else

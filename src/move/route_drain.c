@@ -17,7 +17,7 @@ struct consent {
 };
 
 struct arguments {
-    struct consent restart, rented, shutdown;
+    struct consent restart, rented, usb_loss, shutdown;
     char boot_id[PPN_UUID_TEXT];
 };
 
@@ -40,6 +40,7 @@ static void read_list(struct api_fields *fields, const char *key, struct consent
 static const struct api_field drain_fields[] = {
     {API_BOOL(struct arguments, restart.all, "allow_restart")},
     {API_BOOL(struct arguments, rented.all, "allow_rented")},
+    {API_BOOL(struct arguments, usb_loss.all, "allow_usb_loss")},
     API_FIELDS_END};
 
 static void read_drain(struct api_fields *fields, void *context)
@@ -47,6 +48,7 @@ static void read_drain(struct api_fields *fields, void *context)
     struct arguments *arguments = context;
     read_list(fields, "restart_vms", &arguments->restart);
     read_list(fields, "rented_vms", &arguments->rented);
+    read_list(fields, "usb_loss_vms", &arguments->usb_loss);
 }
 
 static json_t *consent_json(const struct consent *consent)
@@ -107,7 +109,8 @@ static void run_drain(const struct node_call *call)
             .subject = member.name,
             .asker = call->asker,
             .step = node_drain_first_step(&member.id, consent_json(&arguments->restart),
-                                          consent_json(&arguments->rented))});
+                                          consent_json(&arguments->rented),
+                                          consent_json(&arguments->usb_loss))});
 }
 
 const struct node_action node_action_drain = {.no_vm = true,

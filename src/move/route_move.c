@@ -21,6 +21,7 @@ struct waiter {
     const struct node_flows *flows;
     struct api_request *request;
     char vm[PPN_NAME_MAX + 1];
+    bool loses_usb;
 };
 
 static const struct api_field move_fields[] = {
@@ -29,6 +30,7 @@ static const struct api_field move_fields[] = {
     {API_BOOL(struct arguments, params.restart, "restart")},
     {API_BOOL(struct arguments, params.may_restart, "allow_restart")},
     {API_BOOL(struct arguments, params.may_rent, "allow_rented")},
+    {API_BOOL(struct arguments, params.may_lose_usb, "allow_usb_loss")},
     {API_TEXT(struct arguments, id_text, "id")},
     API_FIELDS_END};
 
@@ -51,13 +53,14 @@ static json_t *plan_json(const struct waiter *waiter, const struct node_move_ans
         (void)json_array_append_new(notes, json_string(plan->notes[i]));
         (void)json_array_append_new(steps, ppn_advice_add(json_object(), &advice));
     }
-    return json_pack("{ss ss ss ss ss? sI sI sI so so sb}", "vm", waiter->vm, "from",
+    return json_pack("{ss ss ss ss ss? sI sI sI so so sb sb}", "vm", waiter->vm, "from",
                      node_member_name(pool, &answer->source, from), "to",
                      node_member_name(pool, &plan->target, to), "way", move_way_name(plan->way),
                      "why", plan->way == MOVE_WAY_RESTART ? plan->why : NULL, "disk_bytes",
                      (json_int_t)plan->disk_bytes, "image_bytes", (json_int_t)plan->image_bytes,
                      "memory_bytes", (json_int_t)plan->memory_bytes, "notes", notes, "notes_advice",
-                     steps, "to_rented", node_move_rents(pool, &answer->source, &plan->target));
+                     steps, "to_rented", node_move_rents(pool, &answer->source, &plan->target),
+                     "loses_usb", waiter->loses_usb);
 }
 
 static void on_answer(void *context, const struct node_move_answer *answer,
@@ -129,6 +132,7 @@ static void run_move(const struct node_call *call)
     struct node_moves *moves = call->flows->moves;
     struct ppn_failure failure = {.code = PPN_ERROR_NO_MEMORY, .text = "out of memory"};
     struct node_vm vm;
+    char scratch[PPN_FINGERPRINT_TEXT];
     if (!find(call, &vm))
         return;
     if (lacks_passkey(call, &vm)) {
@@ -147,6 +151,8 @@ static void run_move(const struct node_call *call)
     }
     *waiter = (struct waiter){.flows = call->flows, .request = call->request};
     (void)ppn_text_copy(waiter->vm, sizeof(waiter->vm), vm.info.config.name);
+    const char *source = node_member_name(call->flows->pool, &vm.node, scratch);
+    waiter->loses_usb = ppn_usb_count(vm.info.config.usb, source, NULL) > 0;
     api_request_watch(call->request, &(struct api_watch){.context = waiter, .gone = on_gone});
 }
 

@@ -254,13 +254,18 @@ static void say_start(const struct loss *c, const char *place, bool itself, cons
     struct ppn_advice then = PPN_NEXT_OR(PPN_STEP(TAKEOVER, c->name), PPN_STEP(UNLOCK_PAPER));
     const char *name = e->vm->config.name, *verb = stays_off(e->vm) ? "be, stopped," : "start";
     const char *paper = e->needs_recovery_phrase ? " once you type the paper there" : "";
-    char takeover[WHAT_IF_TEXT], unlock[WHAT_IF_TEXT];
+    char takeover[WHAT_IF_TEXT], unlock[WHAT_IF_TEXT], usb[WHAT_IF_TEXT] = "";
+    struct ppn_usb_device device;
+    e->usb_devices = ppn_usb_count(e->vm->config.usb, c->name, &device);
+    if (e->usb_devices > 0)
+        say(usb, ", but without its USB device %s%s", device.name,
+            e->usb_devices > 1 ? " and others" : "");
     ppn_advise(takeover, sizeof(takeover), &then, "after {next}");
     ppn_advise(unlock, sizeof(unlock), &then, " ({other})");
-    say(e->text, "%s would %s on %s %s%s%s, with data %s old", name, verb, place,
-        itself ? "by itself" : takeover, paper, e->needs_recovery_phrase ? unlock : "", age);
-    say(e->plain, "%s would %s on %s %s%s, with data %s old", name, verb, place,
-        itself ? "by itself" : "after a takeover", paper, age);
+    say(e->text, "%s would %s on %s %s%s%s, with data %s old%s", name, verb, place,
+        itself ? "by itself" : takeover, paper, e->needs_recovery_phrase ? unlock : "", age, usb);
+    say(e->plain, "%s would %s on %s %s%s, with data %s old%s", name, verb, place,
+        itself ? "by itself" : "after a takeover", paper, age, usb);
 }
 
 static void from_replica(struct loss *c, const struct what_if_vm *vm)

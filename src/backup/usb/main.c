@@ -15,6 +15,9 @@ static enum ppn_error obey(struct usb_job *job)
         return usb_mount(job, strcmp(verb, "sync") == 0);
     if (strcmp(verb, "format") == 0)
         return usb_format(job);
+    if (strcmp(verb, "device-list") == 0 || strcmp(verb, "device-open") == 0 ||
+        strcmp(verb, "device-release") == 0)
+        return usb_device_verb(job, verb);
     if (strcmp(verb, "list") != 0)
         return ppn_fail(&job->failure, PPN_ERROR_VERSION,
                         "ppn-usb does not understand ppn-node: restart ppn-node after an upgrade");

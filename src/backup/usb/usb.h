@@ -10,6 +10,9 @@
  *   mount    places             mounts the file systems of these places, if they are plugged in
  *   sync     places             the same, and unmounts all others; "mounted": it has mounted one
  *   format   disk, places       makes one partition with ext4, and answers the new "disk"
+ *   device-list     [places]          answers the USB "devices"; with places also their "refusal"
+ *   device-open     number, places    passes the opened device, unless the machine uses it
+ *   device-release  number            gives it back to the kernel's drivers
  *
  * "places" has paths as its keys. A file system's place is MEDIA/ID/ppn, where ID is the first eight
  * digits of its UUID. So it has the same path at every port and on every machine.
@@ -44,6 +47,7 @@ struct usb_job {
 /* Each of these returns the code of job->failure. */
 enum ppn_error usb_mount(struct usb_job *job, bool unmount_others) PPN_CHECK;
 enum ppn_error usb_format(struct usb_job *job) PPN_CHECK;
+enum ppn_error usb_device_verb(struct usb_job *job, const char *verb) PPN_CHECK;
 
 /* The disks as in openapi.yaml, without "node". The caller releases them. NULL: see job->failure. */
 json_t *usb_list(struct usb_job *job);

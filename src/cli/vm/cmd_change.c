@@ -14,8 +14,7 @@
 
 enum { TARGET_MAX = 512, VALUE_TEXT = 512, POLL_MS = 100, POLLS_MAX = 100 };
 
-/* The list of VMs lags behind a VM's own node, and the next command may use the new name. */
-static void wait_until_listed(struct cli *cli, const json_t *vm)
+void cli_wait_until_listed(struct cli *cli, const json_t *vm)
 {
     static const struct timespec pause = {0, POLL_MS * 1000000L};
     for (int polls = 0; polls < POLLS_MAX; polls++) {
@@ -85,7 +84,7 @@ int cli_change_vm(struct cli *cli, const char *typed, json_t *body)
                    : cli_usage(cli, "\"%.40s...\" is too long for a name", typed);
     const json_t *vm = json_object_get(answer, "vm");
     if (vm != NULL)
-        wait_until_listed(cli, vm);
+        cli_wait_until_listed(cli, vm);
     if (vm != NULL && !cli->json) {
         for (uint32_t i = 0; i < ppn_vm_config_fields.count; i++)
             if (json_object_get(body, ppn_vm_config_fields.rows[i].key) != NULL &&

@@ -15,6 +15,7 @@ struct preview {
     json_t *left;     /* VMs that cannot move: {"id", "name", "why"} */
     json_t *restarts; /* ids of the VMs that need a restart */
     json_t *rented;   /* ids of the VMs that go to a rented machine */
+    json_t *usb;      /* ids of the VMs that lose a USB device */
     json_t *images;   /* names of the images that no other node has */
 };
 
@@ -47,6 +48,8 @@ static void plan_move(struct cli *cli, const json_t *vm, struct preview *preview
         (void)json_array_append(preview->restarts, json_object_get(vm, "id"));
     if (cli_flag(plan, "to_rented"))
         (void)json_array_append(preview->rented, json_object_get(vm, "id"));
+    if (cli_flag(plan, "loses_usb"))
+        (void)json_array_append(preview->usb, json_object_get(vm, "id"));
     json_decref((json_t *)call.body);
     free(text);
 }
@@ -141,12 +144,17 @@ static int begin(struct cli *cli, const struct cli_task *task, const char *targe
     if (code == CLI_OK)
         code = cli_confirm(cli, task->yes || rented == 0, "Move %zu of them to a rented machine?",
                            rented);
+    size_t losing = json_array_size(preview->usb);
+    if (code == CLI_OK)
+        code = cli_confirm(cli, task->yes || losing == 0,
+                           "Move %zu of them away from their USB devices?", losing);
     if (code != CLI_OK)
         return code;
-    return cli_task_run(
-        cli, task, target,
-        json_pack("{sO sO}", "restart_vms", preview->restarts, "rented_vms", preview->rented),
-        NULL);
+    return cli_task_run(cli, task, target,
+                        json_pack("{sO sO sO*}", "restart_vms", preview->restarts, "rented_vms",
+                                  preview->rented, "usb_loss_vms",
+                                  losing > 0 ? preview->usb : NULL),
+                        NULL);
 }
 
 /* Without a helper, a machine that has booted opens no encrypted VM by itself. */
@@ -185,7 +193,7 @@ static int run(struct cli *cli)
     if (!cli_target(target, sizeof(target), "nodes", cli->args[0], reboots ? "/reboot" : "/drain"))
         return cli_usage(cli, "give the name of a node");
     struct preview preview = {reboots,      false,        json_array(), json_array(),
-                              json_array(), json_array(), json_array()};
+                              json_array(), json_array(), json_array(), json_array()};
     int code = make_preview(cli, cli->args[0], &preview);
     if (reboots && preview.encrypted)
         warn_of_paper(cli, cli->args[0]);
@@ -202,6 +210,7 @@ static int run(struct cli *cli)
     json_decref(preview.left);
     json_decref(preview.restarts);
     json_decref(preview.rented);
+    json_decref(preview.usb);
     json_decref(preview.images);
     return cli_finish(code);
 }

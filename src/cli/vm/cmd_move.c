@@ -19,11 +19,16 @@ static int begin(struct cli *cli, const struct wish *wish, const char *target, c
         code =
             cli_confirm(cli, wish->task.yes || wish->node != NULL || !cli_flag(plan, "to_rented"),
                         "Move %s to a rented machine?", cli_text(plan, "vm"));
+    if (code == CLI_OK)
+        code = cli_confirm(cli, wish->task.yes || !cli_flag(plan, "loses_usb"),
+                           "Move %s away from its USB devices?", cli_text(plan, "vm"));
     if (code != CLI_OK)
         return code;
     /* The VM goes where the plan said, and is restarted only if the plan said so. */
     json_t *body = json_pack("{ss sb sb}", "node", cli_text(plan, "to"), "restart", wish->restart,
                              "allow_restart", restarts);
+    if (cli_flag(plan, "loses_usb")) /* an older daemon refuses the field */
+        (void)json_object_set_new(body, "allow_usb_loss", json_true());
     return cli_task_run(cli, &wish->task, target, body, NULL);
 }
 

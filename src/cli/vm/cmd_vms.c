@@ -12,6 +12,7 @@
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_protect.h"
 #include "cli/vm/cli_publish.h"
+#include "cli/vm/cli_usb_devices.h"
 #include "cli/vm/cmd_notes.h"
 
 enum { TARGET_MAX = 512, VMS_OFF_TIMEOUT_S = PPN_SHUTDOWN_WINDOWS_S + 30 };
@@ -215,6 +216,7 @@ static void show(const struct cli *cli, const struct all *all, const json_t *vm)
     if (strcmp(cli_text(vm, "firmware"), "uefi") == 0)
         cli_fact(cli, "firmware", CLI_PLAIN, "uefi");
     cli_fields_show(cli, vm);
+    cli_usb_devices_show(cli, vm);
     cli_protect_show(cli, vm);
     cli_fact(cli, "age", CLI_PLAIN, "%s", age);
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {

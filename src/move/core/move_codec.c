@@ -41,11 +41,13 @@ static void failure_fields(struct wire_codec *c, struct ppn_failure *failure)
 
 static void params_fields(struct wire_codec *c, struct move_params *params)
 {
-    wire_array(c, 4);
+    wire_array(c, params->may_lose_usb ? 5 : 4);
     wire_bytes(c, params->vm.bytes, PPN_REQUEST_ID_SIZE);
     wire_bytes(c, params->target.bytes, PPN_ID_SIZE);
     wire_bool(c, &params->restart);
     wire_bool(c, &params->may_restart);
+    if (wire_reads(c) ? wire_more(c) : params->may_lose_usb)
+        wire_bool(c, &params->may_lose_usb);
     wire_end(c);
 }
 

@@ -35,5 +35,6 @@ struct move_params {
     struct ppn_node_id target; /* zero: placement chooses */
     bool restart;              /* do not move it live */
     bool may_restart;          /* the user agrees that a running guest may be restarted */
+    bool may_lose_usb;         /* and that it leaves USB devices behind */
     bool may_rent; /* placement may choose a rented machine; only the asked node reads this */
 };

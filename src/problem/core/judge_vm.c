@@ -170,6 +170,27 @@ static void judge_update(const struct trial *t)
     problem->implied = strcmp(t->status->task, "update") == 0; /* the next one is under way */
 }
 
+/* One problem for each VM, about the first device that its guest lacks. */
+static void judge_usb(const struct trial *t)
+{
+    static const enum problem_row rows[] = {[PPN_USB_UNPLUGGED] = PROBLEM_USB_UNPLUGGED,
+                                            [PPN_USB_ELSEWHERE] = PROBLEM_USB_ELSEWHERE,
+                                            [PPN_USB_NEEDS_RESTART] = PROBLEM_USB_NEEDS_RESTART};
+    for (uint32_t slot = 0; slot < PPN_USB_DEVICES_MAX; slot++) {
+        struct ppn_usb_device device = ppn_usb_unpack(&t->vm->info->config.usb[slot]);
+        enum ppn_usb_state state = t->status->usb[slot];
+        if (device.id[0] == '\0' || state == PPN_USB_WAITING || state == PPN_USB_ATTACHED)
+            continue;
+        const char *word = ppn_usb_state_words[state];
+        if (state == PPN_USB_FAILED)
+            PROBLEM_ADD(t->list, USB_FAILED, &t->subject, device.name, device.node, word,
+                        t->status->usb_note);
+        else
+            PROBLEM_ADD_ROW(t->list, rows[state], &t->subject, device.name, device.node, word);
+        return;
+    }
+}
+
 static void judge_copy(struct trial *t)
 {
     const struct ppn_protection_status *status = &t->status->protection;
@@ -259,6 +280,7 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
     } else if (node->liveness < PROBLEM_DOWN) {
         judge_app(&t);
         judge_update(&t);
+        judge_usb(&t);
         judge_copy(&t);
     }
     judge_backups(&t);

@@ -10,7 +10,8 @@
 #include "vm/core/vm_cpu.h"
 
 enum { ENCODING_VERSION = 1 };
-enum { FLAG_KVM = 1, FLAG_UEFI = 2, FLAG_NETWORK = 4, FLAG_LAN = 8, FLAGS_KNOWN = 15 };
+enum { FLAG_KVM = 1, FLAG_UEFI = 2, FLAG_NETWORK = 4, FLAG_LAN = 8, FLAG_USB = 16 };
+enum { FLAGS_KNOWN = 31 };
 
 /* Without TSC scaling, the guest's TSC runs at the rate of its new host. Its clock is kvmclock and
  * stays right, but a timer that counts TSC ticks is off by the difference. */
@@ -176,7 +177,8 @@ size_t vm_machine_encode(const struct vm_machine *machine,
     ppn_write_u8(&writer, ENCODING_VERSION);
     ppn_write_u8(&writer,
                  (uint8_t)((machine->kvm ? FLAG_KVM : 0) | (machine->uefi ? FLAG_UEFI : 0) |
-                           (machine->network ? FLAG_NETWORK : 0) | (machine->lan ? FLAG_LAN : 0)));
+                           (machine->network ? FLAG_NETWORK : 0) | (machine->lan ? FLAG_LAN : 0) |
+                           (machine->usb ? FLAG_USB : 0)));
     ppn_write_u64(&writer, machine->memory_bytes);
     for (size_t i = 0; i < NUMBERS; i++)
         ppn_write_u32(&writer, numbers[i]);
@@ -223,6 +225,7 @@ enum ppn_error vm_machine_decode(struct ppn_slice bytes, struct vm_machine *mach
     machine->uefi = (bytes.data[1] & FLAG_UEFI) != 0;
     machine->network = (bytes.data[1] & FLAG_NETWORK) != 0;
     machine->lan = (bytes.data[1] & FLAG_LAN) != 0;
+    machine->usb = (bytes.data[1] & FLAG_USB) != 0;
     machine->memory_bytes = ppn_read_u64(bytes.data + 2);
     for (size_t i = 0; i < NUMBERS; i++)
         *numbers[i] = ppn_read_u32(bytes.data + 2 + 8 + 4 * i);

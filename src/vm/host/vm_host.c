@@ -291,6 +291,20 @@ void vm_host_set_last_update(struct vm_host *host, const struct ppn_request_id *
     vm_instance_continue(instance);
 }
 
+void vm_host_set_usb(struct vm_host *host, const struct ppn_request_id *id,
+                     const struct ppn_vm_status *status)
+{
+    struct vm_instance *instance = vm_instance_find(host, id);
+    struct ppn_vm_status *own = instance ? &instance->vm.record.status : NULL;
+    if (!own || (memcmp(own->usb, status->usb, sizeof(own->usb)) == 0 &&
+                 strcmp(own->usb_note, status->usb_note) == 0))
+        return;
+    memcpy(own->usb, status->usb, sizeof(own->usb));
+    memcpy(own->usb_note, status->usb_note, sizeof(own->usb_note));
+    instance->pending |= 1u << VM_UPDATE_PUBLISH;
+    vm_instance_continue(instance);
+}
+
 bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id)
 {
     const struct vm_instance *instance = vm_instance_find(host, id);
@@ -301,6 +315,11 @@ const struct vm_record *vm_host_record(const struct vm_host *host, const struct 
 {
     const struct vm_instance *instance = vm_instance_find(host, id);
     return instance ? &instance->vm.record : NULL;
+}
+
+const struct vm_record *vm_host_record_at(const struct vm_host *host, uint32_t index)
+{
+    return index < host->instance_count ? &host->instances[index]->vm.record : NULL;
 }
 
 uint32_t vm_host_running(const struct vm_host *host)

@@ -97,6 +97,8 @@ enum ppn_error vm_host_pool(struct vm_host *host, const struct vm_pool *pool) PP
 const struct vm_record *vm_host_expected(const struct vm_host *host, uint32_t index);
 /* Valid until control returns to the loop. NULL: there is no such VM, or its record is damaged. */
 const struct vm_record *vm_host_record(const struct vm_host *host, const struct ppn_request_id *id);
+/* The same from index 0 on; NULL: there are no more. */
+const struct vm_record *vm_host_record_at(const struct vm_host *host, uint32_t index);
 /* The network of the VMs; NULL: they have none. */
 struct vm_nic *vm_host_nic(const struct vm_host *host);
 /* Sets the VMs that share a group with VMs here (vm_nic_pairs). */
@@ -178,6 +180,9 @@ enum ppn_error vm_host_change(struct vm_host *host, const struct ppn_request_id 
 /* Stores and publishes it, if the VM is here. */
 void vm_host_set_last_update(struct vm_host *host, const struct ppn_request_id *id,
                              const struct ppn_last_update *last);
+/* Publishes the fields `usb` and `usb_note` of this status, if they have changed. */
+void vm_host_set_usb(struct vm_host *host, const struct ppn_request_id *id,
+                     const struct ppn_vm_status *status);
 
 /* Whether the record, as it is now, is on the disk. True when there is no such VM. */
 bool vm_host_written(const struct vm_host *host, const struct ppn_request_id *id);

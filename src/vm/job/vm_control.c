@@ -38,3 +38,8 @@ void vm_control_pass_fd(struct vm_script *script, const char *name, int fd)
 {
     vm_script_command_fd(script, "getfd", json_pack("{s:s}", "fdname", name), fd);
 }
+
+void vm_control_query_devices(struct vm_script *script)
+{
+    vm_script_command(script, "qom-list", json_pack("{s:s}", "path", "/machine/peripheral"));
+}

@@ -16,3 +16,5 @@ void vm_control_resume(struct vm_script *script);
 void vm_control_try_resume(struct vm_script *script);
 /* Gives QEMU a descriptor under this name. It stays the caller's. */
 void vm_control_pass_fd(struct vm_script *script, const char *name, int fd);
+/* Lists the devices that have an id, each with its "name". */
+void vm_control_query_devices(struct vm_script *script);

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/step.h"
 #include "base/vm_fields.h"
 #include "image/image_qcow2_layout.h"
@@ -164,6 +165,12 @@ static void read_cards(struct vm_script *script)
                                  machine->gateway_mac);
 }
 
+static void read_usb(struct vm_script *script)
+{
+    struct vm_machine *machine = ((struct vm_departure *)script->owner)->machine;
+    machine->usb = ppn_json_item(script->result, "name", VM_USB_CONTROLLER) != NULL;
+}
+
 static void read_cpu(struct vm_script *script)
 {
     struct vm_departure *departure = script->owner;
@@ -173,8 +180,9 @@ static void read_cpu(struct vm_script *script)
 void vm_departure_describe(struct vm_departure *departure, struct vm_machine *machine,
                            vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {vm_step_settle, ask_generation, ask_cards, read_cards,
-                                            vm_inspect_cpu, read_cpu,       NULL};
+    static vm_script_step *const steps[] = {
+        vm_step_settle, ask_generation, ask_cards, read_cards, vm_control_query_devices,
+        read_usb,       vm_inspect_cpu, read_cpu,  NULL};
     departure->machine = machine;
     begin(departure, steps, done, context);
 }

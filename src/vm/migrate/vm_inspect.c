@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "vm/job/vm_control.h"
 #include "vm/migrate/vm_migrate_internal.h"
 
 static const char first_cpu[] = "/machine/unattached/device[0]";
@@ -84,7 +85,7 @@ void vm_inspect_cpu(struct vm_script *script)
 void vm_inspect_cards(struct vm_script *script)
 {
     if (vm_record_of(script)->config.demand.windows)
-        vm_script_command(script, "qom-list", json_pack("{s:s}", "path", "/machine/peripheral"));
+        vm_control_query_devices(script);
     else
         vm_script_command(script, "query-rx-filter", NULL);
 }

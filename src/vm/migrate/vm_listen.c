@@ -134,6 +134,7 @@ static void launch(struct vm_script *script)
                              .program = host->program,
                              .incoming_cpu = listener->cpu,
                              .generation = listener->machine.generation,
+                             .usb = listener->machine.usb,
                              .tap_fd = -1,
                              .lan_fd = -1,
                              .uid = vm_host_uid(host, arrival->expected.record.slot)};

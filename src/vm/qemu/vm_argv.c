@@ -406,6 +406,8 @@ enum ppn_error vm_argv_build(struct vm_argv *argv, const struct vm_qemu *qemu)
         add_flash(argv, qemu);
     add_disks(argv, qemu);
     add_ports(argv, qemu);
+    if (qemu->usb && !qemu->by_hand)
+        option(argv, "-device", "qemu-xhci,id=" VM_USB_CONTROLLER ",addr=0x13");
     if (qemu->tpm)
         add_tpm(argv);
     add(argv, "-chardev");

@@ -54,6 +54,9 @@ enum { VM_READY_BUFFER = 4096 };
  * running QEMU has. */
 #define VM_GENERATION_CHARDEV "devices-"
 
+/* The id of the controller that a guest gets for the host's USB devices, unless it has one anyway. */
+#define VM_USB_CONTROLLER "usb-controller"
+
 enum { VM_CARDS_MAX = 2, VM_LAYER_NAME = 32, VM_BLOCKDEV_TEXT = 256 };
 
 /* The names of a layer of the disk (vm/disk/vm_layer.h). */
@@ -114,6 +117,7 @@ struct vm_qemu {
     bool vhost[VM_CARDS_MAX]; /* /dev/vhost-net comes open for this card */
     uint32_t generation;      /* of the devices; 0: as for a guest that boots */
     bool by_hand, windows;    /* as in struct ppn_demand */
+    bool usb;                 /* it gets the host's USB devices */
     uint32_t cd_sets[PPN_CDS]; /* vm_cd_set of the ISO that comes as VM_FD_CD; 0: an empty drive */
 };
 

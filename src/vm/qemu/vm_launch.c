@@ -346,6 +346,7 @@ enum ppn_error vm_launch(const struct vm_launch *launch, struct os_child **child
         .lan = launch->lan_fd >= 0,
         .vhost = {h.vhost[0] >= 0, h.vhost[1] >= 0},
         .generation = launch->generation,
+        .usb = launch->incoming_cpu ? launch->usb : ppn_usb_count(record->config.usb, NULL, NULL) > 0,
         .by_hand = ppn_demand_by_hand(&record->config.demand),
         .windows = record->config.demand.windows,
     };

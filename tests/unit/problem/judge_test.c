@@ -233,6 +233,18 @@ Test(judge, the_alert_spares_an_app_that_starts_updates_or_was_stopped)
     cr_expect_eq(alert(ALERT_UPDATE, true), ALERT_UNKNOWN);
 }
 
+Test(judge, a_usb_device_that_the_guest_lacks)
+{
+    WITH(SET(info.config.usb[1].text, "0529:0001|attic|||Sentinel HL|"));
+    for (enum ppn_usb_state state = PPN_USB_WAITING; state <= PPN_USB_FAILED; state++) {
+        WITH(info.status.usb[0] = PPN_USB_FAILED, info.status.usb[1] = state);
+        if (state <= PPN_USB_ATTACHED)
+            cr_expect_null(problem_find(&list, "usb-missing", info.config.name));
+        else
+            cr_expect(RAISED("usb-missing"));
+    }
+}
+
 Test(judge, copies_and_backups)
 {
     WITH(protection->replica_state = PPN_REPLICA_FIRST);

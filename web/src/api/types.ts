@@ -123,6 +123,22 @@ export type VmState =
   | "prepared" | "starting" | "running" | "paused" | "stopping" | "stopped"
   | "waiting" | "failed" | "trashed" | "damaged" | "lost" | "unknown";
 
+export interface UsbDevice {
+  id: string;
+  name: string;
+  serial: string;
+  /** "": any. */
+  port: string;
+  node: string;
+  state: "waiting" | "attached" | "unplugged" | "elsewhere" | "needs-restart" | "failed";
+}
+
+export interface PluggedDevice extends Omit<UsbDevice, "node" | "state"> {
+  vm?: string;
+  vm_id?: string;
+  refusal?: string;
+}
+
 export interface Vm {
   id: string;
   name: string;
@@ -178,6 +194,8 @@ export interface Vm {
   update_result?: "none" | "done" | "reverted" | "failed";
   update_note?: string;
   update_note_advice?: Advice;
+  usb_devices?: UsbDevice[];
+  usb_note?: string;
   reason?: string;
   reason_advice?: Advice;
   problem?: string;

@@ -8,7 +8,7 @@ import { ErrorNote, FormDialog, Loading, Prose, TaskProgress, toast } from "../.
 
 export interface Outlook {
   vm: Vm;
-  plan?: { to: string; way: "live" | "restart" | "stopped"; why: string | null; to_rented?: boolean; notes: string[] };
+  plan?: { to: string; way: "live" | "restart" | "stopped"; why: string | null; to_rented?: boolean; loses_usb?: boolean; notes: string[] };
   problem?: Failure;
 }
 
@@ -35,7 +35,8 @@ export function DrainDialog({ node, onClose }: { node: string; onClose: () => vo
   const drain = async () => {
     // Only what was shown is allowed.
     const allowed = { restart_vms: ids(({ plan }) => plan?.way === "restart"), rented_vms: ids(({ plan }) => plan?.to_rented) };
-    await runTask(path`/v1/nodes/${node}/drain`, allowed, setTask).finally(reload);
+    const losing = ids(({ plan }) => plan?.loses_usb);
+    await runTask(path`/v1/nodes/${node}/drain`, losing.length > 0 ? { ...allowed, usb_loss_vms: losing } : allowed, setTask).finally(reload);
     toast(`${node} has no VMs now, and takes no new ones.`);
   };
   return (
@@ -49,7 +50,7 @@ export function DrainDialog({ node, onClose }: { node: string; onClose: () => vo
             <li key={outlook.vm.id}>
               <div>
                 <strong>{outlook.vm.name}</strong>
-                <span class={outlook.plan ? "hint" : "hint toned warn"}><Prose text={sentence(outlook)} advice={outlook.problem} /></span>
+                <span class={outlook.plan && !outlook.plan.loses_usb ? "hint" : "hint toned warn"}><Prose text={sentence(outlook)} advice={outlook.problem} /></span>
               </div>
             </li>
           ))}

@@ -13,6 +13,7 @@ interface Plan {
   way: "live" | "restart" | "stopped";
   why: string | null;
   to_rented?: boolean;
+  loses_usb?: boolean;
   disk_bytes: number;
   image_bytes: number;
   memory_bytes: number;
@@ -48,7 +49,7 @@ export function Move({ vm, onClose }: VmDialog) {
   const { data: plan, error } = useLoad(`plan:${node}`, (signal) => askPlan(url, node, signal));
   const move = async () => {
     if (plan === undefined) return;
-    await run(url, { node: plan.to, allow_restart: plan.way === "restart" });
+    await run(url, { node: plan.to, allow_restart: plan.way === "restart", allow_usb_loss: plan.loses_usb === true || undefined });
     toast(`${vm.name} is on ${plan.to}.`);
   };
   return (
@@ -56,7 +57,7 @@ export function Move({ vm, onClose }: VmDialog) {
       <Select label="To" value={node} options={machineOptions(others, "The machine with its copy, or else the best one")} onChange={setNode} />
       {!plan && (error ? <ErrorNote error={error} /> : <Loading text="Planning" />)}
       {plan && (
-        <Note tone={plan.way === "restart" || plan.to_rented ? "warn" : "quiet"}>
+        <Note tone={plan.way === "restart" || plan.to_rented || plan.loses_usb ? "warn" : "quiet"}>
           <p><strong>It moves to {plan.to}.</strong> {WAYS[plan.way]} About {bytes(plan.disk_bytes + plan.image_bytes + plan.memory_bytes)} are sent.</p>
           {plan.to_rented && <p>That machine is rented: its provider can read the VM, and the VM reaches no other VM there.</p>}
           {plan.why && <p><Prose text={capital(plan.why)} /></p>}

@@ -20,6 +20,7 @@ import { Power } from "./Power";
 import { Safety } from "./Safety";
 import { Snapshots } from "./Snapshots";
 import { State } from "./State";
+import { UsbDevices } from "./UsbDevices";
 import { isOutOfReach, sizeText } from "./words";
 
 /** Follows the VM when it is renamed. */
@@ -62,6 +63,7 @@ export function VmScreen({ route: [key = "", first] }: { route: string[] }) {
           <Safety vm={vm} />
           {here && <Snapshots vm={vm} />}
           {!vm.app && hasUpdates(vm) && <Updates vm={vm} />}
+          <UsbDevices vm={vm} open={here && !closed} />
           <Details vm={vm} />
         </div>
         <Notes name={vm.name} url={path`/v1/vms/${vm.id}/notes`} />

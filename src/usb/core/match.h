@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The decisions about USB devices. Pure. Two devices are *equal* if their id and serial are. */
+
+#include "base/error.h"
+#include "base/id.h"
+#include "base/usb.h"
+
+enum {
+    USB_PLUGGED_MAX = 128, /* a bus has 127 addresses */
+    USB_CLAIMS_MAX = 128,
+    USB_BUS_FACTOR = 1000,
+    USB_DISK_SETTLE_MS = 5000, /* until the kernel has read a disk's partitions */
+    USB_DISK_APPEAR_MS = 30000 /* until one that spins up has become a block device */
+};
+
+/* What the machine does with a device. */
+struct usb_use {
+    bool hub, keyboard, network; /* the last: a card that is up */
+    bool program;                /* a process has claimed it through usbfs */
+    bool storage, has_disk;      /* it says that it stores data; the kernel shows a block device */
+    bool disk_busy, backups;
+    uint64_t plugged_ms;
+};
+
+/* Why no VM may have it now, as a clause, or NULL. */
+const char *usb_refusal(const struct usb_use *use);
+/* Whether time alone will end that refusal. */
+bool usb_settles(const struct usb_use *use);
+
+/* The devices that are plugged in. Each has its port, and no node. */
+struct usb_list {
+    uint32_t count;
+    struct ppn_usb_device devices[USB_PLUGGED_MAX];
+    /* Bus times USB_BUS_FACTOR, plus address. The kernel gives a new one at each plugging. */
+    uint32_t numbers[USB_PLUGGED_MAX];
+};
+
+/* A device that this machine has given to a VM. */
+struct usb_claim {
+    struct ppn_usb_device device;
+    struct ppn_request_id vm;
+    char vm_name[PPN_NAME_MAX + 1];
+    uint32_t slot;
+    uint32_t held; /* the number of the device that its QEMU has there, or 0 */
+};
+
+struct usb_claims {
+    uint32_t count;
+    struct usb_claim list[USB_CLAIMS_MAX];
+};
+
+/* The index of the claim's device. NOT_FOUND: it is unplugged. CONFLICT: several could be it. */
+enum ppn_error usb_find(const struct usb_list *list, const struct usb_claims *claims,
+                        const struct usb_claim *claim, uint32_t *index) PPN_CHECK;
+/* The claim that has this device, or NULL. */
+const struct usb_claim *usb_owner(const struct usb_list *list, const struct usb_claims *claims,
+                                  uint32_t index);
+
+/* The device as a VM keeps it: with its port only if an equal one is plugged in. */
+struct ppn_usb_device usb_remember(const struct usb_list *list, uint32_t index);
+
+/* The device that a person means: by its id, port or serial, or else by a part of its name.
+ * NOT_FOUND; CONFLICT: there are several. */
+enum ppn_error usb_choose(const struct ppn_usb_device *devices, uint32_t count, const char *typed,
+                          uint32_t *index) PPN_CHECK;

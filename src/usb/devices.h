@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Gives each running guest of this machine the USB devices that its config names. A round asks QEMU
+ * what it has, and ppn-usb what is plugged in, and mends the difference. One begins when QEMU
+ * connects, the config changes, or a device comes or goes. It leaves each device in a state:
+ *
+ *   WAITING --guest runs--> ELSEWHERE       the VM is on another machine
+ *                           UNPLUGGED  <-->  ATTACHED
+ *                           NEEDS_RESTART   QEMU has no controller, and q35 takes none later
+ *                           FAILED          refused, or not granted; it is tried again
+ *
+ * Invariants:
+ * 1. QEMU gets a device only if this machine has granted it to that VM (grants.h), so a device has
+ *    one VM, and no record from elsewhere gets one.
+ * 2. ppn-usb judges a device each time that it opens it.
+ * 3. No start waits for a device, or fails for it.
+ * 4. Nothing else is stored: the id of a device in QEMU has its slot and its number.
+ *
+ *   what fails                         then
+ *   the device is pulled               QEMU's device is deleted; a new number brings a new one
+ *   ppn-node                           the guest keeps its devices; a round follows the start
+ *   ppn-node, inside `ppn attach`      a grant that no config names counts for nothing
+ *   QEMU is killed                     ppn-usb gives the device back to the kernel's drivers
+ *   ppn-usb                            guests keep what they have; the others' devices are FAILED */
+
+#include <jansson.h>
+
+#include "node/pool/flows.h"
+#include "usb/core/match.h"
+
+/* NULL: out of memory. */
+struct usb_devices *usb_devices_open(const struct node_flows *flows);
+/* Before the backups, whose way to ppn-usb it uses. NULL is allowed. */
+void usb_devices_close(struct usb_devices *devices);
+
+/* Asks for a round now. */
+void usb_devices_hurry(struct usb_devices *devices, const struct ppn_request_id *vm);
+/* Whether a round of this VM is under way or due. */
+bool usb_devices_busy(const struct usb_devices *devices, const struct ppn_request_id *vm);
+
+/* The devices and their VMs at one moment. */
+struct usb_view {
+    struct usb_list list;
+    struct usb_claims claims;
+};
+
+/* `answer` is that of ppn-usb to "device-list". The result lasts until the next call. */
+const struct usb_view *usb_devices_view(const struct usb_devices *devices, const json_t *answer);

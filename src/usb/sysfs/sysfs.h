@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The kernel's USB devices, without the root hubs. In a lab, /sys and /dev are below the folder
+ * PPN_LAB_USB. All but usb_sysfs_stamp may wait for a device, so only ppn-usb calls them. */
+
+#include "usb/core/match.h"
+
+/* It changes when a device comes or goes. */
+uint64_t usb_sysfs_stamp(void);
+
+/* By port. It is empty on a machine without USB. */
+void usb_sysfs_list(struct usb_list *list);
+
+/* Whether this block device, such as "/dev/sdb", has a place for backups. */
+typedef bool usb_place_fn(void *context, const char *disk);
+struct usb_use usb_sysfs_use(const char *port, usb_place_fn *is_place, void *context);
+
+/* Opens the device for reading and writing. -1: see errno. */
+int usb_sysfs_open(uint32_t number);

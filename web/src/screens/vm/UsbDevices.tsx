@@ -1,0 +1,79 @@
+import { path, request } from "../../api/client";
+import type { PluggedDevice, UsbDevice, Vm } from "../../api/types";
+import { useGet } from "../../store/hooks";
+import { useMay } from "../../store/session";
+import { Badge, Button, Card, Dialog, ErrorNote, FormDialog, Loading } from "../../ui";
+import { Opens } from "../shared/Opens";
+import type { VmDialog } from "./Power";
+import { usbDetails, usbKey, usbObstacle, usbState } from "./usb";
+
+function Attach({ vm, onClose }: VmDialog) {
+  const { data, error, reload } = useGet<{ devices: PluggedDevice[] }>(path`/v1/usb-devices?node=${vm.node}`);
+  const attach = async ({ port }: PluggedDevice) => {
+    await request("POST", path`/v1/vms/${vm.id}/attach`, { device: port });
+    onClose();
+  };
+  return (
+    <Dialog title={`USB devices of ${vm.node}`} onClose={onClose}>
+      <p class="muted">{vm.name} has the device only while it runs on {vm.node}.</p>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading />}
+      {data?.devices.length === 0 && <p>No USB device is plugged into {vm.node}.</p>}
+      {data && data.devices.length > 0 && (
+        <ul class="rows">
+          {data.devices.map((device) => {
+            const obstacle = usbObstacle(vm, device);
+            return (
+              <li key={device.port}>
+                <div><strong>{device.name}</strong><span class="hint">{usbDetails(device)}</span>{obstacle && <span class="hint">{obstacle}</span>}</div>
+                {obstacle === undefined && <Button small label={`Attach ${device.name} at port ${device.port}`} onClick={() => attach(device)}>Attach</Button>}
+              </li>
+            );
+          })}
+        </ul>
+      )}
+      <div class="row"><Button small onClick={reload}>Look again</Button></div>
+    </Dialog>
+  );
+}
+
+function Detach({ vm, device, onClose }: VmDialog & { device: UsbDevice }) {
+  const detach = async () => {
+    await request("POST", path`/v1/vms/${vm.id}/detach`, { device: usbKey(vm, device) });
+  };
+  return (
+    <FormDialog title={`Detach ${device.name}`} action="Detach" onClose={onClose} onSubmit={detach}>
+      <p>For {vm.name} this is as if you pulled the plug. If it is a disk, eject it there first.</p>
+    </FormDialog>
+  );
+}
+
+/** `open`: sealing lets this browser change the VM. */
+export function UsbDevices({ vm, open }: { vm: Vm; open: boolean }) {
+  const { operate, own } = useMay();
+  const devices = vm.usb_devices ?? [];
+  const disabled = Boolean(vm.task);
+  if (devices.length === 0 && !(own && open)) return null;
+  const attach = <Opens small icon="plus" disabled={disabled} dialog={(close) => <Attach vm={vm} onClose={close} />}>Attach a device</Opens>;
+  return (
+    <Card title="USB devices" actions={own && open && attach}>
+      {devices.length === 0 && <p class="muted">None. It can have a licence dongle or a label printer that is plugged into {vm.node}.</p>}
+      {devices.length > 0 && (
+        <ul class="rows">
+          {devices.map((device) => {
+            const { tone, word, hint } = usbState(vm, device);
+            return (
+              <li key={`${device.node} ${usbDetails(device)}`}>
+                <div><strong>{device.name}</strong><span class="hint">{usbDetails(device)}</span>{hint && <span class="hint toned warn">{hint}</span>}</div>
+                <div class="row">
+                  <Badge tone={tone} word={word} />
+                  {operate && open && <Opens small disabled={disabled} label={`Detach ${device.name}`} dialog={(close) => <Detach vm={vm} device={device} onClose={close} />}>Detach</Opens>}
+                </div>
+              </li>
+            );
+          })}
+        </ul>
+      )}
+    </Card>
+  );
+}

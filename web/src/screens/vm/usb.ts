@@ -1,0 +1,36 @@
+import type { PluggedDevice, UsbDevice, Vm } from "../../api/types";
+import { capital } from "../../lib/format";
+
+/** How a device of the VM is, in a word and, if the owner has to act, a sentence. */
+export function usbState(vm: Vm, device: UsbDevice): { tone: "good" | "warn" | "quiet"; word: string; hint?: string } {
+  if (vm.state === "lost") return { tone: "quiet", word: "Not known" };
+  switch (device.state) {
+    case "attached":
+      return { tone: "good", word: "Attached" };
+    case "waiting":
+      return { tone: "quiet", word: "Attached when it runs" };
+    case "unplugged":
+      return { tone: "warn", word: "Not plugged in", hint: `Plug it into ${device.node}${device.port && `, at port ${device.port}`}.` };
+    case "elsewhere":
+      return { tone: "warn", word: `On ${device.node}`, hint: `The VM gets it again when it is back on ${device.node}.` };
+    case "needs-restart":
+      return { tone: "warn", word: "Needs a restart", hint: "Restart the VM on this page. A reboot inside it is not enough." };
+    default:
+      return { tone: "warn", word: "Not attached", hint: capital(vm.usb_note ?? "") };
+  }
+}
+
+/** A name for the device that fits no other one of the VM. */
+export function usbKey(vm: Vm, device: UsbDevice): string {
+  const keys = ({ id, serial, port }: UsbDevice) => [id, serial, port];
+  const taken = (vm.usb_devices ?? []).filter((other) => usbDetails(other) !== usbDetails(device)).flatMap(keys);
+  return keys(device).find((key) => key !== "" && !taken.includes(key)) ?? device.id;
+}
+
+/** Why the VM cannot get this device, or undefined. */
+export function usbObstacle(vm: Vm, device: PluggedDevice): string | undefined {
+  if (device.vm !== undefined) return device.vm_id === vm.id ? "This VM has it." : `${device.vm} has it.`;
+  return device.refusal === undefined ? undefined : capital(device.refusal);
+}
+
+export const usbDetails = ({ id, serial, port }: UsbDevice | PluggedDevice): string => [id, port && `port ${port}`, serial && `serial ${serial}`].filter(Boolean).join(" · ");
