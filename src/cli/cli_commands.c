@@ -15,8 +15,9 @@ extern const struct cli_command cli_admin, cli_admins, cli_admit, cli_alerts, cl
     cli_restart, cli_restore, cli_revert, cli_revoke, cli_rights, cli_rm, cli_run, cli_seal,
     cli_sealing, cli_set, cli_setup, cli_shell, cli_show, cli_sign, cli_snapshot, cli_snapshots,
     cli_ssh, cli_ssh_config, cli_start, cli_state_key, cli_stick, cli_stop, cli_takeover, cli_tasks,
-    cli_thaw, cli_time_zone, cli_top, cli_trash, cli_type, cli_uncordon, cli_unlock, cli_unpublish, cli_up,
-    cli_update, cli_upgrade, cli_usb, cli_vms_off, cli_vpn, cli_wake, cli_web, cli_what_if, cli_why;
+    cli_thaw, cli_time_zone, cli_top, cli_trash, cli_type, cli_uncordon, cli_unlock, cli_unpublish,
+    cli_up, cli_update, cli_upgrade, cli_usb, cli_vms_off, cli_vpn, cli_wake, cli_web, cli_what_if,
+    cli_why;
 extern const struct cli_command cli_attach, cli_detach, cli_usb_devices;
 
 #define COMMANDS(...) ((const struct cli_command *const[]){__VA_ARGS__, NULL})
