@@ -13,7 +13,7 @@ step_s=300 # of an idle machine, for anything but a transfer of a release
 # The firmware is bios, uefi, or secure: UEFI with Microsoft's keys. The CPU has only x86-64-v1, and no SVM:
 # without nested paging, a KVM guest can stop the whole emulated machine.
 firmware=bios tpm=0 iommu=0 cpu=qemu64,-svm memory=1G
-devices=() # more arguments of QEMU
+devices=() # more arguments of QEMU, in pairs of option and value
 
 # These save the emulator's time, and let a machine start while other tests have the CPU.
 quick_options="norandmaps mitigations=off cryptomgr.notests init_on_alloc=0 no_timer_check nowatchdog audit=0"
@@ -144,13 +144,23 @@ start_firmware() {
     machine+=(-chardev "socket,id=tpm,path=$work/tpm.sock" -tpmdev "emulator,id=tpm,chardev=tpm" -device "tpm-tis,tpmdev=tpm")
 }
 
+# Sets $plugged to $devices, without each disk whose file is empty or gone. OVMF would wait for its medium for minutes.
+plugged_devices() {
+    local i
+    plugged=()
+    for ((i = 0; i < ${#devices[@]}; i += 2)); do
+        [[ ${devices[i + 1]} =~ (if=none,id|,drive)=([a-z]+) && ! -s $work/${BASH_REMATCH[2]}.raw ]] || plugged+=("${devices[@]:i:2}")
+    done
+}
+
 run_qemu() {
-    local machine
+    local machine plugged
     start_firmware
+    plugged_devices
     in_switch qemu-system-x86_64 -nodefaults -display none -no-reboot -pidfile "$work/qemu.pid" "${machine[@]}" \
         -cpu $cpu -m $memory -device VGA,xres=1024,yres=768 -device virtio-rng-pci -device qemu-xhci \
         -chardev "socket,id=serial,path=$work/serial.sock,server=on,wait=off,logfile=$work/serial,logappend=on" \
-        -serial chardev:serial -qmp "unix:$work/qmp,server=on,wait=off" "${devices[@]}" \
+        -serial chardev:serial -qmp "unix:$work/qmp,server=on,wait=off" "${plugged[@]}" \
         -netdev tap,id=lan,ifname=os,script=no,downscript=no -device "${card:-virtio-net-pci,romfile=},netdev=lan"
 }
 # Each boot gets a new QEMU. After a reset of the old one, OVMF can be so slow that it only serves its own timer.
@@ -168,11 +178,11 @@ cut_power() {
     rm -f "$work/qemu.pid"
     power=''
 }
-# The next QEMU finds no medium in it.
 unplug_stick() { screen command device_del '{"id": "stick"}' && : >"$work/stick.raw"; }
 
 screen() { python3 "$root/tests/lib/os_screen.py" "$work/qmp" "$@"; }
 shows() { screen read 2>/dev/null | contains -E -- "$1"; } # PATTERN
+is_dark() { local text && text=$(screen peek) && [ -z "$text" ] || { sleep 10 && false; }; }
 seldom() { "$@" || { sleep 3 && false; }; } # COMMAND...: each look takes CPU time from the machine
 await() { within "$step_s" seldom "${@:2}" || fail "it never happens that $1"; } # WHAT COMMAND...
 await_screen() { await "the screen shows: $1" shows "$1"; }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: ISC
-# shellcheck shell=bash disable=SC2154 # os.sh sets $work and $devices
+# shellcheck shell=bash disable=SC2154 # os.sh sets $work
 # For machines/os-two-disks: the system goes onto LAPTOP-1 and the VMs onto LAPTOP-2, which is then away for one boot.
 
 install_on_two_disks() {
@@ -14,17 +14,6 @@ install_on_two_disks() {
 
 home_has() { on n1 ppn status --json | jq -e --arg code "$1" ".problems[] | select(.code == \$code) | ${2:-true}"; } # CODE [FILTER]
 home_lacks() { on n1 ppn status --json | jq -e --arg code "$1" 'all(.problems[]; .code != $code)'; }                  # CODE
-
-# QEMU starts with neither the drive nor its device.
-power_on_without() { # ID
-    local all=("${devices[@]}") i
-    devices=()
-    for ((i = 0; i < ${#all[@]}; i += 2)); do
-        [[ ,${all[i + 1]}, = *,id=$1,* ]] || devices+=("${all[@]:i:2}")
-    done
-    power_on
-    devices=("${all[@]}")
-}
 
 two_disks_story() {
     local id
@@ -43,7 +32,8 @@ two_disks_story() {
     say "without that disk, Home names it, and nothing is made anew"
     cut_power
     await_gone
-    power_on_without other
+    mv "$work/other.raw" "$work/away"
+    power_on
     await "Home names the disk" home_has disk-missing '.text | test("attic.*LAPTOP-2")'
     await_screen 'serial number LAPTOP-2'
     await "Home offers the copy" home_has takeover
@@ -54,6 +44,7 @@ two_disks_story() {
 
     say "with the disk, all is as before"
     cut_power
+    mv "$work/away" "$work/other.raw"
     power_on
     await_member
     [ "$(os_node .id)" = "$id" ] || fail "attic has another identity"

@@ -16,7 +16,8 @@ power_key_only_asks() {
         printf "[Unit]\nConditionVirtualization=\n" >$unit/laptop.conf && systemctl daemon-reload && systemctl start ppn-power-key' ||
         fail "the machine does not pass for a real one"
     await "the key is inhibited" key_is_inhibited
-    inside 'setterm --term linux --blank force </dev/tty1' || fail "the screen stays on"
+    inside 'setterm --term linux --blank 1 >/dev/tty1' || fail "no timer for the screen" # no key ends a forced blank
+    await "the screen goes dark" is_dark
     await "the key wakes the screen, which says how to switch off" press_shows_hint
     [ "$(inside 'systemctl is-system-running')" != stopping ] && os_node '.state == "alive"' >/dev/null || fail "the key has stopped it"
 }

@@ -16,10 +16,19 @@ nearby_networks() {
         | {$path, name: .Name.data, open: (.Type.data == "open")}'
 }
 
+# Just after the boot, the kernel may have a card that iwd has not taken yet.
+find_station() {
+    for _ in {1..15}; do
+        iwd_objects 2>/dev/null | jq -r 'select(.value["net.connman.iwd.Station"]).key' | head -n 1 | grep . && return
+        compgen -G '/sys/class/ieee80211/*' >/dev/null && sleep 1 || return
+    done
+    return 1
+}
+
 choose_wifi() {
     local station networks network name password='' file
-    station=$(iwd_objects 2>/dev/null | jq -r 'select(.value["net.connman.iwd.Station"]).key' | head -n 1)
-    [ -n "$station" ] || { paragraph "This machine has no Wi-Fi that Linux can drive, or it is switched off. Use a cable." && return; }
+    station=$(find_station) ||
+        { paragraph "This machine has no Wi-Fi that Linux can drive, or it is switched off. Use a cable." && return; }
     echo "Looking for networks"
     iwd "$station" net.connman.iwd.Station Scan >/dev/null 2>&1
     while [ "$(busctl get-property net.connman.iwd "$station" net.connman.iwd.Station Scanning)" = 'b true' ]; do sleep 1; done
