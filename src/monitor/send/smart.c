@@ -39,7 +39,8 @@ static json_int_t nvme_wear(const json_t *log)
 }
 
 /* The device statistics are standard. Attributes are each maker's own: these count down from 100,
- * but only on a model that smartctl knows, and one that is 0 is not in use. */
+ * but only on a model that smartctl knows, and one that is 0 is not in use. With Phison's
+ * firmware SBF, as in Kingston's A400, only the raw value does: the other may count up. */
 static json_int_t ata_wear(const json_t *answer)
 {
     static const struct {
@@ -58,10 +59,11 @@ static json_int_t ata_wear(const json_t *answer)
     }
     if (!json_is_true(json_object_get(answer, "in_smartctl_database")))
         return NO_WEAR;
+    bool raw = strncmp(ppn_json_text(answer, "firmware_version"), "SBF", 3) == 0;
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
         const json_t *row =
             ppn_json_item(inner(answer, "ata_smart_attributes", "table"), "name", known[i].name);
-        uint64_t left = ppn_json_count(row, "value");
+        uint64_t left = ppn_json_count(raw ? json_object_get(row, "raw") : row, "value");
         if (ppn_json_count(row, "id") == known[i].id && left >= 1 && left <= 100)
             return left == 1 ? 100 : (json_int_t)(100 - left); /* it stops at 1 */
     }

@@ -23,6 +23,9 @@ static int wear_of(json_t *row, struct alert_health *health)
 #define ATTRIBUTE(known, id, name, value)                                                          \
     "'in_smartctl_database':" #known ",'ata_smart_attributes':{'table':[{'id':9,'name':"           \
     "'Power_On_Hours','value':5},{'id':" #id ",'name':'" name "','value':" #value "}]}"
+#define PHISON(value, raw)                                                                         \
+    "'firmware_version':'SBFKB1C3','in_smartctl_database':true,'ata_smart_attributes':{'table':["  \
+    "{'id':231,'name':'SSD_Life_Left','value':" #value ",'raw':{'value':" #raw "}}]}"
 #define STATISTICS(used)                                                                           \
     "'ata_device_statistics':{'pages':[{'number':7,'table':[{'offset':8,'name':"                   \
     "'Percentage Used Endurance Indicator','value':" #used "}]}]}"
@@ -41,6 +44,8 @@ Test(wear, each_maker_tells_it_in_its_own_way)
                  {"INTEL SSDSC2BW180A4", ATTRIBUTE(true, 233, "Media_Wearout_Indicator", 1), 100},
                  {"CT500MX500SSD1", ATTRIBUTE(true, 202, "Percent_Lifetime_Remain", 71), 29},
                  {"KINGSTON SV300S37A", ATTRIBUTE(true, 231, "SSD_Life_Left", 97), 3},
+                 {"KINGSTON SA400S37240G", PHISON(2, 98), 2},
+                 {"KINGSTON SA400S37120G", PHISON(100, 7), 93},
                  {"WDC WDS500G2B0A", ATTRIBUTE(true, 230, "Media_Wearout_Indicator", 2), -1},
                  {"No name", ATTRIBUTE(false, 177, "Wear_Leveling_Count", 3), -1},
                  {"ADATA SP900", ATTRIBUTE(true, 233, "Media_Wearout_Indicator", 0), -1},
