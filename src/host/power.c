@@ -44,13 +44,25 @@ static double energy_of(const char *root, const char *entry, const char *in_watt
     return 0;
 }
 
+/* A MacBook's `capacity` is a share of the design capacity, so a worn battery would seem nearly empty
+ * when it is full. */
+static bool percent_of(const char *root, const char *entry, double now, double full,
+                       uint64_t *percent)
+{
+    if (now <= 0 || full <= 0)
+        return number_of(root, SUPPLIES, entry, "capacity", percent) && *percent <= 100;
+    *percent = now < full ? (uint64_t)(now * 100 / full) : 100;
+    return true;
+}
+
 /* With several batteries the fullest one counts, because the machine runs until all are empty.
- * Batteries of devices such as a mouse (scope Device) are ignored. */
+ * Batteries of devices such as a mouse (scope Device) are ignored. So are USB-C ports if there is an
+ * adapter, because some are online while they give power. */
 void host_power(const char *root, struct host_power *power)
 {
     static const char supplies[] = SUPPLIES;
     struct host_names names;
-    bool mains = false, discharging = false, battery = false;
+    bool mains = false, adapter = false, port = false, discharging = false, battery = false;
     double energy = 0, rate = 0, full = 0, design = 0;
     *power = (struct host_power){.battery_percent = BATTERY_UNKNOWN};
     host_list(root, supplies, &names);
@@ -60,24 +72,28 @@ void host_power(const char *root, struct host_power *power)
         if (word_is(root, supplies, name, "scope", "Device"))
             continue;
         if (!word_is(root, supplies, name, "type", "Battery")) {
+            bool usb = word_is(root, supplies, name, "type", "USB");
+            adapter |= word_is(root, supplies, name, "type", "Mains");
             if (number_of(root, supplies, name, "online", &value) && value != 0)
-                mains = true; /* 2 is a USB-C supply with a programmable voltage */
+                *(usb ? &port : &mains) = true; /* 2 means a programmable voltage */
             continue;
         }
         battery = true;
         power->has_battery |= !word_is(root, supplies, name, "present", "0");
-        energy += energy_of(root, name, "energy_now", "charge_now");
-        full += energy_of(root, name, "energy_full", "charge_full");
+        double own = energy_of(root, name, "energy_now", "charge_now");
+        double own_full = energy_of(root, name, "energy_full", "charge_full");
+        energy += own;
+        full += own_full;
         design += energy_of(root, name, "energy_full_design", "charge_full_design");
         if (word_is(root, supplies, name, "status", "Discharging")) {
             discharging = true;
             rate += energy_of(root, name, "power_now", "current_now");
         }
-        if (number_of(root, supplies, name, "capacity", &value) && value <= 100 &&
+        if (percent_of(root, name, own, own_full, &value) &&
             (power->battery_percent == BATTERY_UNKNOWN || value > power->battery_percent))
             power->battery_percent = (uint8_t)value;
     }
-    if (mains || (battery && !discharging))
+    if (mains || (port && !adapter) || (battery && !discharging))
         power->power = PPN_POWER_MAINS;
     else if (discharging)
         power->power = PPN_POWER_BATTERY;

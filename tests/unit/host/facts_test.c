@@ -165,6 +165,25 @@ Test(host, a_programmable_usb_supply_is_mains)
     plant("/sys/class/power_supply/usb/online", "2\n");
     host_power(root, &power);
     cr_assert(power.power == PPN_POWER_MAINS);
+    plant("/sys/class/power_supply/AC/type", "Mains\n");
+    plant("/sys/class/power_supply/AC/online", "0\n");
+    host_power(root, &power);
+    cr_assert(power.power == PPN_POWER_BATTERY, "the port only feeds a network adapter");
+}
+
+Test(host, the_worn_battery_of_a_macbook_can_be_full)
+{
+    struct host_power power;
+    plant("/sys/class/power_supply/BAT0/type", "Battery\n");
+    plant("/sys/class/power_supply/BAT0/capacity", "36\n");
+    plant("/sys/class/power_supply/BAT0/charge_now", "1800000\n");
+    plant("/sys/class/power_supply/BAT0/charge_full", "2000000\n");
+    plant("/sys/class/power_supply/BAT0/charge_full_design", "5000000\n");
+    host_power(root, &power);
+    cr_expect(power.battery_percent == 90 && power.worn);
+    plant("/sys/class/power_supply/BAT0/charge_now", "2010000\n");
+    host_power(root, &power);
+    cr_expect_eq(power.battery_percent, 100);
 }
 
 Test(host, the_firmware_is_blamed_only_with_evidence)
