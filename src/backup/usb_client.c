@@ -13,6 +13,7 @@
 #include "node/api/rpc.h"
 #include "node/pool/pool.h"
 #include "os/os_file.h"
+#include "os/os_path.h"
 #include "os/os_stream.h"
 
 #define SOCKET_NAME "usb.sock" /* beside the daemon's own */
@@ -107,12 +108,10 @@ static enum ppn_error send_request(struct node_usb_call *call, const char *text)
     static const struct os_stream_handler handler = {
         .on_read = on_read, .on_fd = on_fd, .on_close = on_close};
     const struct node_pool *pool = call->usb->pool;
-    const char *socket = pool->options.socket, *slash = strrchr(socket, '/');
     struct os_stream_config config = {
         .handler = &handler, .context = call, .idle_timeout = ppn_seconds(SILENCE_S)};
     char path[OS_PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%.*s" SOCKET_NAME,
-                   slash != NULL ? (int)(slash + 1 - socket) : 0, socket);
+    os_path_beside(path, pool->options.socket, SOCKET_NAME);
     if (!os_file_exists(path))
         return PPN_ERROR_NOT_FOUND;
     enum ppn_error error = os_stream_connect_unix(pool->loop, path, &config, &call->stream, NULL);

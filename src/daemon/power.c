@@ -13,7 +13,9 @@
 #include "node/pool/flows.h"
 #include "os/os_file.h"
 #include "os/os_lab.h"
+#include "os/os_path.h"
 #include "os/os_supervisor.h"
+#include "os/os_worker.h"
 #include "problem/core/judge.h"
 #include "vm/host/vm_host.h"
 #include "wake/waker.h"
@@ -38,14 +40,16 @@ struct node_power {
     bool held;             /* logind has granted the inhibitor */
     char cause[CAUSE_MAX]; /* why it has not; "": no failure */
     struct problem_power facts;
-    struct host_power supply;
+    struct os_worker *reader; /* of its own, since name lookups occupy the pool's in a power cut */
+    struct host_power supply, fresh; /* the second is the reader's while `reading` */
+    bool reading;
     struct host_power_policy policy;
     struct node_waker waker;
     uint32_t checks;
     time_t console_read; /* when a key was last read from the machine's screen */
     bool died;           /* the boot before this one ended without its owner's shutdown */
-    char folder[HOST_PATH_MAX], os_folder[HOST_PATH_MAX];
-    char request[OS_PATH_MAX], running[OS_PATH_MAX];
+    char os_folder[HOST_PATH_MAX];
+    char folder[OS_PATH_MAX], request[OS_PATH_MAX], running[OS_PATH_MAX];
 };
 
 /* The inner shell starts only when the inhibitor is held, and says so on the control socket. */
@@ -199,16 +203,13 @@ static void act(struct node_power *power, const struct host_power_decision *deci
     power->died = power->died && pool->gossip == NULL;
 }
 
-static void check(void *context)
+static void check(struct node_power *power)
 {
-    struct node_power *power = context;
     struct stat file;
     /* The nodes of a lab run on a developer's machine, whose battery is none of their business. */
     bool watches = !os_in_lab() || os_file_exists(power->folder);
     bool opted_out = !os_in_lab() && stat(OPT_OUT_FILE, &file) == 0 && file.st_size == 0;
     enum host_power_phase was = power->policy.phase;
-    if (was != HOST_ON_MAINS || power->checks++ % CHECKS_PER_READING == 0)
-        host_power("", &power->supply);
     uint8_t abilities = read_abilities(power, opted_out);
     struct host_power_decision decision = {
         .shutdown = vm_host_is_off(power->vms) ? PPN_SHUTDOWN_OWNER : PPN_SHUTDOWN_NONE};
@@ -219,7 +220,6 @@ static void check(void *context)
     publish(power, &decision, abilities);
     if (power->policy.phase != was)
         request_phase(power, decision.empty);
-    os_timer_after(&power->timer, ppn_seconds(CHECK_PERIOD_S));
     if (!watches)
         return;
     act(power, &decision);
@@ -231,13 +231,39 @@ static void check(void *context)
                                           .awake = power->held};
 }
 
+static void read_supply(void *context)
+{
+    host_power("", &((struct node_power *)context)->fresh);
+}
+
+static void on_supply(void *context, bool cancelled)
+{
+    struct node_power *power = context;
+    if (cancelled || os_worker_stopping(power->reader))
+        return;
+    power->reading = false;
+    power->supply = power->fresh;
+    check(power);
+}
+
+/* While a reading hangs, the checks go on with the last one. */
+static void on_timer(void *context)
+{
+    struct node_power *power = context;
+    bool due = power->policy.phase != HOST_ON_MAINS || ++power->checks % CHECKS_PER_READING == 0;
+    os_timer_after(&power->timer, ppn_seconds(CHECK_PERIOD_S));
+    if (due && !power->reading &&
+        os_worker_submit(power->reader, read_supply, on_supply, power) == PPN_OK)
+        power->reading = true;
+    else
+        check(power);
+}
+
 static void find_files(struct node_power *power)
 {
     const struct node_options *options = &power->pool->options;
-    const char *slash = strrchr(options->socket, '/');
-    (void)snprintf(power->folder, sizeof(power->folder), "%.*spower",
-                   slash != NULL ? (int)(slash + 1 - options->socket) : 0, options->socket);
-    (void)snprintf(power->request, sizeof(power->request), "%s/request", power->folder);
+    os_path_beside(power->folder, options->socket, "power");
+    os_path_beside(power->request, options->socket, "power/request");
     (void)snprintf(power->running, sizeof(power->running), "%s/running", options->state_dir);
     host_os_folder(options->socket, power->os_folder);
 }
@@ -247,8 +273,10 @@ enum ppn_error node_power_open(const struct node_flows *flows, struct vm_host *v
 {
     struct node_pool *pool = flows->pool;
     struct node_power *power = calloc(1, sizeof(*power));
-    if (power == NULL)
+    if (power == NULL || os_worker_open(pool->loop, 1, &power->reader, NULL) != PPN_OK) {
+        free(power);
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
+    }
     struct os_supervisor_config inhibitor = {.context = power,
                                              .first = ppn_seconds(1),
                                              .most = ppn_seconds(RETRY_MAX_S),
@@ -261,13 +289,14 @@ enum ppn_error node_power_open(const struct node_flows *flows, struct vm_host *v
     power->vms = vms;
     pool->power = &power->facts;
     os_supervisor_init(&power->inhibitor, pool->loop, &inhibitor);
-    os_timer_init(&power->timer, pool->loop, check, power);
+    os_timer_init(&power->timer, pool->loop, on_timer, power);
     find_files(power);
     if (!os_in_lab() || os_file_exists(power->folder))
         note_boot(power);
     /* A request of the daemon before this one must not suspend the guests that start now. */
     (void)!os_file_remove(power->request, NULL);
     pool->load.battery_percent = UINT8_MAX;
+    host_power("", &power->supply); /* at once, or guests would start on a low battery */
     os_timer_after(&power->timer, ppn_ms(0));
     *out = power;
     return PPN_OK;
@@ -279,6 +308,7 @@ void node_power_close(struct node_power *power)
         return;
     power->pool->power = NULL;
     os_timer_stop(&power->timer);
+    os_worker_close(power->reader);
     os_supervisor_stop(&power->inhibitor);
     free(power);
 }

@@ -1,5 +1,5 @@
 ppn_core(host_policy SOURCES power_policy.c LINK ppn_base)
-ppn_library(host SOURCES boot.c cloud.c cpu_type.c facts.c host_read.c kvm.c kvm_advice.c kvm_text.c os_release.c power.c prerequisites.c sensors.c swap.c
+ppn_library(host SOURCES battery.c boot.c cloud.c cpu_type.c facts.c host_read.c kvm.c kvm_advice.c kvm_text.c os_release.c power.c prerequisites.c sensors.c swap.c
     LINK ppn_host_policy ppn_base ppn_input ppn_os)
 ppn_library(host_hardware SOURCES hardware.c LINK ppn_host PkgConfig::JANSSON)
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads facts about this machine from /proc and /sys: memory, CPUs, disk, power, lid, link.
+/* Reads facts about this machine from /proc and /sys: memory, CPUs, disk, lid, link.
  * `root` is a prefix for these paths, so that tests can use their own files; "" is the real system.
  * A missing or malformed file gives "unknown" (0, or UNKNOWN of the enum) and no error, unless the
  * function says otherwise. All reads are short and may run on the loop. */
@@ -46,16 +46,6 @@ void host_identity(const char *root, struct host_identity *identity);
 
 /* 1 minute load average per CPU, in thousandths. */
 uint32_t host_load_per_mille(const char *root, uint32_t cpus);
-
-struct host_power {
-    enum ppn_power power;    /* BATTERY only if a battery discharges and mains power is off */
-    uint8_t battery_percent; /* 255: no battery or unknown */
-    uint16_t minutes;        /* that all batteries last at the present rate; 0: unknown */
-    bool has_battery;
-    bool worn; /* together they hold less than half of what they were designed for */
-};
-
-void host_power(const char *root, struct host_power *power);
 
 /* Whether the lid is closed. False if /proc/acpi/button/lid shows no lid. */
 bool host_lid_closed(const char *root);

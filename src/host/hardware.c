@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "host/battery.h"
 #include "host/host_read.h"
 #include "host/sensors.h"
 
@@ -185,7 +186,7 @@ static void read_disk(void *context, const char *disk)
 static void read_battery(void *context, const char *supply)
 {
     struct reader *r = context;
-    if (host_is(supply, "type", "Battery") && !host_is(supply, "scope", "Device"))
+    if (host_is_battery(supply))
         add(r->batteries,
             json_pack("{so* so* so* so* so*}", "maker", text_of(supply, "manufacturer"), "model",
                       text_of(supply, "model_name"), "health_percent",

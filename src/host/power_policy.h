@@ -30,7 +30,7 @@
 #include <stdbool.h>
 
 #include "base/time.h"
-#include "host/facts.h"
+#include "host/battery.h"
 
 enum {
     /* Guests shut down at this charge at the latest. The rest feeds the suspended machine. */

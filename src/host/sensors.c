@@ -80,32 +80,3 @@ bool host_throttled(const struct host_heat *before, const struct host_heat *now)
 {
     return now->slowed || (before != NULL && now->throttle_events > before->throttle_events);
 }
-
-/* A battery counts either in watt-hours (energy) or in ampere-hours (charge). */
-uint8_t host_battery_health(const char *folder)
-{
-    uint64_t full = 0;
-    bool energy = host_has(folder, "energy_full_design");
-    if (!host_is(folder, "type", "Battery") || host_is(folder, "scope", "Device") ||
-        !host_read_number(folder, energy ? "/energy_full" : "/charge_full", &full))
-        return 0;
-    uint64_t design = host_count(folder, energy ? "energy_full_design" : "charge_full_design");
-    if (design < 100)
-        return 0;
-    uint64_t percent = full / (design / 100);
-    return (uint8_t)(percent < 1 ? 1 : percent > 100 ? 100 : percent);
-}
-
-static void keep_worst(void *context, const char *folder)
-{
-    uint8_t *worst = context, health = host_battery_health(folder);
-    if (health != 0 && (*worst == 0 || health < *worst))
-        *worst = health;
-}
-
-uint8_t host_worst_battery(const char *root)
-{
-    uint8_t worst = 0;
-    host_each(root, "/sys/class/power_supply/*", keep_worst, &worst);
-    return worst;
-}

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads how hot this machine is, and how worn its battery. `root` is as in host/facts.h. It asks
- * only the processor and the firmware, because the sensor of a disk or a radio may take seconds. */
+/* Reads how hot this machine is. `root` is as in host/facts.h. It asks only the processor and the
+ * firmware, because the sensor of a disk or a radio may take seconds. Firmware is slow too, so the
+ * daemon calls host_heat in a worker. */
 
 #include "host/facts.h"
 
@@ -20,9 +21,3 @@ struct host_heat host_heat(const char *root);
 
 /* Whether heat has slowed the processors down since `before`, which is NULL at the first reading. */
 bool host_throttled(const struct host_heat *before, const struct host_heat *now);
-
-/* The percentage of its design capacity that a battery still holds, from 1 to 100. 0: this folder
- * of /sys/class/power_supply is no battery of the machine, or does not say. */
-uint8_t host_battery_health(const char *folder);
-/* The same for the most worn battery. */
-uint8_t host_worst_battery(const char *root);

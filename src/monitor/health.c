@@ -5,9 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "host/battery.h"
 #include "monitor/send/updates.h"
 #include "node/pool/pool.h"
-#include "os/os_file.h"
+#include "os/os_path.h"
+#include "os/os_worker.h"
 
 enum { REPEAT_S = 300, STALE_S = 3 * REPEAT_S };
 
@@ -15,12 +17,10 @@ enum { REPEAT_S = 300, STALE_S = 3 * REPEAT_S };
 static json_t *read_report(const struct node_pool *pool, const char *file)
 {
     char path[OS_PATH_MAX];
-    const char *socket = pool->options.socket, *slash = strrchr(socket, '/');
     uint8_t *bytes = NULL;
     size_t size = 0;
     json_t *report = NULL;
-    (void)snprintf(path, sizeof(path), "%.*s%s", slash != NULL ? (int)(slash + 1 - socket) : 0,
-                   socket, file);
+    os_path_beside(path, pool->options.socket, file);
     if (os_file_read(path, ALERT_DISKS_FILE_MAX, &bytes, &size, NULL) == PPN_OK)
         report = json_loadb((const char *)bytes, size, 0, NULL);
     free(bytes);
@@ -54,32 +54,50 @@ static void measure_room(const struct node_pool *pool, bool was, struct alert_he
     }
 }
 
-static void measure_sensors(struct node_health *health, struct alert_health *own)
-{
-    struct node_pool *pool = health->pool;
-    char root[HOST_PATH_MAX];
-    own->heat = health->own.heat;
-    own->battery = health->own.battery;
-    if (health->sampled && !ppn_due(health->sample_at, os_now(pool->loop)))
-        return;
-    host_sensors_root(pool->options.socket, root);
-    struct host_heat heat = host_heat(root);
-    pool->load.throttled = host_throttled(health->sampled ? &health->heat : NULL, &heat);
-    if (!health->sampled)
-        health->heat_count = ALERT_HEAT_START;
-    alert_measure_heat(
-        &own->heat, &health->heat_count,
-        (struct alert_heat_sample){heat.celsius, heat.near_limit, pool->load.throttled});
-    alert_measure_battery(&own->battery, host_worst_battery(root));
-    health->heat = heat;
-    health->sampled = true;
-    health->sample_at = ppn_after(os_now(pool->loop), ppn_seconds(ALERT_HEAT_SAMPLE_S));
-}
-
 static void note_verdict(struct node_health *health, enum alert_verdict was, enum alert_verdict is)
 {
     health->changed = health->changed || is != was;
     health->had_trouble = health->had_trouble || is == ALERT_BAD;
+}
+
+static void read_sensors(void *context)
+{
+    struct node_health_sample *sample = &((struct node_health *)context)->sample;
+    sample->heat = host_heat(sample->root);
+    sample->battery_percent = host_worst_battery(sample->root);
+}
+
+static void on_sensors(void *context, bool cancelled)
+{
+    struct node_health *health = context;
+    struct alert_health *own = &health->own;
+    enum alert_verdict heat_was = own->heat.verdict, battery_was = own->battery.verdict;
+    struct host_heat heat = health->sample.heat;
+    health->sampling = false;
+    if (cancelled)
+        return;
+    bool throttled = host_throttled(health->sampled ? &health->heat : NULL, &heat);
+    if (!health->sampled)
+        health->heat_count = ALERT_HEAT_START;
+    alert_measure_heat(&own->heat, &health->heat_count,
+                       (struct alert_heat_sample){heat.celsius, heat.near_limit, throttled});
+    alert_measure_battery(&own->battery, health->sample.battery_percent);
+    note_verdict(health, heat_was, own->heat.verdict);
+    note_verdict(health, battery_was, own->battery.verdict);
+    health->pool->load.throttled = throttled;
+    health->heat = heat;
+    health->sampled = true;
+}
+
+static void sample_if_due(struct node_health *health)
+{
+    const struct node_pool *pool = health->pool;
+    if (health->sampling || !ppn_due(health->sample_at, os_now(pool->loop)) ||
+        (health->reader == NULL && os_worker_open(pool->loop, 1, &health->reader, NULL) != PPN_OK))
+        return;
+    host_sensors_root(pool->options.socket, health->sample.root);
+    health->sampling = os_worker_submit(health->reader, read_sensors, on_sensors, health) == PPN_OK;
+    health->sample_at = ppn_after(os_now(pool->loop), ppn_seconds(ALERT_HEAT_SAMPLE_S));
 }
 
 void node_health_measure(struct node_health *health)
@@ -96,11 +114,10 @@ void node_health_measure(struct node_health *health)
     }
     measure_room(pool, health->own.full == ALERT_BAD, &own);
     health->disks = disks;
-    measure_sensors(health, &own);
+    own.heat = health->own.heat;
+    own.battery = health->own.battery;
     note_verdict(health, health->own.full, own.full);
     note_verdict(health, health->own.failing, own.failing);
-    note_verdict(health, health->own.heat.verdict, own.heat.verdict);
-    note_verdict(health, health->own.battery.verdict, own.battery.verdict);
     note_verdict(health, health->own.wear.verdict, own.wear.verdict);
     report = read_report(pool, "card-reset.json"); /* of ppn-network-cards.service */
     own.card_reset = report != NULL;
@@ -108,6 +125,7 @@ void node_health_measure(struct node_health *health)
     note_verdict(health, health->own.card_reset ? ALERT_BAD : ALERT_GOOD,
                  own.card_reset ? ALERT_BAD : ALERT_GOOD);
     health->own = own;
+    sample_if_due(health);
 }
 
 void node_health_spread(struct node_health *health, const struct node_senders *senders, bool all,
@@ -172,5 +190,6 @@ const struct alert_health *node_health_of(const struct node_health *health,
 
 void node_health_free(struct node_health *health)
 {
+    os_worker_close(health->reader);
     free(health->rows);
 }

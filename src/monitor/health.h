@@ -17,15 +17,23 @@ struct node_health_row {
     struct ppn_instant stale_at;
 };
 
+struct node_health_sample {
+    char root[HOST_PATH_MAX];
+    struct host_heat heat;
+    uint8_t battery_percent; /* of its design capacity */
+};
+
 /* The caller zeroes it, and sets `pool`. */
 struct node_health {
     struct node_pool *pool;
     struct alert_health own;
-    struct alert_disks disks; /* what smartctl says of them here */
-    struct host_heat heat;    /* the last sample, if `sampled` */
+    struct alert_disks disks;         /* what smartctl says of them here */
+    struct os_worker *reader;         /* of the sensors, which are slow */
+    struct node_health_sample sample; /* the reader's while `sampling` */
+    struct host_heat heat;            /* the last sample, if `sampled` */
     uint32_t heat_count;
     struct ppn_instant sample_at;
-    bool sampled, changed;
+    bool sampling, sampled, changed;
     bool had_trouble; /* since this daemon started */
     struct ppn_instant repeat_at;
     struct node_health_row *rows; /* at most one for each member */
@@ -34,7 +42,7 @@ struct node_health {
 
 void node_health_free(struct node_health *health);
 
-/* Checks this machine, and sets `throttled` in its load. */
+/* Checks this machine. Heat, the battery and `throttled` in its load follow a moment later. */
 void node_health_measure(struct node_health *health);
 /* Sends this machine's health to new senders, or to all after a change, with `all`, and periodically.
  * Without a channel for alerts only the trusted senders get it, for their lists of problems. */

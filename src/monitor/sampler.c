@@ -311,7 +311,7 @@ static void begin_sample(struct node_sampler *sampler)
     sample->sampler = sampler;
     sample->begun = os_now(pool->loop);
     sample->machine = metrics_reading_unknown();
-    /* The battery is slow to read, so the value from host_facts.c is reused. */
+    /* The battery is slow to read, so the value from daemon/power.c is reused. */
     if (pool->load.power != PPN_POWER_UNKNOWN && pool->load.battery_percent <= 100)
         sample->machine.value[METRIC_BATTERY] = pool->load.battery_percent;
     sample->readings = calloc(room + 1, sizeof(*sample->readings));

@@ -12,6 +12,7 @@
 #include "base/step.h"
 #include "node/vms/directory.h"
 #include "os/os_file.h"
+#include "os/os_path.h"
 
 bool node_reboot_interrupts(const struct ppn_vm_info *vm)
 {
@@ -70,10 +71,8 @@ json_t *node_reboot_host(const struct node_flows *flows, const char *boot_id,
                          const json_t *may_shut_down, struct ppn_failure *failure)
 {
     const struct node_pool *pool = flows->pool;
-    const char *socket = pool->options.socket, *slash = strrchr(socket, '/');
     char folder[OS_PATH_MAX], present[2 * PPN_UUID_TEXT] = "";
-    (void)snprintf(folder, sizeof(folder), "%.*sreboot",
-                   slash != NULL ? (int)(slash + 1 - socket) : 0, socket);
+    os_path_beside(folder, pool->options.socket, "reboot");
     (void)!os_file_read_text("/proc/sys/kernel/random/boot_id", present, sizeof(present));
     present[strspn(present, "0123456789abcdef-")] = '\0';
     bool due = strcmp(boot_id, present) == 0;

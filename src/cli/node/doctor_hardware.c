@@ -5,11 +5,13 @@
 #include <unistd.h>
 
 #include "cli/common/cli_print.h"
+#include "host/battery.h"
 #include "host/hardware.h"
 #include "host/sensors.h"
 #include "monitor/send/jobs.h"
 #include "monitor/send/smart.h"
 #include "os/os_child.h"
+#include "os/os_path.h"
 #include "problem/core/judge.h"
 #include "problem/json/problem_json.h"
 
@@ -18,10 +20,8 @@ enum { KERNEL_LOG_MAX = 2 * 1024 * 1024, KERNEL_LOG_S = 15, LABEL_WIDTH = 18 };
 /* Only root may ask the disks, so the hourly report of a member comes first. */
 static json_t *read_disks(const char *socket, const char *root)
 {
-    char path[HOST_PATH_MAX + sizeof("/sys/block")];
-    const char *slash = strrchr(socket, '/');
-    (void)snprintf(path, sizeof(path), "%.*s" ALERT_DISKS_FILE,
-                   slash != NULL ? (int)(slash + 1 - socket) : 0, socket);
+    char path[OS_PATH_MAX];
+    os_path_beside(path, socket, ALERT_DISKS_FILE);
     json_t *report = json_load_file(path, 0, NULL);
     (void)snprintf(path, sizeof(path), "%s/sys/block", root);
     return report != NULL ? report : alert_ask_disks(path, NULL, NULL);

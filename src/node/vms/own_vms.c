@@ -22,6 +22,7 @@
 #include "node/vms/reconcile.h"
 #include "node/vms/vm_owner.h"
 #include "os/os_file.h"
+#include "os/os_path.h"
 #include "vm/guest/vm_legacy.h"
 #include "vm/increment/vm_increment.h"
 #include "vm/migrate/vm_moves.h"
@@ -461,12 +462,10 @@ static enum ppn_error unfit_for_keys(void *context, struct ppn_failure *why)
 /* The default follows the socket, so that two nodes on one machine do not share it. */
 static void find_runtime_dir(const struct node_options *options, char path[static OS_PATH_MAX])
 {
-    const char *slash = strrchr(options->socket, '/');
-    int length = slash != NULL ? (int)(slash + 1 - options->socket) : 0;
     if (options->runtime_dir[0] != '\0')
         (void)ppn_text_copy(path, OS_PATH_MAX, options->runtime_dir);
     else
-        (void)snprintf(path, OS_PATH_MAX, "%.*ssecret", length, options->socket);
+        os_path_beside(path, options->socket, "secret");
 }
 
 static void want_key(void *context, const struct ppn_vm_lock *lock)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "host/battery.h"
 #include "host/facts.h"
 #include "host/kvm.h"
 #include "os/os_file.h"

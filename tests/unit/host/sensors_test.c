@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "host/battery.h"
 #include "host/hardware.h"
 #include "host/sensors.h"
 #include "os/os_file.h"
