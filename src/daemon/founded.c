@@ -74,6 +74,7 @@ static bool note_entry(void *context, const char *name)
 enum ppn_error node_founded_check_disks(const struct node_options *options, bool has_state,
                                         struct ppn_failure *failure)
 {
+    /* If the state is there, only the disk of the VMs can be missing. */
     struct disk_mark mark = disk_mark(options, has_state);
     bool moved = false; /* the owner may have copied the VMs beside the state */
     if (options->config[0] == '\0' || !is_marked(&mark) || (has_state && mark.own_disk) ||

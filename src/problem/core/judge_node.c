@@ -30,7 +30,7 @@ static struct problem *judge_stranded(struct problem_list *list, const struct pr
     return NULL;
 }
 
-/* What it has said lasts a minute longer than its trouble. */
+/* Its report of a missing disk is kept for a minute, so that of a machine that is up is outdated. */
 static bool lacks_disk(const struct problem_node *node)
 {
     return node->missing_disk != NULL && node->liveness != PROBLEM_UP;
