@@ -41,7 +41,11 @@ struct node_power {
     char cause[CAUSE_MAX]; /* why it has not; "": no failure */
     struct problem_power facts;
     struct os_worker *reader; /* of its own, since name lookups occupy the pool's in a power cut */
-    struct host_power supply, fresh; /* the second is the reader's while `reading` */
+    struct host_power supply;
+    struct {
+        struct host_power supply;
+        bool lid_closed;
+    } fresh; /* the reader's while `reading` */
     bool reading;
     struct host_power_policy policy;
     struct node_waker waker;
@@ -231,18 +235,26 @@ static void check(struct node_power *power)
                                           .awake = power->held};
 }
 
-static void read_supply(void *context)
+static void ask_firmware(void *context)
 {
-    host_power("", &((struct node_power *)context)->fresh);
+    struct node_power *power = context;
+    host_power("", &power->fresh.supply);
+    power->fresh.lid_closed = host_lid_closed("");
 }
 
-static void on_supply(void *context, bool cancelled)
+static void take_reading(struct node_power *power)
+{
+    power->supply = power->fresh.supply;
+    power->pool->load.lid_closed = power->fresh.lid_closed;
+}
+
+static void on_reading(void *context, bool cancelled)
 {
     struct node_power *power = context;
     if (cancelled || os_worker_stopping(power->reader))
         return;
     power->reading = false;
-    power->supply = power->fresh;
+    take_reading(power);
     check(power);
 }
 
@@ -253,7 +265,7 @@ static void on_timer(void *context)
     bool due = power->policy.phase != HOST_ON_MAINS || ++power->checks % CHECKS_PER_READING == 0;
     os_timer_after(&power->timer, ppn_seconds(CHECK_PERIOD_S));
     if (due && !power->reading &&
-        os_worker_submit(power->reader, read_supply, on_supply, power) == PPN_OK)
+        os_worker_submit(power->reader, ask_firmware, on_reading, power) == PPN_OK)
         power->reading = true;
     else
         check(power);
@@ -296,7 +308,8 @@ enum ppn_error node_power_open(const struct node_flows *flows, struct vm_host *v
     /* A request of the daemon before this one must not suspend the guests that start now. */
     (void)!os_file_remove(power->request, NULL);
     pool->load.battery_percent = UINT8_MAX;
-    host_power("", &power->supply); /* at once, or guests would start on a low battery */
+    ask_firmware(power); /* at once, or guests would start on a low battery */
+    take_reading(power);
     os_timer_after(&power->timer, ppn_ms(0));
     *out = power;
     return PPN_OK;

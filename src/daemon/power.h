@@ -3,7 +3,7 @@
 
 /* Carries out host/power_policy.h: holds logind's sleep inhibitor, shuts the guests down when the
  * battery is low, and steps the waker. It writes battery_low, the profile's `wake`, the load's power
- * and the facts for src/problem into the pool.
+ * and lid, and the facts for src/problem into the pool.
  *
  * ppn-power.service keeps the folder `power` beside the daemon's socket, with a file for each
  * ability, and ppn-power-down.path watches for the file `request` there. So a daemon with another

@@ -182,7 +182,6 @@ void host_fill_load(const char *root, const char *vm_path, struct ppn_load *load
         host_memory(root, &memory) == PPN_OK ? memory.available_bytes : 0;
     load->disk_free_bytes = host_disk(vm_path, &disk) == PPN_OK ? disk.free_bytes : 0;
     load->load_per_mille = host_load_per_mille(root, host_cpus(root));
-    load->lid_closed = host_lid_closed(root);
     load->ovmf = exists(root, PPN_OVMF_CODE) && exists(root, PPN_OVMF_VARS);
     load->swtpm = exists(root, PPN_SWTPM);
     load->clear_swap = host_has_unencrypted_swap(root);

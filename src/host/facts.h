@@ -47,7 +47,7 @@ void host_identity(const char *root, struct host_identity *identity);
 /* 1 minute load average per CPU, in thousandths. */
 uint32_t host_load_per_mille(const char *root, uint32_t cpus);
 
-/* Whether the lid is closed. False if /proc/acpi/button/lid shows no lid. */
+/* Whether the lid is closed. False if /proc/acpi/button/lid shows no lid. It asks the firmware. */
 bool host_lid_closed(const char *root);
 
 /* The link that carries the default route: Wi-Fi, cable, or unknown (virtual, none). */
@@ -66,5 +66,5 @@ void host_cloud(const char *root, bool public_address, char cloud[static PPN_CLO
  * vm_path: where VMs are kept. */
 void host_fill_profile(const char *root, const char *vm_path, struct ppn_profile *profile);
 
-/* Fills memory_available_bytes, disk_free_bytes, load, lid, ovmf and swtpm; leaves the rest alone. */
+/* Fills memory_available_bytes, disk_free_bytes, load, ovmf and swtpm; leaves the rest alone. */
 void host_fill_load(const char *root, const char *vm_path, struct ppn_load *load);

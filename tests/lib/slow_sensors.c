@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: ISC
-/* A preloaded library: while the folder PPN_SLOW_SENSORS exists, a battery or a thermal zone does not
- * answer. Each reader that waits leaves a file there, named as the kind of its sensor. */
+/* A preloaded library: while the folder PPN_SLOW_SENSORS exists, no battery, lid or thermal zone
+ * answers. Each reader that waits leaves a file there, named as the kind of its sensor. */
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -34,5 +35,13 @@ static int slow_open(const char *path, int flags, ...)
     return openat(AT_FDCWD, path, flags, mode);
 }
 
+static DIR *slow_opendir(const char *path)
+{
+    wait_if_sensor(path, "button");
+    int fd = openat(AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return fd >= 0 ? fdopendir(fd) : NULL;
+}
+
+__typeof__(slow_opendir) opendir __attribute__((alias("slow_opendir")));
 __typeof__(slow_open) open __attribute__((alias("slow_open")));
 __typeof__(slow_open) open64 __attribute__((alias("slow_open")));
