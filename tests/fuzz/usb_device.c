@@ -14,6 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size > 0)
         memcpy(packed.text, data, size < PPN_PACKED_USB_MAX ? size : PPN_PACKED_USB_MAX);
     struct ppn_usb_device device = ppn_usb_unpack(&packed);
+    PPN_ASSERT(device.node[0] == '\0' || ppn_name_valid(device.node));
     packed = ppn_usb_pack(&device);
     struct ppn_usb_device again = ppn_usb_unpack(&packed);
     PPN_ASSERT(memcmp(&device, &again, sizeof(device)) == 0);

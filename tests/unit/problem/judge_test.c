@@ -245,6 +245,13 @@ Test(judge, a_usb_device_that_the_guest_lacks)
     }
 }
 
+Test(judge, a_member_gets_no_command_into_the_step_for_a_usb_device)
+{
+    WITH(SET(info.config.usb[0].text, "0529:0001|attic; reboot|||Sentinel HL|"));
+    WITH(info.status.usb[0] = PPN_USB_ELSEWHERE);
+    cr_expect_str_empty(RAISED("usb-missing")->advice.next.arguments[1]);
+}
+
 Test(judge, copies_and_backups)
 {
     WITH(protection->replica_state = PPN_REPLICA_FIRST);
