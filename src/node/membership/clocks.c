@@ -27,17 +27,22 @@ static struct node_clock reading(struct ppn_instant steady, struct ppn_wall wall
                                .until = ppn_after(steady, ppn_seconds(NODE_CLOCKS_KEEP_S))};
 }
 
+static bool is_plausible(const struct node_clock *clock, struct ppn_instant steady)
+{
+    return !ppn_due(clock->until, steady) &&
+           clock->zero_ms + steady.ns / 1000000 >= NODE_CLOCKS_FIRST_MS;
+}
+
 static bool counts(const struct node_clock *clock, struct ppn_instant steady)
 {
-    return !ppn_due(clock->until, steady) && clock->source != NODE_CLOCK_RESTORED &&
-           clock->zero_ms + steady.ns / 1000000 >= NODE_CLOCKS_FIRST_MS;
+    return is_plausible(clock, steady) && clock->source != NODE_CLOCK_RESTORED;
 }
 
 static struct agreement agree(const struct node_clocks *clocks, struct ppn_instant steady)
 {
     const struct node_clock *voters[NODE_CLOCKS_MAX + 2];
     struct agreement best = {0};
-    uint32_t count = 0, most = 0;
+    uint32_t count = 0, most = 0, plausible = is_plausible(&clocks->own, steady);
     if (counts(&clocks->own, steady))
         voters[count++] = &clocks->own;
     if (counts(&clocks->before, steady))
@@ -45,19 +50,23 @@ static struct agreement agree(const struct node_clocks *clocks, struct ppn_insta
     for (uint32_t i = 0; i < clocks->count; i++) {
         if (counts(&clocks->list[i], steady))
             voters[count++] = &clocks->list[i];
+        plausible += is_plausible(&clocks->list[i], steady);
     }
     for (uint32_t i = 0; i < count; i++) {
         uint32_t same = 0;
-        bool trusted = false;
+        bool trusted = false, owners = false;
         for (uint32_t k = 0; k < count; k++) {
             if (apart(voters[i]->zero_ms, voters[k]->zero_ms))
                 continue;
             same++;
             trusted |= !voters[k]->leased;
+            owners |= voters[k]->trusted;
         }
         if (same > most) {
             most = same;
-            best = (struct agreement){2 * same > count, trusted, voters[i]->zero_ms};
+            /* A rented machine must not become a majority because the owner's RTC is dead. */
+            bool found = 2 * same > count && (owners || 2 * same > plausible);
+            best = (struct agreement){found, trusted, voters[i]->zero_ms};
         }
     }
     return best;
@@ -68,6 +77,7 @@ struct ppn_wall node_clocks_now(struct node_clocks *clocks, struct ppn_instant s
 {
     struct node_clock own = reading(steady, wall);
     own.source = clocks->source;
+    own.trusted = true;
     if (clocks->own.until.ns != 0 && apart(own.zero_ms, clocks->own.zero_ms)) {
         /* Keep the old reading as a vote, unless the majority already disagreed with it. */
         struct agreement was = agree(clocks, steady);

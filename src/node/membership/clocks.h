@@ -11,7 +11,8 @@
  * machines it is clear whose clock jumped.
  *
  * A clock that only goes on from a saved time does not vote, since its machine cannot know how long
- * it was off. node_clocks_target decides when this machine's clock is set:
+ * it was off. Members that are not trusted must still outnumber it. node_clocks_target decides when
+ * this machine's clock is set:
  *
  *   the clocks                                then
  *   most agree, one of them trusted           the others are set to that time

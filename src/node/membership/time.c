@@ -241,6 +241,9 @@ bool node_time_check(struct node_time *time)
 {
     struct node_clock_off off[NODE_CLOCKS_OFF_MAX];
     time->clocks.source = read_source(time);
+    /* A revoked member answers no more, and its last reading is kept for an hour. */
+    for (uint32_t i = 0; i < time->clocks.count; i++)
+        time->clocks.list[i].trusted &= node_shared_trusted(time->pool, &time->clocks.list[i].id);
     (void)node_time_now(time);
     request_setting(time);
     bool wrong = node_time_off(time, off) > 0;

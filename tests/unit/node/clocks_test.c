@@ -190,6 +190,16 @@ Test(clocks, a_liar_breaks_nothing)
     cr_assert_eq(node_clocks_off(&clocks, at(1), off), 2);
 }
 
+Test(clocks, only_a_trusted_member_overrules_a_restored_clock_alone)
+{
+    struct node_clocks clocks = {.source = NODE_CLOCK_RESTORED};
+    struct ppn_node_id other = id_of(1);
+    struct node_clock *clock = node_clocks_heard(&clocks, &other, false, at(0), wall(0, YEAR_S));
+    cr_expect_eq(node_clocks_now(&clocks, at(1), wall(1, 0)).unix_ms, wall(1, 0).unix_ms);
+    clock->trusted = true;
+    cr_expect_eq(node_clocks_now(&clocks, at(2), wall(2, 0)).unix_ms, wall(2, YEAR_S).unix_ms);
+}
+
 Test(clocks, words_for_people)
 {
     static const struct {
