@@ -43,6 +43,7 @@ struct guest {
     struct ppn_instant due_at;
     /* The round. */
     struct ppn_packed_usb config[PPN_USB_DEVICES_MAX];
+    struct usb_grantee grantee;
     struct ppn_vm_status found; /* only its fields about USB */
     bool has_controller;
     uint32_t wanted[PPN_USB_DEVICES_MAX], slot;
@@ -197,11 +198,11 @@ static void plan_slot(struct guest *guest, uint32_t slot)
         guest->found.usb[slot] = PPN_USB_ELSEWHERE;
         return;
     }
-    if (!usb_granted(pool, &claim.device, &guest->id)) {
+    if (!usb_granted(pool, &claim.device, &guest->grantee)) {
         set_failed(guest, slot,
                    &PPN_FAILURE(PPN_ERROR_REFUSED,
-                                "the machine has not given it to this VM, or "
-                                "has given it to another since; attach it again"));
+                                "it was given to another VM, or to this one before it was "
+                                "sealed or got a new key; attach it again"));
         return;
     }
     if (guest->script.caught.code != PPN_OK) { /* ppn-usb gave no list */
@@ -324,6 +325,7 @@ static void begin_round(struct guest *guest, const struct ppn_vm_config *config,
         vm_control_query_devices, read_qemu, plan, unplug_unwanted, plug, next_slot, NULL};
     guest->revision = config->revision;
     guest->stamp = stamp;
+    guest->grantee = usb_grantee(&guest->id, config);
     guest->due_at = PPN_NEVER;
     guest->found = (struct ppn_vm_status){0};
     guest->has_controller = ppn_demand_by_hand(&config->demand);

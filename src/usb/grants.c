@@ -14,27 +14,34 @@ static struct ppn_slice key_of(const struct ppn_usb_device *device, char key[sta
     return ppn_slice(key, strlen(key));
 }
 
+struct usb_grantee usb_grantee(const struct ppn_request_id *id, const struct ppn_vm_config *config)
+{
+    struct usb_grantee vm = {.id = *id};
+    if (ppn_vm_lock_sealed(&config->lock))
+        memcpy(vm.key_id, config->lock.key_id, sizeof(vm.key_id));
+    return vm;
+}
+
 bool usb_granted(const struct node_pool *pool, const struct ppn_usb_device *device,
-                 const struct ppn_request_id *vm)
+                 const struct usb_grantee *vm)
 {
     char key[KEY_MAX];
-    struct ppn_request_id stored = {0};
+    struct usb_grantee stored = {0};
     size_t size = 0;
     return strcmp(device->node, pool->name) == 0 &&
-           store_get_copy(pool->store, STORE_META, key_of(device, key), stored.bytes,
-                          sizeof(stored.bytes), &size) == PPN_OK &&
-           ppn_request_id_equal(&stored, vm);
+           store_get_copy(pool->store, STORE_META, key_of(device, key), &stored, sizeof(stored),
+                          &size) == PPN_OK &&
+           memcmp(&stored, vm, sizeof(stored)) == 0;
 }
 
 void usb_grant(const struct node_pool *pool, const struct ppn_usb_device *device,
-               const struct ppn_request_id *vm, store_done_fn *done, void *context)
+               const struct usb_grantee *vm, store_done_fn *done, void *context)
 {
     char key[KEY_MAX];
     struct store_batch batch;
     store_batch_init(&batch);
     if (vm != NULL)
-        store_batch_put(&batch, STORE_META, key_of(device, key),
-                        ppn_slice(vm->bytes, sizeof(vm->bytes)));
+        store_batch_put(&batch, STORE_META, key_of(device, key), ppn_slice(vm, sizeof(*vm)));
     else
         store_batch_delete(&batch, STORE_META, key_of(device, key));
     store_commit(pool->store, &batch, done, context);
@@ -49,12 +56,13 @@ static bool add_claims(void *context, const struct node_vm *vm)
 {
     const struct reading *reading = context;
     struct usb_claims *claims = reading->claims;
+    struct usb_grantee grantee = usb_grantee(&vm->info.id, &vm->info.config);
     for (uint32_t slot = 0; slot < PPN_USB_DEVICES_MAX && claims->count < USB_CLAIMS_MAX; slot++) {
         struct usb_claim claim = {
             .device = ppn_usb_unpack(&vm->info.config.usb[slot]), .vm = vm->info.id, .slot = slot};
         memcpy(claim.vm_name, vm->info.config.name, sizeof(claim.vm_name));
         if (vm->info.status.state != PPN_VM_TRASHED &&
-            usb_granted(reading->pool, &claim.device, &claim.vm))
+            usb_granted(reading->pool, &claim.device, &grantee))
             claims->list[claims->count++] = claim;
     }
     return true;

@@ -1,18 +1,27 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* To which VM this machine has given a device: the VM's id, in the table `meta` under
+/* To which VM this machine has given a device: a struct usb_grantee, in the table `meta` under
  * "usb/ID|PORT|SERIAL". A record alone proves nothing, since other machines write records too. */
 
+#include "base/vm.h"
 #include "node/pool/flows.h"
 #include "store/store.h"
 #include "usb/core/match.h"
 
+/* A member that is not sealed can replace a sealed VM by another with the same id, but not by one
+ * with the same key. */
+struct usb_grantee {
+    struct ppn_request_id id;
+    uint8_t key_id[PPN_KEY_ID_SIZE]; /* zero unless the VM is sealed */
+};
+struct usb_grantee usb_grantee(const struct ppn_request_id *id, const struct ppn_vm_config *config);
+
 bool usb_granted(const struct node_pool *pool, const struct ppn_usb_device *device,
-                 const struct ppn_request_id *vm);
+                 const struct usb_grantee *vm);
 /* With `vm` NULL it ends the grant. `done` is as for store_commit. */
 void usb_grant(const struct node_pool *pool, const struct ppn_usb_device *device,
-               const struct ppn_request_id *vm, store_done_fn *done, void *context);
+               const struct usb_grantee *vm, store_done_fn *done, void *context);
 
 /* The granted devices of all VMs outside the trash, wherever these are. `held` stays 0. */
 void usb_claims_read(const struct node_flows *flows, struct usb_claims *claims);

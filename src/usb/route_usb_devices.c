@@ -243,12 +243,14 @@ static void on_choices(void *context, json_t *answer, const struct ppn_failure *
     struct work *work = context;
     struct ppn_failure failure;
     uint32_t slot = 0;
+    /* The asker was checked against this VM, and find_slot reads it again. */
+    struct usb_grantee grantee = usb_grantee(&work->vm.info.id, &work->vm.info.config);
     if (work->request == NULL || cause != NULL)
         (void)finish(work, cause);
     else if (choose(work, answer, &failure) != PPN_OK || find_slot(work, &slot, &failure) != PPN_OK)
         (void)finish(work, &failure);
     else
-        usb_grant(work->flows->pool, &work->device, &work->vm.info.id, on_granted, work);
+        usb_grant(work->flows->pool, &work->device, &grantee, on_granted, work);
 }
 
 static void run_attach(const struct node_call *call)
@@ -287,8 +289,9 @@ static void run_detach(const struct node_call *call)
     if (work == NULL || !change(work, &config))
         return;
     /* An old copy of the VM that names the device must not get it. */
+    struct usb_grantee grantee = usb_grantee(&call->vm.info.id, &config);
     for (uint32_t slot = first; slot < first + count; slot++)
-        if (usb_granted(pool, &devices[slot], &call->vm.info.id))
+        if (usb_granted(pool, &devices[slot], &grantee))
             usb_grant(pool, &devices[slot], NULL, NULL, NULL);
 }
 

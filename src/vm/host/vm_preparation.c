@@ -355,6 +355,9 @@ enum ppn_error vm_host_prepare(struct vm_host *host, const struct vm_prepare *pr
     /* Its asker would get a seed of his choice, sealed with the key of another VM. */
     if (!ppn_all_zero(spec->config.lock.key_id, sizeof(spec->config.lock.key_id)))
         return ppn_fail(failure, PPN_ERROR_INVALID, "a request for a new VM cannot name its key");
+    /* With the id of a removed VM, it would get the devices that were granted to that one. */
+    if (ppn_usb_count(spec->config.usb, NULL, NULL) > 0)
+        return ppn_fail(failure, PPN_ERROR_INVALID, "a new VM cannot bring a USB device");
     enum ppn_error error = vm_seed_check(spec, failure);
     if (error)
         return error;

@@ -115,6 +115,14 @@ Test(keys, are_not_chosen_by_the_request_for_a_new_vm)
     cr_expect_not_null(strstr(failure.text, "cannot name its key"), "%s", failure.text);
 }
 
+Test(keys, nor_does_that_request_choose_usb_devices)
+{
+    struct ppn_vm_spec spec = {.id.bytes = {1}, .config.usb[2].text = "0781:5581|n1||4C53|Stick|"};
+    cr_expect_eq(vm_host_prepare(host, &(struct vm_prepare){.spec = &spec}, &failure),
+                 PPN_ERROR_INVALID);
+    cr_expect_not_null(strstr(failure.text, "USB device"), "%s", failure.text);
+}
+
 Test(keys, outlive_the_daemon_until_they_are_forgotten)
 {
     char path[OS_PATH_MAX];
