@@ -82,6 +82,20 @@ static void fuzz_json(struct ppn_slice input)
     json_decref(json);
 }
 
+/* An eMMC chooses its name and its estimates. */
+static void fuzz_emmc(struct ppn_slice input)
+{
+    char text[256] = "";
+    if (input.size > 0)
+        memcpy(text, input.data, input.size < sizeof(text) ? input.size : sizeof(text) - 1);
+    json_auto_t *report =
+        json_pack("{s:[o]}", "disks", alert_emmc_row("mmcblk0", text, text, text + 8));
+    struct alert_disks disks = alert_disks_of(report);
+    PPN_ASSERT(disks.count == 1 && disks.wear_percent <= 100);
+    assert_one_line(disks.note);
+    assert_one_line(disks.worn);
+}
+
 static void fuzz_reply(struct ppn_slice input)
 {
     const struct alert_channel channel = {.url = "https://h/hook-key?a=b%2", .secret = "hush2"};
@@ -107,6 +121,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                     wire_shared_summary_encode, WIRE_SHARED_SUMMARY_MAX, input);
     fuzz_frame(input);
     fuzz_json(input);
+    fuzz_emmc(input);
     fuzz_reply(input);
     return 0;
 }

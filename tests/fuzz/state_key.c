@@ -10,8 +10,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct state_key_wrapped wrapped;
     struct state_key_box box;
     struct state_key_question question;
-    if (state_key_question_decode(ppn_slice(data, size), &question))
+    if (state_key_question_decode(ppn_slice(data, size), &question)) {
         PPN_ASSERT(question.has_evidence == (question.evidence.quote_size > 0));
+        PPN_ASSERT(!question.has_evidence || question.missing_disk[0] == '\0');
+        for (const char *at = question.missing_disk; *at != '\0'; at++)
+            PPN_ASSERT(*at >= ' ' && *at <= '~');
+    }
     if (state_key_decode(ppn_slice(data, size), &wrapped))
         PPN_ASSERT(wrapped.boxes.size % (PPN_ID_SIZE + sizeof(box)) == 0);
     if (state_key_file_read(ppn_slice(data, size), &file))

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/random.h"
 #include "host/battery.h"
 #include "host/hardware.h"
 #include "host/sensors.h"
@@ -167,4 +168,46 @@ Test(sensors, any_text_of_the_firmware_stays_one_printable_line)
     json_auto_t *report = host_hardware(root, "", NULL, &facts);
     cr_expect_str_eq(ppn_json_text(report, "maker"), "Acer?[2J?");
     cr_expect_null(json_object_get(report, "model"));
+}
+
+/* Firmware and devices choose what these files hold. */
+Test(sensors, any_bytes_give_a_printable_report_without_serial_numbers)
+{
+    static const char *const files[][2] = {{"sys/class/dmi/id", "product_name"},
+                                           {"sys/class/watchdog/watchdog0", "identity"},
+                                           {"sys/block/sda", "size"},
+                                           {"sys/block/sda/device", "model"},
+                                           {SUPPLY "BAT0", "model_name"},
+                                           {SUPPLY "BAT0", "energy_full"},
+                                           {SUPPLY "BAT0", "energy_full_design"},
+                                           {SUPPLY "BAT0", "cycle_count"},
+                                           {PCI "00:19.0", "class"},
+                                           {"proc", "cpuinfo"},
+                                           {ZONE "0", "temp"},
+                                           {"sys/class/net/eth0/device", "vendor"}};
+    PLANT("sys/class/dmi/id", "product_serial=SECRET", "product_uuid=SECRET");
+    PLANT("sys/block/sda/device", "serial=SECRET", "wwid=SECRET");
+    PLANT("sys/class/net/eth0", "address=SECRET");
+    PLANT(SUPPLY "BAT0", "type=Battery", "serial_number=SECRET");
+    for (uint64_t seed = 0; seed < 100; seed++) {
+        struct ppn_random dice;
+        ppn_random_init(&dice, seed);
+        for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+            char line[400] = "";
+            bool digits = ppn_random_below(&dice, 2) == 0;
+            int size = snprintf(line, sizeof(line), "%s=model name\t: ", files[i][1]);
+            size = seed % 4 == 0 ? size : (int)strlen(files[i][1]) + 1;
+            for (uint64_t left = ppn_random_below(&dice, digits ? 24 : 300); left > 0; left--)
+                line[size++] = (char)(digits ? '0' + ppn_random_below(&dice, 10)
+                                             : 1 + ppn_random_below(&dice, 255));
+            line[size] = '\0';
+            PLANT(files[i][0], line);
+        }
+        json_auto_t *report = host_hardware(root, "", NULL, &facts);
+        char *text = json_dumps(report, JSON_ENSURE_ASCII);
+        cr_assert(text != NULL && json_object_get(report, "disks") != NULL, "seed %lu", seed);
+        cr_assert(strstr(text, "SECRET") == NULL && strstr(text, "\\u00") == NULL, "%s", text);
+        cr_assert(host_worst_battery(root) <= 100, "seed %lu", seed);
+        free(text);
+    }
 }

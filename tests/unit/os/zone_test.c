@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include <criterion/criterion.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "base/random.h"
 #include "os/os_zone.h"
 
 #define JANUARY_MS INT64_C(1736942400000) /* 2025-01-15 */
@@ -53,4 +55,19 @@ Test(zone, what_is_not_installed_is_not_used)
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
         cr_expect(!os_zone_use(&wrong[i], 1) && os_zone_name() == NULL &&
                   os_zone_variable() == NULL);
+}
+
+Test(zone, no_changed_name_brings_more_than_letters_into_a_script)
+{
+    static const char marks[] = " \t\n\033;&|$`'\"\\.*?<>(){}#=:,~\xc3";
+    for (uint64_t seed = 0; seed < 300; seed++) {
+        struct ppn_random dice;
+        struct os_zone_period period = {"America/Argentina/Buenos_Aires", 0};
+        char found[OS_ZONE_SIZE];
+        ppn_random_init(&dice, seed);
+        period.name[ppn_random_below(&dice, strlen(period.name) + 1)] =
+            marks[ppn_random_below(&dice, sizeof(marks) - 1)];
+        cr_assert(!os_zone_use(&period, 1) && os_zone_name() == NULL, "seed %lu", seed);
+        cr_assert_eq(os_zone_find(period.name, found), PPN_ERROR_INVALID, "seed %lu", seed);
+    }
 }

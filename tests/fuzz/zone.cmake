@@ -1,0 +1,1 @@
+ppn_fuzz(zone SOURCES zone.c LINK ppn_os)
