@@ -168,6 +168,7 @@ bool state_key_question_decode(struct ppn_slice bytes, struct state_key_question
     if (wire_finish(&c) != PPN_ERROR_VERSION)
         return wire_finish(&c) == PPN_OK;
     c = wire_reading(bytes, &limits);
+    *question = (struct state_key_question){0};
     no_disk_fields(&c, question);
     return wire_finish(&c) == PPN_OK && question->missing_disk[0] != '\0';
 }
