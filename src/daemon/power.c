@@ -230,6 +230,8 @@ static void check(struct node_power *power)
     inhibit(power, decision.stay_awake && !os_in_lab());
     power->facts = (struct problem_power){.opt_out_file = opted_out ? OPT_OUT_FILE : NULL,
                                           .cause = power->cause,
+                                          .unheard = power->waker.unheard,
+                                          .unheard_count = power->waker.unheard_count,
                                           .battery_low = decision.battery_low,
                                           .on_battery = power->supply.power == PPN_POWER_BATTERY,
                                           .awake = power->held};

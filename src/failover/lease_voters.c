@@ -112,7 +112,7 @@ static void step(struct node_voters *voters, struct node_voter *lease, struct pp
     carry(voters, lease, &updates);
     if (!node_lease_leaves(voters->side) || lease->core.row.voted)
         return;
-    lease_voter_leave(&lease->core, &updates);
+    lease_voter_leave(&lease->core, now, &updates);
     carry(voters, lease, &updates);
 }
 

@@ -107,6 +107,8 @@ static void read_gossip(const struct node_pool *pool, struct machine *machine)
     if (seen.state == GOSSIP_DEAD || seen.state == GOSSIP_UNREACHABLE)
         node->state = "dead";
     node->detail = node_state_detail(&seen);
+    for (uint32_t i = 0; pool->power != NULL && i < pool->power->unheard_count; i++)
+        node->silent_since_cut |= ppn_node_id_equal(&pool->power->unheard[i], &machine->id);
     node->profile = node_member_profile(&seen, &machine->profile) ? &machine->profile : NULL;
     node->load = node_member_load(&seen, &machine->load) ? &machine->load : NULL;
     if (node->profile != NULL && node->profile->version[0] != '\0')

@@ -68,7 +68,7 @@ static bool is_target(const struct node_waker *waker, const struct ppn_node_id *
 
 /* Returns false once the member is no target any more. A member chooses the address in its profile,
  * so only a trusted one is woken without a person. */
-static bool step_target(const struct node_waker *waker, const struct node_pool *pool,
+static bool step_target(struct node_waker *waker, const struct node_pool *pool,
                         struct wake_target *target)
 {
     struct gossip_member seen;
@@ -84,6 +84,9 @@ static bool step_target(const struct node_waker *waker, const struct node_pool *
     if (node_settled(pool) &&
         wake_is_due(target, &waker->cut, &profile.wake, last, os_now(pool->loop)))
         (void)node_wake_send(pool, &target->id);
+    if (target->in_cut && profile.wake.shutdown == PPN_SHUTDOWN_NONE &&
+        (profile.wake.abilities & PPN_WAKE_BATTERY) != 0)
+        waker->unheard[waker->unheard_count++] = target->id;
     return true;
 }
 
@@ -101,6 +104,7 @@ void node_waker_step(struct node_waker *waker, const struct node_pool *pool, boo
             waker->targets[waker->count++] =
                 (struct wake_target){.id = seen.id, .vanished = now, .next = now};
     }
+    waker->unheard_count = 0;
     for (uint32_t i = waker->count; i-- > 0;) {
         if (!step_target(waker, pool, &waker->targets[i]))
             waker->targets[i] = waker->targets[--waker->count];

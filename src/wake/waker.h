@@ -14,6 +14,9 @@ struct node_waker {
     struct wake_cut cut;
     uint32_t count;
     struct wake_target targets[NODE_WAKE_TARGETS_MAX];
+    /* The laptops that have vanished in a cut without a word, and may be asleep. */
+    uint32_t unheard_count;
+    struct ppn_node_id unheard[NODE_WAKE_TARGETS_MAX];
 };
 
 /* Call it every few seconds. `in_cut`: this machine lacks mains, or has just started after it died. */

@@ -28,7 +28,10 @@ static const struct {
                        "put it on a cable with wake-on-LAN beside a second laptop, or " FIRMWARE},
     [WAKE_NO_LAN] = {"no-waker", "once its battery is empty, no other machine can wake it",
                      "switch wake-on-LAN on in its firmware and put a second laptop in its "
-                     "network, or " FIRMWARE}};
+                     "network, or " FIRMWARE},
+    [WAKE_WAKERS_FLAT] = {"no-waker",
+                          "after a day or so the laptops that could wake it are empty too",
+                          "for one machine in its network, " FIRMWARE}};
 
 static bool share_a_lan(const struct ppn_profile *one, const struct ppn_profile *other)
 {
@@ -41,12 +44,14 @@ static bool share_a_lan(const struct ppn_profile *one, const struct ppn_profile 
     return false;
 }
 
+/* `abilities`: what the waker must have besides. */
 static bool has_waker(const struct placement_node *nodes, uint32_t count,
-                      const struct placement_node *node)
+                      const struct placement_node *node, unsigned abilities)
 {
     for (const struct placement_node *other = nodes; other < nodes + count; other++) {
         if (other != node && other->profile != NULL &&
             wake_returns_alone(&other->profile->wake, other->sealed) &&
+            (other->profile->wake.abilities & abilities) == abilities &&
             share_a_lan(node->profile, other->profile))
             return (node->rights & PPN_RIGHT_OPERATE) != 0;
     }
@@ -62,7 +67,10 @@ json_t *node_what_if_cut(const struct placement_node *nodes, uint32_t count, uin
         (profile->link == PPN_LINK_UNKNOWN && (profile->wake.abilities & PPN_WAKE_BATTERY) == 0))
         return NULL;
     enum wake_obstacle obstacle =
-        wake_obstacle(profile, node->sealed, has_waker(nodes, count, node));
+        wake_obstacle(profile, node->sealed, has_waker(nodes, count, node, 0));
+    if (obstacle == WAKE_RETURNS && (profile->wake.abilities & PPN_WAKE_AC) == 0 &&
+        !has_waker(nodes, count, node, PPN_WAKE_AC))
+        obstacle = WAKE_WAKERS_FLAT;
     if (obstacle == WAKE_RETURNS)
         return NULL;
     struct ppn_advice advice = {0};

@@ -110,6 +110,7 @@ test("a VM says why it is in its state, and how old its copy is", () => {
   assert.match(stateNote({ ...vm, state: "lost" })?.text ?? "", /from its copy/);
   const locked = { code: "disk-locked", subject: { type: "node", name: vm.node } } as Problem;
   assert.doesNotMatch(stateNote({ ...vm, state: "lost" }, [locked])?.text ?? "copy", /copy/);
+  assert.match(stateNote({ ...vm, state: "lost" }, [{ ...locked, code: "out-of-power" }])?.text ?? "", /power cut/);
   assert.doesNotMatch(stateNote({ ...vm, state: "lost", copy_state: "first" })?.text ?? "", /copy/);
   assert.deepEqual(copyAge(vm, 601_000), { tone: "warn", word: "On bee, 10 min old" });
 });

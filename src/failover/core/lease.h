@@ -63,7 +63,7 @@ enum {
     LEASE_DOUBT_S = 6,     /* the holder claims after this much silence */
     LEASE_SUSPECT_S = 8,   /* the witness votes when claims have come for this long ... */
     LEASE_CLAIM_GAP_S = 4, /* ... without a gap of this length */
-    LEASE_GRACE_S = 180,   /* the promise of a voter that has just started */
+    LEASE_GRACE_S = 180,   /* the promise of a voter that has just started, or leaves */
     LEASE_RETRY_S = 30,    /* after a takeover that failed */
     LEASE_WRITE_AGAIN_S = 2,
     LEASE_ABANDON_S = 24 * 3600, /* a voter drops a lease after this much silence */

@@ -14,6 +14,11 @@ static void promise(struct lease_voter *voter, struct ppn_instant now)
     voter->suspected = PPN_NEVER;
 }
 
+static void give_grace(struct lease_voter *voter, struct ppn_instant now)
+{
+    voter->promise = ppn_after(now, ppn_seconds(LEASE_GRACE_S));
+}
+
 void lease_voter_init(struct lease_voter *voter, const struct ppn_node_id *self,
                       const struct lease_row *stored, uint64_t ticket, struct ppn_instant now)
 {
@@ -22,7 +27,7 @@ void lease_voter_init(struct lease_voter *voter, const struct ppn_node_id *self,
     if (stored == NULL)
         return;
     voter->row = *stored;
-    voter->promise = ppn_after(now, ppn_seconds(LEASE_GRACE_S));
+    give_grace(voter, now);
 }
 
 static void replace(struct lease_voter *voter, const struct lease *lease)
@@ -168,12 +173,15 @@ void lease_voter_failed(struct lease_voter *voter, struct ppn_instant now)
     voter->claim_at = ppn_after(now, ppn_seconds(LEASE_RETRY_S));
 }
 
-void lease_voter_leave(const struct lease_voter *voter, struct lease_updates *updates)
+void lease_voter_leave(struct lease_voter *voter, struct ppn_instant now,
+                       struct lease_updates *updates)
 {
     *updates = (struct lease_updates){0};
-    if (voter->row.lease.id != 0)
-        lease_send(updates, &voter->row.lease.owner,
-                   &(struct lease_message){.kind = LEASE_REFUSED, .lease = voter->row.lease});
+    if (voter->row.lease.id == 0)
+        return;
+    give_grace(voter, now);
+    lease_send(updates, &voter->row.lease.owner,
+               &(struct lease_message){.kind = LEASE_REFUSED, .lease = voter->row.lease});
 }
 
 bool lease_voter_idle(const struct lease_voter *voter, struct ppn_instant now)

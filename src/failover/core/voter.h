@@ -36,7 +36,9 @@ void lease_voter_hear(struct lease_voter *voter, struct ppn_instant now,
                       const struct lease_voter_facts *facts, struct lease_updates *updates);
 /* Reports that the takeover has failed, and will never write its ownership record. */
 void lease_voter_failed(struct lease_voter *voter, struct ppn_instant now);
-/* Asks the owner to end the lease, without waiting for the owner's next request. */
-void lease_voter_leave(const struct lease_voter *voter, struct lease_updates *updates);
+/* Asks the owner to end the lease, without waiting for the owner's next request. A voter that returns
+ * from a low battery has not restarted, so this gives the owner the time that a start would. */
+void lease_voter_leave(struct lease_voter *voter, struct ppn_instant now,
+                       struct lease_updates *updates);
 /* Whether the voter may be freed: it has no lease in memory or on disk, and its promise is over. */
 bool lease_voter_idle(const struct lease_voter *voter, struct ppn_instant now);

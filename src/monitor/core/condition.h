@@ -31,6 +31,7 @@ enum alert_kind {
     ALERT_BATTERY_WORN,
     ALERT_DISK_WORN,
     ALERT_MAINS, /* about a node, like ALERT_AWAY */
+    ALERT_USB,
     ALERT_KINDS
 };
 

@@ -34,6 +34,7 @@ static const struct {
     [ALERT_MAINS] = {"mains", {"", " has lost mains power", " had lost mains power"}},
     [ALERT_APP] = {"app", {"the app ", " does not answer", " did not answer"}},
     [ALERT_UPDATE] = {"update", {"the update of ", " has failed", " had failed"}},
+    [ALERT_USB] = {"usb", {"", " lacks a USB device", " lacked a USB device"}},
     [ALERT_HEAT] = {"heat", {"", " is too hot", " was too hot"}},
     [ALERT_BATTERY_WORN] = {"battery-worn", {"the battery of ", " is worn", " was worn"}},
     [ALERT_DISK_WORN] = {"disk-worn", {"a disk of ", " is worn", " was worn"}}};

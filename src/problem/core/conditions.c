@@ -41,6 +41,10 @@ static const struct {
               {PROBLEM_UNSEALED, ALERT_UNSEALED},
               {PROBLEM_APP_DOWN, ALERT_APP},
               {PROBLEM_APP_STUCK, ALERT_APP},
+              {PROBLEM_USB_UNPLUGGED, ALERT_USB},
+              {PROBLEM_USB_ELSEWHERE, ALERT_USB},
+              {PROBLEM_USB_NEEDS_RESTART, ALERT_USB},
+              {PROBLEM_USB_FAILED, ALERT_USB},
               {PROBLEM_UPDATE_FAILED, ALERT_UPDATE}};
 
 /* False: the problem raises no alert. */
@@ -68,8 +72,8 @@ static const struct problem *explanation(const struct problem_list *list,
 {
     const struct problem *found = NULL;
     if (problem->row == PROBLEM_NODE_DOWN || problem->row == PROBLEM_NODE_DOWN_UNSEEN) {
-        static const char *const codes[] = {"disk-locked", "out-of-power", "takeover",
-                                            "vms-stranded"};
+        static const char *const codes[] = {"disk-locked", "out-of-power", "silent-since-cut",
+                                            "takeover", "vms-stranded"};
         for (size_t i = 0; found == NULL && i < sizeof(codes) / sizeof(codes[0]); i++)
             found = problem_find(list, codes[i], problem->subject.name);
     }

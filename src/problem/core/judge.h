@@ -107,6 +107,7 @@ struct problem_node {
         bool refused;
     } disk_key;
     const char *missing_disk; /* NULL unless it has said that it lacks the disk of its VMs */
+    bool silent_since_cut;    /* it is among problem_power.unheard */
     const char *first_orphan;
     uint32_t orphans; /* its VMs that can start from a copy now */
 
@@ -162,6 +163,8 @@ struct problem_power {
     const char *opt_out_file; /* NULL unless the owner lets it sleep */
     const char *cause;        /* why it cannot be kept awake; NULL or "": it can */
     bool battery_low, on_battery, awake;
+    const struct ppn_node_id *unheard; /* the laptops that have vanished in a power cut */
+    uint32_t unheard_count;
 };
 
 struct problem_host {

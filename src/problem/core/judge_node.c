@@ -54,6 +54,10 @@ static void judge_liveness(struct problem_list *list, const struct problem_pool 
         stranded->implied = lacks_disk(node); /* it would advise to switch the machine on */
     if (stranded != NULL && is_out_of_power(node))
         stranded->implied = true; /* it returns by itself, with the last writes of its VMs */
+    if (stranded != NULL && node->silent_since_cut && !lacks_disk(node)) {
+        stranded->implied = true; /* the switch has failed too, so it could not say why it left */
+        PROBLEM_ADD(list, SILENT_SINCE_CUT, &node->subject, node->vms.text);
+    }
     if (lacks_disk(node))
         PROBLEM_ADD(list, DISK_MISSING, &node->subject, node->missing_disk);
     if (node->liveness == PROBLEM_SUSPECT || node->liveness == PROBLEM_DOWN) {

@@ -171,7 +171,7 @@ static void judge_update(const struct trial *t)
 }
 
 /* One problem for each VM, about the first device that its guest lacks. */
-static void judge_usb(const struct trial *t)
+static void judge_usb(struct trial *t)
 {
     static const enum problem_row rows[] = {[PPN_USB_UNPLUGGED] = PROBLEM_USB_UNPLUGGED,
                                             [PPN_USB_ELSEWHERE] = PROBLEM_USB_ELSEWHERE,
@@ -179,8 +179,12 @@ static void judge_usb(const struct trial *t)
     for (uint32_t slot = 0; slot < PPN_USB_DEVICES_MAX; slot++) {
         struct ppn_usb_device device = ppn_usb_unpack(&t->vm->info->config.usb[slot]);
         enum ppn_usb_state state = t->status->usb[slot];
-        if (device.id[0] == '\0' || state == PPN_USB_WAITING || state == PPN_USB_ATTACHED)
+        if (device.id[0] == '\0' || state == PPN_USB_ATTACHED)
             continue;
+        if (state == PPN_USB_WAITING) {
+            t->unknown |= PROBLEM_UNKNOWN(USB); /* it shows only once the guest runs */
+            continue;
+        }
         const char *word = ppn_usb_state_words[state];
         if (state == PPN_USB_FAILED)
             PROBLEM_ADD(t->list, USB_FAILED, &t->subject, device.name, device.node, word,
@@ -276,7 +280,8 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
     }
     /* A partial list lacks the fields of apps and copies. */
     if (info->partial) {
-        t.unknown |= PROBLEM_UNKNOWN(APP) | PROBLEM_UNKNOWN(UPDATE) | PROBLEM_UNKNOWN(REPLICA);
+        t.unknown |= PROBLEM_UNKNOWN(APP) | PROBLEM_UNKNOWN(UPDATE) | PROBLEM_UNKNOWN(REPLICA) |
+                     PROBLEM_UNKNOWN(USB);
     } else if (node->liveness < PROBLEM_DOWN) {
         judge_app(&t);
         judge_update(&t);

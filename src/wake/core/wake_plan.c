@@ -21,13 +21,14 @@ static bool vanished_in(const struct wake_target *target, const struct wake_cut 
 bool wake_is_due(struct wake_target *target, const struct wake_cut *cut,
                  const struct ppn_wake *wake, const struct ppn_load *load, struct ppn_instant now)
 {
+    target->in_cut |= vanished_in(target, cut);
     if (cut->lasts) {
         target->tries = 0;
         target->next = now;
         return false;
     }
-    bool wanted = wake_lacks_power(wake, load) ||
-                  (wake->shutdown == PPN_SHUTDOWN_NONE && vanished_in(target, cut));
+    bool wanted =
+        wake_lacks_power(wake, load) || (wake->shutdown == PPN_SHUTDOWN_NONE && target->in_cut);
     if (!wanted || target->tries == WAKE_TRIES || !ppn_due(target->next, now))
         return false;
     /* The waits double, because each packet costs a machine without mains some of its battery. */

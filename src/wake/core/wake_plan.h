@@ -24,6 +24,7 @@ struct wake_target {
     struct ppn_node_id id;
     struct ppn_instant vanished, next;
     uint32_t tries;
+    bool in_cut; /* it has vanished in a cut, which need not be the last one */
 };
 
 /* `load` is the last that was heard, or NULL. */
@@ -42,7 +43,8 @@ enum wake_obstacle {
     WAKE_NO_BATTERY,
     WAKE_WIFI_ONLY,
     WAKE_NO_ALARM,
-    WAKE_NO_LAN
+    WAKE_NO_LAN,
+    WAKE_WAKERS_FLAT
 };
 
 /* Whether it is up again soon after mains, without another member's help. */

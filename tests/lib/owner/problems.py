@@ -12,7 +12,7 @@ ALERT_KINDS = {"node-not-alive": "silent", "disk-failing": "disk-failing", "disk
                "copy-damaged": "copy", "backup-failed": "backup", "proof-failed": "proof", "vm-locked": "locked",
                "away": "away", "disk-locked": "disk-locked", "upgrade-failed": "upgrade", "unsealed": "unsealed",
                "heat": "heat", "battery-worn": "battery-worn", "disk-worn": "disk-worn",
-               "app-down": "app", "update-failed": "update"}
+               "usb-missing": "usb", "app-down": "app", "update-failed": "update"}
 
 
 def agreed_problems(lab: Lab, node: str) -> list[dict[str, Any]]:

@@ -134,7 +134,7 @@ static void keep(struct world *world, struct machine *machine, int owner)
     lease_voter_step(keeper, machine->now, &facts, &updates);
     carry(world, machine, &machine->kept_rows[owner], &keeper->row, &updates);
     if (machine->leaving) {
-        lease_voter_leave(keeper, &updates);
+        lease_voter_leave(keeper, machine->now, &updates);
         world_send(world, machine->index, &updates);
     }
     machine->keeps[owner] = !lease_voter_idle(keeper, machine->now);

@@ -242,6 +242,8 @@ Test(judge, a_usb_device_that_the_guest_lacks)
             cr_expect_null(problem_find(&list, "usb-missing", info.config.name));
         else
             cr_expect(RAISED("usb-missing"));
+        enum alert_verdict harmless = state == PPN_USB_WAITING ? ALERT_UNKNOWN : ALERT_GOOD;
+        cr_expect_eq(alert(ALERT_USB, true), state <= PPN_USB_ATTACHED ? harmless : ALERT_BAD);
     }
 }
 
@@ -437,6 +439,17 @@ Test(judge, a_power_cut_is_told_apart_from_a_death)
     cr_expect(RAISED("out-of-power") && RAISED("node-not-alive")->implied);
     WITH(mend());
     cr_expect_eq(alert(ALERT_MAINS, false), ALERT_GOOD);
+}
+
+Test(judge, a_laptop_that_vanished_in_a_cut_gets_time_before_a_takeover)
+{
+    WITH(node.liveness = PROBLEM_DOWN, node.silent_since_cut = true, node.orphans = 1,
+         node.first_orphan = "web");
+    cr_expect(!RAISED("silent-since-cut")->implied && RAISED("takeover")->implied);
+    cr_expect(alert(ALERT_SILENT, false) == ALERT_BAD && strstr(condition.text, "five minutes"));
+    cr_expect_eq(alert(ALERT_MAINS, false), ALERT_UNKNOWN, "only this machine may be unplugged");
+    cr_expect(problem_is_over(&list, &(struct alert_key){.kind = ALERT_MAINS, .subject = {9}}),
+              "that machine is no member any more");
 }
 
 Test(judge, kvm_and_power_of_this_machine)

@@ -37,6 +37,15 @@ Test(wake, only_who_lacked_power_is_woken_and_not_for_ever)
     cr_expect_eq(packets(1500, PPN_SHUTDOWN_OTHER, PPN_POWER_BATTERY), 0);
 }
 
+Test(wake, a_second_cut_does_not_hide_the_first)
+{
+    struct wake_target target = {.vanished = at(1010)};
+    struct wake_cut first = {true, true, at(1000), at(2000)};
+    struct wake_cut second = {true, false, at(2010), at(2020)};
+    cr_expect_not(wake_is_due(&target, &first, &(struct ppn_wake){0}, NULL, at(2000)));
+    cr_expect(wake_is_due(&target, &second, &(struct ppn_wake){0}, NULL, at(2022)));
+}
+
 static struct ppn_profile profiles[2];
 static struct placement_node nodes[2];
 
@@ -59,8 +68,11 @@ Test(wake, what_if_names_what_keeps_a_machine_off)
         nodes[i] = (struct placement_node){
             .name = "attic", .rights = PPN_RIGHT_OPERATE, .profile = &profiles[i]};
     }
+    expect_code("no-waker"); /* in five days both run flat */
     nodes[0].sealed = true;
+    profiles[1].wake.abilities |= PPN_WAKE_AC;
     expect_code("");
+    profiles[1].wake.abilities = LAPTOP;
     nodes[1].sealed = true;
     expect_code("no-alarm");
     nodes[0].sealed = nodes[1].sealed = false;

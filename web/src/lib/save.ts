@@ -1,3 +1,4 @@
+/** The browser has begun to save the file by then. */
 const SAVE_MS = 60_000;
 
 /** Lets the browser download it as a file of this name. */

@@ -111,7 +111,7 @@ function About({ machine, updates }: { machine: Machine; updates: Updates | unde
       <Facts rows={[
         ["Virtualisation", kvm],
         ["Room for VMs", `${bytes(machine.memory_free_bytes)} of memory`],
-        ["Power", machine.power !== "unknown" && `${capital(machine.power ?? "")}${machine.battery_minutes ? `, about ${count(machine.battery_minutes, "minute")} left` : ""}${machine.lid_closed ? ", lid closed" : ""}`],
+        ["Power", machine.power !== "unknown" && `${capital(machine.power ?? "")}${machine.battery_minutes && !isDown(machine) ? `, about ${count(machine.battery_minutes, "minute")} left` : ""}${machine.lid_closed ? ", lid closed" : ""}`],
         ["Rights", machine.rights?.replaceAll(",", ", ")],
         ["Sealed", machine.sealing && (isSealed(machine) ? "Yes" : <>No. <Prose text={sealState(machine.sealing).text} advice={machine.sealing} /></>)],
         ["Member until", machine.lease_until_unix_ms !== undefined && dateTime(machine.lease_until_unix_ms)],
@@ -133,6 +133,8 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   const Open = open && DIALOGS[open];
   const { id, name, cordoned } = machine;
   const up = !isDown(machine);
+  // Waking loses nothing, so it comes before a takeover.
+  const wakes = !up && !isRented(machine) && machine.features?.includes("wake");
   const cordon = async () => {
     await request("POST", path`/v1/nodes/${id}/${cordoned ? "uncordon" : "cordon"}`);
     toast(cordoned ? `${name} takes new VMs again.` : `${name} takes no new VMs. Those that it has run on.`);
@@ -148,8 +150,8 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   };
   return (
     <>
-      {may.operate && !up && !isRented(machine) && machine.features?.includes("wake") && <Button icon="power" onClick={wake}>Wake</Button>}
-      {may.operate && !up && hasVms && <Button kind="primary" onClick={() => setOpen("takeover")}>Take over its VMs</Button>}
+      {may.operate && wakes && <Button kind="primary" icon="power" onClick={wake}>Wake</Button>}
+      {may.operate && !up && hasVms && <Button kind={wakes ? undefined : "primary"} onClick={() => setOpen("takeover")}>Take over its VMs</Button>}
       {up && <Button onClick={() => setOpen("checks")}>Run the checks</Button>}
       {up && machine.features?.includes("hardware") && <Button onClick={saveReport}>Hardware report</Button>}
       {may.own && up && <Button onClick={() => setOpen("journal")}>Read its log</Button>}

@@ -34,7 +34,6 @@ interface Props {
 /** More rows would make the page slow. The search finds the others. */
 const ROWS_MAX = 300;
 const NAMED_MAX = 10;
-/** The browser has begun to save the file by then. */
 /** The API takes no longer parameter. The page itself looks for the rest of the text. */
 const SEARCH_BYTES = 80;
 

@@ -35,6 +35,8 @@ export function stateNote(vm: Vm, problems: readonly Problem[] = []): { tone: To
         return note("bad", `The disk of its machine ${vm.node} is locked, and the VM on it is whole. Home says how to go on.`);
       if (problems.some(({ code, subject }) => code === "disk-missing" && subject.name === vm.node))
         return note("bad", `Its machine ${vm.node} lacks the disk that has this VM. Home says how to go on.`);
+      if (problems.some(({ code, subject }) => ["out-of-power", "silent-since-cut"].includes(code) && subject.name === vm.node))
+        return note("bad", `Its machine ${vm.node} is not back from a power cut. Home says how to go on.`);
       return note("bad", `Its machine ${vm.node} does not answer. The VM was last seen ${vm.last_state ?? "there"}. Switch that machine on${hasCopy(vm) ? ", or start the VM from its copy" : ""}.`);
     case "unknown":
       return note("warn", `${vm.node} has a newer PPN than this machine. Upgrade this one.`);
