@@ -41,10 +41,19 @@ an_empty_battery_switches_it_off() {
     kill "$capture"
 }
 
+# QEMU's e1000e has no wake-on-LAN, so until the next boot ethtool says that it has.
+pretend_wake_on_lan() {
+    # shellcheck disable=SC2016 # for the machine's shell
+    inside 'mkdir /run/wol && mount -t tmpfs wol /run/wol && cp /usr/sbin/ethtool /run/wol/real &&
+        printf "#!/bin/sh\n/run/wol/real \"\$@\" | sed \"s/Wake-on: d/Wake-on: g/\"\n" >/run/wol/ethtool && chmod +x /run/wol/ethtool &&
+        mount --bind /run/wol/ethtool /usr/sbin/ethtool && systemctl reload ppn-power' || fail "no wake-on-LAN"
+}
+
 laptop_power() {
     image_built "$PPN_IMAGES/tiny.qcow2" image-tiny
     post_office n9
     on n1 ppn alerts add webhook "https://$server/hook" "${ca[@]}" --name cut --silent-after 2m 2>/dev/null || fail "no channel"
+    pretend_wake_on_lan
     inside 'cd /run/ppn/power && ls managed alarm lan' >/dev/null || fail "abilities: $(inside 'ls /run/ppn/power')"
     inside 'cd /run/systemd/system && mkdir -p ppn-power-down.service.d &&
         printf "[Service]\nEnvironment=PPN_ALARM_S=40\n" >ppn-power-down.service.d/test.conf && systemctl daemon-reload' ||

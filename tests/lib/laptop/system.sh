@@ -36,7 +36,7 @@ hung_card_is_reset() {
     await "the pool tells the owner" card_problem_shows
 }
 
-watchdog_is_fed() { [ "$(inside 'cat /sys/bus/pci/drivers/i6300*/*/watchdog/*/state /sys/class/watchdog/watchdog0/state' | xargs)" = 'active inactive' ]; }
+watchdog_is_fed() { [ "$(inside 'cat /sys/class/watchdog/*/state' | xargs)" = 'inactive active' ]; } # softdog comes first
 has_rebooted() { [[ $(cat "$work/qemu.pid" 2>/dev/null) != "$1" ]]; } # PID-OF-QEMU
 watchdog_ends_freeze() {
     local qemu
