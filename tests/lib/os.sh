@@ -19,7 +19,8 @@ devices=() # more arguments of QEMU, in pairs of option and value
 quick_options="norandmaps mitigations=off cryptomgr.notests init_on_alloc=0 no_timer_check nowatchdog audit=0"
 quick_options+=" initcall_blacklist=ftrace_check_for_weak_functions,trace_eval_init,init_kprobe_trace"
 quick_options+=" systemd.default_timeout_start_sec=900 kvm.halt_poll_ns=0"
-quick_options+=" modprobe.blacklist=iTCO_wdt" # QEMU does not let this watchdog reset the machine
+# QEMU does not let this watchdog reset the machine. That driver would give its USB card a new MAC address at each boot.
+quick_options+=" modprobe.blacklist=iTCO_wdt,cdc_subset"
 
 end_os() {
     local status=$?

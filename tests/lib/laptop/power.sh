@@ -3,28 +3,31 @@
 # A power cut on booted PPN OS. QEMU cannot start a machine that is off, so there the alarm and the packet are checked.
 # shellcheck source=tests/lib/alerts.sh
 . "$root/tests/lib/alerts.sh"
+# shellcheck source=tests/lib/sector.sh
+. "$root/tests/lib/sector.sh"
 
 power_is() { [ "$(power_state)" = "$1" ]; }
 attic_has_problem() { on n1 ppn status --json | jq -e --arg c "$1" 'any(.problems[]; .code == $c and .subject.name == "attic")'; }
-ledger_says() { patiently on n1 ppn logs ledger | contains "$1"; } # PATTERN
 
 a_long_cut_ends_by_itself() {
-    on n1 ppn image add "$PPN_IMAGES/tiny.qcow2" --name obedient >/dev/null || fail "image add"
-    run_vm ledger attic obedient --memory 192M --allow-emulation
-    step_s=900 await "the guest has booted" ledger_says 'TINY ready'
+    sector_image n1
+    run_vm ledger attic "${run_sector[@]}"
+    sector_writes n1 ledger 0 invoice1
     battery 70 120
     mains off
     await "Home shows the cut" attic_has_problem mains-failed
     await "the alert arrives" was_told hook 'attic has lost mains power'
     battery 60 2
     await "the guest is off" vm_is n1 ledger waiting
-    ledger_says 'Power down' || fail "the guest did not shut down in order"
+    patiently on n1 ppn logs ledger | contains -a '~' || fail "the guest did not obey its power button"
     await "it suspends" power_is suspended
     await "Home says why it is down" attic_has_problem out-of-power
     mains on
     await "the alarm resumes it" power_is running
     await_member
     await "the VM runs again" vm_is n1 ledger running attic
+    sector_reads n1 ledger
+    [[ $markers = invoice1* ]] || fail "the guest has lost what it wrote: $markers"
     patiently on n1 ppn kill ledger >/dev/null && patiently on n1 ppn rm ledger >/dev/null || fail "rm"
 }
 
@@ -50,7 +53,6 @@ pretend_wake_on_lan() {
 }
 
 laptop_power() {
-    image_built "$PPN_IMAGES/tiny.qcow2" image-tiny
     post_office n9
     on n1 ppn alerts add webhook "https://$server/hook" "${ca[@]}" --name cut --silent-after 2m 2>/dev/null || fail "no channel"
     pretend_wake_on_lan
