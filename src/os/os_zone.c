@@ -80,7 +80,8 @@ bool os_zone_use(const struct os_zone_period *given, uint32_t count)
     }
     present = count;
     enter(present);
-    (void)snprintf(variable, sizeof(variable), "TZ=" OS_ZONE_FOLDER "%s", periods[present].name);
+    (void)snprintf(variable, sizeof(variable), "TZ=" OS_ZONE_FOLDER "%.*s", OS_ZONE_SIZE - 1,
+                   periods[present].name);
     return count == 0 || strcmp(periods[present].name, given[count - 1].name) == 0;
 }
 
