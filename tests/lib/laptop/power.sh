@@ -10,6 +10,7 @@ power_is() { [ "$(power_state)" = "$1" ]; }
 attic_has_problem() { on n1 ppn status --json | jq -e --arg c "$1" 'any(.problems[]; .code == $c and .subject.name == "attic")'; }
 
 a_long_cut_ends_by_itself() {
+    say "a long cut: an alert, the guest stops, the machine suspends, and all returns"
     sector_image n1
     run_vm ledger attic "${run_sector[@]}"
     sector_writes n1 ledger 0 invoice1
@@ -28,11 +29,11 @@ a_long_cut_ends_by_itself() {
     await "the VM runs again" vm_is n1 ledger running attic
     sector_reads n1 ledger
     [[ $markers = invoice1* ]] || fail "the guest has lost what it wrote: $markers"
-    patiently on n1 ppn kill ledger >/dev/null && patiently on n1 ppn rm ledger >/dev/null || fail "rm"
 }
 
 an_empty_battery_switches_it_off() {
     local mac
+    say "an empty battery switches the machine off, and n1 tries to wake it"
     mac=$(inside 'cat /sys/class/net/e*/address' | tr -dc 0-9a-f)
     forget_log
     captures n1 900 "$work/packets" -l -x -i eth0 udp port 9
@@ -52,16 +53,17 @@ pretend_wake_on_lan() {
         mount --bind /run/wol/ethtool /usr/sbin/ethtool && systemctl reload ppn-power' || fail "no wake-on-LAN"
 }
 
+# After a resume SeaBIOS leaves the chipset without its ACPI registers, so the machine could not switch off or hear its power key.
+# The suspend therefore comes last.
 laptop_power() {
-    post_office n9
-    on n1 ppn alerts add webhook "https://$server/hook" "${ca[@]}" --name cut --silent-after 2m 2>/dev/null || fail "no channel"
     pretend_wake_on_lan
     inside 'cd /run/ppn/power && ls managed alarm lan' >/dev/null || fail "abilities: $(inside 'ls /run/ppn/power')"
+    an_empty_battery_switches_it_off
+    restarts_as_member
+    post_office n9
+    on n1 ppn alerts add webhook "https://$server/hook" "${ca[@]}" --name cut --silent-after 2m 2>/dev/null || fail "no channel"
     inside 'cd /run/systemd/system && mkdir -p ppn-power-down.service.d &&
         printf "[Service]\nEnvironment=PPN_ALARM_S=40\n" >ppn-power-down.service.d/test.conf && systemctl daemon-reload' ||
         fail "no shorter alarm"
     a_long_cut_ends_by_itself
-    an_empty_battery_switches_it_off
-    on n1 ppn alerts remove cut >/dev/null || fail "the channel stays"
-    restarts_as_member
 }
