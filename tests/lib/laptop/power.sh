@@ -35,6 +35,7 @@ an_empty_battery_switches_it_off() {
     local mac
     say "an empty battery switches the machine off, and n1 tries to wake it"
     mac=$(inside 'cat /sys/class/net/e*/address' | tr -dc 0-9a-f)
+    mkdir "/run/ppn-lab/$LAB/nodes/n1/power" # a node of the lab looks after power only with this folder
     forget_log
     captures n1 900 "$work/packets" -l -x -i eth0 udp port 9
     battery 4 2
