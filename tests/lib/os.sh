@@ -164,10 +164,11 @@ run_qemu() {
         -serial chardev:serial -qmp "unix:$work/qmp,server=on,wait=off" "${plugged[@]}" \
         -netdev tap,id=lan,ifname=os,script=no,downscript=no -device "${card:-virtio-net-pci,romfile=},netdev=lan"
 }
+has_switched_off() { tail -n 3 "$work/serial" | contains -a 'reboot: Power down'; }
 # Each boot gets a new QEMU. After a reset of the old one, OVMF can be so slow that it only serves its own timer.
 power_on() {
     printf '\n\n\n' >>"$work/serial"
-    while run_qemu && ! tail -n 3 "$work/serial" | contains -a 'reboot: Power down'; do :; done </dev/null 2>>"$work/serial" &
+    while run_qemu && ! has_switched_off; do :; done </dev/null 2>>"$work/serial" &
     power=$!
     within 60 test -s "$work/qemu.pid" || fail "QEMU: $(tail -n 3 "$work/serial")"
 }
