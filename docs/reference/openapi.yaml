@@ -3773,7 +3773,7 @@ components:
             release: { type: string, description: the first 16 digits of the release's SHA-256 }
             packages_unix_ms: { type: integer, description: the day on which that release got Debian's packages }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, os-releases, state-keys, sealing, apps, restore-in-place, maintenance, problems, wake, usb-devices, time-zone, hardware" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, os-releases, state-keys, sealing, apps, restore-in-place, maintenance, problems, wake, usb-devices, time-zone, hardware, app-actions, wifi-lan" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
         clear_swap: { type: boolean, description: "it has swap that is not encrypted, so it runs no encrypted VM" }

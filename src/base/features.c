@@ -43,6 +43,8 @@ static const struct words {
     {"usb-devices", "give a USB device to a VM"},
     {"time-zone", "follow the pool's time zone"},
     {"hardware", "report on its hardware"},
+    {"app-actions", "show the status of an app, or run its actions"},
+    {"wifi-lan", "connect a VM to the LAN over Wi-Fi"},
 };
 
 _Static_assert(PPN_FEATURE(sizeof(words) / sizeof(words[0])) - 1 == PPN_FEATURES_ALL,

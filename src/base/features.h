@@ -48,9 +48,11 @@
 #define PPN_FEATURE_USB_DEVICES         PPN_FEATURE(33) /* it gives a USB device to a VM */
 #define PPN_FEATURE_TIME_ZONE           PPN_FEATURE(34) /* it follows the pool's time zone */
 #define PPN_FEATURE_HARDWARE            PPN_FEATURE(35) /* it reports on its hardware */
+#define PPN_FEATURE_APP_ACTIONS         PPN_FEATURE(36) /* it shows an app's status, and runs its actions */
+#define PPN_FEATURE_WIFI_LAN            PPN_FEATURE(37) /* it connects a VM to the LAN over Wi-Fi */
 /* clang-format on */
 
-#define PPN_FEATURES_ALL (PPN_FEATURE(36) - 1)
+#define PPN_FEATURES_ALL (PPN_FEATURE(38) - 1)
 
 /* Both describe the lowest bit of `features`, which must be one of PPN_FEATURES_ALL. The name is
  * the word in JSON ("root-login"). The text completes "it cannot ...". */

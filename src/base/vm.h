@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "base/facts.h"
 #include "base/firmware.h"
+#include "base/guest_report.h"
 #include "base/id.h"
 #include "base/ownership.h"
 #include "base/protection.h"
@@ -189,6 +190,7 @@ struct ppn_vm_status {
     struct ppn_last_update last_update;
     enum ppn_usb_state usb[PPN_USB_DEVICES_MAX]; /* of those in the config; not stored */
     char usb_note[PPN_REASON_MAX + 1];           /* why the first that has failed did; likewise */
+    struct ppn_guest_report report;              /* not stored */
 };
 
 /* A VM as its own node publishes it. A VM's id is its request's id. */
