@@ -48,13 +48,14 @@ bool node_allows_person(void *context, const struct api_request *request)
         return false;
     if (strchr(api_request_route(request)->pattern, '*') == NULL)
         return true;
-    /* Her own login is all that she gets of a VM that she only uses. */
-    bool logins = strcmp(api_request_route(request)->pattern, "vms/*/logins") == 0;
+    /* Of a VM that she only uses, she gets the routes that answer for one person. */
+    const char *query = api_request_route(request)->query;
+    bool personal = query != NULL && strcmp(query, "person") == 0;
     const char *whose = api_request_parameter(request, "person");
-    if (logins && (whose == NULL || people_id_parse(whose) != person.id))
+    if (personal && (whose == NULL || people_id_parse(whose) != person.id))
         return false;
     return !locked && ppn_request_id_parse(api_request_segment(request, 0), &id) == PPN_OK &&
-           people_list_has(logins ? person.vms : person.operate, &id) &&
+           people_list_has(personal ? person.vms : person.operate, &id) &&
            node_vm_by_id(flows->directory, &id, &vm) == PPN_OK;
 }
 
