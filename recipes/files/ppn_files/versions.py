@@ -1,0 +1,206 @@
+# SPDX-License-Identifier: ISC
+"""Previous Versions: read-only snapshots of all folders, named as Samba's shadow_copy2 reads them.
+
+A version is known by its time, in Unix seconds.
+"""
+
+import calendar
+import contextlib
+import fcntl
+import itertools
+import os
+import struct
+import time
+from pathlib import Path
+
+from . import common, volume
+from .common import DATA, IMAGE, VERSIONS, VOLUME, Json, Refused, Request, Status, run
+
+NAME_FORMAT = "@GMT-%Y.%m.%d-%H.%M.%S"
+HOUR = 3600
+DAY = 24 * HOUR
+KEEP_ALL_S = 2 * DAY
+KEEP_DAILY_S = 30 * DAY
+WARN_BEFORE_S = HOUR  # far longer than a problem needs to become an alert
+REPORT_AFTER_S = 3 * DAY  # outlasts a weekend
+SHORT_PERCENT = 5
+
+BTRFS_IOC_GET_SUBVOL_INFO = 0x81F8943C
+SUBVOL_INFO = struct.Struct("=344xQ152x")  # only ctransid, which no command of btrfs-progs shows
+
+
+def path_of(version: int) -> Path:
+    """Return a version's snapshot."""
+    return VERSIONS / time.strftime(NAME_FORMAT, time.gmtime(version))
+
+
+def listed(directory: Path = VERSIONS) -> list[int]:
+    """Return the versions, the oldest first."""
+    found = []
+    for entry in directory.glob("@GMT-*"):
+        with contextlib.suppress(ValueError):
+            found.append(calendar.timegm(time.strptime(entry.name, NAME_FORMAT)))
+    return sorted(found)
+
+
+def ended_before(versions: list[int], moment: float) -> list[int]:
+    """A version ends at the time of the next one, for until then it was what the files were. The newest never ends."""
+    return [version for version, following in itertools.pairwise(versions) if following < moment]
+
+
+def expired(versions: list[int], now: float) -> list[int]:
+    """All versions of the last two days stay, and the last of each day for 30 days."""
+    return [version for version, following in itertools.pairwise(versions)
+            if now - following > (KEEP_ALL_S if version // DAY == following // DAY else KEEP_DAILY_S)]
+
+
+def _last_change(subvolume: Path) -> int:
+    descriptor = os.open(subvolume, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        return int(SUBVOL_INFO.unpack(fcntl.ioctl(descriptor, BTRFS_IOC_GET_SUBVOL_INFO, bytes(SUBVOL_INFO.size)))[0])
+    finally:
+        os.close(descriptor)
+
+
+def snapshot(subvolume: Path, version: int) -> None:
+    """Keep a subvolume as this version. After a power cut the version is whole or absent."""
+    run("btrfs", "subvolume", "snapshot", "-r", subvolume, path_of(version))
+
+
+def take() -> bool:
+    """Take a version, unless one has the files as they are."""
+    volume.sync()  # a write counts as a change only once it has left the cache
+    with common.lock("versions"):
+        versions = listed()
+        if _last_change(DATA) in (_last_change(path_of(version)) for version in reversed(versions)):
+            return False
+        snapshot(DATA, next(second for second in itertools.count(int(time.time())) if second not in versions))
+    return True
+
+
+def _remove(versions: list[int]) -> None:
+    with common.lock("versions"):
+        if paths := [path for path in map(path_of, versions) if path.exists()]:
+            run("btrfs", "subvolume", "delete", "--commit-after", *paths)
+            run("btrfs", "filesystem", "sync", VOLUME)  # wakes the kernel's thread that frees their blocks
+
+
+def _is_short() -> bool:
+    free, total = volume.space(VOLUME)
+    return free * 100 < total * SHORT_PERCENT
+
+
+def _live_bytes() -> int:
+    # du fails if a file is deleted meanwhile, but still prints the sum.
+    return int(run("du", "--summarize", "--block-size=1", DATA, check=False).split()[0])
+
+
+def _versions_fill_it(live_bytes: int) -> bool:
+    run("btrfs", "subvolume", "sync", VOLUME)
+    volume.sync()
+    return _is_short() and volume.allocation()[1] - live_bytes > volume.space(VOLUME)[1] // 100
+
+
+def _make_room(state: Json, now: int) -> None:
+    """Warn while versions fill the volume, and an hour later remove the oldest.
+
+    Those of the last two days stay: a program that encrypts every file fills the volume too, and they undo its work.
+    """
+    if not _is_short() or not _versions_fill_it(live_bytes := _live_bytes()):
+        state.pop("warned", None)
+        return
+    # Only time in which the guest ran counts, since no warning was seen in the rest.
+    boot, uptime = Path("/proc/sys/kernel/random/boot_id").read_text().strip(), int(time.monotonic())
+    if state.get("warned", {}).get("boot") != boot:
+        state["warned"] = {"boot": boot, "uptime": uptime}
+    if uptime - state["warned"]["uptime"] < WARN_BEFORE_S:
+        return
+    for version in ended_before(listed(), now - KEEP_ALL_S):
+        state["thinned"] = {"time": now, "volume_bytes": volume.space(VOLUME)[1]}
+        common.save("versions", state)
+        _remove([version])
+        if not _versions_fill_it(live_bytes):
+            del state["warned"]
+            return
+
+
+def maintain(_: list[str]) -> None:
+    """Do what is due for the versions and the volume. A timer runs this every few minutes."""
+    if IMAGE.exists():
+        volume.mount()
+    if not common.is_mounted():
+        return
+    with common.lock("maintain", wait=HOUR):
+        now, state = int(time.time()), common.load("versions")
+        try:
+            state["failed"] = True
+            _remove(expired(listed(), now))
+            _make_room(state, now)
+            if all(version // HOUR != now // HOUR for version in listed()):
+                take()
+            del state["failed"]
+        finally:
+            if state != common.load("versions"):
+                common.save("versions", state)
+            volume.maintain()
+
+
+def problems() -> list[Json]:
+    """List what has happened, or is about to happen, to the versions."""
+    if not common.is_mounted():
+        return []
+    state, found = common.load("versions"), []
+    thinned = state.get("thinned")
+    if thinned and time.time() - thinned["time"] < REPORT_AFTER_S and volume.space(VOLUME)[1] < thinned["volume_bytes"] * 1.05:
+        found.append(volume.problem("versions-thinned", "warning", "The oldest Previous Versions were removed early, "
+                                    "because the disk was nearly full. Grow the disk to keep them for 30 days."))
+    if "warned" in state and _is_short():
+        found.append(volume.problem("versions-need-room", "warning", "Previous Versions take the last room. Grow the disk, "
+                                    "or those older than two days will be removed, beginning within an hour."))
+    if state.get("failed"):
+        found.append(volume.problem("versions-failed", "warning",
+                                    "No new version could be taken. If the disk is full, grow it. Else restart the app."))
+    return found
+
+
+AGES = {"week": (7 * DAY, "Those older than a week"), "day": (DAY, "Those older than a day"), "all": (0, "All")}
+
+
+def status() -> Status:
+    """Describe the versions, and what the owner can do with them."""
+    versions = listed()
+    facts = [common.fact("versions", "Versions", "number", len(versions))]
+    if versions:
+        facts += [common.fact("newest-version", "Newest version", "time", versions[-1]),
+                  common.fact("oldest-version", "Oldest version", "time", versions[0])]
+    choices = [{"value": value, "label": label} for value, (_, label) in AGES.items()]
+    return {"facts": facts, "actions": [
+        {"name": "version-take", "label": "Take a version now", "kind": "version", "fields": [],
+         "help": "A version of all folders is also taken in each hour in which something has changed."},
+        {"name": "version-remove", "label": "Remove old versions", "kind": "version", "danger": True,
+         "help": "Deleted files take room as long as a version has them. Removed versions cannot be brought back.",
+         "fields": [common.field("age", "Versions to remove", "choice", required=True, default="week", choices=choices)]}]}
+
+
+def _take_action(_: Request) -> Json:
+    common.need_volume()
+    taken = take()
+    return {"message": "A version was taken." if taken else "Nothing has changed since the last version.", "taken": taken}
+
+
+def _remove_action(request: Request) -> Json:
+    age = request.text("age")
+    if age not in AGES:
+        raise Refused("invalid", "Choose the versions to remove: week, day or all.", "age")
+    common.need_volume()
+    versions = listed() if age == "all" else ended_before(listed(), time.time() - AGES[age][0])
+    _remove(versions)
+    message = f"Versions removed: {len(versions)}. Their room becomes free within minutes."
+    return {"message": message if versions else "No version is that old.", "removed": len(versions)}
+
+
+ACTIONS: dict[str, common.Action] = {"version-take": _take_action, "version-remove": _remove_action}
+COMMANDS: dict[str, common.Command] = {
+    "versions": maintain,
+    "version-take": lambda _: print(_take_action(Request({}))["message"]),
+}

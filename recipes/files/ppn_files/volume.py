@@ -1,0 +1,192 @@
+# SPDX-License-Identifier: ISC
+"""The btrfs volume, in a preallocated file that takes all of the root file system but a reserve for the system."""
+
+import os
+import re
+import time
+from pathlib import Path
+
+from . import common
+from .common import IMAGE, VERSIONS, VOLUME, Json, Refused, run
+
+MIB = 1 << 20
+GIB = 1 << 30
+SIZE_MIN = 128 * MIB
+GROWTH_MIN = 16 * MIB
+RESERVE_MAX = 2 * GIB
+TRIM_INTERVAL_S = 7 * 86400
+FSTAB = Path("/etc/fstab")
+# With access times, reading would cost room in each version. A discard gives up preallocated room, so only trim() sends
+# any. With nofail, a guest whose volume is damaged still boots and reports that.
+OPTIONS = "loop,noatime,nodev,nosuid,nodiscard,X-fstrim.notrim,nofail,x-systemd.before=smbd.service"
+
+
+def space(path: Path) -> tuple[int, int]:
+    """Return the free and the total bytes of a file system."""
+    figures = os.statvfs(path)
+    return figures.f_bavail * figures.f_frsize, figures.f_blocks * figures.f_frsize
+
+
+def usage() -> tuple[int, int] | None:
+    """Return the used and the total bytes. Whatever cannot be written counts as used."""
+    if not common.is_mounted():
+        return None
+    free, total = space(VOLUME)
+    return total - free, total
+
+
+def reserve() -> int:
+    """Return the bytes that stay free beside the volume, for updates and logs."""
+    return min(RESERVE_MAX, space(IMAGE.parent)[1] // 8)
+
+
+def spare() -> int:
+    """Return the bytes that the volume may still take, which are negative if the system has used its reserve."""
+    return space(IMAGE.parent)[0] - reserve()
+
+
+def need_spare(needed: int, purpose: str) -> None:
+    """Refuse unless so many bytes are spare, and name a size of the disk that is enough."""
+    missing = needed - spare()
+    if missing > 0:
+        # The reserve and the tables of ext4 grow with the disk, which also holds the boot partitions.
+        size = int(space(IMAGE.parent)[1] * 1.03 + missing * 1.4 + GIB / 4) // GIB + 1
+        raise Refused("conflict", f"The disk lacks {missing // MIB + 1} MiB {purpose}. Resize it to {size}G or more, "
+                                  "and set the app up again.")
+
+
+def sync(path: Path = VOLUME) -> None:
+    """Put all of a file system on the disk, or fail."""
+    run("sync", "--file-system", path)
+
+
+def _allocate(image: Path, size: int) -> None:
+    with open(image, "r+b") as file:
+        os.posix_fallocate(file.fileno(), 0, size)
+        os.fsync(file.fileno())
+
+
+def _create() -> None:
+    new = IMAGE.with_suffix(".new")
+    new.unlink(missing_ok=True)
+    sync(IMAGE.parent)
+    need_spare(SIZE_MIN, "for the folders")
+    new.touch(0o600)
+    _allocate(new, spare() // MIB * MIB)
+    # A second copy of the metadata would lie on the same disk, and double their cost in versions and in the replica.
+    run("mkfs.btrfs", "--quiet", "--nodiscard", "--metadata", "single", "--label", "folders", new)
+    sync(new)
+    new.rename(IMAGE)
+    common.sync_directory(IMAGE.parent)
+
+
+def _device() -> str:
+    return run("findmnt", "--noheadings", "--first-only", "--output", "SOURCE", "--mountpoint", VOLUME).strip()
+
+
+def mount() -> None:
+    """Mount the volume unless it is mounted. A damaged one is never repaired or made anew, since that could lose files."""
+    if not os.path.ismount(VOLUME):
+        run("mount", VOLUME)
+    # Else each block is cached twice. fstab has no option for this, and the volume also works without it.
+    run("losetup", "--direct-io=on", _device(), check=False)
+
+
+def setup() -> None:
+    """Create what is missing of the volume, and mount it."""
+    with common.lock("volume", wait=3600):
+        lines = FSTAB.read_text().splitlines() if FSTAB.exists() else []
+        others = [line for line in lines if line.split()[:1] != [str(IMAGE)]]
+        if not IMAGE.exists():
+            if others != lines:
+                raise Refused("conflict", f"{IMAGE}, which held the folders, is gone. Put it back, or restore a backup.")
+            _create()
+        VOLUME.mkdir(exist_ok=True)
+        entry = f"{IMAGE} {VOLUME} btrfs {OPTIONS} 0 0"
+        if entry not in lines:
+            common.write_file(FSTAB, "\n".join([*others, entry, ""]), 0o644)
+        mount()
+        VERSIONS.mkdir(exist_ok=True)
+        VERSIONS.chmod(0o755)
+    grow()
+
+
+def need_subvolume(path: Path) -> None:
+    """Create a subvolume unless it exists."""
+    if not path.exists():
+        run("btrfs", "subvolume", "create", path)
+    if path.stat().st_mode & 0o777 != 0o755:
+        path.chmod(0o755)
+
+
+def grow() -> None:
+    """Give the volume the room that the root file system has gained, while it is in use. Each step can be repeated."""
+    if not os.path.ismount(VOLUME):
+        return
+    with common.lock("volume", wait=600):
+        image = IMAGE.stat()
+        allocated = image.st_blocks * 512
+        size = (allocated + spare()) // MIB * MIB
+        if size < image.st_size + GROWTH_MIN:
+            size = image.st_size
+        # Holes from a trim are filled again, but not with the system's last blocks.
+        if size > image.st_size or 0 < size - allocated < space(IMAGE.parent)[0]:
+            _allocate(IMAGE, size)
+        if space(VOLUME)[1] + MIB <= size:
+            run("losetup", "--set-capacity", _device())
+            run("btrfs", "filesystem", "resize", "max", VOLUME)
+
+
+def allocation() -> tuple[int, int, int]:
+    """Return the bytes in no block group, and the used and the free bytes of the block groups for data."""
+    rows = re.findall(r"(\w+), \w+: total=(\d+), used=(\d+)", run("btrfs", "filesystem", "df", "--raw", VOLUME))
+    unallocated = space(VOLUME)[1] - sum(int(total) for kind, total, _ in rows if kind != "GlobalReserve")
+    return next((unallocated, int(used), int(total) - int(used)) for kind, total, used in rows if kind == "Data")
+
+
+def _balance() -> None:
+    # Once half empty block groups for data cover the volume, metadata cannot grow, and writes fail despite free room.
+    group = min(GIB, space(VOLUME)[1] // 10)
+    unallocated, _, free = allocation()
+    if unallocated < group // 2 and free > 3 * group:
+        run("btrfs", "balance", "start", "-dusage=80,limit=2", VOLUME, check=False)
+
+
+def trim() -> None:
+    """Discard free blocks through both file systems, so that the VM's disk and its backups drop deleted data."""
+    with common.lock("volume", wait=600):
+        run("fstrim", "--minimum", "1M", VOLUME, check=False)
+        sync(IMAGE)
+        run("fstrim", "--minimum", "1M", IMAGE.parent, check=False)
+    grow()
+
+
+def maintain() -> None:
+    """Do what is due of growing, balancing and trimming."""
+    grow()
+    _balance()
+    week = int(time.time()) // TRIM_INTERVAL_S
+    last = common.load("volume").get("trim_week")
+    if last != week:
+        common.save("volume", {"trim_week": week})
+        if last is not None:
+            trim()
+
+
+def problem(code: str, severity: str, message: str, **more: str) -> Json:
+    """Describe a problem of the status."""
+    return {"code": code, "severity": severity, "message": message, **more}
+
+
+def problems() -> list[Json]:
+    """List what is wrong with the volume and the room beside it."""
+    advice = "Restart the app. If that does not help, restore a backup under another name."
+    if not IMAGE.exists():
+        return []
+    if not os.path.ismount(VOLUME):
+        return [problem("volume-not-mounted", "error", f"The volume with the folders cannot be opened. {advice}")]
+    if os.statvfs(VOLUME).f_flag & os.ST_RDONLY:
+        return [problem("volume-read-only", "error", f"After an error of the disk, the folders can only be read. {advice}")]
+    if space(IMAGE.parent)[0] < reserve() // 4:
+        return [problem("system-full", "warning", "The system beside the folders has little room for updates. Grow the disk.")]
+    return []
