@@ -1,22 +1,46 @@
 # SPDX-License-Identifier: ISC
 name: files
 title: Shared folders
-description: Folders for Windows, macOS and Linux, with a login for each person, and Previous Versions.
+description: Folders for Windows, macOS and Linux, each with its own people, Previous Versions and a recycle bin.
 system: debian-13
 memory: 1G
 lan: true
 ports: [445]
 address: smb
-packages: [samba, smbclient, wsdd2, rsync]
+data: /srv/folders/data
+packages: [samba, smbclient, wsdd2, avahi-daemon, btrfs-progs, python3, libmd0, python3-samba, python3-dnspython, ntfs-3g]
 
 settings:
   PASSWORD: # of the user "owner"
     secret: true
+  FULL_CONTROL: # for programs that ask for every right when they open a file
+    default: "no"
 
 files:
+  /usr/local/sbin/files: {from: files/files}
+  /usr/local/lib/shared-folders/ppn_files: {from: files/ppn_files}
   /etc/samba/smb.conf: {from: files/smb.conf}
-  /usr/local/sbin/files-logins: {from: files/logins}
-  /usr/local/sbin/files-versions: {from: files/versions}
+  /etc/avahi/services/files.service: |
+    <?xml version="1.0"?>
+    <service-group>
+      <name replace-wildcards="yes">%h</name>
+      <service><type>_smb._tcp</type><port>445</port></service>
+    </service-group>
+  # On a machine with Wi-Fi the office reaches the VM only by IPv4, so no other address is announced.
+  /etc/avahi/avahi-daemon.conf: |
+    [server]
+    use-ipv6=no
+    enable-dbus=warn
+    [publish]
+    publish-aaaa-on-ipv4=no
+  /etc/systemd/system/wsdd2.service.d/files.conf: |
+    [Service]
+    ExecStart=
+    ExecStart=/usr/sbin/wsdd2 -4
+  /etc/systemd/resolved.conf.d/files.conf: |
+    [Resolve]
+    LLMNR=no
+    MulticastDNS=no
   # smbd starts after nmbd, which reports only once it has a network. A VM that proves a backup has none.
   /etc/systemd/system/nmbd.service.d/files.conf: |
     [Service]
@@ -26,27 +50,65 @@ files:
     Description=Previous Versions of the shared folders
     [Service]
     Type=oneshot
-    ExecStart=/usr/local/sbin/files-versions /srv/files /srv/versions
+    ExecStart=/usr/local/sbin/files versions
     IOSchedulingClass=idle
     Nice=10
   /etc/systemd/system/files-versions.timer: |
     [Timer]
+    OnBootSec=30
     OnCalendar=*:0/5
     [Install]
     WantedBy=timers.target
+  # Each action restarts it. Its mount of a USB disk ends with it, however it ends.
+  /etc/systemd/system/files-import.service: |
+    [Unit]
+    Description=Copy files from a NAS or a USB disk
+    After=srv-folders.mount
+    StartLimitIntervalSec=0
+    [Service]
+    ExecStart=/usr/local/sbin/files import-work
+    Restart=on-failure
+    RestartSec=30
+    TimeoutStopSec=10
+    PrivateMounts=yes
+    OOMScoreAdjust=500
+    Nice=10
+    [Install]
+    WantedBy=multi-user.target
+  /etc/systemd/system/files-recycle.service: |
+    [Unit]
+    Description=Delete old files from the recycle bins
+    After=srv-folders.mount
+    [Service]
+    Type=oneshot
+    ExecStart=/usr/local/sbin/files recycle-expire
+    Nice=10
+  /etc/systemd/system/files-recycle.timer: |
+    [Timer]
+    OnCalendar=daily
+    Persistent=true
+    [Install]
+    WantedBy=timers.target
+
+# The share of the first recipe stays as it is if it cannot be converted.
+preflight: |
+  export PYTHONPATH="$PPN_FILES/usr/local/lib/shared-folders"
+  [ ! -d /srv/files ] || [ -L /srv/files ] || [ ! -f "$PYTHONPATH/ppn_files/__init__.py" ] || python3 -B -m ppn_files.convert
 
 setup: |
   # Debian 13 has these modules in the package samba.
   ls /usr/lib/*/samba/vfs/shadow_copy2.so >/dev/null 2>&1 || ppn-app install samba-vfs-modules
-  id files >/dev/null 2>&1 || useradd --system --user-group --no-create-home --shell /usr/sbin/nologin files
-  install -d -o files -g files -m 770 /srv/files
-  install -d -g files -m 750 /srv/versions
-  touch /etc/samba/local.conf
-  files-logins owner
   systemctl daemon-reload
-  systemctl --quiet enable --now smbd nmbd wsdd2 files-versions.timer
-  systemctl reload smbd
+  files setup
+  systemctl try-restart wsdd2 avahi-daemon
+  ! systemctl --quiet is-active systemd-resolved || systemctl restart systemd-resolved
+  systemctl --quiet enable --now smbd nmbd wsdd2 avahi-daemon files-versions.timer files-recycle.timer files-import
 
-people: files-logins people
+people: files people
+status: files status
+action: files action
+report: files report
+grow: files grow
+restore: files restore
 
-check: USER=owner PASSWD=$PASSWORD smbclient //127.0.0.1/Shared -c 'allinfo .' >/dev/null
+check: smbclient -A /var/lib/shared-folders/check-login '//127.0.0.1/check$' -c 'allinfo .' >/dev/null

@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: ISC
+"""The commands that the recipe's scripts and timers run."""
+
+import errno
+import json
+import os
+import subprocess
+import sys
+from typing import Any
+
+from . import common, convert, folders, people, recycle, versions, volume
+from .common import Command, Json, Refused, Request
+from .incoming import jobs, restore
+
+# Each may have status(), a cheap problems(), ACTIONS and COMMANDS.
+MODULES = [volume, convert, folders, people, versions, recycle, jobs, restore]
+ACTIONS_OF_PEOPLE = {"password-reset"}
+FAILURES = (Refused, OSError, subprocess.SubprocessError)
+
+
+def offered(name: str) -> list[Any]:
+    """Return what the modules have under this name."""
+    return [getattr(module, name) for module in MODULES if hasattr(module, name)]
+
+
+def explain(error: Exception) -> Refused:
+    """Put one of FAILURES into words."""
+    if isinstance(error, Refused):
+        return error
+    if isinstance(error, OSError) and error.errno == errno.ENOSPC:
+        return Refused("conflict", "The disk is full. Grow it, and try again.")
+    cause = str(error)
+    if isinstance(error, subprocess.CalledProcessError):
+        cause = f"{error.cmd[0]} failed: {os.fsdecode(error.stderr or error.stdout or '').strip()[-500:]}"
+    return Refused("conflict", f"That did not work ({cause}). Try again, and restart the app if it fails again.")
+
+
+def setup(_: list[str]) -> None:
+    """Set everything up. It can be repeated."""
+    try:
+        common.account_ids()
+    except KeyError:
+        common.run("useradd", "--system", "--user-group", "--no-create-home", "--shell", "/usr/sbin/nologin",
+                   common.ACCOUNT)
+    convert.setup()
+    folders.setup()
+
+
+def problems() -> list[Json]:
+    """Return the problems of all modules."""
+    return [problem for find in offered("problems") for problem in find()]
+
+
+def status(_: list[str]) -> None:
+    """Print the status of all modules."""
+    whole: Json = {"facts": [], "entries": [], "actions": [], "jobs": [], "problems": problems()}
+    for part in offered("status"):
+        for key, items in part().items():
+            whole[key] += items
+    print(json.dumps(whole))
+
+
+def report(_: list[str]) -> None:
+    """Print the room and the problems, as the runner passes them on."""
+    if usage := volume.usage():
+        print("usage", *usage)
+    for problem in problems():
+        print("problem", problem["code"], problem["severity"], problem["message"])
+
+
+def run_action(name: str, person: str, text: bytes) -> Json:
+    """Run an action with the fields in this JSON text."""
+    actions: dict[str, common.Action] = {key: each for table in offered("ACTIONS") for key, each in table.items()}
+    if name not in actions:
+        raise Refused("not_found", f'There is no action "{name}". These exist: {", ".join(sorted(actions))}.')
+    if person and name not in ACTIONS_OF_PEOPLE:
+        raise Refused("denied", "Only the owner can do that.")
+    try:
+        fields = json.loads(text.strip() or b"{}")
+    except (ValueError, RecursionError):
+        fields = None
+    if not isinstance(fields, dict):
+        raise Refused("invalid", "The fields must be a JSON object.")
+    return actions[name](Request(fields, person))
+
+
+def action(_: list[str]) -> None:
+    """Run the action that the runner names, and print its answer or its error."""
+    try:
+        answer = run_action(os.environ.get("PPN_ACTION", ""), os.environ.get("PPN_PERSON", ""), sys.stdin.buffer.read())
+    except FAILURES as error:
+        refusal = explain(error)
+        answer = {"error": {"code": refusal.code, "message": refusal.text, "field": refusal.field}}
+    print(json.dumps(answer))
+
+
+def main(arguments: list[str]) -> int:
+    """Run a command, and return its exit code."""
+    commands: dict[str, Command] = {"setup": setup, "status": status, "report": report, "action": action,
+                                    "grow": lambda _: volume.grow()}
+    for table in offered("COMMANDS"):
+        commands.update(table)
+    if not arguments or arguments[0] not in commands:
+        print(f"usage: files {'|'.join(sorted(commands))}", file=sys.stderr)
+        return 2
+    try:
+        return commands[arguments[0]](arguments[1:]) or 0
+    except FAILURES as error:
+        print(explain(error).text, file=sys.stderr)
+        return 1
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

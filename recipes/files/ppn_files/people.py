@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: ISC
+"""Gives each person a login and a folder of her own."""
+
+import os
+import pwd
+import sys
+import time
+
+from . import common, samba, store
+from .common import Action, Command, Json, Refused, Request, Status
+from .model import OWNER, RESERVED, Config, Login, free_name, user_name
+
+CHECK_LOGIN = common.STATE / "check-login"  # as smbclient -A reads it
+
+
+def new_password() -> str:
+    """Return a password like all others that PPN gives out."""
+    return common.run("ppn-app", "secret").strip()
+
+
+def match_homes(config: Config) -> None:
+    """Share a person's own folder as long as she has a login. If she comes back, so does her folder."""
+    homes = {folder.person: folder for folder in config.folders if folder.person}
+    for person, home in homes.items():
+        if person not in config.logins and not home.removed:
+            config.remove(home, int(time.time()))
+    reserved = [*RESERVED, *samba.local_shares()]
+    for person, login in config.logins.items():
+        if person != OWNER and (person not in homes or homes[person].removed):
+            name = free_name(login.user, reserved + [folder.name for folder in config.shared()])
+            home = homes.get(person) or config.add(name, person)
+            home.name, home.removed = name, 0
+
+
+def take_people(_: list[str]) -> None:
+    """Read lines of ID, TAB and name. These people have logins, and keep them when they are renamed."""
+    names = dict(line.rstrip("\n").split("\t", 1) for line in sys.stdin if line.strip())
+    with store.change() as config:
+        taken = [account.pw_name for account in pwd.getpwall()] + [login.user for login in config.logins.values()]
+        config.logins = {person: login for person, login in config.logins.items() if person in (OWNER, *names)}
+        for person, name in names.items():
+            if person not in config.logins:
+                taken.append(user_name(name, taken))
+                config.logins[person] = Login(taken[-1], new_password())
+        match_homes(config)
+
+
+def set_up_owner(config: Config) -> None:
+    """Take the setting PASSWORD if it is new. Else the owner's password stays what he has made it."""
+    password = os.environ.get("PASSWORD", config.password_setting).rstrip("\n")
+    if not password or "\n" in password or "\r" in password:
+        raise Refused("invalid", "PASSWORD must be one line of text. Set another one.")
+    if password != config.password_setting:
+        config.password_setting = password
+        config.logins[OWNER] = Login("owner", password)
+
+
+def set_up_check() -> None:
+    """Make the login and the directory of the health check."""
+    store.make_directory(common.VOLUME / "check")
+    if not CHECK_LOGIN.exists() or common.ACCOUNT not in samba.password_hashes():
+        password = new_password()
+        samba.set_password(common.ACCOUNT, password)
+        common.write_file(CHECK_LOGIN, f"username = {common.ACCOUNT}\npassword = {password}\n")
+
+
+def reset_password(request: Request) -> Json:
+    """Give a login a new password, and end its sessions."""
+    user = request.text("name")
+    with store.change() as config:
+        person = next((person for person, login in config.logins.items() if login.user == user.lower()), None)
+        if request.person and person != request.person:
+            raise Refused("denied", "You can only get a new password for your own login.", "name")
+        if person is None:
+            raise Refused("not_found", f'There is no login "{user}". Choose one from the list of logins.', "name")
+        config.logins[person] = Login(user.lower(), new_password())
+    return {"message": f"{user} has a new password. The old one no longer works."}
+
+
+def status() -> Status:
+    """List the logins, without their passwords."""
+    return {
+        "entries": [{"kind": "login", "name": login.user, "actions": ["password-reset"],
+                     **({} if person == OWNER else {"person": person})}
+                    for person, login in store.read().logins.items()],
+        "actions": [{"name": "password-reset", "label": "New password", "kind": "login", "entry": True, "people": True,
+                     "help": "Save open files first. Each device with this login will ask for the new password.",
+                     "fields": []}],
+    }
+
+
+ACTIONS: dict[str, Action] = {"password-reset": reset_password}
+COMMANDS: dict[str, Command] = {"people": take_people}

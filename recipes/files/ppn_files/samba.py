@@ -1,0 +1,119 @@
+# SPDX-License-Identifier: ISC
+"""Samba's shares, users and connections."""
+
+import contextlib
+import ctypes
+import json
+import os
+import pwd
+import re
+import signal
+from collections.abc import Callable
+from pathlib import Path
+
+from .common import ACCOUNT, DATA, DIRECTORY_MODE, FILE_MODE, RECYCLE_BIN, VERSIONS, Json, run, write_file
+
+CONF = Path("/etc/samba/folders.conf")
+LOCAL_CONF = Path("/etc/samba/local.conf")
+PASSWORDS = Path("/var/lib/samba/private/passdb.tdb")
+ACCOUNT_MARK = "PPN login"  # the comment of each Unix account that was made here
+EVERYONE_SID = "S-1-1-0"
+
+# On a reload, a share that is in use keeps each value that is not named again. So all shares name the same keys.
+SHARE_SETTINGS = f"""\
+access based share enum = yes
+force user = {ACCOUNT}
+create mask = {FILE_MODE:04o}
+directory mask = {DIRECTORY_MODE:04o}
+map archive = no
+nt acl support = no
+follow symlinks = no
+vfs objects = shadow_copy2 fruit streams_xattr recycle
+shadow:mountpoint = {DATA}
+shadow:snapdir = {VERSIONS}
+recycle:repository = {RECYCLE_BIN}
+recycle:keeptree = yes
+recycle:versions = yes
+recycle:directory_mode = {DIRECTORY_MODE:04o}
+recycle:exclude = ~$* .~lock.* *.tmp .DS_Store Thumbs.db
+"""
+
+
+def section(name: str, share: Json) -> str:
+    """Return a share's part of smb.conf. Everyone includes the users that an administrator has added by hand."""
+    users = share["users"]
+    assert users, "an empty list would admit everybody"
+    return f"""
+[{name}]
+path = {DATA / share["directory"]}
+valid users = {" ".join(users) if share["everyone"] == "none" else ""}
+read only = {"no" if share["everyone"] == "write" else "yes"}
+write list = {" ".join(user for user in users if users[user] == "write" != share["everyone"])}
+{SHARE_SETTINGS}"""
+
+
+def write_conf(shares: Json) -> None:
+    """Serve these shares. Open connections keep the rights that they have."""
+    sections = "".join(section(name, share) for name, share in shares.items())
+    write_file(CONF, f"# Written anew at each change of the folders.\n{sections}", 0o644)
+    run("smbcontrol", "all", "reload-config", check=False)  # It fails if Samba does not run.
+
+
+def set_share_permission(name: str, permission: str) -> None:
+    """Limit what anybody may do in a share. CHANGE refuses to set a file's ACL, which old versions would not obey."""
+    run("sharesec", "--force", f"--replace={EVERYONE_SID}:ALLOWED/0/{permission}", "--", name)
+
+
+def local_shares() -> list[str]:
+    """Return the names of the shares that have their path in local.conf."""
+    if not LOCAL_CONF.exists() or LOCAL_CONF.stat().st_size == 0:
+        return []
+    return re.findall(r"^\[(.*)\]\n(?:\t.*\n)*?\tpath = ", run("testparm", "-s", LOCAL_CONF, check=False), re.MULTILINE)
+
+
+def disconnect(must_end: Callable[[str, list[str]], bool]) -> None:
+    """End sessions, chosen by their user and their open shares. Clients connect again by themselves."""
+    status = json.loads(run("smbstatus", "--json", "--fast") or "{}")
+    for key, session in status.get("sessions", {}).items():
+        shares = [each["service"] for each in status.get("tcons", {}).values() if each["session_id"] == key]
+        if must_end(session["username"], shares):
+            pid = int(session["server_id"]["pid"])
+            with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+                if Path(f"/proc/{pid}/comm").read_text().startswith("smbd"):
+                    os.kill(pid, signal.SIGTERM)
+
+
+def password_hashes() -> dict[str, str]:
+    """Return the NT hash of each user's password."""
+    return dict(re.findall(r"^([^:\n]+):\d+:[^:]*:([^:]*):", run("pdbedit", "-Lw"), re.MULTILINE))
+
+
+def nt_hash(password: str) -> str:
+    """Hash a password as Samba does. OpenSSL, and so hashlib, has no MD4 any more."""
+    data = password.encode("utf-16-le", errors="replace")
+    digest = ctypes.create_string_buffer(33)
+    ctypes.CDLL("libmd.so.0").MD4Data(data, ctypes.c_size_t(len(data)), digest)
+    return digest.value.decode().upper()
+
+
+def own_users() -> set[str]:
+    """Return the users that were made here."""
+    return {account.pw_name for account in pwd.getpwall() if account.pw_gecos == ACCOUNT_MARK}
+
+
+def set_password(user: str, password: str) -> None:
+    """Set a user's password, and add her if she is new."""
+    try:
+        pwd.getpwnam(user)
+    except KeyError:
+        run("useradd", "--no-user-group", "--gid", ACCOUNT, "--no-create-home", "--shell", "/usr/sbin/nologin",
+            "--comment", ACCOUNT_MARK, user)
+    run("smbpasswd", "-s", "-a", user, stdin=f"{password}\n{password}\n")
+
+
+def remove_user(user: str) -> None:
+    """Lock a user out. Her Unix account goes last, since it is the sign that there is something left to do."""
+    if user in password_hashes():
+        run("smbpasswd", "-x", user)
+    disconnect(lambda other, _: other == user)
+    run("userdel", "--force", user)

@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: ISC
+"""Stores the folders and logins, and makes Samba follow them.
+
+A change is one atomic write. All that follows from it can be repeated, so after a power cut or on a full disk the next
+report finishes it. The state "served" has the shares as Samba enforces them, also on open connections.
+"""
+
+import contextlib
+import dataclasses
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+from . import common, samba
+from .common import DATA, Json, Refused
+from .model import HOMES, OWNER, Config, Folder, Login, character_fault, name_key
+
+FORMAT = 1
+LOGINS = Path(os.environ.get("PPN_LOGINS", "/var/lib/ppn-app/logins"))
+# It has the time of Samba's passwords when all was last in order. A change and a boot remove it.
+APPLIED = common.LOCKS / "applied"
+
+
+def first_config() -> Config:
+    """Begin with Shared, and with the logins of the earlier recipe, which kept them only in the runner's list."""
+    config = Config(folders=[Folder(common.SHARED.name, common.SHARED.name, everyone="write")])
+    for line in LOGINS.read_text().split("\n") if LOGINS.exists() else []:
+        if line.count("\t") >= 2:
+            person, user, password = line.split("\t", 2)
+            config.logins[person] = Login(user, password.lstrip("\t"), pending=False)
+    if OWNER in config.logins:
+        config.password_setting = config.logins[OWNER].password
+    return config
+
+
+def add_unknown_directories(config: Config) -> None:
+    """List a deleted folder that was put back from a backup as removed, so that no new folder gets its files."""
+    known = {folder.directory for folder in config.folders} | {HOMES}
+    for path in sorted([*DATA.glob("*"), *DATA.glob(f"{HOMES}/*")]):
+        directory = str(path.relative_to(DATA))
+        if directory not in known and path.is_dir() and not path.is_symlink() and not character_fault(path.name):
+            config.folders.append(Folder(path.name, directory))
+            config.remove(config.folders[-1], int(path.stat().st_ctime))
+
+
+def read() -> Config:
+    """Return the folders and logins."""
+    state = common.load("folders")
+    if state.pop("format", FORMAT) != FORMAT:
+        raise Refused("conflict", "A newer PPN has set up these folders. Run ppn up files with that version.")
+    if state:
+        state["logins"] = {person: Login(**login) for person, login in state["logins"].items()}
+        state["folders"] = [Folder(**folder) for folder in state["folders"]]
+    config = Config(**state) if state else first_config()
+    add_unknown_directories(config)
+    return config
+
+
+def write(config: Config) -> None:
+    """Store the folders and logins, if they have changed."""
+    state = {"format": FORMAT, **dataclasses.asdict(config)}
+    if state != common.load("folders"):
+        common.save("folders", state)
+
+
+def share_of(config: Config, folder: Folder) -> Json:
+    """Return all that Samba must know of a folder."""
+    rights = {login.user: folder.right_of(person) for person, login in config.logins.items()}
+    return {"directory": folder.directory, "everyone": folder.everyone,
+            "users": {user: right for user, right in rights.items() if right != "none"},
+            "permission": "FULL" if config.full_control else "CHANGE"}
+
+
+def access(shares: Json, name: str, user: str) -> tuple[str, str, str] | None:
+    """Return what a connection to a share gets. Samba decides that once, when it is opened."""
+    for other, share in shares.items():
+        if name_key(other) == name_key(name):
+            return share["directory"], share["permission"], share["users"].get(user, share["everyone"])
+    return None
+
+
+def make_directory(path: Path) -> None:
+    """Make a directory on the volume, or finish one that was begun."""
+    if not path.exists() or path.stat().st_uid != common.account_ids()[0]:
+        path.mkdir(exist_ok=True)
+        common.adopt(path)
+        common.sync_directory(path.parent)
+
+
+def apply_shares(config: Config, rewrite: bool) -> None:
+    """Serve the folders, and end each connection whose rights have changed."""
+    served = common.load("served")
+    shares = {folder.name: share_of(config, folder) for folder in config.shared()}
+    if shares == served and not rewrite:
+        return
+    # If this is cut, nobody knows which rights a changed share's connections have. The next run then ends them all.
+    unknown = {name: {**share, "permission": ""} for name, share in (served | shares).items()
+               if served.get(name) != shares.get(name)}
+    common.save("served", served | unknown)
+    for name, share in shares.items():
+        if served.get(name, {}).get("permission") != share["permission"]:
+            samba.set_share_permission(name, share["permission"])
+    samba.write_conf(shares)
+    samba.disconnect(lambda user, names: any(access(served, n, user) != access(shares, n, user) for n in names))
+    common.save("served", shares)
+
+
+def apply_logins(config: Config) -> None:
+    """Give Samba the new passwords, and list the logins for the runner. A password that she has changed stays."""
+    hashes = samba.password_hashes()
+    rows = ""
+    for person, login in config.logins.items():
+        is_changed = False
+        if login.pending or login.user not in hashes:
+            samba.set_password(login.user, login.password)
+            if login.user in hashes:
+                samba.disconnect(lambda user, _: user == login.user)
+            login.pending = False
+            write(config)
+        else:
+            is_changed = hashes[login.user] != samba.nt_hash(login.password)
+        # An empty column marks a changed password. The earlier recipe skips it, and so never sets an empty one.
+        rows += "\t".join([person, login.user, *([""] if is_changed else []), login.password]) + "\n"
+    if not LOGINS.exists() or LOGINS.read_text() != rows:
+        common.write_file(LOGINS, rows)
+
+
+def passwords_time() -> str:
+    """Return a text that changes when somebody changes her password."""
+    return str(samba.PASSWORDS.stat().st_mtime_ns) if samba.PASSWORDS.exists() else ""
+
+
+@contextlib.contextmanager
+def change(rewrite: bool = False, wait: float = 30) -> Iterator[Config]:
+    """Let the caller change the folders and logins. If it raises an error, nothing has changed."""
+    with common.lock("folders", wait):
+        config = read()
+        yield config
+        if OWNER not in config.logins or not (rewrite or common.load("folders")):
+            raise Refused("busy", "The shared folders are still being set up. Try again when that has ended.")
+        APPLIED.unlink(missing_ok=True)
+        write(config)
+        seen = passwords_time()
+        for user in samba.own_users() - {login.user for login in config.logins.values()}:
+            samba.remove_user(user)
+        # The shares come first, so that a reused user name never meets the rights of its last holder.
+        apply_shares(config, rewrite)
+        apply_logins(config)
+        # This comes last, so that a right can be taken while the volume is full or damaged.
+        if common.is_mounted():
+            for directory in [HOMES, *(folder.directory for folder in config.shared())]:
+                make_directory(DATA / directory)
+        APPLIED.write_text(seen)
+
+
+def catch_up() -> None:
+    """Finish a change that was cut, and notice changed passwords. Without either it starts no program."""
+    with contextlib.suppress(FileNotFoundError):
+        if APPLIED.read_text() == passwords_time():
+            return
+    with contextlib.suppress(Refused), change(wait=0):
+        pass
