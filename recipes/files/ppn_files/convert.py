@@ -275,7 +275,7 @@ def _finish_conversion() -> None:
         if OLD_VERSIONS.exists() and not (SOURCE / "versions").exists():
             OLD_VERSIONS.rename(SOURCE / "versions")
         _delete(SOURCE / "versions/partial", SOURCE / "versions/trash")
-    volume.setup()
+    volume.prepare()
     if not DATA.exists():
         _convert()
     volume.sync()
@@ -308,7 +308,7 @@ def setup() -> None:
             _close_old_share()
         if SOURCE.exists():
             _finish_conversion()
-        volume.setup()
+        volume.prepare()
         volume.need_subvolume(DATA)
         _link_old_share()
 

@@ -11,7 +11,7 @@ from .common import IMAGE, VERSIONS, VOLUME, Json, Refused, run
 
 MIB = 1 << 20
 GIB = 1 << 30
-SIZE_MIN = 128 * MIB
+SIZE_MIN = 256 * MIB  # btrfs resizes to nothing smaller
 GROWTH_MIN = 16 * MIB
 RESERVE_MAX = 2 * GIB
 TRIM_INTERVAL_S = 7 * 86400
@@ -92,7 +92,7 @@ def mount() -> None:
     run("losetup", "--direct-io=on", _device(), check=False)
 
 
-def setup() -> None:
+def prepare() -> None:
     """Create what is missing of the volume, and mount it."""
     with common.lock("volume", wait=3600):
         lines = FSTAB.read_text().splitlines() if FSTAB.exists() else []
@@ -106,7 +106,10 @@ def setup() -> None:
         if entry not in lines:
             common.write_file(FSTAB, "\n".join([*others, entry, ""]), 0o644)
         mount()
-        VERSIONS.mkdir(exist_ok=True)
+        if not VERSIONS.exists():
+            # mkfs gives metadata 8 MiB, too few for a snapshot once data has the rest. This makes a whole block group.
+            run("btrfs", "balance", "start", "-m", VOLUME, check=False)
+            VERSIONS.mkdir()
         VERSIONS.chmod(0o755)
     grow()
 
