@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: ISC
+"""Names that Windows can open, and addresses as people type them. There is no I/O here."""
+
+import itertools
+import os
+import re
+import unicodedata
+import urllib.parse
+from collections.abc import Iterator
+
+from ..common import Refused
+
+NAME_BYTES_MAX = 255
+EXTENSION_MAX = 12
+ADDRESS_MAX = 1024
+
+FORBIDDEN = re.compile(r'[\x00-\x1f"*/:<>?\\|]|[. ]\Z')
+DEVICE = re.compile(r"\A(con|prn|aux|nul|com[1-9]|lpt[1-9])(?=\.|\Z)", re.IGNORECASE)
+
+# Thumbnails, indexes, bins and snapshots of Synology, QNAP, Samba, Windows, macOS and Linux.
+SYSTEM_DIRECTORIES = frozenset({
+    "@eadir", "#recycle", "#snapshot", "@recycle", "@recently-snapshot", ".@__thumb", ".recycle", "$recycle.bin",
+    "system volume information", ".trashes", ".spotlight-v100", ".fseventsd", ".temporaryitems", "lost+found",
+})
+
+
+def readable(name: str) -> str:
+    """Compose a name as Windows does. Bytes that are not UTF-8 are read as Windows-1252."""
+    text = re.sub("[\udc80-\udcff]", lambda byte: os.fsencode(byte[0]).decode("cp1252", "ignore") or "_", name)
+    return unicodedata.normalize("NFC", text)
+
+
+def key(name: str) -> str:
+    """Return what all names have in common that a client takes for the same. To Windows, ß is not SS."""
+    if name.isascii():
+        return name.upper()
+    return "".join(c.upper() if len(c.upper()) == 1 else c for c in unicodedata.normalize("NFC", name))
+
+
+def with_suffix(name: str, suffix: str) -> str:
+    """Put a suffix before the extension, and shorten the name until it fits the file system."""
+    stem, extension = os.path.splitext(name)
+    if len(extension) > EXTENSION_MAX:
+        stem, extension = name, ""
+    stem = stem[:NAME_BYTES_MAX]
+    while len(os.fsencode(stem + suffix + extension)) > NAME_BYTES_MAX:
+        stem = stem[:-1]
+    return stem + suffix + extension
+
+
+def for_windows(name: str) -> str:
+    """Return the nearest name that Windows can open. Samba would take "@GMT-" for the name of a version."""
+    name = DEVICE.sub(r"\1_", readable(name)).replace("@GMT-", "@GMT_")
+    return FORBIDDEN.sub("_", with_suffix(name, ""))
+
+
+def numbered(name: str, suffix: str = "") -> Iterator[str]:
+    """Yield the name with the suffix, and then with (2), (3) and so on."""
+    yield with_suffix(name, suffix)
+    for number in itertools.count(2):
+        yield with_suffix(name, f"{suffix} ({number})")
+
+
+def unwrap(text: str) -> str:
+    """Remove the spaces, quotes and invisible marks that come along when a path is copied."""
+    return text.strip(' \t\r\n"<>\xa0\ufeff\u200b\u202a\u202c\u201c\u201d\u201e')
+
+
+def split_path(text: str, field: str) -> list[str]:
+    """Split a typed path at either kind of slash."""
+    parts = [part for part in re.split(r"[\\/]", unwrap(text)) if part not in ("", ".")]
+    if ".." in parts or len(text) > ADDRESS_MAX or re.search("[\0-\x1f\ud800-\udfff]", "".join(parts)):
+        raise Refused("invalid", 'This path is too long, or has ".." or a control character. Type it again.', field)
+    return parts
+
+
+def parse_address(text: str) -> tuple[str, str, list[str]]:
+    """Return the user, if the address has one, the host, and the share with the folders below it."""
+    text = unwrap(text)
+    if url := re.match("(smb|cifs|file|afp):", text, re.IGNORECASE):
+        text = urllib.parse.unquote(text[url.end():])
+    authority, *parts = split_path(text, "address") or [""]
+    user, _, host = authority.rpartition("@")
+    if ":" in user:
+        raise Refused("invalid", "The address has a password in it. Type that into its own field.", "address")
+    host = re.sub(r"\._(smb|afpovertcp)\._tcp(?=\.local)", "", host.lower())  # as the Finder shows a server
+    found = re.fullmatch(r"(?:(\w[\w-]{0,62}(?:\.[\w-]{1,63}){0,8})\.?|\[([0-9a-f:]+)\])(?::445|:139)?", host)
+    if not found:
+        raise Refused("invalid", r"This is not the address of a share. Type it like \\nas\documents. "
+                      "For a drive such as Z:, Windows shows it under This PC.", "address")
+    return user.replace(";", "\\"), found[1] or found[2], parts

@@ -1,0 +1,168 @@
+# SPDX-License-Identifier: ISC
+"""Puts files of a backup back, from a tar that is not trusted. It overwrites nothing, and makes no link."""
+
+import contextlib
+import errno
+import json
+import os
+import shutil
+import sys
+import tarfile
+from collections.abc import Iterator
+from typing import IO, Any, Self, cast
+
+from .. import common, folders
+from ..common import Command, Refused
+from ..model import HOMES
+from . import names, writer
+
+HEADER_BYTES_MAX = 1 << 17  # tarfile reads the extended headers of a member into memory, whatever their size
+MTIME_MAX = 2**33
+
+
+class Header(tarfile.TarInfo):
+    """On its own, tarfile takes a cut or a damaged header for the end of the archive."""
+
+    @classmethod
+    def fromtarfile(cls, archive: tarfile.TarFile) -> Self:
+        """Read a header. Only a block of zeros ends the archive."""
+        try:
+            return super().fromtarfile(archive)
+        except (tarfile.HeaderError, ValueError, IndexError, RecursionError) as error:
+            if isinstance(error, getattr(tarfile, "EOFHeaderError")):
+                raise
+            raise tarfile.ReadError(error) from None
+
+
+class Input:
+    """A stream that gives only so many bytes more."""
+
+    def __init__(self, stream: IO[bytes]) -> None:
+        self.stream = stream
+        self.allowed = HEADER_BYTES_MAX
+
+    def read(self, size: int) -> bytes:
+        """Read on. The archive's end comes before the stream's, so an empty read is a cut."""
+        chunk = self.stream.read(size)
+        self.allowed -= len(chunk)
+        if self.allowed < 0 or not chunk:
+            raise tarfile.ReadError("it is cut, or a header is too large")
+        return chunk
+
+
+def members(stream: IO[bytes]) -> Iterator[tuple[tarfile.TarInfo, IO[bytes] | None]]:
+    """Yield each member, with its content if it is a file. A stream that is cut or damaged raises TarError."""
+    source = Input(stream)
+    with tarfile.open(fileobj=cast(IO[bytes], source), mode="r|", tarinfo=Header, encoding="utf-8") as archive:
+        while member := archive.next():
+            if member.size < 0:
+                raise tarfile.ReadError("a size is negative")
+            source.allowed = member.size + HEADER_BYTES_MAX
+            yield member, archive.extractfile(member) if member.isreg() else None
+            cast(Any, archive).members.clear()  # it would keep them all
+
+
+def split(name: str) -> tuple[list[str], list[str]] | None:
+    """Split a member's name into its folder and the path in that. None means that it would lie elsewhere."""
+    parts = [part for part in name.split("/") if part not in ("", ".")]
+    if (name.startswith("/") or ".." in parts or "\0" in name or writer.is_too_deep(parts[:-1])
+            or any(len(os.fsencode(part)) > names.NAME_BYTES_MAX for part in parts)):
+        return None
+    depth = 2 if parts[:1] == [HOMES] else 1
+    return (parts[:depth], parts[depth:]) if len(parts) >= depth else ([], [])
+
+
+class Restore:
+    """One tar on its way into the folders."""
+
+    def __init__(self) -> None:
+        self.staging = writer.Staging("restore")
+        self.staged: list[tuple[list[str], list[str]]] = []
+        self.counts = {"restored": 0, "unchanged": 0, "renamed": 0, "failed": 0}
+        self.shared = set(folders.directories().values())
+        self.has_removed_folder = False
+
+    def take(self, member: tarfile.TarInfo, content: IO[bytes] | None) -> None:
+        """Make a directory, or stage a file."""
+        place = split(member.name)
+        if place and any(name.startswith(".") for name in place[0]):
+            return  # the app's own work in progress, which was in no share
+        if place and member.isdir():
+            with contextlib.suppress(NotADirectoryError), writer.open_directory(*place):
+                return
+        if not place or not place[1] or not content:
+            self.counts["failed"] += 1
+            return
+        if self.staging.is_due(len(self.staged)) or member.size > shutil.disk_usage(common.DATA).free // 2:
+            self.publish()
+        if member.size > shutil.disk_usage(common.DATA).free:
+            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
+        with self.staging.open(len(self.staged)) as file:
+            shutil.copyfileobj(content, file, writer.CHUNK_BYTES)
+            writer.finish(file, int(member.mtime) * 10**9 if abs(member.mtime) < MTIME_MAX else 0)
+        self.staged.append(place)
+
+    def publish(self) -> None:
+        """Move the staged files into their folders."""
+        staged, self.staged = self.staged, []
+        self.staging.sync()
+        for number, (folder, (*path, name)) in enumerate(staged):
+            try:
+                with writer.open_directory(folder, path) as directory:
+                    self.counts[self.staging.add_as(number, directory, name)
+                                or self.staging.add_beside(number, directory, name, "backup")] += 1
+                self.has_removed_folder |= common.DATA.joinpath(*folder) not in self.shared
+            except NotADirectoryError:
+                self.counts["failed"] += 1
+        self.staging.remove()
+
+    def run(self, stream: IO[bytes]) -> None:
+        """Put back each file that arrives whole."""
+        common.need_volume()
+        with common.lock("restore"), contextlib.ExitStack() as finally_do:
+            self.staging.remove()
+            for step in self.staging.sync, self.staging.remove, self.publish:  # they run from the last to the first
+                finally_do.callback(step)
+            for member, content in members(stream):
+                self.take(member, content)
+
+    def message(self) -> str:
+        """Say where to look for the files. Every member of the pool can read this, so it has no name."""
+        notes = []
+        if self.counts["failed"]:
+            notes.append("Links, and files outside the shared folders, are not put back. Download them instead.")
+        if self.counts["renamed"]:
+            notes.append('Where a file has changed since, the old one lies beside it, with "from backup" in its name.')
+        if self.has_removed_folder:
+            notes.append("Files went into a folder that was removed. Restore that folder to open them.")
+        return " ".join(notes) or "The files are in their folders."
+
+
+def explain(error: Exception) -> Refused:
+    """Say why not all was put back."""
+    if isinstance(error, Refused):
+        return error
+    if not isinstance(error, OSError):
+        return Refused("invalid", "The files from the backup were cut off or damaged. Put them back again.")
+    if error.errno == errno.ENOSPC:
+        return Refused("conflict", "There is no room for all the files. Grow the disk, and put them back again.")
+    return Refused("conflict", f"The files cannot be stored ({error.strerror}). Restart the app, and try again.")
+
+
+def main(_: list[str]) -> int:
+    """Read the tar from standard input, and print the counts."""
+    restore = Restore()
+    try:
+        restore.run(sys.stdin.buffer)
+    except (Refused, OSError, tarfile.TarError) as error:
+        refusal = explain(error)
+        print(json.dumps({**restore.counts, "message": refusal.text,
+                          "error": {"code": refusal.code, "message": refusal.text}}))
+        return 1
+    while sys.stdin.buffer.read(writer.CHUNK_BYTES):  # the sender must not fail at the archive's padding
+        pass
+    print(json.dumps({**restore.counts, "message": restore.message()}))
+    return 0
+
+
+COMMANDS: dict[str, Command] = {"restore": main}

@@ -1,0 +1,217 @@
+# SPDX-License-Identifier: ISC
+"""Reads the share of a NAS, with the client of python3-samba.
+
+Unlike libsmbclient, it tells a wrong password from a missing right, and has sizes and times in its listings.
+"""
+
+import contextlib
+import functools
+import importlib
+import json
+import os
+import re
+import socket
+import subprocess
+import tempfile
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from ..common import Json, Refused, run
+from .source import Entry, NotTaken, Reader, Source, Unavailable
+from .writer import CHUNK_BYTES
+
+# These have no types, and take long to load, so only this module's users pay for them.
+load = importlib.import_module
+
+SETTINGS = "[global]\nclient min protocol = NT1\nclient ipc min protocol = NT1\n"  # many an old NAS has only SMB1
+LOOKUP_SECONDS = 3
+ANSWER_MS = 60_000  # a NAS first spins its disks up
+SHARES_NAMED_MAX = 12
+HIDDEN, SYSTEM, DIRECTORY, ARCHIVE, REPARSE_POINT = 0x2, 0x4, 0x10, 0x20, 0x400
+SHARE_READ, SHARE_DELETE = 0x1, 0x4
+NAME_SURROGATE = 0x20000000  # in the reparse tag of a link, but not in that of a folder of OneDrive
+
+SILENT = "The NAS does not answer. See that it is on, and in the office's network."
+FILE_ERRORS = {
+    "denied": "ACCESS_DENIED",
+    "in-use": "SHARING_VIOLATION FILE_LOCK_CONFLICT",
+    "vanished": "OBJECT_NAME_NOT_FOUND OBJECT_PATH_NOT_FOUND OBJECT_NAME_INVALID NO_SUCH_FILE DELETE_PENDING",
+    "link": "STOPPED_ON_SYMLINK PATH_NOT_COVERED",
+}
+LOGIN_ERRORS = "LOGON_FAILURE WRONG_PASSWORD NO_SUCH_USER"
+ACCOUNT_ERRORS = ("ACCESS_DENIED NETWORK_ACCESS_DENIED ACCOUNT_DISABLED ACCOUNT_EXPIRED ACCOUNT_LOCKED_OUT "
+                  "ACCOUNT_RESTRICTION PASSWORD_EXPIRED PASSWORD_MUST_CHANGE LOGON_TYPE_NOT_GRANTED")
+
+
+def is_status(error: RuntimeError, statuses: str) -> bool:
+    """Tell whether an error of Samba has one of these NT statuses."""
+    return any(error.args[0] == getattr(load("samba.ntstatus"), f"NT_STATUS_{name}") for name in statuses.split())
+
+
+def ask_dns(name: str, server: str, port: int) -> list[str]:
+    """Return the IPv4 addresses that one server has for a name."""
+    try:
+        reply = load("dns.query").udp(load("dns.message").make_query(name, "A"), server, LOOKUP_SECONDS, port)
+    except (OSError, load("dns.exception").DNSException):
+        return []
+    return [record.address for records in reply.answer for record in records if hasattr(record, "address")]
+
+
+def addresses(host: str) -> Iterator[str]:
+    """Look for a host as the office's computers do. Our own DNS is the pool's, which may lack the LAN's names."""
+    with contextlib.suppress(subprocess.TimeoutExpired):
+        found = run("getent", "--no-addrconfig", "ahosts", host, check=False, timeout=2 * LOOKUP_SECONDS)
+        yield from re.findall(r"^(\S+) +STREAM", found, re.MULTILINE)
+    if re.fullmatch(r"[\d.]+|.*:.*", host):
+        return
+    for route in json.loads(run("ip", "-json", "route", "show", "default") or "[]")[:1]:
+        if "gateway" in route:
+            yield from ask_dns(host, route["gateway"], 53)
+    short = host.removesuffix(".local")
+    if "." not in short:
+        yield from re.findall(r"^([\d.]+) ", run("nmblookup", "-s", os.devnull, short, check=False), re.MULTILINE)
+        yield from ask_dns(f"{short}.local", "224.0.0.251", 5353)
+
+
+def locate(host: str) -> str:
+    """Return an address at which the host takes SMB."""
+    tried = set()
+    for address in addresses(host):
+        for port in () if address in tried else (445, 139):
+            with contextlib.suppress(OSError), socket.create_connection((address, port), LOOKUP_SECONDS):
+                return address
+        tried.add(address)
+    raise Unavailable(SILENT if tried else "The name of the NAS is not known in the network. See that it is on, "
+                      "or use its IP address.")
+
+
+def no_such_share(address: str, settings: str, login: Json) -> Refused:
+    """Name the shares that the NAS has, if it tells."""
+    listed = subprocess.run(["timeout", "10", "smbclient", "-s", settings, "-gL", address],
+                            env={**os.environ, "USER": login["user"] or "guest", "PASSWD": login["password"]},
+                            input="\n", capture_output=True, encoding="utf-8", errors="replace", check=False).stdout
+    shares = ", ".join(re.findall(r"^Disk\|([^|]*[^|$])\|", listed, re.MULTILINE)[:SHARES_NAMED_MAX])
+    return Refused("not_found", r"The address names no share of this NAS. Type it like \\nas\documents."
+                   + (f" Its shares are: {shares}." if shares else ""), "address")
+
+
+def log_in(address: str, share: str, settings: str, user: str, password: str) -> Any:
+    """Connect to a share, anonymously if there is no user."""
+    parameters = load("samba.samba3.param").get_context()
+    parameters.load(settings)
+    credentials = load("samba.credentials").Credentials()
+    credentials.guess(parameters)
+    credentials.set_kerberos_state(load("samba.credentials").DONT_USE_KERBEROS)
+    if user:
+        domain, _, name = user.rpartition("\\")
+        credentials.set_domain(domain)
+        credentials.set_username(name)
+        credentials.set_password(password)
+    else:
+        credentials.set_anonymous()
+    return load("samba.samba3.libsmb_samba_internal").Conn(address, share, parameters, credentials)
+
+
+def connect(spec: Json, login: Json, settings: str) -> Any:
+    """Connect to the share, or say which field is wrong."""
+    address = locate(spec["host"])
+    share = spec["path"][0] if spec["path"] else "IPC$"
+    try:
+        if spec["path"] and not login["user"]:  # some boxes want no name from a guest, and others want "guest"
+            with contextlib.suppress(RuntimeError):
+                return log_in(address, share, settings, "", "")
+        connection = log_in(address, share, settings, login["user"] or "guest", login["password"])
+        if spec["path"]:
+            return connection
+    except RuntimeError as error:
+        if not login["user"] and is_status(error, f"{LOGIN_ERRORS} {ACCOUNT_ERRORS}"):
+            raise Refused("invalid", "This share needs a login. Give a user name and a password.", "user") from None
+        if is_status(error, LOGIN_ERRORS):
+            raise Refused("invalid", "The NAS does not take this user name and password. Enter them again.",
+                          "password") from None
+        if is_status(error, ACCOUNT_ERRORS):
+            raise Refused("invalid", "The NAS does not let this user into the share. Check the name, or use the login "
+                          "of its administrator.", "user") from None
+        if not is_status(error, "BAD_NETWORK_NAME"):
+            raise Unavailable(f"{SILENT} Samba says: {error.args[-1]}") from None
+    raise no_such_share(address, settings, login)
+
+
+def to_entry(item: Json) -> Entry:
+    """Convert an item of Samba's listing. Samba 4.17 gives no reparse tag."""
+    is_directory = item["attrib"] & DIRECTORY
+    is_link = item["attrib"] & REPARSE_POINT and item.get("reparse_tag", is_directory and ~0) & NAME_SURROGATE
+    return Entry(item["name"], "link" if is_link else "directory" if is_directory else "file", item["size"],
+                 item["mtime"] * 10**9)
+
+
+class Share:
+    """A Source below a directory of a share."""
+
+    def __init__(self, connection: Any, base: Sequence[str]) -> None:
+        self.connection = connection
+        self.base = base
+
+    def name(self, path: Sequence[str]) -> str:
+        """Return a path as the server wants it."""
+        return "\\".join([*self.base, *path])
+
+    @contextlib.contextmanager
+    def errors(self) -> Iterator[None]:
+        """Blame an error on the file only if the share still works."""
+        try:
+            yield
+        except (RuntimeError, UnicodeError) as error:
+            if isinstance(error, UnicodeError):
+                raise NotTaken("vanished") from None
+            code = next((code for code, statuses in FILE_ERRORS.items() if is_status(error, statuses)), None)
+            if not code and (is_status(error, "IO_TIMEOUT") or not self.connection.chkpath("\\")):
+                raise Unavailable(SILENT) from None
+            raise NotTaken(code or "unreadable") from None
+
+    def entries(self, path: Sequence[str], mask: str = "*") -> list[Entry]:
+        """List a directory."""
+        with self.errors():
+            items = self.connection.list(self.name(path), mask, HIDDEN | SYSTEM | DIRECTORY | ARCHIVE)
+        return [to_entry(item) for item in items if item["name"]]
+
+    def entry(self, path: Sequence[str]) -> Entry:
+        """Look at a file again."""
+        for entry in self.entries(path[:-1], path[-1]):
+            if entry.name == path[-1]:
+                return entry
+        raise NotTaken("vanished")
+
+    def read(self, handle: int, offset: int) -> bytes:
+        """Read the next piece of a file."""
+        try:
+            return bytes(self.connection.read(handle, offset, CHUNK_BYTES))
+        except RuntimeError as error:
+            if is_status(error, "END_OF_FILE"):
+                return b""
+            raise
+
+    @contextlib.contextmanager
+    def open(self, path: Sequence[str]) -> Iterator[Reader]:
+        """Open a file, unless somebody writes to it: the copy could be a mix of two states."""
+        with self.errors():
+            handle = self.connection.create(self.name(path), ShareAccess=SHARE_READ | SHARE_DELETE)
+            try:
+                yield functools.partial(self.read, handle)
+            finally:
+                with contextlib.suppress(RuntimeError):
+                    self.connection.close(handle)
+
+
+@contextlib.contextmanager
+def opened(spec: Json, login: Json) -> Iterator[Source]:
+    """Open the source {host, path}, whose path begins with the share."""
+    with tempfile.NamedTemporaryFile("w") as settings:
+        print(SETTINGS, file=settings, flush=True)
+        share = Share(connect(spec, login, settings.name), spec["path"][1:])
+    share.connection.settimeout(ANSWER_MS)
+    if share.base and not share.connection.chkpath(share.name([])):
+        if not share.connection.chkpath("\\"):
+            raise Unavailable(SILENT)
+        raise Refused("not_found", "The share has no such folder for this user. Check the address.", "address")
+    yield share
