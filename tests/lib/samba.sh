@@ -5,7 +5,7 @@
 
 # The shares "backup", which is FOLDER, and "archive", which is the same but read-only. The user is anna.
 # An unknown user is a guest, who may use only the share "public", which is FOLDER too.
-start_smbd() { # FOLDER PASSWORD
+start_smbd() { # FOLDER PASSWORD [GLOBAL SETTING...]
     local own=$work/samba key
     mkdir -p "$own"
     install -d -o 1234 "$1"
@@ -13,7 +13,7 @@ start_smbd() { # FOLDER PASSWORD
     {
         printf '%s\n' '[global]' 'smb ports = 445' 'disable netbios = yes' 'load printers = no' 'map to guest = Bad User' "log file = $own/log"
         for key in 'private dir' {lock,state,cache,pid}' directory'; do echo "$key = $own"; done
-        printf '%s\n' "ncalrpc dir = $own/rpc" '[backup]' "path = $1" 'read only = no' '[archive]' "path = $1"
+        printf '%s\n' "ncalrpc dir = $own/rpc" "${@:3}" '[backup]' "path = $1" 'read only = no' '[archive]' "path = $1"
         printf '%s\n' '[public]' "path = $1" 'read only = no' 'guest ok = yes' 'force user = anna'
     } >"$own/smb.conf"
     # shellcheck disable=SC2016 # for the inner shell

@@ -183,13 +183,9 @@ class Share:
         raise NotTaken("vanished")
 
     def read(self, handle: int, offset: int) -> bytes:
-        """Read the next piece of a file."""
-        try:
-            return bytes(self.connection.read(handle, offset, CHUNK_BYTES))
-        except RuntimeError as error:
-            if is_status(error, "END_OF_FILE"):
-                return b""
-            raise
+        """Read the next piece of a file. It overlaps the last, as Samba 4.17 fails a read that begins at the end."""
+        overlap = min(offset, 1)
+        return bytes(self.connection.read(handle, offset - overlap, CHUNK_BYTES)[overlap:])
 
     @contextlib.contextmanager
     def open(self, path: Sequence[str]) -> Iterator[Reader]:

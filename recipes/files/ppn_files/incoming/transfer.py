@@ -138,14 +138,15 @@ class Transfer:
             raise NotTaken("deleted-here")
         path = self.journal.source_path(row)
         with self.source.open(path) as read, self.staging.open(row.id) as file:
-            if row.synced or row.size > writer.CHUNK_BYTES:  # only the same version may be continued
+            # The listing may be hours old. Only the same version may be continued, and an empty file is not read.
+            if row.synced or not 0 < row.size <= writer.CHUNK_BYTES:
                 self.journal.observe(row, self.source.entry(path))
             if file.tell() != row.synced:
                 self.journal.update(row, synced=row.synced if file.tell() > row.synced else 0)
                 self.commit()
                 file.seek(file.truncate(row.synced))
             self.append(row, read, file)
-            if file.tell() != row.size:  # it may have been saved since the listing
+            if file.tell() != row.size:
                 self.journal.observe(row, self.source.entry(path))
                 if file.tell() != row.size:
                     raise NotTaken("in-use")
@@ -155,7 +156,7 @@ class Transfer:
 
     def append(self, row: Row, read: Reader, file: BinaryIO) -> None:
         """Read to the end of a file."""
-        while chunk := read(file.tell()):
+        while row.size and (chunk := read(file.tell())):
             if room_bytes() < max(row.size - file.tell(), len(chunk)):
                 raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
             file.write(chunk)
