@@ -6,6 +6,7 @@ title: Docker Compose
 description: Any program that comes as a Compose file.
 system: debian-13
 memory: 2G
+data: /srv/compose
 packages: [docker.io, docker-compose, apparmor, ca-certificates, iptables, git]
 
 files:

@@ -6,6 +6,7 @@ system: debian-13
 memory: 1G
 ports: [80]
 web: 80
+data: /var/lib/wordpress/wp-content
 packages: [wordpress, wordpress-l10n, apache2, libapache2-mod-php, php-curl, php-mbstring, php-xml, php-zip, mariadb-server, logrotate]
 
 settings:

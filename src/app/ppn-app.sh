@@ -9,6 +9,7 @@ umask 022
 program=/usr/local/sbin/ppn-app
 state=/var/lib/ppn-app
 recipe=$state/recipe
+busy=75 no_script=76 # exit codes, which question.h knows
 
 die() {
     echo "$*" >&2
@@ -39,14 +40,15 @@ try_lock() { # NAME
     fi
     ln -s $$ "$lock" 2>/dev/null
 }
+is_locked() { holder=$(readlink "/run/ppn-app.$1") && grep -qs ppn-app "/proc/$holder/cmdline"; } # NAME
 
 # 100 bits, without the characters that people confuse.
 new_secret() { head -c 1024 /dev/urandom | LC_ALL=C tr -dc a-km-np-z2-9 | cut -c 1-20; }
 
 # The subshell uses no variable of this file after the first export, since a setting may have its name.
-run_script() ( # NAME [COMMAND-BEFORE-IT...]
-    script=$recipe/scripts/$1
-    shift
+run_script_of() ( # FOLDER NAME [COMMAND-BEFORE-IT...]
+    script=$1/scripts/$2
+    shift 2
     [ -s "$script" ] || exit 0
     if [ "$(head -c 2 "$script")" = '#!' ]; then set -- "$@" "$script"; else set -- "$@" /bin/sh -e "$script"; fi
     PPN_DOMAIN=$(text_of "$recipe/domain") PPN_WEB=$(text_of "$recipe/web")
@@ -60,15 +62,25 @@ run_script() ( # NAME [COMMAND-BEFORE-IT...]
     cd /
     exec "$@"
 )
+run_script() { run_script_of "$recipe" "$@"; }
 
 # ---- the VM's machine ----
 
 # The answer may be run as root, so it must not come from the LAN's router or from a name server. The pool's card is the
 # one with fixed routes through fe80::1, and the machine has the first address of that card's network.
-ask_machine() { # PATH
+find_machine() {
     card=$(ip -6 route | awk '$3 == "fe80::1" && $1 != "default" && !/proto ra|expires/ { print $5; exit }')
     machine=$(ip -4 route | awk -v card="$card" '$2 == "dev" && $3 == card && sub(/\.0\/[0-9]+$/, ".1", $1) { print $1; exit }')
-    [ -n "$machine" ] || return 1
+    [ -n "$machine" ]
+}
+
+# A VM with a card in the LAN gets its route from there, so it has none while that card is dead. The router's route wins.
+keep_route() {
+    ip -4 route | grep -q '^default' || ! find_machine || ip -4 route add default via "$machine" metric 30000 2>/dev/null || :
+}
+
+ask_machine() { # PATH
+    find_machine || return 1
     if command -v curl >/dev/null; then
         curl -fs -m 20 --noproxy '*' "http://$machine/$1"
     else
@@ -368,6 +380,84 @@ refresh_proxy() {
     echo "$text" | write "$state/Caddyfile" 644
 }
 
+# ---- a larger disk ----
+
+# Sets $volume and $disk to the folders in /sys of the root file system's device and of its disk. A container has neither.
+find_disk() {
+    volume=$(awk '$5 == "/" { number = $4 == "/" ? $3 : "none" } END { print number }' /proc/self/mountinfo)
+    volume=$(readlink -f "/sys/dev/block/$volume") && [ -b "/dev/${volume##*/}" ] || volume=
+    if [ -e "$volume/partition" ]; then disk=${volume%/*}; else disk=$volume; fi
+}
+disk_size() { [ -z "$disk" ] || cat "$disk/size"; }
+sizes() { disk_size && stat -fc %b /; }
+
+# The disk may be full, so nothing is written to it. growpart exits with 1 if the partition has all the room already.
+grow_root() {
+    find_disk
+    [ -n "$disk" ] || return 0
+    if [ "$disk" != "$volume" ] && command -v growpart >/dev/null; then
+        TMPDIR=/run growpart "/dev/${disk##*/}" "$(cat "$volume/partition")" || [ $? = 1 ] || return
+    fi
+    case $(stat -fc %T /) in
+    ext*) ! command -v resize2fs >/dev/null || resize2fs "/dev/${volume##*/}" ;;
+    xfs) xfs_growfs / ;;
+    esac
+}
+
+# The sizes are noted in /run, so each boot finishes what a power cut has interrupted.
+grow() {
+    until try_lock grow; do sleep 1; done
+    find_disk
+    seen=$(sizes)
+    if grow_root && { is_interrupted || run_script grow timeout 3600 </dev/null; }; then
+        rm -f /run/ppn-app.grow-failed
+        echo "$seen" >/run/ppn-app.grown
+        touch /run/ppn-app.changed
+    else
+        rm -f /run/ppn-app.grown
+        touch /run/ppn-app.grow-failed
+        die "The app cannot take the new room on its disk; the lines above say why."
+    fi
+}
+
+# ---- status, actions and restore ----
+
+need_script() { # NAME
+    if is_interrupted || [ ! -d "$recipe" ]; then echo "The app is being set up." >&2 && exit $busy; fi
+    [ -s "$recipe/scripts/$1" ] || { echo "The recipe has no $1 script." >&2 && exit $no_script; }
+}
+
+# The script's own exit code must not look like one of the runner's.
+answer() { run_script "$@" || exit 1; } # NAME [COMMAND-BEFORE-IT...]
+
+status() {
+    need_script status
+    sh $program refresh 0 </dev/null >&2 || :
+    answer status timeout 120 </dev/null
+}
+
+# It takes the lock of the jobs, because a setup or an update that is reverted would undo it.
+action() { # NAME [PERSON], with the fields on standard input
+    tries=20
+    until need_script action && try_lock job; do
+        tries=$((tries - 1))
+        [ $tries -gt 0 ] || { echo "Other work is running in the VM." >&2 && exit $busy; }
+        sleep 1
+    done
+    trap 'touch /run/ppn-app.changed' EXIT
+    [ -e "$recipe/unfinished" ] || (refresh_people) </dev/null >&2 || :
+    export PPN_ACTION="$1" PPN_PERSON="${2-}"
+    answer action timeout 600
+}
+
+# It can take hours, in which logins must still be removed. So it has a lock of its own, which the jobs wait for.
+restore() {
+    need_script restore
+    try_lock restore || { echo "Other work is running in the VM." >&2 && exit $busy; }
+    trap 'touch /run/ppn-app.changed' EXIT
+    answer restore
+}
+
 # ---- check, people and watch ----
 
 http_status() { # PORT
@@ -413,23 +503,59 @@ refresh_people() {
     printf '%s\n' "$people" | write "$state/people" 600
 }
 
+# Blocks that are reserved for root are of no use to the app, so they do not count.
+usage() {
+    { timeout 20 df -Pk "$(text_of "$recipe/data-folder")" || df -Pk /; } 2>/dev/null |
+        awk '$3 + $4 > 0 { printf "usage %.0f %.0f\n", $3 * 1024, ($3 + $4) * 1024; exit }'
+}
+
+findings() { # ok|failed
+    is_interrupted || run_script report timeout 60 </dev/null 2>/dev/null || [ "$1" = failed ] ||
+        lines '' "problem report-failed warning It cannot check itself for problems. Set the app up again."
+    lines '' "$(usage)"
+    [ ! -e /run/ppn-app.grow-failed ] || echo "problem grow-failed warning It cannot use the new room on its disk. Restart it."
+}
+
+# The node keeps only 4 KiB of the port, and three problems (base/guest_report.h). Errors come first.
+shorten() {
+    LC_ALL=C tr -d '\000-\011\013-\037' | cut -b 1-200 | LC_ALL=C awk '
+        /^usage [0-9]+ [0-9]+$/ && !usages++
+        /^problem [^ ]+ error ./ && shown++ < 3
+        /^problem [^ ]+ warning ./ && warnings < 3 { warning[++warnings] = $0 }
+        END { for (i = 1; i <= warnings && shown++ < 3; i++) print warning[i] }'
+}
+
 # The seed's scripts use the same port, and only one program can have it open.
 report() { # ok|failed
     port=/dev/virtio-ports/org.ppn.ready.0
+    text=$(findings "$1" | shorten && echo "app $1")
     for _ in 1 2 3; do
-        [ -e $port ] && ! (echo "app $1" >$port) 2>/dev/null || return 0
+        [ -e $port ] && ! (lines "$text" >$port) 2>/dev/null || return 0
         sleep 1
     done
 }
 
 is_interrupted() { [ -d "$state/next" ] || { [ -e "$recipe/unfinished" ] && [ ! -e "$recipe/failed" ]; }; }
 
+# It ends early when there is something new to do or to report.
+rest() { # SECONDS
+    for _ in $(seq $(($1 / 5))); do
+        sleep 5
+        [ ! -e /run/ppn-app.changed ] && [ "$(disk_size)" = "$size" ] || break
+    done
+    rm -f /run/ppn-app.changed
+}
+
 watch() {
     try_lock watch || exit 0
     for folder in "$state"/tmp/*; do [ "$folder" = "$(scratch)" ] || rm -rf "$folder"; done
     ! is_interrupted || sh $program job resume </dev/null >>"$state/log" 2>&1 &
     pause=5 round=0
+    find_disk
     while :; do
+        keep_route
+        size=$(disk_size)
+        if [ "$(sizes)" != "$(text_of /run/ppn-app.grown)" ] && ! is_locked grow; then sh $program grow >/dev/null & fi
         if check >/dev/null 2>&1; then
             report ok
             pause=30
@@ -439,7 +565,7 @@ watch() {
         # It runs beside the checks, so that a slow script does not look like a silent app.
         if [ $pause = 30 ] || [ $((round % 10)) = 9 ]; then sh $program refresh $round & fi
         round=$((round + 1))
-        sleep $pause
+        rest $pause
     done
 }
 
@@ -472,7 +598,7 @@ plan_parts() { # FOLDER
         END { for (verb in count) if (count[verb] > shown) print verb, count[verb] - shown, "more files" }'
     plan_values "$1"
     ! differs "$1/web" "$recipe/web" || echo "change the web port"
-    for name in setup fetch update check people; do
+    for name in preflight setup fetch update check people status action report grow restore; do
         ! differs "$1/scripts/$name" "$recipe/scripts/$name" || echo "store the $name script"
     done
 }
@@ -602,7 +728,6 @@ install_runner() { # FILE
 store_recipe() { # FOLDER
     rm -rf "$state/incoming"
     [ -e "$1/domain" ] || text_of "$recipe/domain" >"$1/domain"
-    [ ! -d "$1/scripts" ] || chmod -R 700 "$1/scripts"
     touch "$1/unfinished"
     mv "$1" "$state/incoming"
     sync
@@ -635,9 +760,15 @@ set_up() {
     refresh_people
     sync
     rm "$recipe/unfinished"
+    rm -f /run/ppn-app.grown # the recipe's grow script does not run during a setup
     sync
     wait_for_app
     trap - EXIT
+}
+
+preflight() { # FOLDER
+    [ ! -d "$1/scripts" ] || chmod -R 700 "$1/scripts"
+    (export PPN_FILES="$1/files" && run_script_of "$1" preflight)
 }
 
 job_apply() { # FOLDER
@@ -652,6 +783,8 @@ job_apply() { # FOLDER
     fi
     need_files "$1"
     validate "$1"
+    sh "$1/ppn-app" grow >/dev/null 2>&1 || : # the disk may have been enlarged for this setup
+    preflight "$1" || die "Nothing was changed."
     keep_previous "$1"
     install_runner "$1/ppn-app"
     copy_data "$1"
@@ -672,12 +805,15 @@ job_update() {
     sync
 }
 
+take_locks() { ! is_locked restore && try_lock job; }
+
 job() { # apply|resume|fetch|update [FOLDER]
     if [ "$1" = resume ] && has_systemd; then systemctl is-system-running --wait >/dev/null || :; fi
-    if ! try_lock job; then
+    if ! take_locks; then
         [ "$1" = resume ] || echo "Waiting for the work that is already running in the VM"
-        until try_lock job; do sleep 1; done
+        until take_locks; do sleep 1; done
     fi
+    keep_route
     "job_$1" "${2-}"
 }
 
@@ -712,10 +848,13 @@ case ${1-}:$# in
 plan:2) show_plan "$2" ;;
 compare:2) show_plan "$2"; show_needs ;;
 apply:[23] | check:1 | watch:1 | refresh:2 | job:[23]) "$@" ;;
+status:1 | action:[23] | restore:1 | grow:1) "$@" ;;
+data:1) lines "$(text_of "$recipe/data-folder")" ;;
 fetch:1 | update:1) run_detached $program "$1" ;;
 install:*) shift && install_packages "$@" ;;
 secret:1) new_secret ;;
 settings:1) names_in "$state/settings" | sed '/\.ppn-new$/d' ;;
 logins:1) text_of "$state/logins" ;;
-*) die "usage: ppn-app check|fetch|update|logins|settings|secret|watch, ppn-app install PACKAGE..., ppn-app plan|apply FOLDER" ;;
+*) die "usage: ppn-app check|fetch|update|logins|settings|secret|status|data|grow|restore|watch," \
+    "ppn-app action NAME [PERSON], ppn-app install PACKAGE..., ppn-app plan|apply FOLDER" ;;
 esac

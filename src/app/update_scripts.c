@@ -23,13 +23,14 @@ enum { EXIT_IN_SETUP = 13, EXIT_ONLY_PACKAGES = 14 };
 #define UPGRADE APT "--with-new-pkgs upgrade"
 
 /* Looks for a setup before the script, and again however it ends. The processes of `ppn up` show it
- * with a runner of any release, and also while the recipe is still arriving. */
+ * with a runner of any release, and also while the recipe is still arriving. An action counts
+ * too: one that ended after the snapshot would be undone by a revert. */
 #define UNLESS_IN_SETUP(script)                                                                    \
     VM_COMMAND_AS_ROOT(                                                                            \
         "look() { set --; for f in /proc/[0-9]*/cmdline; do "                                      \
         "[ ! -O $f ] || set -- $* $f; done; ! cat $* 2>/dev/null | tr \"\\0\" \" \" | "            \
-        "grep -qE \"/ppn-app (job )?(apply|resume)\" || exit 13; }; look; trap look "              \
-        "EXIT; " script)
+        "grep -qE \"/ppn-app (job )?(apply|resume|action|restore)\" || exit 13; }; "               \
+        "look; trap look EXIT; " script)
 
 static const char check_app[] = UNLESS_IN_SETUP(LOGGED(RUNNER " check"));
 
@@ -140,7 +141,7 @@ enum update_event update_script_event(enum update_step step, bool app,
     else if (code == EXIT_NO_APT && step == UPDATE_CHECK)
         text = "it is no app, and has no apt as Debian and Ubuntu do; update it from inside";
     else if (busy)
-        text = "its app is being set up; try again when that has finished";
+        text = "its app is being set up or changed; try again when that has finished";
     (void)ppn_fail(cause, busy ? PPN_ERROR_BUSY : PPN_ERROR_REFUSED, "%s", text);
     return UPDATE_FAILED;
 }

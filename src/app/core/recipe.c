@@ -11,9 +11,11 @@
 
 #define KEYS                                                                                       \
     "name title description system cpus memory disk lan ports web address packages files "         \
-    "settings setup fetch update check people"
+    "settings data preflight setup fetch update check people status action report grow restore"
 
-const char *const app_script_names[APP_SCRIPTS] = {"setup", "update", "check", "people", "fetch"};
+const char *const app_script_names[APP_SCRIPTS] = {"setup", "update",  "check",    "people",
+                                                   "fetch", "status",  "action",   "report",
+                                                   "grow",  "restore", "preflight"};
 
 struct reading {
     struct app_yaml *yaml;
@@ -211,17 +213,22 @@ static bool is_inside(const char *path, const char *folder)
     return strncmp(path, folder, strlen(folder)) == 0 && path[strlen(folder)] == '/';
 }
 
+static bool is_whole_path(const char *path)
+{
+    char clean[APP_PATH_MAX + 1];
+    return path[0] == '/' && app_path_clean(path + 1, clean) == NULL &&
+           strcmp(clean, path + 1) == 0 && strcmp(clean, ".") != 0;
+}
+
 static void read_file(void *context, const yaml_node_t *key, const yaml_node_t *value)
 {
     struct app_yaml *yaml = ((struct reading *)context)->yaml;
     struct app_recipe *recipe = ((struct reading *)context)->recipe;
-    char clean[APP_PATH_MAX + 1];
     if (!has_room(yaml, key, recipe->file_count, APP_FILES_MAX, "files"))
         return;
     struct app_file *file = &recipe->files[recipe->file_count++];
     *file = (struct app_file){.path = app_yaml_text(yaml, key, ""), .line = app_yaml_line(key)};
-    if (file->path[0] != '/' || app_path_clean(file->path + 1, clean) != NULL ||
-        strcmp(clean, file->path + 1) != 0 || strcmp(clean, ".") == 0)
+    if (!is_whole_path(file->path))
         (void)app_yaml_fail(yaml, key,
                             "write the file's whole path in the VM, like /etc/wiki.conf");
     for (const struct app_file *other = recipe->files; other < file; other++) {
@@ -283,6 +290,10 @@ bool app_recipe_read(struct app_yaml *yaml, struct app_recipe *recipe)
     read_machine(yaml, recipe);
     recipe->title = top_text(yaml, "title");
     recipe->description = top_text(yaml, "description");
+    recipe->data = top_text(yaml, "data");
+    if (recipe->data[0] != '\0' && !is_whole_path(recipe->data))
+        (void)app_yaml_fail(yaml, top(yaml, "data"),
+                            "\"data\" is a folder's whole path in the VM, like /srv/wiki");
     read_network(yaml, recipe);
     read_packages(yaml, recipe);
     app_yaml_each(yaml, top(yaml, "files"), "files", read_file, &reading);

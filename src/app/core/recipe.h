@@ -14,7 +14,7 @@ enum {
     APP_FILES_MAX = 512, /* that a recipe or a Compose file names; a folder counts as one */
     APP_SETTINGS_MAX = 32,
     APP_PATH_MAX = 240,
-    APP_SCRIPTS = 5
+    APP_SCRIPTS = 11
 };
 
 extern const char *const app_script_names[APP_SCRIPTS];
@@ -36,6 +36,7 @@ struct app_setting {
 struct app_recipe {
     const char *name, *title, *description, *system;
     const char *address;               /* as ppn_app_address_valid takes it */
+    const char *data;                  /* the folder of the app's data; absolute and clean */
     uint64_t memory_bytes, disk_bytes; /* like the next two, 0 if absent */
     uint16_t cpus, web;
     bool lan;

@@ -90,6 +90,8 @@ int up_tar_prepare(struct up_files *files, const struct up_source *source, const
     (void)snprintf(web, sizeof(web), "%u", recipe->web);
     if (recipe->web != 0)
         add_string(files, "", "web", web);
+    if (recipe->data[0] != '\0')
+        add_string(files, "", "data-folder", recipe->data);
     if (domain != NULL)
         add_string(files, "", "domain", domain);
     for (size_t i = 0; i < APP_SCRIPTS; i++) {
