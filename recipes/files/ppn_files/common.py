@@ -171,7 +171,7 @@ def account_ids() -> tuple[int, int]:
 
 
 def adopt(file: Path | str | bytes | int) -> None:
-    """Give a new file or directory, by path or descriptor, the owner and mode that Samba would. Links are not followed."""
+    """Give a new file or directory, by path or descriptor, the owner and mode that Samba would. It follows no link."""
     is_open = isinstance(file, int)
     mode = os.stat(file, follow_symlinks=is_open).st_mode
     os.chown(file, *account_ids(), follow_symlinks=is_open)

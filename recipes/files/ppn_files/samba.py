@@ -11,7 +11,7 @@ import signal
 from collections.abc import Callable
 from pathlib import Path
 
-from .common import ACCOUNT, DATA, DIRECTORY_MODE, FILE_MODE, RECYCLE_BIN, VERSIONS, Json, run, write_file
+from .common import ACCOUNT, DATA, DIRECTORY_MODE, FILE_MODE, LOCKS, RECYCLE_BIN, VERSIONS, Json, run, write_file
 
 CONF = Path("/etc/samba/folders.conf")
 LOCAL_CONF = Path("/etc/samba/local.conf")
@@ -61,7 +61,10 @@ def write_conf(shares: Json) -> None:
 
 def set_share_permission(name: str, permission: str) -> None:
     """Limit what anybody may do in a share. CHANGE refuses to set a file's ACL, which old versions would not obey."""
-    run("sharesec", "--force", f"--replace={EVERYONE_SID}:ALLOWED/0/{permission}", "--", name)
+    # The share is not served yet, and Samba 4.22 wants it in a configuration even with --force.
+    conf = LOCKS / "sharesec.conf"
+    conf.write_text(f"[global]\ninclude = /etc/samba/smb.conf\n[{name}]\npath = {DATA}\n")
+    run("sharesec", f"--configfile={conf}", f"--replace={EVERYONE_SID}:ALLOWED/0/{permission}", "--", name)
 
 
 def local_shares() -> list[str]:
