@@ -2,6 +2,7 @@
 import type { Machine } from "../src/api/types";
 import { GIB, MIB } from "../src/lib/format";
 import type { Recipe } from "../src/screens/new/recipes";
+import { appStatus } from "./app-status";
 import { MINUTE, NOW, type Scene, step, uuid } from "./scenes";
 
 /** The same number from 0 to 1 for the same arguments. */
@@ -100,9 +101,11 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
     logins: [{ person: "", name: "", user: "owner", password: "k7m2-stand-in" }, { person: "5f".repeat(8), name: "Jürgen", user: "jurgen", password: "p4x9-stand-in" }]
       .filter(({ person }) => person === (query.get("person") ?? person)),
   }),
+  "GET /v1/vms/{vm}/app": ({ vms }, who, query) => appStatus(vms.find(({ id }) => id === who)?.app ?? "files", query.has("person")),
   "GET /v1/me": ({ vms }) => ({
     id: "5f".repeat(8), name: "Jürgen", locked: false, https: false,
-    vms: vms.filter(({ app }) => app).map(({ id, name, state, ipv4, app, app_url, health }) => ({ id, name, state, task: "", ipv4, windows: false, from_iso: false, reachable: true, operate: false, app, app_url, health })),
+    vms: vms.filter(({ app }) => app).map(({ id, name, state, ipv4, app, app_url, health, lan_address, lan_state }) =>
+      ({ id, name, state, task: "", ipv4, windows: false, from_iso: false, reachable: true, operate: false, app, app_url, health, lan_address, lan_state })),
   }),
   "GET /v1/paths": paths,
   "GET /v1/nodes/{who}/path": (_scene, who) => ({ node: who, path: "lan" }),
@@ -141,7 +144,7 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
     devices: vms.length > 0 ? [{ name: "annas-phone", id: "ab".repeat(32), node: "office", ipv4: "10.87.255.2", ipv6: "fd5e:71c2:9a40::ff02", live: true, may: "operate" }] : [],
   }),
   "GET /v1/people": ({ vms }) => ({
-    people: vms.length > 0 ? [{ id: "5f".repeat(8), name: "Jürgen", vms: vms.slice(0, 2).map(({ id, name }, index) => ({ id, name, operate: index > 0 })), devices: [] }] : [],
+    people: vms.length > 0 ? [{ id: "5f".repeat(8), name: "Jürgen", vms: vms.filter(({ app }) => app).map(({ id, name }, index) => ({ id, name, operate: index > 0 })), devices: [] }] : [],
   }),
   "POST /v1/placement": ({ machines }) => ({
     nodes: machines.map((machine, index) => ({ id: machine.id, node: machine.name, fits: up(machine), rank: index + 1, reason: up(machine) ? `${machine.memory_free_bytes / GIB} GiB free` : "it is down" })),

@@ -1,27 +1,12 @@
 // The screens of apps, with the stand-in. A step of story.ts. tests/system/app has real apps.
 import assert from "node:assert/strict";
-import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { SIZES } from "./chromium";
-import { assertAccessible, button, type Visit } from "./lab";
+import { button, look, posted, type Visit } from "./lab";
 import { makeScene, problem, step } from "./scenes";
 import { StandIn } from "./stand-in";
 import { go } from "./steps";
-
-async function look(page: Page, name: string): Promise<void> {
-  const folder = process.env.PPN_SCREENSHOTS;
-  await assertAccessible(page);
-  if (folder === undefined) return;
-  mkdirSync(folder, { recursive: true });
-  await page.screenshot({ path: join(folder, `${name}.png`) });
-}
-
-/** Presses the button, and gives what it posts to the path with this end. */
-async function posted(page: Page, name: string, end: string): Promise<Record<string, unknown>> {
-  const [sent] = await Promise.all([page.waitForRequest((request) => request.method() === "POST" && request.url().endsWith(end)), button(page, name).click()]);
-  return sent.postDataJSON() as Record<string, unknown>;
-}
 
 /** Answers the dry runs of ppn up with this, and each real run with a failure. Gives the real ones. */
 async function answerUp(page: Page, changes: string[], notes: string, removed: string[] = []): Promise<Record<string, unknown>[]> {
@@ -58,6 +43,7 @@ async function failingApp(page: Page, id: string | undefined): Promise<void> {
 
 async function change(page: Page): Promise<void> {
   const real = await answerUp(page, ["write /srv/compose/compose.yaml", "remove /srv/compose/.env"], "", ["/srv/compose/.env"]);
+  await page.getByRole("link", { name: "VM details" }).click();
   await page.getByRole("link", { name: "Change the app" }).click();
   await page.getByLabel("Or paste the Compose file").fill("services: {}");
   await button(page, "Show what changes").click();
@@ -95,11 +81,13 @@ async function tiles(page: Page): Promise<void> {
 }
 
 async function herLogin(page: Page): Promise<void> {
-  await page.getByText("\\\\files.ppn").waitFor();
+  await page.getByText("smb://192.168.1.40").first().waitFor();
+  await page.getByRole("listitem").filter({ hasText: "payroll" }).getByText("Read only").waitFor();
   await look(page, "app-person");
   await button(page, "Your login for files").click();
   await page.getByRole("dialog").getByText("p4x9-stand-in").waitFor();
   assert.equal(await page.getByText("k7m2-stand-in").count(), 0);
+  assert.doesNotMatch(`${await page.title()} ${await page.locator("body").textContent() ?? ""}`, /VM/);
 }
 
 export async function apps(here: Visit): Promise<void> {

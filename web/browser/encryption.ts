@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import type { Encryption, Vm } from "../src/api/types";
 import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab";
-import { problem } from "./steps";
+import { emptySystem, problem } from "./steps";
 
 const [labTool = ""] = process.argv.slice(2);
 
@@ -41,6 +41,7 @@ void visit("n1", async (current) => {
     await look(page, "settings");
     await go(page, "Home");
     await page.getByRole("link", { name: "New VM" }).first().click();
+    await emptySystem(page);
     const choice = page.getByRole("checkbox", { name: "Encrypt it" });
     assert.ok(await choice.isChecked());
     await choice.uncheck();

@@ -57,6 +57,20 @@ export async function assertAccessible(page: Page): Promise<void> {
   assert.deepEqual(serious.flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary ?? ""}`)), [], `axe on ${page.url()}`);
 }
 
+/** Checks the screen, and leaves its picture in the folder PPN_SCREENSHOTS, if that is set. */
+export async function look(page: Page, name: string): Promise<void> {
+  await assertAccessible(page);
+  if (process.env.PPN_SCREENSHOTS) await page.screenshot({ path: join(process.env.PPN_SCREENSHOTS, `${name}.png`) });
+}
+
+/** Presses the button, and gives what it posts to the path with this end. */
+export async function posted(within: Page | Locator, name: string, end: string): Promise<Record<string, unknown>> {
+  const pressed = button(within, name);
+  const asked = pressed.page().waitForRequest((request) => request.method() === "POST" && request.url().endsWith(end));
+  const [sent] = await Promise.all([asked, pressed.click()]);
+  return sent.postDataJSON() as Record<string, unknown>;
+}
+
 /** One browser, and from the first link on one `ppn web`. */
 export class Visit {
   /** Errors of scripts, violations of the policy, and requests to other origins. */

@@ -204,7 +204,7 @@ async function typeOnPhone(phone: Page, kind: string): Promise<void> {
 export const phone: Part = async (page, here) => {
   const open = () => here.open("http://pool.ppn/", { viewport: SIZES.phone, hasTouch: true, isMobile: true });
   const looks = await open();
-  for (const route of ["new", "vms/web", "backups", "settings/devices", "settings/alerts", "settings/images", "settings/trash"]) {
+  for (const route of ["new", "folders", "people", "vms/web", "backups", "settings/devices", "settings/alerts", "settings/images", "settings/trash"]) {
     await go(looks, route);
     const names = await looks.getByRole("main").getByRole("button").evaluateAll((all) => all.map((one) => one.ariaLabel ?? one.textContent));
     assert.deepEqual(names.filter((name) => !/^(Copy|Show) /.test(name)), [], route);

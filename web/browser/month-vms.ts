@@ -20,6 +20,7 @@ async function fillSmall(page: Page, name: string): Promise<void> {
 
 export const firstVm: Part = async (page) => {
   await go(page, "new");
+  await choose(page, "An empty system");
   await button(page, "Add a disk or an ISO").click();
   writeFileSync(join(WORK, "page.qcow2"), `<!DOCTYPE html><html>${MARKUP}</html>`);
   await field(page, "File").setInputFiles(join(WORK, "page.qcow2"));
@@ -113,6 +114,7 @@ export const consoles: Part = async (page) => {
 
 export const download: Part = async (page) => {
   await go(page, "new");
+  await choose(page, "An empty system");
   await button(page, "Show other releases").click();
   await choose(page, "Halting 1");
   await fillSmall(page, "web");
@@ -262,7 +264,7 @@ export const insert: Part = async (page) => {
   await vmIs("office", { iso2: "setup-cd" });
   await look(page, "vm-iso");
   await ppn("n1", "kill", "office");
-  await sees(page, "Waits until the VM runs");
+  await sees(page, "Waits until it runs");
 };
 
 export const trash: Part = async (page) => {

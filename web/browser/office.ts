@@ -7,7 +7,7 @@ import type { Download, Locator, Page } from "playwright-core";
 import { SIZES } from "./chromium";
 import { assertAccessible, button, confirm, run, until, visit } from "./lab";
 import { addAuthenticator } from "./passkey";
-import { go, newVm, problem, terminal, type } from "./steps";
+import { go, newVm, openPerson, problem, terminal, type } from "./steps";
 
 const [labTool = "", plug = "", folder = ""] = process.argv.slice(2);
 const lab = process.env.PPN_LAB_NAME ?? "";
@@ -46,11 +46,12 @@ async function admit(page: Page): Promise<void> {
 
 /** Gives the address of her VM. */
 async function addPerson(page: Page): Promise<string> {
-  await devices(page);
+  await go(page, "People");
   await button(page, "Add a person").click();
   await page.getByRole("dialog").getByLabel("Name").fill("Anna");
   await page.getByRole("dialog").getByLabel("files").selectOption("use");
   await confirm(page, "Add the person");
+  await openPerson(page, "Anna");
   await button(page, "Add a device for Anna").click();
   await confirm(page, "Add the device");
   await (await download(page.getByRole("link", { name: "Save the file" }))).saveAs(`/run/ppn-lab/${lab}/n3.conf`);
@@ -152,9 +153,10 @@ if (!process.exitCode) await visit("n1", async (here) => {
     await until("she reaches her VM again", () => sheReaches(hers));
   });
   await here.step("the person is removed", async () => {
-    await devices(page);
+    await openPerson(page, "Anna");
     await button(page, "Remove Anna").click();
     await confirm(page, "Remove");
+    await devices(page);
     await page.getByText("Its person is gone").waitFor();
     assert.equal(await sheReaches(hers), false);
     await run("ping", "-c", "1", "-w", "30", hers);

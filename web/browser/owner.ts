@@ -5,6 +5,7 @@ import type { Page } from "playwright-core";
 import { SIZES } from "./chromium";
 import { assertAccessible, button, confirm, ppn, run, until, visit } from "./lab";
 import { addAuthenticator, trustRoot } from "./passkey";
+import { openPerson } from "./steps";
 
 const [labTool = "", folder = ""] = process.argv.slice(2);
 const show = (page: Page, screen: string) => page.goto(`https://pool.ppn/#/${screen}`);
@@ -60,11 +61,13 @@ await visit("n2", async (here) => {
     await check(page, "owner-console");
   });
   await here.step("a person, devices, and the switch of encryption", async () => {
-    await show(page, "settings/devices");
+    await show(page, "people");
     await button(page, "Add a person").click();
     await page.getByRole("dialog").getByLabel("Name").fill("Änna");
     await confirm(page, "Add the person");
+    await show(page, "settings/devices");
     await addDevice(page, "tablet", "Add a device");
+    await openPerson(page, "Änna");
     await addDevice(page, "hers", "Add a device for Änna");
     await show(page, "settings/encryption");
     await button(page, "Encrypt new VMs").click();
@@ -77,8 +80,10 @@ await visit("n2", async (here) => {
     await button(page, "Remove tablet").click();
     await confirm(page, "Remove");
     await page.getByText("Blocked", { exact: true }).waitFor();
+    await openPerson(page, "Änna");
     await button(page, "Remove Änna").click();
     await confirm(page, "Remove");
+    await show(page, "settings/devices");
     await page.getByText("Its person is gone").waitFor();
     await check(page, "owner-devices");
   });

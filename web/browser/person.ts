@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { SIZES } from "./chromium";
 import { assertAccessible, button, confirm, run, until, type Visit } from "./lab";
+import { go, openPerson } from "./steps";
 
 const NAME = "Änna <b>bold</b>";
 
@@ -25,31 +26,39 @@ async function look(page: Page, name: string): Promise<void> {
   await page.screenshot({ path: join(folder, `${name}.png`) });
 }
 
-export async function person(here: Visit, owner: Page): Promise<void> {
-  await button(owner, "Add a person").click();
-  await owner.getByRole("dialog").getByLabel("Name").fill(NAME);
-  await owner.getByRole("dialog").getByLabel("web").selectOption("operate");
-  await look(owner, "person-add");
-  await confirm(owner, "Add the person");
-  await button(owner, `Add a device for ${NAME}`).click();
+/** On her screen, the owner adds a device. The browser's namespace then has its tunnel. */
+export async function becomeHerDevice(owner: Page, name: string): Promise<void> {
+  await button(owner, `Add a device for ${name}`).click();
   await confirm(owner, "Add the device");
   const [download] = await Promise.all([owner.waitForEvent("download"), owner.getByRole("link", { name: "Save the file" }).click()]);
   await connect(await download.path());
   await until("her tunnel works", () => run("curl", "-sfm", "5", "http://pool.ppn/").then(() => true, () => false));
   await confirm(owner, "Done");
-  await owner.getByText(`Reaches the VMs of ${NAME}`).waitFor();
+}
+
+export async function person(here: Visit, owner: Page): Promise<void> {
+  await go(owner, "People");
+  await button(owner, "Add a person").click();
+  await owner.getByRole("dialog").getByLabel("Name").fill(NAME);
+  await owner.getByRole("dialog").getByLabel("web").selectOption("operate");
+  await look(owner, "person-add");
+  await confirm(owner, "Add the person");
+  await openPerson(owner, NAME);
+  await becomeHerDevice(owner, NAME);
+  await owner.getByText(`Reaches what ${NAME} uses`).waitFor();
   await look(owner, "people");
 
   const phone = await here.open("http://pool.ppn/", { viewport: SIZES.phone });
   await phone.getByText(NAME).waitFor();
   assert.equal(await phone.getByRole("navigation").count(), 0);
   await look(phone, "person-vms");
-  await phone.getByRole("link", { name: "Operate web" }).click();
+  await phone.getByRole("link", { name: "Screen and power of web" }).click();
   await button(phone, "Serial console").click();
   await phone.getByText("Connected", { exact: true }).waitFor();
   await look(phone, "person-vm");
   await button(phone, "Screen").click();
   await button(phone, "Type text").click(); // It needs the keyboard layout.
+  assert.doesNotMatch(await phone.getByRole("dialog").innerText(), /VM/);
   await confirm(phone, "Cancel");
   assert.equal(await button(phone, "Layout").count(), 0);
 

@@ -77,7 +77,13 @@ function spread(machines: Machine[], names: string[]): Scene["vms"] {
 }
 
 const app = (name: string, url: string): Partial<Vm> => ({ app: name, app_url: url, health: "ok", update: "nightly", update_result: "done", update_unix_ms: NOW - 400 * MINUTE, proof_app: true });
-const APPS: Partial<Record<string, Partial<Vm>>> = { files: app("files", "\\\\files.ppn"), wiki: app("compose", "https://wiki.ppn") };
+const APPS: Partial<Record<string, Partial<Vm>>> = {
+  files: {
+    ...app("files", "\\\\files"), lan: true, lan_state: "ok", lan_address: "192.168.1.40",
+    disk_usage: { used_bytes: 7 * GIB, total_bytes: 17 * GIB, level: "ok", grows_live: true },
+  },
+  wiki: app("compose", "https://wiki.ppn"),
+};
 
 function three(): Scene {
   const machines = [machine("office", 0), machine("attic", 1, { link: "wifi" }), machine("cellar", 2)];
@@ -95,7 +101,7 @@ function large(): Scene {
 function empty(): Scene {
   return scene([machine("office", 0)], [], [
     problem("no-vms", "info", {
-      title: "Run your first VM", text: "the pool has no VM yet",
+      title: "Nothing runs yet", text: "the pool has no VM yet",
       fix: "choose a system and a size, and PPN finds the machine for it: ppn run", next: step("run", "ppn run"),
     }),
     problem("one-machine", "info", {

@@ -7,11 +7,11 @@ import { launch, settled, type Size, SIZES } from "./chromium";
 import { makeScene, type SceneName } from "./scenes";
 import { StandIn } from "./stand-in";
 
-const EVERYWHERE = ["", "vms", "machines", "activity", "new", "backups", "settings"];
+const EVERYWHERE = ["", "folders", "people", "vms", "machines", "activity", "new", "backups", "settings"];
 /** A route, and after "!" the button to press there. After "look:" the visitor may only look. */
 const SHOTS: Record<SceneName, string[]> = {
   empty: [...EVERYWHERE, "!Add a machine"],
-  three: [...EVERYWHERE, "machines/attic", "vms/web", "activity/log", "settings/trash", "machines/attic!Revoke", "stale"],
+  three: [...EVERYWHERE, "machines/attic", "vms/web", "vms/files", "vms/wiki", `people/${"5f".repeat(8)}`, "activity/log", "settings/trash", "machines/attic!Revoke", "stale"],
   large: [...EVERYWHERE, "machines/shop-30"],
   broken: [...EVERYWHERE, "machines/attic", "machines/cellar", "vms/accounts", "!Take over", "!Compare the words", "look:", "look:machines", "look:machines/cellar", "look:activity"],
 };

@@ -5,7 +5,7 @@ import type { Page } from "playwright-core";
 import type { Sealing, Vm } from "../src/api/types";
 import { assertAccessible, button, confirm, ppn, until, Visit, visit } from "./lab";
 import { addAuthenticator, trustRoot } from "./passkey";
-import { go, problem } from "./steps";
+import { emptySystem, go, problem } from "./steps";
 
 const [folder = "", release = ""] = process.argv.slice(2);
 const policy = async () => JSON.parse(await ppn("n1", "sealing", "--json")) as Sealing;
@@ -64,6 +64,7 @@ async function vms(here: Visit, page: Page): Promise<void> {
   await here.step("a new VM is sealed", async () => {
     await go(page, "Home");
     await page.getByRole("link", { name: "New VM" }).first().click();
+    await emptySystem(page);
     await page.getByRole("checkbox", { name: "Sealed" }).check();
     await page.getByRole("textbox", { name: "Name" }).fill("vault");
     await page.getByRole("checkbox", { name: "Allow emulation" }).check();

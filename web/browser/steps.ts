@@ -27,10 +27,19 @@ export async function type(page: Page, command: string): Promise<void> {
   await terminal(page).getByText(`${7700000 + mark}`).waitFor();
 }
 
+/** A pool without VMs proposes shared folders. */
+export const emptySystem = (page: Page) => page.getByRole("radio", { name: "An empty system" }).check();
+
+export async function openPerson(page: Page, name: string): Promise<void> {
+  await go(page, "People");
+  await page.getByRole("heading", { level: 3 }).getByRole("link", { name, exact: true }).click();
+}
+
 /** Uploads the tiny image, and makes the pool's first VM of it. */
 export async function newVm(page: Page, name: string, node: string): Promise<void> {
   await go(page, "VMs");
   await page.getByRole("link", { name: "New VM" }).first().click();
+  await emptySystem(page);
   await button(page, "Add a disk or an ISO").click();
   await page.getByRole("dialog").getByLabel("File", { exact: true }).setInputFiles(join(process.env.PPN_IMAGES ?? "", "tiny.qcow2"));
   await confirm(page, "Upload");

@@ -13,6 +13,7 @@ import { apps } from "./apps";
 import { SIZES } from "./chromium";
 import { assertAccessible, button, confirm, ppn, run, until, type Visit, visit } from "./lab";
 import { NONSENSE } from "./nonsense";
+import { folders } from "./folders";
 import { person } from "./person";
 import { makeScene, step } from "./scenes";
 import { StandIn } from "./stand-in";
@@ -302,7 +303,7 @@ async function help(page: Page): Promise<void> {
   await page.locator(":target", { hasText: "joins-waiting" }).waitFor();
   await page.getByRole("link", { name: "Back to the pool" }).click();
   await page.setViewportSize(SIZES.phone);
-  await go(page, "Help");
+  await page.getByRole("link", { name: "The whole manual" }).click();
   await page.locator('a[href="manual/os.html"]').click();
   await page.waitForFunction(() => document.querySelector("img")?.naturalWidth);
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), "the help is wider than a phone");
@@ -318,6 +319,7 @@ await visit("n1", async (here) => {
   await here.step("a link works once", async () => {
     await button(page, /^Show all \d+$/).click();
     await problem(page, "no-vms").getByRole("link", { name: "New VM" }).waitFor();
+    await page.getByRole("link", { name: "Set up shared folders" }).waitFor();
     assert.ok(!page.url().includes("code"), "the code stays in the address bar");
     await assertAccessible(page);
     const second = await here.open(link);
@@ -344,4 +346,5 @@ await visit("n1", async (here) => {
   await here.step("Thaw asks, and shows a refusal", () => thaw(here));
   here.nonsense = false; // What a guest has said, and what was typed, must be shown as it is.
   await here.step("apps: the tiles, the cards, and a person's login", () => apps(here));
+  await here.step("shared folders: address, rights, room, moving in", () => folders(here));
 });

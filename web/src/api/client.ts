@@ -103,6 +103,11 @@ export async function request<T = unknown>(method: Method, url: string, body?: o
   })) as T);
 }
 
+/** For polls, which must not ask for the passkey. Where that is needed, it fails with the code "signature". */
+export async function getWithoutPrompt<T>(url: string, signal?: AbortSignal): Promise<T> {
+  return (await (await ask("GET", url, undefined, signal)).json()) as T;
+}
+
 /** Hands over the lines of each chunk together, until the stream ends. */
 export async function readLines<T>(response: Response, onLines: (lines: T[]) => void): Promise<void> {
   const reader = response.body?.getReader();

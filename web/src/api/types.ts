@@ -139,6 +139,14 @@ export interface PluggedDevice extends Omit<UsbDevice, "node" | "state"> {
   refusal?: string;
 }
 
+export interface DiskUsage {
+  used_bytes: number;
+  total_bytes: number;
+  level: "ok" | "nearly-full" | "full";
+  /** The guest takes a larger disk into use without a restart. */
+  grows_live: boolean;
+}
+
 export interface Vm {
   id: string;
   name: string;
@@ -208,6 +216,10 @@ export interface Vm {
   labels?: Record<string, string>;
   allow_emulation?: boolean;
   lan?: boolean;
+  lan_address?: string;
+  lan_state?: "ok" | "disconnected" | "no-address" | "unreachable";
+  disk_usage?: DiskUsage;
+  app_problems?: { code: string; severity: "warning" | "error"; message: string }[];
   user?: string;
   iso?: string;
   iso2?: string;

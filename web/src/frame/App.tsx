@@ -4,7 +4,9 @@ import { clock, dateTime } from "../lib/format";
 import { href, useRoute } from "../lib/route";
 import { urgentCount } from "../screens/home/problems";
 import { Mine } from "../screens/person/Mine";
+import { isShare } from "../screens/shared/apps";
 import { useLink, usePool, watchPool } from "../store/live";
+import { findVm, type Pool, vmKey } from "../store/pool";
 import { login, useSession } from "../store/session";
 import { Badge, ErrorNote, Icon, type IconName, Loading, Page } from "../ui";
 import { Toasts } from "../ui/Toasts";
@@ -13,17 +15,40 @@ import { PasskeyNote } from "./PasskeyNote";
 import { Screen } from "./screens";
 import { StepDialog } from "./StepDialog";
 
-const PLACES: [first: string, text: string, icon: IconName][] = [
-  ["", "Home", "home"],
-  ["vms", "VMs", "vm"],
-  ["machines", "Machines", "machine"],
-  ["backups", "Backups", "backup"],
-  ["activity", "Activity", "clock"],
-  ["settings", "Settings", "settings"],
+const PLACES: [first: string, text: string, icon: IconName, help: string][] = [
+  ["", "Home", "home", "manual/office"],
+  ["folders", "Folders", "folder", "manual/apps"],
+  ["people", "People", "people", "manual/reach-vms"],
+  ["vms", "VMs", "vm", "manual/run-vms"],
+  ["machines", "Machines", "machine", "manual/add-machines"],
+  ["backups", "Backups", "backup", "manual/backups"],
+  ["activity", "Activity", "clock", "manual/web"],
+  ["settings", "Settings", "settings", "manual/web"],
 ];
 const RIGHTS = { owner: "owner", operate: "may operate", look: "may only look", person: "a person's device" };
 
-function Sidebar({ first }: { first: string }) {
+/** The entry of the sidebar that a route belongs to. */
+function entryOf([first = "", second = ""]: string[], pool: Pool): string {
+  if (first !== "vms" && first !== "new") return first;
+  return isShare(findVm(pool, second) ?? {}) ? "folders" : "vms";
+}
+
+function foldersLink(pool: Pool): string {
+  const [only, second] = pool.vms.filter(isShare);
+  return only && !second ? href("vms", vmKey(pool, only)) : href("folders");
+}
+
+function HelpLinks({ entry }: { entry: string }) {
+  return (
+    <p class="help-links hint">
+      <a href={`/help/${PLACES.find(([known]) => known === entry)?.[3] ?? "index"}.html`}>About this screen</a>
+      <a href="/help/reference/web.html#words">What the words mean</a>
+      <a href="/help/index.html">The whole manual</a>
+    </p>
+  );
+}
+
+function Sidebar({ entry }: { entry: string }) {
   const pool = usePool();
   const session = useSession();
   const live = useLink().state === "live";
@@ -42,14 +67,14 @@ function Sidebar({ first }: { first: string }) {
         {PLACES.map(([place, text, icon]) => {
           const [number, meaning] = counts[place] ?? [0, ""];
           return (
-            <a key={place} href={href(place)} aria-current={place === (first === "new" ? "vms" : first) ? "page" : undefined}>
+            <a key={place} href={place === "folders" ? foldersLink(pool) : href(place)} aria-current={place === entry ? "page" : undefined}>
               <Icon name={icon} />
               {text}
               {number > 0 && <span class={`count ${place === "" ? "bad" : "busy"}`}>{number}<span class="unseen"> {meaning}</span></span>}
             </a>
           );
         })}
-        <a href="/help/index.html"><Icon name="help" />Help</a>
+        <a class="wide-only" href="/help/index.html"><Icon name="help" />Help</a>
       </nav>
       <div class="view">
         <Badge tone={live ? "good" : "warn"} word={live ? "Live" : "Not live"} />
@@ -91,7 +116,7 @@ function Frame() {
   const { state, problem } = useLink();
   const main = useRef<HTMLElement>(null);
   const [first = "", second = ""] = route;
-  const place = first === "vms" || first === "machines" ? `${first}/${second}` : first;
+  const place = ["vms", "machines", "people"].includes(first) ? `${first}/${second}` : first;
   const shown = useRef(place);
 
   useEffect(watchPool, []);
@@ -104,7 +129,7 @@ function Frame() {
 
   // The title is what a tab in the background shows.
   const urgent = urgentCount(pool) + pool.joins.length;
-  const name = place.split("/")[1] || (PLACES.find(([known]) => known === first)?.[1] ?? (first === "new" ? "New VM" : "Not found"));
+  const name = (first !== "people" && place.split("/")[1]) || (PLACES.find(([known]) => known === first)?.[1] ?? (first === "new" ? "New VM" : "Not found"));
   const title = `${state === "stale" ? "(no contact) " : urgent > 0 ? `(${urgent}) ` : ""}${name} · ${pool.status?.network ?? "PPN"}`;
   useEffect(() => {
     document.title = title;
@@ -117,11 +142,12 @@ function Frame() {
   return (
     <div class="frame">
       <button type="button" class="button skip" onClick={() => main.current?.focus()}>Skip to the content</button>
-      <Sidebar first={first} />
+      <Sidebar entry={entryOf(route, pool)} />
       <main ref={main} tabIndex={-1} aria-label={name}>
         <StaleBanner />
         <PasskeyNote />
         <div class={state === "stale" ? "stale" : undefined}><Guarded key={place} route={route} /></div>
+        <HelpLinks entry={entryOf(route, pool)} />
         <StepDialog />
         <Toasts />
       </main>

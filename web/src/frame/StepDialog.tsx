@@ -13,6 +13,7 @@ import { TakeoverDialog } from "../screens/machines/TakeoverDialog";
 import { UnlockDialog } from "../screens/machines/UnlockDialog";
 import { TimeZoneDialog } from "../screens/settings/TimeZone";
 import { KeepCopies } from "../screens/vm/KeepCopies";
+import { GrowDisk } from "../screens/vm/Room";
 import { Thaw } from "../screens/vm/State";
 import { pool } from "../store/live";
 import { findVm } from "../store/pool";
@@ -45,9 +46,10 @@ function Opened({ opening }: { opening: Opening }) {
     return join ? <AdmitDialog join={join} onClose={onClose} /> : gone;
   }
   if (dialog === "protect") return <KeepCopies names={problem?.values?.vms ?? [subject]} onClose={onClose} />;
-  if (dialog === "thaw") {
+  if (dialog === "thaw" || dialog === "grow-disk") {
+    const OfVm = dialog === "thaw" ? Thaw : GrowDisk;
     const vm = findVm(then, problem?.subject.id ?? "") ?? findVm(then, subject);
-    return vm ? <Thaw vm={vm} onClose={onClose} /> : gone;
+    return vm ? <OfVm vm={vm} onClose={onClose} /> : gone;
   }
   const OfMachine = OF_MACHINE[dialog];
   return <OfMachine node={subject} onClose={onClose} />;

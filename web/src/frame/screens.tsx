@@ -1,11 +1,13 @@
 // Which screen a route shows. Each gets the rest of the route.
 import { href } from "../lib/route";
 import { Activity } from "../screens/activity/Activity";
+import { SharedFolders } from "../screens/app/SharedFolders";
 import { Backups } from "../screens/backups/Backups";
 import { Home } from "../screens/home/Home";
 import { Machines } from "../screens/machines/Machines";
 import { ChangeApp } from "../screens/new/NewApp";
 import { NewVm } from "../screens/new/NewVm";
+import { People } from "../screens/people/People";
 import { Settings } from "../screens/settings/Settings";
 import { VmScreen } from "../screens/vm/VmScreen";
 import { VmList } from "../screens/vms/VmList";
@@ -15,6 +17,10 @@ export function Screen({ route: [first, ...route] }: { route: string[] }) {
   switch (first) {
     case undefined:
       return <Home />;
+    case "folders":
+      return <SharedFolders />;
+    case "people":
+      return <People route={route} />;
     case "vms":
       return route.length === 0 ? <VmList /> : <VmScreen key={route[0]} route={route} />;
     case "new":

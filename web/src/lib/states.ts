@@ -18,7 +18,11 @@ export function vmState(vm: Vm): Shown {
       if (appFails(vm)) return { tone: "bad", word: "Does not answer" };
       if (vm.problem) return { tone: "warn", word: "Has a problem" };
       if (vm.task) return { tone: "busy", word: `Busy: ${vm.task}` };
-      return vm.health === "starting" ? { tone: "busy", word: "App is starting" } : { tone: "good", word };
+      if (vm.health === "starting") return { tone: "busy", word: "App is starting" };
+      if (vm.lan_state && vm.lan_state !== "ok") return { tone: "bad", word: "Cut off from the office" };
+      if (vm.disk_usage?.level === "full") return { tone: "bad", word: "Full" };
+      if (vm.disk_usage?.level === "nearly-full") return { tone: "warn", word: "Nearly full" };
+      return vm.app_problems?.length ? { tone: "warn", word: "Has a problem" } : { tone: "good", word };
     case "prepared":
     case "starting":
     case "stopping":

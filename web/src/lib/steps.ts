@@ -1,21 +1,21 @@
 // What the page shows for each step that the daemon advises (src/base/steps.def). Pure.
 import type { Problem, Step } from "../api/types";
-import type { Pool } from "../store/pool";
+import { findVm, type Pool } from "../store/pool";
 import type { May } from "../store/session";
 import { href } from "./route";
 
 export type DialogName =
-  | "admit" | "drain" | "invite" | "journal" | "protect" | "reboot" | "revoke" | "rights"
+  | "admit" | "drain" | "grow-disk" | "invite" | "journal" | "protect" | "reboot" | "revoke" | "rights"
   | "takeover" | "thaw" | "time-zone" | "unlock" | "unlock-disk";
 
 /** "{vm}" stands for that argument of the step. In a route, an argument that is missing leaves the list. */
 type Row =
-  | { button: string; route: string[] }
+  | { button: string; route: string[]; appTab?: string }
   | { button: string; dialog: DialogName; right: keyof May; of?: "node" | "vm" }
   | { field: string };
 
 const link = (button: string, ...route: string[]): Row => ({ button, route });
-const atVm = (verb: string) => link(`${verb} {vm}`, "vms", "{vm}");
+const atVm = (verb: string): Row => ({ button: `${verb} {vm}`, route: ["vms", "{vm}"], appTab: "details" });
 const forNode = (button: string, dialog: DialogName, right: keyof May): Row => ({ button, dialog, right, of: "node" });
 const addMachine: Row = { button: "Add a machine", dialog: "invite", right: "own" };
 /** The step is an option of ppn, and the form that has failed has a field for it. */
@@ -95,7 +95,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
 
   "list-vms": link("VMs", "vms"),
   "list-vm-ids": NONE,
-  "show-vm": atVm("Open"),
+  "show-vm": link("Open {vm}", "vms", "{vm}"),
   "run": link("New VM", "new"),
   "run-image": link("New VM", "new"),
   "run-windows": link("New VM", "new"),
@@ -114,6 +114,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "move-away": atVm("Move"),
   "rename": atVm("Rename"),
   "change": atVm("Change"),
+  "grow-disk": { button: "Grow the disk", dialog: "grow-disk", right: "operate", of: "vm" },
   "unpin": atVm("Change"),
   "allow-rented": atVm("Change"),
   "insert-cd": atVm("Change"),
@@ -186,9 +187,9 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "device-right": link("See devices", "settings", "devices"),
   "add-trusted-device": NONE,
   "unlock-device": NONE,
-  "list-people": link("See people", "settings", "devices"),
+  "list-people": link("See people", "people"),
   "list-people-ids": NONE,
-  "change-person": link("See people", "settings", "devices"),
+  "change-person": link("See people", "people"),
   "show-vpn": link("Set up the VPN", "settings", "devices"),
   "vpn-on": link("Set up the VPN", "settings", "devices"),
   "vpn-endpoint": link("Set up the VPN", "settings", "devices"),
@@ -244,7 +245,10 @@ export function wayOf(step: Step, { pool, may }: Reader, problem?: Problem): Way
   if ("field" in row) return { kind: "words", text: row.field };
   // The button for a member of an older version would add a new machine.
   if (problem?.code === "version-skew" && step.action === "enroll") return inWords(step, pool);
-  if ("route" in row) return linkWay(row.button, row.route, step.arguments);
+  if ("route" in row) {
+    const tab = row.appTab && findVm(pool, step.arguments.vm ?? "")?.app ? [row.appTab] : [];
+    return linkWay(row.button, [...row.route, ...tab], step.arguments);
+  }
   const { button, dialog, right, of } = row;
   const subject = of === undefined ? "" : step.arguments[of];
   if (!may[right]) return inWords(step, pool);

@@ -1,10 +1,12 @@
 import { useState } from "preact/hooks";
 import { path, request } from "../../api/client";
+import { useGet } from "../../store/hooks";
 import { useMay } from "../../store/session";
 import { Button, Card, Checkbox, FormDialog, Note } from "../../ui";
 import { Opens } from "../shared/Opens";
 import { OwnerOnly } from "../shared/OwnerOnly";
 import { isUsb, type Place, type Schedule } from "./plan";
+import { placeTitle, type UsbDisk } from "./usb";
 
 const KINDS = { folder: "A disk or a share", smb: "A NAS or a Windows share", sftp: "An SSH server", s3: "S3" };
 
@@ -29,12 +31,13 @@ interface Props {
 
 export function Places({ places, schedule, onAdd, onPrint, onChange }: Props) {
   const { own } = useMay();
+  const disks = useGet<{ disks: UsbDisk[] }>(places.some(isUsb) ? "/v1/usb-disks" : null, [places.length]).data?.disks ?? [];
   return (
     <Card title="Places" actions={own && <Button small icon="plus" onClick={onAdd}>Add a place</Button>}>
       <ul class="rows">
         {places.map((place) => (
           <li key={place.key}>
-            <div><strong>{place.location}</strong><span class="hint">{isUsb(place) ? "A disk in or at a machine" : KINDS[place.kind]}</span></div>
+            <div><strong>{isUsb(place) ? placeTitle(place.location, disks) : place.location}</strong><span class="hint">{isUsb(place) ? place.location : KINDS[place.kind]}</span></div>
             {own && (
               <div class="row">
                 <Button small label={`Print the password of ${place.location}`} onClick={() => onPrint(place)}>Print the password</Button>

@@ -29,6 +29,12 @@ export const keyOf = ({ node, id }: UsbDisk): string => `${node}:${id}`;
 export const diskTitle = (disk: UsbDisk): string =>
   `${`${disk.vendor} ${disk.model}`.trim() || (disk.internal ? "Disk" : "USB disk")}, ${bytes(disk.size_bytes)}, ${disk.internal ? "inside" : "on"} ${disk.node}`;
 
+/** The name of a disk is known only while it is plugged in. */
+export function placeTitle(location: string, disks: readonly UsbDisk[]): string {
+  const disk = disks.find(({ node, volumes }) => volumes.some(({ path }) => `${node}:${path}` === location));
+  return disk ? diskTitle(disk) : `A disk of ${location.split(":")[0] ?? ""}`;
+}
+
 /** The owner's choice. Without one, only a single USB disk is meant: an internal disk is never chosen for him. */
 export function chosenDisk(free: readonly UsbDisk[], picked: string): UsbDisk | undefined {
   const plugged = free.filter((disk) => !disk.internal);

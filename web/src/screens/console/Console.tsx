@@ -98,7 +98,7 @@ function OpenConsole({ vm, kind }: { vm: Vm; kind: ConsoleKind }) {
       <div class={`glass ${kind === "console" ? "serial" : "picture"}${open ? "" : " dark"}`} onKeyDownCapture={onKey}><div ref={parent} /></div>
       <KeyRow display={display} ctrl={ctrl} onCtrl={() => hold(!ctrl)} />
       <div class="row">
-        <span role="status"><Badge tone={open ? "good" : runs ? "busy" : "quiet"} word={open ? "Connected" : runs ? "Connecting" : "Waits until the VM runs"} /></span>
+        <span role="status"><Badge tone={open ? "good" : runs ? "busy" : "quiet"} word={open ? "Connected" : runs ? "Connecting" : "Waits until it runs"} /></span>
         <span class="hint" id="console-hint">{hint}<span class="wide-only">Ctrl+] takes the keyboard back.</span></span>
         {display?.speak && <button type="button" class="button plain small on-focus" aria-pressed={speaks} onClick={speak}>Screen reader mode</button>}
         <button type="button" class="button plain small" ref={way} aria-describedby="console-hint" onClick={() => display?.focus()}>Keyboard</button>

@@ -17,7 +17,7 @@ export function Layout({ vm, keyboard, onDone, onClose }: { vm: Vm; keyboard: Ke
 
 export function TypeText({ keyboard, display, onClose }: { keyboard: Keyboard; display: Display; onClose: () => void }) {
   const [text, setText] = useState("");
-  const layout = keyboard.layout === "other" ? "It is typed as on an American keyboard; if the VM has another one, first choose its layout. " : "";
+  const layout = keyboard.layout === "other" ? "It is typed as on an American keyboard; if the system has another one, first choose its layout. " : "";
   return (
     <FormDialog title="Type text on the screen" action="Type it" disabled={text === ""} onClose={onClose} onSubmit={() => Promise.resolve(display.type?.(text))}>
       <TextField label="Text" rows={3} hint={`${layout}The end of a line presses Enter.`} value={text} onInput={setText} />

@@ -7,7 +7,7 @@ import { useNow } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import type { Pool } from "../../store/pool";
 import { useMay } from "../../store/session";
-import { Icon, LinkButton, Section } from "../../ui";
+import { Card, Empty, Icon, LinkButton, Section } from "../../ui";
 import { MachineCard } from "../machines/MachineCard";
 import { UpgradeCard } from "../machines/Upgrade";
 import { VmCard } from "../vms/VmCard";
@@ -32,12 +32,24 @@ function summary(pool: Pool, now: number): string[] {
   ];
 }
 
+function FoldersOffer() {
+  const setUp = <LinkButton kind="primary" href={href("folders")}>Set up shared folders</LinkButton>;
+  return (
+    <Card>
+      <Empty icon="folder" title="Shared folders for your office" actions={<>{setUp}<LinkButton href={href("new")}>Run something else</LinkButton></>}>
+        They take the place of a NAS: each person gets a login, and each file its earlier versions.
+      </Empty>
+    </Card>
+  );
+}
+
 export function Home() {
   const pool = usePool();
   const figures = useFigures();
   const now = useNow();
   const may = useMay();
   const { tone, title, text } = verdict(pool);
+  const appsFirst = [...pool.vms.filter((vm) => vm.app), ...pool.vms.filter((vm) => !vm.app)];
   const more = (total: number, shown: number, what: string, place: string) =>
     total > shown && <LinkButton small kind="quiet" href={href(place)}>All {count(total, what)}</LinkButton>;
   return (
@@ -49,11 +61,12 @@ export function Home() {
           <ul class="summary">{summary(pool, now).map((part) => <li key={part}>{part}</li>)}</ul>
         </div>
       </header>
+      {pool.vms.length === 0 && pool.status?.phase === "member" && may.operate && tone !== "bad" && <FoldersOffer />}
       <ProblemList />
       <UpgradeCard onlyNews />
       {pool.vms.length > 0 && (
-        <Section title="VMs" actions={<>{more(pool.vms.length, VM_CARDS, "VM", "vms")}{may.operate && <LinkButton small icon="plus" href={href("new")}>New VM</LinkButton>}</>}>
-          <div class="grid">{troubleFirst(pool.vms, vmState, VM_CARDS).map((vm) => <VmCard key={vm.id} vm={vm} pool={pool} latest={figures.get(vm.id)} />)}</div>
+        <Section title={appsFirst[0]?.app ? "Apps and VMs" : "VMs"} actions={<>{more(pool.vms.length, VM_CARDS, "VM", "vms")}{may.operate && <LinkButton small icon="plus" href={href("new")}>New VM</LinkButton>}</>}>
+          <div class="grid">{troubleFirst(appsFirst, vmState, VM_CARDS).map((vm) => <VmCard key={vm.id} vm={vm} pool={pool} latest={figures.get(vm.id)} />)}</div>
         </Section>
       )}
       <Section title="Machines" actions={more(pool.machines.length, MACHINE_CARDS, "machine", "machines")}>

@@ -8,6 +8,7 @@ import { useAction, useLoad } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { Button, Card, Checkbox, ErrorNote, Field, Loading, Note, Page, Progress, Prose, Select, TextField, toast } from "../../ui";
 import type { Step } from "../shared/AddImage";
+import { FOLDERS_RECIPE } from "../shared/apps";
 import { machineOptions, useForm, useLifetime } from "../shared/hooks";
 import { freeName, isName, nameAdvice } from "../shared/names";
 import { type AppWish, askedSettings, type DryRun, explain, FIRST_APP_WISH, lastWords, type Recipe, summary, textOf, upCommand, warnings } from "./recipes";
@@ -39,7 +40,7 @@ function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe;
       {(recipe.web || recipe.compose) && <TextField label="Domain" placeholder={vm ? "As it is" : "www.example.com"} hint="Optional. With a domain, everybody on the internet reaches it." {...bind("domain")} />}
       <div class="fields">
         <TextField label="Memory (GiB)" type="number" min={0.125} step="any" placeholder={size(vm?.memory_bytes, recipe.memory_bytes)} {...bind("memory")} />
-        <TextField label="Disk (GiB)" type="number" min={0.125} step="any" placeholder={size(vm?.disk_bytes, recipe.disk_bytes)} hint={!vm && "Less if room is short. You can enlarge it later."} {...bind("disk")} />
+        <TextField label="Disk (GiB)" type="number" min={0.125} step="any" placeholder={size(vm?.disk_bytes, recipe.disk_bytes)} hint={!vm && `${recipe.name === FOLDERS_RECIPE ? "What your files take now, and half as much again." : "Less if room is short."} You can grow it later.`} {...bind("disk")} />
         {!vm && <Select label="Machine" value={form.node} options={machineOptions(machines, "The best one")} onChange={set("node")} />}
       </div>
     </Card>
@@ -120,7 +121,7 @@ export function NewApp({ recipe, changed }: { recipe: Recipe; changed?: string }
         <div class="card stack outcome">
           {changed === undefined && <TextField label="Name" placeholder={suggested} hint={advice} {...bind("name")} />}
           {!vm && !machines.some((machine) => machine.state === "alive" && hasKvm(machine)) &&
-            <Checkbox label="Allow emulation" hint="For a machine without KVM. The app is slow, and the machine is not protected from it." checked={form.emulation} onChange={set("emulation")} />}
+            <Checkbox label="Allow emulation" hint="No machine has virtualization switched on in its BIOS. The app can run without it, but slowly, and the machine is not protected from it." checked={form.emulation} onChange={set("emulation")} />}
           {vm && !taken && !step && <Note>{name} gets what you enter here, and keeps its data.</Note>}
           {plan && <Planned plan={plan} />}
           {step && <><Progress {...step} /><p class="hint">This takes some minutes. It goes on if you leave, but only this screen can tell why it fails.</p></>}

@@ -8,6 +8,7 @@ import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Button, Card, Checkbox, Choices, Empty, ErrorNote, Loading, Note, Page, Progress, Select, TextField } from "../../ui";
 import { AddImage, type Step } from "../shared/AddImage";
+import { FOLDERS_RECIPE } from "../shared/apps";
 import { machineOptions, useForm, useLifetime } from "../shared/hooks";
 import { type Image, isIso, useImages } from "../shared/images";
 import { freeName, isName, nameAdvice, nameLike } from "../shared/names";
@@ -160,7 +161,7 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
 
 export function NewVm() {
   const { operate, own } = useMay();
-  const [kind, setKind] = useState("");
+  const [kind, setKind] = useState(usePool().vms.length === 0 ? FOLDERS_RECIPE : "");
   const listed = useRecipes(own);
   const images = useImages();
   const catalog = useLoad("catalog", (signal) => command<{ catalog: Offer[] }>("catalog", {}, undefined, signal));
@@ -169,7 +170,7 @@ export function NewVm() {
   const known = images.data && (catalog.data ?? catalog.error) && (!own || (listed.data ?? listed.error));
   const recipes = [...(listed.data?.recipes ?? [])].sort((a, b) => Number(a.compose) - Number(b.compose));
   const recipe = recipes.find(({ name }) => name === kind);
-  const kinds = [{ value: "", title: "An empty system", text: "Linux or Windows, for you to set up." }, ...recipes.map(({ name, title, description }) => ({ value: name, title, text: description }))];
+  const kinds = [...recipes.map(({ name, title, description }) => ({ value: name, title, text: description })), { value: "", title: "An empty system", text: "Linux or Windows, for you to set up." }];
   const form = recipe ? <NewApp key={kind} recipe={recipe} /> : <Form images={images.data?.images ?? []} catalog={catalog.data?.catalog ?? []} onAdded={images.reload} />;
   return (
     <Page title="New VM" back={back} lead={<>Or <a href={href("backups")}>restore one from a backup</a>.</>}>

@@ -7,17 +7,18 @@ import { useGet, useTick } from "../../store/hooks";
 import { Badge, Card, Empty, LinkButton, Loading, Note, Page } from "../../ui";
 import { Toasts } from "../../ui/Toasts";
 import { Console } from "../console/Console";
-import { AppAddress, Logins } from "../shared/App";
-import { Opens } from "../shared/Opens";
+import { isShare } from "../shared/apps";
 import { Trust } from "../shared/Trust";
 import { TunnelHints } from "../shared/TunnelHints";
 import { Power } from "../vm/Power";
 import { isOutOfReach } from "../vm/words";
+import { MyApp } from "./MyApp";
 import "./person.css";
 
 const POLL_MS = 2000;
+const TITLE = "Your folders and apps";
 
-type Told = Pick<Vm, "id" | "name" | "state" | "task" | "ipv4" | "windows" | "from_iso" | "app" | "app_url" | "health"> & { reachable: boolean; operate: boolean };
+type Told = Pick<Vm, "id" | "name" | "state" | "task" | "ipv4" | "windows" | "from_iso" | "app" | "app_url" | "health" | "lan_address" | "lan_state"> & { reachable: boolean; operate: boolean };
 
 interface Me {
   id: string;
@@ -32,14 +33,14 @@ const whole = (vm: Told): Vm => ({ ...vm, node: "", image: "", memory_bytes: 0 }
 
 function Address({ vm }: { vm: Told }) {
   if (!vm.reachable) return <>Cannot be reached now. Tell the owner.</>;
-  if (vm.app_url) return <AppAddress url={vm.app_url} />;
+  if (vm.app_url) return <>{vm.app_url}</>;
   return <><a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">{vm.name}.ppn</a>{vm.ipv4 && ` · ${vm.ipv4}`}</>;
 }
 
 function One({ vm }: { vm: Told }) {
   const here = !isOutOfReach(whole(vm));
   return (
-    <Page title={vm.name} back={["Your VMs", href()]} badge={<Badge {...vmState(whole(vm))} />} lead={<Address vm={vm} />} actions={here && <Power vm={whole(vm)} />}>
+    <Page title={vm.name} back={[TITLE, href()]} badge={<Badge {...vmState(whole(vm))} />} lead={<Address vm={vm} />} actions={here && <Power vm={whole(vm)} />}>
       <Console vm={whole(vm)} first={undefined} reachable={here} />
     </Page>
   );
@@ -47,29 +48,22 @@ function One({ vm }: { vm: Told }) {
 
 function All({ id, name, locked, https, vms }: Me) {
   return (
-    <Page title="Your VMs" lead={name}>
-      <Card>
-        {vms.length === 0 && <Empty icon="vm" title="No VM yet">The owner chooses which VMs you reach.</Empty>}
-        {vms.length > 0 && (
-          <ul class="rows">
-            {vms.map((vm) => (
-              <li key={vm.id}>
-                <div><strong>{vm.name}</strong><span class="hint"><Address vm={vm} /></span></div>
-                <Badge {...vmState(whole(vm))} />
-                {vm.app && vm.state === "running" && <Opens small label={`Your login for ${vm.name}`} dialog={(close) => <Logins vm={vm} person={id} onClose={close} />}>Your login</Opens>}
-                {vm.operate && <LinkButton small label={`Operate ${vm.name}`} href={href("vms", vm.id)}>Operate</LinkButton>}
-              </li>
-            ))}
-          </ul>
-        )}
-        {locked && <Note>You can operate your VMs when the owner has unlocked this device.</Note>}
-        <TunnelHints />
-      </Card>
+    <Page title={TITLE} lead={name}>
+      {vms.length === 0 && <Card><Empty icon="folder" title="Nothing here yet">The owner chooses what you reach.</Empty></Card>}
+      {[...vms.filter(isShare), ...vms.filter((vm) => !isShare(vm))].map((vm) => (
+        <Card key={vm.id} title={vm.name} actions={<Badge {...vmState(whole(vm))} />}>
+          {!(vm.app && vm.reachable) && <p><Address vm={vm} /></p>}
+          {vm.app && <MyApp vm={vm} person={id} />}
+          {vm.operate && <div class="row"><LinkButton label={`Screen and power of ${vm.name}`} href={href("vms", vm.id)}>Screen and power</LinkButton></div>}
+        </Card>
+      ))}
+      {locked && <Note>Screen and power are yours when the owner has unlocked this device.</Note>}
+      <TunnelHints />
       {https && !isSecureContext && (
         <details class="card">
           <summary>Set up HTTPS on this device</summary>
           <div class="stack">
-            <p class="muted">The browser then stops calling this page “not secure”. Ask the owner for the fingerprint of the pool’s root.</p>
+            <p class="muted">The browser then stops calling this page “not secure”. Ask the owner for the fingerprint of the pool’s certificate.</p>
             <Trust file="/root.crt" />
           </div>
         </details>
@@ -83,11 +77,11 @@ export function Mine() {
   const [, id] = useRoute();
   const vm = data?.vms.find((one) => one.id === id && one.operate);
   useEffect(() => {
-    document.title = vm?.name ?? "Your VMs";
+    document.title = vm?.name ?? TITLE;
   }, [vm?.name]);
   return (
     <main class="mine">
-      <div role="status" class="banner">{error && <Note tone="warn"><strong>No contact.</strong> The page keeps trying. Check that the tunnel is on.</Note>}</div>
+      <div role="status" class="banner">{error && <Note tone="warn"><strong>No contact.</strong> The page keeps trying. Check that WireGuard is switched on.</Note>}</div>
       {!data && !error && <Loading />}
       <div class={error && "stale"}>{vm ? <One key={vm.id} vm={vm} /> : data && <All {...data} />}</div>
       <Toasts />

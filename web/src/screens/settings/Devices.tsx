@@ -1,9 +1,11 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { command, path, request, toError } from "../../api/client";
+import { href } from "../../lib/route";
 import { useGet, useTick } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay, useSession } from "../../store/session";
 import { Badge, Button, Card, Choices, Dialog, Empty, ErrorNote, FormDialog, Loading, Note, Select, TextField } from "../../ui";
+import { type Person, usePeople } from "../people/usePeople";
 import { machineOptions, useForm } from "../shared/hooks";
 import { checkedName, freeName, nameLike } from "../shared/names";
 import { Opens } from "../shared/Opens";
@@ -11,7 +13,6 @@ import { OwnerOnly } from "../shared/OwnerOnly";
 import { isLastOwner, isTrusted } from "../shared/sealing";
 import { TunnelHints } from "../shared/TunnelHints";
 import { useSealing } from "../shared/useSealing";
-import { People, type Person } from "./People";
 import { Vpn, type VpnState } from "./Vpn";
 
 type May = "nothing" | "look" | "operate" | "owner";
@@ -44,8 +45,8 @@ const RIGHTS = [
 const MAY = { nothing: "Reaches VMs", look: "Reaches VMs, and may look at this page", operate: "Reaches VMs, and may operate them from this page", owner: "Is the owner’s, and may do everything" };
 /** wg-quick takes the name of the file for the interface. */
 const INTERFACE_NAME_MAX = 15;
-/** No event tells of a change of people, or of the VPN. */
-const PEOPLE_POLL_MS = 5000;
+/** No event tells of a change of the VPN. */
+const VPN_POLL_MS = 5000;
 
 function Right({ value, onChange }: { value: May; onChange: (may: May) => void }) {
   return (
@@ -127,7 +128,7 @@ function Row({ device, last, vpn, people, reload }: { device: Device; last: bool
   const person = people?.find(({ id }) => id === device.person);
   const orphaned = device.person !== undefined && people !== undefined && person === undefined;
   const works = device.live && (device.vpn === true || device.node !== "") && !orphaned && !device.blocked;
-  const may = device.person === undefined ? MAY[device.may] : `Reaches the VMs of ${person?.name ?? "its person"}`;
+  const may = device.person === undefined ? MAY[device.may] : `Reaches what ${person?.name ?? "its person"} uses`;
   // A lost device must go at once, also while the machine with the admin key is off, or the log is full.
   const removeOrBlock = () => command("device-remove", { name: device.id }).catch((thrown: unknown) => {
     if (device.blocked || !["unreachable", "refused", "timeout", "full", "io"].includes(toError(thrown).code)) throw thrown;
@@ -156,33 +157,36 @@ function Row({ device, last, vpn, people, reload }: { device: Device; last: bool
   );
 }
 
-export function Devices() {
+/** With `person`, it has only her devices. */
+export function Devices({ person }: { person?: Person }) {
   const entries = usePool().seen["log-entry"];
   const { data, error, reload } = useGet<{ page: string; devices: Device[] }>("/v1/devices", [entries]);
-  const people = useGet<{ people: Person[] }>("/v1/people", [entries, useTick(PEOPLE_POLL_MS)]);
-  const vpn = useGet<VpnState>("/v1/vpn", [entries, useTick(PEOPLE_POLL_MS)]);
+  const people = usePeople();
+  const vpn = useGet<VpnState>("/v1/vpn", [entries, useTick(VPN_POLL_MS)]);
   const hasVpn = vpn.data?.address !== undefined;
   const [shown, setShown] = useState<{ added: Added; seesPage: boolean }>();
   const devices = data?.devices ?? [];
   const session = useSession();
   const sealing = useSealing().data;
   const isLast = (device: Device) => Boolean(session.device) && device.name === session.who && isLastOwner(device, devices, sealing);
-  const add = (person?: Person) => (
+  const listed = devices.filter((device) => !person || device.person === person.id);
+  const add = (
     <Opens small icon="plus" label={person && `Add a device for ${person.name}`} dialog={(close) => <Add devices={devices} vpn={hasVpn} person={person} onAdded={(added, seesPage) => setShown({ added, seesPage })} onClose={close} />}>Add a device</Opens>
   );
   return (
     <div class="stack">
-      <Card title="Phones and PCs" actions={useMay().own && add()}>
+      <Card title="Phones and PCs" actions={useMay().own && add}>
         <ErrorNote error={error} />
         {!data && !error && <Loading />}
-        {data?.devices.length === 0 && <Empty icon="phone" title="No device yet">With the WireGuard app, a phone or a Windows PC reaches your VMs and this page from anywhere.</Empty>}
-        {devices.length > 0 && <ul class="rows">{devices.map((device) => <Row key={device.id} device={device} last={isLast(device)} vpn={hasVpn && !isTrusted(sealing, device)} people={people.data?.people} reload={reload} />)}</ul>}
-        {devices.length > 0 && <TunnelHints />}
+        {data && person && listed.length === 0 && <p class="muted">None. An address in the office needs none. Add a device for work from elsewhere.</p>}
+        {!person && data?.devices.length === 0 && <Empty icon="phone" title="No device yet">With the WireGuard app, a phone or a Windows PC reaches your VMs and this page from anywhere.</Empty>}
+        {listed.length > 0 && <ul class="rows">{listed.map((device) => <Row key={device.id} device={device} last={isLast(device)} vpn={hasVpn && !isTrusted(sealing, device)} people={people.data?.people} reload={reload} />)}</ul>}
+        {listed.length > 0 && <TunnelHints />}
+        {!person && <p class="hint">Add the devices of employees under <a href={href("people")}>People</a>.</p>}
         <OwnerOnly what="add or remove a device or a person, or to change their rights" />
         {shown && <Code added={shown.added} page={shown.seesPage ? data?.page : undefined} trustable={shown.seesPage && sealing?.authority === true} onClose={() => setShown(undefined)} />}
       </Card>
-      <People list={people} addDevice={add} />
-      {vpn.data && <Vpn state={vpn.data} onChange={vpn.reload} />}
+      {!person && vpn.data && <Vpn state={vpn.data} onChange={vpn.reload} />}
     </div>
   );
 }

@@ -6,6 +6,9 @@ import type { Shown } from "../../lib/states";
 /** Shared folders have an address that no browser opens. */
 export const isWebAddress = (url: string): boolean => /^https?:\/\/[a-z0-9-]+\.ppn(:\d+)?$/.test(url);
 
+export const FOLDERS_RECIPE = "files";
+export const isShare = (vm: Pick<Vm, "app_url">): boolean => vm.app_url?.startsWith("\\\\") === true;
+
 export function health(vm: Pick<Vm, "state" | "task" | "health">): Shown {
   if (vm.state === "lost") return { tone: "quiet", word: "Not known" };
   if (vm.task === "update") return { tone: "busy", word: "Closed for an update" };

@@ -1,4 +1,6 @@
+import type { DiskUsage, Problem, Vm } from "../../api/types";
 import { GIB, MIB } from "../../lib/format";
+import type { Tone } from "../../lib/states";
 
 export interface Size {
   vcpus: number;
@@ -14,8 +16,8 @@ export interface TypedSize {
   disk: string;
 }
 
-const gibText = (bytes: number) => String(Number((bytes / GIB).toFixed(4)));
-const gibBytes = (text: string) => Math.round((Number(text) * GIB) / MIB) * MIB;
+export const gibText = (bytes: number): string => String(Number((bytes / GIB).toFixed(4)));
+export const gibBytes = (text: string): number => Math.round((Number(text) * GIB) / MIB) * MIB;
 
 export const typedSize = (size: Size): TypedSize => ({ cpus: String(size.vcpus), memory: gibText(size.memory_bytes), disk: gibText(size.disk_bytes) });
 export const readSize = (typed: TypedSize): Size => ({ vcpus: Number(typed.cpus), memory_bytes: gibBytes(typed.memory), disk_bytes: gibBytes(typed.disk) });
@@ -24,4 +26,14 @@ export const readSize = (typed: TypedSize): Size => ({ vcpus: Number(typed.cpus)
 export function sizeChanges(before: Size, typed: TypedSize): Partial<Size> {
   const shown = readSize(typedSize(before));
   return Object.fromEntries(Object.entries(readSize(typed)).filter(([key, value]) => value !== shown[key as keyof Size]));
+}
+
+export const usedPercent = ({ used_bytes: used, total_bytes: total }: DiskUsage): number => (total > 0 ? Math.floor((100 * used) / total) : 0);
+export const usageTone = ({ level }: DiskUsage): Tone => (level === "full" ? "bad" : level === "nearly-full" ? "warn" : "busy");
+
+/** The size that the pool advises, since that fits the machines. Without advice it is half as much again. */
+export function proposedDisk(vm: Pick<Vm, "id" | "disk_bytes">, problems: readonly Problem[]): number {
+  const step = problems.find(({ subject, next }) => subject.id === vm.id && next?.action === "grow-disk")?.next;
+  const [, number, unit = ""] = /^([\d.]+)([MGT])/.exec(step?.arguments.size ?? "") ?? [];
+  return number ? Number(number) * MIB * 1024 ** "MGT".indexOf(unit) : Math.ceil((1.5 * (vm.disk_bytes ?? 0)) / GIB) * GIB;
 }

@@ -1,9 +1,10 @@
 import { path, request } from "../../api/client";
 import type { Vm } from "../../api/types";
-import { useGet, useTick } from "../../store/hooks";
+import { type Loaded, useGet, useTick } from "../../store/hooks";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Card, Choices, Copy, ErrorNote, Facts, FormDialog, Note, Prose, Select, TextField } from "../../ui";
+import { lanFault, officeHosts } from "../app/office";
 import { machineOptions, useForm } from "../shared/hooks";
 import { Opens } from "../shared/Opens";
 import { Password } from "./Password";
@@ -70,10 +71,15 @@ function Published({ vm, port, onDone }: { vm: Vm; port: Port; onDone: () => voi
   );
 }
 
+export function usePorts(vm: Vm): Loaded<unknown> & { ports: Port[] } {
+  const all = useGet<{ ports: Port[] }>("/v1/ports", [usePool().seen.history, vm.state, vm.node, useTick(15_000)]);
+  return { ...all, ports: all.data?.ports.filter((port) => port.vm_id === vm.id) ?? [] };
+}
+
 export function Address({ vm }: { vm: Vm }) {
-  const { data, error, reload } = useGet<{ ports: Port[] }>("/v1/ports", [usePool().seen.history, vm.state, vm.node, useTick(15_000)]);
+  const { data, error, reload, ports } = usePorts(vm);
   const { operate, own } = useMay();
-  const ports = data?.ports.filter((port) => port.vm_id === vm.id) ?? [];
+  const office = officeHosts(vm, undefined);
   if (!vm.ipv4 && !vm.ipv6) return <Card title="Address"><p class="muted">It has no network.</p></Card>;
   const publish = <Opens small icon="globe" dialog={(close) => <Publish vm={vm} onDone={reload} onClose={close} />}>Publish</Opens>;
   const named = !vm.by_id_only && /^[a-z0-9-]+$/.test(vm.name);
@@ -82,6 +88,7 @@ export function Address({ vm }: { vm: Vm }) {
   return (
     <Card title="Address" actions={operate && !isOutOfReach(vm) && publish}>
       <Facts rows={[
+        ["In the office", vm.lan && (office ? <Copy text={office.address} what="the office address" /> : (lanFault(vm) ?? "It asks your router for an address."))],
         ["Name", named && (vm.app_url ? `${vm.name}.ppn` : <a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">{vm.name}.ppn</a>)],
         ["IPv4", vm.ipv4 && <Copy text={vm.ipv4} what="the IPv4 address" />],
         ["IPv6", !ownAccounts && vm.ipv6 && <Copy text={vm.ipv6} what="the IPv6 address" />],
@@ -90,7 +97,7 @@ export function Address({ vm }: { vm: Vm }) {
       ]} />
       <ErrorNote error={error} />
       {ports.length > 0 && <><h3>Published</h3><ul class="rows">{ports.map((port) => <Published key={`${port.domain}:${port.port}/${port.protocol}`} vm={vm} port={port} onDone={reload} />)}</ul></>}
-      {data && ports.length === 0 && <p class="hint">{vm.lan ? "It also has an address from your router, where everybody in the office reaches it." : "Nothing is published: it is reached only from within the pool."}</p>}
+      {data !== undefined && ports.length === 0 && !vm.lan && <p class="hint">Nothing is published: it is reached only from within the pool.</p>}
     </Card>
   );
 }

@@ -6,31 +6,16 @@ import { href } from "../../lib/route";
 import { useGet, useNow } from "../../store/hooks";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, Facts, FormDialog, LinkButton, Prose } from "../../ui";
-import { AppAddress, Logins } from "../shared/App";
-import { health, isWebAddress, lastUpdate, updateNotes, updateWentWrong } from "../shared/apps";
+import { health, lastUpdate, updateNotes, updateWentWrong } from "../shared/apps";
 import { Opens } from "../shared/Opens";
-import { OwnerOnly } from "../shared/OwnerOnly";
 import type { VmDialog } from "./Power";
 import { isOutOfReach } from "./words";
 
-function whereItWorks(vm: Vm, url: string): string {
-  if (isWebAddress(url)) return "For devices with their tunnel on.";
-  return `Type it into the address bar of the Explorer, with the tunnel on. In the office, ${vm.lan ? "Windows also lists it under Network" : "the published address below needs no tunnel"}.`;
-}
-
 export function App({ vm }: { vm: Vm }) {
-  const logins = <Opens small icon="lock" dialog={(close) => <Logins vm={vm} onClose={close} />}>Show logins</Opens>;
-  const url = vm.app_url ?? "";
+  const change = <LinkButton small href={href("new", vm.name)}>Change the app</LinkButton>;
   return (
-    <Card title="App" actions={useMay().own && vm.state === "running" && <>{logins}{!vm.by_id_only && <LinkButton small href={href("new", vm.name)}>Change the app</LinkButton>}</>}>
-      <Facts rows={[
-        ["Recipe", vm.app],
-        ["Address", url && <><AppAddress url={url} /><span class="hint">{whereItWorks(vm, url)}</span></>],
-        ["Health", <Badge {...health(vm)} />],
-      ]} />
-      {url.startsWith("https") && <p class="hint">If a browser warns, let it trust the pool under <a href={href("settings", "https")}>HTTPS</a>.</p>}
-      <p class="hint">Choose who may use it under <a href={href("settings", "devices")}>People</a>.</p>
-      <OwnerOnly what="see its logins" />
+    <Card title="App" actions={useMay().own && vm.state === "running" && !vm.by_id_only && change}>
+      <Facts rows={[["Recipe", vm.app], ["Health", <Badge {...health(vm)} />]]} />
     </Card>
   );
 }

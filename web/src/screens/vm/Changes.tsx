@@ -11,7 +11,7 @@ import { SizeFields } from "../shared/SizeFields";
 import { sizeChanges, typedSize } from "../shared/sizes";
 import type { VmDialog } from "./Power";
 import { useSnapshots } from "./Snapshots";
-import { isOn } from "./words";
+import { growthText, isOn } from "./words";
 
 export const change = (vm: Vm, fields: object) => request("POST", path`/v1/vms/${vm.id}/change`, fields);
 
@@ -20,12 +20,11 @@ export function Resize({ vm, onClose }: VmDialog) {
   const [size, setSize] = useState(typedSize(before));
   const changes = sizeChanges(before, size);
   const grows = (changes.disk_bytes ?? 0) > before.disk_bytes;
-  const guest = vm.no_cloud_init || vm.from_iso ? "Then grow its partition inside the VM." : "The VM grows its partition at its next boot.";
   return (
     <FormDialog title={`Resize ${vm.name}`} action="Resize" disabled={Object.keys(changes).length === 0} onClose={onClose} onSubmit={() => change(vm, changes)}>
       <SizeFields size={size} onInput={setSize} />
       <p class="hint">CPUs and memory change when you next start or restart it here.</p>
-      {grows && <Note tone="warn">The disk grows at once, and can never shrink again. {guest}</Note>}
+      {grows && <Note tone="warn">The disk grows at once, and can never shrink again. {growthText(vm)}</Note>}
     </FormDialog>
   );
 }

@@ -18,12 +18,12 @@ function Stop({ vm, onClose }: VmDialog) {
   return (
     <FormDialog title={`Stop ${vm.name}`} action={cut ? "Cut the power" : "Stop"} danger={cut} onClose={onClose} onSubmit={() => request("POST", path`/v1/vms/${vm.id}/${cut ? "kill" : "stop"}`, {})}>
       <p>It is asked to shut down, and loses its power if it is not off after {vm.windows ? "15 minutes" : "a minute"}. It stays off until somebody starts it.</p>
-      <Checkbox label="Cut the power at once" hint="For a VM that hangs. What it has not saved is lost." checked={cut} onChange={setCut} />
+      <Checkbox label="Cut the power at once" hint="If it hangs. What it has not saved is lost." checked={cut} onChange={setCut} />
     </FormDialog>
   );
 }
 
-function Restart({ vm, onClose }: VmDialog) {
+export function Restart({ vm, onClose }: VmDialog) {
   const { task, run } = useTask();
   const url = path`/v1/vms/${vm.id}/restart`;
   // A person sees no tasks. The VM's state tells her how far it is.

@@ -59,7 +59,7 @@ function Revert({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
 function Browse({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
   return (
     <Dialog title={`Files of ${snapshot.name}`} wide onClose={onClose}>
-      <Files route={path`/v1/vms/${vm.id}/snapshots/${snapshot.name}`} top={vm.name} />
+      <Files route={path`/v1/vms/${vm.id}/snapshots/${snapshot.name}`} top={vm.name} back={{ vm: vm.id, snapshot: snapshot.name }} />
     </Dialog>
   );
 }

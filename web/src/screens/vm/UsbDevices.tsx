@@ -7,15 +7,14 @@ import { Opens } from "../shared/Opens";
 import type { VmDialog } from "./Power";
 import { usbDetails, usbKey, usbObstacle, usbState } from "./usb";
 
-function Attach({ vm, onClose }: VmDialog) {
+export function PluggedDevices({ vm, onAttached }: { vm: Vm; onAttached: () => void }) {
   const { data, error, reload } = useGet<{ devices: PluggedDevice[] }>(path`/v1/usb-devices?node=${vm.node}`);
   const attach = async ({ port }: PluggedDevice) => {
     await request("POST", path`/v1/vms/${vm.id}/attach`, { device: port });
-    onClose();
+    onAttached();
   };
   return (
-    <Dialog title={`USB devices of ${vm.node}`} onClose={onClose}>
-      <p class="muted">{vm.name} has the device only while it runs on {vm.node}.</p>
+    <>
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       {data?.devices.length === 0 && <p>No USB device is plugged into {vm.node}.</p>}
@@ -33,17 +32,26 @@ function Attach({ vm, onClose }: VmDialog) {
         </ul>
       )}
       <div class="row"><Button small onClick={reload}>Look again</Button></div>
+    </>
+  );
+}
+
+function Attach({ vm, onClose }: VmDialog) {
+  return (
+    <Dialog title={`USB devices of ${vm.node}`} onClose={onClose}>
+      <p class="muted">{vm.name} has the device only while it runs on {vm.node}.</p>
+      <PluggedDevices vm={vm} onAttached={onClose} />
     </Dialog>
   );
 }
 
-function Detach({ vm, device, onClose }: VmDialog & { device: UsbDevice }) {
+export function Detach({ vm, device, text, onClose }: VmDialog & { device: UsbDevice; text?: string }) {
   const detach = async () => {
     await request("POST", path`/v1/vms/${vm.id}/detach`, { device: usbKey(vm, device) });
   };
   return (
     <FormDialog title={`Detach ${device.name}`} action="Detach" onClose={onClose} onSubmit={detach}>
-      <p>For {vm.name} this is as if you pulled the plug. If it is a disk, eject it there first.</p>
+      <p>{text ?? `For ${vm.name} this is as if you pulled the plug. If it is a disk, eject it there first.`}</p>
     </FormDialog>
   );
 }

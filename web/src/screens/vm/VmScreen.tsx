@@ -6,10 +6,11 @@ import { hasCopy, vmState } from "../../lib/states";
 import { usePool } from "../../store/live";
 import { findVm, vmKey } from "../../store/pool";
 import { useMay } from "../../store/session";
-import { Badge, DayGraphs, Empty, LinkButton, Note, Page } from "../../ui";
+import { Badge, DayGraphs, Empty, LinkButton, Note, Page, Tabs } from "../../ui";
+import { Overview } from "../app/Overview";
 import { Console } from "../console/Console";
 import { TakeoverDialog } from "../machines/TakeoverDialog";
-import { hasUpdates } from "../shared/apps";
+import { hasUpdates, isShare, updateWentWrong } from "../shared/apps";
 import { Notes } from "../shared/Notes";
 import { Opens } from "../shared/Opens";
 import { useSealing } from "../shared/useSealing";
@@ -17,6 +18,7 @@ import { Address } from "./Address";
 import { App, Updates } from "./AppCards";
 import { Details } from "./Details";
 import { Power } from "./Power";
+import { Room } from "./Room";
 import { Safety } from "./Safety";
 import { Snapshots } from "./Snapshots";
 import { State } from "./State";
@@ -24,20 +26,44 @@ import { UsbDevices } from "./UsbDevices";
 import { isOutOfReach, sizeText } from "./words";
 
 /** Follows the VM when it is renamed. */
-function useVm(key: string): Vm | undefined {
+function useVm(key: string, rest: string[]): Vm | undefined {
   const pool = usePool();
   const id = useRef("");
   const vm = findVm(pool, id.current) ?? findVm(pool, key);
   const renamed = vm && key !== vm.id && key !== vm.name ? vmKey(pool, vm) : undefined;
   id.current = vm?.id ?? id.current;
   useEffect(() => {
-    if (renamed !== undefined) location.replace(href("vms", renamed));
+    if (renamed !== undefined) location.replace(href("vms", renamed, ...rest));
   }, [renamed]);
   return vm;
 }
 
-export function VmScreen({ route: [key = "", first] }: { route: string[] }) {
-  const vm = useVm(key);
+/** `first` names the console to open. `closed` says why sealing keeps this device out. */
+function VmCards({ vm, first, closed }: { vm: Vm; first: string | undefined; closed: string | undefined }) {
+  const { operate } = useMay();
+  const here = !isOutOfReach(vm);
+  return (
+    <>
+      {vm.app && <div class="columns even"><App vm={vm} /><Updates vm={vm} /></div>}
+      {operate && closed && <Note>{vm.name} is sealed, so its consoles, password, files, clones and settings are closed here. {closed}</Note>}
+      {operate && !closed && <Console vm={vm} first={first} reachable={here} />}
+      <div class="columns even">
+        <Address vm={vm} />
+        <Safety vm={vm} />
+        {!vm.app && vm.disk_usage && <Room vm={vm} />}
+        {here && <Snapshots vm={vm} />}
+        {!vm.app && hasUpdates(vm) && <Updates vm={vm} />}
+        <UsbDevices vm={vm} open={here && !closed} />
+        <Details vm={vm} />
+      </div>
+      <Notes name={vm.name} url={path`/v1/vms/${vm.id}/notes`} />
+      {here && <DayGraphs url={path`/v1/vms/${vm.id}/figures`} />}
+    </>
+  );
+}
+
+export function VmScreen({ route: [key = "", ...rest] }: { route: string[] }) {
+  const vm = useVm(key, rest);
   const { operate } = useMay();
   const { closed } = useSealing(vm?.sealed === true);
   const back: [string, string] = ["VMs", href("vms")];
@@ -51,23 +77,21 @@ export function VmScreen({ route: [key = "", first] }: { route: string[] }) {
     );
   const here = !isOutOfReach(vm);
   const takeover = vm.state === "lost" && hasCopy(vm) && <Opens kind="primary" dialog={(close) => <TakeoverDialog node={vm.node} onClose={close} />}>Take over</Opens>;
+  const overview = Boolean(vm.app) && rest.length === 0;
+  const tabs = [
+    { text: "Overview", href: href("vms", key), current: overview },
+    { text: "VM details", href: href("vms", key, "details"), current: !overview },
+  ];
+  const badge = <><Badge {...vmState(vm)} />{vm.sealed && <Badge tone="good" word="Sealed" />}</>;
+  const lead = vm.app ? `${isShare(vm) ? "Shared folders" : "An app"} on ${vm.node}` : `On ${vm.node} · ${sizeText(vm)}`;
+  const power = (!overview || vmState(vm).tone !== "good") && <Power vm={vm} />;
   return (
-    <Page title={vm.name} back={back} badge={<><Badge {...vmState(vm)} />{vm.sealed && <Badge tone="good" word="Sealed" />}</>} lead={`On ${vm.node} · ${sizeText(vm)}`} actions={operate && (here ? <Power vm={vm} /> : takeover)}>
+    <Page title={vm.name} back={isShare(vm) ? undefined : back} badge={badge} lead={lead} actions={operate && (here ? power : takeover)}>
       <div class="stack" key={vm.id}>
+        {vm.app && <Tabs label={vm.name} tabs={tabs} />}
         <State vm={vm} />
-        {vm.app && <div class="columns even"><App vm={vm} /><Updates vm={vm} /></div>}
-        {operate && closed && <Note>{vm.name} is sealed, so its consoles, password, files, clones and settings are closed here. {closed}</Note>}
-        {operate && !closed && <Console vm={vm} first={first} reachable={here} />}
-        <div class="columns even">
-          <Address vm={vm} />
-          <Safety vm={vm} />
-          {here && <Snapshots vm={vm} />}
-          {!vm.app && hasUpdates(vm) && <Updates vm={vm} />}
-          <UsbDevices vm={vm} open={here && !closed} />
-          <Details vm={vm} />
-        </div>
-        <Notes name={vm.name} url={path`/v1/vms/${vm.id}/notes`} />
-        {here && <DayGraphs url={path`/v1/vms/${vm.id}/figures`} />}
+        {overview && updateWentWrong(vm) && <Updates vm={vm} />}
+        {overview ? <Overview vm={vm} closed={closed} /> : <VmCards vm={vm} first={rest[0]} closed={closed} />}
       </div>
     </Page>
   );

@@ -23,6 +23,12 @@ export function sizeText({ vcpus = 1, memory_bytes, disk_bytes }: Pick<Vm, "vcpu
   return `${count(vcpus, "CPU")}, ${bytes(memory_bytes)} memory${disk_bytes ? `, ${bytes(disk_bytes)} disk` : ""}`;
 }
 
+export function growthText(vm: Vm): string {
+  if (vm.disk_usage?.grows_live) return "People can work on, and have the new room in about a minute.";
+  if (vm.windows) return "To use the new room, choose Extend Volume in its Disk Management.";
+  return vm.no_cloud_init || vm.from_iso ? "To use the new room, extend the volume inside the VM." : "It gets the new room when it next starts.";
+}
+
 /** Why it is in its state, unless that needs no words. */
 export function stateNote(vm: Vm, problems: readonly Problem[] = []): { tone: Tone; text: string; advice?: Advice } | undefined {
   const said = capital(vm.problem || vm.reason || "").replace(/([^.])$/, "$1.");

@@ -4,7 +4,9 @@ import { href } from "../../lib/route";
 import { copyState, hasCopy, vmState } from "../../lib/states";
 import { type Pool, vmKey } from "../../store/pool";
 import { Badge, Icon } from "../../ui";
+import { isShare } from "../shared/apps";
 import { diskWord } from "../shared/sealing";
+import { UsageMeter } from "../vm/Room";
 
 export const vmSize = (vm: Vm): string => `${count(vm.vcpus ?? 1, "CPU")}, ${bytes(vm.memory_bytes)}`;
 
@@ -16,8 +18,9 @@ export function VmCard({ vm, pool, latest }: { vm: Vm; pool: Pool; latest: Lates
       <header>
         <h3><a href={href("vms", vmKey(pool, vm))}>{vm.name}</a></h3>
         <Badge {...vmState(vm)} />
-        <span class="hint">on {vm.node} · {vmSize(vm)}{vm.app_url && ` · ${vm.app_url}`}</span>
+        <span class="hint">{isShare(vm) ? `Shared folders on ${vm.node}` : `on ${vm.node} · ${vm.app_url || vmSize(vm)}`}</span>
       </header>
+      {vm.disk_usage && <UsageMeter usage={vm.disk_usage} />}
       <ul class="signs">
         <li class={copy.tone}><Icon name={hasCopy(vm) && !vm.copy_down ? "safe" : "unsafe"} />{copy.word}</li>
         {vm.encrypted && <li><Icon name="lock" />{diskWord(vm)}</li>}

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import type { Vm } from "../../api/types";
-import { ago, count } from "../../lib/format";
+import { ago, count, percent } from "../../lib/format";
 import { memo } from "../../lib/memo";
 import { href } from "../../lib/route";
 import { search, TROUBLE, vmText } from "../../lib/search";
@@ -10,6 +10,7 @@ import { usePool } from "../../store/live";
 import { vmKey } from "../../store/pool";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, Empty, LinkButton, Page, Search } from "../../ui";
+import { usedPercent } from "../shared/sizes";
 import { vmSize } from "./VmCard";
 
 const ROWS_STEP = 50;
@@ -20,6 +21,7 @@ const Row = memo(({ vm, link, backup }: { vm: Vm; link: string; backup: string }
     <td><Badge {...vmState(vm)} /></td>
     <td>{vm.node}</td>
     <td class="roomy-only">{vmSize(vm)}</td>
+    <td class="wide-only">{vm.disk_usage && `${percent(usedPercent(vm.disk_usage))} full`}</td>
     <td class="roomy-only">{vm.ipv4}</td>
     <td class={`wide-only toned ${copyState(vm).tone}`}>{copyState(vm).word}</td>
     <td class="wide-only">{backup}</td>
@@ -36,7 +38,7 @@ export function VmTable({ vms }: { vms: readonly Vm[] }) {
         <thead>
           <tr>
             <th>Name</th><th>State</th><th>Machine</th>
-            <th class="roomy-only">Size</th><th class="roomy-only">Address</th><th class="wide-only">Copy</th><th class="wide-only">Backup</th>
+            <th class="roomy-only">Size</th><th class="wide-only">Disk</th><th class="roomy-only">Address</th><th class="wide-only">Copy</th><th class="wide-only">Backup</th>
           </tr>
         </thead>
         <tbody>

@@ -1,0 +1,234 @@
+// Shared folders replace a NAS; tests/system/web/folders starts it with its folder and the names of steps.
+// It runs no command of ppn. The office's PC knows only the address and the passwords that the page has shown.
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Locator, Page } from "playwright-core";
+import { SIZES } from "./chromium";
+import { button, confirm, look, run, until, type Visit, visit } from "./lab";
+import { becomeHerDevice } from "./person";
+import { go, openPerson, problem } from "./steps";
+
+const [work = "", ...wanted] = process.argv.slice(2);
+const NAS = "10.99.0.9";
+const OFFER = '"Büro & Co/offer.txt"';
+/** The first setup, and the first look into a backup, take this long on a busy machine. */
+const SLOW = { timeout: 1_500_000 };
+
+/** What was read from the page is kept in files, because a later step may run in another process. */
+const note = (name: string, text: string) => writeFileSync(join(work, `noted-${name}`), text);
+const noted = (name: string) => readFileSync(join(work, `noted-${name}`), "utf8");
+const card = (page: Page, name: string) => page.locator(".card").filter({ has: page.getByRole("heading", { name, exact: true }) });
+const onPc = (...words: string[]) => run("ip", "netns", "exec", `ppn-${process.env.PPN_LAB_NAME ?? ""}-n8`, ...words);
+
+/** Gives all that smbclient says, also when it fails. `input` is a command whose output it reads. */
+function smb(who: string, share: string, command: string, input = "echo written"): Promise<string> {
+  const script = `${input} | LC_ALL=C.UTF-8 smbclient -s /dev/null -t 120 "$@" 2>&1; true`;
+  return onPc("sh", "-c", script, "sh", `//${noted("address")}/${share}`, "-U", noted(who), "-c", command);
+}
+
+const writes = async (who: string, share: string, name: string) => /^written$/m.test(await smb(who, share, `put - ${name}; get ${name} -`));
+
+async function pictures(page: Page, name: string): Promise<void> {
+  for (const size of ["phone", "desktop"] as const) {
+    await page.setViewportSize(SIZES[size]);
+    const [width = 0, height = 0] = await page.evaluate(() => [document.documentElement.scrollWidth, document.documentElement.scrollHeight]);
+    assert.ok(width <= SIZES[size].width, `${name} is wider than a ${size}`);
+    if ((await page.getByRole("dialog").count()) === 0) await page.setViewportSize({ width, height });
+    await look(page, `story-${name}-${size}`);
+  }
+  await page.setViewportSize(SIZES.desktop);
+}
+
+async function officeAddress(page: Page): Promise<string> {
+  return (await page.getByText(/^smb:\/\/[\d.]+$/).first().innerText()).replace("smb://", "");
+}
+
+async function shownLogin(dialog: Locator): Promise<string> {
+  const value = (what: string) => dialog.locator(".copy").filter({ has: button(dialog.page(), `Copy the ${what}`) }).first().innerText();
+  return `${(await value("user")).trim()}%${(await value("password")).trim()}`;
+}
+
+/** Waits for `expected`, but ends at once if the page shows an error. */
+async function succeeds(page: Page, expected: Locator): Promise<void> {
+  await expected.or(page.getByRole("alert")).first().waitFor(SLOW);
+  assert.deepEqual(await page.getByRole("alert").allInnerTexts(), []);
+}
+
+async function setUp(page: Page): Promise<void> {
+  await pictures(page, "empty");
+  await page.getByRole("link", { name: "Set up shared folders" }).click();
+  await page.getByLabel("Disk (GiB)").fill("4");
+  await page.getByLabel("Machine", { exact: true }).selectOption("n2");
+  await page.getByLabel("Allow emulation").check();
+  await pictures(page, "set-up");
+  await button(page, "Create the app").click();
+  await succeeds(page, card(page, "Folders"));
+}
+
+async function moveIn(page: Page): Promise<void> {
+  const dialog = page.getByRole("dialog");
+  await go(page, "Folders");
+  note("address", await officeAddress(page));
+  await button(page, "Show logins").click();
+  note("owner", await shownLogin(dialog));
+  await confirm(page, "Close");
+  await button(page, "Copy from a NAS").click();
+  await dialog.getByLabel("Address").fill(`\\\\${NAS}\\archive`);
+  await dialog.getByLabel("User name").fill("anna");
+  await dialog.getByLabel("Password").fill("wrong");
+  await button(dialog, "Copy from a NAS").click();
+  assert.match(await dialog.getByRole("alert").innerText(), /password/);
+  await pictures(page, "move-in");
+  await dialog.getByLabel("Password").fill("secret");
+  await confirm(page, "Copy from a NAS");
+  await page.getByText("Done, with failures").waitFor();
+  await button(page, "Show 1 failure").click();
+  await dialog.getByText("locked.xlsx").waitFor();
+  await pictures(page, "failures");
+  await confirm(page, "Close");
+  assert.match(await smb("owner", "Shared", `ls ${OFFER}`), /offer\.txt.* Mar +[45] .* 2014/);
+  assert.match(await smb("owner", "Shared", 'get "._plan 🙂.pdf" -'), /made by a Mac/);
+  writeFileSync(join(work, "nas", "late.txt"), "the last change\n");
+  await button(card(page, "Moving in"), /^Copy again/).click();
+  await confirm(page, /^Copy again/);
+  await until("the last change has come", async () => (await smb("owner", "Shared", "get late.txt -")).includes("the last change"));
+}
+
+async function people(page: Page): Promise<void> {
+  await go(page, "People");
+  for (const name of ["Anna", "Ben"]) {
+    await button(page, "Add a person").click();
+    await page.getByRole("dialog").getByLabel("Name").fill(name);
+    await confirm(page, "Add the person");
+    note(name, await shownLogin(page.getByRole("dialog")));
+    if (name === "Ben") await pictures(page, "new-person");
+    await confirm(page, "Done");
+    assert.ok(await writes(name, "Shared", `${name}.txt`), `${name} cannot write`);
+  }
+}
+
+async function folders(page: Page): Promise<void> {
+  const dialog = page.getByRole("dialog");
+  await go(page, "Folders");
+  await button(page, "Add a folder").click();
+  await dialog.getByLabel("Name", { exact: true }).fill("payroll");
+  await dialog.getByLabel("Anna").selectOption("write");
+  await pictures(page, "new-folder");
+  await confirm(page, "Add a folder");
+  await page.getByText("Read and write: Anna").waitFor();
+  await pictures(page, "overview");
+  assert.ok(await writes("Anna", "payroll", "wages.txt"));
+  assert.match(await smb("Ben", "payroll", "ls"), /ACCESS_DENIED/);
+  await openPerson(page, "Ben");
+  await page.getByLabel("payroll").selectOption("read");
+  await succeeds(page, page.getByText("The access of Ben to payroll is saved"));
+  await pictures(page, "person");
+  assert.match(await smb("Ben", "payroll", "get wages.txt -"), /^written$/m);
+  assert.match(await smb("Ben", "payroll", "put - more.txt"), /ACCESS_DENIED/);
+}
+
+async function employee(page: Page, here: Visit): Promise<void> {
+  await openPerson(page, "Ben");
+  await becomeHerDevice(page, "Ben");
+  const phone = await here.open("http://pool.ppn/");
+  await phone.getByRole("listitem").filter({ hasText: "payroll" }).getByText("Read only").waitFor();
+  assert.equal(await officeAddress(phone), noted("address"));
+  await phone.getByText("Steps for Windows").click();
+  await phone.getByLabel("Steps for").selectOption("ios");
+  await pictures(phone, "employee");
+  await button(phone, "Your login for files").click();
+  assert.equal(await shownLogin(phone.getByRole("dialog")), noted("Ben"));
+  await button(phone, /^New password/).click();
+  assert.doesNotMatch(await phone.locator("body").innerText(), /VM|[Aa]nna/);
+  await confirm(phone, "New password");
+  await until("he sees the new password", async () => (await shownLogin(phone.getByRole("dialog"))) !== noted("Ben"));
+  assert.match(await smb("Ben", "Shared", "ls"), /LOGON_FAILURE/);
+  note("Ben", await shownLogin(phone.getByRole("dialog")));
+  assert.ok(await writes("Ben", "ben", "private.txt"));
+  await phone.close();
+}
+
+async function backUp(page: Page): Promise<void> {
+  const dialog = page.getByRole("dialog");
+  await go(page, "Backups");
+  await button(page, "Add a place").click();
+  await dialog.getByRole("radio", { name: /^NAS/ }).check();
+  await dialog.getByLabel("Share", { exact: true }).fill(`\\\\${NAS}\\backup\\ppn`);
+  await dialog.getByLabel("User", { exact: true }).fill("anna");
+  await dialog.getByLabel("Password of that user").fill("secret");
+  await confirm(page, "Add the place");
+  await confirm(page, "Done");
+  await succeeds(page, page.getByText(/^Backed up/));
+}
+
+async function putBack(page: Page): Promise<void> {
+  assert.match(await smb("Anna", "Shared", `rm ${OFFER}; get ${OFFER} -`), /OBJECT_NAME_NOT_FOUND/);
+  await go(page, "Folders");
+  await button(page, "Get files from a backup").click();
+  await succeeds(page, button(page.getByRole("dialog"), "payroll"));
+  await page.getByLabel("Find in this folder").fill("offer");
+  await button(page, "Search all folders").click();
+  await button(page, /^Put back .*offer\.txt$/).click();
+  await succeeds(page, page.getByText("1 file was put back"));
+  await pictures(page, "put-back");
+  await page.keyboard.press("Escape");
+  assert.match(await smb("Anna", "Shared", `get ${OFFER} -`), /4200 euros/);
+}
+
+async function fill(page: Page): Promise<void> {
+  assert.match(await smb("Anna", "Shared", "put - film.mp4", "head -c 4G /dev/urandom"), /DISK_FULL/);
+  await go(page, "Home");
+  await page.locator(".tile").getByText("Full", { exact: true }).waitFor();
+  await problem(page, "guest-disk-full").waitFor();
+  await pictures(page, "full");
+}
+
+async function grow(page: Page): Promise<void> {
+  await button(problem(page, "guest-disk-full"), "Grow the disk").click();
+  await page.getByText("People can work on").waitFor();
+  await pictures(page, "grow");
+  await confirm(page, "Grow");
+  await page.locator(".tile").getByText(/^[1-7]?\d% full$/).waitFor();
+  await problem(page, "guest-disk-full").waitFor({ state: "detached" });
+  assert.match(await smb("Anna", "Shared", "put - sequel.mp4; ls sequel.mp4", "head -c 100M /dev/urandom"), / 104857600 /);
+}
+
+async function isProtected(page: Page): Promise<void> {
+  await page.getByText("Copy on n3", { exact: true }).waitFor();
+  await pictures(page, "home");
+}
+
+async function takeOver(page: Page): Promise<void> {
+  await button(problem(page, "takeover"), "Take over").click();
+  await page.getByText("files will run on n3").waitFor();
+  assert.doesNotMatch(await page.getByRole("dialog").innerText(), /office/);
+  await pictures(page, "take-over");
+  await confirm(page, "Take over 1 VM");
+}
+
+async function afterwards(page: Page): Promise<void> {
+  await go(page, "Folders");
+  await page.getByText("Shared folders on n3").waitFor();
+  await page.locator(".page-head").getByText(/^(Running|Has a problem)$/).waitFor();
+  assert.equal(await officeAddress(page), noted("address"));
+  assert.ok(await writes("Anna", "payroll", "after.txt"), "the page shows an address at which the office cannot write");
+  assert.match(await smb("Ben", "payroll", "get wages.txt -"), /^written$/m);
+  assert.ok((await onPc("nmblookup", "-s", "/dev/null", "FILES")).includes(`${noted("address")} FILES`));
+  await page.getByText("Read only: Ben").waitFor();
+  await pictures(page, "afterwards");
+}
+
+const STEPS: Partial<Record<string, (page: Page, here: Visit) => Promise<void>>> = {
+  "set-up": setUp, "move-in": moveIn, people, folders, employee, "back-up": backUp, "put-back": putBack,
+  fill, grow, "protected": isProtected, "take-over": takeOver, afterwards,
+};
+
+await visit("n1", async (here) => {
+  const page = await here.open(await here.link());
+  for (const name of wanted) {
+    const step = STEPS[name];
+    assert.ok(step, `there is no step ${name}`);
+    await here.step(name, () => step(page, here));
+  }
+});

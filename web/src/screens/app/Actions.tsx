@@ -1,0 +1,85 @@
+// The buttons and forms of the actions that an app offers.
+import { useState } from "preact/hooks";
+import { Checkbox, FormDialog, Note, Select, TextField, toast } from "../../ui";
+import { Opens } from "../shared/Opens";
+import {
+  ACCESS_OPTIONS, type ActionField, actionsOf, type AppAction, askedFields, defaultValue, type Entry,
+  fieldsToSend, type FieldValue, type FieldValues, type Job, type Named, presentValue, type Rights,
+} from "./status";
+import type { App } from "./useApp";
+
+interface InputProps {
+  field: ActionField;
+  initial: FieldValue;
+  edit: FieldValue | undefined;
+  people: Named[];
+  onEdit: (value: FieldValue) => void;
+}
+
+const asRights = (value: FieldValue | undefined): Rights => (typeof value === "object" ? value : {});
+
+/** The edit has only the people whose right was changed, because the app merges them. */
+function RightsInput({ field, initial, edit, people, onEdit }: InputProps) {
+  const rights = { ...asRights(initial), ...asRights(edit) };
+  return (
+    <fieldset class="rights">
+      <legend>{field.label}</legend>
+      {people.map(({ id, name }) => (
+        <Select key={id} label={name} value={rights[id] ?? "none"} options={ACCESS_OPTIONS}
+          onChange={(access) => onEdit({ ...asRights(edit), [id]: access })} />
+      ))}
+      <p class="hint">{people.length > 0 ? field.help : "You have added no people yet. You can give them access later."}</p>
+    </fieldset>
+  );
+}
+
+function Input(props: InputProps) {
+  const { field: { type, label, help, required, choices = [] }, initial, edit: value = initial, onEdit } = props;
+  if (type === "rights") return <RightsInput {...props} />;
+  if (type === "flag") return <Checkbox label={label} hint={help} checked={value === true} onChange={onEdit} />;
+  const shared = { label, hint: help, value: typeof value === "object" ? "" : String(value) };
+  if (type === "choice") return <Select {...shared} options={choices.map((one) => [one.value, one.label])} onChange={onEdit} />;
+  return <TextField {...shared} type={type === "secret" ? "password" : "text"} required={required} onInput={onEdit} />;
+}
+
+export interface ActionProps {
+  app: App;
+  action: AppAction;
+  subject?: Entry | Job;
+  onDone?: () => void;
+}
+
+const titleOf = ({ action, subject }: ActionProps) =>
+  subject ? `${action.label}: ${"kind" in subject ? subject.name : subject.label}` : action.label;
+
+export function ActionDialog(props: ActionProps & { onClose: () => void }) {
+  const { app, action, subject, onDone, onClose } = props;
+  const [edits, setEdits] = useState<FieldValues>({});
+  const submit = async () => {
+    // An action whose answer was lost may have worked.
+    const { message } = await app.act(action.name, fieldsToSend(action, edits, subject)).finally(app.reload);
+    if (message) toast(message);
+    onDone?.();
+  };
+  return (
+    <FormDialog title={titleOf(props)} action={action.label} danger={action.danger} onClose={onClose} onSubmit={submit}>
+      {action.help && (action.danger ? <Note tone="warn">{action.help}</Note> : <p class="muted">{action.help}</p>)}
+      {askedFields(action, subject).map((field) => (
+        <Input key={field.name} field={field} initial={presentValue(field, subject) ?? defaultValue(field)} edit={edits[field.name]}
+          people={app.status?.people ?? []} onEdit={(value) => setEdits((old) => ({ ...old, [field.name]: value }))} />
+      ))}
+    </FormDialog>
+  );
+}
+
+export function ActionButton(props: ActionProps) {
+  const { danger, label } = props.action;
+  const dialog = (close: () => void) => <ActionDialog {...props} onClose={close} />;
+  return <Opens small kind={danger ? "quiet" : "plain"} label={titleOf(props)} dialog={dialog}>{label}</Opens>;
+}
+
+/** The buttons of an entry or a job. */
+export function ActionsOf({ app, subject, onDone }: { app: App; subject: Entry | Job; onDone?: () => void }) {
+  const actions = app.status ? actionsOf(app.status, subject) : [];
+  return <>{actions.map((action) => <ActionButton key={action.name} app={app} action={action} subject={subject} onDone={onDone} />)}</>;
+}

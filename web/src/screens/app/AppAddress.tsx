@@ -1,0 +1,68 @@
+// Where an app is reached, for the owner and for a person.
+import { useState } from "preact/hooks";
+import { Copy, Facts, Select } from "../../ui";
+import { isShare, isWebAddress } from "../shared/apps";
+import { type System, systemOf, SYSTEMS } from "../shared/systems";
+import { type Hosts, lanFault, officeHosts, type Reachable, sameHost, SHARE_STEPS, shareAddress, whyNoOffice } from "./office";
+import type { Fact } from "./status";
+
+const SYSTEM_OPTIONS = Object.entries(SYSTEMS).map(([key, { title }]) => [key as System, title] as const);
+
+interface Props {
+  vm: Reachable;
+  /** The address at which the port of shared folders is published. */
+  published?: string;
+  facts?: Fact[];
+}
+
+function Steps({ system, hosts }: { system: System; hosts: Hosts }) {
+  const [first, ...rest] = SHARE_STEPS[system];
+  return (
+    <ol class="numbered">
+      <li>{first} <Copy text={shareAddress(system, hosts)} what="the address" /></li>
+      {rest.map((step) => <li key={step}>{step}</li>)}
+    </ol>
+  );
+}
+
+function ShareAddress({ vm, published, facts }: Props) {
+  const [system, setSystem] = useState(systemOf(navigator.userAgent, navigator.maxTouchPoints));
+  const office = officeHosts(vm, published, facts);
+  const remote = sameHost(`${vm.name}.ppn`);
+  const addresses = office && [...new Set([office, sameHost(office.address)].map((hosts) => shareAddress(system, hosts)))];
+  return (
+    <>
+      <Facts rows={[
+        ["In the office", addresses
+          ? <div class="row">{addresses.map((text) => <Copy key={text} text={text} what={text} />)}</div>
+          : <span class={lanFault(vm) ? "toned bad" : "muted"}>{whyNoOffice(vm)}</span>],
+        ["Elsewhere", <>
+          <Copy text={shareAddress(system, remote)} what="the address for elsewhere" />
+          <span class="hint">On a device with WireGuard switched on.</span>
+        </>],
+      ]} />
+      <details class="more">
+        <summary>Steps for Windows, macOS and phones</summary>
+        <div class="stack">
+          <Select label="Steps for" value={system} options={SYSTEM_OPTIONS} onChange={setSystem} />
+          {!office && <p class="hint">Switch WireGuard on first.</p>}
+          <Steps system={system} hosts={office ?? remote} />
+        </div>
+      </details>
+    </>
+  );
+}
+
+export function AppAddress(props: Props) {
+  const { vm } = props;
+  if (isShare(vm)) return <ShareAddress {...props} />;
+  const url = vm.app_url || `${vm.name}.ppn`;
+  const office = officeHosts(vm, undefined);
+  const link = isWebAddress(url) ? <a href={url} target="_blank" rel="noreferrer">{url}</a> : <Copy text={url} what="the address" />;
+  return (
+    <Facts rows={[
+      ["In the office", office ? <Copy text={office.address} what="the office address" /> : lanFault(vm)],
+      ["Anywhere", <>{link}<span class="hint">On a device with WireGuard switched on.</span></>],
+    ]} />
+  );
+}

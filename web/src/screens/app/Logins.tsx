@@ -1,0 +1,72 @@
+import { path, request } from "../../api/client";
+import { useLoad } from "../../store/hooks";
+import { useSession } from "../../store/session";
+import { Copy, Dialog, ErrorNote, Facts, Loading, Note } from "../../ui";
+import { isShare } from "../shared/apps";
+import { ActionsOf } from "./Actions";
+import { type App, forPerson } from "./useApp";
+
+const NEW_LOGIN_TRIES = 15;
+const NEW_LOGIN_GAP_MS = 4000;
+
+interface Login {
+  person: string;
+  name: string;
+  user: string;
+  password: string;
+  /** She has set a password of her own, which the app does not know. */
+  changed?: boolean;
+}
+
+interface Props {
+  app: App;
+  /** The id of the one whose logins are shown. Without it, all are. */
+  person?: string;
+}
+
+/** Shared folders give each person a login, but news of her may need a moment to reach their machine. */
+async function loadLogins({ app: { vm, reload }, person }: Props, signal: AbortSignal): Promise<Login[]> {
+  const url = path`/v1/vms/${vm.id}/logins` + forPerson(person);
+  for (let tries = 1; ; tries++) {
+    const { logins } = await request<{ logins: Login[] }>("GET", url, undefined, signal);
+    if (logins.length > 0 || !isShare(vm) || tries === NEW_LOGIN_TRIES) return logins;
+    reload(); // The guest fetches its people before it gives its status.
+    await new Promise((resolve) => setTimeout(resolve, NEW_LOGIN_GAP_MS));
+  }
+}
+
+function OneLogin({ app, login, onChange }: { app: App; login: Login; onChange: () => void }) {
+  const entry = app.status?.entries.find(({ kind, name }) => kind === "login" && name === login.user);
+  const password = login.changed
+    ? "Changed by its user, so it cannot be shown."
+    : login.password && <Copy text={login.password} what="the password" />;
+  return (
+    <Facts rows={[
+      ["User", login.user && <Copy text={login.user} what="the user" />],
+      ["Password", password && <div class="row">{password}{entry && <ActionsOf app={app} subject={entry} onDone={onChange} />}</div>],
+    ]} />
+  );
+}
+
+export function Logins({ app, person }: Props) {
+  const { data, error, reload } = useLoad(`${app.vm.id} ${person ?? ""}`, (signal) => loadLogins({ app, person }, signal));
+  // The cause and its remedy are the owner's business.
+  const asPerson = useSession().right === "person";
+  return (
+    <>
+      {error && asPerson ? <Note tone="warn">Your login cannot be shown now. Ask the owner for it.</Note> : <ErrorNote error={error} />}
+      {!data && !error && <Loading text={`Asking ${app.vm.name}`} />}
+      {data?.length === 0 && <p>{app.vm.name} lists no {person && "personal "}login. A new one can take a minute.</p>}
+      {data?.map((login) => (
+        <section key={`${login.person} ${login.user}`}>
+          {person === undefined && <h3>{login.name || "The owner"}</h3>}
+          <OneLogin app={app} login={login} onChange={reload} />
+        </section>
+      ))}
+    </>
+  );
+}
+
+export function LoginsDialog({ title, onClose, ...props }: Props & { title: string; onClose: () => void }) {
+  return <Dialog title={title} onClose={onClose}><Logins {...props} /></Dialog>;
+}

@@ -1,0 +1,82 @@
+// Copies from the old NAS or from a USB disk. The app reads the disk, but only the pool can attach it.
+import { useEffect, useState } from "preact/hooks";
+import type { UsbDevice, Vm } from "../../api/types";
+import { useTick } from "../../store/hooks";
+import { Button, Card, Dialog, Loading, Note } from "../../ui";
+import { Opens } from "../shared/Opens";
+import { Restart } from "../vm/Power";
+import { usbDetails, usbState } from "../vm/usb";
+import { Detach, PluggedDevices } from "../vm/UsbDevices";
+import { ActionDialog, type ActionProps } from "./Actions";
+import { Buttons, Contents } from "./Parts";
+import { isActive, type Part } from "./status";
+import type { App } from "./useApp";
+
+const FROM_USB = "import-usb";
+const DISK_POLL_MS = 3000;
+const DISK_POLLS_MAX = 10;
+
+/** The guest needs some seconds to find the file systems of a disk that was just attached. */
+function AwaitDisk({ app }: { app: App }) {
+  const polls = Math.min(useTick(DISK_POLL_MS), DISK_POLLS_MAX);
+  useEffect(app.reload, [polls]);
+  if (polls < DISK_POLLS_MAX) return <Loading text="Reading the disk" />;
+  const again = <Button small onClick={app.reload}>Read it again</Button>;
+  return <Note tone="warn">{app.vm.name} finds no files on what is attached. It cannot read an encrypted disk. {again}</Note>;
+}
+
+function Obstacle({ vm, device }: { vm: Vm; device: UsbDevice }) {
+  const { hint } = usbState(vm, device);
+  if (device.state !== "needs-restart") return hint ? <Note tone="warn">{hint}</Note> : null;
+  const restart = <Opens small icon="restart" dialog={(close) => <Restart vm={vm} onClose={close} />}>Restart {vm.name}</Opens>;
+  return <Note tone="warn">For its first USB disk, {vm.name} must restart once. Then begin the copy here again. {restart}</Note>;
+}
+
+function FromUsb({ vm, ...props }: ActionProps & { vm: Vm; onClose: () => void }) {
+  const { app, action, onClose } = props;
+  const [attachments, setAttachments] = useState(0);
+  const devices = vm.usb_devices ?? [];
+  const lacksDisk = action.fields?.some(({ type, choices = [] }) => type === "choice" && choices.length === 0);
+  if (!lacksDisk) return <ActionDialog {...props} />;
+  return (
+    <Dialog title={action.label} onClose={onClose}>
+      <p>Plug the disk into the machine <strong>{vm.node}</strong>, and attach it here.</p>
+      <PluggedDevices key={attachments} vm={vm} onAttached={() => setAttachments(attachments + 1)} />
+      {devices.map((device) => <Obstacle key={usbDetails(device)} vm={vm} device={device} />)}
+      {devices.some(({ state }) => state === "attached") && <AwaitDisk key={`disk ${attachments}`} app={app} />}
+    </Dialog>
+  );
+}
+
+function AttachedDisks({ vm, busy }: { vm: Vm; busy: boolean }) {
+  if (!vm.usb_devices?.length) return null;
+  return (
+    <ul class="rows">
+      {vm.usb_devices.map((device) => (
+        <li key={usbDetails(device)}>
+          <div>
+            <strong>{device.name}</strong>
+            <span class="hint">{usbState(vm, device).hint ?? "When the copy is done, detach the disk, and then unplug it."}</span>
+          </div>
+          <Opens small disabled={busy} label={`Detach ${device.name}`}
+            dialog={(close) => <Detach vm={vm} device={device} text="You can then unplug the disk." onClose={close} />}>Detach</Opens>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+export function MovingIn({ vm, app, part }: { vm: Vm; app: App; part: Part }) {
+  const usb = part.actions.find(({ name }) => name === FROM_USB);
+  return (
+    <Card title="Moving in">
+      {part.jobs.length === 0 && <p class="muted">Copy your files from where they are now. Nothing is changed there.</p>}
+      <div class="row">
+        <Buttons app={app} actions={part.actions.filter((action) => action !== usb)} />
+        {usb && <Opens small dialog={(close) => <FromUsb vm={vm} app={app} action={usb} onClose={close} />}>{usb.label}</Opens>}
+      </div>
+      <Contents app={app} part={part} />
+      {usb && <AttachedDisks vm={vm} busy={part.jobs.some(isActive)} />}
+    </Card>
+  );
+}

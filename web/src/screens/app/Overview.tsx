@@ -1,0 +1,152 @@
+// The first tab of an app: what its owner needs each day.
+import type { Vm } from "../../api/types";
+import { ago } from "../../lib/format";
+import { href } from "../../lib/route";
+import { useNow } from "../../store/hooks";
+import { useMay } from "../../store/session";
+import { Card, Facts, LinkButton, Note } from "../../ui";
+import { BackupFiles } from "../backups/BackupFiles";
+import { AddPerson } from "../people/PersonForm";
+import { usePeople } from "../people/usePeople";
+import { isShare } from "../shared/apps";
+import { Opens } from "../shared/Opens";
+import { OwnerOnly } from "../shared/OwnerOnly";
+import { usePorts } from "../vm/Address";
+import { Room } from "../vm/Room";
+import { portPlaces } from "../vm/words";
+import { AppAddress } from "./AppAddress";
+import { LoginsDialog } from "./Logins";
+import { MovingIn } from "./MovingIn";
+import { publishedShare } from "./office";
+import { AppProblems, Asking, Buttons, Contents, Entries } from "./Parts";
+import { type CardName, isEmpty, type Part, partOf } from "./status";
+import { type App, useApp } from "./useApp";
+
+interface Props {
+  vm: Vm;
+  app: App;
+}
+
+const FOLDED_KINDS = [["home", "Personal folders"], ["removed", "Removed folders"]] as const;
+
+function AddressCard({ vm, app }: Props) {
+  const { ports } = usePorts(vm);
+  const places = ports.filter(({ problem }) => !problem && !isShare(vm)).flatMap(portPlaces);
+  const published = places.map(({ text, link }) => (
+    <div key={text}>{link ? <a href={link} target="_blank" rel="noreferrer">{text}</a> : text}</div>
+  ));
+  return (
+    <Card title="Address">
+      {published.length > 0 && <Facts rows={[["Published at", published]]} />}
+      <AppAddress vm={vm} published={publishedShare(vm, ports)} facts={app.status?.facts} />
+      {vm.app_url?.startsWith("https") && (
+        <p class="hint">If a browser warns, let it trust the pool under <a href={href("settings", "https")}>HTTPS</a>.</p>
+      )}
+    </Card>
+  );
+}
+
+function Folders({ app, part }: { app: App; part: Part }) {
+  const ofKind = (wanted: string) => part.entries.filter(({ kind }) => kind === wanted);
+  return (
+    <Card title="Folders" actions={<Buttons app={app} actions={part.actions} />}>
+      <Contents app={app} part={{ ...part, entries: ofKind("folder") }} />
+      {FOLDED_KINDS.map(([kind, title]) => ofKind(kind).length > 0 && (
+        <details key={kind} class="more">
+          <summary>{title} ({ofKind(kind).length})</summary>
+          <Entries app={app} entries={ofKind(kind)} />
+        </details>
+      ))}
+    </Card>
+  );
+}
+
+function PeopleCard({ vm, app, part, open }: Props & { part: Part | undefined; open: boolean }) {
+  const { data, reload } = usePeople();
+  const people = data?.people.filter(({ vms }) => vms.some(({ id }) => id === vm.id));
+  const logins = (title: string, person?: string) => (close: () => void) =>
+    <LoginsDialog title={title} app={app} person={person} onClose={close} />;
+  const onChange = () => {
+    reload();
+    app.reload();
+  };
+  return (
+    <Card title="People" actions={useMay().own && <AddPerson small vms={[vm]} onChange={onChange} />}>
+      {people?.length === 0 && <p class="muted">Only you use it so far.</p>}
+      {Boolean(people?.length) && (
+        <ul class="rows">
+          {people?.map(({ id, name }) => (
+            <li key={id}>
+              <div><a href={href("people", id)}>{name}</a></div>
+              {open && <Opens small label={`Login of ${name}`} dialog={logins(`Login of ${name}`, id)}>Login</Opens>}
+            </li>
+          ))}
+        </ul>
+      )}
+      {part && <Contents app={app} part={{ ...part, entries: [] }} />}
+      <div class="row">
+        {open && <Opens small icon="lock" dialog={logins(`Logins for ${vm.name}`)}>Show logins</Opens>}
+        <Buttons app={app} actions={part?.actions ?? []} />
+        <LinkButton small kind="quiet" href={href("people")}>All people</LinkButton>
+      </div>
+      <OwnerOnly what="see its logins and folders" />
+    </Card>
+  );
+}
+
+function FromBackup({ vm }: { vm: Vm }) {
+  return <Opens small icon="backup" dialog={(close) => <BackupFiles vm={vm} onClose={close} />}>Get files from a backup</Opens>;
+}
+
+function Versions({ vm, app, part }: Props & { part: Part }) {
+  const backup = { name: "backup", label: "Last backup", type: "text", value: ago(vm.backup_unix_ms, useNow()) };
+  return (
+    <Card title="Versions">
+      <Contents app={app} part={{ ...part, facts: [...part.facts, backup] }} />
+      {isShare(vm) && <p class="hint">In Windows, right-click a file or its folder, and choose Properties, Previous Versions.</p>}
+      <div class="row"><Buttons app={app} actions={part.actions} /><FromBackup vm={vm} /></div>
+    </Card>
+  );
+}
+
+function Outdated({ vm }: { vm: Vm }) {
+  return (
+    <Card title="These shared folders are from an earlier PPN">
+      <p>Convert them to get folders with their own people, and versions that need little room. Files, logins and versions stay.</p>
+      <div class="row"><LinkButton kind="primary" href={href("new", vm.name)}>Convert</LinkButton></div>
+    </Card>
+  );
+}
+
+/** `closed` says why sealing keeps this device out of the app. */
+export function Overview({ vm, closed }: { vm: Vm; closed: string | undefined }) {
+  const { own } = useMay();
+  const open = own && !closed && vm.state === "running";
+  const app = useApp(vm, open);
+  const filled = (card: CardName) => {
+    const part = app.status && partOf(app.status, card);
+    return part && !isEmpty(part) ? part : undefined;
+  };
+  const [folders, versions, imports, other] = (["folder", "version", "import", "other"] as const).map(filled);
+  return (
+    <>
+      <AppProblems app={app} />
+      {app.status?.outdated && isShare(vm) && <Outdated vm={vm} />}
+      <div class="columns"><AddressCard vm={vm} app={app} /><Room vm={vm} /></div>
+      {own && closed && <Note>{vm.name} is sealed, so its folders and logins are closed here. {closed}</Note>}
+      {open && <Asking app={app} />}
+      <div class="columns">
+        {folders && <Folders app={app} part={folders} />}
+        <PeopleCard vm={vm} app={app} part={filled("login")} open={open} />
+        {versions && <Versions vm={vm} app={app} part={versions} />}
+        {imports && <MovingIn vm={vm} app={app} part={imports} />}
+      </div>
+      {other && (
+        <Card title={`More about ${vm.name}`}>
+          <Contents app={app} part={other} />
+          {other.actions.length > 0 && <div class="row"><Buttons app={app} actions={other.actions} /></div>}
+        </Card>
+      )}
+    </>
+  );
+}

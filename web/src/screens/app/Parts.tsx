@@ -1,0 +1,83 @@
+// The facts, entries, jobs and problems of any app.
+import type { ComponentChildren } from "preact";
+import { capital } from "../../lib/format";
+import { Button, ErrorNote, Facts, Icon, Loading, Note } from "../../ui";
+import { ActionButton, ActionsOf } from "./Actions";
+import "./app.css";
+import { JobRow } from "./Jobs";
+import { type AppAction, type Entry, factRows, factsLine, type Part, rightsLine } from "./status";
+import type { App } from "./useApp";
+
+/** Says why the status is not there, or is no longer fresh. */
+export function Asking({ app: { vm, status, error, reload, unlock } }: { app: App }) {
+  if (vm.state !== "running") return null;
+  if (error === undefined) return status ? null : <Loading text={`Asking ${vm.name}`} />;
+  if (error.code === "signature") {
+    const button = <Button small icon="lock" onClick={unlock}>Use the passkey</Button>;
+    return <Note>{status ? "To see what has changed in" : "To look into"} {vm.name}, confirm that it is you. {button}</Note>;
+  }
+  if (vm.health === "starting") return <Note>{vm.name} is starting. More is shown here as soon as it answers.</Note>;
+  return <><ErrorNote error={error} /><div class="row"><Button small onClick={reload}>Ask again</Button></div></>;
+}
+
+/** Who may not read the status still sees the problems that the guest reports to the pool. */
+export function AppProblems({ app }: { app: App }) {
+  const detailed = app.status?.problems ?? [];
+  const reported = (app.vm.app_problems ?? []).filter(({ code }) => !detailed.some((one) => one.code === code));
+  const problems: typeof detailed = [...detailed, ...reported];
+  return (
+    <>
+      {problems.map((problem, at) => {
+        const action = app.status?.actions.find(({ name, entry }) => name === problem.action && !entry);
+        return (
+          <Note key={`${problem.code} ${at}`} tone={problem.severity === "error" ? "bad" : "warn"}>
+            {capital(problem.message) || `${app.vm.name} reports the problem ${problem.code}.`} {action && <ActionButton app={app} action={action} />}
+          </Note>
+        );
+      })}
+    </>
+  );
+}
+
+export function EntryName({ entry, children }: { entry: Entry; children?: ComponentChildren }) {
+  return (
+    <div class="entry">
+      {["folder", "home", "removed"].includes(entry.kind) && <Icon name="folder" />}
+      <div><strong><bdi>{entry.name}</bdi></strong>{children}</div>
+    </div>
+  );
+}
+
+export function Entries({ app, entries }: { app: App; entries: Entry[] }) {
+  const people = app.status?.people ?? [];
+  const who = (entry: Entry) => {
+    if (entry.person) return people.find(({ id }) => id === entry.person)?.name;
+    return entry.kind !== "removed" && entry.kind !== "home" && (entry.rights ?? entry.everyone) && rightsLine(entry, people);
+  };
+  if (entries.length === 0) return null;
+  return (
+    <ul class="rows">
+      {entries.map((entry) => (
+        <li key={`${entry.kind} ${entry.name}`}>
+          <EntryName entry={entry}><span class="hint">{who(entry)}</span><span class="hint">{factsLine(entry.facts)}</span></EntryName>
+          <div class="row"><ActionsOf app={app} subject={entry} /></div>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+export function Buttons({ app, actions }: { app: App; actions: AppAction[] }) {
+  return <>{actions.map((action) => <ActionButton key={action.name} app={app} action={action} />)}</>;
+}
+
+/** All of a part but its actions, which each card places by itself. */
+export function Contents({ app, part: { facts, entries, jobs } }: { app: App; part: Part }) {
+  return (
+    <>
+      {facts.length > 0 && <Facts rows={factRows(facts)} />}
+      <Entries app={app} entries={entries} />
+      {jobs.length > 0 && <ul class="rows">{jobs.map((job) => <JobRow key={job.name} app={app} job={job} />)}</ul>}
+    </>
+  );
+}

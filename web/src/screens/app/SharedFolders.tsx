@@ -1,0 +1,35 @@
+// The screen "Folders" of a pool that has no shared folders yet, or more than one app of them.
+import { useState } from "preact/hooks";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Empty, ErrorNote, Loading, Page } from "../../ui";
+import { NewApp, useRecipes } from "../new/NewApp";
+import { FOLDERS_RECIPE, isShare } from "../shared/apps";
+import { VmCard } from "../vms/VmCard";
+
+function SetUp() {
+  const { own } = useMay();
+  const { data, error } = useRecipes(own);
+  const recipe = data?.recipes.find(({ name }) => name === FOLDERS_RECIPE);
+  return (
+    <Page title="Set up shared folders" lead={recipe?.description}>
+      <ErrorNote error={error} />
+      {!own && <Empty icon="folder" title="No shared folders yet">The owner can set them up. On a device, that needs HTTPS.</Empty>}
+      {own && !data && !error && <Loading />}
+      {recipe && <NewApp recipe={recipe} />}
+    </Page>
+  );
+}
+
+export function SharedFolders() {
+  const pool = usePool();
+  const shares = pool.vms.filter(isShare);
+  // The form must stay while it works, although the pool lists the new app long before that ends.
+  const [hadNone] = useState(shares.length === 0);
+  if (hadNone) return <SetUp />;
+  return (
+    <Page title="Shared folders">
+      <div class="grid">{shares.map((vm) => <VmCard key={vm.id} vm={vm} pool={pool} latest={undefined} />)}</div>
+    </Page>
+  );
+}

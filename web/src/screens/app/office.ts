@@ -1,0 +1,77 @@
+// Where the office reaches an app, and how each system opens shared folders. Pure.
+import type { Vm } from "../../api/types";
+import type { System } from "../shared/systems";
+import type { Port } from "../vm/words";
+import type { Fact } from "./status";
+
+const SMB_PORT = 445;
+
+/** A person's device is told only this much. */
+export type Reachable = Pick<Vm, "id" | "name" | "state" | "app_url" | "lan" | "lan_address" | "lan_state">;
+
+/** What each system finds the folders by. */
+export interface Hosts {
+  address: string;
+  windows: string;
+  apple: string;
+}
+
+const LAN_FAULTS: Partial<Record<string, string>> = {
+  "disconnected": "The office does not reach it: its machine could not connect it to the office network.",
+  "no-address": "The office does not reach it: the router has given it no address.",
+  "unreachable": "The office does not reach it: it does not answer in the office network.",
+};
+
+export const sameHost = (address: string): Hosts => ({ address, windows: address, apple: address });
+
+export function publishedShare(vm: Reachable, ports: readonly Port[]): string | undefined {
+  const port = ports.find((one) => one.vm_id === vm.id && one.port === SMB_PORT && one.protocol === "tcp" && !one.problem);
+  return port?.addresses.find((address) => !address.includes(":"));
+}
+
+/** Gives nothing unless the pool says that the address works. Names are announced only on a card in the LAN. */
+export function officeHosts(vm: Reachable, published: string | undefined, facts: readonly Fact[] = []): Hosts | undefined {
+  const address = vm.lan_address;
+  if (vm.state !== "running") return undefined;
+  if (vm.lan_state !== "ok" || !address) return published ? sameHost(published) : undefined;
+  const named = (wanted: string) => String(facts.find(({ name }) => name === wanted)?.value ?? address);
+  return { address, windows: named("windows-name"), apple: named("mdns-name") };
+}
+
+export const lanFault = (vm: Reachable): string | undefined => (vm.state === "running" ? LAN_FAULTS[vm.lan_state ?? ""] : undefined);
+
+export function whyNoOffice(vm: Reachable): string {
+  if (vm.state !== "running") return "Nobody reaches it now.";
+  return lanFault(vm) ?? (vm.lan === false ? "It has no address in the office." : "Whether the office reaches it is not known yet.");
+}
+
+export function shareAddress(system: System, { address, windows, apple }: Hosts): string {
+  if (system === "windows") return `\\\\${windows}`;
+  return `smb://${system === "macos" || system === "ios" ? apple : address}`;
+}
+
+/** The address follows the first step. */
+export const SHARE_STEPS: Record<System, string[]> = {
+  windows: [
+    "Open File Explorer, and type this into its address bar:",
+    "Enter your user and password, and tick “Remember my credentials”.",
+    "To give a folder a drive letter, right-click it and choose “Map network drive”.",
+  ],
+  macos: [
+    "In the Finder, choose Go, Connect to Server, and enter:",
+    "Choose Registered User, and enter your user and password.",
+    "Choose the folders to open.",
+  ],
+  ios: [
+    "In the app Files, tap Browse, the three dots, and Connect to Server. Enter:",
+    "Choose Registered User, and enter your user and password.",
+  ],
+  android: [
+    "In a file manager that has network storage, add a server of the type SMB:",
+    "Enter your user and password.",
+  ],
+  linux: [
+    "In the file manager, press Ctrl+L, and enter:",
+    "Enter your user and password. Leave the domain as it is.",
+  ],
+};

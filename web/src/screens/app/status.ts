@@ -1,0 +1,177 @@
+// What an app reports about itself at /v1/vms/VM/app, and how the page words it. Pure.
+import { bytes, dateTime } from "../../lib/format";
+
+export type Access = "none" | "read" | "write";
+export type Rights = Partial<Record<string, Access>>;
+export type FieldValue = string | boolean | Rights;
+export type FieldValues = Partial<Record<string, FieldValue>>;
+
+export interface Named {
+  id: string;
+  name: string;
+}
+
+export interface Fact {
+  name: string;
+  label: string;
+  type: string;
+  value: string | number;
+}
+
+export interface Entry {
+  kind: string;
+  name: string;
+  everyone?: Access;
+  rights?: Rights;
+  /** The id of the person whose home folder or login it is. */
+  person?: string;
+  facts?: Fact[];
+  actions?: string[];
+}
+
+export interface ActionField {
+  name: string;
+  label: string;
+  type: string;
+  required?: boolean;
+  help?: string;
+  default?: FieldValue;
+  choices?: { value: string; label: string }[];
+}
+
+export interface AppAction {
+  name: string;
+  label: string;
+  help?: string;
+  kind?: string;
+  /** It acts on one entry or job, whose name it gets as the field "name". */
+  entry?: boolean;
+  danger?: boolean;
+  fields?: ActionField[];
+}
+
+export interface FileFailure {
+  path: string;
+  code: string;
+  message: string;
+}
+
+export interface Job {
+  name: string;
+  label: string;
+  state: string;
+  done?: number;
+  total?: number;
+  unit?: string;
+  message?: string;
+  facts?: Fact[];
+  failure_count?: number;
+  failures?: FileFailure[];
+  actions?: string[];
+}
+
+export interface AppStatus {
+  facts: Fact[];
+  entries: Entry[];
+  actions: AppAction[];
+  jobs: Job[];
+  problems: { code: string; severity: string; message: string; action?: string }[];
+  people: Named[];
+  outdated?: boolean;
+}
+
+export const ACCESS_WORDS: Record<Access, string> = { none: "No access", read: "Read only", write: "Read and write" };
+export const ACCESS_OPTIONS = Object.entries(ACCESS_WORDS) as [Access, string][];
+/** This action gives the pages of a job's failures, so it has no button. */
+export const LIST_FAILURES = "import-failures";
+
+export const isActive = ({ state }: Job): boolean => state === "running" || state === "waiting";
+
+export function factText({ type, value }: Fact): string {
+  if (typeof value !== "number") return value;
+  if (type === "time") return value > 0 ? dateTime(1000 * value) : "Never";
+  return type === "bytes" ? bytes(value) : value.toLocaleString("en");
+}
+
+export const factRows = (facts: readonly Fact[] = []): [string, string][] => facts.map((fact) => [fact.label, factText(fact)]);
+export const factsLine = (facts: readonly Fact[] = []): string => factRows(facts).map((row) => row.join(": ")).join(" · ");
+
+export function progressText({ done = 0, total = 0, unit = "" }: Job): string {
+  if (total === 0) return "";
+  return unit === "bytes" ? `${bytes(done)} of ${bytes(total)}` : `${done} of ${total} ${unit}`.trim();
+}
+
+/** A person has the higher one of her own right and that of everyone. */
+export function accessOf(entry: Entry, person: string): Access {
+  const given = [entry.everyone, entry.rights?.[person]];
+  if (entry.person === person || given.includes("write")) return "write";
+  return given.includes("read") ? "read" : "none";
+}
+
+/** "Read and write: Anna · Read only: everyone" */
+export function rightsLine(entry: Entry, people: readonly Named[]): string {
+  const having = (access: Access) =>
+    entry.everyone === access ? ["everyone"] : people.filter(({ id }) => accessOf(entry, id) === access).map(({ name }) => name);
+  const given = (["write", "read"] as const).filter((access) => having(access).length > 0);
+  return given.map((access) => `${ACCESS_WORDS[access]}: ${having(access).join(", ")}`).join(" · ") || "Nobody has been given access";
+}
+
+export function actionsOf(status: AppStatus, { actions = [] }: Entry | Job): AppAction[] {
+  return status.actions.filter(({ name }) => actions.includes(name) && name !== LIST_FAILURES);
+}
+
+/** The share of a status that one card shows. Its actions are those that need no entry and no job. */
+export type Part = Pick<AppStatus, "facts" | "entries" | "actions" | "jobs">;
+export type CardName = "address" | "folder" | "login" | "version" | "import" | "other";
+
+function cardOfKind(kind = ""): CardName {
+  if (kind === "home" || kind === "removed") return "folder";
+  return kind === "folder" || kind === "login" || kind === "version" || kind === "import" ? kind : "other";
+}
+
+function cardOfFact({ name }: Fact): CardName {
+  if (name === "windows-name" || name === "mdns-name") return "address";
+  return name.includes("version") ? "version" : "other";
+}
+
+/** Whatever the page has no card for goes to "other", so a recipe of the owner's own is shown whole. */
+export function partOf(status: AppStatus, card: CardName): Part {
+  const bound = [LIST_FAILURES, ...status.jobs.flatMap(({ actions = [] }) => actions)];
+  return {
+    facts: status.facts.filter((fact) => cardOfFact(fact) === card),
+    entries: status.entries.filter(({ kind }) => cardOfKind(kind) === card),
+    actions: status.actions.filter(({ name, kind, entry }) => !entry && !bound.includes(name) && cardOfKind(kind) === card),
+    jobs: status.jobs.filter((job) => cardOfKind(actionsOf(status, job)[0]?.kind) === card),
+  };
+}
+
+export const isEmpty = (part: Part): boolean => Object.values(part).every((items) => items.length === 0);
+
+/** The fields that a form shows. The name of an entry or a job is known already. */
+export function askedFields({ fields = [] }: AppAction, subject?: Entry | Job): ActionField[] {
+  return fields.filter(({ name }) => subject === undefined || name !== "name");
+}
+
+/** What the entry has now for this field of its form. */
+export function presentValue({ name, type }: ActionField, subject?: Entry | Job): FieldValue | undefined {
+  if (subject === undefined || !("kind" in subject)) return undefined;
+  if (type === "rights") return subject.rights;
+  if (name === "everyone") return subject.everyone;
+  return name === "new_name" ? subject.name : undefined;
+}
+
+export function defaultValue(field: ActionField): FieldValue {
+  if (field.type === "flag") return field.default === true;
+  return field.default ?? (field.type === "rights" ? {} : (field.choices?.[0]?.value ?? ""));
+}
+
+/** It leaves out what an entry has and nobody edited, so an open form does not undo a change that was made elsewhere. */
+export function fieldsToSend(action: AppAction, edits: FieldValues, subject?: Entry | Job): FieldValues {
+  const sent: FieldValues = subject ? { name: subject.name } : {};
+  for (const field of askedFields(action, subject)) {
+    const present = presentValue(field, subject);
+    const value = edits[field.name] ?? present ?? defaultValue(field);
+    if (field.required || (value !== present && value !== "")) sent[field.name] = value;
+  }
+  return sent;
+}

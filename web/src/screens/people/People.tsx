@@ -1,0 +1,124 @@
+// The list of people, and the screen of each with her logins, folders and devices.
+import { useEffect, useState } from "preact/hooks";
+import { toError } from "../../api/client";
+import type { Vm } from "../../api/types";
+import { count } from "../../lib/format";
+import { go, href } from "../../lib/route";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Card, Empty, ErrorNote, Loading, Note, Page, Select, toast } from "../../ui";
+import { LoginsDialog } from "../app/Logins";
+import { Asking } from "../app/Parts";
+import { type Access, ACCESS_OPTIONS, accessOf, actionsOf, type Entry } from "../app/status";
+import { type App, useApp } from "../app/useApp";
+import { Devices } from "../settings/Devices";
+import { isShare } from "../shared/apps";
+import { Opens } from "../shared/Opens";
+import { OwnerOnly } from "../shared/OwnerOnly";
+import { AddPerson, appsOf, PersonForm, RemovePerson } from "./PersonForm";
+import { type Person, usePeople } from "./usePeople";
+
+function usesText({ vms }: Person): string {
+  const names = vms.map(({ name, operate }) => (operate ? `${name} (may start and stop it)` : name));
+  return names.length > 0 ? `Uses ${names.join(", ")}` : "Has no access yet";
+}
+
+/** Her right to one entry, which the entry's action with a field of rights changes at once. */
+function Right({ app, entry, person }: { app: App; entry: Entry; person: Person }) {
+  const [chosen, setChosen] = useState<Access>();
+  const present = accessOf(entry, person.id);
+  useEffect(() => setChosen(undefined), [present]);
+  const action = app.status && actionsOf(app.status, entry).find(({ fields }) => fields?.some(({ type }) => type === "rights"));
+  const field = action?.fields?.find(({ type }) => type === "rights");
+  if (!action || !field) return null;
+  const give = (access: Access) => {
+    setChosen(access);
+    app.act(action.name, { name: entry.name, [field.name]: { [person.id]: access } }).then(
+      () => toast(`The access of ${person.name} to ${entry.name} is saved.`),
+      (thrown: unknown) => {
+        setChosen(undefined);
+        toast(toError(thrown));
+      },
+    ).finally(app.reload);
+  };
+  // Nobody can have less than everyone has.
+  const least = ACCESS_OPTIONS.findIndex(([access]) => access === (entry.everyone ?? "none"));
+  const hint = least > 0 && `Everyone may ${entry.everyone ?? ""} here.`;
+  return <Select label={entry.name} hint={hint} value={chosen ?? present} options={ACCESS_OPTIONS.slice(least)} onChange={give} />;
+}
+
+function HerApp({ vm, person }: { vm: Vm; person: Person }) {
+  const app = useApp(vm, true);
+  const entries = app.status?.entries ?? [];
+  const home = entries.find((entry) => entry.kind === "home" && entry.person === person.id);
+  const dialog = (close: () => void) => <LoginsDialog title={`Login of ${person.name}`} app={app} person={person.id} onClose={close} />;
+  const login = <Opens small icon="lock" label={`Login and password for ${vm.name}`} dialog={dialog}>Login and password</Opens>;
+  return (
+    <Card title={isShare(vm) ? `Folders in ${vm.name}` : vm.name} actions={vm.state === "running" && login}>
+      {vm.state !== "running" && <p class="muted">{vm.name} does not run now.</p>}
+      <Asking app={app} />
+      {entries.length > 0 && (
+        <div class="rights">
+          {entries.map((entry) => <Right key={`${entry.kind} ${entry.name}`} app={app} entry={entry} person={person} />)}
+        </div>
+      )}
+      {home && <p class="hint">{person.name} also has the personal folder <strong>{home.name}</strong>.</p>}
+    </Card>
+  );
+}
+
+function PersonScreen({ person, reload }: { person: Person; reload: () => void }) {
+  const { own } = useMay();
+  const { vms } = usePool();
+  const change = (close: () => void) => <PersonForm person={person} onSaved={reload} onClose={close} />;
+  const leave = () => {
+    if (location.hash === href("people", person.id)) go("people");
+  };
+  const remove = (close: () => void) => <RemovePerson person={person} onRemoved={leave} onClose={close} />;
+  const actions = (
+    <>
+      <Opens label={`Change ${person.name}`} dialog={change}>Change</Opens>
+      <Opens kind="quiet" icon="trash" label={`Remove ${person.name}`} dialog={remove}>Remove</Opens>
+    </>
+  );
+  return (
+    <Page title={person.name} back={["People", href("people")]} lead={usesText(person)} actions={own && actions}>
+      {person.vms.map((vm) => vm.problem && <Note key={vm.id} tone="warn">Does not reach {vm.name}: {vm.problem}.</Note>)}
+      <div class="columns">
+        {own && appsOf(person, vms).map((vm) => <HerApp key={vm.id} vm={vm} person={person} />)}
+        <Devices person={person} />
+      </div>
+    </Page>
+  );
+}
+
+function PersonTile({ person }: { person: Person }) {
+  return (
+    <article class="card tile">
+      <header>
+        <h3><a href={href("people", person.id)}>{person.name}</a></h3>
+        <span class="hint">{usesText(person)}{person.devices.length > 0 && ` · ${count(person.devices.length, "device")}`}</span>
+        {person.vms.map((vm) => vm.problem && <span key={vm.id} class="hint toned warn">Does not reach {vm.name}</span>)}
+      </header>
+    </article>
+  );
+}
+
+export function People({ route: [id] }: { route: string[] }) {
+  const { data, error, reload } = usePeople();
+  const { own } = useMay();
+  const shares = usePool().vms.filter(isShare);
+  const person = data?.people.find((one) => one.id === id);
+  if (person) return <PersonScreen person={person} reload={reload} />;
+  // A second app of shared folders is often there to keep people out, so the form then proposes none.
+  const add = <AddPerson vms={shares.length === 1 ? shares : []} onChange={reload} />;
+  return (
+    <Page title="People" lead="Each has a login, and reaches only what you choose." actions={own && add}>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading />}
+      {data?.people.length === 0 && <Card><Empty icon="people" title="No people yet">Add everybody who works with you.</Empty></Card>}
+      <div class="grid">{data?.people.map((one) => <PersonTile key={one.id} person={one} />)}</div>
+      <OwnerOnly what="add, change or remove a person" />
+    </Page>
+  );
+}

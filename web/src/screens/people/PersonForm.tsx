@@ -1,0 +1,101 @@
+// The dialogs that add, change and remove a person.
+import { useState } from "preact/hooks";
+import { command, path, request } from "../../api/client";
+import type { Vm } from "../../api/types";
+import { href } from "../../lib/route";
+import { usePool } from "../../store/live";
+import { Button, Dialog, FormDialog, LinkButton, Note, Select, TextField, toast } from "../../ui";
+import { AppAddress } from "../app/AppAddress";
+import { Logins } from "../app/Logins";
+import { publishedShare } from "../app/office";
+import { useApp } from "../app/useApp";
+import { Opens } from "../shared/Opens";
+import { usePorts } from "../vm/Address";
+import type { Person } from "./usePeople";
+
+type Use = "none" | "use" | "operate";
+const USES = [["none", "No access"], ["use", "Use"], ["operate", "Use, start and stop"]] as const;
+
+export const appsOf = (person: Person, vms: readonly Vm[]): Vm[] => vms.filter((vm) => vm.app && person.vms.some(({ id }) => id === vm.id));
+
+interface FormProps {
+  /** A new person has no id. */
+  person: Pick<Person, "name" | "vms"> & { id?: string };
+  onSaved: (person: Person) => void;
+  onClose: () => void;
+}
+
+export function PersonForm({ person, onSaved, onClose }: FormProps) {
+  const [name, setName] = useState(person.name);
+  const [uses, setUses] = useState(Object.fromEntries<Use>(person.vms.map((vm) => [vm.id, vm.operate ? "operate" : "use"])));
+  const { vms } = usePool();
+  // A VM in the trash stays hers, so it stays in the form.
+  const offered = [...vms, ...person.vms.filter(({ id }) => !vms.some((vm) => vm.id === id))];
+  const having = (wanted: Use) => offered.map(({ id }) => id).filter((id) => uses[id] === wanted);
+  const save = async () => {
+    const body = { name: name.trim(), vms: having("use"), operate: having("operate") };
+    onSaved((await request<{ person: Person }>("POST", person.id ? path`/v1/people/${person.id}` : "/v1/people", body)).person);
+  };
+  const [title, action] = person.id ? [`Change ${person.name}`, "Save"] : ["Add a person", "Add the person"];
+  return (
+    <FormDialog title={title} action={action} onClose={onClose} onSubmit={save}>
+      <TextField label="Name" required value={name} onInput={setName} />
+      {offered.map((vm) => (
+        <Select<Use> key={vm.id} label={vm.name} value={uses[vm.id] ?? "none"} options={USES}
+          onChange={(use) => setUses({ ...uses, [vm.id]: use })} />
+      ))}
+      {having("operate").length > 0 && <Note>Who may start and stop a VM also has its screen and its console.</Note>}
+    </FormDialog>
+  );
+}
+
+function FirstLogin({ vm, person }: { vm: Vm; person: Person }) {
+  const app = useApp(vm, true);
+  const { ports } = usePorts(vm);
+  return (
+    <section class="stack">
+      <h3>{vm.name}</h3>
+      {vm.state === "running" ? <Logins app={app} person={person.id} /> : <p>The login is made when {vm.name} runs again.</p>}
+      <AppAddress vm={vm} published={publishedShare(vm, ports)} facts={app.status?.facts} />
+    </section>
+  );
+}
+
+/** The button, the form, and then her logins. `vms` are those that the form proposes. */
+export function AddPerson({ vms, small, onChange }: { vms: Vm[]; small?: boolean; onChange: () => void }) {
+  const [added, setAdded] = useState<Person>();
+  const pool = usePool();
+  const proposed = { name: "", vms: vms.map(({ id, name }) => ({ id, name, operate: false })) };
+  const show = (person?: Person) => {
+    setAdded(person && appsOf(person, pool.vms).length > 0 ? person : undefined);
+    onChange();
+  };
+  const form = (close: () => void) => <PersonForm person={proposed} onSaved={show} onClose={close} />;
+  return (
+    <>
+      <Opens small={small} kind={small ? "plain" : "primary"} icon="plus" dialog={form}>Add a person</Opens>
+      {added && (
+        <Dialog title={`Give this to ${added.name}`} onClose={() => show()}>
+          {appsOf(added, pool.vms).map((vm) => <FirstLogin key={vm.id} vm={vm} person={added} />)}
+          <footer>
+            <LinkButton href={href("people", added.id)}>Folders and devices</LinkButton>
+            <Button kind="primary" onClick={() => show()}>Done</Button>
+          </footer>
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+export function RemovePerson({ person, onRemoved, onClose }: { person: Person; onRemoved: () => void; onClose: () => void }) {
+  // Without the admin key's machine she is removed too, but the entries of her devices stay.
+  const remove = () => command("person-remove", { id: person.id }).catch(async (thrown: unknown) => {
+    if ((await request<{ people: Person[] }>("GET", "/v1/people")).people.some(({ id }) => id === person.id)) throw thrown;
+    toast(`${person.name} is removed. The devices reach nothing, and can be taken off the list when the machine with the admin key runs.`);
+  }).then(onRemoved);
+  return (
+    <FormDialog title={`Remove ${person.name}`} action="Remove" danger onClose={onClose} onSubmit={remove}>
+      <p>The devices of this person stop working at once, and the logins within a minute. No file is deleted now.</p>
+    </FormDialog>
+  );
+}

@@ -1,0 +1,41 @@
+// An app as a person sees it: its address, her login, and her folders.
+import { Note } from "../../ui";
+import { ActionsOf } from "../app/Actions";
+import { AppAddress } from "../app/AppAddress";
+import { LoginsDialog } from "../app/Logins";
+import type { Reachable } from "../app/office";
+import { Buttons, EntryName } from "../app/Parts";
+import { ACCESS_WORDS, accessOf } from "../app/status";
+import { type AppVm, useApp } from "../app/useApp";
+import { isShare } from "../shared/apps";
+import { Opens } from "../shared/Opens";
+
+export function MyApp({ vm, person }: { vm: AppVm & Reachable & { published_address?: string }; person: string }) {
+  const app = useApp(vm, true, person);
+  const entries = app.status?.entries.filter(({ kind }) => kind !== "login") ?? [];
+  const title = `Your login for ${vm.name}`;
+  const login = (close: () => void) => <LoginsDialog title={title} app={app} person={person} onClose={close} />;
+  return (
+    <>
+      {entries.length > 0 && (
+        <ul class="rows">
+          {entries.map((entry) => (
+            <li key={`${entry.kind} ${entry.name}`}>
+              <EntryName entry={entry} />
+              <span class="hint">{entry.kind === "home" ? "Your own folder" : ACCESS_WORDS[accessOf(entry, person)]}</span>
+              <ActionsOf app={app} subject={entry} />
+            </li>
+          ))}
+        </ul>
+      )}
+      {app.error && !app.status && isShare(vm) && <Note>Your folders cannot be listed here now. You see them when you connect.</Note>}
+      <AppAddress vm={vm} published={vm.published_address} facts={app.status?.facts} />
+      {vm.state === "running" && (
+        <div class="row">
+          <Opens icon="lock" label={title} dialog={login}>Your login</Opens>
+          <Buttons app={app} actions={app.status?.actions.filter(({ entry }) => !entry) ?? []} />
+        </div>
+      )}
+    </>
+  );
+}

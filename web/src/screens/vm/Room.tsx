@@ -1,0 +1,61 @@
+// How full a guest's disk is, and the dialog that grows it.
+import { useState } from "preact/hooks";
+import { path, request } from "../../api/client";
+import type { DiskUsage, Vm } from "../../api/types";
+import { bytes, GIB, percent } from "../../lib/format";
+import { newId } from "../../lib/id";
+import { usePool } from "../../store/live";
+import { useMay } from "../../store/session";
+import { Card, Checkbox, FormDialog, Meter, TextField, toast } from "../../ui";
+import { Opens } from "../shared/Opens";
+import { gibBytes, gibText, proposedDisk, usageTone, usedPercent } from "../shared/sizes";
+import { change } from "./Changes";
+import type { VmDialog } from "./Power";
+import { growthText, isOutOfReach } from "./words";
+
+export function UsageMeter({ usage }: { usage: DiskUsage }) {
+  const { used_bytes: used, total_bytes: total } = usage;
+  const text = `${bytes(used)} of ${bytes(total)}`;
+  return <Meter label={`${percent(usedPercent(usage))} full`} value={used} max={total} text={text} tone={usageTone(usage)} />;
+}
+
+export function GrowDisk({ vm, onClose }: VmDialog) {
+  const { status, machines } = usePool();
+  const [size, setSize] = useState(gibText(proposedDisk(vm, status?.problems ?? [])));
+  const [restart, setRestart] = useState(false);
+  const present = vm.disk_bytes ?? 0;
+  const holders = machines.filter(({ name, state }) => state === "alive" && [vm.node, vm.copy_node].includes(name));
+  const free = holders.map(({ name, disk_free_bytes: room = 0 }) => ` The machine ${name} has ${bytes(room)} free.`).join("");
+  const growsAtBoot = vm.state === "running" && !vm.disk_usage?.grows_live && !vm.no_cloud_init && !vm.from_iso;
+  const grow = async () => {
+    await change(vm, { disk_bytes: gibBytes(size) });
+    if (restart) await request("POST", path`/v1/vms/${vm.id}/restart`, { id: newId() });
+    toast(`The disk of ${vm.name} now has ${bytes(gibBytes(size))}. ${growthText(vm)}`);
+  };
+  return (
+    <FormDialog title={`Grow the disk of ${vm.name}`} action="Grow" disabled={gibBytes(size) === present} onClose={onClose} onSubmit={grow}>
+      {vm.disk_usage && <UsageMeter usage={vm.disk_usage} />}
+      <TextField label="New size (GiB)" type="number" required min={present / GIB} step="any" value={size} onInput={setSize}
+        hint={`The disk has ${bytes(present)} now, including its system.${free}`} />
+      <p>{growthText(vm)} A disk can never shrink again.</p>
+      {growsAtBoot && <Checkbox label="Restart it now" hint="Nobody reaches it meanwhile." checked={restart} onChange={setRestart} />}
+    </FormDialog>
+  );
+}
+
+export function Room({ vm }: { vm: Vm }) {
+  const usage = vm.disk_usage;
+  const kind = usage && usageTone(usage) !== "busy" ? "primary" : "plain";
+  const dialog = (close: () => void) => <GrowDisk vm={vm} onClose={close} />;
+  const grow = <Opens small kind={kind} disabled={Boolean(vm.task)} dialog={dialog}>Grow the disk</Opens>;
+  return (
+    <Card title="Room" actions={useMay().operate && !isOutOfReach(vm) && grow}>
+      {usage ? (
+        <div class="stack room">
+          <p><strong>{bytes(Math.max(0, usage.total_bytes - usage.used_bytes))}</strong> free</p>
+          <UsageMeter usage={usage} />
+        </div>
+      ) : <p class="muted">Its disk has {bytes(vm.disk_bytes ?? 0)}. It has not reported how full that is.</p>}
+    </Card>
+  );
+}

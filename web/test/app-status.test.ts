@@ -1,0 +1,57 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FOLDERS, PERSON } from "../browser/app-status";
+import { problem, step } from "../browser/scenes";
+import { GIB } from "../src/lib/format";
+import { officeHosts, publishedShare, type Reachable } from "../src/screens/app/office";
+import { accessOf, type AppAction, type Entry, fieldsToSend, partOf, rightsLine } from "../src/screens/app/status";
+import { proposedDisk } from "../src/screens/shared/sizes";
+import type { Port } from "../src/screens/vm/words";
+
+const vm: Reachable = { id: "1", name: "files", state: "running", lan: true, lan_state: "ok", lan_address: "10.0.0.5" };
+const folder: Entry = { kind: "folder", name: "plans", everyone: "read", rights: { [PERSON.id]: "write" } };
+
+test("the office has an address only while the pool says that it works", () => {
+  assert.deepEqual(officeHosts(vm, undefined, FOLDERS.facts), { address: "10.0.0.5", windows: "FILES", apple: "files.local" });
+  for (const lan_state of [undefined, "disconnected", "no-address", "unreachable"] as const) {
+    assert.equal(officeHosts({ ...vm, lan_state }, undefined, FOLDERS.facts), undefined);
+    assert.equal(officeHosts({ ...vm, lan_state }, "10.0.0.9", FOLDERS.facts)?.windows, "10.0.0.9");
+  }
+  assert.equal(officeHosts({ ...vm, state: "lost" }, "10.0.0.9"), undefined);
+});
+
+test("only a working publication of the share's port counts", () => {
+  const port = { vm_id: "1", port: 445, protocol: "tcp", addresses: ["fd00::9", "10.0.0.9"], problem: "" } as Port;
+  assert.equal(publishedShare(vm, [port]), "10.0.0.9");
+  assert.equal(publishedShare(vm, [{ ...port, problem: "taken" }, { ...port, port: 80 }, { ...port, vm_id: "2" }]), undefined);
+});
+
+test("a person has at least what everyone has", () => {
+  assert.deepEqual([accessOf(folder, PERSON.id), accessOf(folder, "other")], ["write", "read"]);
+  assert.equal(rightsLine(folder, [PERSON]), "Read and write: Jürgen · Read only: everyone");
+  assert.equal(rightsLine({ ...folder, everyone: "write", rights: { [PERSON.id]: "read" } }, [PERSON]), "Read and write: everyone");
+});
+
+test("a form sends its defaults, but not what an entry has already", () => {
+  const [add, change] = FOLDERS.actions as [AppAction, AppAction];
+  assert.deepEqual(fieldsToSend(add, { name: "a" }), { name: "a", everyone: "none", rights: {} });
+  assert.deepEqual(fieldsToSend(change, {}, folder), { name: "plans" });
+  assert.deepEqual(fieldsToSend(change, { everyone: "none" }, folder), { name: "plans", everyone: "none" });
+});
+
+test("what the page has no card for is shown all the same", () => {
+  const own = {
+    facts: [{ name: "mails", label: "Mails", type: "number", value: 3 }],
+    entries: [{ kind: "mailbox", name: "sales" }],
+    actions: [{ name: "index", label: "Rebuild the index" }],
+    jobs: [{ name: "index", label: "Index", state: "running" }],
+  };
+  assert.deepEqual(partOf({ ...FOLDERS, ...own }, "other"), own);
+});
+
+test("a disk grows to the size that the pool advises for that VM", () => {
+  const next = step("grow-disk", "", { size: "1.5T" });
+  const problems = [problem("guest-disk-full", "warning", { subject: { type: "vm", id: "1" }, next })];
+  assert.equal(proposedDisk({ id: "1", disk_bytes: 5 * GIB }, problems), 1536 * GIB);
+  assert.equal(proposedDisk({ id: "2", disk_bytes: 5 * GIB }, problems), 8 * GIB);
+});
