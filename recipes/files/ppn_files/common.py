@@ -26,7 +26,7 @@ RECYCLE_BIN = "Recycle Bin"  # at the top of each share
 
 # This account owns every file. Rights belong to shares, so today's rights also hold in old versions.
 ACCOUNT = "files"
-FILE_MODE = 0o660
+FILE_MODE = 0o770  # Without the x, Windows runs no program from a share.
 DIRECTORY_MODE = 0o770
 
 Json = dict[str, Any]
