@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: ISC
 """Moves the share and the versions of the first recipe, which were trees with hard links, onto the volume.
 
-Contents move in batches, and the volume grows by what each batch frees. The old trees then hold only names, by which the
-versions are built from reflinks. docs/internals/folders.md has the steps and their invariants.
+Contents move in batches, and the volume grows by what each batch frees. The old trees then hold only names, by which
+the versions are built from reflinks. docs/internals/folders.md has the steps and their invariants.
 Run as a program, it only checks that a conversion is possible.
 """
 
@@ -68,7 +68,7 @@ def _survey(trees: list[Path]) -> Survey:
             if info.st_dev != device:
                 raise Refused("conflict", f"{path!r} is on another file system. Unmount it, and set the app up again.")
             if len(os.fsencode(path)) - len(str(tree)) > PATH_BYTES_MAX:
-                raise Refused("conflict", f"A path below {path[:200]!r} is too long. Shorten it, and set the app up again.")
+                raise Refused("conflict", f"A path below {path[:200]!r} is too long. Shorten it, and try again.")
             names += 1
             if not stat.S_ISREG(info.st_mode):
                 continue
@@ -84,7 +84,8 @@ def _survey(trees: list[Path]) -> Survey:
 
 
 def _is_due() -> bool:
-    return OLD_SHARE.is_dir() and OLD_SHARE.resolve() != SHARED and not IMAGE.exists() and not (SOURCE / "files").exists()
+    has_begun = IMAGE.exists() or (SOURCE / "files").exists()
+    return not has_begun and OLD_SHARE.is_dir() and OLD_SHARE.resolve() != SHARED
 
 
 def check() -> None:
@@ -93,21 +94,27 @@ def check() -> None:
         return
     for path in (OLD_SHARE, OLD_VERSIONS):
         if path.is_symlink() or path.is_mount():
-            raise Refused("conflict", f"{path} is a link or a mount. Make it a plain directory, and set the app up again.")
+            raise Refused("conflict", f"{path} is a link or a mount. Make it a plain directory, and try again.")
     trees = [OLD_SHARE, *_version_trees(OLD_VERSIONS).values()]
     survey = _survey(trees)
     staying = {}
     if any(survey.other_links.values()):
-        staying = {info.st_ino: info.st_blocks * 512 for tree in trees for _, info in _walk(tree) if survey.other_links[info.st_ino]}
+        staying = {info.st_ino: info.st_blocks * 512
+                   for tree in trees for _, info in _walk(tree) if survey.other_links[info.st_ino]}
     # btrfs hands out room in large block groups, and keeps a checksum of each block.
     slack = max(volume.SIZE_MIN, min(3 * GIB, volume.space(IMAGE.parent)[1] // 16)) + survey.data_bytes // 500
-    volume.need_spare(survey.largest_bytes + survey.metadata_bytes + sum(staying.values()) + slack, "to convert the shared folder")
+    needed = survey.largest_bytes + survey.metadata_bytes + sum(staying.values()) + slack
+    volume.need_spare(needed, "to convert the shared folder")
+
+
+def _xattrs(path: str | Path) -> dict[str, bytes]:
+    names = os.listxattr(path, follow_symlinks=False)
+    return {name: os.getxattr(path, name) for name in names if name.startswith("user.")}
 
 
 def _copy_attributes(source: str | Path, target: str | Path) -> None:
     """Copy times, streams and DOS attributes. What is equal is not written, since that would cost room in a version."""
-    wanted, present = ({name: os.getxattr(path, name, follow_symlinks=False) for name in os.listxattr(path, follow_symlinks=False)
-                        if name.startswith("user.")} for path in (source, target))
+    wanted, present = _xattrs(source), _xattrs(target)
     for name in present.keys() - wanted.keys():
         os.removexattr(target, name)
     for name, value in wanted.items() - present.items():
@@ -140,8 +147,8 @@ def _copy_sparse(source: str, target: Path) -> None:
 def _store(path: str, info: os.stat_result) -> None:
     # The old versions had their own copy of each file, and another after each rename.
     target, alike = BATCH / str(info.st_ino), ALIKE / f"{info.st_size}-{info.st_mtime_ns}"
-    if alike.exists() and filecmp.cmp(path, alike, shallow=False):
-        _reflink(alike, target)
+    if alike.is_symlink() and (stored := alike.readlink()).exists() and filecmp.cmp(path, stored, shallow=False):
+        _reflink(stored, target)
     else:
         _copy_sparse(path, target)
         with contextlib.suppress(FileExistsError):
@@ -205,8 +212,12 @@ def _entries(directory: Path) -> dict[str, os.DirEntry[str]]:
     return {entry.name: entry for entry in os.scandir(directory)}
 
 
-def _is_directory(entry: os.DirEntry[str] | None) -> bool:
-    return entry is not None and entry.is_dir(follow_symlinks=False)
+def _is_directory(entry: os.DirEntry[str]) -> bool:
+    return entry.is_dir(follow_symlinks=False)
+
+
+def _stays(before: os.DirEntry[str], after: os.DirEntry[str]) -> bool:
+    return before.inode() == after.inode() or (_is_directory(before) and _is_directory(after))
 
 
 def _create(entry: os.DirEntry[str], target: Path) -> None:
@@ -230,11 +241,12 @@ def _build(tree: Path, previous: Path | None) -> None:
     while pending:
         source, earlier, target = pending.pop()
         wanted, before = _entries(source), _entries(earlier) if earlier else {}
-        kept = {name for name in wanted.keys() & before.keys()
-                if wanted[name].inode() == before[name].inode() or (_is_directory(wanted[name]) and _is_directory(before[name]))}
+        kept = {name for name in wanted.keys() & before.keys() if _stays(before[name], wanted[name])}
         for name, entry in _entries(target).items():
-            if name not in kept:
-                (_delete if _is_directory(entry) else os.unlink)(entry.path)
+            if name not in kept and _is_directory(entry):
+                _delete(entry.path)
+            elif name not in kept:
+                os.unlink(entry)
         for name, entry in wanted.items():
             if name not in kept:
                 _create(entry, target / name)
@@ -294,7 +306,8 @@ def _link_old_share() -> None:
         # An older recipe, set up in the middle of a conversion, has served a new and empty share.
         if any(OLD_SHARE.iterdir()):
             SHARED.mkdir(exist_ok=True)
-            run("cp", "--archive", "--backup=numbered", "--no-target-directory", OLD_SHARE, SHARED / "Saved during the conversion")
+            run("cp", "--archive", "--backup=numbered", "--no-target-directory", OLD_SHARE,
+                SHARED / "Saved during the conversion")
             volume.sync()
         _delete(OLD_SHARE)
     OLD_SHARE.symlink_to(SHARED)
@@ -317,8 +330,8 @@ def problems() -> list[Json]:
     """Say why the share is closed."""
     if not SOURCE.exists() or common.is_mounted():
         return []
-    return [volume.problem("converting", "warning", "The shared folder is closed while it is converted. If the setup has "
-                           "failed, set the app up again: it goes on where it stopped.")]
+    return [volume.problem("converting", "warning", "The shared folder is closed while it is converted. If the setup "
+                           "has failed, set the app up again: it goes on where it stopped.")]
 
 
 if __name__ == "__main__":

@@ -126,8 +126,9 @@ def _make_room(state: Json, now: int) -> None:
 
 def maintain(_: list[str]) -> None:
     """Do what is due for the versions and the volume. A timer runs this every few minutes."""
-    if IMAGE.exists():
-        volume.mount()
+    with common.lock("volume", wait=HOUR):
+        if IMAGE.exists():
+            volume.mount()
     if not common.is_mounted():
         return
     with common.lock("maintain", wait=HOUR):
@@ -150,16 +151,16 @@ def problems() -> list[Json]:
     if not common.is_mounted():
         return []
     state, found = common.load("versions"), []
-    thinned = state.get("thinned")
-    if thinned and time.time() - thinned["time"] < REPORT_AFTER_S and volume.space(VOLUME)[1] < thinned["volume_bytes"] * 1.05:
+    thinned, size = state.get("thinned"), volume.space(VOLUME)[1]
+    if thinned and time.time() - thinned["time"] < REPORT_AFTER_S and size < thinned["volume_bytes"] * 1.05:
         found.append(volume.problem("versions-thinned", "warning", "The oldest Previous Versions were removed early, "
                                     "because the disk was nearly full. Grow the disk to keep them for 30 days."))
     if "warned" in state and _is_short():
-        found.append(volume.problem("versions-need-room", "warning", "Previous Versions take the last room. Grow the disk, "
-                                    "or those older than two days will be removed, beginning within an hour."))
+        found.append(volume.problem("versions-need-room", "warning", "Previous Versions take the last room. Grow the "
+                                    "disk, or remove old versions. Else those older than two days go within an hour."))
     if state.get("failed"):
         found.append(volume.problem("versions-failed", "warning",
-                                    "No new version could be taken. If the disk is full, grow it. Else restart the app."))
+                                    "No version could be taken. If the disk is full, grow it. Else restart the app."))
     return found
 
 
@@ -179,13 +180,15 @@ def status() -> Status:
          "help": "A version of all folders is also taken in each hour in which something has changed."},
         {"name": "version-remove", "label": "Remove old versions", "kind": "version", "danger": True,
          "help": "Deleted files take room as long as a version has them. Removed versions cannot be brought back.",
-         "fields": [common.field("age", "Versions to remove", "choice", required=True, default="week", choices=choices)]}]}
+         "fields": [common.field("age", "Versions to remove", "choice", required=True, default="week",
+                                 choices=choices)]}]}
 
 
 def _take_action(_: Request) -> Json:
     common.need_volume()
     taken = take()
-    return {"message": "A version was taken." if taken else "Nothing has changed since the last version.", "taken": taken}
+    message = "A version was taken." if taken else "Nothing has changed since the last version."
+    return {"message": message, "taken": taken}
 
 
 def _remove_action(request: Request) -> Json:

@@ -17,8 +17,9 @@ RESERVE_MAX = 2 * GIB
 TRIM_INTERVAL_S = 7 * 86400
 FSTAB = Path("/etc/fstab")
 # With access times, reading would cost room in each version. A discard gives up preallocated room, so only trim() sends
-# any. With nofail, a guest whose volume is damaged still boots and reports that.
-OPTIONS = "loop,noatime,nodev,nosuid,nodiscard,X-fstrim.notrim,nofail,x-systemd.before=smbd.service"
+# any. With nofail, a guest whose volume is damaged still boots and reports that. Samba 4.22 follows links in
+# versions, even into another folder, unless the kernel refuses.
+OPTIONS = "loop,noatime,nodev,nosuid,nosymfollow,nodiscard,X-fstrim.notrim,nofail,x-systemd.before=smbd.service"
 
 
 def space(path: Path) -> tuple[int, int]:
@@ -85,7 +86,7 @@ def _device() -> str:
 
 
 def mount() -> None:
-    """Mount the volume unless it is mounted. A damaged one is never repaired or made anew, since that could lose files."""
+    """Mount the volume unless it is mounted. A damaged one is never repaired, since that could lose files."""
     if not os.path.ismount(VOLUME):
         run("mount", VOLUME)
     # Else each block is cached twice. fstab has no option for this, and the volume also works without it.
@@ -99,7 +100,7 @@ def prepare() -> None:
         others = [line for line in lines if line.split()[:1] != [str(IMAGE)]]
         if not IMAGE.exists():
             if others != lines:
-                raise Refused("conflict", f"{IMAGE}, which held the folders, is gone. Put it back, or restore a backup.")
+                raise Refused("conflict", f"{IMAGE}, which held the folders, is gone. Restore it from a backup.")
             _create()
         VOLUME.mkdir(exist_ok=True)
         entry = f"{IMAGE} {VOLUME} btrfs {OPTIONS} 0 0"
@@ -137,7 +138,7 @@ def grow() -> None:
             _allocate(IMAGE, size)
         if space(VOLUME)[1] + MIB <= size:
             run("losetup", "--set-capacity", _device())
-            run("btrfs", "filesystem", "resize", "max", VOLUME)
+            run("btrfs", "filesystem", "resize", "--enqueue", "max", VOLUME)  # waits for a balance
 
 
 def allocation() -> tuple[int, int, int]:
@@ -189,7 +190,7 @@ def problems() -> list[Json]:
     if not os.path.ismount(VOLUME):
         return [problem("volume-not-mounted", "error", f"The volume with the folders cannot be opened. {advice}")]
     if os.statvfs(VOLUME).f_flag & os.ST_RDONLY:
-        return [problem("volume-read-only", "error", f"After an error of the disk, the folders can only be read. {advice}")]
+        return [problem("volume-read-only", "error", f"After a disk error, the folders can only be read. {advice}")]
     if space(IMAGE.parent)[0] < reserve() // 4:
-        return [problem("system-full", "warning", "The system beside the folders has little room for updates. Grow the disk.")]
+        return [problem("system-full", "warning", "The app's system has little room for updates. Grow the disk.")]
     return []
