@@ -33,7 +33,7 @@ struct forwarded_request {
     uint32_t rights; /* of the member, when it asked */
     bool head_sent;  /* answering */
     bool body_over;  /* the asker has sent the whole body */
-    bool upgrade;
+    bool raw;        /* a console or a download, whose sender can wait for a slow reader */
     uint32_t credit; /* at most WIRE_API_WINDOW */
     uint32_t taken;  /* received bytes whose credit was not given back yet */
     uint8_t *held;   /* answering: bytes that the backend has not taken yet, or NULL */
@@ -63,7 +63,7 @@ static void free_forwarded(struct forwarded_request *forwarded)
 static void give_back(struct forwarded_request *forwarded)
 {
     uint32_t done = forwarded->taken - forwarded->held_size;
-    bool waits = !forwarded->answering && forwarded->upgrade &&
+    bool waits = !forwarded->answering && forwarded->raw &&
                  api_stream_room(forwarded->request) < WIRE_API_WINDOW;
     if (waits || done < WIRE_API_WINDOW / 4)
         return;
@@ -159,7 +159,8 @@ static void forward_frame(void *context, const struct wire_peer_frame *frame)
     if (frame->kind == WIRE_PEER_API_HEAD) {
         memcpy(type, frame->api_head.content_type.data, frame->api_head.content_type.size);
         type[frame->api_head.content_type.size] = '\0';
-        forwarded->upgrade = frame->api_head.status == SWITCHING_PROTOCOLS;
+        forwarded->raw = frame->api_head.status == SWITCHING_PROTOCOLS ||
+                         strcmp(type, "application/octet-stream") == 0;
         forwarded->head_sent = true;
         api_forward_head(forwarded->request, frame->api_head.status, type);
         return;
