@@ -313,6 +313,19 @@ static enum ppn_error check_reader(const struct node_files *files, struct ppn_fa
         files->flows->pool->name);
 }
 
+/* Anybody who reaches a place can add a backup to it, so a sealed VM takes only files that were under
+ * its own key. And files of an encrypted disk go into no VM with another key, or with none. */
+static enum ppn_error check_receiver(const struct ppn_vm_config *disk,
+                                     const struct ppn_vm_lock *into, struct ppn_failure *failure)
+{
+    if (disk->demand.encrypted ? memcmp(disk->lock.key_id, into->key_id, PPN_KEY_ID_SIZE) == 0
+                               : !ppn_vm_lock_sealed(into))
+        return PPN_OK;
+    return ppn_fail(failure, PPN_ERROR_REFUSED,
+                    "that backup is not encrypted with the key of this VM; choose another backup, "
+                    "or download the files");
+}
+
 /* Takes the first request as far as it can go now. */
 static void begin(struct node_files *files, struct waiter *first)
 {
@@ -324,6 +337,9 @@ static void begin(struct node_files *files, struct waiter *first)
         files->disk = first->order;
         error = describe(files, &failure);
     }
+    if (error == PPN_OK && files->state != DESCRIBING &&
+        first->order.request.verb == FILES_PUT_BACK)
+        error = check_receiver(&files->config, &first->order.into, &failure);
     if (error == PPN_OK && files->state != DESCRIBING)
         error = check_reader(files, &failure);
     if (error == PPN_OK && files->state != DESCRIBING)

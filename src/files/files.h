@@ -24,6 +24,7 @@
 
 #include "api/api_request.h"
 #include "backup/restic/restic_snapshot.h"
+#include "base/vm_lock.h"
 #include "files/reader/files_protocol.h"
 #include "node/pool/flows.h"
 
@@ -32,7 +33,8 @@ enum { FILES_WAITING_MAX = 16, FILES_IDLE_S = 5 * 60, FILES_PATIENCE_S = 15 * 60
 struct node_files_order {
     struct ppn_node_id asker; /* the caller has checked that it may read this disk */
     struct files_request request;
-    bool no_wait; /* behind a download or another disk, it is refused with the reason */
+    bool no_wait;            /* behind a download or another disk, it is refused with the reason */
+    struct ppn_vm_lock into; /* FILES_PUT_BACK: only the key_id, of the VM that gets the files */
     /* Either a backup that this node can open, or a snapshot of a VM of this node. */
     char place[RESTIC_LOCATION_MAX + 1], backup[RESTIC_ID_TEXT];
     struct ppn_request_id vm, snapshot;

@@ -6,6 +6,7 @@
 
 #include "backup/repository.h"
 #include "base/step.h"
+#include "encryption/keys/keys.h"
 #include "files/files.h"
 #include "input/file_name.h"
 #include "node/api/action.h"
@@ -18,6 +19,11 @@ static const char *parameter(const struct node_call *call, const char *key)
     return value != NULL ? value : "";
 }
 
+static bool read_receiver(const struct node_call *call, struct ppn_vm_lock *into)
+{
+    return ppn_unhex(parameter(call, "into"), into->key_id, PPN_KEY_ID_SIZE) == PPN_OK;
+}
+
 /* A route's last word says whether it lists or downloads. */
 static void serve(const struct node_call *call, struct node_files_order *order)
 {
@@ -28,6 +34,11 @@ static void serve(const struct node_call *call, struct node_files_order *order)
         api_reply_error(call->request, PPN_ERROR_INVALID, "parameter \"skip\" must be a count");
         return;
     }
+    bool puts_back = read_receiver(call, &order->into);
+    if (!puts_back && parameter(call, "into")[0] != '\0') {
+        api_reply_error(call->request, PPN_ERROR_INVALID, "parameter \"into\" must be a key's id");
+        return;
+    }
     _Static_assert((int)API_TARGET_MAX < FILES_PATH_MAX, "each path fits");
     (void)input_file_name_unescape(parameter(call, "path"), request->path, FILES_PATH_MAX);
     (void)input_file_name_unescape(parameter(call, "search"), request->search,
@@ -35,9 +46,13 @@ static void serve(const struct node_call *call, struct node_files_order *order)
     if (strcmp(strrchr(api_request_route(call->request)->pattern, '/'), "/files") == 0)
         request->verb =
             strcmp(parameter(call, "unreadable"), "true") == 0 ? FILES_CHECK : FILES_LIST;
+    else if (puts_back)
+        request->verb = FILES_PUT_BACK;
     else
         request->verb =
             strcmp(parameter(call, "zip"), "true") == 0 ? FILES_DOWNLOAD_ZIP : FILES_DOWNLOAD_TAR;
+    (void)ppn_text_copy(request->prefix, sizeof(request->prefix), parameter(call, "prefix"));
+    request->recursive = strcmp(parameter(call, "recursive"), "true") == 0;
     request->skip = (uint32_t)skip;
     order->no_wait = strcmp(parameter(call, "wait"), "false") == 0;
     order->asker = call->asker;
@@ -68,6 +83,23 @@ const struct node_action node_action_snapshot_files = {.feature = PPN_FEATURE_RE
 const struct node_action node_action_snapshot_download = {.feature = PPN_FEATURE_RESTORE_IN_PLACE,
                                                           .run = run_snapshot};
 
+/* A reader learns the path, and decides what is put back. So a sealed VM needs a sealed one. */
+static enum ppn_error check_runner(const struct node_call *call, const struct ppn_node_id *runner,
+                                   struct ppn_failure *failure)
+{
+    char scratch[PPN_FINGERPRINT_TEXT];
+    struct ppn_vm_lock into = {0};
+    bool newer = read_receiver(call, &into) || parameter(call, "recursive")[0] != '\0';
+    if (ppn_vm_lock_sealed(&into) && !node_keys_sealed(call->flows->keys, runner))
+        return ppn_fail(failure, PPN_ERROR_UNAUTHORIZED,
+                        "the VM is sealed, and %s, which would read its files, is not. Choose a "
+                        "snapshot, or a place that a sealed machine opens",
+                        node_member_name(call->flows->pool, runner, scratch));
+    return node_check_features(call->flows->pool, runner,
+                               newer ? PPN_FEATURE_APP_ACTIONS : PPN_FEATURE_RESTORE_IN_PLACE,
+                               failure);
+}
+
 static void run_backup(const struct node_call *call)
 {
     const char *backup = api_request_segment(call->request, 0);
@@ -89,7 +121,7 @@ static void run_backup(const struct node_call *call)
                     ? node_repository_runner(pool, &repo, NULL, &runner, &failure)
                     : node_repository_check_runner(pool, &repo, &runner, &failure);
     if (error == PPN_OK)
-        error = node_check_features(pool, &runner, PPN_FEATURE_RESTORE_IN_PLACE, &failure);
+        error = check_runner(call, &runner, &failure);
     if (error != PPN_OK) {
         api_reply_failure(call->request, &failure);
     } else if (!ppn_node_id_equal(&runner, &pool->identity.id)) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* ppn files and ppn cp. Without a backup or a snapshot, cp copies by SSH. With one, a copy appears
+/* ppn files, ppn put-back and ppn cp. Without a backup or a snapshot, cp copies by SSH. With one, a copy appears
  * under its name only when it is whole. Otherwise what can be read of a folder is NAME.incomplete. */
 
 #include <errno.h>
@@ -15,6 +15,7 @@
 #include "cli/backup/cli_files.h"
 #include "cli/common/cli_print.h"
 #include "cli/common/cli_request.h"
+#include "cli/common/cli_task.h"
 #include "cli/vm/cli_ssh.h"
 #include "input/file_name.h"
 #include "os/os_child.h"
@@ -33,7 +34,9 @@ struct source {
     char vm[CLI_SSH_VM_MAX];
     char route[API_TARGET_MAX / 2];       /* without the last word; "" until the disk is chosen */
     char key[RESTIC_REPOSITORY_KEY_TEXT]; /* of a backup's place */
-    char path[API_TARGET_MAX];            /* percent-encoded */
+    char backup[RESTIC_ID_TEXT];
+    char text[TEXT_MAX];       /* the path, as the API spells it */
+    char path[API_TARGET_MAX]; /* percent-encoded */
     struct cli_progress progress;
     int fd;                            /* takes the download */
     int error;                         /* of writing to it */
@@ -54,7 +57,7 @@ static const struct cli_option source_options[] = {
 
 static int choose_disk(struct source *source)
 {
-    char snapshot[API_TARGET_MAX / 4], id[RESTIC_ID_TEXT] = "";
+    char snapshot[API_TARGET_MAX / 4], *id = source->backup;
     source->progress.cli = source->cli;
     if (source->snapshot == NULL) {
         int code =
@@ -75,7 +78,7 @@ static int choose_disk(struct source *source)
 /* Takes VM:PATH. The first one chooses the disk. */
 static int take_path(struct source *source, const char *argument)
 {
-    char vm[CLI_SSH_VM_MAX], text[TEXT_MAX], name[PATH_MAX], encoded[API_TARGET_MAX];
+    char vm[CLI_SSH_VM_MAX], *text = source->text, name[PATH_MAX], encoded[API_TARGET_MAX];
     size_t size = strcspn(argument, ":/");
     if (argument[size] != ':' || !cli_ssh_vm_name(argument, size, vm))
         return cli_usage(source->cli, "\"%.80s\" names no VM; write VM:/PATH", argument);
@@ -83,7 +86,7 @@ static int take_path(struct source *source, const char *argument)
         return cli_usage(source->cli, "one VM at a time");
     /* A name may be typed with its own bytes, or as a listing shows it. */
     if (!input_file_name_unescape(argument + size + 1, name, sizeof(name)) ||
-        !input_file_name_escape(name, text, sizeof(text)) ||
+        !input_file_name_escape(name, text, sizeof(source->text)) ||
         !cli_target(encoded, sizeof(encoded), "", text, ""))
         return cli_usage(source->cli, TOO_LONG);
     (void)ppn_text_copy(source->path, sizeof(source->path), encoded + strlen("/v1//"));
@@ -157,8 +160,9 @@ static int list(struct source *source, const char *argument, json_t **listed)
     int code = take_path(source, argument);
     if (code != CLI_OK)
         return code;
-    (void)snprintf(more, sizeof(more), "&wait=false%s%s", source->search != NULL ? "&search=" : "",
-                   search + strlen("/v1//"));
+    (void)snprintf(more, sizeof(more), "&wait=false%s%s%s",
+                   source->search != NULL && source->recursive ? "&recursive=true" : "",
+                   source->search != NULL ? "&search=" : "", search + strlen("/v1//"));
     enum ppn_error error = ask(source, more, listed);
     cli_clean(source->failure.failure.text);
     if (error == PPN_ERROR_BUSY)
@@ -184,8 +188,9 @@ static void print_entry(const json_t *entry)
     if (modified != 0 && localtime_r(&modified, &date) != NULL)
         (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M", &date);
     (void)snprintf(line, sizeof(line), "%-7s  %5s  %-16s  %s%s%s%s%s", type, size, when,
-                   cli_text(entry, "name"), target[0] != '\0' ? " -> " : "", target,
-                   problem[0] != '\0' ? ": " : "", problem);
+                   cli_text(entry, json_object_get(entry, "path") ? "path" : "name"),
+                   target[0] != '\0' ? " -> " : "", target, problem[0] != '\0' ? ": " : "",
+                   problem);
     cli_clean(line);
     (void)puts(line);
 }
@@ -203,13 +208,39 @@ static void print_listing(const struct cli *cli, const json_t *listed)
         (void)fprintf(
             stderr, "%lld more are not listed. --search finds them, and ppn cp copies them all.\n",
             (long long)cli_number(listed, "omitted", 0));
+    if (cli_flag(listed, "incomplete"))
+        (void)fputs("Not every folder was searched. Search in a folder further down, or for a "
+                    "longer text.\n",
+                    stderr);
+}
+
+/* Any listing tells where the app's data is. A disk without an app opens at its root. */
+static int list_data(struct source *source, const char *vm, json_t **listed)
+{
+    char argument[TEXT_MAX];
+    const char *search = source->search;
+    json_auto_t *root = NULL;
+    (void)snprintf(argument, sizeof(argument), "%s:/", vm);
+    source->search = NULL;
+    int code = list(source, argument, &root);
+    source->search = search;
+    if (code != CLI_OK)
+        return code;
+    if (cli_text(root, "data")[0] != '\0')
+        (void)snprintf(argument, sizeof(argument), "%s:%s", vm, cli_text(root, "data"));
+    cli_clean(argument);
+    (void)fprintf(stderr, "%s\n", argument);
+    return list(source, argument, listed);
 }
 
 static int run(struct cli *cli)
 {
     given.cli = cli;
     json_auto_t *listed = NULL;
-    int code = list(&given, cli->args[0], &listed);
+    if (given.recursive && given.search == NULL)
+        return cli_usage(cli, "-r goes with --search");
+    int code =
+        (strpbrk(cli->args[0], ":/") != NULL ? list : list_data)(&given, cli->args[0], &listed);
     if (listed != NULL && cli->json)
         cli_print_json(json_incref(listed));
     else if (listed != NULL)
@@ -221,14 +252,45 @@ static const struct cli_option files_options[] = {
     {.include = source_options},
     {"--search TEXT", "only the names that contain TEXT, in small or capital letters",
      .text = &given.search},
+    {"-r", "search all folders below it too", .flag = &given.recursive},
     {0}};
 
 CLI_COMMAND(cli_files, "files",
-            "VM:/PATH [--at WHEN] [--from PLACE] [--snapshot NAME] [--search TEXT]",
+            "VM[:/PATH] [--at WHEN] [--from PLACE] [--snapshot NAME] [--search TEXT [-r]]",
             "Lists a folder in a backup or a snapshot; without options, in the last backup",
             .run = run, .options = files_options, .arguments = {1, 1, NULL},
             .examples = "ppn files web:/var/www --at 2026-01-31\n"
-                        "ppn files web:/etc --snapshot before-upgrade\n");
+                        "ppn files web:/etc --snapshot before-upgrade\n"
+                        "ppn files files --search offer -r\n");
+
+/* ---- ppn put-back ---- */
+
+static struct cli_task put_back_task;
+static uint32_t put_back_skip;
+
+static int cmd_put_back(struct cli *cli)
+{
+    given.cli = cli;
+    int code = take_path(&given, cli->args[0]);
+    if (code != CLI_OK)
+        return code;
+    json_t *body =
+        json_pack("{ss ss ss ss* sI}", "path", given.text, "backup", given.backup, "place",
+                  given.key, "snapshot", given.snapshot, "skip", (json_int_t)put_back_skip);
+    return cli_task_run_on(cli, &put_back_task, given.vm, "put-back", body, NULL);
+}
+
+static const struct cli_option put_back_options[] = {
+    {.include = source_options},
+    {"--skip N", "leave out up to N entries that cannot be read", CLI_NUMBER(0, UINT32_MAX),
+     .number = &put_back_skip},
+    CLI_DETACH_OPTIONS(&put_back_task),
+    {0}};
+
+CLI_COMMAND(cli_put_back, "put-back", "VM:/PATH [--at WHEN] [--from PLACE] [--snapshot NAME]",
+            "Puts files of a backup or snapshot back into an app, and keeps newer ones",
+            .run = cmd_put_back, .options = put_back_options, .arguments = {1, 1, NULL},
+            .examples = "ppn put-back files:/srv/folders/data/Shared/offers --at 2026-01-31\n");
 
 /* ---- ppn cp ---- */
 

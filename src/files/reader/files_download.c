@@ -189,12 +189,15 @@ static la_ssize_t on_archive(struct archive *archive, void *context, const void 
 }
 
 enum ppn_error files_download(struct files_guest *guest, const struct files_request *request,
-                              const char *path, const struct guestfs_statns *about)
+                              const char *path, const char *name,
+                              const struct guestfs_statns *about)
 {
     struct walk walk = {guest, .zip = request->verb == FILES_DOWNLOAD_ZIP, .allowed = request->skip,
-                        .top = path, .name = "/"};
+                        .top = path};
     (void)files_join(walk.path, 0, path + 1);
-    if (S_ISREG(about->st_mode)) {
+    if (!files_join(walk.name, 0, name))
+        return files_refuse(guest, path, FILES_TOO_LONG);
+    if (S_ISREG(about->st_mode) && name[0] == '\0') {
         send_file(&walk, about->st_size);
         return guest->failure.code;
     }

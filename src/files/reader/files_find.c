@@ -18,7 +18,7 @@ struct device {
     const char *name;
     char **tags;    /* of blkid: a key, its value, and so on; may be NULL */
     char *lvm_uuid; /* NULL until it is needed */
-    bool used, bind;
+    bool used, bind, loop;
 };
 
 struct search {
@@ -60,6 +60,7 @@ static void add(struct files_guest *guest, const struct device *device, const ch
     (void)snprintf(volume->device, sizeof(volume->device), "%s", device->name);
     volume->ntfs = has_type(device, "ntfs");
     volume->bind = device->bind;
+    volume->loop = device->loop;
     volume->failed = json_object();
     (void)snprintf(volume->options, sizeof(volume->options), "ro,%.*s",
                    (int)strcspn(subvolume, ","), subvolume);
@@ -206,6 +207,9 @@ static void add_line(struct search *search, const struct mntent *line)
         return; /* The rest is kept for the root and the other devices. */
     if (hasmntopt(line, "bind") || hasmntopt(line, "rbind"))
         add(search->guest, &(struct device){line->mnt_fsname, .bind = true}, point, "");
+    else if (hasmntopt(line, "loop") && line->mnt_fsname[0] == '/')
+        add(search->guest, &(struct device){line->mnt_fsname, .loop = true}, point,
+            subvolume != NULL ? subvolume : "");
     else if ((strchr(line->mnt_fsname, '=') != NULL ||
               ppn_text_after(line->mnt_fsname, "/dev/") != NULL) &&
              (!hasmntopt(line, "nofail") || is_empty(search->guest, point)))

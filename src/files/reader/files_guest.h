@@ -48,6 +48,7 @@ struct files_volume {
     char path[FILES_VOLUME_NAME];
     bool apart; /* it has such a name, and is mounted alone */
     bool bind;  /* `device` is a folder, and the mount point is shown as a link to it */
+    bool loop;  /* `device` is a file of the guest */
     bool ntfs;
     json_t *failed;             /* the problem of each path whose bytes could not be read */
     struct ppn_failure failure; /* of its last mount */
@@ -60,6 +61,8 @@ struct files_guest {
     bool has_root; /* else "/" has nothing but the volumes */
     bool windows;  /* the root is its drive C: */
     bool has_ntfs, mounted;
+    char data[FILES_PATH_MAX]; /* the folder of the app's data, without links; "": there is none */
+    bool data_named;           /* the recipe names that folder; else it is /srv/NAME */
     const struct files_volume *alone; /* the volume that is mounted; NULL: the guest's own tree */
     struct ppn_failure failure;       /* of the present request */
 };
@@ -73,6 +76,12 @@ void files_volumes_find(struct files_guest *guest);
 const char *files_volumes_enter(struct files_guest *guest, const char *path);
 /* The volume of such a path. Never NULL. */
 const struct files_volume *files_volume_of(const struct files_guest *guest, const char *path);
+
+/* Sets guest->data, once the volumes are found. */
+void files_data_find(struct files_guest *guest);
+/* Answers FILES_PUT_BACK for a path without links. */
+enum ppn_error files_data_send(struct files_guest *guest, const struct files_request *request,
+                               const char *path, const struct guestfs_statns *about);
 
 /* Call it before NTFS is mounted. */
 void files_ntfs_add_plugin(guestfs_h *g);
@@ -97,8 +106,10 @@ const char *files_fold(const char *name, char folded[static FILES_PATH_MAX]);
 /* Sends the data of the answer. `path` is absolute, and has no empty part. */
 enum ppn_error files_answer(struct files_guest *guest, const struct files_request *request,
                             const char *path) PPN_CHECK;
+/* `name` is what an archive calls `path`; with "" it has only what lies below. */
 enum ppn_error files_download(struct files_guest *guest, const struct files_request *request,
-                              const char *path, const struct guestfs_statns *about);
+                              const char *path, const char *name,
+                              const struct guestfs_statns *about);
 /* Counts what a download would lack, and appends the first FILES_UNREADABLE_MAX to `named`. */
 size_t files_check(struct files_guest *guest, const char *path, const struct guestfs_statns *about,
                    json_t *named);

@@ -28,14 +28,20 @@ enum {
     FILES_LISTED_MAX = 10000       /* entries of one folder */
 };
 
-/* A folder is downloaded as an archive, and a file always as it is. A check lists what a download would lack. */
-enum files_verb { FILES_LIST, FILES_CHECK, FILES_DOWNLOAD_TAR, FILES_DOWNLOAD_ZIP };
+/* A folder is downloaded as an archive, and a file always as it is. A check lists what a download would lack.
+ * FILES_PUT_BACK always gives a tar, with paths relative to the app's data. Its failures name no file. */
+enum files_verb { FILES_LIST, FILES_CHECK, FILES_DOWNLOAD_TAR, FILES_DOWNLOAD_ZIP, FILES_PUT_BACK };
+
+/* The runner of apps keeps its recipe here (docs/internals/apps.md). */
+#define FILES_RECIPE "/var/lib/ppn-app/recipe"
 
 struct files_request {
     uint32_t verb;
-    uint32_t skip; /* how many unreadable entries an archive may lack */
+    uint32_t skip;      /* how many unreadable entries an archive may lack */
+    uint32_t recursive; /* not 0: a listing searches all folders below its path */
     char search[FILES_SEARCH_MAX + 1];
-    char path[FILES_PATH_MAX]; /* as the guest spells it */
+    char prefix[FILES_SEARCH_MAX + 1]; /* where /srv/NAME now lies below the app's data, or "" */
+    char path[FILES_PATH_MAX];         /* as the guest spells it */
 };
 
 /* An answer is a series of packets. The first byte of each is FILES_DATA, or in the last one an enum

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: ISC
 /* Paths are those that the guest saw. A volume that it does not mount is a folder "/@NAME". */
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "files/reader/files_guest.h"
@@ -11,26 +13,66 @@ bool files_is_within(const char *path, const char *folder)
     return strncmp(path, folder, size) == 0 && (path[size] == '/' || path[size] == '\0');
 }
 
+/* libguestfs mounts a file only for writing and without options, so its shell does this. A journal
+ * needs a writable device for its replay, and those writes end in the overlay. Without its file the
+ * guest has used the bare folder, if that holds anything. */
+static bool mount_loop(guestfs_h *g, const struct files_volume *volume)
+{
+    static const char steps[] =
+        "read_only() { mount -o \"loop,$options\" \"$file\" \"$point\"; }\n"
+        "[ -e \"$file\" ] || { [ -n \"$(ls -A \"$point\")\" ]; exit; }\n"
+        "modprobe loop; read_only && exit\n"
+        "outer=$(stat -c %m \"$file\") && mount -o remount,rw,noatime \"$outer\" &&\n"
+        "    device=$(losetup --find --show \"$file\") &&\n"
+        "    mount -o \"$options\" \"$device\" \"$point\" && umount \"$point\"\n"
+        "udevadm settle; losetup --detach \"$device\"; mount -o remount,ro \"$outer\"\n"
+        "read_only";
+    char script[sizeof(steps) + (size_t)4 * FILES_VOLUME_NAME];
+    if (strchr(volume->device, '\'') || strchr(volume->path, '\'') || strchr(volume->options, '\''))
+        return false;
+    (void)snprintf(script, sizeof(script), "file='/sysroot%s' point='/sysroot%s' options='%s'\n%s",
+                   volume->device, volume->path, volume->options, steps);
+    char *output = guestfs_debug(g, "sh", (char *[]){script, NULL});
+    bool mounted = output != NULL;
+    free(output);
+    return mounted;
+}
+
+static void mount_one(guestfs_h *g, struct files_volume *one)
+{
+    const char *point = one->apart ? "/" : one->path;
+    one->failure.code = PPN_OK;
+    if (one->device[0] == '\0')
+        (void)ppn_fail(
+            &one->failure, PPN_ERROR_CORRUPT,
+            "the volume that /etc/fstab names for %.60s was not found. List /: it may be a "
+            "folder there whose name begins with @. If not, try another backup or snapshot",
+            one->path);
+    else if (one->loop ? !mount_loop(g, one)
+                       : guestfs_mount_options(g, one->options, one->device, point) != 0)
+        (void)ppn_fail(&one->failure, PPN_ERROR_CORRUPT,
+                       "the guest's file system for %.40s (%.40s) cannot be read: it is "
+                       "damaged, missing, or encrypted by the guest. Try another backup or "
+                       "snapshot",
+                       one->path, one->device);
+}
+
+/* Loop files come last and go first, because any other volume may hold them. */
 static void mount_all(struct files_guest *guest, const struct files_volume *alone)
 {
+    struct files_volume *end = guest->volumes + guest->count;
+    for (unsigned i = guest->count; guest->mounted && i-- > 0;) {
+        if (guest->volumes[i].loop)
+            (void)guestfs_umount(guest->g, guest->volumes[i].path);
+    }
     (void)guestfs_umount_all(guest->g);
-    for (struct files_volume *one = guest->volumes; one < guest->volumes + guest->count; one++) {
-        if (alone != NULL ? one != alone : one->apart || one->bind)
-            continue;
-        one->failure.code = PPN_OK;
-        if (one->device[0] == '\0')
-            (void)ppn_fail(
-                &one->failure, PPN_ERROR_CORRUPT,
-                "the volume that /etc/fstab names for %.60s was not found. List /: it may be a "
-                "folder there whose name begins with @. If not, try another backup or snapshot",
-                one->path);
-        else if (guestfs_mount_options(guest->g, one->options, one->device,
-                                       one->apart ? "/" : one->path) != 0)
-            (void)ppn_fail(&one->failure, PPN_ERROR_CORRUPT,
-                           "the guest's file system for %.40s (%.40s) cannot be read: it is "
-                           "damaged, missing, or encrypted by the guest. Try another backup or "
-                           "snapshot",
-                           one->path, one->device);
+    for (struct files_volume *one = guest->volumes; one < end; one++) {
+        if (alone != NULL ? one == alone : !one->apart && !one->bind && !one->loop)
+            mount_one(guest->g, one);
+    }
+    for (struct files_volume *one = guest->volumes; alone == NULL && one < end; one++) {
+        if (one->loop)
+            mount_one(guest->g, one);
     }
     guest->alone = alone;
     guest->mounted = true;

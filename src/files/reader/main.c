@@ -61,6 +61,7 @@ int main(int argc, char **argv)
                     "C.UTF-8"); /* libarchive then marks the names in a ZIP file as UTF-8 */
     guest.g = files_launch(argv[1], strcmp(argv[2], "encrypted") == 0);
     files_volumes_find(&guest);
+    files_data_find(&guest);
     while (read(FILES_FD_REQUESTS, &request, sizeof(request)) == sizeof(request)) {
         request.path[FILES_PATH_MAX - 1] = '\0';
         enum ppn_error error = answer(&guest, &request);

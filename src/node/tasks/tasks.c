@@ -497,6 +497,8 @@ static enum ppn_error begin_new(struct node_tasks *tasks, const struct node_task
         task_record_free(&record);
         return ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
     }
+    if (request->work != NULL)
+        memcpy(work, request->work, request->kind->work_size);
     task->work = work;
     task->kind = find_kind(tasks, request->kind->name);
     PPN_ASSERT(task->kind != NULL);

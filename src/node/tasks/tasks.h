@@ -110,6 +110,7 @@ struct node_task_request {
     const char *subject;        /* the name of that VM, or of the image or node that it is about */
     struct ppn_node_id asker;   /* may see and cancel it, as may members with `operate` */
     struct node_task_step step; /* the first */
+    const void *work; /* NULL, or it is copied into the work: for what must not be stored */
 };
 
 /* Stores and starts a task. If this returns OK, `done` (may be NULL) is called once, before the

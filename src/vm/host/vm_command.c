@@ -92,9 +92,12 @@ enum ppn_error vm_command_run(struct os_loop *loop, const struct vm_guest *guest
     os_child_as_nobody(&config);
     config.gid = VM_COMMAND_GID;
     enum ppn_error error = add_files(guest, &config, failure);
+    uint32_t own_count = config.fd_count;
+    if (command->input_fd > 0)
+        config.fds[config.fd_count++] = (struct os_child_fd){command->input_fd, STDIN_FILENO};
     if (error == PPN_OK)
         error = os_child_spawn(loop, &config, done, context, child, failure);
-    for (uint32_t i = 0; i < config.fd_count; i++)
+    for (uint32_t i = 0; i < own_count; i++)
         (void)close(config.fds[i].fd);
     return error;
 }

@@ -28,7 +28,7 @@ export function BackupFiles({ places, first, vm, onClose }: Props) {
       {backup && (
         <>
           <Select label="Backup" value={backup.id} options={choices.map((one) => [one.id, dateTime(one.time_unix_ms)])} onChange={set("backup")} />
-          <Files route={path`/v1/backups/${backup.id}`} place={form.key} top={vm.name} />
+          <Files route={path`/v1/backups/${backup.id}`} place={form.key} top={vm.name} back={{ vm: vm.id, backup: backup.id }} />
         </>
       )}
     </Dialog>

@@ -3,8 +3,8 @@ import { ApiError, path, request, send, toError } from "../../api/client";
 import { bytes, count, dateTime } from "../../lib/format";
 import { save } from "../../lib/save";
 import { useLoad } from "../../store/hooks";
-import { Button, ErrorNote, Icon, Loading, Search } from "../../ui";
-import { useLifetime } from "./hooks";
+import { Button, ErrorNote, Icon, Loading, Note, Progress, Search } from "../../ui";
+import { useLifetime, useTask } from "./hooks";
 
 interface Entry {
   name: string;
@@ -12,15 +12,23 @@ interface Entry {
   size_bytes: number;
   modified_unix_ms: number;
   target?: string;
+  /** Only a search across folders gives it. */
+  path?: string;
   /** Why it does not come back whole. */
   message?: string;
 }
 
-type Listing = Entry & { files?: Entry[]; omitted?: number };
+type Listing = Entry & { files?: Entry[]; omitted?: number; incomplete?: boolean; data?: string };
 
 interface Checked {
   unreadable: { path: string; message: string }[];
   omitted: number;
+}
+
+interface Lacking {
+  checked: Checked;
+  verb: string;
+  onRest: () => Promise<void>;
 }
 
 interface Props {
@@ -29,6 +37,8 @@ interface Props {
   place?: string;
   /** The name of the disk's top folder. */
   top: string;
+  /** The VM that takes files back, and what `route` stands for. */
+  back?: { vm: string; backup?: string; snapshot?: string };
 }
 
 /** More rows would make the page slow. The search finds the others. */
@@ -39,19 +49,28 @@ const SEARCH_BYTES = 80;
 
 const searchable = (text: string) => text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(SEARCH_BYTES)).read);
 const total = ({ unreadable, omitted }: Checked) => unreadable.length + omitted;
+const query = (names: string[], place?: string) => path`?path=/${names.join("/")}` + (place === undefined ? "" : path`&place=${place}`);
+const split = (whole: string) => whole.split("/").filter(Boolean);
+const within = (names: string[], folder: string[]) => folder.every((name, depth) => names[depth] === name);
 
-function Unreadable({ checked, onRest }: { checked: Checked; onRest: () => Promise<void> }) {
-  const lines = checked.unreadable.map((one) => `${one.path}: ${one.message}`);
+/** A box that scrolls into view when it has news, because the pressed button may be far below. */
+function useShown(news: unknown) {
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => {
     box.current?.scrollIntoView({ block: "nearest" });
-  }, [checked]);
+  }, [news]);
+  return box;
+}
+
+function Unreadable({ checked, verb, onRest }: Lacking) {
+  const lines = checked.unreadable.map((one) => `${one.path}: ${one.message}`);
+  const box = useShown(checked);
   return (
     <div class="stack" role="alert" ref={box}>
       <strong>{count(total(checked), "entry", "entries")} of that folder cannot be read.</strong>
       <ul>{lines.slice(0, NAMED_MAX).map((line) => <li key={line} class="notes">{line}</li>)}</ul>
       <div class="row">
-        <Button small onClick={onRest}>Download the rest</Button>
+        <Button small onClick={onRest}>{verb} the rest</Button>
         <Button small onClick={() => save(new Blob([lines.join("\r\n")]), "unreadable.txt")}>Save the whole list</Button>
       </div>
     </div>
@@ -76,73 +95,157 @@ function useList(route: string) {
   return { list, waiting };
 }
 
-/** Browses the files of a backup or a snapshot. */
-export function Files({ route, place, top }: Props) {
-  const [parts, setParts] = useState<string[]>([]);
-  const [wanted, setWanted] = useState("");
-  const { list, waiting } = useList(route);
-  const [lacking, setLacking] = useState<{ names: string[]; checked: Checked }>();
+interface RowProps {
+  entry: Entry;
+  /** The folder of a search's hit. */
+  where: string | undefined;
+  onOpen: () => void;
+  onDownload: () => Promise<void>;
+  onPutBack: (() => Promise<void>) | undefined;
+}
+
+function Row({ entry, where, onOpen, onDownload, onPutBack }: RowProps) {
+  const whole = entry.type === "folder" || entry.type === "file";
+  return (
+    <li>
+      <div>
+        {entry.type === "folder" || entry.type === "link"
+          ? <button type="button" class="name" onClick={onOpen}><Icon name={entry.type === "link" ? "next" : "folder"} /><bdi>{entry.name}</bdi></button>
+          : <span class="name"><bdi>{entry.name}</bdi></span>}
+        <span class="hint notes">{where && <>in <bdi>{where}</bdi>, </>}{entry.message ?? detail(entry)}</span>
+      </div>
+      {whole && onPutBack && <Button small label={`Put back ${entry.name}`} onClick={onPutBack}>Put back</Button>}
+      {whole && <Button small kind="quiet" label={`Download ${entry.name}`} onClick={onDownload}>Download</Button>}
+    </li>
+  );
+}
+
+/** Downloads and puts back. If a folder has unreadable entries, `lacking` names them, and offers the rest. */
+function useFetch({ route, place, top, back }: Props, list: ReturnType<typeof useList>["list"]) {
+  const [lacking, setLacking] = useState<Lacking>();
+  const [outcome, setOutcome] = useState<{ message?: string; error?: ApiError }>();
+  const { task, run } = useTask();
   const signal = useLifetime();
-  const query = (names: string[]) => path`?path=/${names.join("/")}` + (place === undefined ? "" : path`&place=${place}`);
-  const { data, error } = useLoad(route + query(parts), (stop) => list(query(parts), stop));
-  const searches = wanted !== "" && (data?.omitted ?? 0) > 0;
-  const searched = useLoad(searches ? route + query(parts) : null,
-    async (stop) => ({ wanted, ...(await list(query(parts) + path`&search=${searchable(wanted)}`, stop)) }), [wanted]);
-  const searching = searches && !searched.error && searched.data?.wanted !== wanted;
-  const shown = searched.data ?? data;
-  const open = (names: string[]) => {
-    setParts(names);
-    setWanted("");
-    setLacking(undefined);
+  const offerRest = async (names: string[], skip: number, verb: string, again: (skip: number) => Promise<void>) => {
+    const checked = await request<Checked>("GET", `${route}/files${query(names, place)}&unreadable=true`, undefined, signal).catch(() => undefined);
+    if (!checked || total(checked) <= skip) return false;
+    setLacking({ checked, verb, onRest: () => again(total(checked)) });
+    return true;
   };
-  const download = async (names: string[], folder: boolean, skip = 0) => {
+  const download = async (names: string[], folder: boolean, skip = 0): Promise<void> => {
     const name = names.at(-1) ?? top;
-    await list(query(names), signal);
+    await list(query(names, place), signal);
     try {
-      const blob = await (await send("GET", `${route}/download${query(names)}&zip=true${skip > 0 ? `&skip=${skip}` : ""}`, undefined, signal)).blob().catch(() => {
+      const blob = await (await send("GET", `${route}/download${query(names, place)}&zip=true${skip > 0 ? `&skip=${skip}` : ""}`, undefined, signal)).blob().catch(() => {
         throw new ApiError("io", `The download of ${name} broke off. If that happens again, try another backup or snapshot.`);
       });
       save(blob, name + (skip > 0 ? ".incomplete" : "") + (folder ? ".zip" : ""));
     } catch (thrown) {
-      const checked = folder && await request<Checked>("GET", `${route}/files${query(names)}&unreadable=true`, undefined, signal).catch(() => undefined);
-      if (!checked || total(checked) <= skip) throw thrown;
-      setLacking({ names, checked });
+      if (!folder || !(await offerRest(names, skip, "Download", (more) => download(names, true, more)))) throw thrown;
     }
   };
+  const putBack = async (names: string[], folder: boolean, skip = 0): Promise<void> => {
+    if (!back) return;
+    const { vm, ...source } = back;
+    setOutcome(undefined);
+    try {
+      const { result } = await run(path`/v1/vms/${vm}/put-back`, { ...source, place, path: `/${names.join("/")}`, skip });
+      setOutcome({ message: result?.message });
+    } catch (thrown) {
+      const error = toError(thrown);
+      if (signal.aborted) throw thrown; // The dialog is closed, so the button tells it in a toast.
+      if (!(folder && error.code === "corrupt" && await offerRest(names, skip, "Put back", (more) => putBack(names, true, more)))) setOutcome({ error });
+    }
+  };
+  const forget = () => {
+    setLacking(undefined);
+    setOutcome(undefined);
+  };
+  return { lacking, outcome, task, download, putBack, forget };
+}
+
+function Outcome({ task, outcome }: Pick<ReturnType<typeof useFetch>, "task" | "outcome">) {
+  const box = useShown(outcome ?? task?.id);
+  if (!task && !outcome) return null;
+  return (
+    <div class="stack" role="status" ref={box}>
+      {task && <Progress label={`${task.text}. This goes on if you close the page.`} text={task.done_bytes ? bytes(task.done_bytes) : ""} />}
+      {outcome?.message && <Note tone="good">{outcome.message}.</Note>}
+      <ErrorNote error={outcome?.error} />
+    </div>
+  );
+}
+
+/** Inside an app's data, the folders above it are one button. */
+function Crumbs({ top, parts, home, onOpen }: { top: string; parts: string[]; home: string[] | undefined; onOpen: (names: string[]) => void }) {
+  const skipped = home && within(parts, home) ? home.length : 0;
+  return (
+    <nav class="row" aria-label="Folders">
+      {[home && skipped === 0 ? "Whole disk" : top, ...parts.slice(skipped)].map((name, depth) => (
+        <Button key={depth} small kind="quiet" icon={depth > 0 ? "next" : "disk"} onClick={() => onOpen(parts.slice(0, skipped + depth))}><bdi>{name}</bdi></Button>
+      ))}
+      {home && <span style={{ marginInlineStart: "auto" }}><Button small kind="quiet" onClick={() => onOpen(skipped > 0 ? [] : home)}>{skipped > 0 ? "Whole disk" : "The app's data"}</Button></span>}
+    </nav>
+  );
+}
+
+/** Browses the files of a backup or a snapshot. It opens at an app's data. */
+export function Files(props: Props) {
+  const { route, place, top, back } = props;
+  const [chosen, setChosen] = useState<string[]>();
+  const [{ wanted, deep }, setSearch] = useState({ wanted: "", deep: false });
+  const { list, waiting } = useList(route);
+  const { lacking, outcome, task, download, putBack, forget } = useFetch(props, list);
+  const root = useLoad(route + query([], place), (stop) => list(query([], place), stop));
+  const home = root.data?.data === undefined ? undefined : split(root.data.data);
+  const parts = chosen ?? home ?? [];
+  const here = query(parts, place);
+  const below = useLoad(parts.length > 0 ? route + here : null, (stop) => list(here, stop));
+  const { data, error } = parts.length > 0 ? below : root;
+  const searches = wanted !== "" && (deep || (data?.omitted ?? 0) > 0);
+  const scope = here + (deep ? "&recursive=true" : "");
+  const searched = useLoad(searches ? route + scope : null, async (stop) => ({ wanted, ...(await list(scope + path`&search=${searchable(wanted)}`, stop)) }), [wanted]);
+  const searching = searches && !searched.error && searched.data?.wanted !== wanted;
+  const shown = searched.data ?? data;
+  const open = (names: string[]) => {
+    setChosen(names);
+    setSearch({ wanted: "", deep: false });
+    forget();
+  };
+  const searchAll = (event: Event) => {
+    event.preventDefault();
+    setSearch({ wanted, deep: true });
+  };
   // A link to a file is listed as that file.
-  const all = shown?.files ?? (data ? [data] : []);
-  const pathOf = (entry: Entry) => (data?.files ? [...parts, entry.name] : parts);
-  const found = all.filter(({ name }) => name.toLowerCase().includes(wanted.toLowerCase()))
+  const found = (shown?.files ?? (data ? [data] : [])).filter(({ name }) => name.toLowerCase().includes(wanted.toLowerCase()))
     .sort((a, b) => Number(b.type === "folder") - Number(a.type === "folder") || a.name.localeCompare(b.name));
   const hidden = Math.max(found.length - ROWS_MAX, 0) + (shown?.omitted ?? 0);
+  const row = (entry: Entry) => {
+    const names = entry.path !== undefined ? split(entry.path) : data?.files ? [...parts, entry.name] : parts;
+    const inData = home !== undefined && within(names, home);
+    const folder = entry.type === "folder";
+    return (
+      <Row key={entry.path ?? entry.name} entry={entry} where={entry.path && names.slice(inData ? home.length : 0, -1).join("/")} onOpen={() => open(names)}
+        onDownload={() => download(names, folder)} onPutBack={back && inData ? () => putBack(names, folder) : undefined} />
+    );
+  };
   return (
     <div class="stack files">
-      <nav class="row" aria-label="Folders">
-        {[top, ...parts].map((name, depth) => (
-          <Button key={depth} small kind="quiet" icon={depth > 0 ? "next" : "disk"} onClick={() => open(parts.slice(0, depth))}><bdi>{name}</bdi></Button>
-        ))}
-      </nav>
+      <Crumbs top={top} parts={parts} home={home} onOpen={open} />
       <ErrorNote error={error ?? searched.error} />
-      {lacking && <Unreadable checked={lacking.checked} onRest={() => download(lacking.names, true, total(lacking.checked))} />}
+      {lacking && <Unreadable {...lacking} />}
+      <Outcome task={task} outcome={outcome} />
       {(waiting !== "" || (!data && !error)) && <Loading text={waiting || "Reading the disk. The first folder may take a minute."} />}
-      {(data?.files?.length ?? 0) > 10 && <Search label="Find in this folder" value={wanted} onInput={setWanted} />}
-      {searching && <Loading text="Searching the whole folder." />}
+      {data?.files && (
+        <form class="row" onSubmit={searchAll}>
+          <Search label="Find in this folder" value={wanted} onInput={(text) => setSearch({ wanted: text, deep: false })} />
+          <Button submit disabled={wanted === ""}>{parts.length === 0 || parts.join("/") === home?.join("/") ? "Search all folders" : "Search its folders too"}</Button>
+        </form>
+      )}
+      {searching && <Loading text={deep ? "Searching the folders. That may take two minutes." : "Searching the whole folder."} />}
+      {shown?.incomplete && <Note tone="warn">Not every folder was searched. Open a folder and search there, or type more of the name.</Note>}
       {data && !searching && found.length === 0 && <p class="muted">Nothing here.</p>}
-      <ul class="rows">
-        {found.slice(0, ROWS_MAX).map((entry) => (
-          <li key={entry.name}>
-            <div>
-              {entry.type === "folder" || entry.type === "link"
-                ? <button type="button" class="name" onClick={() => open(pathOf(entry))}><Icon name={entry.type === "link" ? "next" : "folder"} /><bdi>{entry.name}</bdi></button>
-                : <span class="name"><bdi>{entry.name}</bdi></span>}
-              <span class="hint">{entry.message ?? detail(entry)}</span>
-            </div>
-            {(entry.type === "folder" || entry.type === "file") && (
-              <Button small kind="quiet" label={`Download ${entry.name}`} onClick={() => download(pathOf(entry), entry.type === "folder")}>Download</Button>
-            )}
-          </li>
-        ))}
-      </ul>
+      <ul class="rows">{found.slice(0, ROWS_MAX).map(row)}</ul>
       {hidden > 0 && <p class="hint">{count(hidden, "more entry", "more entries")} not shown. Search, or download the whole folder.</p>}
     </div>
   );
