@@ -77,6 +77,31 @@ static void add_usb_devices(struct maker *m, const struct ppn_vm_info *info)
         json_decref(devices);
 }
 
+static void add_report(struct maker *m, const struct ppn_guest_report *report)
+{
+    static const char *const levels[] = {"ok", "nearly-full", "full"};
+    char address[INET_ADDRSTRLEN];
+    if (report->usage.total_bytes > 0)
+        add(m, "disk_usage",
+            json_pack("{s:I, s:I, s:s, s:b}", "used_bytes", (json_int_t)report->usage.used_bytes,
+                      "total_bytes", (json_int_t)report->usage.total_bytes, "level",
+                      levels[ppn_disk_level(report->usage)], "grows_live", report->grows_live));
+    if (report->lan.state != PPN_LAN_UNKNOWN)
+        add_text(m, "lan_state", ppn_lan_state_words[report->lan.state]);
+    if (report->lan.address[0] != 0)
+        add_text(m, "lan_address", inet_ntop(AF_INET, report->lan.address, address, sizeof(address)));
+    if (report->problems[0].code[0] == '\0')
+        return;
+    json_t *problems = json_array();
+    for (size_t i = 0; i < PPN_APP_PROBLEMS_MAX && report->problems[i].code[0] != '\0'; i++) {
+        const struct ppn_app_problem *one = &report->problems[i];
+        (void)json_array_append_new(problems,
+                                    json_pack("{s:s, s:s, s:s}", "code", one->code, "severity",
+                                              one->error ? "error" : "warning", "message", one->text));
+    }
+    add(m, "app_problems", problems);
+}
+
 json_t *api_json_vm(const struct api_vm_view *vm)
 {
     const struct ppn_vm_status *status = &vm->info.status;
@@ -117,5 +142,7 @@ json_t *api_json_vm(const struct api_vm_view *vm)
     add_text(&m, "app_url", url);
     add_pending(&m, &vm->info);
     add_usb_devices(&m, &vm->info);
+    if (!vm->node_down)
+        add_report(&m, &status->report);
     return made(&m);
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* What is known of a running guest beyond its health. Every member gets it, and none stores it.
- * All zeros: nothing is known. */
+/* What is known of a running guest beyond its health. It is in the list of VMs that members
+ * exchange, and not in the VM's record. All zeros: nothing is known. */
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -14,6 +14,14 @@ struct ppn_disk_usage {
     uint64_t used_bytes, total_bytes;
 };
 
+enum { PPN_DISK_WARNING_PERCENT = 80 };
+enum ppn_disk_level { PPN_DISK_FINE, PPN_DISK_NEARLY_FULL, PPN_DISK_FULL };
+#define PPN_DISK_USAGE_MAX ((uint64_t)1 << 52)
+
+/* Rounded down, and at most 100; 0 if the usage is not known. */
+unsigned ppn_disk_percent(struct ppn_disk_usage usage);
+enum ppn_disk_level ppn_disk_level(struct ppn_disk_usage usage);
+
 /* The guest chooses the code and the text. */
 struct ppn_app_problem {
     char code[PPN_APP_CODE_MAX + 1]; /* "": none */
@@ -23,12 +31,14 @@ struct ppn_app_problem {
 
 /* The numbers are sent: a new one goes to the end. */
 enum ppn_lan_state {
-    PPN_LAN_UNKNOWN,      /* it has no card in the LAN, does not run, or has just started */
+    PPN_LAN_UNKNOWN, /* it has no card in the LAN, does not run, or has just started */
     PPN_LAN_OK,
     PPN_LAN_DISCONNECTED, /* its machine cannot connect the card */
     PPN_LAN_NO_ADDRESS,
     PPN_LAN_UNREACHABLE /* it has an address, but the LAN does not reach it there */
 };
+
+extern const char *const ppn_lan_state_words[];
 
 struct ppn_lan_status {
     enum ppn_lan_state state;
@@ -37,6 +47,7 @@ struct ppn_lan_status {
 
 struct ppn_guest_report {
     struct ppn_disk_usage usage;
+    bool grows_live; /* the guest takes a larger disk into use by itself, without a restart */
     struct ppn_lan_status lan;
     struct ppn_app_problem problems[PPN_APP_PROBLEMS_MAX];
 };

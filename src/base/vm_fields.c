@@ -187,6 +187,21 @@ static const struct ppn_field status_rows[] = {
     {STATUS(usb[2], "usb3_state", WORD), .tag = 39, .max = PPN_USB_FAILED,
      .words = ppn_usb_state_words},
     {STATUS(usb_note, "usb_note", TEXT), .flags = EMPTY, .tag = 40},
+    {STATUS(report.usage.used_bytes, "used_bytes", SIZE), .tag = 41, .max = PPN_DISK_USAGE_MAX},
+    {STATUS(report.usage.total_bytes, "total_bytes", SIZE), .tag = 42, .max = PPN_DISK_USAGE_MAX},
+    {STATUS(report.grows_live, "grows_live", BOOL), .tag = 43},
+    {STATUS(report.lan.state, "lan_state", WORD), .tag = 44, .max = PPN_LAN_UNREACHABLE,
+     .words = ppn_lan_state_words},
+    {STATUS(report.lan.address, "lan_address", BYTES), .tag = 45},
+    {STATUS(report.problems[0].code, "problem1_code", TEXT), .flags = EMPTY, .tag = 46},
+    {STATUS(report.problems[0].error, "problem1_error", BOOL), .tag = 47},
+    {STATUS(report.problems[0].text, "problem1_text", TEXT), .flags = EMPTY, .tag = 48},
+    {STATUS(report.problems[1].code, "problem2_code", TEXT), .flags = EMPTY, .tag = 49},
+    {STATUS(report.problems[1].error, "problem2_error", BOOL), .tag = 50},
+    {STATUS(report.problems[1].text, "problem2_text", TEXT), .flags = EMPTY, .tag = 51},
+    {STATUS(report.problems[2].code, "problem3_code", TEXT), .flags = EMPTY, .tag = 52},
+    {STATUS(report.problems[2].error, "problem3_error", BOOL), .tag = 53},
+    {STATUS(report.problems[2].text, "problem3_text", TEXT), .flags = EMPTY, .tag = 54},
 };
 
 const struct ppn_fields ppn_vm_config_fields = {config_rows,
@@ -195,7 +210,7 @@ const struct ppn_fields ppn_vm_status_fields = {status_rows,
                                                 sizeof(status_rows) / sizeof(status_rows[0])};
 
 _Static_assert(sizeof(config_rows) / sizeof(config_rows[0]) <= PPN_FIELDS_MAX, "a bit for each");
-_Static_assert(PPN_USB_DEVICES_MAX == 3, "rows for each");
+_Static_assert(PPN_USB_DEVICES_MAX == 3 && PPN_APP_PROBLEMS_MAX == 3, "rows for each");
 
 uint64_t ppn_vm_field_bit(const char *key)
 {

@@ -148,6 +148,7 @@ static bool add_vm(void *context, const struct node_vm *vm)
                                     .on = on,
                                     .state = lost ? PPN_VM_LOST : status->state,
                                     .sizes = ppn_vm_sizes_now(&vm->info.config, status),
+                                    .usage = status->report.usage,
                                     .metrics = metrics_of(on->report.report, &vm->info.id),
                                     .copy_age_ms = node_vm_has_copy(vm) ? age_ms(copy_ms) : -1,
                                     .backup_age_ms = age_ms(status->protection.backup_unix_ms)};

@@ -28,6 +28,7 @@ struct node_metrics_vm {
     const struct node_metrics_machine *on;
     enum ppn_vm_state state;
     struct ppn_vm_sizes sizes;
+    struct ppn_disk_usage usage;
     const struct metrics *metrics;      /* or NULL */
     int64_t copy_age_ms, backup_age_ms; /* -1: it has none */
 };

@@ -25,6 +25,8 @@ enum fact {
     THROTTLED,
     DISK_FAILING,
     DISK_NEARLY_FULL,
+    FILESYSTEM_SIZE,
+    FILESYSTEM_USED,
     COPY_AGE,
     BACKUP_AGE
 };
@@ -68,6 +70,8 @@ static const struct family of_vms[] = {
     {METRIC_DISK_WRITE, 0, "disk_written_bytes_total", "Bytes that the guest wrote."},
     {METRIC_RECEIVE, 0, "network_receive_bytes_total", "Bytes that the guest received."},
     {METRIC_TRANSMIT, 0, "network_transmit_bytes_total", "Bytes that the guest sent."},
+    {FILESYSTEM_SIZE, 0, "filesystem_size_bytes", "Room for an app's data, or size of the guest's fullest file system."},
+    {FILESYSTEM_USED, 0, "filesystem_used_bytes", "How much of that is used."},
     {COPY_AGE, 3, "copy_age_seconds", "Age of its copy on a second machine."},
     {BACKUP_AGE, 3, "backup_age_seconds", "Age of the data in its newest backup."}};
 
@@ -125,6 +129,10 @@ static uint64_t vm_value(const struct node_metrics_vm *row, uint32_t fact)
         return row->sizes.memory_bytes;
     case DISK_SIZE:
         return row->sizes.disk_bytes;
+    case FILESYSTEM_SIZE:
+    case FILESYSTEM_USED:
+        return when(row->on->alive && row->usage.total_bytes > 0,
+                    fact == FILESYSTEM_SIZE ? row->usage.total_bytes : row->usage.used_bytes);
     case COPY_AGE:
         return when(row->copy_age_ms >= 0, (uint64_t)row->copy_age_ms);
     case BACKUP_AGE:

@@ -247,6 +247,10 @@ static bool judge_vm(void *context, const struct node_vm *vm)
                                .owner = node_owner_of(flows->pool, &vm->info.id)};
     if (facts.owner != NULL && !ppn_node_id_equal(&facts.owner->node, &vm->node))
         facts.owner = NULL;
+    for (uint32_t i = 0; i < s->machine_count; i++) {
+        if (strcmp(s->machines[i].facts.subject.name, view.info.status.protection.replica_node) == 0)
+            facts.copy_node = &s->machines[i].facts;
+    }
     if (node_schedule_notice(flows->schedule, &vm->info, &notice))
         facts.retention =
             (struct problem_retention){{notice.text, notice.fix, notice.advice}, notice.asked_ms};

@@ -42,6 +42,21 @@ static void print_field(const struct ppn_field *field, const json_t *vm)
     (void)putchar('\n');
 }
 
+static const char *growth_advice(const json_t *vm)
+{
+    if (cli_flag(json_object_get(vm, "disk_usage"), "grows_live"))
+        return "The app takes the new room into use by itself, without a restart.";
+    if (cli_flag(vm, "windows"))
+        return "In Windows, open Disk Management and choose Extend Volume. A recovery partition "
+               "behind the volume must be moved first.";
+    if (cli_flag(vm, "no_cloud_init") || cli_flag(vm, "from_iso"))
+        return "The guest has no cloud-init: grow its partition and file system there.";
+    if (cli_text(vm, "app")[0] != '\0')
+        return "The app has the new room after its next boot, at the latest.";
+    return "cloud-init grows the guest's root file system at its next boot. To do it now, run "
+           "there: sudo cloud-init single -n growpart && sudo cloud-init single -n resizefs";
+}
+
 static void print_advice(const json_t *body, const json_t *vm)
 {
     const json_t *pending = json_object_get(vm, "pending");
@@ -56,12 +71,7 @@ static void print_advice(const json_t *body, const json_t *vm)
     if (json_object_get(body, "cpu_type") != NULL)
         (void)fprintf(stderr, "It gets this CPU at its next start: ppn restart %s\n", name);
     if (json_object_get(body, "disk_bytes") != NULL)
-        (void)fprintf(stderr, "%s\n",
-                      cli_flag(vm, "no_cloud_init")
-                          ? "The guest has no cloud-init: grow its partition and file system there."
-                          : "cloud-init grows the guest's root file system at its next boot. To do "
-                            "it now, run there: sudo cloud-init single -n growpart && sudo "
-                            "cloud-init single -n resizefs");
+        (void)fprintf(stderr, "%s\n", growth_advice(vm));
     if (json_object_get(body, "name") != NULL)
         (void)fprintf(stderr,
                       "The guest keeps its host name. To change that too, run there: sudo "

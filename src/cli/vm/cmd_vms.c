@@ -23,7 +23,26 @@ static const char *shown_state(const json_t *vm)
     return strcmp(state, "running") == 0 && !cli_flag(vm, "ready") ? "booting" : state;
 }
 
-/* "" unless it is an app that runs. */
+static bool is_cut_off(const json_t *vm)
+{
+    const char *state = cli_text(vm, "lan_state");
+    return state[0] != '\0' && strcmp(state, "ok") != 0;
+}
+
+static struct ppn_disk_usage usage_of(const json_t *vm)
+{
+    const json_t *usage = json_object_get(vm, "disk_usage");
+    return (struct ppn_disk_usage){(uint64_t)cli_number(usage, "used_bytes", 0),
+                                   (uint64_t)cli_number(usage, "total_bytes", 0)};
+}
+
+static enum cli_colour usage_colour(struct ppn_disk_usage usage)
+{
+    static const enum cli_colour colours[] = {CLI_PLAIN, CLI_YELLOW, CLI_RED};
+    return colours[ppn_disk_level(usage)];
+}
+
+/* "" unless it is an app that runs, or the office does not reach it. */
 static const char *health_text(const json_t *vm, enum cli_colour *colour)
 {
     const char *health = cli_text(vm, "health");
@@ -31,6 +50,14 @@ static const char *health_text(const json_t *vm, enum cli_colour *colour)
     *colour = ok ? CLI_GREEN : failed ? CLI_RED : CLI_YELLOW;
     if (strcmp(cli_text(vm, "state"), "running") != 0)
         return "";
+    if (!failed && is_cut_off(vm)) {
+        *colour = CLI_RED;
+        return "the office does not reach it";
+    }
+    if (ok && json_object_get(vm, "app_problems") != NULL) {
+        *colour = CLI_YELLOW;
+        return "the app answers, but reports a problem";
+    }
     if (ok || failed)
         return ok ? "the app answers" : "the app does not answer";
     return strcmp(health, "starting") == 0 ? "the app is starting" : "";
@@ -52,7 +79,7 @@ static void note_cell(struct cli_table *table, const json_t *vm)
 static int cmd_ps(struct cli *cli)
 {
     static const char *const heads[] = {"NAME",  "STATE", "NODE",      "IMAGE", ">MEMORY", ">CPUS",
-                                        ">DISK", ">AGE",  "ISOLATION", "COPY",  "NOTE"};
+                                        ">DISK", ">AGE",  "ISOLATION", "COPY",  ">USED",   "NOTE"};
     struct cli_table table;
     json_t *answer, *vm;
     size_t index;
@@ -80,6 +107,11 @@ static int cmd_ps(struct cli *cli)
                  emulated ? "emulated" : cli_text(vm, "isolation"),
                  cli_flag(vm, "sealed") ? ",sealed" : "");
         cli_protect_cell(&table, vm);
+        struct ppn_disk_usage usage = usage_of(vm);
+        if (usage.total_bytes > 0)
+            cli_cell(&table, usage_colour(usage), "%u%%", ppn_disk_percent(usage));
+        else
+            cli_cell(&table, CLI_DIM, "-");
         note_cell(&table, vm);
     }
     if (!cli->json && json_array_size(vms) > 0)
@@ -150,7 +182,7 @@ static void show_reach(const struct cli *cli, const struct all *all, const json_
     const char *group = cli_text(vm, "group");
     char names[OTHERS_TEXT];
     size_t count = others(all, vm, names);
-    if (cli_text(vm, "lan_mac")[0] != '\0')
+    if (cli_text(vm, "lan_mac")[0] != '\0' && !is_cut_off(vm))
         cli_fact(cli, "reached", CLI_PLAIN, "by everybody in the LAN of %s, at all its ports",
                  cli_text(vm, "node"));
     if (cli_text(vm, "ipv6")[0] == '\0')
@@ -172,6 +204,25 @@ static void show_reach(const struct cli *cli, const struct all *all, const json_
     cli_publish_show(cli, all->ports, vm);
 }
 
+static void show_report(const struct cli *cli, const json_t *vm)
+{
+    struct ppn_disk_usage usage = usage_of(vm);
+    char used[CLI_TEXT_MAX], total[CLI_TEXT_MAX];
+    const json_t *problem;
+    size_t index;
+    json_array_foreach(json_object_get(vm, "app_problems"), index, problem)
+    {
+        bool error = strcmp(cli_text(problem, "severity"), "error") == 0;
+        cli_fact(cli, "problem", error ? CLI_RED : CLI_YELLOW, "%s",
+                 cli_text(problem, cli_text(problem, "message")[0] != '\0' ? "message" : "code"));
+    }
+    cli_size_text(usage.used_bytes, used);
+    cli_size_text(usage.total_bytes, total);
+    if (usage.total_bytes > 0)
+        cli_fact(cli, "used", usage_colour(usage), "%s of %s (%u%%)", used, total,
+                 ppn_disk_percent(usage));
+}
+
 static void show_app(const struct cli *cli, const json_t *vm)
 {
     const char *result = cli_text(vm, "update_result"), *note = cli_text(vm, "update_note");
@@ -180,10 +231,14 @@ static void show_app(const struct cli *cli, const json_t *vm)
     const char *health = health_text(vm, &colour);
     if (cli_text(vm, "app")[0] != '\0')
         cli_fact(cli, "app", CLI_PLAIN, "%s", cli_text(vm, "app"));
+    if (cli_text(vm, "lan_address")[0] != '\0')
+        cli_fact(cli, "office", is_cut_off(vm) ? CLI_RED : CLI_PLAIN, "%s",
+                 cli_text(vm, "lan_address"));
     if (cli_text(vm, "app_url")[0] != '\0')
         cli_fact(cli, "address", CLI_PLAIN, "%s", cli_text(vm, "app_url"));
     if (health[0] != '\0')
         cli_fact(cli, "health", colour, "%s", health);
+    show_report(cli, vm);
     if (strcmp(cli_text(vm, "update"), "nightly") == 0)
         cli_fact(cli, "updates", CLI_PLAIN, "every night");
     cli_age_text(cli_now_ms() - cli_number(vm, "update_unix_ms", 0), when);

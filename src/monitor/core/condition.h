@@ -32,6 +32,9 @@ enum alert_kind {
     ALERT_DISK_WORN,
     ALERT_MAINS, /* about a node, like ALERT_AWAY */
     ALERT_USB,
+    ALERT_GUEST_DISK,
+    ALERT_APP_PROBLEM,
+    ALERT_LAN,
     ALERT_KINDS
 };
 

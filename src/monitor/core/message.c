@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/guest_report.h"
 
 enum { FOOTER_MAX = 256 };
 
@@ -35,6 +36,9 @@ static const struct {
     [ALERT_APP] = {"app", {"the app ", " does not answer", " did not answer"}},
     [ALERT_UPDATE] = {"update", {"the update of ", " has failed", " had failed"}},
     [ALERT_USB] = {"usb", {"", " lacks a USB device", " lacked a USB device"}},
+    [ALERT_GUEST_DISK] = {"guest-disk-full", {"the disk of ", " is nearly full", " was nearly full"}},
+    [ALERT_APP_PROBLEM] = {"app-problem", {"the app ", " has a problem", " had a problem"}},
+    [ALERT_LAN] = {"lan-unreachable", {"", " is cut off from the office", " was cut off from the office"}},
     [ALERT_HEAT] = {"heat", {"", " is too hot", " was too hot"}},
     [ALERT_BATTERY_WORN] = {"battery-worn", {"the battery of ", " is worn", " was worn"}},
     [ALERT_DISK_WORN] = {"disk-worn", {"a disk of ", " is worn", " was worn"}}};
@@ -49,10 +53,13 @@ void alert_headline(const struct alert_key *key, uint64_t level, const char *nam
 {
     static const struct wording missing = {"", " has no copy", " had no copy"};
     static const struct wording damaged = {"the copy of ", " is damaged", " was damaged"};
+    static const struct wording full = {"the disk of ", " is full", " was full"};
     PPN_ASSERT(key->kind < ALERT_KINDS);
     const struct wording *wording = &kinds[key->kind].wording;
     if (key->kind == ALERT_REPLICA && level > ALERT_REPLICA_OLD)
         wording = level == ALERT_REPLICA_MISSING ? &missing : &damaged;
+    if (key->kind == ALERT_GUEST_DISK && level == PPN_DISK_FULL)
+        wording = &full;
     (void)snprintf(text, ALERT_HEADLINE_MAX + 1, "%s%s%.*s%s", over ? "over: " : "",
                    wording->before, PPN_NAME_MAX, name, over ? wording->past : wording->now);
     alert_clean(text);

@@ -3,9 +3,20 @@
 
 #include <stdio.h>
 
+#include "base/features.h"
 #include "node/membership/time.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/directory.h"
+
+/* An older member reports nothing of a card in the LAN, and connects none over Wi-Fi. */
+static void infer_lan(const struct gossip_member *member, struct ppn_vm_info *info)
+{
+    struct ppn_profile profile;
+    if (info->config.demand.lan && info->status.state == PPN_VM_RUNNING &&
+        node_member_profile(member, &profile) && profile.link == PPN_LINK_WIFI &&
+        (profile.features & PPN_FEATURE_WIFI_LAN) == 0)
+        info->status.report.lan.state = PPN_LAN_DISCONNECTED;
+}
 
 void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
                   struct node_vm_view_buffer *buffer, struct api_vm_view *view)
@@ -24,8 +35,10 @@ void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
     view->clock_lead_ms = vm->info.status.protection.replica_unix_ms - *replica_unix_ms;
     view->by_id_only = !node_vm_trusted(flows->pool, vm);
     if (!ppn_node_id_equal(&vm->node, &flows->pool->identity.id) &&
-        node_gossip_member(flows->pool, &vm->node, &member) == PPN_OK)
+        node_gossip_member(flows->pool, &vm->node, &member) == PPN_OK) {
         view->node_down = member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE;
+        infer_lan(&member, &view->info);
+    }
     if (vm->info.config.demand.private_only && vm->info.status.reason[0] == '\0' &&
         node_member_by_id(flows->pool, &vm->node, &host) && (host.rights & PPN_RIGHT_RENTED) != 0)
         (void)snprintf(view->info.status.reason, sizeof(view->info.status.reason),

@@ -127,10 +127,15 @@ struct problem_vm {
     bool current;                   /* its machine is up, and has confirmed its list */
     struct problem_retention retention;
     const struct ppn_ownership_record *owner; /* NULL unless that names its machine */
+    const struct problem_node *copy_node;     /* NULL: no member keeps its copy */
 };
 
 void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
                       struct problem_node *node, const struct problem_vm *vm);
+
+/* A part of problem_judge_vm. Returns the alerts of which it cannot know. */
+uint32_t problem_judge_guest(struct problem_list *list, const struct problem_subject *subject,
+                             const struct problem_node *node, const struct problem_vm *vm);
 
 struct problem_vm_name {
     struct ppn_request_id id;

@@ -121,11 +121,12 @@ static void judge_disks(struct problem_list *list, const struct problem_node *no
                     PROBLEM_NUMBER(node->vms.count))
             ->implied = failed;
     bool is_full = node->subject.self && problem_find(list, "disk-low", NULL) != NULL;
+    bool down = node->liveness >= PROBLEM_DOWN; /* nobody can make room there now */
     if (node->health.full == ALERT_BAD)
         PROBLEM_ADD(list, DISK_NEARLY_FULL, &node->subject, node->health.full_note)->implied =
-            is_full;
+            is_full || down;
     /* A VM that leaves the trash reserves its disk again, and other programs may fill the disk. */
-    if (load != NULL && load->vm_count > 0 && load->disk_free_bytes == 0)
+    if (!down && load != NULL && load->vm_count > 0 && load->disk_free_bytes == 0)
         PROBLEM_ADD(list, DISK_PROMISED, &node->subject);
 }
 

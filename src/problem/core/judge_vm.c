@@ -281,12 +281,14 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
     /* A partial list lacks the fields of apps and copies. */
     if (info->partial) {
         t.unknown |= PROBLEM_UNKNOWN(APP) | PROBLEM_UNKNOWN(UPDATE) | PROBLEM_UNKNOWN(REPLICA) |
-                     PROBLEM_UNKNOWN(USB);
+                     PROBLEM_UNKNOWN(USB) | PROBLEM_UNKNOWN(GUEST_DISK) |
+                     PROBLEM_UNKNOWN(APP_PROBLEM) | PROBLEM_UNKNOWN(LAN);
     } else if (node->liveness < PROBLEM_DOWN) {
         judge_app(&t);
         judge_update(&t);
         judge_usb(&t);
         judge_copy(&t);
+        t.unknown |= problem_judge_guest(list, &t.subject, node, vm);
     }
     judge_backups(&t);
     if (!pool->trusted)

@@ -68,10 +68,10 @@ static void on_ready(void *context, bool errors)
     vm_boot_verdict_ready(&test->verdict, now_of(test));
 }
 
-static void on_app(void *context, bool ok)
+static void on_app(void *context, const struct vm_app_report *report)
 {
     struct vm_test_boot *test = context;
-    if (ok)
+    if (report->ok)
         vm_boot_verdict_app_ok(&test->verdict, now_of(test));
 }
 

@@ -100,6 +100,7 @@ void vm_process_ended(struct vm *vm)
     vm->fenced = false;
     vm->boot = (struct vm_boot){0};
     vm->health = (struct vm_health){0};
+    vm->report = (struct vm_report){0};
     vm_sizes_catch_up(vm);
     vm->running = PPN_NEVER;
     no_deadlines(vm);
@@ -487,8 +488,10 @@ enum ppn_error vm_step(struct vm *vm, struct ppn_instant now, const struct vm_ev
     else
         vm_observed(vm, now, event, update);
     PPN_ASSERT(error == PPN_OK || update->count == 0);
-    bool app_runs = vm->record.config.demand.app.name[0] != '\0' &&
-                    vm->record.status.state == PPN_VM_RUNNING;
+    bool runs = vm->record.status.state == PPN_VM_RUNNING;
+    bool app_runs = runs && vm->record.config.demand.app.name[0] != '\0';
+    if (error == PPN_OK && vm_report_judge(&vm->report, now, runs))
+        vm_add_update(update, VM_UPDATE_PUBLISH);
     if (error == PPN_OK && vm_health_judge(&vm->health, now, app_runs, vm->record.kvm))
         vm_add_update(update, VM_UPDATE_PUBLISH);
     PPN_ASSERT(!vm->record.removing || !vm->record.want_running);
@@ -499,5 +502,6 @@ struct ppn_instant vm_deadline(const struct vm *vm)
 {
     struct ppn_instant at = ppn_earlier(vm->start_deadline, vm->stop_deadline);
     at = ppn_earlier(at, vm_health_deadline(&vm->health));
+    at = ppn_earlier(at, vm_report_deadline(&vm->report));
     return ppn_earlier(at, ppn_earlier(vm->press_at, vm->reconnect_at));
 }

@@ -37,6 +37,7 @@
 #include "base/vm.h"
 #include "vm/core/vm_boot.h"
 #include "vm/core/vm_health.h"
+#include "vm/core/vm_report.h"
 #include "vm/core/vm_msg.h"
 
 enum { VM_LOOK_AGAIN_S = 10 }; /* after NO_ROOM */
@@ -179,6 +180,7 @@ struct vm {
     struct ppn_packed_advice note_advice;
     struct vm_boot boot;           /* of this process */
     struct vm_health health;       /* of its app, in this process */
+    struct vm_report report;       /* likewise */
     uint32_t crashes;              /* in a row */
     struct ppn_instant running;    /* since when; PPN_NEVER: not */
     struct ppn_instant start_at;   /* WAITING: not before */

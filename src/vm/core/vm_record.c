@@ -54,6 +54,7 @@ struct ppn_vm_info vm_info(const struct vm *vm)
     info.status.problem = problem_of(vm);
     info.status.locked = vm->locked;
     info.status.health = vm->health.shown;
+    info.status.report = vm->report.shown;
     if (record->status.state == PPN_VM_TRASHED && record->trash_hours < vm->config.trash_hours)
         info.status.trash_hours = vm->config.trash_hours - record->trash_hours;
     if (record->status.state == PPN_VM_RUNNING && vm->tpm_lost)

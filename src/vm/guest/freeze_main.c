@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: ISC
-/* ppn-freeze [thaw|time]: freezes a guest's file systems through its agent, and thaws them. It is a
- * process of its own so that it thaws also when the daemon dies or hangs. It exits with 0 only if
- * they stayed frozen until its parent was done. With `time` it sets the guest's clock instead. See
- * vm_agent.h. */
+/* ppn-freeze [thaw|time|usage]: freezes a guest's file systems through its agent, and thaws them. It
+ * is a process of its own so that it thaws also when the daemon dies or hangs. It exits with 0 only if
+ * they stayed frozen until its parent was done. With `time` it sets the guest's clock instead, and
+ * with `usage` it prints how full the guest is. See vm_agent.h. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -118,6 +118,16 @@ static bool set_time(void)
     return command(line, in_seconds(VM_AGENT_SYNC_S), &nothing) == VM_AGENT_NUMBER;
 }
 
+static bool print_usage(void)
+{
+    struct ppn_instant deadline = in_seconds(VM_AGENT_USAGE_S);
+    int64_t nothing = 0;
+    return synchronize(deadline) &&
+           command("{\"execute\":\"guest-get-fsinfo\"}\n", deadline, &nothing) == VM_AGENT_USAGE &&
+           printf("usage %" PRIu64 " %" PRIu64 "\n", reader.usage.used_bytes,
+                  reader.usage.total_bytes) > 0;
+}
+
 int main(int argc, char **argv)
 {
     (void)signal(SIGTERM, SIG_IGN);
@@ -126,6 +136,8 @@ int main(int argc, char **argv)
         return thaw() > 0 ? EXIT_SUCCESS : EXIT_FAILURE;
     if (argc > 1 && strcmp(argv[1], "time") == 0)
         return set_time() ? EXIT_SUCCESS : EXIT_FAILURE;
+    if (argc > 1 && strcmp(argv[1], "usage") == 0)
+        return print_usage() ? EXIT_SUCCESS : EXIT_FAILURE;
     if (!synchronize(in_seconds(VM_AGENT_SYNC_S)))
         return EXIT_FAILURE;
     int64_t count = 0;

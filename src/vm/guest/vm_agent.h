@@ -7,9 +7,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/guest_report.h"
+
 enum {
-    VM_AGENT_LINE_MAX = 1024,
+    VM_AGENT_LINE_MAX = 128 * 1024, /* about 300 file systems */
     VM_AGENT_SYNC_S = 10,   /* for the agent to answer at all */
+    VM_AGENT_USAGE_S = 5,   /* less than that, since a freeze may wait for its turn meanwhile */
     VM_AGENT_FREEZE_S = 30, /* for the guest to flush its file systems */
     VM_AGENT_FROZEN_S = 60, /* then they are thawed, whatever the daemon does */
     VM_AGENT_THAW_S = 30,   /* for each try to thaw */
@@ -25,6 +28,7 @@ enum { VM_AGENT_FROZEN = 'F', VM_AGENT_NOT_FROZEN = 'N' };
 enum vm_agent_answer {
     VM_AGENT_NOTHING, /* the line has not ended, or is none of these */
     VM_AGENT_NUMBER,  /* a command that returns nothing gives 0 */
+    VM_AGENT_USAGE,   /* of guest-get-fsinfo; the reader has it */
     VM_AGENT_ERROR
 };
 
@@ -32,6 +36,7 @@ enum vm_agent_answer {
 struct vm_agent_reader {
     size_t size;
     bool too_long;
+    struct ppn_disk_usage usage; /* of the fullest file system that counts; zeros: none does */
     char line[VM_AGENT_LINE_MAX];
 };
 

@@ -85,8 +85,9 @@ static enum ppn_error connect_agent(const char *directory, int *fd, struct ppn_f
 }
 
 /* Starts ppn-freeze: with a verb and parent_fd -1, or, to freeze, with no verb and a socket. */
-static enum ppn_error spawn(struct vm_freeze *freeze, const char *directory, const char *verb,
-                            int parent_fd, struct ppn_failure *failure)
+static enum ppn_error start(struct os_loop *loop, const char *directory, const char *verb,
+                            int parent_fd, os_child_exit_fn *done, void *context,
+                            struct os_child **child, struct ppn_failure *failure)
 {
     char program[OS_PROGRAM_MAX];
     int agent = -1;
@@ -97,17 +98,29 @@ static enum ppn_error spawn(struct vm_freeze *freeze, const char *directory, con
     const char *const argv[] = {program, verb, NULL};
     struct os_child_config config = {
         .argv = argv,
-        .output = OS_CHILD_NULL,
+        .output = verb ? OS_CHILD_CAPTURE : OS_CHILD_NULL,
         .fds = {{agent, VM_AGENT_FD_GUEST}, {parent_fd, VM_AGENT_FD_PARENT}},
         .fd_count = parent_fd < 0 ? 1 : 2,
         .new_session = true,
     };
     os_child_as_nobody(&config);
     if (!error)
-        error = os_child_spawn(freeze->timer.loop, &config, on_child_end, freeze, &freeze->child,
-                               failure);
+        error = os_child_spawn(loop, &config, done, context, child, failure);
     os_close(&agent);
     return error;
+}
+
+static enum ppn_error spawn(struct vm_freeze *freeze, const char *directory, const char *verb,
+                            int parent_fd, struct ppn_failure *failure)
+{
+    return start(freeze->timer.loop, directory, verb, parent_fd, on_child_end, freeze,
+                 &freeze->child, failure);
+}
+
+enum ppn_error vm_freeze_ask_usage(struct os_loop *loop, const char *directory,
+                                   os_child_exit_fn *done, void *context, struct os_child **child)
+{
+    return start(loop, directory, "usage", -1, done, context, child, NULL);
 }
 
 static void reset(struct vm_freeze *freeze, struct os_loop *loop, vm_freeze_fn *done, void *context)

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "base/error.h"
+#include "os/os_child.h"
 #include "os/os_loop.h"
 
 typedef void vm_freeze_fn(void *context, bool frozen);
@@ -43,5 +44,10 @@ enum ppn_error vm_freeze_recover(struct vm_freeze *freeze, struct os_loop *loop,
 enum ppn_error vm_freeze_set_time(struct vm_freeze *freeze, struct os_loop *loop,
                                   const char *directory, vm_freeze_fn *done, void *context,
                                   struct ppn_failure *failure) PPN_CHECK;
+/* Starts a child, as os_child_spawn does, that prints "usage USED TOTAL" if the agent answers. QEMU
+ * serves one client at a time, so the question never comes between a freeze and its thaw. */
+enum ppn_error vm_freeze_ask_usage(struct os_loop *loop, const char *directory,
+                                   os_child_exit_fn *done, void *context,
+                                   struct os_child **child) PPN_CHECK;
 /* No callback follows. The guest is thawed all the same. */
 void vm_freeze_forget(struct vm_freeze *freeze);

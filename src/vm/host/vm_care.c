@@ -67,6 +67,22 @@ static void look_at_guest(struct vm_instance *instance)
     vm_cds_reconcile(instance); /* a missing ISO may have been added */
 }
 
+/* ---- cards in the LAN ---- */
+
+static void look_at_lan(struct vm_instance *instance)
+{
+    struct vm *vm = &instance->vm;
+    if (!instance->host->nic || !vm->record.config.demand.lan || vm->process != VM_PROCESS_ALIVE)
+        return;
+    struct ppn_lan_status lan = vm_nic_lan_status(instance->host->nic, vm->record.slot);
+    if (lan.state == PPN_LAN_NO_ADDRESS && !vm->record.status.ready)
+        lan.state = PPN_LAN_UNKNOWN; /* a first boot or an installer may take long */
+    if (memcmp(&lan, &vm->report.heard.lan, sizeof(lan)) == 0)
+        return;
+    vm->report.heard.lan = lan;
+    vm_instance_event(instance, VM_EVENT_TIME, NULL);
+}
+
 /* ---- starts ---- */
 
 static uint32_t collect(const struct vm_host *host, struct vm **vms)
@@ -309,10 +325,13 @@ static void on_care(void *context)
         look_at_guest(host->instances[i]);
     for (uint32_t i = 0; i < host->instance_count; i++)
         look_at_tpm(host->instances[i]);
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        look_at_lan(host->instances[i]);
     for (uint32_t i = 0; host->reconcile_encryption && i < host->instance_count; i++)
         host->reconcile_encryption(host->instances[i]);
     look_at_disk(host);
     vm_clocks_reconcile(host);
+    vm_disk_usage_poll(host);
     vm_care_keys(host);
     vm_keys_expire(host);
     if (host->reconcile_moves)

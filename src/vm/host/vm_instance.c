@@ -22,6 +22,7 @@ static void forget_process(struct vm_instance *instance)
 {
     vm_cds_forget(instance);
     vm_clock_forget(instance);
+    vm_disk_usage_forget(instance);
     vm_qmp_close(instance->qmp);
     instance->qmp = NULL;
     vm_console_close(instance->console);
@@ -106,9 +107,11 @@ static void on_ready(void *context, bool errors)
     tell(instance, &(struct vm_event){.kind = VM_EVENT_READY, .errors = errors});
 }
 
-static void on_app(void *context, bool ok)
+static void on_app(void *context, const struct vm_app_report *report)
 {
-    tell(context, &(struct vm_event){.kind = VM_EVENT_APP, .errors = !ok});
+    struct vm_instance *instance = context;
+    vm_report_hear(&instance->vm.report, report, instance->vm.record.config.demand.encrypted);
+    tell(instance, &(struct vm_event){.kind = VM_EVENT_APP, .errors = !report->ok});
 }
 
 static void on_hardware(void *context, const struct ppn_vm_hardware *hardware)

@@ -13,6 +13,7 @@
 #include "vm/host/vm_encrypted.h"
 #include "vm/host/vm_cds.h"
 #include "vm/host/vm_clock.h"
+#include "vm/host/vm_disk_usage.h"
 #include "vm/host/vm_host.h"
 #include "vm/net/vm_nic.h"
 #include "vm/qemu/vm_console.h"
@@ -66,6 +67,7 @@ struct vm_instance {
     struct vm_qmp *qmp;
     struct vm_cds cds;
     struct vm_clock clock;
+    struct vm_disk_usage disk_usage;
     struct vm_console *console;
     struct vm_console *channel;      /* one viewer at a time */
     struct ppn_instant spared_until; /* in the trash; zero: it was there when ppn-node started */

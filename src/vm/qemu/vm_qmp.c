@@ -125,9 +125,10 @@ static void on_disks(struct vm_qmp *qmp)
 static void on_guest_words(struct vm_qmp *qmp)
 {
     const char *text = qmp->message.text;
-    bool errors = false, ok = false;
-    if (vm_app_parse(text, &ok))
-        qmp->handler->on_app(qmp->context, ok);
+    bool errors = false;
+    struct vm_app_report report;
+    if (vm_report_read(&qmp->reports, text, &report))
+        qmp->handler->on_app(qmp->context, &report);
     if (vm_begun_parse(text, qmp->uuid))
         qmp->handler->on_begun(qmp->context);
     if (vm_ready_parse(text, qmp->uuid, &errors)) {

@@ -16,6 +16,7 @@
 #include "base/error.h"
 #include "base/slice.h"
 #include "base/vm.h"
+#include "vm/core/vm_report.h"
 
 enum { VM_QMP_LINE_MAX = 256 * 1024, VM_QMP_WORD_MAX = 63, VM_QMP_TEXT_MAX = 8191 };
 
@@ -49,8 +50,6 @@ void vm_qmp_parse(struct ppn_slice line, struct vm_qmp_message *message);
 bool vm_ready_parse(const char *text, const char *uuid, bool *errors);
 /* The same for "begun UUID". */
 bool vm_begun_parse(const char *text, const char *uuid);
-/* The same for "app ok|failed". */
-bool vm_app_parse(const char *text, bool *ok);
 
 struct os_loop;
 struct vm_qmp;
@@ -68,7 +67,7 @@ struct vm_qmp_handler {
     void (*on_paused)(void *context, const char *why, bool disk_full);
     void (*on_begun)(void *context); /* cloud-init in the guest */
     void (*on_ready)(void *context, bool errors);
-    void (*on_app)(void *context, bool ok); /* the guest has checked its app */
+    void (*on_app)(void *context, const struct vm_app_report *report);
     /* Once for each connection. The texts are not checked. */
     void (*on_hardware)(void *context, const struct ppn_vm_hardware *hardware);
     void (*on_disk_counters)(void *context, uint64_t read_bytes, uint64_t written_bytes);

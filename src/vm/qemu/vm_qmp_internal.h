@@ -23,6 +23,7 @@ struct vm_qmp {
     bool closed;
     char uuid[PPN_UUID_TEXT];
     struct vm_qmp_message message;
+    struct vm_report_reader reports;
     int64_t last_id;
     struct vm_qmp_call *calls[VM_QMP_CALLS_MAX];
 };

@@ -115,19 +115,6 @@ bool vm_ready_parse(const char *text, const char *uuid, bool *errors)
     return found;
 }
 
-bool vm_app_parse(const char *text, bool *ok)
-{
-    bool found = false;
-    for (const char *end; (end = strchr(text, '\n')) != NULL; text = end + 1) {
-        bool good = strncmp(text, "app ok\n", strlen("app ok\n")) == 0;
-        if (good || strncmp(text, "app failed\n", strlen("app failed\n")) == 0) {
-            *ok = good;
-            found = true;
-        }
-    }
-    return found;
-}
-
 bool vm_begun_parse(const char *text, const char *uuid)
 {
     char wanted[PPN_UUID_TEXT + 16];

@@ -94,14 +94,6 @@ Test(health, whatever_a_guest_writes_it_causes_no_write_and_little_gossip)
     cr_expect(published > 10 && published <= SECONDS / VM_HEALTH_PAUSE_S + 1, "%u", published);
 }
 
-Test(health, the_last_whole_line_counts)
-{
-    bool ok = false;
-    cr_expect(vm_app_parse("app failed\nready x ok\napp ok\napp failed", &ok) && ok);
-    cr_expect(vm_app_parse("app ok\napp failed\n", &ok) && !ok);
-    cr_expect_not(vm_app_parse("no app ok\napp okay\n\napp ok", &ok));
-}
-
 Test(health, only_its_own_check_proves_the_backup_of_an_app)
 {
     struct vm_boot_sample sample = {.read_bytes = 50 << 20,

@@ -233,6 +233,65 @@ Test(judge, the_alert_spares_an_app_that_starts_updates_or_was_stopped)
     cr_expect_eq(alert(ALERT_UPDATE, true), ALERT_UNKNOWN);
 }
 
+Test(judge, a_full_guest_gets_a_size_that_fits_its_machine_and_its_copy)
+{
+    const uint64_t gib = (uint64_t)1 << 30;
+    struct ppn_disk_usage *usage = &info.status.report.usage;
+    struct ppn_load other = {.disk_free_bytes = 5 * gib};
+    struct problem_node cellar = {.subject.name = "cellar", .profile = &profile, .load = &other};
+    WITH(info.config.demand.disk_bytes = 20 * gib, load.disk_free_bytes = 100 * gib);
+    cr_expect_eq(alert(ALERT_GUEST_DISK, true), ALERT_UNKNOWN);
+    WITH(usage->total_bytes = 20 * gib, usage->used_bytes = 16 * gib - 1);
+    cr_expect_eq(alert(ALERT_GUEST_DISK, true), ALERT_GOOD);
+    WITH(usage->used_bytes++, info.config.demand.windows = true);
+    cr_expect_eq(RAISED("guest-disk-full")->row, PROBLEM_GUEST_DISK_LOW);
+    cr_expect_eq(alert(ALERT_GUEST_DISK, true), ALERT_BAD);
+    cr_expect(strstr(condition.text, "ppn resize web --disk 30G. Then extend"), "%s", condition.text);
+    WITH(usage->used_bytes = 20 * gib - 4096, vm.copy_node = &cellar);
+    cr_expect_eq(RAISED("guest-disk-full")->row, PROBLEM_GUEST_DISK_FULL);
+    cr_expect_str_eq(RAISED("guest-disk-full")->advice.next.arguments[1], "23G");
+    WITH(other.disk_free_bytes = gib);
+    cr_expect_str_eq(problem_value(RAISED("guest-disk-full"), "node"), "cellar");
+    cr_expect_eq(RAISED("guest-disk-full")->advice.other.action, PPN_ACTION_PROTECT_ON);
+    WITH(cellar.liveness = PROBLEM_DOWN);
+    cr_expect_str_eq(problem_value(RAISED("guest-disk-full"), "size"), "30G");
+    WITH(load.disk_free_bytes = 0, usage->used_bytes = 17 * gib);
+    cr_expect_str_eq(problem_value(RAISED("guest-disk-full"), "node"), "attic");
+}
+
+Test(judge, nobody_is_asked_to_make_room_on_a_dead_machine)
+{
+    WITH(node.liveness = PROBLEM_DOWN, load.disk_free_bytes = 0, node.health.full = ALERT_BAD);
+    cr_expect(RAISED("disk-full")->implied);
+    cr_expect_null(problem_find(&list, "disk-promised", NULL));
+}
+
+Test(judge, a_further_problem_of_an_app_is_told_too)
+{
+    struct ppn_app_problem *problems = info.status.report.problems;
+    WITH(info.status.report.usage.total_bytes = 1);
+    cr_expect_eq(alert(ALERT_APP_PROBLEM, true), ALERT_GOOD);
+    WITH(SET(problems[0].code, "one"), SET(problems[0].text, "It has {next} [in it]."));
+    uint64_t level = RAISED("app-problem")->level;
+    WITH(SET(problems[1].code, "two"));
+    cr_expect(alert(ALERT_APP_PROBLEM, true) == ALERT_BAD && condition.level > level);
+    cr_expect(strstr(condition.text, "It has {next} [in it]. two."), "%s", condition.text);
+    cr_expect_eq(RAISED("app-problem")->row, PROBLEM_APP_WARNING);
+    WITH(problems[1].error = true);
+    cr_expect_eq(RAISED("app-problem")->row, PROBLEM_APP_ERROR);
+}
+
+Test(judge, a_vm_that_the_office_does_not_reach)
+{
+    WITH(info.config.demand.lan = true);
+    cr_expect_eq(alert(ALERT_LAN, true), ALERT_UNKNOWN);
+    for (enum ppn_lan_state state = PPN_LAN_OK; state <= PPN_LAN_UNREACHABLE; state++) {
+        WITH(info.status.report.lan = (struct ppn_lan_status){state, {192, 168, 1, 9}});
+        cr_expect_eq(alert(ALERT_LAN, true), state == PPN_LAN_OK ? ALERT_GOOD : ALERT_BAD);
+    }
+    cr_expect_str_eq(problem_value(RAISED("lan-unreachable"), "address"), "192.168.1.9");
+}
+
 Test(judge, a_usb_device_that_the_guest_lacks)
 {
     WITH(SET(info.config.usb[1].text, "0529:0001|attic|||Sentinel HL|"));

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: ISC
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/disk.h"
+#include "problem/core/judge.h"
+#include "vm/core/vm.h"
+
+/* Judges what is known of the inside of a running guest: base/guest_report.h. */
+
+enum { GIB_SHIFT = 30 };
+
+/* By how many GiB a disk may grow on this machine. One is left out, because a machine announces its
+ * free space only when that has changed by so much. */
+static uint64_t room_gib(const struct problem_node *node)
+{
+    if (node == NULL || node->load == NULL || node->profile == NULL ||
+        node->liveness >= PROBLEM_DOWN)
+        return UINT64_MAX;
+    uint64_t gib =
+        ppn_disk_spare(node->profile->disk_total_bytes, node->load->disk_free_bytes) >> GIB_SHIFT;
+    return gib > 0 ? gib - 1 : 0;
+}
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static const char *after_growth(const struct ppn_vm_info *info)
+{
+    if (info->status.report.grows_live)
+        return NULL;
+    if (info->config.demand.windows)
+        return "Then extend the volume in Windows' Disk Management";
+    if (info->config.demand.from_iso || info->status.no_cloud_init)
+        return "Then grow its partition and file system in the guest";
+    return "Then restart it, so that it uses the new room";
+}
+
+/* It proposes half as much again, or what fits both the VM's machine and that of its copy. */
+static void judge_disk(struct problem_list *list, const struct problem_subject *subject,
+                       const struct problem_node *node, const struct problem_vm *vm)
+{
+    struct ppn_disk_usage usage = vm->info->status.report.usage;
+    enum ppn_disk_level level = ppn_disk_level(usage);
+    if (level == PPN_DISK_FINE)
+        return;
+    const char *percent = PROBLEM_NUMBER(ppn_disk_percent(usage));
+    uint64_t gib = vm->info->config.demand.disk_bytes >> GIB_SHIFT;
+    uint64_t more = least(gib < 2 ? 1 : gib / 2, least(room_gib(node), room_gib(vm->copy_node)));
+    uint64_t proposed = least(gib + more, VM_DISK_MAX >> GIB_SHIFT);
+    bool full = level == PPN_DISK_FULL;
+    struct problem *problem;
+    if (proposed > gib) {
+        char size[PROBLEM_NUMBER_TEXT];
+        (void)snprintf(size, sizeof(size), "%" PRIu64 "G", proposed);
+        problem = PROBLEM_ADD_ROW(list, full ? PROBLEM_GUEST_DISK_FULL : PROBLEM_GUEST_DISK_LOW,
+                                  subject, percent, size, after_growth(vm->info));
+    } else {
+        bool by_copy = room_gib(node) > 0 && room_gib(vm->copy_node) == 0;
+        problem = PROBLEM_ADD_ROW(
+            list, full ? PROBLEM_GUEST_DISK_FULL_NO_ROOM : PROBLEM_GUEST_DISK_LOW_NO_ROOM, subject,
+            percent, (by_copy ? vm->copy_node : node)->subject.name);
+        if (by_copy)
+            problem->advice.other = PPN_NEXT(PROTECT_ON, subject->name).next;
+    }
+    problem->level = level;
+}
+
+static void append(char *text, size_t capacity, const char *joint, const char *more)
+{
+    size_t size = strlen(text);
+    size -= size > 0 && text[size - 1] == '.';
+    (void)snprintf(text + size, capacity - size, "%s%s", size > 0 ? joint : "", more);
+}
+
+/* A VM has one alert of each kind, so its app's problems become one. A further or a worse one raises
+ * the level, and is thus told too. */
+static void judge_app_problems(struct problem_list *list, const struct problem_subject *subject,
+                               const struct ppn_app_problem *problems)
+{
+    enum { ERROR_LEVEL = PPN_APP_PROBLEMS_MAX + 1 };
+    char codes[PPN_APP_PROBLEMS_MAX * (PPN_APP_CODE_MAX + 2)] = "", cause[PROBLEM_VALUE_MAX] = "";
+    uint64_t level = 0;
+    for (size_t i = 0; i < PPN_APP_PROBLEMS_MAX && problems[i].code[0] != '\0'; i++) {
+        const struct ppn_app_problem *one = &problems[i];
+        append(codes, sizeof(codes), ", ", one->code);
+        append(cause, sizeof(cause), ". ", one->text[0] != '\0' ? one->text : one->code);
+        level += one->error ? ERROR_LEVEL : 1;
+    }
+    enum problem_row row = level >= ERROR_LEVEL ? PROBLEM_APP_ERROR : PROBLEM_APP_WARNING;
+    if (level > 0)
+        PROBLEM_ADD_ROW(list, row, subject, codes, cause)->level = level;
+}
+
+static void judge_lan(struct problem_list *list, const struct problem_subject *subject,
+                      const struct problem_node *node, const struct ppn_lan_status *lan)
+{
+    static const enum problem_row rows[] = {[PPN_LAN_DISCONNECTED] = PROBLEM_LAN_DISCONNECTED,
+                                            [PPN_LAN_NO_ADDRESS] = PROBLEM_LAN_NO_ADDRESS,
+                                            [PPN_LAN_UNREACHABLE] = PROBLEM_LAN_UNREACHABLE};
+    const uint8_t *bytes = lan->address;
+    char address[sizeof("255.255.255.255")] = "";
+    if (bytes[0] != 0)
+        (void)snprintf(address, sizeof(address), "%u.%u.%u.%u", bytes[0], bytes[1], bytes[2],
+                       bytes[3]);
+    if (rows[lan->state] != PROBLEM_NONE)
+        PROBLEM_ADD_ROW(list, rows[lan->state], subject, node->subject.name,
+                        ppn_lan_state_words[lan->state], address);
+}
+
+uint32_t problem_judge_guest(struct problem_list *list, const struct problem_subject *subject,
+                             const struct problem_node *node, const struct problem_vm *vm)
+{
+    const struct ppn_vm_info *info = vm->info;
+    const struct ppn_guest_report *report = &info->status.report;
+    uint32_t unknown = 0;
+    judge_disk(list, subject, node, vm);
+    judge_app_problems(list, subject, report->problems);
+    judge_lan(list, subject, node, &report->lan);
+    /* A restart makes no disk emptier, so only a new report ends these two. */
+    if (report->usage.total_bytes == 0)
+        unknown |= PROBLEM_UNKNOWN(GUEST_DISK);
+    if (report->usage.total_bytes == 0 && report->problems[0].code[0] == '\0')
+        unknown |= PROBLEM_UNKNOWN(APP_PROBLEM);
+    if (report->lan.state == PPN_LAN_UNKNOWN && info->config.demand.lan &&
+        info->status.state != PPN_VM_STOPPED)
+        unknown |= PROBLEM_UNKNOWN(LAN);
+    return unknown;
+}
