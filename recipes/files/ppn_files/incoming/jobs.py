@@ -169,7 +169,7 @@ def forms(shares: list[str]) -> list[Json]:
          "help": "It fetches what is new or changed. What people have changed or deleted here stays that way."},
         {**on_job, "name": "import-stop", "label": "Stop"},
         {**on_job, "name": "import-forget", "label": "Forget", "danger": True,
-         "help": "The files stay, and the stored login goes. A new copy would bring back what people have deleted here."},
+         "help": "The files stay, and the stored login goes. A new copy would bring back what was deleted here."},
         {**on_job, "name": "import-failures", "label": "Files not taken", "fields": [field("offset", "Offset")]},
     ]
 

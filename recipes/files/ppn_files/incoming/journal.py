@@ -106,7 +106,8 @@ class Journal:
 
     def begin_again(self) -> None:
         """Have the whole source listed anew."""
-        self.db.execute("UPDATE files SET step = NULL, failure = NULL, cuts = 0 WHERE step NOT NULL OR failure NOT NULL")
+        self.db.execute("UPDATE files SET step = NULL, failure = NULL, cuts = 0 "
+                        "WHERE step IS NOT NULL OR failure IS NOT NULL")
         self.db.execute("UPDATE files SET step = 'list' WHERE id = ?", [ROOT])
         self.db.commit()
         self.directory.cache_clear()

@@ -20,7 +20,7 @@ from ..common import Json, Refused, run
 from .source import Entry, NotTaken, Reader, Source, Unavailable
 from .writer import CHUNK_BYTES
 
-# These have no types, and take long to load, so only this module's users pay for them.
+# The modules of Samba and dnspython take long to load, and each check of the app's health imports this file.
 load = importlib.import_module
 
 SETTINGS = "[global]\nclient min protocol = NT1\nclient ipc min protocol = NT1\n"  # many an old NAS has only SMB1
@@ -118,8 +118,11 @@ def connect(spec: Json, login: Json, settings: str) -> Any:
     share = spec["path"][0] if spec["path"] else "IPC$"
     try:
         if spec["path"] and not login["user"]:  # some boxes want no name from a guest, and others want "guest"
-            with contextlib.suppress(RuntimeError):
+            try:
                 return log_in(address, share, settings, "", "")
+            except RuntimeError as error:
+                if is_status(error, "IO_TIMEOUT"):
+                    raise
         connection = log_in(address, share, settings, login["user"] or "guest", login["password"])
         if spec["path"]:
             return connection

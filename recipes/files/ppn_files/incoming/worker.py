@@ -10,6 +10,7 @@ Only one process changes the jobs: an action stops the service first, which is a
 
 import contextlib
 import errno
+import math
 import sqlite3
 import time
 from collections.abc import Callable, Iterator
@@ -22,7 +23,7 @@ from .source import Source, Unavailable
 from .transfer import Transfer, room_bytes
 
 SERVICE = "files-import.service"
-ACTIVE = ("waiting", "running")
+ACTIVE = ("running", "waiting")  # a job that was interrupted keeps its turn
 RETRY_SECONDS_MAX = 30
 
 
@@ -38,16 +39,16 @@ def save_jobs(jobs: dict[str, Json]) -> None:
 
 @contextlib.contextmanager
 def paused() -> Iterator[dict[str, Json]]:
-    """Let an action change the jobs."""
-    with common.lock("import-action"):
+    """Let an action change the jobs. The service already waits for the lock, in case that the action is killed."""
+    with common.lock("import-action"), contextlib.ExitStack() as held:
         try:
             common.run("systemctl", "stop", SERVICE)
-            with common.lock("import"):
-                jobs = load_jobs()
-                yield jobs
-                save_jobs(jobs)
+            held.enter_context(common.lock("import"))
         finally:
             common.run("systemctl", "restart", "--no-block", SERVICE)
+        jobs = load_jobs()
+        yield jobs
+        save_jobs(jobs)
 
 
 def open_source(job: Json) -> contextlib.AbstractContextManager[Source]:
@@ -91,12 +92,12 @@ def attempt(job: Json, save: Callable[[], None]) -> None:
 
 def work(_: list[str]) -> None:
     """Run the jobs until none is left."""
-    with common.lock("import"):
+    with common.lock("import", wait=math.inf):
         jobs = load_jobs()
         pause = 0
         while active := [job for job in jobs.values() if job["state"] in ACTIVE]:
             time.sleep(pause)
             before = sum(job["done"] for job in active)
-            for job in sorted(active, key=lambda job: job["state"] != "running"):
+            for job in sorted(active, key=lambda job: ACTIVE.index(job["state"])):
                 attempt(job, lambda: save_jobs(jobs))
             pause = 1 if sum(job["done"] for job in active) > before else min(pause + 1, RETRY_SECONDS_MAX)
