@@ -139,8 +139,8 @@ static enum ppn_error settle(struct restore *restore, const struct vm_manifest *
     node_restore_order(manifest, &restore->repo, restore->arguments.backup, &restore->order);
     restore->order.stopped = restore->arguments.stopped;
     choose_name(flows, config->name);
-    /* The LAN setting is dropped on a machine without a cable, so that it cannot block a restore. */
-    config->demand.lan &= flows->pool->profile.link == PPN_LINK_CABLE;
+    /* The LAN setting is dropped on a machine outside a LAN, so that it cannot block a restore. */
+    config->demand.lan &= flows->pool->profile.link != PPN_LINK_UNKNOWN;
     if (ppn_vm_config_change(config, &restore->arguments.change, failure) != PPN_OK)
         return failure->code;
     config->revision = 0;

@@ -160,5 +160,6 @@ struct ppn_load {
     bool admin_key;     /* it holds an admin key that is valid */
     bool orphans;       /* it has a copy of a VM whose machine is revoked */
     bool clear_swap;    /* it has swap that is not encrypted, so it runs no encrypted VM */
+    uint32_t lan_network; /* the first IPv4 address of its LAN; 0: unknown */
     uint64_t vm_digest; /* changes with every visible change of the node's VM list */
 };

@@ -93,6 +93,8 @@ static void collect_load(struct node_host_facts *facts)
     host_fill_load("", facts->pool->options.state_dir, load);
     load->memory_reserved_bytes = facts->pool->options.memory_reserve_bytes;
     load->vcpus_reserved = 0;
+    struct os_net_lan lan = os_net_lan();
+    load->lan_network = lan.address & lan.mask;
     facts->hooks.add_vms(facts->hooks.context, load);
     load->disk_failed = store_disk_error(facts->pool->store) != PPN_OK;
 }

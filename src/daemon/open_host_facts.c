@@ -4,6 +4,7 @@
 #include "node/membership/gossip.h"
 #include "node/mesh/mesh.h"
 #include "node/mesh/relay.h"
+#include "node/reach/lan_peers.h"
 #include "daemon/node.h"
 #include "daemon/offer.h"
 #include "failover/takeover.h"
@@ -38,6 +39,8 @@ static void add_vms(void *context, struct ppn_load *load)
     load->orphans =
         node->flows.takeovers != NULL &&
         node_takeover_holds_orphan(&node->flows, &orphan);
+    if (usage.vm_count > 0)
+        node_lan_peers_update(&node->pool, vm_host_nic(node_own_vms_host(node->flows.own_vms)));
     load->vm_count = usage.vm_count;
     load->vm_digest = node_own_vms_digest(node->flows.own_vms);
 }

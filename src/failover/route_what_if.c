@@ -131,6 +131,8 @@ static void take_port(void *context, const struct ppn_publication *publication,
     (void)host;
     if (node != WHAT_IF_NOWHERE)
         s->duties[node].ports++;
+    for (uint32_t i = 0; publication->address_bits != 0 && i < s->pool.vm_count; i++)
+        s->vms[i].published |= ppn_request_id_equal(&s->vms[i].info->id, &publication->vm);
 }
 
 /* Looks for orphans on this node directly, because its published load is a few seconds old. */

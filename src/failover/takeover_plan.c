@@ -14,6 +14,7 @@
 #include "failover/takeover_offer.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
+#include "node/vms/spawn/placement_view.h"
 #include "vm/replica/vm_replica.h"
 
 enum { OFFERS_MAX = 4 * VM_REPLICAS_MAX, TEXT_MAX = 2 * PPN_FAILURE_TEXT_MAX };
@@ -359,15 +360,51 @@ static void add_publication(void *context, const struct ppn_publication *publica
         config->publications[config->publication_count++] = *publication;
 }
 
+/* The VM as the dead machine listed it last, with its publications. */
+static bool find_listed(const struct planning *planning, const struct ppn_request_id *id,
+                        struct node_vm *vm)
+{
+    const struct node_directory *directory = planning->flows->directory;
+    *vm = (struct node_vm){.node = planning->params->dead};
+    if (!node_directory_listed(directory, &vm->node, id, &vm->info))
+        return false;
+    vm->info.config.publication_count = 0;
+    node_publication_each(directory, add_publication, vm);
+    return true;
+}
+
+static void warn_of_lan(const struct planning *planning, json_t *row,
+                        const struct ppn_request_id *id, const char *runner)
+{
+    const struct node_flows *flows = planning->flows;
+    const struct placement_node *from = NULL, *to = NULL;
+    struct node_vm vm;
+    size_t count = 0;
+    if (!find_listed(planning, id, &vm))
+        return;
+    bool card = vm.info.config.demand.lan, in_lan = card;
+    for (uint32_t i = 0; i < vm.info.config.publication_count; i++)
+        in_lan |= vm.info.config.publications[i].address_bits != 0;
+    struct placement_node *nodes =
+        in_lan ? node_placement_view(flows->pool, flows->peers, flows->keys, &count) : NULL;
+    for (size_t i = 0; i < count; i++) {
+        from = ppn_node_id_equal(&nodes[i].id, &vm.node) ? &nodes[i] : from;
+        to = strcmp(nodes[i].name, runner) == 0 ? &nodes[i] : to;
+    }
+    const struct placement_node revoked = {0};
+    const char *why =
+        to ? placement_lan_loss(nodes, count, from ? from : &revoked, to, card) : NULL;
+    if (why != NULL)
+        warn(row, "no-lan", PPN_CAUSE(NONE), "the office will not reach it on %s: %s", runner, why);
+    free(nodes);
+}
+
 static json_t *losses(const struct planning *planning, const struct ppn_request_id *id,
                       const json_t *offer)
 {
-    const struct node_directory *directory = planning->flows->directory;
-    struct node_vm vm = {.node = planning->params->dead};
-    if (!node_directory_listed(directory, &vm.node, id, &vm.info))
+    struct node_vm vm;
+    if (!find_listed(planning, id, &vm))
         return json_array();
-    vm.info.config.publication_count = 0;
-    node_publication_each(directory, add_publication, &vm);
     json_t *lost = node_takeover_losses(&vm.info, offer);
     for (uint32_t i = 0; i < PPN_USB_DEVICES_MAX; i++) {
         struct ppn_usb_device device = ppn_usb_unpack(&vm.info.config.usb[i]);
@@ -405,6 +442,7 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
     if (!judge_encryption(planning, row, &info))
         return;
     const char *runner = has(row, "onward") ? ppn_json_text(row, "onward") : node;
+    warn_of_lan(planning, row, &info.id, runner);
     int64_t taken = number_of(used, runner);
     if (no_room[0] == '\0' && need > number_of(offer, "free_bytes") - taken)
         no_room = "the other VMs take its memory";

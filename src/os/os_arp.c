@@ -54,6 +54,14 @@ static bool is_held_here(const struct os_arp *probe)
     return hold != NULL;
 }
 
+bool os_arp_is_held(uint32_t address)
+{
+    const struct os_arp *hold = holds;
+    while (hold && ppn_read_u32(hold->address) != address)
+        hold = hold->next_hold;
+    return hold != NULL;
+}
+
 static const uint8_t everybody[ETH_ALEN] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 
 /* A request with the sender address 0.0.0.0 changes no ARP cache (RFC 5227). */

@@ -26,6 +26,9 @@ void os_arp_announce(struct os_arp *arp);
 /* Whether another machine has the address. Then this machine does not answer for it. */
 bool os_arp_is_taken(const struct os_arp *arp);
 
+/* Whether this process holds the address, which is a number, on any interface. */
+bool os_arp_is_held(uint32_t address);
+
 /* Asks three times whether somebody has the address; done is called once, within a second. */
 typedef void os_arp_done_fn(void *context, bool taken);
 enum ppn_error os_arp_probe(struct os_loop *loop, const char *interface,

@@ -53,9 +53,9 @@ static void on_readable(void *context, unsigned ready)
 }
 
 /* The offsets of a BPF jump are the numbers of instructions to skip. */
-static bool attach_filter(int fd)
+static bool attach_filter(int fd, bool requests)
 {
-    enum { DHCP_SERVER_PORT = 67, ARP_REPLY = 2, NEIGHBOUR_ADVERT = 136 };
+    enum { DHCP_SERVER_PORT = 67, ARP_REQUEST = 1, ARP_REPLY = 2, NEIGHBOUR_ADVERT = 136 };
     struct sock_filter code[] = {
         BPF_STMT(BPF_LD | BPF_H | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PROTOCOL)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, OS_LINK_IPV4, 0, 5),
@@ -67,7 +67,7 @@ static bool attach_filter(int fd)
 
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, OS_LINK_ARP, 0, 2),
         BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 6), /* operation */
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARP_REPLY, 5, 6),
+        BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, requests ? ARP_REQUEST : ARP_REPLY, 5, 6),
 
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, OS_LINK_IPV6, 0, 5),
         BPF_STMT(BPF_LD | BPF_B | BPF_ABS, 6), /* next header */
@@ -91,7 +91,7 @@ static enum ppn_error open_socket(struct os_link *link)
     link->fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (link->fd < 0)
         return os_errno(errno);
-    if (attach_filter(link->fd) &&
+    if (attach_filter(link->fd, false) &&
         setsockopt(link->fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof(on)) == 0 &&
         bind(link->fd, (struct sockaddr *)&address, sizeof(address)) == 0)
         return PPN_OK;
@@ -117,6 +117,11 @@ enum ppn_error os_link_open(struct os_loop *loop, uint32_t interface_index, os_l
     os_io_want(&link->io, OS_READABLE);
     *out = link;
     return PPN_OK;
+}
+
+bool os_link_hear_requests(struct os_link *link)
+{
+    return attach_filter(link->fd, true);
 }
 
 static void *close_socket(void *fd)

@@ -25,6 +25,8 @@ typedef void os_link_fn(void *context, uint16_t protocol, const uint8_t from[sta
 /* The interface may be down. Once it is deleted, the link stays silent. */
 enum ppn_error os_link_open(struct os_loop *loop, uint32_t interface_index, os_link_fn *fn,
                             void *context, struct os_link **link) PPN_CHECK;
+/* From now on it also gets ARP requests. False: that failed. */
+bool os_link_hear_requests(struct os_link *link);
 /* NULL is allowed. */
 void os_link_close(struct os_link *link);
 

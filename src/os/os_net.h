@@ -65,6 +65,13 @@ struct os_net_routes {
  * is no padding, so two results may be compared byte by byte. */
 void os_net_default_routes(struct os_net_routes *routes);
 
+/* This machine in the IPv4 network of its default route. Addresses are numbers; 0: none. */
+struct os_net_lan {
+    uint32_t address, mask, router;
+    uint8_t mac[6];
+};
+struct os_net_lan os_net_lan(void);
+
 /* Wi-Fi, cable or unknown, by /sys/class/net. A bridge or bond has the type of its first port that
  * does not belong to a VM. */
 enum ppn_link os_net_link(const char *interface);
@@ -108,7 +115,7 @@ enum ppn_error os_net_set_rule(const struct os_net_rule *rule, bool wanted);
  * first. The kernel removes it together with `below`. */
 enum ppn_error os_net_put_card(const char *name, const char *below, const uint8_t mac[static 6]);
 /* Sends all packets that arrive on `from` out through `to`. This machine does not process them.
- * Unless `length` is 0, a classic BPF program of at most 24 instructions sees them first, and returns
+ * Unless `length` is 0, a classic BPF program of at most 40 instructions sees them first, and returns
  * TC_ACT_SHOT to drop one, or TC_ACT_UNSPEC. */
 struct sock_filter;
 enum ppn_error os_net_redirect(const char *from, const char *to, const struct sock_filter *program,

@@ -24,7 +24,7 @@ struct os_net_message {
         struct ifinfomsg link;
         struct tcmsg traffic;
     } body;
-    uint8_t attributes[256];
+    uint8_t attributes[384];
 };
 
 /* Begins a message that creates or replaces an object. body: the size of its member of the

@@ -199,6 +199,33 @@ void os_net_lan_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
     memcpy(name, best.route.interface, sizeof best.route.interface);
 }
 
+struct os_net_lan os_net_lan(void)
+{
+    struct best_route best = {0};
+    struct os_net_addresses addresses;
+    struct ifreq request = {0};
+    (void)each_line("/proc/net/route", route4_line, &best);
+    struct os_net_lan lan = {.router = ppn_read_u32(best.route.gateway + 12)};
+    if (best.route.interface[0] == 0 || os_net_addresses(&addresses, NULL) != PPN_OK)
+        return lan;
+    /* The first address in the router's network wins, or else the last one. */
+    for (uint32_t i = 0; i < addresses.count; i++) {
+        const struct os_net_address *own = &addresses.list[i];
+        if (!ppn_address_is_ipv4(own->address) || strcmp(own->interface, best.route.interface) != 0)
+            continue;
+        lan.address = ppn_read_u32(own->address + 12);
+        lan.mask = (uint32_t)(UINT64_MAX << (32 - own->prefix_bits));
+        if (((lan.address ^ lan.router) & lan.mask) == 0)
+            break;
+    }
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    memcpy(request.ifr_name, best.route.interface, sizeof best.route.interface);
+    if (fd >= 0 && ioctl(fd, SIOCGIFHWADDR, &request) == 0)
+        memcpy(lan.mac, request.ifr_hwaddr.sa_data, sizeof lan.mac);
+    os_close(&fd);
+    return lan;
+}
+
 /* /proc shows only the main table, so this asks the kernel for its route to an internet address. */
 void os_net_default_interface(char name[static OS_INTERFACE_NAME_MAX + 1])
 {

@@ -85,7 +85,7 @@ static void hear_one(struct os_nft_view *view, const struct nlmsghdr *header, co
             view->asked = ntohl(number);
         else
             hear_end(view, ntohl(number));
-    } else if (family.nfgen_family == NFPROTO_INET &&
+    } else if ((family.nfgen_family == NFPROTO_INET || family.nfgen_family == NFPROTO_NETDEV) &&
                names(body, size, TABLE_ATTRIBUTE, view->table)) {
         view->touched = true;
         view->marked = view->marked || (type == NFT_MSG_NEWCHAIN && view->mark[0] &&

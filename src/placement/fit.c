@@ -188,7 +188,7 @@ static enum placement_reason judge_profile(const struct placement_node *node,
         return PLACEMENT_KVM;
     if ((verdict->emulated ? PPN_ISOLATION_TCG : profile->isolation_max) < demand->isolation_min)
         return PLACEMENT_ISOLATION;
-    if (demand->lan && profile->link != PPN_LINK_CABLE)
+    if (demand->lan && !placement_connects_lan(profile))
         return PLACEMENT_CABLE;
     if (placement_features_lacking(profile, request) != 0)
         return PLACEMENT_FEATURE;
@@ -242,7 +242,9 @@ static uint32_t class_of(const struct placement_node *node, const struct placeme
         !request->demand->disk_default ||
         verdict->disk_free_bytes >= add(verdict->disk_need_bytes, 2 * PPN_DISK_DEFAULT_BYTES);
     bool upgraded = (request->features_preferred & ~node->profile->features) == 0;
-    return ((node->rights & PPN_RIGHT_RENTED) == 0 ? PLACEMENT_OWNED : 0u) |
+    bool lan_cable = request->demand->lan && node->profile->link == PPN_LINK_CABLE;
+    return (lan_cable ? PLACEMENT_LAN_CABLE : 0u) |
+           ((node->rights & PPN_RIGHT_RENTED) == 0 ? PLACEMENT_OWNED : 0u) |
            (upgraded ? PLACEMENT_UPGRADED : 0u) | (!verdict->emulated ? PLACEMENT_REAL : 0u) |
            (whole_disk ? PLACEMENT_WHOLE_DISK : 0u) | (roomy ? PLACEMENT_ROOMY : 0u) |
            (node->profile->link != PPN_LINK_WIFI ? PLACEMENT_CABLED : 0u) |
@@ -315,7 +317,7 @@ enum placement_reason placement_standby(const struct placement_node *node,
     else if ((verdict->emulated ? PPN_ISOLATION_TCG : profile->isolation_max) <
              request->demand->isolation_min)
         verdict->reason = PLACEMENT_ISOLATION;
-    else if (request->demand->lan && profile->link != PPN_LINK_CABLE)
+    else if (request->demand->lan && !placement_connects_lan(profile))
         verdict->reason = PLACEMENT_CABLE;
     else if (placement_features_lacking(profile, request) != 0)
         verdict->reason = PLACEMENT_FEATURE;

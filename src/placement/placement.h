@@ -121,6 +121,7 @@ enum placement_reason {
 
 /* Properties that rank a node higher, the most important first. */
 enum placement_merit {
+    PLACEMENT_LAN_CABLE = 256, /* gives the VM's card in the LAN a cable */
     PLACEMENT_OWNED = 128,     /* not rented */
     PLACEMENT_REAL = 64,       /* KVM, no emulation */
     PLACEMENT_UPGRADED = 32,   /* has the features that the request prefers */
@@ -163,6 +164,16 @@ void placement_features(const struct ppn_vm_spec *spec, struct placement_request
 /* What the request or the VM's devices need, and the node does not have. */
 uint64_t placement_features_lacking(const struct ppn_profile *profile,
                                     const struct placement_request *request);
+
+/* Whether the node can connect a VM's card to its LAN. */
+bool placement_connects_lan(const struct ppn_profile *profile);
+/* False only if their networks, or the public addresses of their routers, are known to differ. */
+bool placement_same_lan(const struct placement_node *a, const struct placement_node *b);
+/* Why the LAN of `from` would not reach a VM at its address once `from` is lost and the VM runs on
+ * `to`; NULL: it would. The VM has a `card` there, or else a published port. */
+const char *placement_lan_loss(const struct placement_node *nodes, size_t count,
+                               const struct placement_node *from, const struct placement_node *to,
+                               bool card);
 
 /* Whether this VM would run under TCG on a node with this profile. */
 bool placement_emulated(const struct ppn_profile *profile, const struct ppn_demand *demand);

@@ -111,7 +111,8 @@ static void text_of_lack(const struct placement_node *node, const struct placeme
         return;
     case PLACEMENT_CABLE:
         snprintf(text, capacity, "it is not on the LAN by cable%s",
-                 profile->link == PPN_LINK_WIFI ? ", but by Wi-Fi" : "");
+                 profile->link == PPN_LINK_WIFI ? ", but by Wi-Fi, for which it needs an upgrade"
+                                                : " or Wi-Fi");
         return;
     case PLACEMENT_FEATURE:
         snprintf(text, capacity, "its version %s cannot %s; upgrade PPN on %s", profile->version,

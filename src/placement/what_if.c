@@ -21,8 +21,9 @@ struct loss {
 const char *what_if_kind_name(enum what_if_kind kind)
 {
     static const char *const names[WHAT_IF_KINDS] = {
-        "restarts",  "takeover", "no-room", "no-operator", "sealed", "backup",  "lost", "orphans",
-        "admin-key", "relay",    "tunnels", "ports",       "copies", "backups", "keys", "vpn"};
+        "restarts", "takeover", "no-lan",  "no-room",   "no-operator", "sealed",
+        "backup",   "lost",     "orphans", "admin-key", "relay",       "tunnels",
+        "ports",    "copies",   "backups", "keys",      "vpn"};
     PPN_ASSERT(kind < WHAT_IF_KINDS);
     return names[kind];
 }
@@ -268,6 +269,15 @@ static void say_start(const struct loss *c, const char *place, bool itself, cons
         itself ? "by itself" : "after a takeover", paper, age, usb);
 }
 
+static const char *lan_loss(const struct loss *c, const struct what_if_vm *vm, uint32_t target)
+{
+    const struct placement_node *nodes = c->pool->nodes;
+    bool card = vm->info->config.demand.lan;
+    if (!card && !vm->published)
+        return NULL;
+    return placement_lan_loss(nodes, c->pool->node_count, &nodes[c->lost], &nodes[target], card);
+}
+
 static void from_replica(struct loss *c, const struct what_if_vm *vm)
 {
     const struct ppn_protection_status *status = &vm->info->status.protection;
@@ -290,6 +300,12 @@ static void from_replica(struct loss *c, const struct what_if_vm *vm)
         say(e->text, "%s has a copy on %s, but no machine of yours would be left to start it", name,
             e->node);
         advise(e, PPN_NEXT(ENROLL), "add a second machine of your own: {next}");
+    } else if (lan_loss(c, vm, target) != NULL) {
+        e->kind = WHAT_IF_NO_LAN;
+        say(e->text, "%s has a copy, but the office would not reach it on %s: %s", name, place,
+            lan_loss(c, vm, target));
+        advise(e, PPN_NEXT(PROTECT_ON, name),
+               "keep the copy on a machine with a cable to the office's network: {next}");
     } else if (!has_room(c, vm, why)) {
         e->kind = WHAT_IF_NO_ROOM;
         say(e->text, "%s has a copy on %s, but could not start %s%s: %s", name, e->node,

@@ -20,6 +20,7 @@ struct what_if_vm {
     uint32_t node, replica_node, backup_node;
     uint32_t requester_rights;
     int64_t clock_lead_ms; /* how far a wrong clock puts the replica's time ahead */
+    bool published;        /* it has a port at an address of the LAN */
 };
 
 /* What a machine does for the pool besides running VMs. */
@@ -51,6 +52,7 @@ enum what_if_kind {
     /* Effects on a VM of that machine, or of a machine that is down and has its replica there. */
     WHAT_IF_RESTARTS, /* by automatic failover */
     WHAT_IF_TAKEOVER,
+    WHAT_IF_NO_LAN,      /* the office would not reach it where its replica is */
     WHAT_IF_NO_ROOM,     /* its replica cannot start where it is */
     WHAT_IF_NO_OPERATOR, /* it has a replica, but no machine is left that may take it over */
     WHAT_IF_NO_KEY,      /* it has a replica, but no machine is left that may get its key */

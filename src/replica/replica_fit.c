@@ -17,11 +17,12 @@
 
 /* Own machines come first. Among them, one that could start the VM now, and then one that could if
  * other VMs made room. Any other still keeps the data safe. */
-enum tier { RUNS_NOW, RUNS_IF_IDLE, ONLY_STORES, TIERS };
+enum tier { RUNS_NOW, RUNS_IF_IDLE, OTHER_LAN, ONLY_STORES, TIERS };
 
 struct wish {
     struct ppn_demand runs, stores;
     struct placement_request to_run, to_store;
+    const struct placement_node *source;
 };
 
 uint64_t node_replica_image_bytes(const struct node_flows *flows, const struct ppn_demand *demand)
@@ -132,6 +133,8 @@ static struct rating rate(struct placement_node *node, const struct wish *wish, 
     enum placement_reason reason = placement_fit(node, &wish->to_run, &verdict);
     bool if_idle = reason == PLACEMENT_FITS || reason == PLACEMENT_CORDONED;
     rating.tier = now ? RUNS_NOW : if_idle ? RUNS_IF_IDLE : ONLY_STORES;
+    if (rating.tier < OTHER_LAN && wish->runs.lan && !placement_same_lan(wish->source, node))
+        rating.tier = OTHER_LAN;
     /* This is no fault: a takeover passes an encrypted VM on to a machine that gets its key. */
     if (is_holder && !placement_gets_no_key(node, &wish->runs) &&
         placement_standby(node, &wish->to_run, &verdict) != PLACEMENT_FITS)
@@ -151,7 +154,7 @@ static enum replica_fit fit_of(const struct ppn_vm_config *config, const struct 
 }
 
 static void explain(const struct ppn_vm_config *config, const struct wish *wish,
-                    const struct placement_row *row, struct node_replica_survey *survey)
+                    const struct placement_row *row, bool alive, struct node_replica_survey *survey)
 {
     struct ppn_failure why;
     if (is_forbidden(config, row->node) && config->demand.private_only)
@@ -159,7 +162,7 @@ static void explain(const struct ppn_vm_config *config, const struct wish *wish,
     else if (is_forbidden(config, row->node))
         (void)ppn_fail_with(&why, PPN_ERROR_REFUSED, PPN_NEXT(PROTECT_RENTED, config->name),
                             "it is rented; to allow that: {next}");
-    else if (row->verdict.reason == PLACEMENT_FITS)
+    else if (!alive || row->verdict.reason == PLACEMENT_FITS)
         why = PPN_FAILURE(PPN_ERROR_REFUSED, "it does not answer");
     else
         placement_refuse(row->node, &wish->to_store, &row->verdict, &why);
@@ -180,7 +183,7 @@ static void list(const struct ppn_vm_config *config, const struct wish *wish,
             survey->candidates[listed++] =
                 (struct replica_candidate){row->node->id, fit, rating.alive};
             if (survey->why_none.code == PPN_OK && !is_other_than_named(config, row->node))
-                explain(config, wish, row, survey);
+                explain(config, wish, row, rating.alive, survey);
         }
     }
     if (survey->why_none.code != PPN_OK)
@@ -214,6 +217,8 @@ bool node_replica_survey(const struct node_flows *flows, const struct ppn_vm_inf
     if (!node_member_now(flows->pool, ppn_vm_requester(&info->ownership), &requester))
         requester.rights = node_rights(flows->pool);
     describe(info, node_replica_image_bytes(flows, &info->config.demand), requester.rights, &wish);
+    struct placement_node self = {.profile = &flows->pool->profile, .load = &flows->pool->load};
+    wish.source = &self;
     for (size_t i = 0; made && i < members; i++) {
         if (ppn_node_id_equal(&nodes[i].id, &flows->pool->identity.id))
             continue;

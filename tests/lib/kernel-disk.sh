@@ -23,6 +23,7 @@ disk_install() { # SUITE TREE
         '*/kernel/'{sound,drivers/{gpu,media,infiniband,net/{ethernet,wireless}}}; do
         options+=(--dpkgopt="path-exclude=$unused/*")
     done
+    options+=(--dpkgopt='path-include=*/mac80211_hwsim.ko*')
     INITRD=No unshare --mount mmdebstrap --mode=root --variant=apt --dpkgopt=force-unsafe-io "${options[@]}" \
         --include="$(disk_packages "$1" | xargs)" "$1" "$2" ${sources:+-} <<<"$sources"
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/endpoint.h"
+#include "base/json.h"
 #include "base/step.h"
 #include "base/vm_fields.h"
 #include "devices/api/device_locks.h"
@@ -59,6 +60,31 @@ bool node_allows_person(void *context, const struct api_request *request)
            node_vm_by_id(flows->directory, &id, &vm) == PPN_OK;
 }
 
+static void add_published(void *context, const struct ppn_publication *publication,
+                          const struct ppn_node_id *host)
+{
+    char id[PPN_UUID_TEXT], address[OS_ENDPOINT_TEXT];
+    (void)host;
+    ppn_request_id_text(&publication->vm, id);
+    os_address_text(publication->address, address);
+    if (publication->address_bits != 0 && strcmp(id, ppn_json_text(context, "id")) == 0)
+        (void)json_object_set_new(context, "published_address", json_string(address));
+}
+
+/* Adds where the office reaches the VM. */
+static json_t *with_lan(const struct node_flows *flows, const struct ppn_lan_status *lan,
+                        json_t *vm)
+{
+    const uint8_t *a = lan->address;
+    if (lan->state != PPN_LAN_UNKNOWN)
+        (void)json_object_set_new(vm, "lan_state", json_string(ppn_lan_state_words[lan->state]));
+    if (ppn_read_u32(a) != 0)
+        (void)json_object_set_new(vm, "lan_address",
+                                  json_sprintf("%u.%u.%u.%u", a[0], a[1], a[2], a[3]));
+    node_publication_each(flows->directory, add_published, vm);
+    return vm;
+}
+
 /* It names each field, so that a new field of VMs is not shown to people by accident. */
 static json_t *vm_json(const struct node_flows *flows, const struct node_vm *vm, bool operate)
 {
@@ -73,12 +99,13 @@ static json_t *vm_json(const struct node_flows *flows, const struct node_vm *vm,
     ppn_app_url(&info->config.demand.app, info->config.name, url);
     json_t *health =
         vm_json_value(ppn_field_by_key(&ppn_vm_status_fields, "health"), &info->status);
-    return json_pack("{ss ss ss ss ss sb sb sb sb ss ss so}", "id", id, "name", info->config.name,
-                     "state", ppn_vm_state_name(view.node_down ? PPN_VM_LOST : info->status.state),
-                     "task", info->status.task, "ipv4", ipv4, "windows",
-                     info->config.demand.windows, "from_iso", info->config.demand.from_iso,
-                     "reachable", people_obstacle(flows, vm) == NULL, "operate", operate, "app",
-                     info->config.demand.app.name, "app_url", url, "health", health);
+    json_t *json = json_pack(
+        "{ss ss ss ss ss sb sb sb sb ss ss so}", "id", id, "name", info->config.name, "state",
+        ppn_vm_state_name(view.node_down ? PPN_VM_LOST : info->status.state), "task",
+        info->status.task, "ipv4", ipv4, "windows", info->config.demand.windows, "from_iso",
+        info->config.demand.from_iso, "reachable", people_obstacle(flows, vm) == NULL, "operate",
+        operate, "app", info->config.demand.app.name, "app_url", url, "health", health);
+    return with_lan(flows, &info->status.report.lan, json);
 }
 
 static void run(const struct node_call *call)

@@ -41,8 +41,10 @@ static const char routes_script[] = FIND_CARD
     "ip -6 route | grep -q 'via fe80::1 ' || ip -6 route add default via fe80::1 dev \"$card\"\n"
     "exit 0\n";
 
-/* For NetworkManager, cloud-init drops `use-dns: false`: the router would be asked for .ppn. */
+/* For NetworkManager, cloud-init drops `use-dns: false`: the router would be asked for .ppn.
+ * Without a route from the router, the pool's card leads to the internet until there is one. */
 static const char lan_script[] = FIND_CARD
+    "ip -4 route | grep -q ^default || ip -4 route add default via %s metric 30000\n"
     "name=$(nmcli -g GENERAL.CONNECTION device show \"$card\" 2>/dev/null) &&\n"
     "    nmcli connection modify \"$name\" ipv4.ignore-auto-dns yes ipv6.ignore-auto-dns yes &&\n"
     "    nmcli device reapply \"$card\"\n"
@@ -241,14 +243,14 @@ static json_t *network_repair(const struct vm_address *address)
 {
     char mac[18], gateway[OS_ENDPOINT_TEXT];
     uint8_t first[6];
+    gateway_text(address, gateway);
     if (vm_address_on_lan(address)) {
         mac_text(address->lan_mac, mac);
         return json_pack("{s:s, s:o}", "type", "text/x-shellscript", "content",
-                         json_sprintf(lan_script, mac));
+                         json_sprintf(lan_script, mac, gateway));
     }
     vm_address_mac(address, first);
     mac_text(first, mac);
-    gateway_text(address, gateway);
     return json_pack("{s:s, s:o}", "type", "text/cloud-boothook", "content",
                      json_sprintf(routes_script, mac, gateway));
 }
@@ -324,8 +326,8 @@ static json_t *pool_route(const struct vm_address *address, uint8_t bit)
 
 /* A guest on the LAN has its default route from the router there, so that replies to clients behind
  * that router return through it. The first card leads to the pool alone. A second default route for
- * the time without a router would need a metric, and cloud-init without netplan drops that. The DNS
- * server of the machine knows the names of the LAN, too. */
+ * the time without a router would need a metric, and cloud-init without netplan drops that, so
+ * lan_script adds it. The DNS server of the machine knows the names of the LAN, too. */
 static json_t *lan_card(const struct vm_address *address, json_t *first)
 {
     char mac[18];

@@ -93,6 +93,13 @@ static bool read_request(struct ppn_slice message, const uint8_t mac[static 6],
     return true;
 }
 
+void vm_dhcp_requested(const uint8_t mac[static 6], struct ppn_slice packet, uint32_t *address)
+{
+    struct request request;
+    if (read_request(udp_data(packet), mac, &request) && request.address)
+        *address = ppn_read_u32(request.address);
+}
+
 /* Chooses the reply; false if there is none. A disk from elsewhere asks for its old address first,
  * and the NAK makes its client start over at once. */
 static bool choose_type(const struct request *request, const uint8_t own[static 4],

@@ -28,6 +28,9 @@ struct vm_dhcp_reply {
     bool leased;    /* it confirms the lease */
 };
 
+/* Sets *address, as a number, if the packet asks any server for one in the name of this card. */
+void vm_dhcp_requested(const uint8_t mac[static 6], struct ppn_slice packet, uint32_t *address);
+
 /* `name` is the VM's. False: no answer, because the packet is no request from the guest's own card
  * to this server, or the guest has no IPv4 address. */
 bool vm_dhcp_answer(const struct vm_address *guest, const char *name, struct ppn_slice packet,

@@ -356,6 +356,8 @@ enum ppn_error vm_nic_open(struct os_loop *loop, os_fn *on_settled, void *contex
     nic->crossings_key = (struct ppn_hash_key){os_random_u64(), os_random_u64()};
     nic->links.loop = loop;
     nic->links.guests = nic->guests;
+    nic->lan.loop = loop;
+    os_timer_init(&nic->lan.round, loop, vm_lan_on_round, &nic->lan);
     nic->lan.closed = nic->closed;
     nic->usable = os_process_is_root();
     os_closure_init(&nic->begin, begin, nic);
@@ -378,6 +380,7 @@ void vm_nic_close(struct vm_nic *nic)
     os_timer_stop(&nic->look_again);
     os_net_watch_close(nic->watch);
     vm_links_close(&nic->links);
+    vm_lan_close(&nic->lan);
     os_nft_table_close(nic->rules);
     os_child_kill(nic->look);
     free(nic->machines);
@@ -541,7 +544,7 @@ void vm_nic_away(struct vm_nic *nic, uint32_t slot, bool away)
     if (!nic->told || !vm_address_on_lan(&nic->guests[slot]))
         return;
     vm_lan_mend(&nic->lan, nic->present);
-    vm_lan_announce(&nic->lan, nic->loop, slot, &nic->guests[slot]);
+    vm_lan_announce(&nic->lan, slot);
 }
 
 void vm_nic_close_ports(struct vm_nic *nic, uint32_t slot, bool closed, uint32_t command_gid)
@@ -608,6 +611,19 @@ enum ppn_error vm_nic_attach(struct vm_nic *nic, uint32_t slot, int *tap_fd,
         forward_uplinks(nic);
     }
     return error;
+}
+
+struct ppn_lan_status vm_nic_lan_status(const struct vm_nic *nic, uint32_t slot)
+{
+    PPN_ASSERT(slot < PPN_VMS_MAX);
+    if (nic->told && vm_address_on_lan(&nic->present[slot]) && nic->lan.joints[slot].own == 0)
+        return (struct ppn_lan_status){.state = PPN_LAN_DISCONNECTED};
+    return vm_lan_probe_status(&nic->lan.cards[slot].probe);
+}
+
+void vm_nic_lan_peers(struct vm_nic *nic, const uint32_t peers[static VM_LAN_PEERS_MAX])
+{
+    memcpy(nic->lan.peers, peers, sizeof(nic->lan.peers));
 }
 
 enum ppn_error vm_nic_attach_lan(struct vm_nic *nic, uint32_t slot, int *tap_fd,

@@ -41,6 +41,7 @@
 #include <stdint.h>
 
 #include "base/error.h"
+#include "base/guest_report.h"
 #include "base/limits.h"
 #include "os/os_loop.h"
 #include "vm/net/vm_group_rules.h"
@@ -176,6 +177,12 @@ enum ppn_error vm_nic_publish(struct vm_nic *nic, const struct vm_published *pub
  * starts without a network card. */
 enum ppn_error vm_nic_attach(struct vm_nic *nic, uint32_t slot, int *tap_fd,
                              struct ppn_failure *failure) PPN_CHECK;
+
+/* What is known of the guest's card in the LAN; zeros if it has none. */
+struct ppn_lan_status vm_nic_lan_status(const struct vm_nic *nic, uint32_t slot);
+/* Sets the addresses of other members that must be reachable in the LAN; 0: none. Copied. */
+enum { VM_LAN_PEERS_MAX = 3 };
+void vm_nic_lan_peers(struct vm_nic *nic, const uint32_t peers[static VM_LAN_PEERS_MAX]);
 
 /* The same for the second card, which is on the LAN (vm_lan.h). With an error there may be a tap,
  * which is joined to the LAN as soon as that is possible; else it is -1. */

@@ -25,12 +25,28 @@ void vm_packet_arp(const struct vm_address *guest, const uint8_t host_mac[static
 {
     uint8_t gateway[16];
     vm_address_gateway(guest, gateway);
-    memset(packet, 0, VM_PACKET_ARP_SIZE);
-    memcpy(packet, arp_header, sizeof(arp_header));
-    packet[7] = ARP_REQUEST;
-    memcpy(packet + 8, host_mac, 6);
-    memcpy(packet + 14, gateway + 12, 4);
-    memcpy(packet + 24, guest->ipv4 + 12, 4);
+    vm_packet_arp_request(host_mac, ppn_read_u32(gateway + 12), ppn_read_u32(guest->ipv4 + 12),
+                          packet);
+}
+
+void vm_packet_arp_request(const uint8_t mac[static 6], uint32_t sender, uint32_t target,
+                           uint8_t packet[static VM_PACKET_ARP_SIZE])
+{
+    static const uint8_t unknown[6];
+    struct ppn_writer out = ppn_writer(packet, VM_PACKET_ARP_SIZE);
+    ppn_write(&out, ppn_slice(arp_header, sizeof(arp_header)));
+    ppn_write_u8(&out, ARP_REQUEST);
+    ppn_write(&out, ppn_slice(mac, 6));
+    ppn_write_u32(&out, sender);
+    ppn_write(&out, ppn_slice(unknown, sizeof(unknown)));
+    ppn_write_u32(&out, target);
+}
+
+uint32_t vm_packet_arp_sender(struct ppn_slice packet)
+{
+    bool whole = packet.size >= VM_PACKET_ARP_SIZE &&
+                 memcmp(packet.data, arp_header, sizeof(arp_header)) == 0;
+    return whole ? ppn_read_u32(packet.data + 14) : 0;
 }
 
 void vm_packet_announcement(const uint8_t mac[static 6], uint8_t packet[static VM_PACKET_ARP_SIZE])

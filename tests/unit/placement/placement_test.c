@@ -39,7 +39,7 @@ static void spoil_machine(enum placement_reason reason)
     if (reason == PLACEMENT_KVM)
         profile->kvm = PPN_KVM_RUNS;
     if (reason == PLACEMENT_CABLE)
-        profile->link = PPN_LINK_WIFI;
+        profile->link = PPN_LINK_UNKNOWN;
     if (reason == PLACEMENT_FEATURE)
         profile->features = 0;
     if (reason == PLACEMENT_SWAP)

@@ -37,7 +37,7 @@ static struct ppn_protection_status *add_vm(uint64_t memory_bytes, uint32_t repl
         info->status.protection = (struct ppn_protection_status){
             .replica_state = PPN_REPLICA_CURRENT, .replica_unix_ms = NOW_MS - 20000};
     vms[view.vm_count++] =
-        (struct what_if_vm){info, 0, replica_node, WHAT_IF_NOWHERE, PPN_RIGHTS_OWN, 0};
+        (struct what_if_vm){info, 0, replica_node, WHAT_IF_NOWHERE, PPN_RIGHTS_OWN, 0, false};
     return &info->status.protection;
 }
 
@@ -61,6 +61,39 @@ Test(what_if, a_current_copy_starts_and_its_age_is_rounded_up)
     expect(0, WHAT_IF_RESTARTS, false);
     status->replica_state = PPN_REPLICA_BEHIND;
     expect(0, WHAT_IF_RESTARTS, true);
+}
+
+Test(what_if, a_card_needs_a_holder_that_connects_it_to_the_same_lan)
+{
+    (void)add_vm(GIB, 1);
+    infos[0].config.demand.lan = true;
+    machines.profiles[1].link = PPN_LINK_WIFI;
+    machines.profiles[1].features = PPN_FEATURES_ALL & ~PPN_FEATURE_WIFI_LAN;
+    cr_assert(strstr(expect(0, WHAT_IF_NO_LAN, true)->text, "an upgrade"));
+    machines.profiles[1].features = PPN_FEATURES_ALL;
+    machines.loads[0].lan_network = 0x0a000000;
+    expect(0, WHAT_IF_TAKEOVER, false);
+    machines.loads[1].lan_network = 0x0a000100;
+    expect(0, WHAT_IF_NO_LAN, true);
+    machines.loads[1].lan_network = 0x0a000000;
+    expect(0, WHAT_IF_TAKEOVER, false);
+    for (uint8_t i = 0; i < 2; i++) {
+        machines.profiles[i].candidate_count = 1;
+        machines.profiles[i].candidates[0] = (struct ppn_candidate){
+            {.address = {[10] = 0xff, 0xff, 192, 0, 2, i}}, PPN_ENDPOINT_OBSERVED};
+    }
+    expect(0, WHAT_IF_NO_LAN, true);
+}
+
+Test(what_if, a_published_address_needs_any_machine_in_its_lan)
+{
+    (void)add_vm(GIB, 1);
+    machines.nodes[1].rights |= PPN_RIGHT_RENTED;
+    vms[0].published = true;
+    machines.loads[0].lan_network = machines.loads[2].lan_network = 0x0a000000;
+    expect(0, WHAT_IF_TAKEOVER, false);
+    machines.loads[2].lan_network = 0x0a000100;
+    expect(0, WHAT_IF_NO_LAN, true);
 }
 
 Test(what_if, nobody_is_told_to_wait_for_a_first_copy_that_is_held_up)
@@ -153,7 +186,8 @@ Test(what_if, it_agrees_with_the_note_of_the_copy)
     expect_agreement(true);
     demand->lan = true;
     machines.profiles[1].link = PPN_LINK_WIFI;
-    expect_agreement(false);
+    machines.profiles[1].features |= PPN_FEATURE_WIFI_LAN;
+    expect_agreement(true);
     machines.profiles[1].link = PPN_LINK_CABLE;
     expect_agreement(true);
     machines.loads[1].disk_failed = true;

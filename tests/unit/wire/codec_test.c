@@ -221,8 +221,8 @@ Test(wire_facts, golden_load)
     cr_assert(ppn_slice_equal(ppn_written(&writer), ppn_slice(golden, sizeof(golden) - 1)));
     cr_assert(wire_load_decode(ppn_written(&writer), &back) == PPN_OK);
     cr_assert(back.vm_digest == load.vm_digest && back.power == PPN_POWER_MAINS);
-    bytes[0]--; /* as older nodes send it, without the minutes */
-    cr_assert(wire_load_decode(ppn_slice(bytes, writer.size - 1), &back) == PPN_OK);
+    bytes[0] -= 2; /* as older nodes send it, without the minutes and the network */
+    cr_assert(wire_load_decode(ppn_slice(bytes, writer.size - 2), &back) == PPN_OK);
     cr_assert(back.vm_digest == load.vm_digest && back.battery_minutes == 0);
 }
 

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: ISC
+#include "placement/placement.h"
+
+#include <string.h>
+
+#include "base/endpoint.h"
+
+bool placement_connects_lan(const struct ppn_profile *profile)
+{
+    return profile->link == PPN_LINK_CABLE ||
+           (profile->link == PPN_LINK_WIFI && (profile->features & PPN_FEATURE_WIFI_LAN) != 0);
+}
+
+/* NULL: unknown. With IPv6 each machine has a public address of its own. */
+static const uint8_t *router_address(const struct ppn_profile *profile)
+{
+    for (uint32_t i = 0; profile != NULL && i < profile->candidate_count; i++) {
+        const uint8_t *address = profile->candidates[i].endpoint.address;
+        if (profile->candidates[i].kind == PPN_ENDPOINT_OBSERVED && ppn_address_is_ipv4(address))
+            return address;
+    }
+    return NULL;
+}
+
+bool placement_same_lan(const struct placement_node *a, const struct placement_node *b)
+{
+    const uint8_t *one = router_address(a->profile), *other = router_address(b->profile);
+    uint32_t first = a->load != NULL ? a->load->lan_network : 0;
+    uint32_t second = b->load != NULL ? b->load->lan_network : 0;
+    return (first == 0 || second == 0 || first == second) &&
+           (one == NULL || other == NULL || memcmp(one, other, 16) == 0);
+}
+
+const char *placement_lan_loss(const struct placement_node *nodes, size_t count,
+                               const struct placement_node *from, const struct placement_node *to,
+                               bool card)
+{
+    if (!card) {
+        for (const struct placement_node *node = nodes; node < nodes + count; node++)
+            if (node != from && node->state <= PLACEMENT_STATE_SUSPECT &&
+                (node->rights & PPN_RIGHT_RENTED) == 0 && placement_same_lan(from, node))
+                return NULL;
+        return "no other machine of yours is in the office's network";
+    }
+    if ((to->rights & PPN_RIGHT_RENTED) != 0)
+        return "that machine is rented";
+    if (!placement_same_lan(from, to))
+        return "that machine is in another network";
+    if (to->profile == NULL || placement_connects_lan(to->profile))
+        return NULL;
+    return to->profile->link == PPN_LINK_WIFI
+               ? "that machine is on Wi-Fi, and needs a cable or an upgrade"
+               : "that machine has neither a cable nor Wi-Fi";
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: ISC
+#include "vm/net/vm_lan_probe.h"
+
+#include "base/slice.h"
+
+void vm_lan_probe_guest(struct vm_lan_probe *probe, uint32_t address)
+{
+    if (address == probe->address)
+        probe->guest_silent = 0;
+    else if (probe->address == 0 || probe->guest_silent > VM_LAN_SEARCH_ROUNDS)
+        *probe = (struct vm_lan_probe){
+            .address = address, .expected = address, .announcements = VM_LAN_ANNOUNCEMENTS};
+}
+
+void vm_lan_probe_reply(struct vm_lan_probe *probe)
+{
+    probe->reached = probe->address != 0;
+    probe->lan_silent = 0;
+}
+
+void vm_lan_probe_drop(struct vm_lan_probe *probe)
+{
+    *probe =
+        (struct vm_lan_probe){.expected = probe->expected, .guest_silent = probe->guest_silent};
+}
+
+struct vm_lan_round vm_lan_probe_round(struct vm_lan_probe *probe)
+{
+    /* A silent guest may run elsewhere by now, so nothing is sent in its name. */
+    bool answers = probe->address != 0 && probe->guest_silent == 0;
+    struct vm_lan_round round = {.search = ++probe->guest_silent > VM_LAN_SEARCH_ROUNDS};
+    if (probe->guest_silent > VM_LAN_SILENT_ROUNDS)
+        vm_lan_probe_drop(probe);
+    if (!answers)
+        return round;
+    round.announce = probe->announcements > 0;
+    probe->announcements -= round.announce;
+    round.ask_lan = ++probe->lan_silent >= VM_LAN_ASK_ROUNDS || !probe->reached;
+    return round;
+}
+
+struct ppn_lan_status vm_lan_probe_status(const struct vm_lan_probe *probe)
+{
+    struct ppn_lan_status status = {.state = probe->reached ? PPN_LAN_OK : PPN_LAN_UNKNOWN};
+    struct ppn_writer address = ppn_writer(status.address, sizeof(status.address));
+    ppn_write_u32(&address, probe->address);
+    if (probe->guest_silent > VM_LAN_NO_ADDRESS_ROUNDS)
+        status.state = PPN_LAN_NO_ADDRESS;
+    else if (probe->lan_silent >= VM_LAN_ASK_ROUNDS + VM_LAN_SILENT_ROUNDS)
+        status.state = PPN_LAN_UNREACHABLE;
+    return status;
+}
