@@ -791,7 +791,7 @@ paths:
                       type: object
                       required: [kind, blocks, text, fix]
                       properties:
-                        kind: { type: string, enum: [orphans, admin-key, relay, tunnels, ports, copies, backups, keys, vpn] }
+                        kind: { type: string, enum: [orphans, admin-key, relay, tunnels, ports, copies, backups, keys, vpn, no-lan] }
                         code: { type: string, description: the same as kind }
                         values: { type: object, description: "those of vm, holder and count that apply" }
                         plain_text: { type: string, description: the text without its commands }
@@ -853,7 +853,7 @@ paths:
                         cause_code: { type: string }
                         next: { $ref: '#/components/schemas/Step' }
                         other: { $ref: '#/components/schemas/Step' }
-                        warnings: { type: array, items: { type: object }, description: "each with text, perhaps next, and a code: address-lost, name-taken, plain-copy, needs-paper, away, needs-helper" }
+                        warnings: { type: array, items: { type: object }, description: "each with text, perhaps next, and a code: address-lost, name-taken, plain-copy, needs-paper, away, needs-helper, no-lan" }
                         lost: { type: array, items: { type: string }, description: "settings that the copy lacks, for people" }
                         node: { type: string, description: that has the copy }
                         encrypted: { type: boolean }
@@ -1302,7 +1302,7 @@ paths:
       operationId: vm_logins
       x-from: members
       summary: The logins of a running app
-      description: The VM's node asks the guest by SSH, which may take 50 s, and stores nothing. It needs the feature `apps`.
+      description: The VM's node asks the guest by SSH, which may take 120 s, and stores nothing. It needs the feature `apps`.
       parameters:
         - { name: person, in: query, schema: { type: string }, description: "Only the logins of the person with this id. Her own device must give it." }
       responses:
@@ -1325,6 +1325,83 @@ paths:
                         name: { type: string, description: her name }
                         user: { type: string }
                         password: { type: string }
+                        changed: { type: boolean, description: "its user has changed the password, which is then empty here" }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/app:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    get:
+      operationId: vm_app
+      x-from: members
+      summary: What a running app says of itself
+      description: It is asked as for the logins, and is busy during a setup. It needs the feature `app-actions`. recipes.md has the keys of the items.
+      parameters:
+        - { name: person, in: query, schema: { type: string }, description: "Only the entries, rights and actions of the person with this id. Her own device must give it." }
+      responses:
+        "200":
+          description: The lists are empty if the recipe has no status script
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [schema, facts, entries, actions, jobs, problems, people, data]
+                properties:
+                  schema: { type: integer, enum: [1] }
+                  facts: { type: array, items: { type: object } }
+                  entries: { type: array, items: { type: object } }
+                  actions: { type: array, items: { type: object } }
+                  jobs: { type: array, items: { type: object } }
+                  problems: { type: array, items: { type: object } }
+                  people: { type: array, items: { type: object, required: [id, name], properties: { id: { type: string }, name: { type: string } } } }
+                  data: { type: string, description: "the folder of its data in the guest, or empty" }
+                  outdated: { type: boolean, description: "an older version has set it up, so it says nothing until it is set up again" }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/app/{action}:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+      - { name: action, in: path, required: true, schema: { type: string } }
+    post:
+      operationId: vm_app_action
+      x-from: members
+      summary: Runs one of the app's actions
+      description: It is busy during a setup or an update. After a timeout it may be done all the same. It needs the feature `app-actions`.
+      parameters:
+        - { name: person, in: query, schema: { type: string }, description: "Run it as this person, if her status offers it. Her own device must give it." }
+      requestBody:
+        content:
+          application/json:
+            schema: { type: object, properties: { fields: { type: object, description: "for the app alone; no node stores them" } } }
+      responses:
+        "200":
+          description: The app's answer, with `message`, `failures`, and further plain values
+          content:
+            application/json:
+              schema: { type: object }
+        default: { $ref: '#/components/responses/Failure' }
+  /v1/vms/{vm}/put-back:
+    parameters:
+      - { $ref: '#/components/parameters/vm' }
+    post:
+      operationId: vm_put_back
+      x-from: members
+      summary: Begins a task that puts a file or folder of an app's data back, and overwrites no newer file
+      description: Its result has restored, unchanged, renamed, failed and message, also if it fails because of some files. It needs the right `operate` and the feature `app-actions`.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [id, path]
+              properties:
+                id: { $ref: '#/components/schemas/TaskId' }
+                path: { type: string, description: as in a listing }
+                backup: { type: string, description: its whole id }
+                place: { type: string }
+                snapshot: { type: string, description: "its name, in place of a backup" }
+                skip: { type: integer, description: how many unreadable entries may be left out }
+      responses:
+        "200": { $ref: '#/components/responses/Task' }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vms/{vm}/snapshots:
     parameters:
@@ -1357,6 +1434,7 @@ paths:
       - { $ref: '#/components/parameters/snapshot' }
       - { $ref: '#/components/parameters/path' }
       - { $ref: '#/components/parameters/search' }
+      - { $ref: '#/components/parameters/recursive' }
       - { $ref: '#/components/parameters/unreadable' }
       - { $ref: '#/components/parameters/wait' }
     get:
@@ -1373,6 +1451,8 @@ paths:
       - { $ref: '#/components/parameters/path' }
       - { $ref: '#/components/parameters/zip' }
       - { $ref: '#/components/parameters/skip' }
+      - { $ref: '#/components/parameters/into' }
+      - { $ref: '#/components/parameters/prefix' }
     get:
       operationId: vm_snapshot_download
       x-from: members
@@ -1597,6 +1677,7 @@ paths:
       - { $ref: '#/components/parameters/place' }
       - { $ref: '#/components/parameters/path' }
       - { $ref: '#/components/parameters/search' }
+      - { $ref: '#/components/parameters/recursive' }
       - { $ref: '#/components/parameters/unreadable' }
       - { $ref: '#/components/parameters/wait' }
     get:
@@ -1613,6 +1694,8 @@ paths:
       - { $ref: '#/components/parameters/path' }
       - { $ref: '#/components/parameters/zip' }
       - { $ref: '#/components/parameters/skip' }
+      - { $ref: '#/components/parameters/into' }
+      - { $ref: '#/components/parameters/prefix' }
     get:
       operationId: backup_download
       x-from: members
@@ -3042,6 +3125,9 @@ paths:
                         operate: { type: boolean }
                         app: { type: string, description: "the name of its recipe, or empty" }
                         app_url: { type: string }
+                        lan_address: { type: string }
+                        lan_state: { type: string }
+                        published_address: { type: string, description: the IPv4 address at which its port is published in the LAN }
                         health: { type: string, enum: [none, starting, ok, failed] }
         default: { $ref: '#/components/responses/Failure' }
   /v1/vpn:
@@ -3299,6 +3385,9 @@ components:
     search: { name: search, in: query, schema: { type: string }, description: "only names that contain this, in any case; at most 80 bytes" }
     unreadable: { name: unreadable, in: query, schema: { type: boolean }, description: lists what a download of the path would lack }
     wait: { name: wait, in: query, schema: { type: boolean, default: true }, description: "false: behind a download or another disk, the error is busy" }
+    recursive: { name: recursive, in: query, schema: { type: boolean }, description: "search all folders below, for at most 1,000 hits or 2 minutes" }
+    into: { name: into, in: query, schema: { type: string }, description: "for put-back: the id of the receiving VM's key in hex, or zeros. The answer is a tar with paths relative to the app's data" }
+    prefix: { name: prefix, in: query, schema: { type: string }, description: "with into: where the data of a recipe without `data` now lies below the app's data" }
     skip: { name: skip, in: query, schema: { type: integer, default: 0 }, description: "how many unreadable entries an archive may lack; one more is an error" }
     zip: { name: zip, in: query, schema: { type: boolean }, description: a folder comes as a ZIP file instead of a tar archive }
     image: { name: image, in: path, required: true, schema: { type: string }, description: name }
@@ -3312,6 +3401,7 @@ components:
         or of what is no UTF-8. An entry that would not come back whole has "message" and "problem": damaged, volume, cloud,
         deduplicated, reparse_point, encrypted, system_file or too_long. With unreadable=true, "unreadable" replaces "files": up to 100,000
         such entries at any depth, each with "path". Bytes that cannot be read are known only after a download has failed.
+        With recursive=true each hit has "path", and "incomplete" says that the search ended early. "data" is the folder of an app's data.
         A damaged file system is the error "corrupt".
       content:
         application/json:
@@ -3407,6 +3497,7 @@ components:
       properties:
         code: { type: string, description: one of the words above }
         message: { type: string, description: "what happened and what to do next, for people" }
+        field: { type: string, description: "of an app's action: the field that is wrong" }
         cause_code: { type: string, description: "a stable word, where a program needs more than the code" }
         next: { $ref: '#/components/schemas/Step' }
         other: { $ref: '#/components/schemas/Step' }
@@ -3914,6 +4005,25 @@ components:
               port: { type: string, description: "empty: any" }
               node: { type: string, description: the machine that has the device }
               state: { type: string, enum: [waiting, attached, unplugged, elsewhere, needs-restart, failed] }
+        disk_usage:
+          type: object
+          description: Of an app's data, or of the fullest file system that a guest agent names. Absent while unknown.
+          properties:
+            used_bytes: { type: integer }
+            total_bytes: { type: integer }
+            level: { type: string, enum: [ok, nearly-full, full] }
+            grows_live: { type: boolean, description: the guest uses a larger disk without a restart }
+        lan_address: { type: string, description: its IPv4 address in the LAN; absent while unknown }
+        lan_state: { type: string, enum: [ok, disconnected, no-address, unreachable], description: absent while unknown }
+        app_problems:
+          type: array
+          description: What its app reports, at most three. Absent if there is none.
+          items:
+            type: object
+            properties:
+              code: { type: string }
+              severity: { type: string, enum: [warning, error] }
+              message: { type: string, description: empty for an encrypted VM }
         usb_note: { type: string, description: why the first of them that has failed did }
         lan: { type: boolean }
         user: { type: string }

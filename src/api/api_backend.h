@@ -52,5 +52,7 @@ enum ppn_error api_who_parse(const char *text, struct api_who *who,
 
 /* Answers with the fields of `object` after "schema". It is taken over; NULL: out of memory. */
 void api_reply_json(struct api_request *request, json_t *object);
+/* Answers with an error that has the fields of `error`, which is taken over, and this code. */
+void api_reply_error_json(struct api_request *request, enum ppn_error code, json_t *error);
 /* One line of a stream, which the first line begins. `object` is taken over. FULL: no room. */
 enum ppn_error api_stream_json(struct api_request *request, json_t *object) PPN_CHECK;

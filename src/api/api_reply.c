@@ -179,6 +179,12 @@ void api_reply_json(struct api_request *request, json_t *object)
     reply_object(request, whole);
 }
 
+void api_reply_error_json(struct api_request *request, enum ppn_error code, json_t *error)
+{
+    (void)json_object_set_new(error, "code", json_string(ppn_error_name(code)));
+    reply_text(request, http_status(code), wrapped("error", error, true));
+}
+
 void api_reply_login(struct api_request *request, const struct api_login_view *login)
 {
     reply_object(request, api_json_login(login));

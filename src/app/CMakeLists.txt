@@ -4,7 +4,7 @@ file(GLOB core CONFIGURE_DEPENDS core/*.c)
 file(GLOB shell CONFIGURE_DEPENDS *.c)
 list(REMOVE_ITEM core ${readers})
 ppn_core(app_recipe SOURCES ${readers} LINK ppn_input_user_data)
-ppn_core(app_core SOURCES ${core} LINK ppn_backup_core ppn_input ppn_wire)
+ppn_core(app_core SOURCES ${core} LINK ppn_backup_core ppn_input ppn_wire PkgConfig::JANSSON)
 ppn_library(app SOURCES ${shell} LINK ppn_app_core ppn_backup ppn_node_api ppn_people)
 
 # update_scripts.c includes these scripts as lists of bytes.

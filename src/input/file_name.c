@@ -97,3 +97,22 @@ bool input_file_name_for_windows(const char *name, unsigned number, char *text, 
     stem = input_utf8_size(ppn_slice(text, stem < STEM_MAX ? stem : STEM_MAX));
     return input_copy(text + stem, capacity - stem, input_string(tail));
 }
+
+void input_clean(char *text)
+{
+    /* A lone byte such as 0x9b starts an escape sequence on some terminals, and is no JSON text. */
+    for (size_t size = strlen(text), at = 0; at < size; at++) {
+        at += input_utf8_size((struct ppn_slice){(const uint8_t *)text + at, size - at});
+        if (at < size)
+            text[at] = '?';
+    }
+    for (unsigned char *c = (unsigned char *)text; *c != '\0'; c++) {
+        memset(c, '?', input_bidi_size((const char *)c));
+        if (*c < ' ' || *c == 0x7f) {
+            *c = '?';
+        } else if (*c == 0xc2 && c[1] >= 0x80 && c[1] < 0xa0) {
+            c[0] = '?';
+            c[1] = '?';
+        }
+    }
+}

@@ -13,6 +13,8 @@ enum { INPUT_FILE_NAME_GROWTH = 3 }; /* a text has at most this many bytes for e
 /* The size of the character at `at` if it is a bidirectional control of Unicode, or a separator of
  * lines or paragraphs. Otherwise 0. */
 size_t input_bidi_size(const char *at);
+/* Replaces those, control characters, and bytes that are no UTF-8 by '?', in place. */
+void input_clean(char *text);
 
 /* A text for one name that Windows accepts: what it forbids becomes '_'. A `number` above 1 is put
  * before the extension, as in "offer (2).txt". False: it does not fit. */

@@ -20,7 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check(login.person);
         check(login.user);
         check(login.password);
-        PPN_ASSERT(login.password.data[login.password.size] == '\n');
+        PPN_ASSERT(login.password.size == 0 || login.password.data[login.password.size] == '\n');
     }
     PPN_ASSERT(rest.size == 0);
     return 0;

@@ -11,6 +11,8 @@ static bool read_line(struct ppn_slice line, struct app_login *login)
     for (size_t i = 0; i < line.size; i++) {
         if (line.data[i] == '\t' && column < 2)
             *columns[++column] = ppn_slice(line.data + i + 1, 0);
+        else if (line.data[i] == '\t' && login->password.size == 0)
+            break;
         else if (line.data[i] < ' ' || line.data[i] == 0x7f)
             return false;
         else

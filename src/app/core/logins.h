@@ -2,7 +2,8 @@
 #pragma once
 
 /* Reads what `ppn-app logins` prints: lines of "PERSON TAB user TAB password". PERSON is the id of
- * a person, or a dash for a login of the owner. The guest may print anything. */
+ * a person, or a dash for a login of the owner. An empty password was changed by its user, and
+ * a further column after it is the recipe's own. The guest may print anything. */
 
 #include "base/slice.h"
 

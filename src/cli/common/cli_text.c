@@ -52,21 +52,7 @@ size_t cli_width(const char *text)
 
 void cli_clean(char *text)
 {
-    /* A lone byte such as 0x9b starts an escape sequence on some terminals, and is no JSON text. */
-    for (size_t size = strlen(text), at = 0; at < size; at++) {
-        at += input_utf8_size((struct ppn_slice){(const uint8_t *)text + at, size - at});
-        if (at < size)
-            text[at] = '?';
-    }
-    for (unsigned char *c = (unsigned char *)text; *c != '\0'; c++) {
-        memset(c, '?', input_bidi_size((const char *)c));
-        if (*c < ' ' || *c == 0x7f) {
-            *c = '?';
-        } else if (*c == 0xc2 && c[1] >= 0x80 && c[1] < 0xa0) {
-            c[0] = '?';
-            c[1] = '?';
-        }
-    }
+    input_clean(text);
 }
 
 const char *cli_text(const json_t *object, const char *key)

@@ -23,6 +23,8 @@ enum {
     HTTP_OK = 200
 };
 
+#define APP_ACTION "vms/*/app/*"
+
 struct note {
     struct node_requests *requests; /* NULL: closed before the request ended */
     LIST_ENTRY(note) link;
@@ -131,7 +133,7 @@ void *node_requests_began(void *context, const struct api_request *request)
     const struct api_asker asker = api_request_asker(request);
     const struct ppn_slice bytes = api_request_body_bytes(request);
     const char *action = action_of(request);
-    char scratch[PPN_FINGERPRINT_TEXT];
+    char scratch[PPN_FINGERPRINT_TEXT], named[HISTORY_ACTION_MAX + 1];
     if (flows->requests == NULL || action == NULL ||
         (!asker.local && keeps_history(flows->pool, &asker.member)))
         return NULL;
@@ -141,6 +143,9 @@ void *node_requests_began(void *context, const struct api_request *request)
                          .entry.actor =
                              asker.local ? asker.actor : (struct api_actor){.via = "cli"},
                          .pattern = api_request_route(request)->pattern};
+    if (strcmp(model.pattern, APP_ACTION) == 0 &&
+        snprintf(named, sizeof(named), "%s %s", action, api_request_segment(request, 1)) > 0)
+        action = named;
     history_text(model.entry.action, sizeof(model.entry.action), action);
     history_text(model.entry.node, sizeof(model.entry.node),
                  asker.local ? flows->pool->name
@@ -256,13 +261,15 @@ static void describe_signed(struct note *note)
 }
 
 /* Records an error. Its text is left out if it may quote the body: for bad input, and for routes
- * such as backup repositories and alert channels, whose addresses hold passwords. */
+ * such as backup repositories and alert channels, whose addresses hold passwords. An app may
+ * also name its files and people, which only the owner may see. */
 static void describe_error(struct note *note, const json_t *error)
 {
     static const char *const plain[] = {"vms", "trash", "nodes", "joins", "images", "tasks"};
     struct history_entry *entry = &note->entry;
     history_text(entry->code, sizeof(entry->code), ppn_json_text(error, "code"));
-    if (strcmp(entry->code, ppn_error_name(PPN_ERROR_INVALID)) == 0)
+    if (strcmp(entry->code, ppn_error_name(PPN_ERROR_INVALID)) == 0 ||
+        strcmp(note->pattern, APP_ACTION) == 0)
         return;
     for (size_t i = 0; i < sizeof(plain) / sizeof(*plain); i++) {
         if (starts(note->pattern, plain[i]))

@@ -188,7 +188,8 @@ static bool allows_all(void *context, const struct api_request *request)
 /* A route that is opened to people must be added here, by somebody who has read its answer. */
 Test(actions, the_router_and_the_page_open_only_these_to_people)
 {
-    static const char expected[] = "vms/*/logins vms/*/stop vms/*/kill vms/*/start vms/*/restart "
+    static const char expected[] = "vms/*/logins vms/*/app vms/*/app/* "
+                                   "vms/*/stop vms/*/kill vms/*/start vms/*/restart "
                                    "vms/*/keyboard vms/*/logs vms/*/console vms/*/screen me ";
     char target[PATH_SIZE], open[4 * PATH_SIZE] = "";
     size_t count;

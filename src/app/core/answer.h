@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Checks the JSON that a recipe's scripts `status` and `action` print; docs/reference/recipes.md has
+ * its form. The guest may print anything. What is returned has only known keys with their types, each
+ * list even if it is empty, and no character that controls a terminal or reverses text. */
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "base/error.h"
+#include "base/slice.h"
+
+enum {
+    APP_ANSWER_BYTES_MAX = 1024 * 1024,
+    APP_LIST_MAX = 2048,
+    APP_TEXT_MAX = 4096, /* a longer text is cut */
+    APP_WORD_MAX = 63
+};
+
+/* A name for programs: a-z, 0-9, '-' and '_'. */
+bool app_word_valid(const char *text);
+
+/* The caller releases the result. NULL: `why` names the mistake, and quotes nothing of the text. */
+json_t *app_status_read(struct ppn_slice text, struct ppn_failure *why);
+json_t *app_result_read(struct ppn_slice text, struct ppn_failure *why);
+
+/* Removes from a checked status all that is not for the person with this id. */
+void app_status_filter(json_t *status, const char *person);
+/* Whether a status offers the action, and if that acts on an entry, on the one that `fields` name. */
+bool app_status_offers(const json_t *status, const char *action, const json_t *fields);
+
+/* The code of a checked result's "error". */
+enum ppn_error app_error_code(const json_t *error);
