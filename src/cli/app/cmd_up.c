@@ -9,6 +9,7 @@
 
 #include "base/json.h"
 #include "base/step.h"
+#include "cli/app/app_client.h"
 #include "cli/app/up_guest.h"
 #include "cli/app/up_tar.h"
 #include "cli/app/up_vm.h"
@@ -20,6 +21,8 @@
 #include "cli/vm/cli_fields.h"
 #include "cli/vm/cli_publish.h"
 #include "input/text.h"
+
+enum { LAN_WAIT_S = 10 };
 
 struct up {
     struct cli *cli;
@@ -241,24 +244,41 @@ static int publish(struct up *up)
     return code;
 }
 
+/* Where the office reaches a share without a tunnel; "" if that is not known. A web app's certificate
+ * is for its name, so it has no such address. */
+static void find_office_url(const struct up *up, char url[static PPN_APP_URL_TEXT])
+{
+    bool wanted = !up->ask.dry_run && strcmp(up->app.address, "smb") == 0;
+    url[0] = '\0';
+    for (int i = 0; wanted && i < LAN_WAIT_S; i++, (void)sleep(1)) {
+        json_auto_t *vm = cli_vm_listed(up->cli, vm_name(up));
+        if (strcmp(cli_text(vm, "lan_state"), "ok") == 0)
+            (void)snprintf(url, PPN_APP_URL_TEXT, "\\\\%.15s", cli_text(vm, "lan_address"));
+        if (url[0] != '\0' || !cli_flag(vm, "lan"))
+            return;
+    }
+}
+
 static void print_result(const struct up *up, const json_t *logins)
 {
-    char url[PPN_APP_URL_TEXT];
+    char url[PPN_APP_URL_TEXT], office[PPN_APP_URL_TEXT];
+    find_office_url(up, office);
     ppn_app_url(&up->app, vm_name(up), url);
     if (up->cli->json) {
-        cli_print_json(json_pack(
-            "{s:i, s:s, s:s, s:s, s:b, s:O, s:s, s:O, s:O, s:i, s:O}", "schema", 1, "name",
-            vm_name(up), "id", cli_text(up->vm, "id"), "app", up->source.recipe.name, "dry_run",
-            up->ask.dry_run, "changes", up->changes, "url", url, "logins", logins, "files",
-            up->files.summary, "web_port", up->source.recipe.web, "removed", up->files.removed));
+        cli_print_json(json_pack("{s:i, s:s, s:s, s:s, s:b, s:O, s:s, s:O, s:O, s:i, s:O, s:s}",
+                                 "schema", 1, "name", vm_name(up), "id", cli_text(up->vm, "id"),
+                                 "app", up->source.recipe.name, "dry_run", up->ask.dry_run,
+                                 "changes", up->changes, "url", url, "logins", logins, "files",
+                                 up->files.summary, "web_port", up->source.recipe.web, "removed",
+                                 up->files.removed, "office_url", office));
         return;
     }
-    if (!up->ask.dry_run)
+    if (office[0] != '\0')
+        (void)printf("%s is up: %s in the office, and %s\n", vm_name(up), office, url);
+    else if (!up->ask.dry_run)
         (void)printf("%s is up: %s%s\n", vm_name(up), url[0] != '\0' ? url : vm_name(up),
                      url[0] != '\0' ? "" : ".ppn");
-    for (size_t i = 0; i < json_array_size(logins); i++)
-        (void)printf("  user %s, password %s\n", cli_text(json_array_get(logins, i), "user"),
-                     cli_text(json_array_get(logins, i), "password"));
+    app_print_logins(logins);
     (void)fflush(stdout);
     if (up->ask.dry_run)
         return;

@@ -148,16 +148,19 @@ int up_guest_apply(struct cli *cli, const json_t *vm, const struct up_files *fil
                (struct cli_ssh_command){.line = apply_line, .on_line = show, .context = &progress});
 }
 
-/* The line is PERSON, TAB, USER, TAB, PASSWORD. */
+/* app/core/logins.h describes the line. */
 static void collect_login(void *logins, char *line)
 {
     (void)strsep(&line, "\t");
     char *user = strsep(&line, "\t");
     if (line == NULL)
         return;
+    if (line[0] == '\t')
+        line[0] = '\0';
     cli_clean(user);
     cli_clean(line);
-    append(logins, json_pack("{s:s, s:s}", "user", user, "password", line));
+    append(logins, json_pack("{s:s, s:s, s:b}", "user", user, "password", line, "changed",
+                             line[0] == '\0'));
 }
 
 int up_guest_logins(struct cli *cli, const json_t *vm, json_t *logins)

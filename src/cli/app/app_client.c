@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: ISC
+#include "cli/app/app_client.h"
+
+#include <string.h>
+
+#include "base/features.h"
+#include "cli/common/cli_advice.h"
+#include "cli/common/cli_print.h"
+
+enum { ANSWER_S = 150 }; /* longer than the node waits for the guest */
+
+static json_t *call(struct cli *cli, const char *vm, const char *route, json_t *body, int *code)
+{
+    char target[API_TARGET_MAX];
+    json_auto_t *owned = body;
+    if (!cli_target(target, sizeof(target), "vms", vm, route)) {
+        *code = cli_usage(cli, "no VM has such a long name");
+        return NULL;
+    }
+    api_client_timeout(cli_api(cli), ANSWER_S);
+    return cli_call(cli, body != NULL ? API_POST : API_GET, target, json_incref(owned), NULL, code);
+}
+
+json_t *app_get(struct cli *cli, const char *vm, const char *route, int *code)
+{
+    json_auto_t *own = strcmp(route, "/app") == 0 ? cli_fetch(cli, "/v1/status") : NULL;
+    const char *id = cli_text(own, "id");
+    if (id[0] != '\0' && !cli_node_has(cli, id, PPN_FEATURE_APP_ACTIONS)) {
+        *code = cli_fail(cli, PPN_ERROR_UNSUPPORTED, PPN_NEXT(UPGRADE),
+                         "the machine that was asked runs an older version of PPN; see {next}");
+        return NULL;
+    }
+    json_auto_t *answer = call(cli, vm, route, NULL, code);
+    if (!cli_flag(answer, "outdated"))
+        return json_incref(answer);
+    *code = cli_fail(
+        cli, PPN_ERROR_UNSUPPORTED, CLI_NO_ADVICE,
+        "%s was set up by an older version of PPN. Set it up again, which keeps its data", vm);
+    json_auto_t *listed = cli_vm_listed(cli, vm);
+    (void)fprintf(stderr, "With the name or the file of its recipe: ppn up %s --name %s\n",
+                  cli_text(listed, "app"), cli_text(listed, "name"));
+    return NULL;
+}
+
+int app_act(struct cli *cli, const char *vm, const char *action, json_t *fields, bool print)
+{
+    char route[API_TARGET_MAX];
+    int code = CLI_OK;
+    (void)snprintf(route, sizeof(route), "/app/%s", action);
+    json_auto_t *result = call(cli, vm, route, json_pack("{sO}", "fields", fields), &code);
+    if (result != NULL && print && cli->json)
+        cli_print_json(json_incref(result));
+    else if (result != NULL && print)
+        app_print_result(result);
+    return code;
+}

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: ISC
+#include <stdarg.h>
+#include <time.h>
+
+#include "app/core/answer.h"
+#include "base/json.h"
+#include "cli/app/app_client.h"
+#include "cli/common/cli_print.h"
+
+static const json_t *item(const json_t *object, const char *list, size_t index)
+{
+    return json_array_get(json_object_get(object, list), index);
+}
+
+/* The VM's node has cleaned the texts, but it may be a rented machine. */
+__attribute__((format(printf, 1, 2))) static void print_line(const char *format, ...)
+{
+    char line[2 * APP_TEXT_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(line, sizeof(line), format, arguments);
+    va_end(arguments);
+    cli_clean(line);
+    (void)puts(line);
+}
+
+static const char *label(const json_t *object)
+{
+    return cli_text(object, json_object_get(object, "label") != NULL ? "label" : "name");
+}
+
+static const char *value_text(const json_t *value, const char *type, char text[static CLI_TEXT_MAX])
+{
+    double number = json_number_value(value);
+    time_t whole = number > 0 && number < (double)INT64_MAX ? (time_t)number : 0;
+    struct tm local;
+    if (!json_is_number(value))
+        return json_is_string(value) ? json_string_value(value) : json_is_true(value) ? "yes" : "-";
+    if (strcmp(type, "bytes") == 0)
+        cli_size_text((uint64_t)whole, text);
+    else if (strcmp(type, "time") != 0 || localtime_r(&whole, &local) == NULL ||
+             strftime(text, CLI_TEXT_MAX, "%F %R", &local) == 0)
+        (void)snprintf(text, CLI_TEXT_MAX, "%.15g", number);
+    return text;
+}
+
+#define VALUE(object, key, type)                                                                   \
+    value_text(json_object_get(object, key), cli_text(object, type), (char[CLI_TEXT_MAX]){0})
+
+static void print_facts(const json_t *object, const char *indent)
+{
+    const json_t *fact;
+    for (size_t i = 0; (fact = item(object, "facts", i)) != NULL; i++)
+        print_line("%s%s: %s", indent, label(fact), VALUE(fact, "value", "type"));
+}
+
+static void append(char cell[static CLI_CELL_MAX], const char *separator, const char *text)
+{
+    size_t size = strlen(cell), room = CLI_CELL_MAX - size;
+    if ((size_t)snprintf(cell + size, room, "%s%s", size > 0 ? separator : "", text) >= room)
+        memcpy(cell + CLI_CELL_MAX - sizeof("..."), "...", sizeof("..."));
+}
+
+static void add_people(struct cli_table *table, const json_t *status, const json_t *entry,
+                       const char *right)
+{
+    char cell[CLI_CELL_MAX] = "";
+    const json_t *person;
+    if (strcmp(cli_text(entry, "everyone"), right) == 0)
+        append(cell, "", "everyone");
+    for (size_t i = 0; (person = item(status, "people", i)) != NULL; i++) {
+        if (strcmp(cli_text(json_object_get(entry, "rights"), cli_text(person, "id")), right) == 0)
+            append(cell, ",", cli_text(person, "name"));
+    }
+    cli_cell(table, CLI_PLAIN, "%s", cell);
+}
+
+void app_print_entries(const struct cli *cli, const json_t *status, const char *except)
+{
+    static const char *const heads[] = {"NAME", "KIND", "WRITE", "READ", "NOTE"};
+    struct cli_table table;
+    const json_t *entry, *fact;
+    cli_table_init(&table, heads, sizeof(heads) / sizeof(*heads));
+    for (size_t i = 0; (entry = item(status, "entries", i)) != NULL; i++) {
+        char note[CLI_CELL_MAX] = "";
+        if (strcmp(cli_text(entry, "kind"), except) == 0)
+            continue;
+        cli_cell(&table, CLI_BOLD, "%s", cli_text(entry, "name"));
+        cli_cell(&table, CLI_PLAIN, "%s", cli_text(entry, "kind"));
+        add_people(&table, status, entry, "write");
+        add_people(&table, status, entry, "read");
+        for (size_t at = 0; (fact = item(entry, "facts", at)) != NULL; at++) {
+            append(note, "; ", label(fact));
+            append(note, ": ", VALUE(fact, "value", "type"));
+        }
+        cli_cell(&table, CLI_DIM, "%s", note);
+    }
+    cli_table_print(cli, &table, stdout);
+}
+
+void app_print_result(const json_t *result)
+{
+    const json_t *failure;
+    if (cli_text(result, "message")[0] != '\0')
+        print_line("%s", cli_text(result, "message"));
+    for (size_t i = 0; (failure = item(result, "failures", i)) != NULL; i++)
+        print_line("  failed: %s: %s", cli_text(failure, "path"), cli_text(failure, "message"));
+    long long all = cli_number(result, "failure_count", 0);
+    if (all > (long long)json_array_size(json_object_get(result, "failures")))
+        print_line("  %lld have failed in all", all);
+}
+
+void app_print_jobs(const json_t *status)
+{
+    const json_t *job;
+    for (size_t i = 0; (job = item(status, "jobs", i)) != NULL; i++) {
+        print_line("Job %s (%s): %s, %s of %s", cli_text(job, "name"), label(job),
+                   cli_text(job, "state"), VALUE(job, "done", "unit"), VALUE(job, "total", "unit"));
+        print_facts(job, "  ");
+        app_print_result(job);
+    }
+}
+
+static void print_action(const json_t *action)
+{
+    const json_t *field, *choice;
+    print_line("  %s%s: %s", cli_text(action, "name"), cli_flag(action, "entry") ? " NAME" : "",
+               label(action));
+    for (size_t i = 0; (field = item(action, "fields", i)) != NULL; i++) {
+        print_line("      %s=  %s%s", cli_text(field, "name"), label(field),
+                   cli_flag(field, "required") ? " (required)" : "");
+        for (size_t at = 0; (choice = item(field, "choices", at)) != NULL; at++)
+            print_line("          %s  %s", cli_text(choice, "value"), cli_text(choice, "label"));
+    }
+}
+
+void app_print_status(const struct cli *cli, const json_t *status)
+{
+    const json_t *one;
+    print_line("Data: %s", cli_text(status, "data")[0] != '\0' ? cli_text(status, "data") : "-");
+    print_facts(status, "");
+    if (item(status, "entries", 0) != NULL)
+        app_print_entries(cli, status, "");
+    print_line("Actions:%s", item(status, "actions", 0) == NULL ? " none" : "");
+    for (size_t i = 0; (one = item(status, "actions", i)) != NULL; i++)
+        print_action(one);
+    app_print_jobs(status);
+    for (size_t i = 0; (one = item(status, "problems", i)) != NULL; i++)
+        print_line("%s: %s", cli_text(one, "severity"), cli_text(one, "message"));
+}
+
+void app_print_logins(const json_t *logins)
+{
+    for (size_t i = 0; i < json_array_size(logins); i++) {
+        const json_t *login = json_array_get(logins, i);
+        print_line("  user %s, %s%s", cli_text(login, "user"),
+                   cli_flag(login, "changed") ? "who has changed the password" : "password ",
+                   cli_text(login, "password"));
+    }
+}

@@ -1,0 +1,191 @@
+// SPDX-License-Identifier: ISC
+
+/* ppn folders and ppn folder, for any app whose recipe has the actions folder-add and so on. */
+
+#include <unistd.h>
+
+#include "app/core/recipe.h"
+#include "base/json.h"
+#include "cli/admin/cli_people.h"
+#include "cli/app/app_client.h"
+#include "cli/common/cli_advice.h"
+#include "cli/common/cli_print.h"
+
+enum { SPREAD_TRIES = 20 }; /* a second apart, until the app's machine knows of a person */
+
+static const char *vm;
+static json_t *typed_rights; /* by the names of people */
+
+static int find_vm(struct cli *cli)
+{
+    static char found[PPN_NAME_MAX + 1];
+    int code = CLI_OK;
+    json_auto_t *answer = vm == NULL ? cli_call(cli, API_GET, "/v1/vms", NULL, NULL, &code) : NULL;
+    const json_t *one;
+    for (size_t i = 0; (one = json_array_get(json_object_get(answer, "vms"), i)) != NULL; i++) {
+        if (strcmp(cli_text(one, "app_address"), "smb") != 0)
+            continue;
+        if (vm != NULL)
+            return cli_usage(cli, "both %s and %s have folders; choose with --vm", vm,
+                             cli_text(one, "name"));
+        (void)ppn_text_copy(found, sizeof(found), cli_text(one, "name"));
+        vm = found;
+    }
+    if (code != CLI_OK || vm != NULL)
+        return code;
+    (void)fputs("There are no shared folders yet. To set them up: ppn up files\n", stderr);
+    return CLI_NOT_FOUND;
+}
+
+static json_t *get_status(struct cli *cli, int *code)
+{
+    *code = find_vm(cli);
+    json_auto_t *status = *code == CLI_OK ? app_get(cli, vm, "/app", code) : NULL;
+    if (status == NULL ||
+        ppn_json_item(json_object_get(status, "actions"), "kind", "folder") != NULL)
+        return json_incref(status);
+    *code = cli_fail(cli, PPN_ERROR_NOT_FOUND, CLI_NO_ADVICE,
+                     "the recipe of %s offers no folders; choose another app with --vm", vm);
+    return NULL;
+}
+
+static int run_folders(struct cli *cli)
+{
+    int code;
+    json_auto_t *status = get_status(cli, &code);
+    if (status != NULL && cli->json)
+        cli_print_json(json_incref(status));
+    else if (status != NULL)
+        app_print_entries(cli, status, "login");
+    return cli_finish(code);
+}
+
+static const struct cli_option vm_option[] = {
+    {"--vm VM", "the app, if several have folders", .text = &vm, .complete = "/v1/vms"}, {0}};
+
+CLI_COMMAND(cli_folders, "folders", "[--vm VM]", "Lists the shared folders, and who may open them",
+            .run = run_folders, .options = vm_option, .examples = "ppn folders\n");
+
+/* Sets the field "rights", and collects those who get a right but lack the app. */
+static int find_people(struct cli *cli, const json_t *status, json_t *lacking)
+{
+    json_auto_t *rights = json_object();
+    int code = CLI_OK;
+    for (void *at = json_object_iter(typed_rights); at != NULL;
+         at = json_object_iter_next(typed_rights, at)) {
+        json_auto_t *person = cli_person_find(cli, json_object_iter_key(at), &code);
+        json_t *right = json_object_iter_value(at);
+        const char *id = cli_text(person, "id");
+        if (person == NULL)
+            return code;
+        if (cli_person_in(json_object_get(status, "people"), id) == NULL &&
+            strcmp(json_string_value(right), "none") != 0)
+            (void)json_array_append(lacking, person);
+        (void)json_object_set(rights, id, right);
+        (void)json_object_set(cli->body, "rights", rights);
+    }
+    return code;
+}
+
+/* Gives her the VMs that `person` lists, and `added` unless it is NULL. */
+static int set_vms(struct cli *cli, const json_t *person, const char *added)
+{
+    char target[API_TARGET_MAX];
+    json_t *ids = json_pack("[s*]", added), *one;
+    int code = CLI_OK;
+    for (size_t i = 0; (one = json_array_get(json_object_get(person, "vms"), i)) != NULL; i++)
+        (void)json_array_append(ids, json_object_get(one, "id"));
+    (void)cli_target(target, sizeof(target), "people", cli_text(person, "id"), "");
+    json_decref(cli_call(cli, API_POST, target, json_pack("{so}", "vms", ids), NULL, &code));
+    return code;
+}
+
+static int give_app(struct cli *cli, const json_t *person)
+{
+    int code = set_vms(cli, person, vm);
+    for (int i = 0; code == CLI_OK && i < SPREAD_TRIES; i++, (void)sleep(1)) {
+        json_auto_t *status = app_get(cli, vm, "/app", &code);
+        if (cli_person_in(json_object_get(status, "people"), cli_text(person, "id")) != NULL)
+            break;
+    }
+    return code;
+}
+
+/* Whoever got the app only for this folder loses it again if the action fails. */
+static int change(struct cli *cli, const char *action)
+{
+    int code;
+    size_t given = 0;
+    json_auto_t *status = get_status(cli, &code);
+    json_auto_t *lacking = json_array();
+    if (code == CLI_OK)
+        code = find_people(cli, status, lacking);
+    while (code == CLI_OK && given < json_array_size(lacking))
+        code = give_app(cli, json_array_get(lacking, given++));
+    if (code == CLI_OK)
+        code = app_act(cli, vm, action, cli->body, true);
+    for (size_t i = 0; i < given; i++) {
+        const json_t *person = json_array_get(lacking, i);
+        if (code == CLI_OK || set_vms(cli, person, NULL) != CLI_OK)
+            (void)fprintf(
+                stderr,
+                "%s now has %s, also its folders for everyone. For the password: ppn logins %s\n",
+                cli_text(person, "name"), vm, vm);
+    }
+    return code;
+}
+
+static int run_folder(struct cli *cli)
+{
+    char action[CLI_TEXT_MAX];
+    const char *verb = cli->args[0];
+    json_auto_t *rights = typed_rights;
+    bool grants = json_object_size(rights) > 0 || json_object_get(cli->body, "everyone") != NULL;
+    bool renames = json_object_get(cli->body, "new_name") != NULL;
+    if (!app_is_among(verb, "add change rm restore"))
+        return cli_usage(cli, "write add, change, rm or restore");
+    if (grants && !app_is_among(verb, "add change"))
+        return cli_usage(cli, "rights belong to add and change");
+    if (renames && !app_is_among(verb, "change restore"))
+        return cli_usage(cli, "--name belongs to change and restore");
+    if (!grants && !renames && strcmp(verb, "change") == 0)
+        return cli_usage(cli, "change needs --write, --read, --none, --everyone or --name");
+    if (!ppn_json_put(cli->body, "name", json_string(cli->args[1])))
+        return cli_usage(cli, "a name must be UTF-8");
+    (void)snprintf(action, sizeof(action), "folder-%s", strcmp(verb, "rm") == 0 ? "remove" : verb);
+    return cli_finish(change(cli, action));
+}
+
+static int take_people(const struct cli_arg *arg)
+{
+    for (char *rest = arg->value, *name; (name = strsep(&rest, ",")) != NULL;) {
+        name += strspn(name, " ");
+        if (name[0] == '\0' || json_object_get(typed_rights, name) != NULL ||
+            !ppn_json_put(typed_rights, name, json_string(arg->name)))
+            return cli_usage(arg->cli, "--%s: name each person once, like anna,ben", arg->name);
+    }
+    return CLI_OK;
+}
+
+#define PEOPLE .take = take_people, .object = &typed_rights, .complete = "/v1/people"
+
+static const struct cli_option options[] = {
+    {"--write PERSON,...", "who may read and write", PEOPLE},
+    {"--read PERSON,...", "who may only read", PEOPLE},
+    {"--none PERSON,...", "whose own right ends", PEOPLE},
+    {"--everyone RIGHT", "for all people of the app: none, read or write", .key = "everyone",
+     .error = "write none, read or write", .complete = "none read write"},
+    {"--name NAME", "with change or restore: a new name", .key = "new_name",
+     .error = "a name must be UTF-8"},
+    {.include = vm_option},
+    {0}};
+
+CLI_COMMAND(
+    cli_folder, "folder", "add NAME [OPTION]... | change NAME OPTION... | rm NAME | restore NAME",
+    "Adds or removes a shared folder, or says who may open it", .run = run_folder,
+    .options = options, .arguments = {2, 2, "add change rm restore"},
+    .note = "People who are not named keep their rights. A person who lacks the app gets it. "
+            "rm deletes no file at once, and restore brings the folder back.",
+    .examples = "ppn folder add payroll --write anna --read ben\n"
+                "ppn folder change payroll --none ben\n"
+                "ppn folder rm payroll\n");
