@@ -23,6 +23,12 @@ becomes() { within 1500 health_is "$1" || fail "$vm is not $1: $(on n1 ppn show 
 password_of() { in_guest 'ppn-app logins' | awk -F '\t' -v user="$1" '$2 == user { print $3 }'; } # USER
 packages_of() { sed -n 's/^packages: \[\(.*\)\]/\1/p' "$root/recipes/$1.yaml" | tr -d ,; }         # RECIPE
 
+# A guest with a card in the LAN has its default route from there.
+router_leases() {
+    on n9 dnsmasq --port=0 --conf-file=/dev/null --interface=eth0 --user=root --pid-file= --no-ping \
+        --dhcp-range=10.99.0.100,10.99.0.150 --dhcp-leasefile="$lab_folder/leases" || fail "no DHCP server"
+}
+
 pool_with_mirror() { # SUITE RECIPE [PACKAGE...]
     # shellcheck disable=SC2046 # a list of names
     mirror_fetch "$1" $(packages_of "$2") "${@:3}"
@@ -32,9 +38,7 @@ pool_with_mirror() { # SUITE RECIPE [PACKAGE...]
     within 60 node_is n1 n2 alive && within 60 node_is n2 n1 alive || fail "n1 is not back"
     export XDG_RUNTIME_DIR=$lab_folder
     mirror_start
-    # A guest with a card in the LAN has its default route from there.
-    on n9 dnsmasq --port=0 --conf-file=/dev/null --interface=eth0 --user=root --pid-file= --no-ping \
-        --dhcp-range=10.99.0.100,10.99.0.150 --dhcp-leasefile="$lab_folder/leases" || fail "no DHCP server"
+    router_leases
     if [ "${GUEST-}" = container ]; then container_image "$mirror_base" n2 n3; else mirror_image n2 n3; fi
 }
 

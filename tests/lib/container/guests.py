@@ -1,22 +1,26 @@
 # SPDX-License-Identifier: ISC
 """guests.py LAB-FOLDER FOLDER CGROUP: runs a container beside each QEMU of the lab that runs relay.s, until SIGTERM.
 
-FOLDER/ID/disk is the root of the VM with that id. It begins as a copy of FOLDER/template.
+FOLDER/ID/disk is the root of the VM with that id. It begins as a copy of FOLDER/template, and grows with the VM's disk.
 """
 import contextlib
+import fcntl
 import os
 import re
 import select
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 LAB, FOLDER, CGROUP = map(Path, sys.argv[1:])
+LOOP_SET_CAPACITY = 0x4C07
+XFS_IOC_FSGROWFSDATA = 0x4010586E  # takes the blocks, and the percentage that inodes may use
 ending = threading.Event()
 
 
@@ -36,9 +40,25 @@ def cards(qemu: Path) -> Iterator[str]:
         yield (qemu / "fdinfo" / fd).read_text().split("iff:")[1].split()[0] + "=" + mac
 
 
-def relay(console: socket.socket, ready: int, container: "subprocess.Popen[bytes]") -> None:
+def grow_root(qemu: Path, folder: Path) -> None:
+    """Does what growpart and resize2fs do in a VM, once the container runs."""
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError, IndexError), contextlib.ExitStack() as stack:
+        layers = [qemu / "cwd/disk.qcow2", *qemu.glob("cwd/overlay-*.qcow2")]
+        size = max(int.from_bytes(stack.enter_context(layer.open("rb")).read(32)[24:], "big") for layer in layers)
+        if size <= (folder / "disk").stat().st_size:
+            return
+        init = (folder / "cgroup/payload/init.scope/cgroup.procs").read_text().split()[0]
+        root = os.open(f"/proc/{init}/root", os.O_RDONLY)
+        stack.callback(os.close, root)
+        os.truncate(folder / "disk", size)
+        fcntl.ioctl(stack.enter_context(open(f"/dev/loop{os.minor(os.fstat(root).st_dev)}", "rb")), LOOP_SET_CAPACITY)
+        fcntl.ioctl(root, XFS_IOC_FSGROWFSDATA, struct.pack("QI4x", size // 4096, 25))
+
+
+def relay(console: socket.socket, ready: int, container: "subprocess.Popen[bytes]", tick: Callable[[], None]) -> None:
     """Returns when QEMU has ended. A container that ends switches it off."""
     while not ending.is_set():
+        tick()
         readable = select.select([console.fileno(), ready], [], [], 0.5)[0]
         if ready in readable:
             console.sendall(os.read(ready, 4096))
@@ -78,7 +98,7 @@ def play(qemu: Path, vm: str) -> None:
         container = stack.enter_context(
             subprocess.Popen(["unshare", "--net", "--mount", *boot], stdin=subprocess.DEVNULL, stdout=log, stderr=log))
         stack.callback(container.kill)
-        relay(console, ready.fileno(), container)
+        relay(console, ready.fileno(), container, lambda: grow_root(qemu, folder))
 
 
 def main() -> None:
