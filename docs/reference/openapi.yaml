@@ -772,7 +772,7 @@ paths:
                       properties:
                         id: { type: string }
                         name: { type: string }
-                        fate: { type: string, enum: [restarts, takeover, no-room, no-operator, sealed, backup, lost] }
+                        fate: { type: string, enum: [restarts, takeover, no-room, no-operator, sealed, backup, lost, no-lan] }
                         code: { type: string, description: the same as fate }
                         values: { type: object, description: "those of vm, holder, count and usb_devices (how many it would start without) that apply" }
                         plain_text: { type: string, description: the text without its commands }
@@ -791,7 +791,7 @@ paths:
                       type: object
                       required: [kind, blocks, text, fix]
                       properties:
-                        kind: { type: string, enum: [orphans, admin-key, relay, tunnels, ports, copies, backups, keys, vpn, no-lan] }
+                        kind: { type: string, enum: [orphans, admin-key, relay, tunnels, ports, copies, backups, keys, vpn] }
                         code: { type: string, description: the same as kind }
                         values: { type: object, description: "those of vm, holder and count that apply" }
                         plain_text: { type: string, description: the text without its commands }
