@@ -7,7 +7,7 @@ import shutil
 import tarfile
 from pathlib import Path
 
-from ppn_files.common import DATA, SHARED
+from ppn_files.common import DATA, FILE_MODE, SHARED
 from ppn_files.incoming import restore, writer
 
 CONTENT = b"x" * 700
@@ -51,7 +51,7 @@ def bad_members():
            {"name": "Shared/setuid", "mode": 0o4777, "pax_headers": {"mtime": "nan"}}]
     assert put_back(archive(*bad, *odd)) == {"restored": 4, "unchanged": 0, "renamed": 1, "failed": len(bad)}
     assert (SHARED / "door (2)/x").read_bytes() == CONTENT and not (SHARED / "cased").exists()
-    assert (SHARED / "setuid").stat().st_mode == 0o100660
+    assert (SHARED / "setuid").stat().st_mode & 0o7777 == FILE_MODE
     assert put_back(archive({"name": "Shared/x", "pax_headers": {"comment": "x" * 200_000}})) is None
 
 

@@ -15,6 +15,7 @@ from .source import FAILURES, Entry
 ROOT = 1
 PAGE_ROWS = 200
 CACHED_PATHS_MAX = 1024
+SHOWN_PATH_MAX = 400  # a page of failures must fit the answer of an action
 INTEGER_MAX = 2**63 - 1
 
 SCHEMA = f"""
@@ -55,6 +56,12 @@ class Row:
     def version(self) -> str:
         """Return what changes when the source's file does."""
         return f"{self.size} {self.mtime_ns}"
+
+
+def shown(path: list[str]) -> str:
+    """Return a path as text. A very long one loses its middle."""
+    text, half = names.readable("/".join(path)), SHOWN_PATH_MAX // 2
+    return text if len(text) <= SHOWN_PATH_MAX else f"{text[:half]}…{text[-half:]}"
 
 
 def remove(job: str) -> None:
@@ -162,5 +169,5 @@ class Journal:
     def failures(self, offset: int, limit: int) -> list[Json]:
         """Describe some of the files that were not taken."""
         rows = self.rows("failure IS NOT NULL ORDER BY id LIMIT ? OFFSET ?", limit, offset)
-        return [{"path": names.readable("/".join(self.source_path(row))), "code": row.failure,
-                 "message": FAILURES[str(row.failure)]} for row in rows]
+        return [{"path": shown(self.source_path(row)), "code": row.failure, "message": FAILURES[str(row.failure)]}
+                for row in rows]
