@@ -3,6 +3,7 @@
 
 import os
 import re
+import shutil
 import time
 from pathlib import Path
 
@@ -29,11 +30,11 @@ def space(path: Path) -> tuple[int, int]:
 
 
 def usage() -> tuple[int, int] | None:
-    """Return the used and the total bytes. Whatever cannot be written counts as used."""
+    """Return the used and the total bytes. Room that only metadata can take counts as neither."""
     if not common.is_mounted():
         return None
-    free, total = space(VOLUME)
-    return total - free, total
+    _, used, free = shutil.disk_usage(VOLUME)
+    return used, used + free
 
 
 def reserve() -> int:
