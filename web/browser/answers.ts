@@ -101,7 +101,8 @@ export const ANSWERS: Record<string, (scene: Scene, who: string, query: URLSearc
     logins: [{ person: "", name: "", user: "owner", password: "k7m2-stand-in" }, { person: "5f".repeat(8), name: "Jürgen", user: "jurgen", password: "p4x9-stand-in" }]
       .filter(({ person }) => person === (query.get("person") ?? person)),
   }),
-  "GET /v1/vms/{vm}/app": ({ vms }, who, query) => appStatus(vms.find(({ id }) => id === who)?.app ?? "files", query.has("person")),
+  "GET /v1/vms/{vm}/app": ({ vms }, who, query) =>
+    ({ ...appStatus(vms.find(({ id }) => id === who)?.app ?? "files", query.has("person")), data: "" }),
   "GET /v1/me": ({ vms }) => ({
     id: "5f".repeat(8), name: "Jürgen", locked: false, https: false,
     vms: vms.filter(({ app }) => app).map(({ id, name, state, ipv4, app, app_url, health, lan_address, lan_state }) =>

@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Locator, Page } from "playwright-core";
 import { SIZES } from "./chromium";
-import { button, confirm, look, run, until, type Visit, visit } from "./lab";
+import { assertAccessible, button, confirm, run, until, type Visit, visit } from "./lab";
 import { becomeHerDevice } from "./person";
 import { go, openPerson, problem } from "./steps";
 
@@ -30,12 +30,15 @@ function smb(who: string, share: string, command: string, input = "echo written"
 const writes = async (who: string, share: string, name: string) => /^written$/m.test(await smb(who, share, `put - ${name}; get ${name} -`));
 
 async function pictures(page: Page, name: string): Promise<void> {
+  const folder = process.env.PPN_SCREENSHOTS;
+  await assertAccessible(page);
   for (const size of ["phone", "desktop"] as const) {
     await page.setViewportSize(SIZES[size]);
     const [width = 0, height = 0] = await page.evaluate(() => [document.documentElement.scrollWidth, document.documentElement.scrollHeight]);
     assert.ok(width <= SIZES[size].width, `${name} is wider than a ${size}`);
+    if (folder === undefined) continue;
     if ((await page.getByRole("dialog").count()) === 0) await page.setViewportSize({ width, height });
-    await look(page, `story-${name}-${size}`);
+    await page.screenshot({ path: join(folder, `story-${name}-${size}.png`) });
   }
   await page.setViewportSize(SIZES.desktop);
 }

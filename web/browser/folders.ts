@@ -58,13 +58,15 @@ async function usbDisk(page: Page, report: Report): Promise<void> {
 }
 
 async function passkeyAndConversion(page: Page): Promise<void> {
-  await go(page, "Home");
-  await page.getByRole("list", { name: "Problems" }).waitFor();
-  await page.route(/\/app$/, (route) => route.fulfill({ status: 403, json: { error: { code: "signature", message: "" } } }));
-  await go(page, "Folders");
+  const openWith = async (status: number, json: object) => {
+    await go(page, "Home");
+    await page.getByRole("list", { name: "Problems" }).waitFor();
+    await page.route(/\/app$/, (route) => route.fulfill({ status, json }));
+    await go(page, "Folders");
+  };
+  await openWith(403, { error: { code: "signature", message: "" } });
   await button(page, "Use the passkey").waitFor();
-  await page.route(/\/app$/, (route) => route.fulfill({ json: { ...appStatus("", false), outdated: true } }));
-  await button(page, "Use the passkey").click();
+  await openWith(200, { ...appStatus("", false), outdated: true });
   await page.getByRole("link", { name: "Convert" }).click();
   await button(page, "Show what changes").waitFor();
 }

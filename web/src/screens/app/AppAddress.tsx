@@ -28,8 +28,10 @@ function Steps({ system, hosts }: { system: System; hosts: Hosts }) {
 function ShareAddress({ vm, published, facts }: Props) {
   const [system, setSystem] = useState(systemOf(navigator.userAgent, navigator.maxTouchPoints));
   const office = officeHosts(vm, published, facts);
-  const remote = sameHost(`${vm.name}.ppn`);
-  const addresses = office && [...new Set([office, sameHost(office.address)].map((hosts) => shareAddress(system, hosts)))];
+  // Windows takes a name with a dot for the internet, where Office blocks macros.
+  const remote = { ...sameHost(`${vm.name}.ppn`), windows: vm.name };
+  // The owner often reads this on his phone, for somebody at a PC.
+  const addresses = office && [...new Set([shareAddress("windows", office), shareAddress(system, sameHost(office.address))])];
   return (
     <>
       <Facts rows={[

@@ -103,8 +103,10 @@ function Versions({ vm, app, part }: Props & { part: Part }) {
   return (
     <Card title="Versions">
       <Contents app={app} part={{ ...part, facts: [...part.facts, backup] }} />
-      {isShare(vm) && <p class="hint">In Windows, right-click a file or its folder, and choose Properties, Previous Versions.</p>}
-      <div class="row"><Buttons app={app} actions={part.actions} /><FromBackup vm={vm} /></div>
+      {isShare(vm) && (
+        <p class="hint">In Windows, right-click a file, and choose Properties, Previous Versions. Deleted files are in “Recycle Bin”.</p>
+      )}
+      <div class="row"><FromBackup vm={vm} /><Buttons app={app} actions={part.actions} /></div>
     </Card>
   );
 }

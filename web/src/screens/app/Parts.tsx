@@ -68,7 +68,8 @@ export function Entries({ app, entries }: { app: App; entries: Entry[] }) {
 }
 
 export function Buttons({ app, actions }: { app: App; actions: AppAction[] }) {
-  return <>{actions.map((action) => <ActionButton key={action.name} app={app} action={action} />)}</>;
+  const harmlessFirst = [...actions.filter(({ danger }) => !danger), ...actions.filter(({ danger }) => danger)];
+  return <>{harmlessFirst.map((action) => <ActionButton key={action.name} app={app} action={action} />)}</>;
 }
 
 /** All of a part but its actions, which each card places by itself. */

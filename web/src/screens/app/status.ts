@@ -131,7 +131,7 @@ function cardOfKind(kind = ""): CardName {
 
 function cardOfFact({ name }: Fact): CardName {
   if (name === "windows-name" || name === "mdns-name") return "address";
-  return name.includes("version") ? "version" : "other";
+  return /version|recycle/.test(name) ? "version" : "other";
 }
 
 /** Whatever the page has no card for goes to "other", so a recipe of the owner's own is shown whole. */

@@ -36,7 +36,7 @@ function FoldersOffer() {
   const setUp = <LinkButton kind="primary" href={href("folders")}>Set up shared folders</LinkButton>;
   return (
     <Card>
-      <Empty icon="folder" title="Shared folders for your office" actions={<>{setUp}<LinkButton href={href("new")}>Run something else</LinkButton></>}>
+      <Empty icon="folder" title="Shared folders for your office" actions={<>{setUp}<LinkButton href={href("new")}>See all choices</LinkButton></>}>
         They take the place of a NAS: each person gets a login, and each file its earlier versions.
       </Empty>
     </Card>

@@ -62,7 +62,12 @@ function HerApp({ vm, person }: { vm: Vm; person: Person }) {
           {entries.map((entry) => <Right key={`${entry.kind} ${entry.name}`} app={app} entry={entry} person={person} />)}
         </div>
       )}
-      {home && <p class="hint">{person.name} also has the personal folder <strong>{home.name}</strong>.</p>}
+      {home && (
+        <p class="hint">
+          {person.name} also has the personal folder <strong>{home.name}</strong>.
+          A change here counts at once, and disconnects {person.name} for a moment.
+        </p>
+      )}
     </Card>
   );
 }
