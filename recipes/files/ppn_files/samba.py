@@ -29,6 +29,9 @@ directory mask = {DIRECTORY_MODE:04o}
 nt acl support = no
 follow symlinks = no
 vfs objects = shadow_copy2 fruit streams_xattr recycle
+"""
+# These are global, because a share forgets its own when local.conf has a section for it.
+MODULE_SETTINGS = f"""\
 shadow:mountpoint = {DATA}
 shadow:snapdir = {VERSIONS}
 recycle:repository = {RECYCLE_BIN}
@@ -55,7 +58,7 @@ write list = {" ".join(user for user in users if users[user] == "write" != share
 def write_conf(shares: Json) -> None:
     """Serve these shares. Open connections keep the rights that they have."""
     sections = "".join(section(name, share) for name, share in shares.items())
-    write_file(CONF, f"# Written anew at each change of the folders.\n{sections}", 0o644)
+    write_file(CONF, f"# Written anew at each change of the folders.\n{MODULE_SETTINGS}{sections}", 0o644)
     run("smbcontrol", "all", "reload-config", check=False)  # It fails if Samba does not run.
 
 
