@@ -386,6 +386,7 @@ static void spoil_merit(enum placement_merit merit, uint32_t node)
     case PLACEMENT_ROOMY:
         pool.loads[node].memory_reserved_bytes = pool.profiles[node].memory_total_bytes * 8 / 10;
         break;
+    case PLACEMENT_LAN_CABLE:
     case PLACEMENT_CABLED:
         pool.profiles[node].link = PPN_LINK_WIFI;
         break;

@@ -211,9 +211,9 @@ Test(wire_facts, a_bad_name_never_comes_in)
 
 Test(wire_facts, golden_load)
 {
-    static const char golden[] = "\x9c\x01\xcf\x00\x00\x00\x01\x00\x00\x00\x00\xce\x40\x00\x00\x00"
+    static const char golden[] = "\x9d\x01\xcf\x00\x00\x00\x01\x00\x00\x00\x00\xce\x40\x00\x00\x00"
                                  "\xcf\x00\x00\x00\x0c\x80\x00\x00\x00\x02\xcc\xfa\x01\x01\xcc\xff"
-                                 "\x00\xcf\x01\x23\x45\x67\x89\xab\xcd\xef\x00";
+                                 "\x00\xcf\x01\x23\x45\x67\x89\xab\xcd\xef\x00\x00";
     uint8_t bytes[WIRE_LOAD_MAX];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     struct ppn_load load = sample_load(false), back;
