@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/name.h"
 #include "base/random.h"
 #include "vm/core/vm_report.h"
 #include "vm/guest/vm_agent.h"
@@ -58,7 +59,7 @@ Test(report, any_report_arrives_whole_wherever_it_is_split)
                        "usage %" PRIu64 " %" PRIu64 "\nproblem c warning %s\napp ok\n", used, total,
                        words);
         size_t cut = ppn_random_below(&random, strlen(text));
-        memcpy(head, text, cut);
+        (void)ppn_text_copy(head, cut + 1, text);
         cr_assert(!reads(head) && reads(text + cut));
         cr_assert(app.ok && app.usage.used_bytes == used && app.usage.total_bytes == total);
         words[PPN_APP_PROBLEM_TEXT_MAX] = '\0';
