@@ -62,7 +62,7 @@ run_script_of() ( # FOLDER NAME [COMMAND-BEFORE-IT...]
     cd /
     exec "$@"
 )
-run_script() { run_script_of "$recipe" "$@"; }
+run_script() { [ ! -s "$recipe/scripts/$1" ] || run_script_of "$recipe" "$@"; }
 
 # ---- the VM's machine ----
 
@@ -388,12 +388,12 @@ find_disk() {
     volume=$(readlink -f "/sys/dev/block/$volume") && [ -b "/dev/${volume##*/}" ] || volume=
     if [ -e "$volume/partition" ]; then disk=${volume%/*}; else disk=$volume; fi
 }
-disk_size() { [ -z "$disk" ] || cat "$disk/size"; }
-sizes() { disk_size && stat -fc %b /; }
+read_size() { size= && { [ -z "$disk" ] || read -r size <"$disk/size"; }; }
+read_sizes() { read_size && sizes="$size $(stat -fc %b /)"; }
+has_grown() { [ -e /run/ppn-app.grown ] && read -r seen </run/ppn-app.grown && [ "$seen" = "$sizes" ]; }
 
 # The disk may be full, so nothing is written to it. growpart exits with 1 if the partition has all the room already.
 grow_root() {
-    find_disk
     [ -n "$disk" ] || return 0
     if [ "$disk" != "$volume" ] && command -v growpart >/dev/null; then
         TMPDIR=/run growpart "/dev/${disk##*/}" "$(cat "$volume/partition")" || [ $? = 1 ] || return
@@ -408,10 +408,10 @@ grow_root() {
 grow() {
     until try_lock grow; do sleep 1; done
     find_disk
-    seen=$(sizes)
+    read_sizes
     if grow_root && { is_interrupted || run_script grow timeout 3600 </dev/null; }; then
         rm -f /run/ppn-app.grow-failed
-        echo "$seen" >/run/ppn-app.grown
+        echo "$sizes" >/run/ppn-app.grown
         touch /run/ppn-app.changed
     else
         rm -f /run/ppn-app.grown
@@ -444,7 +444,7 @@ action() { # NAME [PERSON], with the fields on standard input
         [ $tries -gt 0 ] || { echo "Other work is running in the VM." >&2 && exit $busy; }
         sleep 1
     done
-    trap 'touch /run/ppn-app.changed' EXIT
+    [ ! -s "$recipe/scripts/report" ] || trap 'touch /run/ppn-app.changed' EXIT
     [ -e "$recipe/unfinished" ] || (refresh_people) </dev/null >&2 || :
     export PPN_ACTION="$1" PPN_PERSON="${2-}"
     answer action timeout 600
@@ -512,7 +512,8 @@ usage() {
 findings() { # ok|failed
     is_interrupted || run_script report timeout 60 </dev/null 2>/dev/null || [ "$1" = failed ] ||
         lines '' "problem report-failed warning It cannot check itself for problems. Set the app up again."
-    lines '' "$(usage)"
+    echo
+    usage
     [ ! -e /run/ppn-app.grow-failed ] || echo "problem grow-failed warning It cannot use the new room on its disk. Restart it."
 }
 
@@ -528,9 +529,10 @@ shorten() {
 # The seed's scripts use the same port, and only one program can have it open.
 report() { # ok|failed
     port=/dev/virtio-ports/org.ppn.ready.0
-    text=$(findings "$1" | shorten && echo "app $1")
+    # An app that starts is checked often, and needs its CPU.
+    if [ "$1" = ok ] || [ "$pause" = 30 ] || [ $((round % 6)) = 0 ]; then found=$(findings "$1" | shorten); fi
     for _ in 1 2 3; do
-        [ -e $port ] && ! (lines "$text" >$port) 2>/dev/null || return 0
+        [ -e $port ] && ! (lines "$found" "app $1" >$port) 2>/dev/null || return 0
         sleep 1
     done
 }
@@ -539,11 +541,11 @@ is_interrupted() { [ -d "$state/next" ] || { [ -e "$recipe/unfinished" ] && [ ! 
 
 # It ends early when there is something new to do or to report.
 rest() { # SECONDS
-    for _ in $(seq $(($1 / 5))); do
-        sleep 5
-        [ ! -e /run/ppn-app.changed ] && [ "$(disk_size)" = "$size" ] || break
+    left=$1 before=$size
+    while sleep 5 && read_size && [ "$left" -gt 5 ] && [ ! -e /run/ppn-app.changed ] && [ "$size" = "$before" ]; do
+        left=$((left - 5))
     done
-    rm -f /run/ppn-app.changed
+    [ ! -e /run/ppn-app.changed ] || rm /run/ppn-app.changed
 }
 
 watch() {
@@ -554,8 +556,8 @@ watch() {
     find_disk
     while :; do
         keep_route
-        size=$(disk_size)
-        if [ "$(sizes)" != "$(text_of /run/ppn-app.grown)" ] && ! is_locked grow; then sh $program grow >/dev/null & fi
+        read_sizes
+        if ! has_grown && ! is_locked grow; then sh $program grow >/dev/null & fi
         if check >/dev/null 2>&1; then
             report ok
             pause=30
@@ -849,7 +851,7 @@ plan:2) show_plan "$2" ;;
 compare:2) show_plan "$2"; show_needs ;;
 apply:[23] | check:1 | watch:1 | refresh:2 | job:[23]) "$@" ;;
 status:1 | action:[23] | restore:1 | grow:1) "$@" ;;
-data:1) lines "$(text_of "$recipe/data-folder")" ;;
+data:1) text_of "$recipe/data-folder" && echo ;;
 fetch:1 | update:1) run_detached $program "$1" ;;
 install:*) shift && install_packages "$@" ;;
 secret:1) new_secret ;;

@@ -129,7 +129,8 @@ static int wait_for_jobs(struct cli *cli, const json_t *before)
                      *job = ppn_json_item(jobs, "state", "running");
         if (status == NULL)
             return code;
-        if (job == NULL && (job = ppn_json_item(jobs, "state", "waiting")) == NULL) {
+        job = job != NULL ? job : ppn_json_item(jobs, "state", "waiting");
+        if (job == NULL) {
             cli_progress_clear(&progress);
             if (cli->json)
                 cli_print_json(json_incref(status));
