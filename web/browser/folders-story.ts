@@ -27,7 +27,11 @@ function smb(who: string, share: string, command: string, input = "echo written"
   return onPc("sh", "-c", script, "sh", `//${noted("address")}/${share}`, "-U", noted(who), "-c", command);
 }
 
-const writes = async (who: string, share: string, name: string) => /^written$/m.test(await smb(who, share, `put - ${name}; get ${name} -`));
+/** smbclient ends after a "put" from its standard input, so a second one reads the file. */
+async function assertWrites(who: string, share: string, name: string): Promise<void> {
+  assert.doesNotMatch(await smb(who, share, `put - ${name}`), /NT_STATUS/);
+  assert.match(await smb(who, share, `get ${name} -`), /^written$/m);
+}
 
 async function pictures(page: Page, name: string): Promise<void> {
   const folder = process.env.PPN_SCREENSHOTS;
@@ -98,17 +102,15 @@ async function moveIn(page: Page): Promise<void> {
   await until("the last change has come", async () => (await smb("owner", "Shared", "get late.txt -")).includes("the last change"));
 }
 
-async function people(page: Page): Promise<void> {
+async function addPerson(page: Page, name: string): Promise<void> {
   await go(page, "People");
-  for (const name of ["Anna", "Ben"]) {
-    await button(page, "Add a person").click();
-    await page.getByRole("dialog").getByLabel("Name").fill(name);
-    await confirm(page, "Add the person");
-    note(name, await shownLogin(page.getByRole("dialog")));
-    if (name === "Ben") await pictures(page, "new-person");
-    await confirm(page, "Done");
-    assert.ok(await writes(name, "Shared", `${name}.txt`), `${name} cannot write`);
-  }
+  await button(page, "Add a person").click();
+  await page.getByRole("dialog").getByLabel("Name").fill(name);
+  await confirm(page, "Add the person");
+  note(name, await shownLogin(page.getByRole("dialog")));
+  await pictures(page, "new-person");
+  await confirm(page, "Done");
+  await assertWrites(name, "Shared", `${name}.txt`);
 }
 
 async function folders(page: Page): Promise<void> {
@@ -121,7 +123,7 @@ async function folders(page: Page): Promise<void> {
   await confirm(page, "Add a folder");
   await page.getByText("Read and write: Anna").waitFor();
   await pictures(page, "overview");
-  assert.ok(await writes("Anna", "payroll", "wages.txt"));
+  await assertWrites("Anna", "payroll", "wages.txt");
   assert.match(await smb("Ben", "payroll", "ls"), /ACCESS_DENIED/);
   await openPerson(page, "Ben");
   await page.getByLabel("payroll").selectOption("read");
@@ -148,7 +150,7 @@ async function employee(page: Page, here: Visit): Promise<void> {
   await until("he sees the new password", async () => (await shownLogin(phone.getByRole("dialog"))) !== noted("Ben"));
   assert.match(await smb("Ben", "Shared", "ls"), /LOGON_FAILURE/);
   note("Ben", await shownLogin(phone.getByRole("dialog")));
-  assert.ok(await writes("Ben", "ben", "private.txt"));
+  await assertWrites("Ben", "ben", "private.txt");
   await phone.close();
 }
 
@@ -169,7 +171,7 @@ async function putBack(page: Page): Promise<void> {
   assert.match(await smb("Anna", "Shared", `rm ${OFFER}; get ${OFFER} -`), /OBJECT_NAME_NOT_FOUND/);
   await go(page, "Folders");
   await button(page, "Get files from a backup").click();
-  await succeeds(page, button(page.getByRole("dialog"), "payroll"));
+  await succeeds(page, button(page.getByRole("dialog"), "Shared"));
   await page.getByLabel("Find in this folder").fill("offer");
   await button(page, "Search all folders").click();
   await button(page, /^Put back .*offer\.txt$/).click();
@@ -194,7 +196,8 @@ async function grow(page: Page): Promise<void> {
   await confirm(page, "Grow");
   await page.locator(".tile").getByText(/^[1-7]?\d% full$/).waitFor();
   await problem(page, "guest-disk-full").waitFor({ state: "detached" });
-  assert.match(await smb("Anna", "Shared", "put - sequel.mp4; ls sequel.mp4", "head -c 100M /dev/urandom"), / 104857600 /);
+  await smb("Anna", "Shared", "put - sequel.mp4", "head -c 100M /dev/urandom");
+  assert.match(await smb("Anna", "Shared", "ls sequel.mp4"), / 104857600 /);
 }
 
 async function isProtected(page: Page): Promise<void> {
@@ -215,7 +218,7 @@ async function afterwards(page: Page): Promise<void> {
   await page.getByText("Shared folders on n3").waitFor();
   await page.locator(".page-head").getByText(/^(Running|Has a problem)$/).waitFor();
   assert.equal(await officeAddress(page), noted("address"));
-  assert.ok(await writes("Anna", "payroll", "after.txt"), "the page shows an address at which the office cannot write");
+  await assertWrites("Anna", "payroll", "after.txt");
   assert.match(await smb("Ben", "payroll", "get wages.txt -"), /^written$/m);
   assert.ok((await onPc("nmblookup", "-s", "/dev/null", "FILES")).includes(`${noted("address")} FILES`));
   await page.getByText("Read only: Ben").waitFor();
@@ -223,8 +226,8 @@ async function afterwards(page: Page): Promise<void> {
 }
 
 const STEPS: Partial<Record<string, (page: Page, here: Visit) => Promise<void>>> = {
-  "set-up": setUp, "move-in": moveIn, people, folders, employee, "back-up": backUp, "put-back": putBack,
-  fill, grow, "protected": isProtected, "take-over": takeOver, afterwards,
+  "set-up": setUp, "move-in": moveIn, anna: (page) => addPerson(page, "Anna"), ben: (page) => addPerson(page, "Ben"), folders, employee,
+  "back-up": backUp, "put-back": putBack, fill, grow, "protected": isProtected, "take-over": takeOver, afterwards,
 };
 
 await visit("n1", async (here) => {
