@@ -1,4 +1,5 @@
 // tests/system/backup/files browser: the owner browses a backup, and downloads a file and a folder.
+// tests/system/sealing/put-back: he finds a file, and puts it back.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,6 +8,7 @@ import { SIZES } from "./chromium";
 import { assertAccessible, button, visit } from "./lab";
 
 const folder = process.argv.at(-1) ?? "";
+const putsBack = folder === "put-back";
 
 async function download(page: Page, name: string): Promise<string> {
   const [file] = await Promise.all([page.waitForEvent("download"), button(page, `Download ${name}`).click()]);
@@ -14,10 +16,21 @@ async function download(page: Page, name: string): Promise<string> {
   return join(folder, file.suggestedFilename());
 }
 
-await visit("n1", (here) => here.step("the owner fetches files from a backup", async () => {
-  const page = await here.open(await here.link());
-  await page.getByRole("link", { name: "Backups" }).first().click();
-  await button(page, "Files of shop").click();
+async function putBack(page: Page): Promise<void> {
+  await button(page, "Put back letters").waitFor();
+  await page.getByLabel("Find in this folder").fill("OFFER");
+  await button(page, "Search all folders").click();
+  await button(page, "Put back offer.txt").click();
+  await page.getByText("1 file was put back").waitFor();
+  await assertAccessible(page);
+  for (const size of ["desktop", "phone"] as const) {
+    await page.setViewportSize(SIZES[size]);
+    if (process.env.PPN_SCREENSHOTS) await page.screenshot({ path: join(process.env.PPN_SCREENSHOTS, `files-put-back-${size}.png`) });
+  }
+}
+
+async function fetchFiles(page: Page): Promise<void> {
+  await button(page, "Whole disk").click();
   await button(page, "Download hurt").click();
   await page.getByRole("alert").getByText("/hurt/broken: it is damaged").waitFor();
   await assertAccessible(page);
@@ -26,11 +39,11 @@ await visit("n1", (here) => here.step("the owner fetches files from a backup", a
   await button(page, "many").click();
   await page.getByLabel("Find in this folder").fill("zÜr");
   await button(page, "Download Zürich").waitFor();
-  await button(page.getByRole("navigation", { name: "Folders" }), "shop").click();
+  await button(page.getByRole("navigation", { name: "Folders" }), "Whole disk").click();
   await button(page, "hurt").click();
   await button(page, "broken").click();
   await page.getByRole("alert").getByText("damaged").first().waitFor();
-  await button(page.getByRole("navigation", { name: "Folders" }), "shop").click();
+  await button(page.getByRole("navigation", { name: "Folders" }), "Whole disk").click();
   await button(page, "docs").click();
   await download(page, "Büro");
   await assertAccessible(page);
@@ -39,4 +52,11 @@ await visit("n1", (here) => here.step("the owner fetches files from a backup", a
   await button(page, "Büro").click();
   assert.equal(readFileSync(await download(page, '<b>Maß & "Zahl".txt'), "utf8"), "markup\n");
   if (process.env.PPN_SCREENSHOTS) await page.screenshot({ path: join(process.env.PPN_SCREENSHOTS, "files-phone.png") });
+}
+
+await visit(putsBack ? "n2" : "n1", (here) => here.step("the owner gets files from a backup", async () => {
+  const page = await here.open(await here.link());
+  await page.getByRole("link", { name: "Backups" }).first().click();
+  await button(page, "Files of shop").click();
+  await (putsBack ? putBack(page) : fetchFiles(page));
 }));

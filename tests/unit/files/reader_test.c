@@ -76,6 +76,17 @@ Test(fstab, a_line_that_mounts_nothing_hides_no_device)
     cr_assert_str_eq(device_at(guest, "/@sda2"), "/dev/sda2");
 }
 
+Test(fstab, a_loop_file_is_a_volume_if_the_guest_mounts_it)
+{
+    const struct files_guest *guest = guest_disk_find(
+        input_string("/a.img /a btrfs loop,subvol=data,nofail\n/b.img /b ext4 loop,noauto"), "",
+        NULL);
+    cr_assert(files_volume_of(guest, "/a/file")->loop);
+    cr_assert_str_eq(files_volume_of(guest, "/a/file")->options, "ro,subvol=data");
+    cr_assert_str_eq(device_at(guest, "/a"), "/a.img");
+    cr_assert_str_eq(device_at(guest, "/b"), "no volume");
+}
+
 Test(fstab, too_many_subvolumes_leave_room_for_the_root)
 {
     static char fstab[64 * 1024];

@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: ISC
+# shellcheck shell=bash
+# The steps of backup/files that concern an app's data. The VM is shop, and n2 reads its backups.
+# shellcheck disable=SC2154,SC2016 # the test sets $root, $work and $odd; the other dollar signs are for the guest
+
+# Copies a mounted btrfs, as a backup does. Shared/late is only in its log, unless another program's sync has come between.
+crashed_btrfs() { # FILE WORK-FOLDER ODD-NAME
+    truncate -s 32M "$2/btrfs.img" && mkfs.btrfs -q --mixed "$2/btrfs.img" &&
+        mount --mkdir -o loop,commit=300 "$2/btrfs.img" "$2/btrfs" && cd "$2/btrfs" && btrfs -q subvolume create data || return
+    mkdir -p data/{Shared/2026,payroll,Large}
+    echo offer >'data/Shared/2026/Offer & 100%.txt' && echo pay >data/payroll/offers && echo odd >"data/Shared/$3"
+    truncate -s 14M data/Large/film && echo end >>data/Large/film && truncate -s 100G data/Large/endless
+    ln -s /etc data/out
+    btrfs -q subvolume snapshot -r data version || return
+    for _ in {1..20}; do
+        echo late | dd of=data/Shared/late conv=fsync status=none && cp --sparse=always "$2/btrfs.img" "$1" || return
+        btrfs inspect-internal dump-super "$1" | grep -E '^log_root\s+[1-9]' && return
+    done
+}
+
+app_data() { # ROOT
+    mkdir -p "$1/app" "$1/../var/lib/ppn-app/recipe" && echo /app/data >"$1/../var/lib/ppn-app/recipe/data-folder" &&
+        unshare --mount bash -c "$(declare -f crashed_btrfs)"'; crashed_btrfs "$@"' - "$1/folders.img" "$work" "$odd"
+}
+
+app_data_is_found() {
+    local found
+    say "files open at the app's data, and are found across its folders"
+    does files shop
+    says 'folder .* payroll'
+    found=$(on n1 ppn files shop --search OFFER -r --json | jq -c '[.files[].path, .incomplete]')
+    [ "$found" = '["/app/data/payroll/offers","/app/data/Shared/2026/Offer & 100%.txt",false]' ] || fail "the search: $found"
+    is_refused 'is no app' put-back shop:/app/data/payroll
+}
+
+in_shop() { on n1 ppn ssh shop "$1"; }
+put_back_begins() { # PATH; sets $task
+    task=$(on n1 ppn put-back "shop:$1" --detach --json | jq -er .task.id) || fail "no task"
+    within 120 has_sent || fail "nothing is sent: $(on n1 ppn tasks)"
+}
+has_sent() { on n1 ppn tasks --json | jq -e --arg id "$task" '.tasks[] | select(.id == $id) | .done_bytes > 0' >/dev/null; }
+
+shop_recipe() {
+    cat >"$work/shop.yaml" <<'RECIPE'
+name: shop
+system: tiny
+memory: 192M
+disk: 128M
+data: /srv/data
+setup: mkdir -p /srv/data/Shared && ln -sfn data/Shared /srv/shop
+restore: |
+  [ ! -e /srv/full ] || { echo '{"restored": 0, "failed": 1, "message": "The disk is full."}'; exit 1; }
+  while [ -e /srv/slow ]; do sleep 1; done
+  tar -xvC /srv/data >/srv/names
+  echo "{\"restored\": $(grep -vc '/$' /srv/names)}"
+RECIPE
+}
+
+# The new VM has the old one's name, so it is offered the old one's backups.
+shop_becomes_an_app() { # --encrypt|--no-encrypt
+    switch_off shop
+    does rm shop --yes
+    tiny_image n1
+    shop_recipe
+    does up "$work/shop.yaml" --allow-emulation --node n1 "$1"
+}
+
+app_data_goes_back() {
+    say "a file and a folder go back into the running app"
+    does put-back 'shop:/app/data/Shared/2026/Offer & 100%.txt'
+    says '1 file was put back'
+    does put-back shop:/app/data/Shared
+    [ "$(in_shop 'cd /srv/data/Shared && cat 2026/Offer* late line* && ls .. && touch /srv/slow' | xargs)" = 'offer late odd Shared' ] ||
+        fail "the guest has: $(in_shop 'find /srv/data')"
+
+    say "the reader waits for a slow guest, and the VM takes no other task meanwhile"
+    put_back_begins /app/data/Large/film
+    is_refused 'busy with a task' put-back shop:/app/data/Shared
+    in_shop 'sleep 2; rm /srv/slow' || fail "no shell"
+    does tasks wait "$task"
+    [ "$(in_shop 'touch /srv/full; tail -c +14680065 /srv/data/Large/film')" = end ] || fail "the large file differs"
+
+    say "refusals name their cause, and no record names a file"
+    is_refused '1 could not be written. The disk is full' put-back shop:/app/data/payroll
+    is_refused "outside the app's data" put-back shop:/app/data/out/fstab
+    is_refused 'no file of that name' put-back shop:/app/data/payroll/gone
+    in_shop 'rm /srv/full; mv /var/lib/ppn-app/recipe/scripts/restore /srv' || fail "no shell"
+    is_refused 'no restore script' put-back shop:/app/data/payroll
+    in_shop 'touch /srv/slow; mv /srv/restore /var/lib/ppn-app/recipe/scripts' || fail "no shell"
+    { on n1 ppn tasks --json && on n1 ppn history --json; } | lacks payroll || fail "a record names a folder"
+}
