@@ -58,13 +58,13 @@ write list = {" ".join(user for user in users if users[user] == "write" != share
 def write_conf(shares: Json) -> None:
     """Serve these shares. Open connections keep the rights that they have."""
     sections = "".join(section(name, share) for name, share in shares.items())
-    write_file(CONF, f"# Written anew at each change of the folders.\n{MODULE_SETTINGS}{sections}", 0o644)
+    write_file(CONF, f"# Written anew at each change of the folders.\n[global]\n{MODULE_SETTINGS}{sections}", 0o644)
     run("smbcontrol", "all", "reload-config", check=False)  # It fails if Samba does not run.
 
 
 def set_share_permission(name: str, permission: str) -> None:
     """Limit what anybody may do in a share. CHANGE refuses to set a file's ACL, which old versions would not obey."""
-    # The share is not served yet, and Samba 4.22 wants it in a configuration even with --force.
+    # The share is not served yet, and Samba 4.22 wants it in the main configuration file even with --force.
     conf = LOCKS / "sharesec.conf"
     conf.write_text(f"[global]\ninclude = /etc/samba/smb.conf\n[{name}]\npath = {DATA}\n")
     run("sharesec", f"--configfile={conf}", f"--replace={EVERYONE_SID}:ALLOWED/0/{permission}", "--", name)
