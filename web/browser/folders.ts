@@ -87,6 +87,9 @@ export async function folders(here: Visit): Promise<void> {
     await go(page, "Folders");
     await address(page, report);
     await rightsAndFailures(page);
+    await button(page, "Get files from a backup").click();
+    await page.getByRole("dialog").getByLabel("Backup", { exact: true }).waitFor();
+    await page.keyboard.press("Escape");
     await usbDisk(page, report);
     await passkeyAndConversion(page);
     await page.close();

@@ -24,7 +24,7 @@ function RightsInput({ field, initial, edit, people, onEdit }: InputProps) {
   return (
     <fieldset class="rights">
       <legend>{field.label}</legend>
-      {people.map(({ id, name }) => (
+      {[...people].sort((a, b) => a.name.localeCompare(b.name)).map(({ id, name }) => (
         <Select key={id} label={name} value={rights[id] ?? "none"} options={ACCESS_OPTIONS}
           onChange={(access) => onEdit({ ...asRights(edit), [id]: access })} />
       ))}

@@ -47,7 +47,7 @@ function ShareAddress({ vm, published, facts }: Props) {
         <summary>Steps for Windows, macOS and phones</summary>
         <div class="stack">
           <Select label="Steps for" value={system} options={SYSTEM_OPTIONS} onChange={setSystem} />
-          {!office && <p class="hint">Switch WireGuard on first.</p>}
+          <p class="hint">{office ? "Outside the office, use the address for elsewhere instead." : "Switch WireGuard on first."}</p>
           <Steps system={system} hosts={office ?? remote} />
         </div>
       </details>

@@ -2,10 +2,11 @@
 import type { Vm } from "../../api/types";
 import { ago } from "../../lib/format";
 import { href } from "../../lib/route";
-import { useNow } from "../../store/hooks";
+import { useGet, useNow } from "../../store/hooks";
 import { useMay } from "../../store/session";
 import { Card, Facts, LinkButton, Note } from "../../ui";
 import { BackupFiles } from "../backups/BackupFiles";
+import type { Place, Schedule } from "../backups/plan";
 import { AddPerson } from "../people/PersonForm";
 import { usePeople } from "../people/usePeople";
 import { isShare } from "../shared/apps";
@@ -95,7 +96,13 @@ function PeopleCard({ vm, app, part, open }: Props & { part: Part | undefined; o
 }
 
 function FromBackup({ vm }: { vm: Vm }) {
-  return <Opens small icon="backup" dialog={(close) => <BackupFiles vm={vm} onClose={close} />}>Get files from a backup</Opens>;
+  const places = useGet<{ places: Place[] }>("/v1/backup-places").data?.places;
+  const schedule = useGet<{ schedule: Schedule | null }>("/v1/backup-schedule").data?.schedule;
+  if (places === undefined) return null;
+  if (places.length === 0) return <LinkButton small icon="backup" href={href("backups")}>Set up backups</LinkButton>;
+  const first = schedule?.present_place ?? schedule?.place;
+  const dialog = (close: () => void) => <BackupFiles places={places} first={first} vm={vm} onClose={close} />;
+  return <Opens small icon="backup" dialog={dialog}>Get files from a backup</Opens>;
 }
 
 function Versions({ vm, app, part }: Props & { part: Part }) {

@@ -29,6 +29,7 @@ export function MyApp({ vm, person }: { vm: AppVm & Reachable & { published_addr
         </ul>
       )}
       {app.error && !app.status && isShare(vm) && <Note>Your folders cannot be listed here now. You see them when you connect.</Note>}
+      {entries.length > 0 && <h3>Address</h3>}
       <AppAddress vm={vm} published={vm.published_address} facts={app.status?.facts} />
       {vm.state === "running" && (
         <div class="row">

@@ -178,7 +178,7 @@ export function Devices({ person }: { person?: Person }) {
       <Card title="Phones and PCs" actions={useMay().own && add}>
         <ErrorNote error={error} />
         {!data && !error && <Loading />}
-        {data && person && listed.length === 0 && <p class="muted">None. An address in the office needs none. Add a device for work from elsewhere.</p>}
+        {data && person && listed.length === 0 && <p class="muted">Add one for work from home or on the road. For shared folders in the office, the login is enough.</p>}
         {!person && data?.devices.length === 0 && <Empty icon="phone" title="No device yet">With the WireGuard app, a phone or a Windows PC reaches your VMs and this page from anywhere.</Empty>}
         {listed.length > 0 && <ul class="rows">{listed.map((device) => <Row key={device.id} device={device} last={isLast(device)} vpn={hasVpn && !isTrusted(sealing, device)} people={people.data?.people} reload={reload} />)}</ul>}
         {listed.length > 0 && <TunnelHints />}
