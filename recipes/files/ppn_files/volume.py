@@ -14,6 +14,7 @@ MIB = 1 << 20
 GIB = 1 << 30
 SIZE_MIN = 256 * MIB  # btrfs resizes to nothing smaller
 GROWTH_MIN = 16 * MIB
+ALLOCATION_STEP = 128 * MIB
 RESERVE_MAX = 2 * GIB
 TRIM_INTERVAL_S = 7 * 86400
 FSTAB = Path("/etc/fstab")
@@ -64,7 +65,9 @@ def sync(path: Path = VOLUME) -> None:
 
 def _allocate(image: Path, size: int) -> None:
     with open(image, "r+b") as file:
-        os.posix_fallocate(file.fileno(), 0, size)
+        # XFS wants free room for the whole range of a call, even for the part that is allocated already.
+        for offset in range(0, size, ALLOCATION_STEP):
+            os.posix_fallocate(file.fileno(), offset, min(ALLOCATION_STEP, size - offset))
         os.fsync(file.fileno())
 
 
