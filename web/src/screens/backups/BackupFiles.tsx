@@ -7,32 +7,28 @@ import { useForm } from "../shared/hooks";
 import type { Place } from "./plan";
 
 interface Props {
-  /** Without them the dialog loads them. */
-  places?: Place[];
+  places: Place[];
   /** The location to begin with. */
-  first?: string;
+  first: string | undefined;
   vm: { id: string; name: string };
   onClose: () => void;
 }
 
-export function BackupFiles({ places: given, first, vm, onClose }: Props) {
-  const known = useGet<{ places: Place[] }>(given ? null : "/v1/backup-places");
-  const places = given ?? known.data?.places ?? [];
-  const { form, set } = useForm({ key: "", backup: "" });
-  const key = form.key || ((places.find(({ location }) => location === first) ?? places[0])?.key ?? "");
-  const { data, error = known.error } = useGet<{ backups: { id: string; vm: string; time_unix_ms: number }[] }>((given ?? known.data) ? path`/v1/backups?place=${key}` : null);
+export function BackupFiles({ places, first, vm, onClose }: Props) {
+  const { form, set } = useForm({ key: (places.find(({ location }) => location === first) ?? places[0])?.key ?? "", backup: "" });
+  const { data, error } = useGet<{ backups: { id: string; vm: string; time_unix_ms: number }[] }>(path`/v1/backups?place=${form.key}`);
   const choices = (data?.backups ?? []).filter((backup) => backup.vm === vm.id).reverse();
   const backup = choices.find(({ id }) => id === form.backup) ?? choices[0];
   return (
     <Dialog title={`Files of ${vm.name}`} wide onClose={onClose}>
-      {places.length > 1 && <Select label="Place" value={key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />}
+      {places.length > 1 && <Select label="Place" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />}
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Reading the list of backups" />}
       {data && !backup && <Note>This place has no backup of this VM.</Note>}
       {backup && (
         <>
           <Select label="Backup" value={backup.id} options={choices.map((one) => [one.id, dateTime(one.time_unix_ms)])} onChange={set("backup")} />
-          <Files route={path`/v1/backups/${backup.id}`} place={key} top={vm.name} back={{ vm: vm.id, backup: backup.id }} />
+          <Files route={path`/v1/backups/${backup.id}`} place={form.key} top={vm.name} back={{ vm: vm.id, backup: backup.id }} />
         </>
       )}
     </Dialog>
