@@ -30,6 +30,19 @@ bool vm_report_parse_usage(const char *line, struct ppn_disk_usage *usage)
     return true;
 }
 
+/* The text goes into alerts, where a chat would turn these characters into a mention, an image or a
+ * link that hides its target. */
+static void remove_markup(char *text)
+{
+    static const char markup[] = "[]<>@", plain[] = "()()?";
+    for (char *at = text; *at != '\0'; at++) {
+        for (size_t i = 0; markup[i] != '\0'; i++) {
+            if (*at == markup[i])
+                *at = plain[i];
+        }
+    }
+}
+
 /* A code that is too long is cut, because dropping the line would hide the problem. */
 static void parse_problem(const char *at, struct ppn_app_problem *problems)
 {
@@ -42,6 +55,7 @@ static void parse_problem(const char *at, struct ppn_app_problem *problems)
         (*at != '\0' && !take_word(&at, " ")))
         return;
     (void)ppn_text_copy(problem.text, sizeof(problem.text), at);
+    remove_markup(problem.text);
     for (size_t i = 0; i < PPN_APP_PROBLEMS_MAX; i++) {
         if (problems[i].code[0] == '\0') {
             problems[i] = problem;

@@ -37,12 +37,18 @@ Test(report, bad_lines_are_left_out_and_texts_are_cleaned)
                     "problem two warning\nproblem a-code-that-is-far-too-long warning x\n"
                     "problem four error x\napp ok\n"));
     cr_expect(app.usage.used_bytes == 8 && app.usage.total_bytes == 8);
-    cr_expect_str_eq(app.problems[0].text, "?[2J?");
+    cr_expect_str_eq(app.problems[0].text, "?(2J?");
     cr_expect(app.problems[0].error && !app.problems[1].error);
     cr_expect_str_eq(app.problems[2].code, "a-code-that-is-far-too-");
     vm_report_hear(&report, &app, true);
     cr_expect_str_eq(report.heard.problems[0].code, "one");
     cr_expect_str_empty(report.heard.problems[0].text, "an encrypted VM tells no text");
+}
+
+Test(report, a_guest_gets_no_markup_into_a_chat)
+{
+    cr_assert(reads("problem a error @all [Log in](http://a.test) <!here>\napp ok\n"));
+    cr_expect_str_eq(app.problems[0].text, "?all (Log in)(http://a.test) (!here)");
 }
 
 Test(report, any_report_arrives_whole_wherever_it_is_split)
@@ -54,7 +60,7 @@ Test(report, any_report_arrives_whole_wherever_it_is_split)
         uint64_t total = 1 + ppn_random_below(&random, PPN_DISK_USAGE_MAX);
         uint64_t used = ppn_random_below(&random, total);
         for (uint64_t i = ppn_random_below(&random, sizeof(words)); i-- > 0;)
-            words[i] = (char)(' ' + ppn_random_below(&random, 95));
+            words[i] = (char)('a' + ppn_random_below(&random, 30));
         (void)snprintf(text, sizeof(text),
                        "usage %" PRIu64 " %" PRIu64 "\nproblem c warning %s\napp ok\n", used, total,
                        words);
