@@ -14,7 +14,7 @@ settings:
   PASSWORD: # of the user "owner"
     secret: true
   FULL_CONTROL: # for programs that ask for every right when they open a file
-    default: "no"
+    default: "yes"
 
 files:
   /usr/local/sbin/files: {from: files/files}

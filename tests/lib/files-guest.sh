@@ -19,7 +19,8 @@ fail() { echo "FAILED: $*" && exit 1; }
 export PATH=/usr/local/sbin:/usr/sbin:/usr/bin LC_ALL=C.UTF-8 PPN_LOGINS=/var/lib/ppn-app/logins PASSWORD='the owner "1"'
 owner="owner%$PASSWORD" data=/srv/folders/data
 for program in smbd smbclient mkfs.btrfs; do command -v $program >/dev/null || { echo "skipped: needs $program"; exit 77; }; done
-[ -e /dev/loop-control ] && grep -qw btrfs /proc/filesystems || { echo "skipped: needs loop devices and btrfs"; exit 77; }
+grep -qw btrfs /proc/filesystems || modprobe btrfs
+[ -e /dev/loop-control ] && grep -qw btrfs /proc/filesystems || { echo "skipped: needs btrfs and loop devices"; exit 77; }
 
 # /srv is ext4 as in a VM, in a sparse file without a name.
 guest_prepare() { # [SIZE]

@@ -16,7 +16,7 @@ NETBIOS_NAME_LENGTH = 15
 def setup() -> None:
     """Serve the folders of the volume."""
     common.need_volume()
-    full_control = os.environ.get("FULL_CONTROL", "no")
+    full_control = os.environ.get("FULL_CONTROL", "yes")
     if full_control not in ("yes", "no"):
         raise Refused("invalid", "FULL_CONTROL must be yes or no. Set one of these.")
     samba.LOCAL_CONF.touch()

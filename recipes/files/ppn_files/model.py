@@ -64,7 +64,7 @@ class Config:
     folders: list[Folder] = dataclasses.field(default_factory=list)
     deleted: list[str] = dataclasses.field(default_factory=list)  # directories that versions and backups may still have
     password_setting: str = ""  # PASSWORD, as the last setup saw it
-    full_control: bool = False
+    full_control: bool = True
 
     def shared(self) -> list[Folder]:
         """Return the folders that are not removed."""
