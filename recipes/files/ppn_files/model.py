@@ -20,6 +20,7 @@ MAX_FOLDERS = 500
 MAX_NAME_LENGTH = 80  # Windows' limit for a share
 MAX_NAME_BYTES = 200  # leaves room for a number in the directory's name
 MAX_USER_LENGTH = 16
+SAMBA_GROUP = "none"  # In a list of users, Samba takes this name for its own group.
 # Windows refuses these in a share's name, and Samba would expand the %.
 FORBIDDEN = '%"/\\[]:|<>+=;,*?'
 RESERVED = ("global", "globals", HOMES, "printers", "pipe", "mailslot")
@@ -106,7 +107,7 @@ def free_name(name: str, taken: Iterable[str], pattern: str = "{} ({})") -> str:
 def user_name(name: str, taken: Iterable[str]) -> str:
     """Make a user name of a person's name."""
     plain = re.sub("[^a-z0-9-]", "", unicodedata.normalize("NFKD", name).casefold().replace(" ", "-"))
-    return free_name(plain.lstrip("0123456789-")[:MAX_USER_LENGTH] or "person", taken, "{}{}")
+    return free_name(plain.lstrip("0123456789-")[:MAX_USER_LENGTH] or "person", [SAMBA_GROUP, *taken], "{}{}")
 
 
 def character_fault(name: str) -> str:
