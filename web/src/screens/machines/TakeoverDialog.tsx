@@ -119,7 +119,7 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
       {plan && plan.vms.length > 0 && <ul class="rows">{plan.vms.map((vm) => <li key={vm.id}><Outlook vm={vm} /></li>)}</ul>}
       {plan && plan.silent.length > 0 && <Note tone="warn">{list(plan.silent)} did not answer. It may have other copies, or still reach {node}.</Note>}
       {able.length > 0 && (
-        <Note tone="warn">The copies lack what the guests wrote since then, and any snapshot that had not reached them. Make sure that {node} is off, and switch it on again only with a network: else it starts the same VMs.</Note>
+        <Note tone="warn">The copies lack what was saved since then, and any snapshot that had not reached them. Make sure that {node} is off, and switch it on again only with a network: else it starts the same VMs.</Note>
       )}
       {plan && plan.vms.length > 0 && <Checkbox label="Leave them stopped" hint="For a machine that lacks the memory to run them." checked={stopped} onChange={setStopped} />}
       <TaskProgress task={task} />
