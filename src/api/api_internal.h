@@ -63,6 +63,8 @@ struct api_request {
     bool list_failed;  /* it did not fit */
     bool paused;       /* call `writable` when the queue is empty */
     void *note;        /* of the backend's `began` */
+    /* The backend's `ended`. A daemon that stops frees the backend before its last requests end. */
+    void (*end_note)(void *note, const struct api_outcome *outcome);
     struct api_queue last_line; /* of the answer, while there is a note */
     api_guard_fn *guard;
     LIST_ENTRY(api_request) guarded; /* while `guard` is set */

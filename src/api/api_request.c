@@ -100,7 +100,7 @@ static void end_note(struct api_request *request, unsigned status)
     void *note = request->note;
     request->note = NULL;
     if (note != NULL)
-        request->backend->ended(note, &outcome);
+        request->end_note(note, &outcome);
     api_queue_free(&request->last_line);
 }
 
@@ -220,6 +220,7 @@ static void dispatch(struct api_request *request)
     PPN_ASSERT(!request->dispatched);
     request->dispatched = true;
     request->owed = true;
+    request->end_note = backend->ended;
     if (backend->began != NULL)
         request->note = backend->began(backend->context, request);
     if (check_socket(request, &failure) != PPN_OK ||

@@ -456,6 +456,33 @@ Test(stream, tables_of_requests_are_bounded)
         api_request_release(all[i]);
 }
 
+static void *begin_note(void *context, const struct api_request *request)
+{
+    (void)request;
+    return context;
+}
+
+static void end_note(void *note, const struct api_outcome *outcome)
+{
+    *(unsigned *)note = outcome->status;
+}
+
+/* A daemon that stops frees its backend first, and then ends the download of a put-back. */
+Test(stream, a_request_can_end_after_its_backend)
+{
+    unsigned status = 0;
+    struct api_backend closing = {
+        .context = &status, .serve = take_request, .began = begin_note, .ended = end_note};
+    struct api_question question = {.method = API_GET, .target = "/v1/events", .asker.local = true};
+    struct api_request *request;
+    cr_assert_eq(api_request_open(&request, &closing, &transport, &question), PPN_OK);
+    api_request_feed_end(request);
+    closing = (struct api_backend){0};
+    api_reply_error(request, PPN_ERROR_CONFLICT, "ppn-node stops");
+    cr_assert_eq(status, 409);
+    api_request_release(request);
+}
+
 /* The shapes that other programs rely on, to the byte. */
 Test(golden, nodes)
 {
