@@ -38,7 +38,7 @@ async function pictures(page: Page, name: string): Promise<void> {
   await assertAccessible(page);
   for (const size of ["phone", "desktop"] as const) {
     await page.setViewportSize(SIZES[size]);
-    const [width = 0, height = 0] = await page.evaluate(() => [document.documentElement.scrollWidth, document.documentElement.scrollHeight]);
+    const [width, height] = await page.evaluate(() => [document.documentElement.scrollWidth, document.documentElement.scrollHeight]);
     assert.ok(width <= SIZES[size].width, `${name} is wider than a ${size}`);
     if (folder === undefined) continue;
     if ((await page.getByRole("dialog").count()) === 0) await page.setViewportSize({ width, height });
