@@ -20,6 +20,7 @@ ACCOUNT_MARK = "PPN login"  # the comment of each Unix account that was made her
 EVERYONE_SID = "S-1-1-0"
 
 # On a reload, a share that is in use keeps each value that is not named again. So all shares name the same keys.
+# With POSIX locks, an open file with a locked range, as Office has, does not outlast a short loss of Wi-Fi.
 SHARE_SETTINGS = f"""\
 access based share enum = yes
 force user = {ACCOUNT}
@@ -28,8 +29,11 @@ force create mode = {FILE_MODE:04o}
 directory mask = {DIRECTORY_MODE:04o}
 nt acl support = no
 follow symlinks = no
+posix locking = no
 vfs objects = shadow_copy2 fruit streams_xattr recycle
 """
+# Office, macOS and SQLite delete these at each save. Samba tries all earlier copies' names before it recycles one.
+TEMPORARY = "~$* .~lock.* *.tmp ~WR????? .~WR????? *.laccdb *.sb-????????-?????? *.db-journal *.sqlite*-journal"
 # These are global, because a share forgets its own when local.conf has a section for it.
 MODULE_SETTINGS = f"""\
 shadow:mountpoint = {DATA}
@@ -38,7 +42,7 @@ recycle:repository = {RECYCLE_BIN}
 recycle:keeptree = yes
 recycle:versions = yes
 recycle:directory_mode = {DIRECTORY_MODE:04o}
-recycle:exclude = ~$* .~lock.* *.tmp .DS_Store Thumbs.db
+recycle:exclude = {TEMPORARY} .DS_Store Thumbs.db
 """
 
 
@@ -55,10 +59,20 @@ write list = {" ".join(user for user in users if users[user] == "write" != share
 {SHARE_SETTINGS}"""
 
 
+def lease_setting() -> str:
+    """Switch off the directory leases of Samba 4.22. An older one would warn of the setting at each command.
+
+    With such a lease, Windows and Macs do not see for minutes a file that was put back or moved in.
+    """
+    name = "smb3 directory leases"
+    return f"{name} = no\n" if f"{name}=" in run("testparm", "--show-all-parameters") else ""
+
+
 def write_conf(shares: Json) -> None:
     """Serve these shares. Open connections keep the rights that they have."""
     sections = "".join(section(name, share) for name, share in shares.items())
-    write_file(CONF, f"# Written anew at each change of the folders.\n[global]\n{MODULE_SETTINGS}{sections}", 0o644)
+    settings = lease_setting() + MODULE_SETTINGS
+    write_file(CONF, f"# Written anew at each change of the folders.\n[global]\n{settings}{sections}", 0o644)
     run("smbcontrol", "all", "reload-config", check=False)  # It fails if Samba does not run.
 
 
