@@ -330,8 +330,8 @@ def problems() -> list[Json]:
     """Say why the share is closed."""
     if not SOURCE.exists() or common.is_mounted():
         return []
-    return [volume.problem("converting", "warning", "The shared folder is closed while it is converted. If the setup "
-                           "has failed, set the app up again: it goes on where it stopped.")]
+    return [volume.problem("converting", "warning", "It is closed while it is converted, which can take hours. Do not "
+                           "go back to a snapshot. If the setup has failed, set the app up again: it then goes on.")]
 
 
 if __name__ == "__main__":

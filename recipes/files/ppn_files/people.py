@@ -21,9 +21,10 @@ def new_password() -> str:
 def match_homes(config: Config) -> None:
     """Share a person's own folder as long as she has a login. If she comes back, so does her folder."""
     homes = {folder.person: folder for folder in config.folders if folder.person}
+    now = int(time.time())
     for person, home in homes.items():
         if person not in config.logins and not home.removed:
-            config.remove(home, int(time.time()))
+            config.remove(home, now)
     reserved = [*RESERVED, *samba.local_shares()]
     for person, login in config.logins.items():
         if person != OWNER and (person not in homes or homes[person].removed):
@@ -75,6 +76,19 @@ def reset_password(request: Request) -> Json:
             raise Refused("not_found", f'There is no login "{user}". Choose one from the list of logins.', "name")
         config.logins[person] = Login(user.lower(), new_password())
     return {"message": f"{user} has a new password. The old one no longer works."}
+
+
+def problems() -> list[Json]:
+    """Tell if all people have lost their logins at once, as in a backup that was restored as a new VM."""
+    try:
+        left = [folder.removed for folder in store.read().folders if folder.person]
+    except (Refused, OSError):  # A damaged volume must still get its own problem into the report.
+        return []
+    if not left or not all(left) or left.count(max(left)) < 2:
+        return []
+    return [{"code": "people-locked-out", "severity": "warning",
+             "message": "Its people have lost their logins, as after a restore or in a clone. If they need it, "
+                        "give it to them under People. They get new passwords."}]
 
 
 def status() -> Status:

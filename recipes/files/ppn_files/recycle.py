@@ -2,9 +2,9 @@
 """Empties the recycle bins, which Samba fills."""
 
 import contextlib
+import errno
 import os
 import subprocess
-import time
 from pathlib import Path
 
 from . import common, store
@@ -24,10 +24,15 @@ def bins() -> list[Path]:
 def discard(paths: list[Path]) -> None:
     """Take directories away at once, and delete them in the background. If that is cut, expire() finishes it."""
     batch = DELETING / os.urandom(8).hex()
-    batch.mkdir(mode=0o700, parents=True)
-    for number, path in enumerate(paths):
-        with contextlib.suppress(FileNotFoundError):
-            path.rename(batch / str(number))
+    try:
+        batch.mkdir(mode=0o700, parents=True)
+        for number, path in enumerate(paths):
+            with contextlib.suppress(FileNotFoundError):
+                path.rename(batch / str(number))
+    except OSError as error:
+        if error.errno != errno.ENOSPC:
+            raise
+        common.run("rm", "-rf", "--", *paths)  # A full btrfs keeps room for deleting, but none for renaming.
     subprocess.Popen(["sh", "-c", 'rm -rf "$1" && rmdir "$2"', "sh", batch, DELETING], start_new_session=True,
                      stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
@@ -35,26 +40,25 @@ def discard(paths: list[Path]) -> None:
 def expire(_: list[str]) -> None:
     """Delete what has been in a bin for KEEP_DAYS.
 
-    A file's own times do not tell that, if somebody has dragged its folder there. So the days count from the run that
-    first saw the file.
+    A file's own times do not tell that, if somebody has dragged its folder there. Nor does the clock, which on an
+    old laptop may start years off. So each daily run that sees a file counts as one day.
     """
     common.need_volume()
     common.run("rm", "-rf", DELETING, check=False)
-    now = int(time.time())
-    first_seen = common.load("recycle")
+    days_left = common.load("recycle")
     kept = {}
     for path in bins():
         listing = subprocess.run(["find", path, "!", "-type", "d", "-printf", r"%i:%C@ %p\0"], stdout=subprocess.PIPE)
         for line in os.fsdecode(listing.stdout).split("\0")[:-1]:
             key, file = line.split(" ", 1)
-            kept[key] = min(first_seen.get(key, now), now)
-            if now - kept[key] >= KEEP_DAYS * 86400:
+            kept[key] = days_left[key] - 1 if key in days_left else KEEP_DAYS
+            if kept[key] <= 0:
                 with contextlib.suppress(OSError):  # Somebody may have taken it out meanwhile.
                     os.unlink(file)
                     del kept[key]
         # Samba deletes a file for good if the directory that it has just made for it is gone.
         common.run("find", path, "-mindepth", "1", "-type", "d", "-empty", "-cmin", "+60", "-delete", check=False)
-    if kept != first_seen:
+    if kept != days_left:
         common.save("recycle", kept)
 
 

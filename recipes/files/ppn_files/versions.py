@@ -124,6 +124,13 @@ def _make_room(state: Json, now: int) -> None:
             return
 
 
+def _time_for_expiry(state: Json, now: int) -> int:
+    """Follow the clock by at most an hour in each run, so that a start in a wrong year does not end all versions."""
+    hour: int = state.get("expiry_hour", now // HOUR)
+    state["expiry_hour"] = hour + 1 if hour < now // HOUR else hour
+    return min(now, (hour + 1) * HOUR)
+
+
 def maintain(_: list[str]) -> None:
     """Do what is due for the versions and the volume. A timer runs this every few minutes."""
     with common.lock("volume", wait=HOUR):
@@ -135,7 +142,7 @@ def maintain(_: list[str]) -> None:
         now, state = int(time.time()), common.load("versions")
         try:
             state["failed"] = True
-            _remove(expired(listed(), now))
+            _remove(expired(listed(), _time_for_expiry(state, now)))
             _make_room(state, now)
             if all(version // HOUR != now // HOUR for version in listed()):
                 take()
