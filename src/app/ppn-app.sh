@@ -498,9 +498,16 @@ refresh_people() {
     [ -s "$recipe/scripts/people" ] && people=$(ask_machine people) || return 0
     [ ! -e "$state/people" ] || [ "$people" != "$(cat "$state/people")" ] || return 0
     rm -f "$state/people"
-    { [ -z "$people" ] || printf '%s\n' "$people"; } | run_script people timeout 600 || die "The recipe's people script failed."
+    { [ -z "$people" ] || printf '%s\n' "$people"; } | run_script people timeout 600 ||
+        { touch /run/ppn-app.people-failed && die "The recipe's people script failed."; }
+    rm -f /run/ppn-app.people-failed
     sync
     printf '%s\n' "$people" | write "$state/people" 600
+}
+
+# After a failed setup the app may still answer, but its people script does not run.
+has_stale_logins() {
+    [ -s "$recipe/scripts/people" ] && ! is_interrupted && { [ -e "$recipe/unfinished" ] || [ -e /run/ppn-app.people-failed ]; }
 }
 
 # Blocks that are reserved for root are of no use to the app, so they do not count.
@@ -509,12 +516,15 @@ usage() {
         awk '$3 + $4 > 0 { printf "usage %.0f %.0f\n", $3 * 1024, ($3 + $4) * 1024; exit }'
 }
 
+# During a setup the recipe is asked only why its app does not answer.
 findings() { # ok|failed
-    is_interrupted || run_script report timeout 60 </dev/null 2>/dev/null || [ "$1" = failed ] ||
+    { is_interrupted && [ "$1" = ok ]; } || run_script report timeout 60 </dev/null 2>/dev/null || [ "$1" = failed ] ||
         lines '' "problem report-failed warning It cannot check itself for problems. Set the app up again."
     echo
     usage
     [ ! -e /run/ppn-app.grow-failed ] || echo "problem grow-failed warning It cannot use the new room on its disk. Restart it."
+    ! has_stale_logins ||
+        echo "problem people-failed warning People whom you remove keep their logins, and new ones get none. Set the app up again."
 }
 
 # The node keeps only 4 KiB of the port, and three problems (base/guest_report.h). Errors come first.
