@@ -67,6 +67,7 @@ async function passkeyAndConversion(page: Page): Promise<void> {
   await openWith(403, { error: { code: "signature", message: "" } });
   await button(page, "Use the passkey").waitFor();
   await openWith(200, { ...appStatus("", false), outdated: true });
+  await page.getByText("Nobody can open the folders until").waitFor();
   await page.getByRole("link", { name: "Convert" }).click();
   await button(page, "Show what changes").waitFor();
 }
@@ -86,6 +87,8 @@ export async function folders(here: Visit): Promise<void> {
     assert.deepEqual(await submitted(page, "Grow", "/change"), { disk_bytes: 333 * GIB });
     await go(page, "Folders");
     await address(page, report);
+    report({ disk_usage: { used_bytes: GIB, total_bytes: GIB, level: "full", grows_live: true } });
+    await page.getByText("Deleted files still take room").waitFor();
     await rightsAndFailures(page);
     await button(page, "Get files from a backup").click();
     await page.getByRole("dialog").getByLabel("Backup", { exact: true }).waitFor();

@@ -122,6 +122,9 @@ function Outdated({ vm }: { vm: Vm }) {
   return (
     <Card title="These shared folders are from an earlier PPN">
       <p>Convert them to get folders with their own people, and versions that need little room. Files, logins and versions stay.</p>
+      <Note tone="warn">
+        Nobody can open the folders until every file has been copied once, which can take hours. Make a backup first, and choose a quiet time.
+      </Note>
       <div class="row"><LinkButton kind="primary" href={href("new", vm.name)}>Convert</LinkButton></div>
     </Card>
   );

@@ -7,6 +7,7 @@ import { newId } from "../../lib/id";
 import { usePool } from "../../store/live";
 import { useMay } from "../../store/session";
 import { Card, Checkbox, FormDialog, Meter, TextField, toast } from "../../ui";
+import { isShare } from "../shared/apps";
 import { Opens } from "../shared/Opens";
 import { gibBytes, gibText, proposedDisk, usageTone, usedPercent } from "../shared/sizes";
 import { change } from "./Changes";
@@ -45,7 +46,8 @@ export function GrowDisk({ vm, onClose }: VmDialog) {
 
 export function Room({ vm }: { vm: Vm }) {
   const usage = vm.disk_usage;
-  const kind = usage && usageTone(usage) !== "busy" ? "primary" : "plain";
+  const isShort = usage && usageTone(usage) !== "busy";
+  const kind = isShort ? "primary" : "plain";
   const dialog = (close: () => void) => <GrowDisk vm={vm} onClose={close} />;
   const grow = <Opens small kind={kind} disabled={Boolean(vm.task)} dialog={dialog}>Grow the disk</Opens>;
   return (
@@ -54,6 +56,9 @@ export function Room({ vm }: { vm: Vm }) {
         <div class="stack room">
           <p><strong>{bytes(Math.max(0, usage.total_bytes - usage.used_bytes))}</strong> free</p>
           <UsageMeter usage={usage} />
+          {isShare(vm) && usage.grows_live && isShort && (
+            <p class="hint">Deleted files still take room. To free it, press “Empty the recycle bins”, and then “Remove old versions”.</p>
+          )}
         </div>
       ) : <p class="muted">Its disk has {bytes(vm.disk_bytes ?? 0)}. It has not reported how full that is.</p>}
     </Card>
