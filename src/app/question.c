@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "app/question.h"
 
-#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,19 +40,15 @@ static void on_gone(void *context, struct api_request *request)
 void app_question_ask(struct app_question *question, struct vm_command command,
                       app_answer_fn *answered)
 {
-    const struct node_flows *flows = question->flows;
     struct ppn_failure failure;
-    struct vm_guest guest;
     command.timeout_s = ANSWER_S;
     question->answered = answered;
-    if (vm_host_guest(flows->host, &question->vm, &guest, &failure) == PPN_OK &&
-        vm_command_run(flows->pool->loop, &guest, &command, on_answer, question, &question->child,
-                       &failure) == PPN_OK)
+    if (vm_command_run_in(question->flows->host, &question->vm, &command, on_answer, question,
+                          &question->child, &failure) == PPN_OK)
         api_request_watch(question->request,
                           &(struct api_watch){.context = question, .gone = on_gone});
     else
         api_reply_failure(question->request, &failure);
-    sodium_memzero(&guest, sizeof(guest));
 }
 
 void app_question_fail(const struct app_question *question, const struct os_child_result *result)

@@ -3,13 +3,11 @@
 
 /* A request that an app's runner answers. The node stores nothing of it. */
 
+#include "app/core/runner.h"
 #include "node/api/action.h"
 #include "vm/host/vm_command.h"
 
-#define APP_RUNNER "/usr/local/sbin/ppn-app"
-
-/* The first two are from ppn-app.sh. */
-enum { APP_EXIT_BUSY = 75, APP_EXIT_NO_SCRIPT = 76, APP_EXIT_OUTDATED = 77 };
+enum { APP_EXIT_OUTDATED = 77 }; /* the runner is too old for the question */
 
 struct app_question;
 /* It answers the request, or asks again. */

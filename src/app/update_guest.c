@@ -2,7 +2,6 @@
 
 /* The steps of an update that run a script in the guest, or stop and start it. */
 
-#include <sodium.h>
 #include <string.h>
 
 #include "app/update_scripts.h"
@@ -67,18 +66,15 @@ void update_run_script(struct update_work *work)
         update_script(step, work->app ? record->config.demand.app.name : "");
     uint32_t slowdown = record->kvm ? 1 : SLOWDOWN;
     struct ppn_failure failure = {.code = PPN_ERROR_CONFLICT, .text = "its guest stopped running"};
-    struct vm_guest guest;
     enum ppn_error error = failure.code;
     command.timeout_s *= slowdown;
     if (record->status.state == PPN_VM_RUNNING) {
         if (work->deadline.ns == 0 &&
             (step == UPDATE_VERIFY || (step == UPDATE_CHECK && update_is_nightly(work))))
             work->deadline = ppn_after(os_now(loop), ppn_seconds((int64_t)ANSWER_S * slowdown));
-        error = vm_host_guest(work->flows->host, &record->id, &guest, &failure);
+        error = vm_command_run_in(work->flows->host, &record->id, &command, on_script, work,
+                                  &work->child, &failure);
     }
-    if (error == PPN_OK)
-        error = vm_command_run(loop, &guest, &command, on_script, work, &work->child, &failure);
-    sodium_memzero(&guest, sizeof(guest));
     if (error != PPN_OK && !(record->want_running && tries_again(work)))
         update_advance(work, UPDATE_FAILED, &failure);
 }

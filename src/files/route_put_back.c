@@ -3,9 +3,9 @@
  * docs/internals/files.md has its invariants and failures. */
 
 #include <ctype.h>
-#include <sodium.h>
 #include <stdio.h>
 
+#include "app/core/runner.h"
 #include "backup/repository.h"
 #include "base/json.h"
 #include "files/files.h"
@@ -15,7 +15,6 @@
 #include "vm/host/vm_command.h"
 
 enum { CHECK_S = 120, SILENCE_S = 3600, COPY_S = 30 * 24 * 3600, ANSWER_MAX = 16 * 1024 };
-enum { EXIT_BUSY = 75, EXIT_NO_SCRIPT = 76 }; /* as in the runner */
 enum step { CHECK, COPY, STEPS };
 
 struct put_back {
@@ -62,12 +61,9 @@ static void run_in_guest(struct put_back *put, const struct vm_command *command,
                          os_child_exit_fn *done)
 {
     struct ppn_failure failure;
-    struct vm_guest guest;
-    if (vm_host_guest(put->flows->host, node_task_vm(put->task), &guest, &failure) != PPN_OK ||
-        vm_command_run(put->flows->pool->loop, &guest, command, done, put, &put->ssh, &failure) !=
-            PPN_OK)
+    if (vm_command_run_in(put->flows->host, node_task_vm(put->task), command, done, put, &put->ssh,
+                          &failure) != PPN_OK)
         fail(put, &failure);
-    sodium_memzero(&guest, sizeof(guest));
 }
 
 static void on_checked(void *context, const struct os_child_result *result)
@@ -77,7 +73,7 @@ static void on_checked(void *context, const struct os_child_result *result)
     put->ssh = NULL;
     if (!os_child_ok(result))
         fail_in_guest(put, result,
-                      result->exit_code == EXIT_NO_SCRIPT
+                      result->exit_code == APP_EXIT_NO_SCRIPT
                           ? "its recipe has no restore script. Set the app up again to get the "
                             "newest recipe, or download the files"
                           : "PPN cannot become root there; download the files instead");
@@ -140,8 +136,8 @@ static void on_restored(void *context, const struct os_child_result *result)
                             "and the disk has room, and try again");
     if (!json_is_integer(json_object_get(answer, "restored"))) {
         fail_in_guest(put, result,
-                      result->exit_code == EXIT_BUSY ? "other work runs in it; try again later"
-                                                     : cause);
+                      result->exit_code == APP_EXIT_BUSY ? "other work runs in it; try again later"
+                                                         : cause);
         return;
     }
     json_t *counts = result_of(answer);
@@ -154,7 +150,7 @@ static void on_restored(void *context, const struct os_child_result *result)
 static void on_first_bytes(void *work, int fd)
 {
     const struct vm_command command = {
-        .line = VM_COMMAND_AS_ROOT("/usr/local/sbin/ppn-app restore && cat >/dev/null"),
+        .line = VM_COMMAND_AS_ROOT(APP_RUNNER " restore && cat >/dev/null"),
         .input_fd = fd,
         .output_max = ANSWER_MAX,
         .timeout_s = COPY_S};

@@ -16,6 +16,9 @@
 #include "node/vms/directory.h"
 #include "problem/parts.h"
 #include "wake/core/wake_plan.h"
+#include "vm/core/vm.h"
+
+_Static_assert(PROBLEM_DISK_MAX_GIB == VM_DISK_MAX >> 30, "a proposed disk must be allowed");
 
 /* The facts of a machine, and what they point to. */
 struct machine {

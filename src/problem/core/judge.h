@@ -12,6 +12,8 @@
 #include "host/prerequisites.h"
 #include "problem/core/list.h"
 
+enum { PROBLEM_DISK_MAX_GIB = 4096 }; /* no larger disk is proposed */
+
 /* A trouble that another subject has found and worded. `cause` NULL: there is none. */
 struct problem_report {
     const char *cause, *fix;

@@ -5,7 +5,6 @@
 
 #include "base/disk.h"
 #include "problem/core/judge.h"
-#include "vm/core/vm.h"
 
 /* Judges what is known of the inside of a running guest: base/guest_report.h. */
 
@@ -50,7 +49,7 @@ static void judge_disk(struct problem_list *list, const struct problem_subject *
     const char *percent = PROBLEM_NUMBER(ppn_disk_percent(usage));
     uint64_t gib = vm->info->config.demand.disk_bytes >> GIB_SHIFT;
     uint64_t more = least(gib < 2 ? 1 : gib / 2, least(room_gib(node), room_gib(vm->copy_node)));
-    uint64_t proposed = least(gib + more, VM_DISK_MAX >> GIB_SHIFT);
+    uint64_t proposed = least(gib + more, PROBLEM_DISK_MAX_GIB);
     bool full = level == PPN_DISK_FULL;
     struct problem *problem;
     if (proposed > gib) {

@@ -67,7 +67,16 @@ static void look_at_guest(struct vm_instance *instance)
     vm_cds_reconcile(instance); /* a missing ISO may have been added */
 }
 
-/* ---- cards in the LAN ---- */
+/* ---- the guest's report ---- */
+
+/* The core decides whether the difference is worth telling the pool. */
+static void look_at_usage(struct vm_instance *instance)
+{
+    const struct vm_report *report = &instance->vm.report;
+    if (instance->vm.record.status.state == PPN_VM_RUNNING &&
+        memcmp(&report->heard.usage, &report->shown.usage, sizeof(report->heard.usage)) != 0)
+        vm_instance_event(instance, VM_EVENT_TIME, NULL);
+}
 
 static void look_at_lan(struct vm_instance *instance)
 {
@@ -327,6 +336,8 @@ static void on_care(void *context)
         look_at_tpm(host->instances[i]);
     for (uint32_t i = 0; i < host->instance_count; i++)
         look_at_lan(host->instances[i]);
+    for (uint32_t i = 0; i < host->instance_count; i++)
+        look_at_usage(host->instances[i]);
     for (uint32_t i = 0; host->reconcile_encryption && i < host->instance_count; i++)
         host->reconcile_encryption(host->instances[i]);
     look_at_disk(host);

@@ -15,6 +15,7 @@
 #include "os/os_clock.h"
 #include "os/os_process.h"
 #include "vm/guest/vm_login.h"
+#include "vm/host/vm_instance.h"
 
 enum {
     FIRST_FD = 3,
@@ -99,6 +100,31 @@ enum ppn_error vm_command_run(struct os_loop *loop, const struct vm_guest *guest
         error = os_child_spawn(loop, &config, done, context, child, failure);
     for (uint32_t i = 0; i < own_count; i++)
         (void)close(config.fds[i].fd);
+    return error;
+}
+
+enum ppn_error vm_host_guest(struct vm_host *host, const struct ppn_request_id *id,
+                             struct vm_guest *guest, struct ppn_failure *failure)
+{
+    const struct vm_instance *instance = vm_instance_find(host, id);
+    if (!instance)
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such VM on this node");
+    const struct vm_record *record = &instance->vm.record;
+    *guest = (struct vm_guest){.address = record->status.address};
+    memcpy(guest->user, record->config.user, sizeof(guest->user));
+    return vm_host_login_secret(host, record, guest->login_secret, failure);
+}
+
+enum ppn_error vm_command_run_in(struct vm_host *host, const struct ppn_request_id *vm,
+                                 const struct vm_command *command, os_child_exit_fn *done,
+                                 void *context, struct os_child **child,
+                                 struct ppn_failure *failure)
+{
+    struct vm_guest guest;
+    enum ppn_error error = vm_host_guest(host, vm, &guest, failure);
+    if (error == PPN_OK)
+        error = vm_command_run(host->loop, &guest, command, done, context, child, failure);
+    sodium_memzero(&guest, sizeof(guest));
     return error;
 }
 

@@ -31,6 +31,11 @@ enum ppn_error vm_command_run(struct os_loop *loop, const struct vm_guest *guest
                               const struct vm_command *command, os_child_exit_fn *done,
                               void *context, struct os_child **child,
                               struct ppn_failure *failure) PPN_CHECK;
+/* The same for a VM of this host, with its own login. */
+enum ppn_error vm_command_run_in(struct vm_host *host, const struct ppn_request_id *vm,
+                                 const struct vm_command *command, os_child_exit_fn *done,
+                                 void *context, struct os_child **child,
+                                 struct ppn_failure *failure) PPN_CHECK;
 
 enum vm_command_end {
     VM_COMMAND_EXITED, /* exit_code is the script's, or 1 if sudo refused */

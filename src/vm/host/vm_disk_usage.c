@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "vm/host/vm_disk_usage.h"
 
-#include <sodium.h>
-
 #include "vm/host/vm_command.h"
 #include "vm/host/vm_instance.h"
 
@@ -14,7 +12,7 @@ enum {
     STARTS_MAX = 32   /* questions in one poll */
 };
 
-/* `line` is "" if the guest gave no answer. */
+/* `line` is "" if the guest gave no answer. vm_care.c passes a new usage on to the core. */
 static void conclude(struct vm_instance *instance, const char *line)
 {
     struct vm_disk_usage *usage = &instance->disk_usage;
@@ -28,9 +26,6 @@ static void conclude(struct vm_instance *instance, const char *line)
         usage->failures = 0;
     else if (++usage->failures == FAILURES_MAX)
         report->heard.usage = (struct ppn_disk_usage){0};
-    else
-        return;
-    vm_instance_event(instance, VM_EVENT_TIME, NULL);
 }
 
 static void on_answer(void *context, const struct os_child_result *result)
@@ -54,14 +49,11 @@ static void ask_by_login(struct vm_instance *instance)
                                    "echo usage $(($3 * 1024)) $((($3 + $4) * 1024))"),
         .output_max = VM_REPORT_LINE_MAX,
         .timeout_s = LOGIN_TIMEOUT_S};
-    struct vm_guest guest;
     struct ppn_failure why;
     if (instance->vm.record.config.no_network ||
-        vm_host_guest(instance->host, &instance->vm.record.id, &guest, &why) != PPN_OK ||
-        vm_command_run(instance->host->loop, &guest, &df, on_answer, instance,
-                       &instance->disk_usage.child, &why) != PPN_OK)
+        vm_command_run_in(instance->host, &instance->vm.record.id, &df, on_answer, instance,
+                          &instance->disk_usage.child, &why) != PPN_OK)
         conclude(instance, "");
-    sodium_memzero(&guest, sizeof(guest));
 }
 
 void vm_disk_usage_poll(struct vm_host *host)

@@ -360,18 +360,6 @@ bool vm_host_find(const struct vm_host *host, const struct ppn_request_id *id,
     return true;
 }
 
-enum ppn_error vm_host_guest(struct vm_host *host, const struct ppn_request_id *id,
-                             struct vm_guest *guest, struct ppn_failure *failure)
-{
-    const struct vm_instance *instance = vm_instance_find(host, id);
-    if (!instance)
-        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no such VM on this node");
-    const struct vm_record *record = &instance->vm.record;
-    *guest = (struct vm_guest){.address = record->status.address};
-    memcpy(guest->user, record->config.user, sizeof(guest->user));
-    return vm_host_login_secret(host, record, guest->login_secret, failure);
-}
-
 uint32_t vm_host_list(const struct vm_host *host, struct ppn_vm_info *infos, uint32_t capacity)
 {
     uint32_t count = 0;

@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Where ppn-app.sh lies in a guest, and its exit codes. */
+
+#define APP_RUNNER "/usr/local/sbin/ppn-app"
+
+enum { APP_EXIT_BUSY = 75, APP_EXIT_NO_SCRIPT = 76 };
