@@ -7,6 +7,8 @@ LAB=${LAB_PREFIX:-t}-$$
 while [ -e "/run/ppn-lab/$LAB" ]; do LAB+=x; done # process ids come again, and that lab is not ours
 export PPN_LAB_NAME=$LAB
 [ -n "${PPN_BENCH-}" ] || export PPN_LAB_NICE=-5 # a daemon that waits for the CPU for half a second is suspect
+# Before "up", in a test whose guest works for minutes. A starved emulated guest spends its time on its timers.
+favour_guests() { export PPN_LAB_NICE=-9; }
 test_command=("$0" "$@")
 PATH=/usr/sbin:/usr/bin:$PATH # the programs of tools/packages, before wrappers that a user has installed
 . "$root/tests/lib/wait.sh"
