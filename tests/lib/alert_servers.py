@@ -1,4 +1,4 @@
-"""alert_servers.py FOLDER ADDRESS: the servers that alerts go to. It ends after 20 minutes.
+"""alert_servers.py FOLDER ADDRESS: the servers that alerts go to. It ends after two hours.
 
   587   mail with STARTTLS and a login      465   mail with TLS and a login      25   mail without TLS
   588   as Exchange: it offers Kerberos and NTLM first          589   it greets after 12 s

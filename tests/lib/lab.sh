@@ -7,8 +7,17 @@ LAB=${LAB_PREFIX:-t}-$$
 while [ -e "/run/ppn-lab/$LAB" ]; do LAB+=x; done # process ids come again, and that lab is not ours
 export PPN_LAB_NAME=$LAB
 [ -n "${PPN_BENCH-}" ] || export PPN_LAB_NICE=-5 # a daemon that waits for the CPU for half a second is suspect
-# Before "up", in a test whose guest works for minutes. A starved emulated guest spends its time on its timers.
-favour_guests() { export PPN_LAB_NICE=-9; }
+# For a test whose guests work for minutes: a starved emulated guest spends its time on its timers. Linux shares the CPU
+# by session, and each QEMU has its own, which does not inherit the daemon's priority.
+favour_guests() (
+    while sleep 2 && kill -0 $$; do
+        for pid in $(pgrep qemu-system); do
+            for space in "/run/netns/ppn-$LAB"-*; do
+                [ ! "/proc/$pid/ns/net" -ef "$space" ] || echo -7 >"/proc/$pid/autogroup"
+            done
+        done
+    done </dev/null >/dev/null 2>&1 &
+)
 test_command=("$0" "$@")
 PATH=/usr/sbin:/usr/bin:$PATH # the programs of tools/packages, before wrappers that a user has installed
 . "$root/tests/lib/wait.sh"
