@@ -89,15 +89,16 @@ static void add_report(struct maker *m, const struct ppn_guest_report *report)
     if (report->lan.state != PPN_LAN_UNKNOWN)
         add_text(m, "lan_state", ppn_lan_state_words[report->lan.state]);
     if (report->lan.address[0] != 0)
-        add_text(m, "lan_address", inet_ntop(AF_INET, report->lan.address, address, sizeof(address)));
+        add_text(m, "lan_address",
+                 inet_ntop(AF_INET, report->lan.address, address, sizeof(address)));
     if (report->problems[0].code[0] == '\0')
         return;
     json_t *problems = json_array();
     for (size_t i = 0; i < PPN_APP_PROBLEMS_MAX && report->problems[i].code[0] != '\0'; i++) {
         const struct ppn_app_problem *one = &report->problems[i];
-        (void)json_array_append_new(problems,
-                                    json_pack("{s:s, s:s, s:s}", "code", one->code, "severity",
-                                              one->error ? "error" : "warning", "message", one->text));
+        (void)json_array_append_new(
+            problems, json_pack("{s:s, s:s, s:s}", "code", one->code, "severity",
+                                one->error ? "error" : "warning", "message", one->text));
     }
     add(m, "app_problems", problems);
 }

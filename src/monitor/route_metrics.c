@@ -70,7 +70,8 @@ static const struct family of_vms[] = {
     {METRIC_DISK_WRITE, 0, "disk_written_bytes_total", "Bytes that the guest wrote."},
     {METRIC_RECEIVE, 0, "network_receive_bytes_total", "Bytes that the guest received."},
     {METRIC_TRANSMIT, 0, "network_transmit_bytes_total", "Bytes that the guest sent."},
-    {FILESYSTEM_SIZE, 0, "filesystem_size_bytes", "Room for an app's data, or size of the guest's fullest file system."},
+    {FILESYSTEM_SIZE, 0, "filesystem_size_bytes",
+     "Room for an app's data, or size of the guest's fullest file system."},
     {FILESYSTEM_USED, 0, "filesystem_used_bytes", "How much of that is used."},
     {COPY_AGE, 3, "copy_age_seconds", "Age of its copy on a second machine."},
     {BACKUP_AGE, 3, "backup_age_seconds", "Age of the data in its newest backup."}};

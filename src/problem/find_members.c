@@ -15,8 +15,8 @@
 #include "node/pool/owners.h"
 #include "node/vms/directory.h"
 #include "problem/parts.h"
-#include "wake/core/wake_plan.h"
 #include "vm/core/vm.h"
+#include "wake/core/wake_plan.h"
 
 _Static_assert(PROBLEM_DISK_MAX_GIB == VM_DISK_MAX >> 30, "a proposed disk must be allowed");
 
@@ -251,7 +251,8 @@ static bool judge_vm(void *context, const struct node_vm *vm)
     if (facts.owner != NULL && !ppn_node_id_equal(&facts.owner->node, &vm->node))
         facts.owner = NULL;
     for (uint32_t i = 0; i < s->machine_count; i++) {
-        if (strcmp(s->machines[i].facts.subject.name, view.info.status.protection.replica_node) == 0)
+        if (strcmp(s->machines[i].facts.subject.name, view.info.status.protection.replica_node) ==
+            0)
             facts.copy_node = &s->machines[i].facts;
     }
     if (node_schedule_notice(flows->schedule, &vm->info, &notice))

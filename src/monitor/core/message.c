@@ -36,9 +36,11 @@ static const struct {
     [ALERT_APP] = {"app", {"the app ", " does not answer", " did not answer"}},
     [ALERT_UPDATE] = {"update", {"the update of ", " has failed", " had failed"}},
     [ALERT_USB] = {"usb", {"", " lacks a USB device", " lacked a USB device"}},
-    [ALERT_GUEST_DISK] = {"guest-disk-full", {"the disk of ", " is nearly full", " was nearly full"}},
+    [ALERT_GUEST_DISK] = {"guest-disk-full",
+                          {"the disk of ", " is nearly full", " was nearly full"}},
     [ALERT_APP_PROBLEM] = {"app-problem", {"the app ", " has a problem", " had a problem"}},
-    [ALERT_LAN] = {"lan-unreachable", {"", " is cut off from the office", " was cut off from the office"}},
+    [ALERT_LAN] = {"lan-unreachable",
+                   {"", " is cut off from the office", " was cut off from the office"}},
     [ALERT_HEAT] = {"heat", {"", " is too hot", " was too hot"}},
     [ALERT_BATTERY_WORN] = {"battery-worn", {"the battery of ", " is worn", " was worn"}},
     [ALERT_DISK_WORN] = {"disk-worn", {"a disk of ", " is worn", " was worn"}}};

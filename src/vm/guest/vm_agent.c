@@ -13,12 +13,14 @@ enum { DELIMITER = 0xff };
 /* Zeros for a file system that is full by design, or that a larger disk would not help. */
 static struct ppn_disk_usage usage_of(json_t *entry)
 {
-    static const char *const read_only[] = {"iso9660", "cdfs", "udf", "squashfs", "erofs", "cramfs"};
+    static const char *const read_only[] = {"iso9660",  "cdfs",  "udf",
+                                            "squashfs", "erofs", "cramfs"};
     const char *name = "", *type = "", *path = "";
     json_int_t used = 0, total = 0;
-    bool counts = json_unpack(entry, "{s:s, s:s, s:s, s:I, s:I}", "name", &name, "type", &type,
-                              "mountpoint", &path, "used-bytes", &used, "total-bytes", &total) == 0 &&
-                  used >= 0 && used <= total && (uint64_t)total <= PPN_DISK_USAGE_MAX;
+    bool counts =
+        json_unpack(entry, "{s:s, s:s, s:s, s:I, s:I}", "name", &name, "type", &type, "mountpoint",
+                    &path, "used-bytes", &used, "total-bytes", &total) == 0 &&
+        used >= 0 && used <= total && (uint64_t)total <= PPN_DISK_USAGE_MAX;
     for (size_t i = 0; i < sizeof(read_only) / sizeof(read_only[0]); i++)
         counts = counts && strcasecmp(type, read_only[i]) != 0;
     /* Windows' agent calls each volume without a drive letter "System Reserved". */

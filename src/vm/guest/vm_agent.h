@@ -11,7 +11,7 @@
 
 enum {
     VM_AGENT_LINE_MAX = 128 * 1024, /* about 300 file systems */
-    VM_AGENT_SYNC_S = 10,   /* for the agent to answer at all */
+    VM_AGENT_SYNC_S = 10,           /* for the agent to answer at all */
     VM_AGENT_USAGE_S = 5,   /* less than that, since a freeze may wait for its turn meanwhile */
     VM_AGENT_FREEZE_S = 30, /* for the guest to flush its file systems */
     VM_AGENT_FROZEN_S = 60, /* then they are thawed, whatever the daemon does */
