@@ -13,6 +13,7 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/vm.h"
+#include "replica/core/replica_sync.h"
 
 struct node_link;
 struct node_flows;
@@ -101,6 +102,32 @@ bool node_replicas_await_task(struct node_replicas *replicas, const struct node_
                               struct ppn_failure *warning);
 /* Adds "copy_warning" and its advice to an answer, unless the warning is zeros. */
 void node_replicas_warn(json_t *answer, const struct ppn_failure *warning);
+
+/* ---- synchronous replication (replica/core/replica_sync.h) ---- */
+
+/* Begins to measure the way to the VM's holder, and returns the time for node_replicas_measured. */
+int64_t node_replicas_measure(struct node_replicas *replicas, const struct ppn_request_id *vm);
+/* BUSY: not yet; ask again within NODE_REPLICAS_POLL_MS. It gives up after NODE_REPLICAS_PATIENCE_S.
+ * NOT_FOUND: the VM has no holder. REFUSED: the pair is unfit; the advice has the cause. */
+enum ppn_error node_replicas_measured(struct node_replicas *replicas,
+                                      const struct ppn_request_id *vm, int64_t since_ms,
+                                      struct write_log_cost *cost,
+                                      struct ppn_failure *failure) PPN_CHECK;
+
+/* How the leases take part. Neither function may call back into the replicas. */
+struct node_replicas_leases {
+    enum replica_sync_lease (*state)(void *context, const struct ppn_request_id *vm);
+    void (*changed)(void *context); /* node_replicas_write_log has a new answer for some VM */
+    void *context;
+};
+/* NULL removes them. Without them, no flush that waits for a voter is let go. */
+void node_replicas_set_leases(struct node_replicas *replicas,
+                              const struct node_replicas_leases *leases);
+/* Returns the write log that a lease with this holder may name now, or 0. */
+uint64_t node_replicas_write_log(const struct node_replicas *replicas,
+                                 const struct ppn_request_id *vm, const struct ppn_node_id *holder);
+/* Call it when `state` has a new answer. The sender is told before it returns. */
+void node_replicas_lease_changed(struct node_replicas *replicas, const struct ppn_request_id *vm);
 
 /* ---- for a move to the holder ---- */
 

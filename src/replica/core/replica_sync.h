@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* SYNCHRONOUS REPLICATION
+ *
+ * The rounds of replica.h go on, and the holder also stores a write log (vm/write_log/write_log.h).
+ * A flush returns when the holder has synced the writes before it. Each round puts a checkpoint into
+ * the log. A takeover replays the log from the checkpoint of the replica's point.
+ *
+ *   OFF --> PROBING --> CATCHING_UP --> IN_STEP --> RETIRING --> OFF
+ *           measures    the log runs;   a lease     the log runs until no lease names it
+ *           the pair    one round       may name it
+ *
+ * A log that breaks leads to OFF from any state, and the next begins after a growing pause.
+ *
+ * INVARIANTS
+ *   1. While a log is live, no flush returns before the holder has synced all earlier writes.
+ *   2. A log is replayed only if it is unbroken from the checkpoint's `from` to the checkpoint. Less
+ *      would put older writes over newer ones.
+ *   3. While a log is live, an increment is offered only after its checkpoint is synced. If the log
+ *      ends first, the increment is abandoned, since the log may have later writes.
+ *   4. A new log replaces the old one only when the replica has a point from after the old one's end.
+ *   5. A lease names a log only if the replica is in step, and the sender has confirmed `leased`
+ *      while the log was live. `leased` stays until no lease names it.
+ *   6. So if both voters still have that lease, the replica has every write that was flushed. Only
+ *      then does a takeover say that nothing was lost. Otherwise it gives the last certain time.
+ *
+ * WHAT CAN FAIL
+ *   the source dies, or both lose power   The holder has each flushed write.
+ *   the holder is cut off or hangs        Flushes wait for the timeout, and for one voter to end the
+ *                                         lease. Then the guest goes on with rounds alone.
+ *   ... and the witness too               Flushes wait until one answers, or for `ppn thaw`.
+ *   the log or the holder's disk is full  The same, without the timeout.
+ *   the holder is slow, or flaps          The pause doubles, and a probe comes before each log.
+ *   either daemon restarts                The log ends, and another begins.
+ *   the sender dies                       Writes wait; the lease is ended before it is replaced.
+ *   move, resize, update, a new holder    RETIRING, so the guest waits for nobody.
+ *
+ * Pure. This is the source's side; the holder decides nothing. Times are as in replica.h. */
+
+#include "replica/core/replica.h"
+#include "vm/write_log/write_log.h"
+
+enum {
+    REPLICA_SYNC_PAUSE_S = 5, /* after the first failure; it doubles with each further one */
+    REPLICA_SYNC_PAUSE_MAX_S = 1800,
+    REPLICA_SYNC_STEADY_S = 1800, /* a log that lasts this long makes up for all failures */
+    REPLICA_SYNC_HURRY_BYTES = 256 * 1024 * 1024 /* a longer log begins a round, which trims it */
+};
+
+enum replica_sync_state {
+    REPLICA_SYNC_OFF,
+    REPLICA_SYNC_PROBING,
+    REPLICA_SYNC_CATCHING_UP,
+    REPLICA_SYNC_IN_STEP,
+    REPLICA_SYNC_RETIRING
+};
+
+enum replica_sync_lease {
+    REPLICA_SYNC_NO_LEASE,
+    REPLICA_SYNC_LEASE_WANTED, /* there are voters for one */
+    REPLICA_SYNC_LEASED /* a lease that binds this node names a log, or the VM has been taken */
+};
+
+enum replica_sync_fit {
+    REPLICA_SYNC_FIT,
+    REPLICA_SYNC_TOO_FAR,
+    REPLICA_SYNC_SLOW_DISK,
+    REPLICA_SYNC_SLOW_LINK
+};
+
+struct replica_sync_facts {
+    bool wanted;               /* the VM runs, should be in step, and no other work forbids it */
+    struct ppn_node_id holder; /* that has a whole replica and can store a log, or zero */
+    bool attached, unknown;    /* these three are as in struct vm_write_log_view */
+    struct write_log_status sender;
+    enum replica_sync_lease lease;
+    bool resting; /* no round is under way */
+};
+
+struct replica_sync_updates {
+    bool order;   /* send `order` to the sender; with the probe's tunnel if it begins a log */
+    bool probe;   /* open a tunnel for a new log and measure; then replica_sync_probed */
+    bool close;   /* close the tunnel, and forget its probe */
+    bool hurry;   /* begin a round */
+    bool offer;   /* the increment that waited for its checkpoint may go to the holder */
+    bool abandon; /* ... must be abandoned */
+};
+
+/* The present round, from the moment before its point is taken. */
+struct replica_sync_round {
+    bool begun;
+    bool waits;         /* for its checkpoint */
+    uint64_t log, from; /* the log that was live then, or 0; and its position */
+};
+
+struct replica_sync {
+    enum replica_sync_state state;
+    struct ppn_node_id holder;
+    struct write_log_order order;
+    bool dirty;                         /* `order` has changed since it was sent */
+    uint64_t log_serial, leased_serial; /* the orders that last changed `log` and `leased` */
+    uint64_t offered;                   /* the log that a lease may name, or 0 */
+    struct replica_sync_round round;
+    bool superseded; /* the replica's point is later than the end of the last log */
+
+    uint32_t failures;      /* since a log was last steady */
+    bool failed;            /* a log or a probe has failed since the replica was last in step */
+    enum write_log_end end; /* why the last log broke */
+    int64_t began_ms, pause_until_ms;
+};
+
+void replica_sync_init(struct replica_sync *sync, uint32_t timeout_ms, int64_t now_ms);
+/* Call it once a second, when the facts change, and after every other function here. */
+struct replica_sync_updates replica_sync_step(struct replica_sync *sync,
+                                              const struct replica_sync_facts *facts,
+                                              int64_t now_ms);
+/* `log` is the random id of the new log, or 0 if the probe failed or the pair is unfit. */
+void replica_sync_probed(struct replica_sync *sync, uint64_t log, int64_t now_ms);
+enum replica_sync_fit replica_sync_fit(const struct write_log_cost *cost, uint32_t timeout_ms);
+
+/* Call it before a point is taken. False: it is unclear whether a log is live, so try again soon. */
+bool replica_sync_taking(struct replica_sync *sync, const struct replica_sync_facts *facts);
+/* Call it once the point is taken, also if it is the same as before. A later step says `offer` or
+ * `abandon`, unless replica_sync_cancel comes first. */
+void replica_sync_taken(struct replica_sync *sync, const struct replica_point *point);
+void replica_sync_cancel(struct replica_sync *sync);
+/* The holder has a whole replica at the point that was offered last. */
+void replica_sync_confirmed(struct replica_sync *sync);

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The write log of a replica (vm/write_log/write_log.h): receiving it, and replaying it. */
+
+#include "vm/replica/vm_replica.h"
+
+/* Serves a probe and then the log with this id on the tunnel, which stays the caller's. It replaces
+ * an earlier receiver. The stored log is kept until the first record of the new one. `done` comes
+ * when the receiver has ended by itself. */
+enum ppn_error vm_replica_log_receive(struct vm_replica *replica, uint64_t log, int tunnel,
+                                      vm_done_fn *done, void *context,
+                                      struct ppn_failure *failure) PPN_CHECK;
+/* Ends the receiver, if there is one, without `done`. Removing the replica does the same. */
+void vm_replica_log_stop(struct vm_replica *replica);
+
+struct vm_replica_log {
+    uint64_t log; /* 0: there is none that continues the replica's point, or it is damaged */
+    /* With its log the replica has all writes before this time, by this machine's clock; or 0. */
+    int64_t data_unix_ms;
+    bool pending; /* a receiver runs, or the file has not been read yet; the others are then 0 */
+};
+/* Does not block. After a replay it describes the log that was replayed, also after a restart. */
+struct vm_replica_log vm_replica_log(const struct vm_replica *replica);
+
+/* Ends the receiver, and applies the log as one more increment. It succeeds without a log, and can
+ * be repeated. After a failure the replica and its log are as before. */
+void vm_replica_log_replay(struct vm_replica *replica, vm_done_fn *done, void *context);
