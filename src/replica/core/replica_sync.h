@@ -79,7 +79,9 @@ struct replica_sync_facts {
 };
 
 struct replica_sync_updates {
-    bool order;   /* send `order` to the sender; with the probe's tunnel if it begins a log */
+    bool order;   /* send `order` to the sender */
+    bool begins;  /* ... with the probe's tunnel */
+    bool broke;   /* a log that was wanted has ended; see `end` */
     bool probe;   /* open a tunnel for a new log and measure; then replica_sync_probed */
     bool close;   /* close the tunnel, and forget its probe */
     bool hurry;   /* begin a round */
@@ -98,9 +100,11 @@ struct replica_sync {
     enum replica_sync_state state;
     struct ppn_node_id holder;
     struct write_log_order order;
-    bool dirty;                         /* `order` has changed since it was sent */
-    uint64_t log_serial, leased_serial; /* the orders that last changed `log` and `leased` */
-    uint64_t offered;                   /* the log that a lease may name, or 0 */
+    bool dirty;  /* `order` has changed since it was sent */
+    bool probed; /* the probe has ended, with `next_log` */
+    uint64_t next_log;
+    uint64_t leased_serial; /* of the order that last changed `leased` */
+    uint64_t offered;       /* the log that a lease may name, or 0 */
     struct replica_sync_round round;
     bool superseded; /* the replica's point is later than the end of the last log */
 
@@ -117,6 +121,8 @@ struct replica_sync_updates replica_sync_step(struct replica_sync *sync,
                                               int64_t now_ms);
 /* `log` is the random id of the new log, or 0 if the probe failed or the pair is unfit. */
 void replica_sync_probed(struct replica_sync *sync, uint64_t log, int64_t now_ms);
+/* Returns the highest cost at which a pair of machines is fit. */
+struct write_log_cost replica_sync_limits(uint32_t timeout_ms);
 enum replica_sync_fit replica_sync_fit(const struct write_log_cost *cost, uint32_t timeout_ms);
 
 /* Call it before a point is taken. False: it is unclear whether a log is live, so try again soon. */

@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: ISC
+#include "replica/core/replica_sync.h"
+
+#include "base/assert.h"
+#include "base/retry.h"
+
+/* With the default timeout a pair may need 10 ms for a round trip, and 60 ms for a flush, which a
+ * laptop's hard disk meets. A full window must drain in time while a round takes half of the link. */
+enum { ROUND_TRIPS_PER_TIMEOUT = 120, FLUSHES_PER_TIMEOUT = 20, WINDOWS_PER_TIMEOUT = 2 };
+
+_Static_assert(WRITE_LOG_POINT_SIZE + 0 == REPLICA_POINT_SIZE, "a checkpoint names a point");
+
+void replica_sync_init(struct replica_sync *sync, uint32_t timeout_ms, int64_t now_ms)
+{
+    *sync = (struct replica_sync){
+        .order.timeout_ms = timeout_ms, .dirty = true, .pause_until_ms = now_ms};
+}
+
+struct write_log_cost replica_sync_limits(uint32_t timeout_ms)
+{
+    return (struct write_log_cost){.round_trip_us = timeout_ms * 1000 / ROUND_TRIPS_PER_TIMEOUT,
+                                   .flush_us = timeout_ms * 1000 / FLUSHES_PER_TIMEOUT,
+                                   .bytes_per_s = (uint64_t)WRITE_LOG_WINDOW * WINDOWS_PER_TIMEOUT *
+                                                  1000 / timeout_ms};
+}
+
+enum replica_sync_fit replica_sync_fit(const struct write_log_cost *cost, uint32_t timeout_ms)
+{
+    struct write_log_cost limits = replica_sync_limits(timeout_ms);
+    if (cost->round_trip_us > limits.round_trip_us)
+        return REPLICA_SYNC_TOO_FAR;
+    if (cost->flush_us > limits.flush_us)
+        return REPLICA_SYNC_SLOW_DISK;
+    return cost->bytes_per_s < limits.bytes_per_s ? REPLICA_SYNC_SLOW_LINK : REPLICA_SYNC_FIT;
+}
+
+static bool is_live(const struct replica_sync *sync, const struct replica_sync_facts *facts)
+{
+    return sync->order.log != 0 && facts->sender.log == sync->order.log && facts->sender.live;
+}
+
+/* ---- the life of a log ---- */
+
+static void set_log(struct replica_sync *sync, uint64_t log)
+{
+    sync->order.log = log;
+    sync->order.checkpoints = sync->order.trimmed = 0;
+    sync->dirty = true;
+    sync->superseded = false;
+}
+
+static void stop(struct replica_sync *sync, struct replica_sync_updates *updates)
+{
+    set_log(sync, 0);
+    sync->state = REPLICA_SYNC_OFF;
+    updates->close = true;
+}
+
+/* A failure that has stalled the guest counts twice, so that a few of them bring a long pause. */
+static void note_failure(struct replica_sync *sync, bool stalled, int64_t now_ms)
+{
+    sync->pause_until_ms =
+        now_ms + ppn_to_ms(ppn_doubled(ppn_seconds(REPLICA_SYNC_PAUSE_S), sync->failures,
+                                       ppn_seconds(REPLICA_SYNC_PAUSE_MAX_S)));
+    sync->failures += stalled ? 2 : 1;
+    sync->failed = true;
+}
+
+void replica_sync_probed(struct replica_sync *sync, uint64_t log, int64_t now_ms)
+{
+    PPN_ASSERT(sync->state == REPLICA_SYNC_PROBING);
+    sync->probed = true;
+    sync->next_log = log;
+    if (log == 0)
+        note_failure(sync, false, now_ms);
+}
+
+static void begin_log(struct replica_sync *sync, const struct replica_sync_facts *facts,
+                      bool wanted, int64_t now_ms, struct replica_sync_updates *updates)
+{
+    /* A new log would let flushes return that a lease on the old one still holds back. */
+    bool may = wanted && facts->attached && facts->lease != REPLICA_SYNC_LEASED;
+    if (sync->state == REPLICA_SYNC_OFF) {
+        if (!may || now_ms < sync->pause_until_ms)
+            return;
+        updates->hurry = !sync->superseded && facts->resting;
+        updates->probe = sync->superseded;
+        sync->state = updates->probe ? REPLICA_SYNC_PROBING : REPLICA_SYNC_OFF;
+        sync->probed = false;
+    } else if (!may || (sync->probed && sync->next_log == 0)) {
+        stop(sync, updates);
+    } else if (sync->probed) {
+        set_log(sync, sync->next_log);
+        sync->state = REPLICA_SYNC_CATCHING_UP;
+        sync->began_ms = now_ms;
+        updates->begins = true;
+    }
+}
+
+static void watch_log(struct replica_sync *sync, const struct replica_sync_facts *facts,
+                      bool wanted, int64_t now_ms, struct replica_sync_updates *updates)
+{
+    const struct write_log_status *sender = &facts->sender;
+    if (now_ms - sync->began_ms >= (int64_t)REPLICA_SYNC_STEADY_S * 1000)
+        sync->failures = 0;
+    if (!facts->attached || (sender->log == sync->order.log && !sender->live)) {
+        bool known = facts->attached && sender->end < WRITE_LOG_FAILED;
+        sync->end = known ? (enum write_log_end)sender->end : WRITE_LOG_FAILED;
+        note_failure(sync, sync->end == WRITE_LOG_SILENT || sync->end == WRITE_LOG_SLOW, now_ms);
+        updates->broke = facts->wanted;
+        stop(sync, updates);
+    } else if (!wanted || sync->state == REPLICA_SYNC_RETIRING) {
+        sync->state = REPLICA_SYNC_RETIRING;
+        if (facts->lease != REPLICA_SYNC_LEASED)
+            stop(sync, updates);
+    } else if (is_live(sync, facts) && facts->resting) {
+        updates->hurry = sync->state == REPLICA_SYNC_CATCHING_UP ||
+                         sender->position - sync->order.trimmed > REPLICA_SYNC_HURRY_BYTES;
+    }
+}
+
+static void follow_lease(struct replica_sync *sync, const struct replica_sync_facts *facts)
+{
+    bool in_step = sync->state == REPLICA_SYNC_IN_STEP;
+    bool leased = facts->lease == REPLICA_SYNC_LEASED ||
+                  (facts->lease == REPLICA_SYNC_LEASE_WANTED && in_step);
+    if (sync->order.leased != leased) {
+        sync->order.leased = leased;
+        sync->leased_serial = sync->order.serial + 1;
+        sync->dirty = true;
+    }
+    bool confirmed = leased && facts->sender.serial >= sync->leased_serial;
+    sync->offered = in_step && confirmed ? sync->order.log : 0;
+}
+
+/* ---- rounds ---- */
+
+bool replica_sync_taking(struct replica_sync *sync, const struct replica_sync_facts *facts)
+{
+    bool clear = sync->order.log != 0 ? is_live(sync, facts) : !facts->sender.live;
+    sync->round = (struct replica_sync_round){
+        .begun = clear && !facts->unknown, .log = sync->order.log, .from = facts->sender.position};
+    return sync->round.begun;
+}
+
+void replica_sync_taken(struct replica_sync *sync, const struct replica_point *point)
+{
+    PPN_ASSERT(sync->round.begun);
+    sync->round.waits = true;
+    if (sync->round.log == 0 || sync->round.log != sync->order.log)
+        return;
+    memcpy(sync->order.checkpoint.point, point->bytes, sizeof(point->bytes));
+    sync->order.checkpoint.from = sync->round.from;
+    sync->order.checkpoints++;
+    sync->dirty = true;
+}
+
+void replica_sync_cancel(struct replica_sync *sync)
+{
+    sync->round = (struct replica_sync_round){0};
+}
+
+static void await_checkpoint(struct replica_sync *sync, const struct replica_sync_facts *facts,
+                             struct replica_sync_updates *updates)
+{
+    struct replica_sync_round *round = &sync->round;
+    if (round->log != 0 && round->log != sync->order.log) {
+        updates->abandon = true;
+        replica_sync_cancel(sync);
+    } else if (round->log == 0 || facts->sender.checkpoints == sync->order.checkpoints) {
+        updates->offer = true;
+        round->waits = false;
+    }
+}
+
+void replica_sync_confirmed(struct replica_sync *sync)
+{
+    if (!sync->round.begun || sync->round.log != sync->order.log)
+        return;
+    if (sync->round.log == 0) {
+        sync->superseded = true;
+        return;
+    }
+    sync->order.trimmed = sync->round.from;
+    sync->dirty = true;
+    if (sync->state == REPLICA_SYNC_CATCHING_UP) {
+        sync->state = REPLICA_SYNC_IN_STEP;
+        sync->failed = false;
+    }
+}
+
+struct replica_sync_updates
+replica_sync_step(struct replica_sync *sync, const struct replica_sync_facts *facts, int64_t now_ms)
+{
+    struct replica_sync_updates updates = {0};
+    bool same = ppn_node_id_equal(&sync->holder, &facts->holder);
+    bool wanted = facts->wanted && same && !ppn_node_id_is_zero(&facts->holder);
+    if (sync->order.log != 0)
+        watch_log(sync, facts, wanted, now_ms, &updates);
+    else
+        begin_log(sync, facts, wanted, now_ms, &updates);
+    if (sync->state == REPLICA_SYNC_OFF && (!same || !facts->wanted)) {
+        sync->holder = facts->holder;
+        sync->superseded = sync->failed = false;
+        sync->failures = 0;
+        sync->pause_until_ms = now_ms;
+    }
+    follow_lease(sync, facts);
+    if (sync->round.waits)
+        await_checkpoint(sync, facts, &updates);
+    updates.order = sync->dirty;
+    sync->order.serial += sync->dirty;
+    sync->dirty = false;
+    return updates;
+}
