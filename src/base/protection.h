@@ -8,6 +8,7 @@
 
 #include "base/advice_packed.h"
 #include "base/name.h"
+#include "base/step.h"
 
 enum { PPN_PROTECTION_NOTE_MAX = 119 };
 
@@ -25,6 +26,7 @@ struct ppn_protection {
     uint32_t replica_every_s;          /* 0: chosen from the two machines' power source and link */
     bool restart_elsewhere;
     bool no_backup; /* the pool's schedule leaves it out */
+    bool sync;      /* synchronous replication: a flush waits for the replica */
 };
 
 /* The numbers are sent, and an unknown one reads as the last. */
@@ -35,6 +37,20 @@ enum ppn_replica_state {
     PPN_REPLICA_BEHIND,  /* it can be started, but is much older than it should be */
     PPN_REPLICA_DAMAGED
 };
+
+/* The numbers are sent, and an unknown one reads as the last. */
+enum ppn_sync_state {
+    PPN_SYNC_OFF,
+    PPN_SYNC_IDLE, /* the VM does not run */
+    PPN_SYNC_CATCHING_UP,
+    PPN_SYNC_IN_STEP,
+    PPN_SYNC_PAUSED,   /* for a move, a resize or an update */
+    PPN_SYNC_DEGRADED, /* after a fault, the replica gets only the rounds */
+    PPN_SYNC_WAITING,  /* flushes wait for a voter */
+    PPN_SYNC_UNKNOWN
+};
+
+enum { PPN_SYNC_OVERDUE_S = 600 };
 
 /* Times are in ms since 1970, and 0 for never. A note says what is wrong, or is "". */
 struct ppn_protection_status {
@@ -54,4 +70,15 @@ struct ppn_protection_status {
     char restore_test_note[PPN_PROTECTION_NOTE_MAX + 1];
     /* What three of these notes advise. */
     struct ppn_packed_advice replica_advice, backup_advice, restore_test_advice;
+
+    enum ppn_sync_state sync_state;
+    enum ppn_cause sync_cause; /* why it is not in step: a PPN_CAUSE_SYNC_*, or none */
+    uint32_t sync_flush_us;    /* this and the next are from the last probe, or 0 */
+    uint64_t sync_bytes_per_s;
+    bool sync_witnessed; /* a lease in force names the write log */
+    bool sync_overdue;   /* it has run for PPN_SYNC_OVERDUE_S without being in step */
 };
+
+/* What a PPN_CAUSE_SYNC_* means, and what the owner can do about it. Both are "" for no cause. */
+const char *ppn_sync_cause_text(enum ppn_cause cause);
+const char *ppn_sync_cause_fix(enum ppn_cause cause);

@@ -18,7 +18,7 @@ static const struct action {
 #undef STEP
 };
 
-static const char *const causes[PPN_CAUSES] = {
+const char *const ppn_cause_words[PPN_CAUSES] = {
     "",
 #define CAUSE(id, name) name,
 #include "base/causes.def"
@@ -65,13 +65,13 @@ enum ppn_action ppn_action_parse(const char *name)
 const char *ppn_cause_name(enum ppn_cause cause)
 {
     PPN_ASSERT(cause < PPN_CAUSES);
-    return causes[cause];
+    return ppn_cause_words[cause];
 }
 
 enum ppn_cause ppn_cause_parse(const char *name)
 {
     for (enum ppn_cause cause = 1; name != NULL && cause < PPN_CAUSES; cause++) {
-        if (strcmp(name, causes[cause]) == 0)
+        if (strcmp(name, ppn_cause_words[cause]) == 0)
             return cause;
     }
     return PPN_CAUSE_NONE;

@@ -53,6 +53,7 @@ bool ppn_step_argument_valid(const char *text);
 /* The stable words for programs. A name that only a newer version knows is parsed as NONE. */
 const char *ppn_action_name(enum ppn_action action);
 enum ppn_action ppn_action_parse(const char *name);
+extern const char *const ppn_cause_words[PPN_CAUSES];
 const char *ppn_cause_name(enum ppn_cause cause);
 enum ppn_cause ppn_cause_parse(const char *name);
 

@@ -32,6 +32,8 @@ static const char *const cpu_types[PPN_CPU_TYPES] = {
     "default", "host", "Nehalem", "Westmere", "SandyBridge", "IvyBridge", "Haswell", "Broadwell"};
 static const char *const replica_rules[] = {"off", "own", "any"};
 static const char *const replica_states[] = {"none", "first", "current", "behind", "damaged"};
+static const char *const sync_states[] = {"off",    "idle",     "catching-up", "in-step",
+                                          "paused", "degraded", "waiting",     "unknown"};
 static const char *const schedules[] = {"off", "nightly"};
 static const char *const healths[] = {"none", "starting", "ok", "failed"};
 static const char *const update_results[] = {"none", "done", "reverted", "failed"};
@@ -125,6 +127,8 @@ static const struct ppn_field config_rows[] = {
     {CONFIG(usb[0], "usb1", TEXT), .flags = RARE | EMPTY, .tag = 35},
     {CONFIG(usb[1], "usb2", TEXT), .flags = RARE | EMPTY, .tag = 36},
     {CONFIG(usb[2], "usb3", TEXT), .flags = RARE | EMPTY, .tag = 37},
+    {CONFIG(protection.sync, "sync", BOOL), .flags = RARE | ASKED | SHOWN, .change = PPN_CHANGE_NOW,
+     .tag = 38},
 };
 
 /* The address has no row, because each encoding has its own form for it. */
@@ -202,6 +206,16 @@ static const struct ppn_field status_rows[] = {
     {STATUS(report.problems[2].code, "problem3_code", TEXT), .flags = EMPTY, .tag = 52},
     {STATUS(report.problems[2].error, "problem3_error", BOOL), .tag = 53},
     {STATUS(report.problems[2].text, "problem3_text", TEXT), .flags = EMPTY, .tag = 54},
+    {STATUS(protection.sync_state, "sync_state", WORD), .flags = SHOWN, .tag = 55,
+     .max = PPN_SYNC_UNKNOWN, .words = sync_states},
+    {STATUS(protection.sync_cause, "sync_cause", WORD), .flags = SHOWN, .tag = 56,
+     .max = PPN_CAUSE_SYNC_FAILED, .words = ppn_cause_words},
+    {STATUS(protection.sync_flush_us, "sync_flush_us", NUMBER), .flags = SHOWN, .tag = 57,
+     .max = UINT32_MAX},
+    {STATUS(protection.sync_bytes_per_s, "sync_bytes_per_s", NUMBER), .flags = SHOWN, .tag = 58,
+     .max = INT64_MAX},
+    {STATUS(protection.sync_witnessed, "sync_witnessed", BOOL), .flags = SHOWN, .tag = 59},
+    {STATUS(protection.sync_overdue, "sync_overdue", BOOL), .flags = SHOWN, .tag = 60},
 };
 
 const struct ppn_fields ppn_vm_config_fields = {config_rows,
@@ -248,6 +262,11 @@ enum ppn_error ppn_vm_config_settle(struct ppn_vm_config *config, uint64_t given
         return ppn_fail(failure, PPN_ERROR_INVALID, "\"lan\" needs a network");
     if (config->protection.restart_elsewhere && config->protection.copy == PPN_REPLICA_OFF)
         return ppn_fail(failure, PPN_ERROR_INVALID, "\"restart_elsewhere\" needs a copy");
+    if (config->protection.sync && config->protection.copy == PPN_REPLICA_OFF) {
+        if ((given & ppn_vm_field_bit("sync")) != 0)
+            return ppn_fail(failure, PPN_ERROR_INVALID, "\"sync\" needs a copy");
+        config->protection.sync = false;
+    }
     if (config->demand.sealed && !config->demand.encrypted)
         return ppn_fail(failure, PPN_ERROR_INVALID, "a sealed VM is always encrypted");
     /* A VM on the LAN must never run on a rented machine. */

@@ -19,7 +19,8 @@ static void read_protect(struct api_fields *fields, void *context)
 {
     struct ppn_vm_change *change = context;
     uint64_t own = ppn_vm_field_bit("copy") | ppn_vm_field_bit("copy_on") |
-                   ppn_vm_field_bit("copy_every_s") | ppn_vm_field_bit("restart_elsewhere");
+                   ppn_vm_field_bit("copy_every_s") | ppn_vm_field_bit("restart_elsewhere") |
+                   ppn_vm_field_bit("sync");
     api_field_vm_change(fields, change);
     if ((change->fields & ~own) != 0)
         api_fields_fail(fields, "the fields are \"copy\", \"copy_on\", \"copy_every_s\" and "

@@ -466,7 +466,7 @@ static const struct cli_option setting_options[] = {
     KEY("token"), KEY("name"), KEY("state-dir"), KEY("listen"), KEY("advertise"), KEY("interface"),
     KEY("mesh"), KEY("open"), KEY("label"), KEY("relay-ports"), KEY("relay-tcp"), KEY("relay-rate"),
     KEY("memory-reserve"), KEY("log-level"), KEY("vcpus-per-cpu"), KEY("transfer-rate"),
-    KEY("copies"), KEY("copy-grace"), KEY("runtime-dir"), {0}};
+    KEY("copies"), KEY("copy-grace"), KEY("sync-timeout"), KEY("runtime-dir"), {0}};
 // clang-format on
 
 static int cmd_setup(struct cli *cli)

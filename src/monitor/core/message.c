@@ -41,6 +41,7 @@ static const struct {
     [ALERT_APP_PROBLEM] = {"app-problem", {"the app ", " has a problem", " had a problem"}},
     [ALERT_LAN] = {"lan-unreachable",
                    {"", " is cut off from the office", " was cut off from the office"}},
+    [ALERT_SYNC] = {"sync", {"the copy of ", " is not in step", " was not in step"}},
     [ALERT_HEAT] = {"heat", {"", " is too hot", " was too hot"}},
     [ALERT_BATTERY_WORN] = {"battery-worn", {"the battery of ", " is worn", " was worn"}},
     [ALERT_DISK_WORN] = {"disk-worn", {"a disk of ", " is worn", " was worn"}}};

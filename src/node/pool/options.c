@@ -17,7 +17,7 @@
 #include "input/text.h"
 #include "node/pool/guest_range.h"
 #include "node/pool/options_file.h"
-#include "replica/core/replica.h"
+#include "replica/core/replica_sync.h"
 
 enum { KEY_MAX = 63, VALUE_MAX = 4095, PLACE_MAX = NODE_PATH_MAX + 16 };
 
@@ -234,6 +234,22 @@ static enum ppn_error set_copies(struct node_options *options, const char *key, 
                     value);
 }
 
+static enum ppn_error parse_sync_timeout(const char *value, struct node_options *options,
+                                         struct ppn_failure *failure)
+{
+    enum { LEAST_MS = 2 * WRITE_LOG_HEARTBEAT_MS, MOST_MS = 600 * 1000 };
+    uint32_t seconds;
+    uint64_t ms = input_seconds(value, &seconds) ? seconds * UINT64_C(1000) : 0;
+    if (strcmp(value + strspn(value, "0123456789"), "ms") == 0)
+        ms = strtoull(value, NULL, 10);
+    if (ms < LEAST_MS || ms > MOST_MS)
+        return ppn_fail(failure, PPN_ERROR_INVALID,
+                        "sync-timeout: '%s' is not a time from %dms to 10m, such as 1200ms or 5s",
+                        value, LEAST_MS);
+    options->sync_timeout_ms = (uint32_t)ms;
+    return PPN_OK;
+}
+
 static const char *const mesh_words[] = {"auto", "kernel", "userspace", "plain", NULL};
 static const char *const level_words[] = {"debug", "info", "warn", "error", NULL};
 
@@ -289,6 +305,8 @@ enum ppn_error node_options_set(struct node_options *o, const char *key, const c
         return parse_vcpus_per_cpu(value, o, failure);
     if (strcmp(key, "copies") == 0 || strcmp(key, "copy-grace") == 0)
         return set_copies(o, key, value, failure);
+    if (strcmp(key, "sync-timeout") == 0)
+        return parse_sync_timeout(value, o, failure);
     if (strcmp(key, "mesh") == 0) {
         error = parse_choice(key, value, mesh_words, &choice, failure);
         o->mesh = (enum node_mesh_mode)choice;
@@ -480,6 +498,7 @@ static const struct option long_options[] = {
     {"vcpus-per-cpu", required_argument, NULL, OPTION_KEYED},
     {"copies", required_argument, NULL, OPTION_KEYED},
     {"copy-grace", required_argument, NULL, OPTION_KEYED},
+    {"sync-timeout", required_argument, NULL, OPTION_KEYED},
     {"log-level", required_argument, NULL, OPTION_KEYED},
     {"config", required_argument, NULL, OPTION_CONFIG},
     {"rejoin", no_argument, NULL, OPTION_REJOIN},
@@ -495,6 +514,7 @@ static void set_defaults(struct node_options *options)
 {
     *options = (struct node_options){
         .log_level = PPN_LOG_INFO, .copies = true, .copy_grace_s = REPLICA_GRACE_S};
+    options->sync_timeout_ms = WRITE_LOG_TIMEOUT_MS;
     (void)ppn_text_copy(options->state_dir, sizeof(options->state_dir), "/var/lib/ppn");
     (void)ppn_text_copy(options->socket, sizeof(options->socket), "/run/ppn/ppn.sock");
     (void)ppn_text_copy(options->interface, sizeof(options->interface), "ppn0");
@@ -630,6 +650,7 @@ static const char usage_text[] =
     "  --vcpus-per-cpu N       vCPUs that all VMs together may have for each CPU (default: 4)\n"
     "  --copies yes|no         whether this machine holds copies of others' VMs (default: yes)\n"
     "  --copy-grace TIME       until a copy on a silent machine is made elsewhere (default: 15m)\n"
+    "  --sync-timeout TIME     until a VM with --sync goes on without its copy (default: 1200ms)\n"
     "  --log-level LEVEL       debug, info, warn or error\n"
     "  --config FILE           flat KEY = VALUE lines, the same keys without the dashes\n"
     "                          (default: /etc/ppn/ppn-node.conf if it exists)\n"

@@ -60,6 +60,7 @@ struct node_options {
     uint8_t vcpus_per_cpu;         /* 0: the default */
     bool copies;                   /* whether this machine holds copies of others' VMs */
     uint32_t copy_grace_s;         /* until a copy on a silent machine is made anew elsewhere */
+    uint32_t sync_timeout_ms;      /* how long a flush waits for a silent holder */
     enum ppn_log_level log_level;
     char config[NODE_PATH_MAX + 1]; /* the file that was read; "": none, or a pipe or device */
     bool found_in_file; /* `found` comes from the file: it works only once (founded.h) */
