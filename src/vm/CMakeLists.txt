@@ -1,6 +1,7 @@
 file(GLOB core CONFIGURE_DEPENDS core/*.c)
 file(GLOB pure_net CONFIGURE_DEPENDS net/vm_address.c net/vm_dhcp.c net/vm_packet.c)
 ppn_core(vm SOURCES ${core} ${pure_net} LINK ppn_base)
+ppn_core(write_log SOURCES write_log/write_log_record.c write_log/write_log_scan.c LINK ppn_base)
 ppn_library(vm_json SOURCES json/vm_json.c json/vm_manifest.c LINK ppn_os ppn_base PkgConfig::JANSSON)
 file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c secret/*.c guest/*.c job/*.c disk/*.c host/*.c arrival/*.c migrate/*.c increment/*.c replica/*.c
     stream/vm_stream_job.c)

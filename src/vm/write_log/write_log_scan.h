@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Decides which part of a stored write log continues a replica. It begins at the `from` of the latest
+ * checkpoint for the replica's point that is unbroken from there, and ends at the next gap. Pure. */
+
+#include "vm/write_log/write_log_record.h"
+
+struct write_log_scan {
+    /* The caller sets these three, and zeroes the rest. */
+    uint64_t log, disk_bytes;
+    uint8_t point[WRITE_LOG_POINT_SIZE];
+
+    bool found;   /* the records from `from` to `end` may be replayed */
+    bool damaged; /* records after `end` were synced, and are lost */
+    uint64_t from, end;
+    int64_t unix_ms; /* each write before this time lies before `end`; or 0 */
+
+    uint64_t unbroken_from, next; /* the records since the last gap */
+};
+
+/* Takes the records that can still be read, oldest first. `data` is read only for a checkpoint. The
+ * holder stores a record beyond a gap only after it has synced the gap, so a torn end is no damage. */
+void write_log_scan_add(struct write_log_scan *scan, const struct write_log_record *record,
+                        const uint8_t *data);
+/* Names the replica after the replay. A scan for that point finds `from` at the present `end`. */
+void write_log_scan_point(const struct write_log_scan *scan,
+                          uint8_t point[static WRITE_LOG_POINT_SIZE]);
