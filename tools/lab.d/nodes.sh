@@ -56,6 +56,9 @@ node_launch() {
     if [ -s "$lab/copies" ] && grep -qF copy-grace "$lab/bin/ppn-node"; then
         set -- --copies "$(cat "$lab/copies")" "$@"
     fi
+    if [ -s "$lab/sync-timeout" ] && grep -qF sync-timeout "$lab/bin/ppn-node"; then
+        set -- --sync-timeout "$(cat "$lab/sync-timeout")" "$@"
+    fi
     if [ -d "$lab/runtime" ] && grep -qF runtime-dir "$lab/bin/ppn-node"; then
         set -- --runtime-dir "$lab/runtime/$node" "$@"
     fi

@@ -2,11 +2,11 @@
 
 lab_up() {
     local count="" mesh=auto bin="" daemons=1 admit=1 limit=60 kvm=() variables=()
-    local behind=() ips=() mtus=() relays=() udp_timeout="" copies=yes
+    local behind=() ips=() mtus=() relays=() udp_timeout="" copies=yes sync_timeout=""
     while [ $# -gt 0 ]; do
         case $1 in
         --nodes | --mesh | --bin | --timeout | --kvm | --env | --behind | --ip | --udp-timeout | --mtu | \
-            --relay | --copies)
+            --relay | --copies | --sync-timeout)
             [ $# -ge 2 ] || usage
             case $1 in
             --nodes) count=$2 ;;
@@ -20,6 +20,7 @@ lab_up() {
             --mtu) mtus+=("$2") ;;
             --relay) relays+=("$2") ;;
             --copies) copies=$2 ;;
+            --sync-timeout) sync_timeout=$2 ;;
             --env) variables+=("$2") ;;
             esac
             shift 2 ;;
@@ -42,6 +43,7 @@ lab_up() {
     trap 'say "up failed, taking it down"; keep_logs; lab_down' EXIT
     lab_make "$count" "$mesh"
     [ "$copies" = yes ] || echo no >"$lab/copies"
+    [ -z "$sync_timeout" ] || echo "$sync_timeout" >"$lab/sync-timeout"
     if [ $daemons = 1 ] || [ -n "$bin" ]; then
         find_binaries "$bin"
         node_environments

@@ -364,6 +364,13 @@ def protect(draw):
     return Command(f"protect {name} --every {every_s}s", updates, [name], partly=[stores])
 
 
+@action(slow=True)
+def protect_sync(draw):
+    """The VM stays synchronous, so that the later actions meet its write log."""
+    name, _ = draw.vm(lambda vm: vm.protected and True in vm.running, "run")
+    return Command(f"protect {name} --sync", nothing, [name])
+
+
 @action
 def protect_off(draw):
     name, _ = draw.vm(lambda vm: vm.protected, "protect")
