@@ -103,6 +103,23 @@ static void add_report(struct maker *m, const struct ppn_guest_report *report)
     add(m, "app_problems", problems);
 }
 
+static void add_sync_texts(struct maker *m, const struct ppn_protection_status *status)
+{
+    double mb_per_s = (double)status->sync_bytes_per_s / 1e6;
+    int decimals = mb_per_s < 10;
+    if (status->sync_cause == PPN_CAUSE_NONE)
+        (void)json_object_del(m->object, "sync_cause");
+    else
+        add(m, "sync_note",
+            json_sprintf("%s; %s", ppn_sync_cause_text(status->sync_cause),
+                         ppn_sync_cause_fix(status->sync_cause)));
+    if (status->sync_flush_us != 0)
+        add(m, "sync_cost",
+            json_sprintf("each save takes at least %.1f ms; large writes get at most %.*f MB/s, "
+                         "and %.*f MB/s when they go on, since the data travels twice",
+                         status->sync_flush_us / 1e3, decimals, mb_per_s, decimals, mb_per_s / 2));
+}
+
 json_t *api_json_vm(const struct api_vm_view *vm)
 {
     const struct ppn_vm_status *status = &vm->info.status;
@@ -141,6 +158,7 @@ json_t *api_json_vm(const struct api_vm_view *vm)
     char url[PPN_APP_URL_TEXT];
     ppn_app_url(&vm->info.config.demand.app, vm->info.config.name, url);
     add_text(&m, "app_url", url);
+    add_sync_texts(&m, &status->protection);
     add_pending(&m, &vm->info);
     add_usb_devices(&m, &vm->info);
     if (!vm->node_down)

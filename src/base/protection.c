@@ -43,3 +43,10 @@ const char *ppn_sync_cause_fix(enum ppn_cause cause)
 {
     return causes[known(cause)].fix;
 }
+
+bool ppn_sync_degraded(const struct ppn_protection_status *status)
+{
+    enum ppn_sync_state state = status->sync_state;
+    return state == PPN_SYNC_DEGRADED ||
+           (status->sync_overdue && (state == PPN_SYNC_CATCHING_UP || state == PPN_SYNC_PAUSED));
+}

@@ -77,8 +77,12 @@ struct ppn_protection_status {
     uint64_t sync_bytes_per_s;
     bool sync_witnessed; /* a lease in force names the write log */
     bool sync_overdue;   /* it has run for PPN_SYNC_OVERDUE_S without being in step */
+    bool taken_in_step;  /* the takeover that brought it here lost nothing */
 };
 
 /* What a PPN_CAUSE_SYNC_* means, and what the owner can do about it. Both are "" for no cause. */
 const char *ppn_sync_cause_text(enum ppn_cause cause);
 const char *ppn_sync_cause_fix(enum ppn_cause cause);
+
+/* The guest goes on without a replica that is in step, after a fault or for too long. */
+bool ppn_sync_degraded(const struct ppn_protection_status *status);

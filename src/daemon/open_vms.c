@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: ISC
 #include "daemon/api/events.h"
+#include "daemon/api/history_sync.h"
 #include "node/api/vm_view.h"
 #include "node/images/images.h"
 #include "encryption/keys/keys.h"
@@ -92,10 +93,12 @@ static void on_own_vm(void *context, const struct node_vm *vm, bool removed)
         node_spawn_target_vm(node->flows.spawn_target, &vm->info.id, removed ? NULL : &vm->info);
 }
 
-static void on_own_described(void *context, const struct node_vm *vm)
+static void on_own_described(void *context, const struct node_vm *vm,
+                             const struct ppn_protection_status *before)
 {
     const struct node *node = context;
     node_events_vm(node->flows.events, vm, false);
+    node_history_sync(&node->flows, &vm->info, before);
 }
 
 static void on_own_list(void *context)

@@ -152,6 +152,8 @@ static bool add_vm(void *context, const struct node_vm *vm)
                                     .metrics = metrics_of(on->report.report, &vm->info.id),
                                     .copy_age_ms = node_vm_has_copy(vm) ? age_ms(copy_ms) : -1,
                                     .backup_age_ms = age_ms(status->protection.backup_unix_ms)};
+    row->sync = vm->info.config.protection.sync && status->protection.sync_state != PPN_SYNC_IDLE;
+    row->in_step = on->alive && status->protection.sync_state == PPN_SYNC_IN_STEP;
     memcpy(row->name, vm->info.config.name, sizeof(row->name));
     return true;
 }

@@ -31,6 +31,7 @@ struct node_metrics_vm {
     struct ppn_disk_usage usage;
     const struct metrics *metrics;      /* or NULL */
     int64_t copy_age_ms, backup_age_ms; /* -1: it has none */
+    bool sync, in_step;                 /* `sync`: it should be in step now */
 };
 
 /* Both lists are in the order of names. */

@@ -28,6 +28,7 @@ enum fact {
     FILESYSTEM_SIZE,
     FILESYSTEM_USED,
     COPY_AGE,
+    COPY_IN_STEP,
     BACKUP_AGE
 };
 
@@ -74,6 +75,7 @@ static const struct family of_vms[] = {
      "Room for an app's data, or size of the guest's fullest file system."},
     {FILESYSTEM_USED, 0, "filesystem_used_bytes", "How much of that is used."},
     {COPY_AGE, 3, "copy_age_seconds", "Age of its copy on a second machine."},
+    {COPY_IN_STEP, 0, "copy_in_step", "With synchronous replication: whether its copy is in step."},
     {BACKUP_AGE, 3, "backup_age_seconds", "Age of the data in its newest backup."}};
 
 static uint64_t value_of(const struct metrics *metrics, uint32_t metric)
@@ -136,6 +138,8 @@ static uint64_t vm_value(const struct node_metrics_vm *row, uint32_t fact)
                     fact == FILESYSTEM_SIZE ? row->usage.total_bytes : row->usage.used_bytes);
     case COPY_AGE:
         return when(row->copy_age_ms >= 0, (uint64_t)row->copy_age_ms);
+    case COPY_IN_STEP:
+        return when(row->sync, row->in_step);
     case BACKUP_AGE:
         return when(row->backup_age_ms >= 0, (uint64_t)row->backup_age_ms);
     default:

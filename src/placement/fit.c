@@ -36,6 +36,8 @@ void placement_features(const struct ppn_vm_spec *spec, struct placement_request
     if (protection->copy == PPN_REPLICA_ANY || protection->replica_on[0] != '\0' ||
         protection->replica_every_s != 0 || protection->restart_elsewhere)
         request->features_required |= PPN_FEATURE_REPLICAS;
+    if (protection->sync)
+        request->features_required |= PPN_FEATURE_SYNC;
     /* An older node takes any other request, but serves the guest worse
      * (docs/reference/versions.md). */
     request->features_preferred = PPN_FEATURES_ALL;

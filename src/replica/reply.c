@@ -184,7 +184,10 @@ static void look_at_outcome(void *context)
                               json_pack("{sb ss}", "ok", true, "message", done));
         return;
     }
+    struct node_vm listed; /* the host knows nothing of copies and backups */
     (void)vm_host_find(host, &vm.info.id, &vm.info);
+    if (node_vm_by_id(flows->directory, &vm.info.id, &listed) == PPN_OK)
+        vm.info.status.protection = listed.info.status.protection;
     node_view_vm(flows, &vm, &buffer, &view);
     node_serve_replicated(flows, request, &vm, json_pack("{so}", "vm", api_json_vm(&view)));
 }

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: ISC
 /* The routes that set a VM's protection, update its replica, and list or delete held replicas. */
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/step.h"
 #include "base/vm_fields.h"
 #include "node/api/action.h"
@@ -23,12 +26,37 @@ static void read_protect(struct api_fields *fields, void *context)
                    ppn_vm_field_bit("sync");
     api_field_vm_change(fields, change);
     if ((change->fields & ~own) != 0)
-        api_fields_fail(fields, "the fields are \"copy\", \"copy_on\", \"copy_every_s\" and "
-                                "\"restart_elsewhere\"; POST /v1/vms/VM/change takes the others");
+        api_fields_fail(
+            fields, "the fields are \"copy\", \"copy_on\", \"copy_every_s\", "
+                    "\"restart_elsewhere\" and \"sync\"; POST /v1/vms/VM/change takes the others");
+}
+
+static bool asks_for_sync(const struct node_call *call)
+{
+    return ((const struct ppn_vm_change *)call->arguments)->to.protection.sync;
+}
+
+/* An older node would call the field unknown. Its VMs are never synchronous. */
+static void prepare_protect(struct node_call *call)
+{
+    struct ppn_failure failure;
+    enum ppn_error error =
+        node_check_features(call->flows->pool, &call->vm.node, PPN_FEATURE_SYNC, &failure);
+    if (error != PPN_OK && asks_for_sync(call)) {
+        node_call_fail(call, &failure);
+        return;
+    }
+    if (error != PPN_OK && ppn_json_has(call->body, "sync")) {
+        (void)json_object_del(call->body, "sync");
+        if (json_object_size(call->body) == 0 &&
+            call->vm.info.config.protection.copy == PPN_REPLICA_OFF)
+            (void)json_object_set_new(call->body, "copy", json_string("off"));
+    }
+    node_call_proceed(call);
 }
 
 static enum ppn_error check_holder(const struct node_pool *pool, const struct ppn_vm_config *next,
-                                   struct ppn_failure *failure)
+                                   bool sync, struct ppn_failure *failure)
 {
     const char *name = next->protection.replica_on;
     struct node_member member;
@@ -46,6 +74,7 @@ static enum ppn_error check_holder(const struct node_pool *pool, const struct pp
                                   : "so its provider could read");
     uint64_t needed =
         ppn_demand_features(&next->demand) & (PPN_FEATURE_ENCRYPTION | PPN_FEATURE_SEALING);
+    needed |= sync ? PPN_FEATURE_SYNC : 0;
     return node_check_features(pool, &member.id, PPN_FEATURE_REPLICAS | needed, failure);
 }
 
@@ -55,7 +84,9 @@ static enum ppn_error settle(const struct node_call *call, struct ppn_vm_config 
     struct ppn_vm_change change = *(const struct ppn_vm_change *)call->arguments;
     uint64_t rule = ppn_vm_field_bit("copy");
     bool names = (change.fields & ppn_vm_field_bit("copy_on")) != 0;
-    if ((change.fields & rule) == 0 && next->protection.copy == PPN_REPLICA_OFF) {
+    bool only_ends_sync = change.fields == ppn_vm_field_bit("sync") && !asks_for_sync(call);
+    if ((change.fields & rule) == 0 && next->protection.copy == PPN_REPLICA_OFF &&
+        !only_ends_sync) {
         change.fields |= rule;
         change.to.protection.copy = next->demand.encrypted && !next->demand.private_only
                                         ? PPN_REPLICA_ANY
@@ -68,11 +99,11 @@ static enum ppn_error settle(const struct node_call *call, struct ppn_vm_config 
             failure, PPN_ERROR_CONFLICT, PPN_NEXT(ALLOW_RENTED, next->name),
             "it is private, so no rented machine gets its data; to allow that: {next}");
     return names && next->protection.replica_on[0] != '\0'
-               ? check_holder(call->flows->pool, next, failure)
+               ? check_holder(call->flows->pool, next, asks_for_sync(call), failure)
                : PPN_OK;
 }
 
-static void protect(const struct node_call *call)
+static void store(const struct node_call *call)
 {
     const struct ppn_vm_info *info = &call->vm.info;
     struct ppn_vm_config next = info->config;
@@ -92,9 +123,104 @@ static void protect(const struct node_call *call)
     node_serve_outcome(call->flows, call->request, &call->vm, error, NULL);
 }
 
+/* A request for synchronous replication that waits until the way to the holder is measured. */
+struct measuring {
+    struct node_call call;
+    struct ppn_vm_change change;
+    int64_t since_ms;
+    struct os_timer timer;
+};
+
+static void end_measuring(void *context, struct api_request *request)
+{
+    struct measuring *measuring = context;
+    (void)request;
+    os_timer_stop(&measuring->timer);
+    free(measuring);
+}
+
+static void refuse_pair(const struct node_call *call, enum ppn_cause cause,
+                        const struct write_log_cost *cost)
+{
+    const struct ppn_vm_info *info = &call->vm.info;
+    bool stays_on = info->config.protection.sync;
+    struct ppn_advice advice = {.cause = cause};
+    char figures[PPN_FAILURE_TEXT_MAX] = "";
+    if (cause >= PPN_CAUSE_SYNC_TOO_FAR && cause <= PPN_CAUSE_SYNC_SLOW_LINK)
+        (void)snprintf(figures, sizeof(figures), ": round trip %.1f ms, a save %.1f ms, %.1f MB/s",
+                       cost->round_trip_us / 1e3, cost->flush_us / 1e3,
+                       (double)cost->bytes_per_s / 1e6);
+    if (stays_on)
+        advice.next = PPN_STEP(NO_SYNC, info->config.name);
+    api_reply_with(call->request, PPN_ERROR_REFUSED, advice,
+                   stays_on ? "%s is not in step: %s (%s%s); %s. Or: {next}"
+                            : "VM %s stays as it is: %s (%s%s); %s",
+                   info->config.name, ppn_sync_cause_text(cause),
+                   info->status.protection.replica_node, figures, ppn_sync_cause_fix(cause));
+}
+
+static void look_at_measuring(void *context)
+{
+    struct measuring *measuring = context;
+    struct node_call *call = &measuring->call;
+    struct ppn_request_id id = call->vm.info.id;
+    struct write_log_cost cost = {0};
+    struct ppn_failure failure;
+    enum ppn_error error =
+        node_replicas_measured(call->flows->replicas, &id, measuring->since_ms, &cost, &failure);
+    if (error == PPN_ERROR_BUSY) {
+        os_timer_after(&measuring->timer, ppn_ms(NODE_REPLICAS_POLL_MS));
+        return;
+    }
+    api_request_watch(call->request, &(struct api_watch){.context = NULL});
+    if (error == PPN_ERROR_REFUSED)
+        refuse_pair(call, failure.advice.cause, &cost);
+    else if (!vm_host_find(call->flows->host, &id, &call->vm.info))
+        api_reply_error(call->request, PPN_ERROR_CONFLICT, "the VM has moved meanwhile; try again");
+    else if (node_tasks_check_free(call->flows->tasks, &id, &failure) != PPN_OK)
+        api_reply_failure(call->request, &failure);
+    else
+        store(call);
+    end_measuring(measuring, NULL);
+}
+
+/* A first or a new holder is not measured now, because the full transfer would spoil the figures.
+ * The probe before each write log judges it, and the VM's status has the result. */
+static bool can_measure(const struct node_call *call)
+{
+    struct ppn_vm_config next = call->vm.info.config;
+    const char *named = next.protection.replica_on;
+    struct ppn_failure failure;
+    return node_vm_has_copy(&call->vm) && settle(call, &next, &failure) == PPN_OK &&
+           next.protection.copy >= call->vm.info.config.protection.copy &&
+           (named[0] == '\0' || strcmp(named, call->flows->pool->name) == 0 ||
+            strcmp(named, call->vm.info.status.protection.replica_node) == 0);
+}
+
+static void protect(const struct node_call *call)
+{
+    if (!asks_for_sync(call) || !can_measure(call)) {
+        store(call);
+        return;
+    }
+    struct measuring *measuring = node_call_allocate(call, sizeof(*measuring));
+    if (measuring == NULL)
+        return;
+    measuring->change = *(const struct ppn_vm_change *)call->arguments;
+    measuring->call = *call;
+    measuring->call.arguments = &measuring->change;
+    measuring->call.body = NULL;
+    measuring->since_ms = node_replicas_measure(call->flows->replicas, &call->vm.info.id);
+    os_timer_init(&measuring->timer, call->flows->pool->loop, look_at_measuring, measuring);
+    api_request_watch(call->request,
+                      &(struct api_watch){.context = measuring, .gone = end_measuring});
+    look_at_measuring(measuring);
+}
+
 const struct node_action node_action_protect = {.feature = PPN_FEATURE_REPLICAS,
                                                 .arguments_size = sizeof(struct ppn_vm_change),
                                                 .read = read_protect,
+                                                .prepare = prepare_protect,
                                                 .run = protect};
 
 /* ---- POST /v1/vms/VM/copy ---- */

@@ -6,6 +6,7 @@
 
 #include "base/features.h"
 #include "base/vm_fields.h"
+#include "cli/vm/cli_sync.h"
 #include "cli/vm/cli_voters.h"
 #include "input/name.h"
 
@@ -43,7 +44,7 @@ int cli_protect_take(const struct cli_arg *arg)
     bool wanted = (cli_text(body, "copy")[0] != '\0' && !is_off(body)) ||
                   json_object_get(body, "copy_on") != NULL ||
                   json_object_get(body, "copy_every_s") != NULL ||
-                  cli_flag(body, "restart_elsewhere");
+                  cli_flag(body, "restart_elsewhere") || cli_flag(body, "sync");
     if (json != NULL && strcmp(json, "\"off\"") == 0 ? wanted : is_off(body))
         return cli_usage(arg->cli, "one option asks for a copy, and another for none");
     if (json != NULL)
@@ -84,6 +85,11 @@ void cli_protect_cell(struct cli_table *table, const json_t *vm)
         cli_cell(table, colour_of(vm), "off");
     else if (is_in(vm, "none"))
         cli_cell(table, colour_of(vm), "none");
+    else if (cli_sync_is(vm, "in-step"))
+        cli_cell(table, colour_of(vm), "in-step@%s", cli_text(vm, "copy_node"));
+    else if (cli_sync_colour(vm) != CLI_PLAIN && age_of(vm, age))
+        cli_cell(table, cli_sync_colour(vm), "%s@%s,%s", age, cli_text(vm, "copy_node"),
+                 cli_text(vm, "sync_state"));
     else
         cli_cell(table, colour_of(vm), "%s@%s",
                  age_of(vm, age)      ? age
@@ -107,6 +113,8 @@ static void describe(const json_t *vm, char text[static LINE_MAX_BYTES])
     cli_protect_time_left(vm, left);
     if (!wants_replica(vm))
         (void)snprintf(text, LINE_MAX_BYTES, "off; ppn protect %s makes one", cli_text(vm, "name"));
+    else if (cli_sync_is(vm, "in-step"))
+        (void)snprintf(text, LINE_MAX_BYTES, "on %s", node);
     else if (age_of(vm, age))
         (void)snprintf(text, LINE_MAX_BYTES, "on %s, %s old", node, age);
     else if (is_in(vm, "first"))
@@ -132,6 +140,7 @@ void cli_protect_show(const struct cli *cli, const json_t *vm)
     if (strcmp(cli_text(vm, "copy"), "any") == 0)
         cli_fact(cli, "copy", CLI_PLAIN, "may be on a rented machine, whose provider %s read it",
                  cli_flag(vm, "encrypted") ? "cannot" : "can");
+    cli_sync_show(cli, vm);
     cli_voters_show(cli, vm);
 }
 
@@ -150,6 +159,11 @@ void cli_protect_tell_new(struct cli *cli, const json_t *request, const json_t *
         return;
     }
     cli_voters_tell_new(cli, vm);
+    if (cli_flag(vm, "sync"))
+        (void)fprintf(stderr,
+                      "--sync comes into force when %s has its copy. To wait for that, and to see "
+                      "what it costs: ppn protect %s --sync\n",
+                      name, name);
     /* The VM's node chooses the holder at about the time that it starts the VM. */
     for (int polls = 0; polls < NEW_POLLS_MAX && note[0] == '\0'; polls++) {
         json_t *listed = cli_vm_listed(cli, cli_text(vm, "id"));

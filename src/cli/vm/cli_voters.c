@@ -4,6 +4,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "cli/vm/cli_sync.h"
+
 enum { POLL_MS = 200, POLLS_MAX = 20 };
 
 #define PRICE "it is frozen when its machine reaches neither other keeper"
@@ -24,8 +26,20 @@ void cli_voters_show(const struct cli *cli, const json_t *vm)
         cli_fact(cli, "elsewhere", CLI_YELLOW, "%s", note);
 }
 
-static bool may_get_voters(const json_t *vm)
+static bool three_are_alive(struct cli *cli)
 {
+    size_t alive = 0;
+    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        alive += strcmp(cli_text(json_array_get(nodes, i), "state"), "alive") == 0;
+    json_decref(nodes);
+    return alive >= 3;
+}
+
+static bool may_get_voters(struct cli *cli, const json_t *vm)
+{
+    if (cli_sync_is(vm, "in-step") && !cli_flag(vm, "sync_witnessed"))
+        return three_are_alive(cli);
     return cli_flag(vm, "restart_elsewhere") && !cli_flag(vm, "has_keepers") &&
            strcmp(cli_text(vm, "state"), "running") == 0;
 }
@@ -33,7 +47,7 @@ static bool may_get_voters(const json_t *vm)
 void cli_voters_wait(struct cli *cli, json_t **vm)
 {
     static const struct timespec pause = {0, POLL_MS * 1000000L};
-    for (int polls = 0; polls < POLLS_MAX && may_get_voters(*vm); polls++) {
+    for (int polls = 0; polls < POLLS_MAX && may_get_voters(cli, *vm); polls++) {
         (void)nanosleep(&pause, NULL);
         json_t *listed = cli_vm_listed(cli, cli_text(*vm, "id"));
         if (listed != NULL) {
@@ -46,14 +60,9 @@ void cli_voters_wait(struct cli *cli, json_t **vm)
 void cli_voters_tell_new(struct cli *cli, const json_t *vm)
 {
     const char *name = cli_text(vm, "name");
-    size_t alive = 0;
     if (!cli_flag(vm, "restart_elsewhere"))
         return;
-    json_t *nodes = cli_fetch_list(cli, "/v1/nodes");
-    for (size_t i = 0; i < json_array_size(nodes); i++)
-        alive += strcmp(cli_text(json_array_get(nodes, i), "state"), "alive") == 0;
-    json_decref(nodes);
-    if (alive < 3)
+    if (!three_are_alive(cli))
         (void)fprintf(stderr,
                       "--restart-elsewhere is not in force for %s until three machines "
                       "are on\n",

@@ -8,6 +8,7 @@
 #include "base/step.h"
 #include "cli/common/cli_older.h"
 #include "cli/vm/cli_protect.h"
+#include "cli/vm/cli_sync.h"
 #include "cli/vm/cli_voters.h"
 #include "input/name.h"
 
@@ -87,6 +88,30 @@ static int wait_for_replica(struct cli *cli, const json_t *changed, json_t **vm)
     }
 }
 
+/* The first request could not measure a holder that had no replica yet, so a second one does. */
+static int wait_until_in_step(struct cli *cli, const char *target, const json_t *changed,
+                              json_t **vm)
+{
+    int code = CLI_OK;
+    bool measured = cli_number(changed, "sync_flush_us", 0) != 0 &&
+                    strcmp(cli_text(changed, "copy_node"), cli_text(*vm, "copy_node")) == 0;
+    if (measured)
+        return cli_sync_wait(cli, vm);
+    json_auto_t *answer =
+        cli_call(cli, API_POST, target, json_pack("{s:b}", "sync", true), NULL, &code);
+    if (answer == NULL)
+        return code;
+    json_decref(*vm);
+    *vm = json_incref(json_object_get(answer, "vm"));
+    return cli_sync_wait(cli, vm);
+}
+
+/* People ask for this when the holder is gone, so it waits for no update. */
+static bool only_ends_sync(const json_t *body)
+{
+    return json_object_size(body) == 1 && json_is_false(json_object_get(body, "sync"));
+}
+
 static int protect(struct cli *cli, const char *typed, json_t *body, bool waits)
 {
     char target[TARGET_MAX];
@@ -104,6 +129,8 @@ static int protect(struct cli *cli, const char *typed, json_t *body, bool waits)
         cli_copy_warning(answer);
     if (waits && !off)
         code = wait_for_replica(cli, changed, &vm);
+    if (waits && code == CLI_OK && cli_flag(body, "sync"))
+        code = wait_until_in_step(cli, target, changed, &vm);
     if (waits && code == CLI_OK)
         cli_voters_wait(cli, &vm);
     if (code == CLI_OK && cli->json)
@@ -112,6 +139,11 @@ static int protect(struct cli *cli, const char *typed, json_t *body, bool waits)
     else if (code == CLI_OK && off)
         (void)printf("%s has no copy any more: it is lost if %s dies\n", cli_text(vm, "name"),
                      cli_text(vm, "node"));
+    else if (code == CLI_OK && !waits && cli_flag(body, "sync"))
+        cli_sync_show(cli, vm);
+    else if (code == CLI_OK && only_ends_sync(body))
+        (void)printf("%s no longer waits for its copy: a takeover loses its latest changes\n",
+                     cli_text(vm, "name"));
     else if (code == CLI_OK && !waits)
         (void)printf("%s gets its copy in the background; see ppn ps\n", cli_text(vm, "name"));
     else if (code == CLI_OK)
@@ -125,7 +157,7 @@ static int cmd_protect(struct cli *cli)
 {
     if (strcmp(cli_text(cli->body, "copy"), "off") == 0)
         (void)json_object_set_new(cli->body, "restart_elsewhere", json_false());
-    return protect(cli, cli->args[0], cli->body, !no_wait);
+    return protect(cli, cli->args[0], cli->body, !no_wait && !only_ends_sync(cli->body));
 }
 
 static const struct cli_option protect_options[] = {
@@ -143,6 +175,10 @@ static const struct cli_option protect_options[] = {
      CLI_COPY_FIELD("restart_elsewhere"), .json = "true"},
     {"--no-restart-elsewhere", "only ppn takeover does that (the default)",
      .key = "restart_elsewhere", .json = "false"},
+    {"--sync", "each save waits until it is on both machines; shows what that costs",
+     CLI_COPY_FIELD("sync"), .json = "true"},
+    {"--no-sync", "the copy gets only its regular updates (the default)", .key = "sync",
+     .json = "false"},
     {"--off", "keep no copy, and delete the one that there is", CLI_COPY_FIELD("copy"),
      .json = "\"off\""},
     {"--no-wait", "do not wait until the copy is up to date", .flag = &no_wait},
@@ -151,7 +187,8 @@ static const struct cli_option protect_options[] = {
 CLI_COMMAND(cli_protect, "protect", "VM [OPTION]...",
             "Keeps a copy of a VM on a second machine, and updates it now", .run = cmd_protect,
             .options = protect_options, .arguments = {1, 1, "/v1/vms"},
-            .examples = "ppn protect web\nppn protect web --on attic --every 5m\n");
+            .examples = "ppn protect web\nppn protect web --on attic --every 5m\n"
+                        "ppn protect books --sync\n");
 
 /* ---- ppn copies ---- */
 

@@ -122,6 +122,7 @@ const struct cli_option run_request_options[] = {
     {"--allow-rented", "as for ppn protect", CLI_COPY_FIELD("copy"), .json = "\"any\""},
     {"--restart-elsewhere", "as for ppn protect", CLI_COPY_FIELD("restart_elsewhere"),
      .json = "true"},
+    {"--sync", "as for ppn protect", CLI_COPY_FIELD("sync"), .json = "true"},
     {"--request-id ID", "repeat an earlier request without making a second VM", .take = take_id,
      .flag = &given.id_given},
     {"-p, --publish PORT[:VMPORT]", "as ppn publish; repeatable", .take = take_port},

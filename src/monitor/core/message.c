@@ -57,12 +57,15 @@ void alert_headline(const struct alert_key *key, uint64_t level, const char *nam
     static const struct wording missing = {"", " has no copy", " had no copy"};
     static const struct wording damaged = {"the copy of ", " is damaged", " was damaged"};
     static const struct wording full = {"the disk of ", " is full", " was full"};
+    static const struct wording waiting = {"", " cannot save", " could not save"};
     PPN_ASSERT(key->kind < ALERT_KINDS);
     const struct wording *wording = &kinds[key->kind].wording;
     if (key->kind == ALERT_REPLICA && level > ALERT_REPLICA_OLD)
         wording = level == ALERT_REPLICA_MISSING ? &missing : &damaged;
     if (key->kind == ALERT_GUEST_DISK && level == PPN_DISK_FULL)
         wording = &full;
+    if (key->kind == ALERT_SYNC && level == ALERT_SYNC_WAITING)
+        wording = &waiting;
     (void)snprintf(text, ALERT_HEADLINE_MAX + 1, "%s%s%.*s%s", over ? "over: " : "",
                    wording->before, PPN_NAME_MAX, name, over ? wording->past : wording->now);
     alert_clean(text);

@@ -38,7 +38,8 @@ static int64_t hold_s(const struct alert_notifier *notifier, const struct alert_
         int64_t flaps = alert_ledger_find(&notifier->ledger, &news->key)->flaps;
         return at_most(base_s(notifier) / 5 << at_most(2 * flaps, DOUBLINGS_MAX), DAY_S);
     }
-    if (news->key.kind == ALERT_SILENT || news->key.kind == ALERT_REPLICA)
+    if (news->key.kind == ALERT_SILENT || news->key.kind == ALERT_REPLICA ||
+        (news->key.kind == ALERT_SYNC && news->level < ALERT_SYNC_WAITING))
         return notifier->silent_s;
     if (news->key.kind == ALERT_APP) /* it may wait for its turn after a power cut */
         return base_s(notifier) / 2;

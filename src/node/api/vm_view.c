@@ -18,6 +18,14 @@ static void infer_lan(const struct gossip_member *member, struct ppn_vm_info *in
         info->status.report.lan.state = PPN_LAN_DISCONNECTED;
 }
 
+/* A VM whose node is cut off goes on alone, so its last report proves nothing. */
+static void forget_sync(struct ppn_protection_status *status)
+{
+    status->sync_state = PPN_SYNC_UNKNOWN;
+    status->sync_cause = PPN_CAUSE_NONE;
+    status->sync_witnessed = false;
+}
+
 void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
                   struct node_vm_view_buffer *buffer, struct api_vm_view *view)
 {
@@ -38,6 +46,8 @@ void node_view_vm(const struct node_flows *flows, const struct node_vm *vm,
         node_gossip_member(flows->pool, &vm->node, &member) == PPN_OK) {
         view->node_down = member.state == GOSSIP_DEAD || member.state == GOSSIP_UNREACHABLE;
         infer_lan(&member, &view->info);
+        if (member.state != GOSSIP_ALIVE && vm->info.config.protection.sync)
+            forget_sync(&view->info.status.protection);
     }
     if (vm->info.config.demand.private_only && vm->info.status.reason[0] == '\0' &&
         node_member_by_id(flows->pool, &vm->node, &host) && (host.rights & PPN_RIGHT_RENTED) != 0)

@@ -202,7 +202,8 @@ static void report_described(struct node_own_vms *own, const struct ppn_vm_info 
             memcmp(old != NULL ? &old->protection : &none.protection, &status->protection,
                    sizeof(status->protection)) != 0)
             own->hooks.vm_described(own->hooks.context,
-                                    &(struct node_vm){infos[i], own->pool->identity.id});
+                                    &(struct node_vm){infos[i], own->pool->identity.id},
+                                    old != NULL ? &old->protection : &none.protection);
     }
     free(own->reported);
     own->reported = now;

@@ -27,7 +27,8 @@ struct node_own_vms_hooks {
     /* The list that members see changed. */
     void (*list_changed)(void *context);
     /* What a describer says of a VM changed, such as its copy or its backup. */
-    void (*vm_described)(void *context, const struct node_vm *vm);
+    void (*vm_described)(void *context, const struct node_vm *vm,
+                         const struct ppn_protection_status *before);
 };
 
 struct node_own_vms_config {

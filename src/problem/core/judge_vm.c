@@ -220,6 +220,32 @@ static void judge_copy(struct trial *t)
     }
 }
 
+static void judge_sync(struct trial *t)
+{
+    const struct ppn_protection_status *status = &t->status->protection;
+    enum ppn_sync_state state = status->sync_state;
+    if (!t->vm->info->config.protection.sync || state == PPN_SYNC_IN_STEP || state == PPN_SYNC_IDLE)
+        return;
+    if (state == PPN_SYNC_WAITING) {
+        struct problem *problem = PROBLEM_ADD(t->list, SYNC_WAITING, &t->subject,
+                                              t->node->subject.name, status->replica_node);
+        problem->level = ALERT_SYNC_WAITING;
+        problem->implied = ppn_advice_unpack(&t->status->reason_advice).cause == PPN_CAUSE_FROZEN;
+    } else if (ppn_sync_degraded(status)) {
+        const char *cause = ppn_sync_cause_text(status->sync_cause);
+        if (cause[0] == '\0')
+            cause = state == PPN_SYNC_PAUSED ? "other work on the VM takes long"
+                                             : "it takes long to catch up";
+        struct problem *problem =
+            PROBLEM_ADD(t->list, SYNC_DEGRADED, &t->subject, status->replica_node, cause,
+                        ppn_sync_cause_fix(status->sync_cause));
+        problem->advice.cause = status->sync_cause;
+        problem->implied = !has_copy(status) && status->replica_note[0] != '\0';
+    } else {
+        t->unknown |= PROBLEM_UNKNOWN(SYNC); /* an alert is over only once it is in step */
+    }
+}
+
 static void judge_backups(const struct trial *t)
 {
     const struct ppn_protection_status *status = &t->status->protection;
@@ -249,9 +275,13 @@ static void judge_restart(const struct trial *t)
         (owner->kind != PPN_OWNERSHIP_FAILOVER && owner->kind != PPN_OWNERSHIP_TAKEOVER) ||
         owner->granted_unix_ms < t->pool->now_unix_ms - (int64_t)ALERT_EVENT_S * 1000)
         return;
-    PROBLEM_ADD(t->list, VM_RESTARTED, &t->subject, t->node->subject.name,
-                owner->kind == PPN_OWNERSHIP_TAKEOVER ? "somebody took it over"
-                                                      : "its machine stopped answering")
+    enum problem_row row =
+        t->vm->info->config.protection.sync ? PROBLEM_VM_RESTARTED_SYNC : PROBLEM_VM_RESTARTED;
+    if (t->status->protection.taken_in_step)
+        row = PROBLEM_VM_RESTARTED_IN_STEP;
+    PROBLEM_ADD_ROW(t->list, row, &t->subject, t->node->subject.name,
+                    owner->kind == PPN_OWNERSHIP_TAKEOVER ? "somebody took it over"
+                                                          : "its machine stopped answering")
         ->level = owner->epoch;
 }
 
@@ -282,12 +312,13 @@ void problem_judge_vm(struct problem_list *list, struct problem_pool *pool,
     if (info->partial) {
         t.unknown |= PROBLEM_UNKNOWN(APP) | PROBLEM_UNKNOWN(UPDATE) | PROBLEM_UNKNOWN(REPLICA) |
                      PROBLEM_UNKNOWN(USB) | PROBLEM_UNKNOWN(GUEST_DISK) |
-                     PROBLEM_UNKNOWN(APP_PROBLEM) | PROBLEM_UNKNOWN(LAN);
+                     PROBLEM_UNKNOWN(APP_PROBLEM) | PROBLEM_UNKNOWN(LAN) | PROBLEM_UNKNOWN(SYNC);
     } else if (node->liveness < PROBLEM_DOWN) {
         judge_app(&t);
         judge_update(&t);
         judge_usb(&t);
         judge_copy(&t);
+        judge_sync(&t);
         t.unknown |= problem_judge_guest(list, &t.subject, node, vm);
     }
     judge_backups(&t);

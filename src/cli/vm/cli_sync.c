@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: ISC
+#include "cli/vm/cli_sync.h"
+
+#include <string.h>
+#include <time.h>
+
+#include "base/step.h"
+
+/* A VM stays degraded during the retry that ends it, so that state gets some time too. */
+enum { POLL_MS = 100, PROBLEM_PATIENCE_MS = 60 * 1000 };
+
+bool cli_sync_is(const json_t *vm, const char *state)
+{
+    return strcmp(cli_text(vm, "sync_state"), state) == 0;
+}
+
+enum cli_colour cli_sync_colour(const json_t *vm)
+{
+    if (!cli_flag(vm, "sync") || cli_sync_is(vm, "in-step") || cli_sync_is(vm, "idle"))
+        return CLI_PLAIN;
+    return cli_sync_is(vm, "waiting") ? CLI_RED : CLI_YELLOW;
+}
+
+static const char *state_text(const json_t *vm)
+{
+    static const char *const states[][2] = {
+        {"in-step", "in step: every save is on both machines"},
+        {"idle", "on, whenever the VM runs"},
+        {"off", "not in step yet"},
+        {"catching-up", "not in step yet"},
+        {"paused", "not in step until other work on the VM has ended"},
+        {"degraded", "not in step"},
+        {"waiting", "unable to save until another machine answers"}};
+    for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
+        if (cli_sync_is(vm, states[i][0]))
+            return states[i][1];
+    return "not known to be in step";
+}
+
+void cli_sync_show(const struct cli *cli, const json_t *vm)
+{
+    const char *note = cli_text(vm, "sync_note"), *cost = cli_text(vm, "sync_cost");
+    const char *why = cli_text(vm, "keeper_note");
+    if (!cli_flag(vm, "sync"))
+        return;
+    cli_fact(cli, "sync", cli_sync_colour(vm), "%s%s%s", state_text(vm),
+             note[0] != '\0' ? ": " : "", note);
+    if (cli_sync_is(vm, "in-step") && !cli_flag(vm, "sync_witnessed"))
+        cli_fact(cli, "sync", CLI_PLAIN,
+                 "it has no witness, so a takeover can only give the last certain second%s%s",
+                 why[0] != '\0' ? ": " : "", why);
+    cli_fact(cli, "sync", CLI_PLAIN, "%s",
+             cost[0] != '\0' ? cost : "its cost is measured when it runs and has a copy");
+    cli_fact(cli, "sync", CLI_PLAIN,
+             "if the copy's machine is gone, it waits a moment and goes on alone");
+    cli_fact(cli, "sync", CLI_PLAIN,
+             "if it has a witness and that is gone too, it cannot save until one of them is back, "
+             "or until: ppn thaw %s",
+             cli_text(vm, "name"));
+}
+
+int cli_sync_wait(struct cli *cli, json_t **vm)
+{
+    static const struct timespec pause = {0, POLL_MS * 1000000L};
+    struct cli_progress progress = {.cli = cli};
+    int64_t problem_ms = 0;
+    while (cli_sync_colour(*vm) != CLI_PLAIN && problem_ms < PROBLEM_PATIENCE_MS) {
+        if (!cli->json)
+            cli_progress_show(&progress, -1, "getting %s in step; Ctrl-C ends only the waiting",
+                              cli_text(*vm, "name"));
+        cli_progress_tick(&progress);
+        (void)nanosleep(&pause, NULL);
+        json_t *listed = cli_vm_listed(cli, cli_text(*vm, "id"));
+        if (!cli_sync_is(listed, "catching-up") || cli_flag(listed, "sync_overdue"))
+            problem_ms += POLL_MS;
+        if (listed != NULL) {
+            json_decref(*vm);
+            *vm = listed;
+        }
+    }
+    cli_progress_clear(&progress);
+    if (cli_sync_colour(*vm) == CLI_PLAIN)
+        return CLI_OK;
+    const char *name = cli_text(*vm, "name"), *note = cli_text(*vm, "sync_note");
+    struct ppn_advice advice = PPN_NEXT(NO_SYNC, name);
+    advice.cause = ppn_cause_parse(cli_text(*vm, "sync_cause"));
+    return cli_admin_failed(cli, PPN_ERROR_REFUSED,
+                            PPN_ADVISED(PPN_ERROR_REFUSED, advice,
+                                        "%s is %s%s%s. PPN keeps trying until: {next}", name,
+                                        state_text(*vm), note[0] != '\0' ? ": " : "", note));
+}

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Records in the history when the replica of a VM of this node gets in step, and when it falls out. */
+
+#include "base/vm.h"
+
+struct node_flows;
+
+/* Call it when the VM's protection has changed from `before`. */
+void node_history_sync(const struct node_flows *flows, const struct ppn_vm_info *vm,
+                       const struct ppn_protection_status *before);
