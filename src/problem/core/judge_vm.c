@@ -224,8 +224,6 @@ static void judge_sync(struct trial *t)
 {
     const struct ppn_protection_status *status = &t->status->protection;
     enum ppn_sync_state state = status->sync_state;
-    if (!t->vm->info->config.protection.sync || state == PPN_SYNC_IN_STEP || state == PPN_SYNC_IDLE)
-        return;
     if (state == PPN_SYNC_WAITING) {
         struct problem *problem = PROBLEM_ADD(t->list, SYNC_WAITING, &t->subject,
                                               t->node->subject.name, status->replica_node);
@@ -241,7 +239,8 @@ static void judge_sync(struct trial *t)
                         ppn_sync_cause_fix(status->sync_cause));
         problem->advice.cause = status->sync_cause;
         problem->implied = !has_copy(status) && status->replica_note[0] != '\0';
-    } else {
+    } else if (t->vm->info->config.protection.sync && state != PPN_SYNC_IN_STEP &&
+               state != PPN_SYNC_IDLE) {
         t->unknown |= PROBLEM_UNKNOWN(SYNC); /* an alert is over only once it is in step */
     }
 }
