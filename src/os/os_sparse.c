@@ -69,7 +69,8 @@ int os_sparse_write(struct os_sparse *file, uint64_t offset, struct ppn_slice by
 {
     int number = 0;
     size_t start = 0; /* of the data that is not written yet */
-    if (!ppn_all_zero(bytes.data, bytes.size) && !has_room(file->fd, bytes.size))
+    if (!file->uses_reserve && !ppn_all_zero(bytes.data, bytes.size) &&
+        !has_room(file->fd, bytes.size))
         return ENOSPC;
     for (size_t at = 0, size = 0; at < bytes.size && number == 0; at += size) {
         size = OS_SPARSE_BLOCK - (size_t)((offset + at) % OS_SPARSE_BLOCK);

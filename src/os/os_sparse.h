@@ -25,6 +25,7 @@ int os_sparse_read(int fd, uint64_t offset, uint8_t *bytes, size_t size) PPN_CHE
 struct os_sparse {
     int fd;
     uint64_t unflushed_bytes;
+    bool uses_reserve; /* it has a guest's own writes, for which the disk's reserve is kept */
 };
 
 /* Skips blocks of zeros, so the file must read as zeros there. Set the size at the end. ENOSPC

@@ -4,13 +4,13 @@ ppn_core(vm SOURCES ${core} ${pure_net} LINK ppn_base)
 ppn_core(write_log SOURCES write_log/write_log_record.c write_log/write_log_scan.c LINK ppn_base)
 ppn_library(vm_json SOURCES json/vm_json.c json/vm_manifest.c LINK ppn_os ppn_base PkgConfig::JANSSON)
 file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c secret/*.c guest/*.c job/*.c disk/*.c host/*.c arrival/*.c migrate/*.c increment/*.c replica/*.c
-    stream/vm_stream_job.c)
+    stream/vm_stream_job.c write_log/vm_*.c)
 list(REMOVE_ITEM shell ${pure_net} ${CMAKE_CURRENT_SOURCE_DIR}/guest/freeze_main.c
     ${CMAKE_CURRENT_SOURCE_DIR}/host/fence_main.c)
 list(FILTER shell EXCLUDE REGEX "/vm_(chain|chain_files|sums_main|flatten_main|helper_child)\\.c$")
 ppn_library(vm_shell SOURCES ${shell}
     LINK ppn_vm ppn_vm_json ppn_vm_key ppn_image ppn_os ppn_base PkgConfig::JANSSON PkgConfig::SODIUM)
-ppn_starts_helpers(job/vm_img.c job/vm_helper.c guest/vm_freeze.c host/vm_fence.c)
+ppn_starts_helpers(job/vm_img.c job/vm_helper.c guest/vm_freeze.c job/vm_sidecar.c)
 
 add_executable(ppn-freeze guest/freeze_main.c guest/vm_agent.c)
 target_link_libraries(ppn-freeze PRIVATE ppn_os PkgConfig::JANSSON)
@@ -40,3 +40,16 @@ add_executable(ppn-stream stream/vm_stream_main.c stream/vm_stream_export.c)
 target_link_libraries(ppn-stream PRIVATE ppn_vm_confined ppn_vm_stream PkgConfig::NBD)
 set_target_properties(ppn-sums ppn-flatten ppn-stream PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-sums ppn-flatten ppn-stream RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
+
+ppn_library(log_send_nbd SOURCES write_log/log_send_nbd.c LINK ppn_vm_stream)
+add_executable(ppn-log-send write_log/log_send_main.c)
+target_link_libraries(ppn-log-send PRIVATE ppn_log_send_nbd ppn_vm ppn_vm_confined ppn_write_log)
+set_target_properties(ppn-log-send PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+install(TARGETS ppn-log-send RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
+
+ppn_library(log_file SOURCES write_log/store/log_file.c LINK ppn_write_log ppn_os)
+add_executable(ppn-log-store write_log/store/log_store_main.c write_log/store/log_probe.c write_log/store/log_receive.c
+    write_log/store/log_replay.c)
+target_link_libraries(ppn-log-store PRIVATE ppn_vm_confined ppn_vm_chain ppn_vm_stream ppn_log_file)
+set_target_properties(ppn-log-store PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+install(TARGETS ppn-log-store RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)

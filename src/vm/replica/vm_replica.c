@@ -12,6 +12,7 @@
 #include "base/vm_fields.h"
 #include "vm/arrival/vm_arrival_internal.h"
 #include "vm/replica/vm_replica_internal.h"
+#include "vm/replica/vm_replica_log.h"
 #include "vm/replica/vm_replica_shred.h"
 
 enum { FIRST_MAINTENANCE_MS = 100 };
@@ -63,7 +64,7 @@ struct vm_replica_status vm_replica_status(const struct vm_replica *replica)
         .image_hash = replica->known == VM_REPLICA_GOOD ? facts->image_hash : replica->wanted_image,
         .pack_hash = good && replica->has_record ? facts->pack_hash : none,
         .disk_bytes = facts->disk_bytes,
-        .used_bytes = replica->used_bytes,
+        .used_bytes = replica->used_bytes + replica->log.bytes,
         .filled_bytes = facts->damage[0] ? 0 : facts->filled_bytes,
         .scrubbed_unix_ms = facts->scrubbed_unix_ms,
         .busy = replica->request_count > 0,
@@ -155,6 +156,7 @@ static void on_done(void *context, const struct ppn_failure *failure)
     if (maintained && replica->is_vm && replica->request_count == 0)
         changed |= vm_replica_remove(replica, NULL) == PPN_OK;
     serve_next(replica);
+    vm_replica_log_review(replica);
     if (request.done)
         request.done(request.context, failure);
     if (changed && config->changed)
@@ -214,8 +216,18 @@ void vm_replica_promote(struct vm_replica *replica, const struct vm_promotion *p
                                               .context = context});
 }
 
+void vm_replica_log_replay(struct vm_replica *replica, vm_done_fn *done, void *context)
+{
+    ask(replica,
+        &(struct vm_replica_request){
+            .steps = vm_replica_replaying, .urgent = true, .done = done, .context = context});
+    vm_replica_log_stop(replica);
+}
+
 void vm_replica_detach(struct vm_replica *replica, const void *context)
 {
+    if (replica->log.context == context)
+        replica->log.done = NULL;
     for (uint32_t i = replica->request_count; i-- > 0;) {
         if (replica->requests[i].context != context)
             continue;
@@ -276,6 +288,7 @@ static void free_at(struct vm_replicas *replicas, uint32_t index)
 {
     struct vm_replica *replica = replicas->all[index];
     end_script(replica);
+    vm_replica_log_close(replica);
     vm_script_close(&replica->script);
     free(replica);
     replicas->count--;
@@ -345,6 +358,7 @@ enum ppn_error vm_replica_remove(struct vm_replica *replica, struct ppn_failure 
     if (error && os_file_exists(replica->script.directory))
         return error;
     end_script(replica);
+    vm_replica_log_close(replica);
     replica->removed = true;
     os_timer_after(&replica->replicas->sweep, ppn_ms(0));
     return PPN_OK;
@@ -447,6 +461,7 @@ static void restore(struct vm_replica *replica)
     replica->saved_unix_ms = replica->facts.origin.data_unix_ms;
     (void)work_now(replica, vm_replica_work_look, &job, NULL);
     replica->used_bytes = job.used_bytes;
+    replica->log.bytes = job.log_bytes;
     replica->snapshots = job.snapshots;
     replica->shared = job.shared;
     replica->is_vm = job.is_vm;
@@ -472,6 +487,7 @@ static void restore(struct vm_replica *replica)
         ppn_log(PPN_LOG_WARN, "copy-damaged", "directory=%s cause=\"%s\"",
                 replica->script.directory, problem_of(replica));
     replica->told_damaged = replica->facts.damage[0] != 0;
+    vm_replica_log_review(replica);
 }
 
 static bool restore_one(void *context, const char *name)

@@ -272,7 +272,11 @@ static void check_room(struct vm_script *script)
     const struct vm_replica *replica = script->owner;
     const struct os_space *space = &vm_replica_found(script)->space;
     uint64_t bytes = replica->hashed.top_bytes;
-    uint64_t lacking_mib = ppn_disk_lacking_mib(space->total_bytes, space->free_bytes,
+    uint64_t free_bytes = space->free_bytes;
+    /* The VM is about to run here, so its log may use the reserve. */
+    if (vm_replica_found(script)->from_log)
+        free_bytes += ppn_disk_reserve(space->total_bytes);
+    uint64_t lacking_mib = ppn_disk_lacking_mib(space->total_bytes, free_bytes,
                                                 bytes + (bytes / SLACK_SHARE) + SLACK_MIN_BYTES);
     if (bytes > 0 && lacking_mib > 0)
         vm_script_fail(script, PPN_ERROR_NO_SPACE,

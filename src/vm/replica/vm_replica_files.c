@@ -87,6 +87,7 @@ enum ppn_error vm_replica_work_look(struct vm_work *work)
     memcpy(job->stamp, &stamp, sizeof(job->stamp));
     job->used_bytes = (uint64_t)file.st_blocks * 512;
     job->journal_bytes = (uint64_t)about(own(work, VM_REPLICA_NEXT_DISK).text).st_blocks * 512;
+    job->log_bytes = (uint64_t)about(own(work, VM_REPLICA_LOG).text).st_blocks * 512;
     job->shared = file.st_nlink > 1;
     job->is_vm = is_same_file(disk.text, path_in(job->vm_directory, VM_REPLICA_DISK).text);
     job->snapshots = job->facts.has_snapshots ? vm_replica_listed_snapshots(work->directory)
@@ -230,7 +231,8 @@ enum ppn_error vm_replica_work_receive(struct vm_work *work)
         error = move(work, VM_REPLICA_IN_PACK, VM_REPLICA_NEXT_PACK);
     if (!error && job->has_pack)
         error = read_record(work, VM_REPLICA_NEXT_PACK);
-    return !error && job->has_disk ? receive_disk(work, VM_REPLICA_IN_DISK) : error;
+    const char *disk = job->from_log ? VM_REPLICA_LOG_DISK : VM_REPLICA_IN_DISK;
+    return !error && job->has_disk ? receive_disk(work, disk) : error;
 }
 
 enum ppn_error vm_replica_work_receive_slice(struct vm_work *work)
@@ -294,7 +296,8 @@ static bool brings_new_key(struct vm_work *work)
  * folder, and hands the complete folder to vm_replica_shred.h. */
 static enum ppn_error set_plain_aside(struct vm_work *work)
 {
-    static const char *const names[] = {VM_REPLICA_DISK, VM_REPLICA_TABLE, VM_REPLICA_OWN_PACK};
+    static const char *const names[] = {VM_REPLICA_DISK, VM_REPLICA_TABLE, VM_REPLICA_OWN_PACK,
+                                        VM_REPLICA_LOG};
     struct path folder = own(work, "plain"), aside;
     bool due = os_file_exists(own(work, VM_REPLICA_DISK).text) && brings_new_key(work);
     if (!due && !os_file_exists(folder.text))
@@ -348,7 +351,8 @@ enum ppn_error vm_replica_work_finish(struct vm_work *work)
 enum ppn_error vm_replica_work_tidy(struct vm_work *work)
 {
     const struct vm_replica_job *job = job_of(work);
-    if (job->has_disk)
+    (void)!os_file_remove(own(work, VM_REPLICA_LOG_DISK).text, NULL);
+    if (job->has_disk && !job->from_log)
         (void)!os_file_remove(own(work, VM_REPLICA_IN_DISK).text, NULL);
     if (job->has_pack)
         (void)!os_file_remove(own(work, VM_REPLICA_IN_PACK).text, NULL);

@@ -17,6 +17,8 @@
 #define VM_REPLICA_NEXT_DISK "next.qcow2"
 #define VM_REPLICA_NEXT_LIST "next.sums"
 #define VM_REPLICA_NEXT_PACK "next.pack"
+#define VM_REPLICA_LOG       "log"
+#define VM_REPLICA_LOG_DISK  "log.qcow2"
 
 struct vm_replica_job {
     struct ppn_request_id id;
@@ -25,11 +27,12 @@ struct vm_replica_job {
     char vm_directory[VM_PATH_MAX + 1], arrival_directory[VM_PATH_MAX + 1];
     char outgoing_directory[VM_PATH_MAX + 1];
     bool has_disk, has_pack, has_snapshots; /* what the increment brings */
+    bool from_log;                          /* its file is log.qcow2, not in.qcow2 */
     struct vm_replica_snapshot_update update;
 
     /* The results. */
     uint8_t stamp[8];
-    uint64_t used_bytes, journal_bytes;
+    uint64_t used_bytes, journal_bytes, log_bytes;
     bool shared; /* the disk file has a second hard link */
     bool is_vm;  /* that link is in STATE/vms */
     struct vm_snapshot_ids snapshots;

@@ -6,6 +6,7 @@
 
 #include "vm/increment/vm_checksums.h"
 #include "vm/replica/vm_replica_files.h"
+#include "vm/write_log/store/log_store.h"
 
 /* What a caller has asked for. */
 struct vm_replica_request {
@@ -25,6 +26,17 @@ enum vm_blame {
     VM_BLAME_IMAGE,       /* the increment's base image differs from its hash */
     VM_BLAME_REPLICA,     /* the replica is damaged */
     VM_BLAME_NO_CHECKSUMS /* the replica is too damaged for a resync */
+};
+
+struct vm_replica_log_state {
+    struct vm_helper *receiver, *reader; /* at most one of them runs */
+    vm_done_fn *done;                    /* of the receiver; NULL: the caller has gone */
+    void *context;
+    bool exists;
+    uint64_t bytes; /* as vm_replica_work_look last saw them */
+    bool answered;  /* `answer` describes the file, for `point` */
+    struct ppn_request_id point;
+    struct log_store_answer answer;
 };
 
 struct vm_replica {
@@ -55,6 +67,7 @@ struct vm_replica {
     bool placing;      /* a callback from the arrival is pending */
     struct ppn_instant checked_until, retry_at;
     char holdup[PPN_FAILURE_TEXT_MAX]; /* why the journal is not finished */
+    struct vm_replica_log_state log;
 
     /* The state of the running script. */
     enum vm_blame blame;
@@ -155,5 +168,10 @@ extern vm_script_step *const vm_replica_applying[];
 extern vm_script_step *const vm_replica_offering[], *const vm_replica_checking[],
                                                         *const vm_replica_maintaining[];
 extern vm_script_step *const vm_replica_promoting[], *const vm_replica_updating_snapshots[];
+extern vm_script_step *const vm_replica_replaying[];
+/* Scans the write log if it or the point has changed, and deletes it if it is obsolete. */
+void vm_replica_log_review(struct vm_replica *replica);
+/* Ends the programs that use the write log. */
+void vm_replica_log_close(struct vm_replica *replica);
 /* Cancels a pending callback from the arrival. */
 void vm_replica_forget_arrival(struct vm_replica *replica);

@@ -7,7 +7,7 @@
 
 /* Serves a probe and then the log with this id on the tunnel, which stays the caller's. It replaces
  * an earlier receiver. The stored log is kept until the first record of the new one. `done` comes
- * when the receiver has ended by itself. */
+ * when the receiver has ended by itself. CONFLICT: the VM is being started from the replica. */
 enum ppn_error vm_replica_log_receive(struct vm_replica *replica, uint64_t log, int tunnel,
                                       vm_done_fn *done, void *context,
                                       struct ppn_failure *failure) PPN_CHECK;

@@ -67,6 +67,7 @@ void vm_replica_fill_job(const struct vm_replica *replica, struct vm_replica_job
     job->has_disk = replica->serving && replica->requests[0].increment.has_disk;
     job->has_pack = replica->serving && replica->requests[0].increment.has_pack;
     job->has_snapshots = replica->serving && replica->requests[0].increment.has_snapshots;
+    job->from_log = replica->serving && replica->requests[0].steps == vm_replica_replaying;
 }
 
 void vm_replica_work(struct vm_script *script, enum ppn_error (*run)(struct vm_work *work))
@@ -100,6 +101,7 @@ static void keep_look(struct vm_script *script)
     const struct vm_replica_job *found = vm_replica_found(script);
     replica->used_bytes = found->used_bytes;
     replica->journal_bytes = found->journal_bytes;
+    replica->log.bytes = found->log_bytes;
     replica->free_bytes = found->space.free_bytes;
     replica->snapshots = found->snapshots;
     replica->shared = found->shared;

@@ -71,7 +71,7 @@ Test(files, a_file_that_somebody_still_has_keeps_its_content)
 Test(files, zeros_become_holes_and_are_hashed_like_data)
 {
     static uint8_t bytes[MIB], back[2 * MIB];
-    struct os_sparse file = {open("sparse", O_RDWR | O_CREAT, 0600), 0};
+    struct os_sparse file = {.fd = open("sparse", O_RDWR | O_CREAT, 0600)};
     struct os_sha256 sha = {0};
     struct ppn_hash streamed, whole;
     bytes[0] = bytes[70000] = bytes[MIB - 1] = 1;

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The jobs of the confined program ppn-log-store, and how the daemon asks for them (vm_helper.h). */
+
+#include "base/slice.h"
+#include "base/time.h"
+#include "vm/write_log/write_log.h"
+
+enum { LOG_STORE_PROTOCOL = 1, LOG_STORE_LAYERS_MAX = 2 };
+enum log_store_job { LOG_STORE_PROBE, LOG_STORE_RECEIVE, LOG_STORE_SCAN, LOG_STORE_REPLAY };
+
+enum {
+    LOG_STORE_FD_TUNNEL = 3,
+    LOG_STORE_FD_LOG,
+    LOG_STORE_FD_OUTPUT, /* an empty file, for the data of the probe or for the increment */
+    LOG_STORE_FD_FIRST_LAYER
+};
+
+struct log_store_request {
+    uint32_t protocol, job;
+    uint32_t timeout_ms; /* of a probe */
+    uint32_t layer_count, formats[LOG_STORE_LAYERS_MAX];
+    uint64_t log;        /* that is to be received */
+    uint64_t disk_bytes; /* of the replica, as is the point */
+    uint8_t point[WRITE_LOG_POINT_SIZE];
+};
+
+struct log_store_answer {
+    uint64_t error; /* an errno */
+    struct write_log_cost cost;
+    uint64_t log; /* 0 unless it continues the point, and is undamaged */
+    int64_t unix_ms;
+    uint64_t obsolete;                   /* nothing in the file continues the point */
+    uint64_t writes;                     /* in the increment; with 0 there is none */
+    uint8_t point[WRITE_LOG_POINT_SIZE]; /* of the replica with that increment */
+};
+
+/* ---- inside the program; these block, and return 0 or an errno ---- */
+
+int log_store_probe(uint32_t timeout_ms, struct write_log_cost *cost);
+int log_store_receive(uint64_t log);
+/* Scans the log, and for a replay also writes the increment. */
+int log_store_read(const struct log_store_request *request, struct log_store_answer *answer);
+
+/* These two use the tunnel. They fail with ETIMEDOUT, or with EPIPE when it is closed. */
+int log_store_send(struct ppn_slice bytes, struct ppn_instant deadline);
+/* Appends what has arrived, and waits for at least one byte. */
+int log_store_fetch(struct ppn_writer *buffer, struct ppn_instant deadline);
