@@ -266,6 +266,11 @@ static void on_taken(void *context, const struct vm_increment *increment,
     feed->round = NULL;
     if (feed->resync)
         remove_checksums(feed);
+    if (failure == NULL && increment->outcome != VM_INCREMENT_UNKNOWN_POINT &&
+        feed->sync.core.round.begun) {
+        struct replica_point point = node_replica_point(&increment->point);
+        replica_sync_taken(&feed->sync.core, &point);
+    }
     if (failure != NULL) {
         fail(feed, failure);
     } else if (increment->outcome == VM_INCREMENT_UNKNOWN_POINT) {
@@ -292,6 +297,8 @@ static bool stays_current(const struct node_feed *feed)
 
 static void take(struct node_feed *feed)
 {
+    static const struct ppn_failure unclear = {.code = PPN_ERROR_BUSY,
+                                               .text = "its write log begins or ends"};
     char checksums[VM_PATH_MAX + 1];
     struct ppn_failure failure;
     feed->base = feed->core.held;
@@ -320,8 +327,11 @@ static void take(struct node_feed *feed)
                                            .slice = ppn_seconds(slices ? SLICE_S : 0),
                                            .halves = slices};
     node_replica_log_step(feed->name, "take", is_usual(feed));
+    replica_sync_cancel(&feed->sync.core);
     if (stays_current(feed))
         on_taken(feed, &(struct vm_increment){.outcome = VM_INCREMENT_UNCHANGED}, NULL);
+    else if (!node_feed_sync_taking(feed))
+        on_taken(feed, NULL, &unclear);
     else if (vm_increment_take(feed->flows->host, &request, &feed->round, &failure) != PPN_OK)
         on_taken(feed, NULL, &failure);
 }
@@ -373,6 +383,8 @@ static void confirm(struct node_feed *feed)
 {
     char scratch[PPN_FINGERPRINT_TEXT];
     int64_t lasted_ms = node_replica_now_ms() - feed->offered_ms;
+    if (feed->core.filled_bytes == 0)
+        replica_sync_confirmed(&feed->sync.core);
     if (replica_point_is_zero(&feed->offered))
         return;
     feed->failed_in_move = false;
@@ -400,15 +412,30 @@ static void send_order(struct node_feed *feed, const struct replica_action *acti
                                    .resync = feed->resync,
                                    .has_pack = feed->has_pack,
                                    .stream = feed->stream};
-    if (!node_member_may_hear(feed->flows->pool, &action->to))
+    if (!node_member_may_hear(feed->flows->pool, &action->to) ||
+        (action->order.kind == REPLICA_UPDATE && feed->sync.core.round.waits))
         return;
     if (action->order.kind == REPLICA_ASK) {
         if (wire_vm_list_encode(0, info, 1, &none, &writer) != PPN_OK)
             return;
         message.listed = ppn_written(&writer);
+        message.write_log = feed->sync.ask_ms != 0 ? feed->sync.log : 0;
         message.image_bytes = node_replica_image_bytes(feed->flows, &info->config.demand);
     }
     node_replica_send(feed->flows, &action->to, &message);
+}
+
+/* An ASK that repeats the present round changes nothing else at the holder. */
+static void ask_for_log(struct node_feed *feed, const struct ppn_vm_info *info, int64_t now_ms)
+{
+    const struct replica_source *core = &feed->core;
+    struct replica_action ask = {
+        .to = core->holder,
+        .order = {.kind = REPLICA_ASK, .epoch = core->epoch, .round = core->round}};
+    if (feed->sync.ask_ms == 0 || now_ms < feed->sync.ask_ms)
+        return;
+    feed->sync.ask_ms = now_ms + REPLICA_REPEAT_MS;
+    send_order(feed, &ask, info);
 }
 
 static void act(struct node_feed *feed, const struct replica_action *action,
@@ -436,6 +463,7 @@ static void act(struct node_feed *feed, const struct replica_action *action,
         confirm(feed);
         break;
     case REPLICA_SOURCE_ABANDON:
+        replica_sync_cancel(&feed->sync.core);
         withdraw(feed);
         break;
     }
@@ -527,6 +555,13 @@ void node_feed_describe(const struct node_feed *feed, struct ppn_protection_stat
     memcpy(status->replica_node, feed->shown.replica_node, sizeof(status->replica_node));
     memcpy(status->replica_note, feed->shown.replica_note, sizeof(status->replica_note));
     status->replica_advice = feed->shown.replica_advice;
+    if (feed->sync.state == PPN_SYNC_OFF)
+        return;
+    status->sync_state = feed->sync.state;
+    status->sync_cause = feed->sync.cause;
+    status->sync_overdue = feed->sync.overdue;
+    status->sync_flush_us = feed->sync.cost.flush_us;
+    status->sync_bytes_per_s = feed->sync.cost.bytes_per_s;
 }
 
 /* Corrects for a clock that was set back since stamp(). Whole seconds keep the result steady. */
@@ -580,8 +615,14 @@ static void pump(void *context)
             memcpy(feed->name, info.config.name, sizeof(feed->name));
         choose(feed, &info, now_ms);
         struct replica_action action;
-        while ((action = replica_source_next(&feed->core, now_ms)).work != REPLICA_SOURCE_NOTHING)
+        do {
+            node_feed_sync_step(feed, now_ms);
+            action = replica_source_next(&feed->core, now_ms);
             act(feed, &action, &info);
+        } while (action.work != REPLICA_SOURCE_NOTHING);
+        ask_for_log(feed, &info, now_ms);
+    } else {
+        node_feed_sync_step(feed, now_ms);
     }
     node_feed_snapshots_pump(&feed->snapshots, &feed->core, feed->active && !feed->removed);
     show(feed, info.config.protection.copy != PPN_REPLICA_OFF, now_ms);
@@ -601,7 +642,8 @@ struct node_feed *node_feed_new(const struct node_flows *flows, const struct ppn
     feed->name[0] = '-';
     feed->snapshots = (struct node_feed_snapshots){.flows = flows, .vm = *vm, .name = feed->name};
     feed->removed = row->removed;
-    feed->changed_ms = now_ms;
+    feed->changed_ms = feed->sync.ended_ms = feed->sync.fine_ms = now_ms;
+    replica_sync_init(&feed->sync.core, flows->pool->options.sync_timeout_ms, now_ms);
     if (row->epoch > 1 && ppn_node_id_is_zero(&row->holder))
         feed->first_choice_ms = now_ms + TELL_PATIENCE_MS;
     os_closure_init(&feed->pump, pump, feed);
@@ -624,6 +666,7 @@ void node_feed_free(struct node_feed *feed, bool forget)
     uint8_t key[KEY_SIZE];
     struct store_batch batch;
     node_feed_snapshots_stop(&feed->snapshots);
+    node_feed_sync_close(feed);
     vm_increment_cancel(feed->round);
     node_pull_forget(feed->pull);
     withdraw(feed);

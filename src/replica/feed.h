@@ -6,6 +6,7 @@
 
 #include "base/vm.h"
 #include "replica/feed_snapshots.h"
+#include "replica/feed_sync.h"
 
 struct vm_record;
 
@@ -37,6 +38,7 @@ struct node_feed {
     int64_t stamped_ms, data_unix_ms; /* core.data_ms, and the same by the wall clock */
     struct ppn_protection_status shown;
     struct node_feed_snapshots snapshots;
+    struct node_feed_sync sync;
 
     struct vm_increment_round *round;
     struct node_pull *pull;
@@ -64,5 +66,5 @@ void node_feed_wake(struct node_feed *feed);
 void node_feed_hurry(struct node_feed *feed);
 /* Calls node_feed_hurry if a person has changed the record since the last call. */
 void node_feed_notice(struct node_feed *feed, const struct vm_record *record);
-/* Sets the fields `copy_*`. */
+/* Sets the fields `copy_*` and `sync_*`. */
 void node_feed_describe(const struct node_feed *feed, struct ppn_protection_status *status);

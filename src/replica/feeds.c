@@ -8,6 +8,7 @@
 #include "node/vms/ownership.h"
 #include "vm/core/vm.h"
 #include "vm/host/vm_host.h"
+#include "vm/write_log/vm_write_log.h"
 
 enum standing {
     HERE,
@@ -37,6 +38,7 @@ static struct node_feed *add(struct node_feeds *feeds, const struct ppn_request_
         feeds->count < NODE_FEEDS_MAX ? node_feed_new(feeds->flows, vm, row) : NULL;
     if (feed == NULL)
         return NULL;
+    feed->sync.shared = &feeds->sync;
     feed->next = feeds->first;
     feeds->first = feed;
     feeds->count++;
@@ -91,7 +93,8 @@ static bool review(struct node_feed *feed)
     if (standing == HERE && record != NULL)
         node_feed_notice(feed, record);
     bool wanted = standing == HERE && info.config.protection.copy != PPN_REPLICA_OFF;
-    return wanted || !replica_source_is_empty(&feed->core);
+    return wanted || !replica_source_is_empty(&feed->core) ||
+           vm_write_log_view(flows->host, &feed->vm).present;
 }
 
 static void add_wanted(struct node_feeds *feeds)
@@ -99,8 +102,10 @@ static void add_wanted(struct node_feeds *feeds)
     static struct ppn_vm_info infos[PPN_VMS_MAX];
     uint32_t count = vm_host_list(feeds->flows->host, infos, PPN_VMS_MAX);
     for (const struct ppn_vm_info *info = infos; info < infos + count; info++) {
-        if (info->config.protection.copy == PPN_REPLICA_OFF ||
-            node_feeds_find(feeds, &info->id) != NULL || standing_of(feeds->flows, info) != HERE)
+        bool wanted = info->config.protection.copy != PPN_REPLICA_OFF ||
+                      vm_write_log_view(feeds->flows->host, &info->id).present;
+        if (!wanted || node_feeds_find(feeds, &info->id) != NULL ||
+            standing_of(feeds->flows, info) != HERE)
             continue;
         struct wire_replica_row row = {.epoch = ppn_vm_epoch(&info->ownership)};
         struct node_feed *feed = add(feeds, &info->id, &row);
@@ -205,9 +210,17 @@ static bool load(void *context, struct ppn_slice key, struct ppn_slice value, en
     return true;
 }
 
+static void on_write_log(void *context, const struct ppn_request_id *vm)
+{
+    struct node_feed *feed = node_feeds_find(context, vm);
+    if (feed != NULL)
+        node_feed_wake(feed);
+}
+
 void node_feeds_open(struct node_feeds *feeds, const struct node_flows *flows)
 {
     feeds->flows = flows;
+    vm_write_log_watch(flows->host, on_write_log, feeds);
     os_timer_init(&feeds->tick, flows->pool->loop, on_tick, feeds);
     enum ppn_error error =
         store_scan(flows->pool->store, STORE_META,
@@ -224,4 +237,5 @@ void node_feeds_close(struct node_feeds *feeds)
         node_feed_free(feed, false);
     }
     os_timer_stop(&feeds->tick);
+    vm_write_log_watch(feeds->flows->host, NULL, NULL);
 }

@@ -13,6 +13,7 @@ struct node_feeds {
     struct node_feed *first;
     uint32_t count;
     bool touched;
+    struct node_sync_shared sync;
     struct os_timer tick;
 };
 

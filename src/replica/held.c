@@ -359,6 +359,7 @@ enum ppn_error node_held_drop(struct node_held *held, const char *why, struct pp
     struct vm_replica *replica = replica_of(held);
     withdraw_checksums(held);
     node_held_snapshots_stop(&held->snapshots);
+    node_held_log_stop(held);
     enum ppn_error error = PPN_OK;
     if (replica != NULL)
         error = is_encrypted(held) ? vm_replica_remove_plain(replica, failure)
@@ -422,6 +423,8 @@ void node_held_order(struct node_held *held, const struct ppn_node_id *from,
         held->has_pack = message->has_pack;
         held->stream = message->stream;
     }
+    if (message->order.kind == REPLICA_ASK && message->write_log != 0 && !held->core.seized)
+        node_held_log_open(held, message->write_log);
     begin(held, work);
     if (work == REPLICA_HOLDER_NOTHING || held->core.work != REPLICA_HOLDER_NOTHING)
         answer(held, from, message->order.round);
@@ -429,6 +432,7 @@ void node_held_order(struct node_held *held, const struct ppn_node_id *from,
 
 void node_held_void(struct node_held *held)
 {
+    node_held_log_stop(held);
     node_held_snapshots_stop(&held->snapshots);
     withdraw_checksums(held);
     begin(held, replica_holder_void(&held->core));
@@ -477,6 +481,7 @@ struct node_held *node_held_new(const struct node_flows *flows, struct vm_replic
 
 void node_held_free(struct node_held *held)
 {
+    node_held_log_stop(held);
     node_held_snapshots_stop(&held->snapshots);
     node_pull_forget(held->pull);
     (void)stop_receiving(held);

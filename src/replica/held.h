@@ -6,6 +6,7 @@
 
 #include "base/vm.h"
 #include "replica/core/replica_holder.h"
+#include "replica/held_log.h"
 #include "replica/held_snapshots.h"
 #include "vm/stream/vm_stream_job.h"
 
@@ -43,6 +44,7 @@ struct node_held {
     int64_t progress_ms; /* when it last made any */
 
     struct node_held_snapshots snapshots;
+    struct node_held_log log;
     struct vm_adoption *seeding; /* from the VM's old disk in the trash */
     bool seeded;                 /* that has been tried */
 

@@ -48,6 +48,11 @@ struct ppn_hash node_replica_key(enum node_replica_file file, const struct ppn_r
     return node_transfer_key(purposes[file], &id, 0);
 }
 
+struct ppn_hash node_replica_log_key(const struct ppn_request_id *vm, uint64_t log)
+{
+    return node_transfer_key("replica-log", vm, (uint32_t)log);
+}
+
 struct replica_point node_replica_point(const struct ppn_request_id *id)
 {
     struct replica_point point;

@@ -20,6 +20,7 @@ void node_replica_send(const struct node_flows *flows, const struct ppn_node_id 
 enum node_replica_file { NODE_REPLICA_INCREMENT, NODE_REPLICA_PACK, NODE_REPLICA_CHECKSUMS };
 struct ppn_hash node_replica_key(enum node_replica_file file, const struct ppn_request_id *vm,
                                  const struct replica_point *point);
+struct ppn_hash node_replica_log_key(const struct ppn_request_id *vm, uint64_t log);
 
 struct replica_point node_replica_point(const struct ppn_request_id *id);
 struct ppn_request_id node_replica_point_id(const struct replica_point *point);

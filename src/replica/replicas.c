@@ -14,7 +14,7 @@
 #include "os/os_clock.h"
 #include "replica/feeds.h"
 #include "replica/holdings.h"
-#include "vm/replica/vm_replica.h"
+#include "vm/replica/vm_replica_log.h"
 
 enum {
     FAILURES_MAX = 3, /* of rounds in a row; a move does not wait for more */
@@ -60,6 +60,9 @@ static bool describe_held(const struct node_held *held, struct node_replica *rep
     int64_t by_wall_ms = os_clock_wall().unix_ms - status.origin.data_unix_ms;
     int64_t age_ms = replica_holder_age_ms(&held->core, node_replica_now_ms());
     replica->age_ms = by_wall_ms > age_ms ? by_wall_ms : age_ms;
+    int64_t by_log_ms = os_clock_wall().unix_ms - vm_replica_log(files).data_unix_ms;
+    if (by_log_ms >= 0 && by_log_ms <= by_wall_ms)
+        replica->age_ms = by_log_ms;
     replica->data_unix_ms = node_time_now(held->flows->time).unix_ms - replica->age_ms;
     return true;
 }
@@ -278,6 +281,52 @@ bool node_replicas_await_task(struct node_replicas *replicas, const struct node_
                          : "may still have a removed snapshot, so a takeover could bring it back",
                    why);
     return true;
+}
+
+/* ---- synchronous replication ---- */
+
+int64_t node_replicas_measure(struct node_replicas *replicas, const struct ppn_request_id *vm)
+{
+    node_feeds_look(&replicas->feeds);
+    struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    if (feed != NULL)
+        feed->sync.asked = feed->sync.core.order.log == 0;
+    return node_replica_now_ms();
+}
+
+enum ppn_error node_replicas_measured(struct node_replicas *replicas,
+                                      const struct ppn_request_id *vm, int64_t since_ms,
+                                      struct write_log_cost *cost, struct ppn_failure *failure)
+{
+    const struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    if (feed == NULL || ppn_node_id_is_zero(&feed->core.holder))
+        return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no machine holds a copy of it yet");
+    *cost = feed->sync.cost;
+    return node_feed_sync_measured(feed, since_ms, failure);
+}
+
+void node_replicas_set_leases(struct node_replicas *replicas,
+                              const struct node_replicas_leases *leases)
+{
+    replicas->feeds.sync.leases = leases != NULL ? *leases : (struct node_replicas_leases){0};
+}
+
+uint64_t node_replicas_write_log(const struct node_replicas *replicas,
+                                 const struct ppn_request_id *vm, const struct ppn_node_id *holder)
+{
+    const struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    return feed != NULL && ppn_node_id_equal(&feed->sync.core.holder, holder)
+               ? feed->sync.core.offered
+               : 0;
+}
+
+void node_replicas_lease_changed(struct node_replicas *replicas, const struct ppn_request_id *vm)
+{
+    struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
+    if (feed == NULL)
+        return;
+    node_feed_sync_step(feed, node_replica_now_ms());
+    node_feed_wake(feed);
 }
 
 /* ---- for a move to the holder ---- */

@@ -37,7 +37,7 @@ static void time_ms(struct wire_codec *c, int64_t *ms)
 static void order_fields(struct wire_codec *c, struct wire_replica *message)
 {
     struct replica_order *order = &message->order;
-    wire_array(c, 12);
+    wire_array(c, message->write_log != 0 ? 13 : 12);
     known(c, &order->kind, REPLICA_PROBE);
     wire_u64(c, &order->epoch);
     wire_u64(c, &order->round);
@@ -51,6 +51,8 @@ static void order_fields(struct wire_codec *c, struct wire_replica *message)
     wire_u64(c, &message->image_bytes);
     if (wire_more(c))
         wire_bool(c, &message->stream);
+    if (wire_reads(c) ? wire_more(c) : message->write_log != 0)
+        wire_u64(c, &message->write_log);
     wire_end(c);
     if (order->epoch == 0 || order->round == 0)
         wire_fail(c, PPN_ERROR_INVALID);

@@ -37,6 +37,7 @@ struct wire_replica {
     /* Only in ASK. */
     struct ppn_slice listed; /* a list of this VM alone (wire/vm.h); borrowed */
     uint64_t image_bytes;
+    uint64_t write_log; /* unless 0, the holder is to dial the tunnel of this log */
     /* Only in UPDATE. */
     bool resync; /* the increment was made from the holder's table of checksums */
     bool has_pack;

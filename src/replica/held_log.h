@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* Dials the tunnel of a write log, and gives it to the receiver (vm/replica/vm_replica_log.h). */
+
+#include <stdint.h>
+
+struct node_held;
+
+struct node_held_log {
+    uint64_t id; /* the last that the source asked for */
+    struct node_tunnel *tunnel;
+};
+
+/* Ends the present log, unless it has this id. The source's ASK must have been admitted. */
+void node_held_log_open(struct node_held *held, uint64_t id);
+void node_held_log_stop(struct node_held *held);
