@@ -4,6 +4,8 @@
 #
 # request  "<", a digit or "-", 8 characters, ">"    the digit names the place that gets the 8 characters
 # answer   "[", those 8 characters, the last 8 bytes of each place, "]"; "!" stands for an error of the disk
+#
+# With the symbol BUSY it also writes so many times behind its places, at each tick of the timer.
         .code16
         .set PLACES, 6
         .set STRIDE, 24 * 1024 + 129    # in sectors: each place has a cluster and a piece of a backup to itself
@@ -101,6 +103,13 @@ put:    mov %al, %ah
 
 idle:   sti
         hlt
+        .ifdef BUSY
+        mov $BUSY, %cx
+        mov $PLACES, %bp
+1:      mov $0x4300, %ax
+        call disk
+        loop 1b
+        .endif
 get:    mov $ACPI, %dx
         in %dx, %ax
         test $0x100, %ax
