@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "os/os_file.h"
+#include "os/os_send_fd.h"
 #include "os/os_stream_internal.h"
 
 /* How long a stream may take to send its last bytes after os_stream_close_after_write. */
@@ -518,15 +519,8 @@ enum ppn_error os_stream_write(struct os_stream *stream, struct ppn_slice bytes)
     return os_stream_write_two(stream, bytes, ppn_slice(NULL, 0));
 }
 
-enum ppn_error os_stream_write_fd(struct os_stream *stream, struct ppn_slice bytes, int fd)
+ssize_t os_send_fd(int socket_fd, struct ppn_slice bytes, int fd)
 {
-    PPN_ASSERT(!stream->closed && bytes.size > 0);
-    if (stream->failed || stream->finish)
-        return PPN_ERROR_CLOSED;
-    if (bytes.size > stream->write_max)
-        return PPN_ERROR_FULL;
-    if (stream->connecting || stream->out.size > 0)
-        return PPN_ERROR_BUSY;
     _Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(fd))] = {0};
     struct iovec part = {(void *)(uintptr_t)bytes.data, bytes.size};
     struct msghdr message = {.msg_iov = &part,
@@ -538,7 +532,21 @@ enum ppn_error os_stream_write_fd(struct os_stream *stream, struct ppn_slice byt
     rights->cmsg_type = SCM_RIGHTS;
     rights->cmsg_len = CMSG_LEN(sizeof(fd));
     memcpy(CMSG_DATA(rights), &fd, sizeof(fd));
-    ssize_t sent = sendmsg(stream->fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (fd < 0)
+        message.msg_controllen = 0;
+    return sendmsg(socket_fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+enum ppn_error os_stream_write_fd(struct os_stream *stream, struct ppn_slice bytes, int fd)
+{
+    PPN_ASSERT(!stream->closed && bytes.size > 0);
+    if (stream->failed || stream->finish)
+        return PPN_ERROR_CLOSED;
+    if (bytes.size > stream->write_max)
+        return PPN_ERROR_FULL;
+    if (stream->connecting || stream->out.size > 0)
+        return PPN_ERROR_BUSY;
+    ssize_t sent = os_send_fd(stream->fd, bytes, fd);
     if (sent < 0)
         return errno == EAGAIN || errno == EINTR ? PPN_ERROR_BUSY : os_errno(errno);
     return os_stream_write(stream, ppn_slice(bytes.data + sent, bytes.size - (size_t)sent));

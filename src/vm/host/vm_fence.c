@@ -2,59 +2,45 @@
 #include "vm/host/vm_fence.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/step.h"
 #include "os/os_file.h"
-#include "os/os_process.h"
 #include "vm/host/vm_instance.h"
+#include "vm/job/vm_sidecar.h"
 
-enum { SPAWN_AGAIN_MS = 1000, BACKLOG = 4 };
+enum { SPAWN_AGAIN_MS = 1000 };
 
-static void folder_of(const struct vm_host *host, char path[static OS_PATH_MAX])
+struct path {
+    char folder[OS_PATH_MAX], uuid[PPN_UUID_TEXT];
+};
+
+/* The result borrows *path. */
+static struct vm_sidecar_socket socket_of(const struct vm_host *host,
+                                          const struct ppn_request_id *vm, struct path *path)
 {
     int state_length = (int)(strrchr(host->root, '/') - host->root);
-    (void)snprintf(path, OS_PATH_MAX, "%.*s/fences", state_length, host->root);
-}
-
-/* The address is valid until the returned descriptor is closed. -1: there is no such folder. */
-static int address_of(const struct vm_host *host, const struct ppn_request_id *vm,
-                      struct sockaddr_un *address)
-{
-    char path[OS_PATH_MAX], uuid[PPN_UUID_TEXT];
-    folder_of(host, path);
-    ppn_request_id_text(vm, uuid);
-    int folder = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    *address = (struct sockaddr_un){.sun_family = AF_UNIX};
-    (void)snprintf(address->sun_path, sizeof(address->sun_path), "/proc/self/fd/%d/%s", folder,
-                   uuid);
-    return folder;
+    (void)snprintf(path->folder, sizeof(path->folder), "%.*s/fences", state_length, host->root);
+    ppn_request_id_text(vm, path->uuid);
+    return (struct vm_sidecar_socket){path->folder, path->uuid};
 }
 
 bool vm_fence_exists(const struct vm_host *host, const struct ppn_request_id *vm)
 {
-    struct sockaddr_un address;
-    int folder = address_of(host, vm, &address);
-    bool exists = folder >= 0 && access(address.sun_path, F_OK) == 0;
-    os_close(&folder);
-    return exists;
+    struct path path;
+    return vm_sidecar_exists(socket_of(host, vm, &path));
 }
 
 static void remove_socket(const struct vm_fence *fence)
 {
-    struct sockaddr_un address;
-    int folder = address_of(fence->host, &fence->vm, &address);
-    if (folder >= 0)
-        (void)unlink(address.sun_path);
-    os_close(&folder);
+    struct path path;
+    vm_sidecar_unlink(socket_of(fence->host, &fence->vm, &path));
 }
 
 void vm_fence_close(struct vm_fence *fence)
@@ -90,18 +76,11 @@ static void on_word(void *context, unsigned ready)
 /* Returns errno, or 0. */
 static int connect_fence(struct vm_fence *fence)
 {
-    struct sockaddr_un address;
-    int folder = address_of(fence->host, &fence->vm, &address), error = folder < 0 ? errno : 0;
-    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (!error && (fd < 0 || connect(fd, (const struct sockaddr *)&address, sizeof(address)) != 0))
-        error = errno;
-    os_close(&folder);
-    if (error) {
-        os_close(&fd);
+    struct path path;
+    int error = vm_sidecar_connect(socket_of(fence->host, &fence->vm, &path), &fence->fd);
+    if (error)
         return error;
-    }
-    fence->fd = fd;
-    os_io_init(&fence->io, fence->host->loop, fd, on_word, fence);
+    os_io_init(&fence->io, fence->host->loop, fence->fd, on_word, fence);
     os_io_want(&fence->io, OS_READABLE);
     return 0;
 }
@@ -119,54 +98,20 @@ void vm_fence_open(struct vm_fence *fence, struct vm_host *host, const struct pp
         remove_socket(fence);
 }
 
-static int listen_for(struct vm_fence *fence)
-{
-    char path[OS_PATH_MAX];
-    struct sockaddr_un address;
-    folder_of(fence->host, path);
-    (void)mkdir(path, 0700);
-    remove_socket(fence);
-    int folder = address_of(fence->host, &fence->vm, &address);
-    int fd = folder < 0 ? -1 : socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) != 0 ||
-        listen(fd, BACKLOG) != 0) {
-        (void)!os_fail(&fence->failure, "%s", path);
-        os_close(&fd);
-        fd = -1;
-    }
-    os_close(&folder);
-    return fd;
-}
-
 static void spawn(struct vm_fence *fence, const struct os_child *guest)
 {
-    char program[OS_PROGRAM_MAX], pid[16], until[24];
+    char pid[16], until[24];
+    struct path path;
+    struct vm_sidecar sidecar = {.program = "ppn-fence",
+                                 .arguments = {pid, until},
+                                 .guest = guest,
+                                 .socket = socket_of(fence->host, &fence->vm, &path)};
     fence->failure = (struct ppn_failure){0};
-    os_process_helper("ppn-fence", PPN_HELPERS_FROM_SBIN, program);
-    if (!program[0]) {
-        (void)!ppn_fail(&fence->failure, PPN_ERROR_NOT_FOUND,
-                        "ppn-fence is missing; install PPN again");
-        return;
-    }
-    int listener = listen_for(fence);
-    if (listener < 0)
-        return;
     (void)snprintf(pid, sizeof(pid), "%d", (int)os_child_pid(guest));
     (void)snprintf(until, sizeof(until), "%" PRId64, fence->until.ns);
-    const char *const argv[] = {program, pid, until, NULL};
-    struct os_child_config config = {
-        .argv = argv,
-        .output = OS_CHILD_NULL,
-        .fds = {{os_child_pidfd(guest), VM_FENCE_FD_GUEST}, {listener, VM_FENCE_FD_LISTENER}},
-        .fd_count = 2,
-        .no_new_privileges = true,
-        .new_session = true};
-    struct os_child *child = NULL;
-    if (!os_child_spawn(fence->host->loop, &config, NULL, NULL, &child, &fence->failure)) {
-        os_child_abandon(child);
+    (void)mkdir(path.folder, 0700);
+    if (vm_sidecar_spawn(fence->host->loop, &sidecar, &fence->failure) != 0)
         (void)connect_fence(fence);
-    }
-    close(listener);
 }
 
 static bool tell(const struct vm_fence *fence, int64_t word)

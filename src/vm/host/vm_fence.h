@@ -17,10 +17,15 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "os/os_loop.h"
+#include "vm/job/vm_sidecar.h"
 
 struct vm_host;
 
-enum { VM_FENCE_FD_GUEST = 3, VM_FENCE_FD_LISTENER = 4, VM_FENCE_LIFT = -1 };
+enum {
+    VM_FENCE_FD_GUEST = VM_SIDECAR_FD_GUEST,
+    VM_FENCE_FD_LISTENER = VM_SIDECAR_FD_LISTENER,
+    VM_FENCE_LIFT = -1
+};
 
 /* Embedded in its owner, who only reads it. */
 struct vm_fence {
