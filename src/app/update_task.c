@@ -8,6 +8,7 @@
 #include "vm/host/vm_command.h"
 #include "vm/net/vm_address.h"
 #include "vm/net/vm_nic.h"
+#include "vm/write_log/vm_write_log.h"
 
 /* Returns false if it must be called again. */
 static bool store_result(const struct update_work *work, enum ppn_update_result result,
@@ -74,12 +75,25 @@ static void on_guest(void *context)
         update_stop_script(work);
 }
 
+/* A failover must land before the update, so no write log may carry it to the replica. An update
+ * that was resumed installs nothing. */
+static void take_snapshot(struct update_work *work)
+{
+    if (work->op != NULL || node_task_resumed(work->task) ||
+        vm_write_log_view(work->flows->host, node_task_vm(work->task)).status.live == 0)
+        update_take_snapshot(work);
+    else if (node_task_waited(work->task, ppn_seconds(VM_WRITE_LOG_YIELD_S)))
+        update_fail(work, PPN_ERROR_TIMEOUT, VM_WRITE_LOG_STUCK);
+    else
+        update_poll(work);
+}
+
 static void (*const actions[UPDATE_STEPS])(struct update_work *) = {
     [UPDATE_CHECK] = update_run_script,
     [UPDATE_FETCH] = update_run_script,
     [UPDATE_TIDY] = update_tidy,
     [UPDATE_CLOSE] = update_flush,
-    [UPDATE_SNAPSHOT] = update_take_snapshot,
+    [UPDATE_SNAPSHOT] = take_snapshot,
     [UPDATE_INSTALL] = update_run_script,
     [UPDATE_REBOOT] = update_shut_down,
     [UPDATE_VERIFY] = update_verify,

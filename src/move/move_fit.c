@@ -56,6 +56,8 @@ static void describe(const struct node_pool *pool, const struct vm_record *recor
         demand->disk_bytes = vm->disk_bytes;
     *request = (struct placement_request){
         .demand = demand, .arch = "", .features_required = PPN_FEATURE_MOVE};
+    if (record->config.protection.sync)
+        request->features_required |= PPN_FEATURE_SYNC;
     memcpy(&request->seed, &record->id.bytes[PPN_REQUEST_ID_SIZE - sizeof(request->seed)],
            sizeof(request->seed));
     if (node_member_now(pool, ppn_vm_requester(&record->ownership), &requester))

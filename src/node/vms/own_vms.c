@@ -27,6 +27,7 @@
 #include "vm/increment/vm_increment.h"
 #include "vm/migrate/vm_moves.h"
 #include "wire/vm.h"
+#include "vm/write_log/vm_write_log.h"
 
 enum { TOLD_MAX = 64, OBEY_AGAIN_S = 1, DESCRIBERS_MAX = 4, TIMES_EVERY_S = 15 };
 
@@ -536,6 +537,8 @@ enum ppn_error node_own_vms_open(const struct node_own_vms_config *config,
         error = vm_moves_open(own->host, failure);
     if (error == PPN_OK)
         error = vm_increments_open(own->host, failure);
+    if (error == PPN_OK)
+        error = vm_write_logs_open(own->host, failure);
     if (error == PPN_OK)
         os_defer(config->pool->loop, &own->publish);
     return error;

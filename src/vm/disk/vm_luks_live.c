@@ -98,17 +98,12 @@ static void keep_failure(struct vm_script *script)
 static void find_device(struct vm_script *script)
 {
     struct vm_luks_live *live = script->owner;
-    for (size_t i = 0; i < json_array_size(script->result); i++) {
-        const char *path = NULL, *node = NULL;
-        if (json_unpack(json_array_get(script->result, i), "{s:s, s:{s:s}}", "qdev", &path,
-                        "inserted", "node-name", &node) != 0)
-            continue;
-        live->in_gap = strcmp(node, GAP_NODE) == 0;
-        if ((live->in_gap || strcmp(node, VM_NODE_CLEAR) == 0) &&
-            ppn_text_copy(live->device, sizeof(live->device), path))
-            return;
-    }
-    vm_script_fail(script, PPN_ERROR_IO, "QEMU names no device for the disk");
+    const char *path = vm_block_device_on(script->result, GAP_NODE);
+    live->in_gap = path != NULL;
+    if (!path)
+        path = vm_block_device_on(script->result, VM_NODE_CLEAR);
+    if (!path || !ppn_text_copy(live->device, sizeof(live->device), path))
+        vm_script_fail(script, PPN_ERROR_IO, "QEMU names no device for the disk");
 }
 
 static void add_gap(struct vm_script *script)

@@ -18,6 +18,7 @@
 #include "vm/host/vm_scope.h"
 #include "vm/job/vm_block.h"
 #include "vm/job/vm_img_bitmaps.h"
+#include "vm/write_log/vm_write_log.h"
 
 enum { IMG_TIMEOUT_S = 120 };
 #define HOLD_TEXT "its disk grows"
@@ -144,6 +145,19 @@ static void measure(struct vm_script *script)
     vm_script_attempt(script, steps);
 }
 
+/* A write log has no record for a new size. */
+static void end_write_log(struct vm_script *script)
+{
+    const struct job *job = script->owner;
+    struct vm_luks_nodes sizes = vm_luks_nodes(script->result);
+    bool grows = sizes.file_bytes < job->bytes;
+    if (script->encrypted)
+        grows = sizes.gap || sizes.disk_bytes < job->bytes ||
+                sizes.file_bytes < ppn_vm_file_bytes(&vm_record_of(script)->config, job->bytes);
+    if (grows && !script->caught.code && vm_disk_due(&vm_instance_of(script)->vm))
+        vm_write_log_yield(script);
+}
+
 /* A task or a stop may have come between. A paused guest's disk is due again when it goes on. */
 static void check_due(struct vm_script *script)
 {
@@ -239,7 +253,8 @@ static void grow_stopped(struct vm_script *script)
 /* A VM that is off is held at once, so that it does not start before the first step. */
 static void begin(struct job *job, const struct vm_instance *instance)
 {
-    static vm_script_step *const running[] = {measure, check_due, grow_running, NULL};
+    static vm_script_step *const running[] = {measure, end_write_log, check_due, grow_running,
+                                              NULL};
     static vm_script_step *const stopped[] = {drop_bitmaps, grow_stopped, NULL};
     struct ppn_failure failure = {0};
     bool off = instance->vm.process == VM_PROCESS_NONE;

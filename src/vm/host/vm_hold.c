@@ -143,6 +143,8 @@ void vm_hold_allow_start(struct vm_hold *hold, bool allowed)
 
 void vm_hold_pause_increments(struct vm_hold *hold, bool paused)
 {
+    if (hold->pauses_increments != paused && hold->host->write_log_look)
+        os_defer(hold->host->loop, hold->host->write_log_look);
     hold->pauses_increments = paused;
 }
 

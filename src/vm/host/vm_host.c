@@ -103,6 +103,8 @@ void vm_host_close(struct vm_host *host)
 {
     if (!host)
         return;
+    if (host->close_write_logs)
+        host->close_write_logs(host);
     if (host->close_increments)
         host->close_increments(host);
     if (host->close_moves)

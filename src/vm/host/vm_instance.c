@@ -335,6 +335,8 @@ void vm_instance_continue(struct vm_instance *instance)
     vm_cds_reconcile(instance);
     if (instance->host->growth_look && vm_disk_due(&instance->vm))
         os_defer(instance->host->loop, instance->host->growth_look);
+    if (instance->host->write_log_look)
+        os_defer(instance->host->loop, instance->host->write_log_look);
     if (instance->host->increment_look)
         os_defer(instance->host->loop, instance->host->increment_look);
 }

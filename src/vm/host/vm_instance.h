@@ -170,6 +170,10 @@ struct vm_host {
     struct vm_increments *increments;
     struct os_closure *increment_look;
     void (*close_increments)(struct vm_host *host);
+    /* All NULL before vm_write_logs_open. */
+    struct vm_write_logs *write_logs;
+    struct os_closure *write_log_look;
+    void (*close_write_logs)(struct vm_host *host);
     struct vm_replicas *replicas; /* of other machines' VMs (vm/replica); NULL: not open */
     bool (*replicas_need)(const struct vm_replicas *replicas, const struct ppn_hash *image);
     uint64_t (*replicas_room)(const struct vm_replicas *replicas); /* by which they may grow */

@@ -21,6 +21,7 @@
 #include "vm/job/vm_control.h"
 #include "vm/job/vm_img_bitmaps.h"
 #include "vm/json/vm_json.h"
+#include "vm/write_log/vm_write_log.h"
 
 enum {
     CHANGING_LOOK_MS = 100,
@@ -323,6 +324,7 @@ static void act(struct vm_script *script)
                                          : vm_snapshot_plan_next(&op->plan, &facts);
     op->runs = facts.runs;
     script->encrypted = instance->vm.record.config.demand.encrypted;
+    script->logged = vm_write_log_view(instance->host, &instance->vm.record.id).present;
     op->file_bytes = facts.file_bytes;
     op->room_bytes = facts.room_bytes;
     script->worker = instance->host->writer;

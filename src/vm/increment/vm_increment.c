@@ -15,6 +15,7 @@
 #include "vm/host/vm_hold.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/job/vm_img_bitmaps.h"
+#include "vm/write_log/vm_write_log.h"
 
 enum {
     LOOK_MS = 100, /* the poll interval while a session runs */
@@ -105,7 +106,7 @@ static bool others_go_first(const struct vm_instance *instance,
     const struct vm_transit *transit = &vm->record.transit;
     if (is_held(instance) || transit->overlays > 0 || transit->merging ||
         ((instance->departing || transit->sealed) && !instance->catching_up) ||
-        (instance->host->growth_look && vm_disk_due(vm)))
+        (instance->host->growth_look && vm_disk_due(vm)) || vm_write_log_goes_first(instance))
         return true;
     /* While `encrypting` is set, the record says "encrypted" but the disk may still be plain. */
     if (instance->find_tries > 0 || vm->record.status.state == PPN_VM_PREPARED ||

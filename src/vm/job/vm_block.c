@@ -2,11 +2,12 @@
 #include "vm/job/vm_block.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "vm/qemu/vm_argv.h"
 
-/* QEMU takes snapshots only through a block node that has no parent, but an encrypted disk lies
- * below its LUKS node. So the disk gets this node as a second parent for that moment. */
+/* QEMU takes snapshots only through a block node that has no parent, but a disk may lie below LUKS
+ * or the filter of a write log. So it gets this node as a second parent for that moment. */
 #define HANDLE_NODE "snapshots"
 
 /* ---- the guest's disk ---- */
@@ -22,21 +23,26 @@ void vm_block_resize_disk(struct vm_script *script, uint64_t bytes)
     vm_block_resize(script, script->encrypted ? VM_NODE_CLEAR : "disk", bytes);
 }
 
+static bool has_parent(const struct vm_script *script)
+{
+    return script->encrypted || script->logged;
+}
+
 static void delete_handle(struct vm_script *script)
 {
-    if (script->encrypted)
+    if (has_parent(script))
         vm_script_send(script, "blockdev-del", json_pack("{s:s}", "node-name", HANDLE_NODE));
 }
 
-/* During a snapshot QEMU holds back only the requests that pass the named node. Those of an
- * encrypted guest do not, so it is paused, which also flushes the tables of the qcow2 inside the
+/* During a snapshot QEMU holds back only the requests that pass the named node. None pass the
+ * handle, so the guest is paused, which also flushes the tables of the qcow2 inside an encrypted
  * volume. The commands go back to back. If one before `command` fails, so does that; those after it
  * are sent again after a crash. */
 static void change_snapshots(struct vm_script *script, const char *command, const char *name,
                              bool pauses)
 {
-    const char *node = script->encrypted ? HANDLE_NODE : "disk";
-    if (script->encrypted)
+    const char *node = has_parent(script) ? HANDLE_NODE : "disk";
+    if (has_parent(script))
         vm_script_send(
             script, "blockdev-add",
             json_pack("{s:s, s:s, s:s}", "driver", "raw", "node-name", node, "file", "disk"));
@@ -50,7 +56,7 @@ static void change_snapshots(struct vm_script *script, const char *command, cons
 
 void vm_block_create_snapshot(struct vm_script *script, const char *name)
 {
-    change_snapshots(script, "blockdev-snapshot-internal-sync", name, script->encrypted);
+    change_snapshots(script, "blockdev-snapshot-internal-sync", name, has_parent(script));
 }
 
 void vm_block_delete_snapshot(struct vm_script *script, const char *name)
@@ -66,7 +72,7 @@ void vm_block_query_snapshots(struct vm_script *script)
 
 void vm_block_resume_after_snapshot(struct vm_script *script)
 {
-    if (script->encrypted)
+    if (has_parent(script))
         vm_script_send(script, "cont", NULL);
 }
 
@@ -148,6 +154,25 @@ void vm_block_overlay(struct vm_script *script, const char *node, const char *ov
 {
     vm_script_command(script, "blockdev-snapshot",
                       json_pack("{s:s, s:s}", "node", node, "overlay", overlay));
+}
+
+const char *vm_block_device_on(const json_t *devices, const char *node)
+{
+    for (size_t i = 0; i < json_array_size(devices); i++) {
+        const char *path = NULL, *name = NULL;
+        if (json_unpack(json_array_get(devices, i), "{s:s, s:{s:s}}", "qdev", &path, "inserted",
+                        "node-name", &name) == 0 &&
+            strcmp(name, node) == 0)
+            return path;
+    }
+    return NULL;
+}
+
+void vm_block_put_luks_on(struct vm_script *script, const char *node)
+{
+    char text[VM_BLOCKDEV_TEXT];
+    vm_luks_blockdev(node, text);
+    vm_block_reopen(script, json_loads(text, 0, NULL));
 }
 
 void vm_block_plug(struct vm_script *script, const char *device, const char *node)

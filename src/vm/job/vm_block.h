@@ -43,6 +43,9 @@ void vm_block_try_delete(struct vm_script *script, const char *node);
 void vm_block_resize(struct vm_script *script, const char *node, uint64_t bytes);
 /* Puts the node `overlay` on top of `node`. */
 void vm_block_overlay(struct vm_script *script, const char *node, const char *overlay);
+/* Returns the QOM path of the device on this node, from vm_block_query_devices; or NULL. */
+const char *vm_block_device_on(const json_t *devices, const char *node);
+void vm_block_put_luks_on(struct vm_script *script, const char *node);
 /* Connects the device with this QOM path to another node. */
 void vm_block_plug(struct vm_script *script, const char *device, const char *node);
 /* Runs a command of qemu-io, whose errors QEMU does not report. */

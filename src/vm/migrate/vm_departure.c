@@ -20,6 +20,7 @@
 #include "vm/migrate/vm_migrate_internal.h"
 #include "vm/migrate/vm_steps.h"
 #include "vm/qemu/vm_tpm.h"
+#include "vm/write_log/vm_write_log.h"
 
 static struct vm_instance *instance_of(const struct vm_departure *departure)
 {
@@ -206,8 +207,8 @@ static void forget_mirror(struct vm_script *script)
 void vm_departure_freeze(struct vm_departure *departure, uint32_t layer, vm_done_fn *done,
                          void *context)
 {
-    static vm_script_step *const steps[] = {await_merge, vm_step_add_overlay, sync_frozen,
-                                            forget_mirror, NULL};
+    static vm_script_step *const steps[] = {await_merge, vm_write_log_yield, vm_step_add_overlay,
+                                            sync_frozen, forget_mirror,      NULL};
     departure->scope.layer = layer;
     begin(departure, steps, done, context);
 }
@@ -312,8 +313,9 @@ static void sync_top(struct vm_script *script)
 
 void vm_departure_lock(struct vm_departure *departure, vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {await_merge,     vm_step_settle, lock_vm, await_off,
-                                            vm_step_written, sync_top,       NULL};
+    static vm_script_step *const steps[] = {await_merge, vm_write_log_yield, vm_step_settle,
+                                            lock_vm,     await_off,          vm_step_written,
+                                            sync_top,    NULL};
     begin(departure, steps, done, context);
 }
 

@@ -59,13 +59,6 @@ static void record_overlays(struct vm_script *script, uint32_t overlays)
 
 /* ---- the nodes of an encrypted guest ---- */
 
-static void put_luks_on(struct vm_script *script, const char *node)
-{
-    char text[VM_BLOCKDEV_TEXT];
-    vm_luks_blockdev(node, text);
-    vm_block_reopen(script, json_loads(text, 0, NULL));
-}
-
 static void add_parking(struct vm_script *script)
 {
     vm_block_add(
@@ -78,12 +71,12 @@ static void add_parking(struct vm_script *script)
 
 static void park(struct vm_script *script)
 {
-    put_luks_on(script, PARKED);
+    vm_block_put_luks_on(script, PARKED);
 }
 
 static void unpark_on_disk(struct vm_script *script)
 {
-    put_luks_on(script, vm_layer(0).node);
+    vm_block_put_luks_on(script, vm_layer(0).node);
 }
 
 /* Puts a parked luks node back on its overlay, which is right however far the commit came. */
@@ -95,7 +88,7 @@ static void unpark(struct vm_script *script)
         return;
     uint32_t layer = vm_layer_of_node(name + strlen(PARKED_FROM));
     if (layer <= VM_OVERLAYS_MAX)
-        put_luks_on(script, vm_layer(layer).node);
+        vm_block_put_luks_on(script, vm_layer(layer).node);
 }
 
 static void close_parking(struct vm_script *script)

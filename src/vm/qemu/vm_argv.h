@@ -76,6 +76,7 @@ void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
 #define VM_NODE_CLEAR "clear"
 #define VM_NODE_LUKS  "luks"
 #define VM_SECRET     "disk-key"
+#define VM_NODE_WRITE_LOG "write-log" /* the filter of vm/write_log/vm_write_log.h */
 #define VM_CLEAR_OPTIONS                                                                           \
     "{\"driver\":\"qcow2\",\"node-name\":\"" VM_NODE_CLEAR "\",\"file\":\"" VM_NODE_LUKS           \
     "\",\"backing\":null,\"discard\":\"unmap\"}"

@@ -32,7 +32,8 @@ static void parse_counters(json_t *disk, struct vm_qmp_message *message)
     json_int_t read = 0, written = 0;
     if (json_unpack(disk, "{s:s, s:{s:I, s:I}}", "node-name", &node, "stats", "rd_bytes", &read,
                     "wr_bytes", &written) != 0 ||
-        (vm_layer_of_node(node) > VM_OVERLAYS_MAX && strcmp(node, VM_NODE_CLEAR) != 0))
+        (vm_layer_of_node(node) > VM_OVERLAYS_MAX && strcmp(node, VM_NODE_CLEAR) != 0 &&
+         strcmp(node, VM_NODE_WRITE_LOG) != 0))
         return;
     message->counted = true;
     message->read_bytes = (uint64_t)read;

@@ -6,13 +6,25 @@
  * The filter is detached, and a dead sender replaced, only while the last order of this daemon has
  * neither a log nor `leased`. Either would let a flush return without the holder.
  *
+ * A filter has one sender for its whole life, since another could not tell where its entries begin.
+ * If that sender dies, QEMU's writes wait. Another one then answers them, but only until the filter
+ * is detached. Each daemon also replaces the filter that it finds, and so recovers from a crash at
+ * any step. The sender's sockets in the VM's folder exist for as long as a filter may.
+ *
  * Call everything from the loop. No callback comes from inside a call. */
 
+#include "base/error.h"
 #include "base/id.h"
 #include "vm/write_log/write_log.h"
 
-struct ppn_failure;
 struct vm_host;
+struct vm_instance;
+struct vm_script;
+
+/* Other work waits this long for a log to end, and then fails with these words. */
+enum { VM_WRITE_LOG_YIELD_S = 30 };
+#define VM_WRITE_LOG_STUCK                                                                         \
+    "synchronous replication cannot pause while no keeper answers; try again when one is back"
 
 struct vm_write_log_view {
     bool present;  /* a sender or a filter exists, or may be left from an earlier daemon */
@@ -23,6 +35,9 @@ struct vm_write_log_view {
     const struct ppn_failure *failure; /* why the filter cannot be attached, or NULL */
 };
 
+/* Call it after vm_increments_open. vm_host_close ends it, and leaves filters and senders running. */
+enum ppn_error vm_write_logs_open(struct vm_host *host, struct ppn_failure *failure) PPN_CHECK;
+
 struct vm_write_log_view vm_write_log_view(const struct vm_host *host,
                                            const struct ppn_request_id *vm);
 /* Whether the VM should have the filter whenever it runs and no other work forbids it. */
@@ -32,6 +47,13 @@ void vm_write_log_want(struct vm_host *host, const struct ppn_request_id *vm, bo
 void vm_write_log_order(struct vm_host *host, const struct ppn_request_id *vm,
                         const struct write_log_order *order, int tunnel);
 
-/* Sets the one function that hears of each change of a view. NULL removes it. */
+/* Whether no round may begin, because the filter is about to be attached or detached. That waits for
+ * the rounds that have begun, and ends none. */
+bool vm_write_log_goes_first(const struct vm_instance *instance);
+/* A step of a move or a resize. It waits until the filter is gone, which stays away until their end. */
+void vm_write_log_yield(struct vm_script *script);
+
+/* Sets the one function that hears of each change of a view, and of vm_host_increments_paused. NULL
+ * removes it. */
 typedef void vm_write_log_fn(void *context, const struct ppn_request_id *vm);
 void vm_write_log_watch(struct vm_host *host, vm_write_log_fn *changed, void *context);

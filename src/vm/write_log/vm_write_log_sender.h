@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* The daemon's connection to the ppn-log-send (log_send.h) of one VM. */
+
+#include "os/os_child.h"
+#include "vm/write_log/write_log.h"
+
+#define VM_SENDER_NBD_SOCKET "write-log.sock"
+
+/* The owner sets the first four fields, and -1 for `fd`. */
+struct vm_sender {
+    struct os_loop *loop;
+    const char *folder;
+    os_fn *changed; /* the loop calls it after each status, and when the sender has died */
+    void *context;
+
+    int fd; /* -1: there is no connection */
+    int pidfd;
+    struct os_io io;
+    bool answered; /* on this connection */
+    uint32_t silent_s;
+    struct write_log_status status;
+};
+
+bool vm_sender_sockets_exist(const char *folder);
+/* Connects to the sender of an earlier daemon. False: it is certain that none runs. */
+bool vm_sender_find(struct vm_sender *sender);
+enum ppn_error vm_sender_start(struct vm_sender *sender, const struct os_child *guest,
+                               struct ppn_failure *failure) PPN_CHECK;
+/* Kills a sender that does not take the order. */
+void vm_sender_order(struct vm_sender *sender, const struct write_log_order *order, int tunnel);
+/* `changed` follows once it is dead. */
+void vm_sender_kill(const struct vm_sender *sender);
+/* Leaves it running. */
+void vm_sender_close(struct vm_sender *sender);
+/* Kills it, and removes its sockets. */
+void vm_sender_remove(struct vm_sender *sender);
