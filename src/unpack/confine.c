@@ -66,11 +66,18 @@ static bool allow_some_uses(scmp_filter_ctx filter)
                     SCMP_A0(SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD));
 }
 
-void unpack_confine(void)
+static bool allow_peers(scmp_filter_ctx filter)
+{
+    return seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(accept4), 0) == 0 &&
+           seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(recvmsg), 0) == 0;
+}
+
+static void confine(bool server)
 {
     /* After ENOSYS, libraries try an older call: clone for clone3, poll for io_uring. */
     scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(ENOSYS));
     if (filter == NULL || allow_harmless(filter) != 0 || !allow_some_uses(filter) ||
+        (server && !allow_peers(filter)) ||
         seccomp_rule_add(filter, SCMP_ACT_ERRNO(EACCES), SCMP_SYS(openat), 0) != 0 ||
         seccomp_attr_set(filter, SCMP_FLTATR_CTL_TSYNC, 1) != 0 || seccomp_load(filter) != 0) {
         (void)fputs("this kernel allows no seccomp filter, and PPN converts no disk without one; "
@@ -79,4 +86,14 @@ void unpack_confine(void)
         _exit(1);
     }
     seccomp_release(filter);
+}
+
+void unpack_confine(void)
+{
+    confine(false);
+}
+
+void unpack_confine_server(void)
+{
+    confine(true);
 }

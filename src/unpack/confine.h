@@ -8,3 +8,5 @@
  * This is a seccomp filter, because that needs no privilege and also works in containers, which
  * often have neither Landlock nor user namespaces. */
 void unpack_confine(void);
+/* The same, but it may also accept connections on its listeners, and receive descriptors. */
+void unpack_confine_server(void);

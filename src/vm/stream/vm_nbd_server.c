@@ -9,9 +9,25 @@
 #define OLDSTYLE_MAGIC UINT64_C(0x00420281861253)
 
 enum { REQUEST_MAGIC = 0x25609513, REPLY_MAGIC = 0x67446698 };
-enum { HAS_FLAGS = 1, READ_ONLY = 2, COMMAND_READ = 0 };
-enum { GREETING_BYTES = 152, REQUEST_BYTES = 28, REPLY_BYTES = 16 };
+enum { HAS_FLAGS = 1, READ_ONLY = 2 };
+enum { GREETING_BYTES = 152 };
 enum { AT_COMMAND = 4, AT_COOKIE = 8, AT_OFFSET = 16, AT_SIZE = 24 };
+
+bool vm_nbd_request_read(const uint8_t *bytes, struct vm_nbd_request *request)
+{
+    *request = (struct vm_nbd_request){.command = (uint16_t)ppn_read_u32(bytes + AT_COMMAND),
+                                       .cookie = ppn_read_u64(bytes + AT_COOKIE),
+                                       .offset = ppn_read_u64(bytes + AT_OFFSET),
+                                       .size = ppn_read_u32(bytes + AT_SIZE)};
+    return ppn_read_u32(bytes) == REQUEST_MAGIC;
+}
+
+void vm_nbd_reply_write(struct ppn_writer *out, uint64_t cookie)
+{
+    ppn_write_u32(out, REPLY_MAGIC);
+    ppn_write_u32(out, 0);
+    ppn_write_u64(out, cookie);
+}
 
 static bool greet(int socket, uint64_t disk_bytes)
 {
@@ -26,20 +42,17 @@ static bool greet(int socket, uint64_t disk_bytes)
 
 void vm_nbd_serve(int socket, uint64_t disk_bytes, vm_nbd_read_fn *read_disk, void *context)
 {
-    uint8_t request[REQUEST_BYTES], *reply = malloc(REPLY_BYTES + VM_NBD_READ_MAX);
+    uint8_t bytes[VM_NBD_REQUEST_BYTES], *reply = malloc(VM_NBD_REPLY_BYTES + VM_NBD_READ_MAX);
+    struct vm_nbd_request request;
     bool open = reply != NULL && greet(socket, disk_bytes);
-    while (open && recv(socket, request, sizeof(request), MSG_WAITALL) == sizeof(request)) {
-        uint64_t offset = ppn_read_u64(request + AT_OFFSET);
-        size_t size = ppn_read_u32(request + AT_SIZE);
-        struct ppn_writer out = ppn_writer(reply, REPLY_BYTES);
-        ppn_write_u32(&out, REPLY_MAGIC);
-        ppn_write_u32(&out, 0);
-        ppn_write_u64(&out, ppn_read_u64(request + AT_COOKIE));
-        open = ppn_read_u32(request) == REQUEST_MAGIC &&
-               ppn_read_u32(request + AT_COMMAND) == COMMAND_READ && size <= VM_NBD_READ_MAX &&
-               offset <= disk_bytes && size <= disk_bytes - offset &&
-               read_disk(context, offset, reply + REPLY_BYTES, size) &&
-               os_send_all(socket, reply, REPLY_BYTES + size);
+    while (open && recv(socket, bytes, sizeof(bytes), MSG_WAITALL) == sizeof(bytes) &&
+           vm_nbd_request_read(bytes, &request)) {
+        struct ppn_writer out = ppn_writer(reply, VM_NBD_REPLY_BYTES);
+        vm_nbd_reply_write(&out, request.cookie);
+        open = request.command == VM_NBD_READ && request.size <= VM_NBD_READ_MAX &&
+               request.offset <= disk_bytes && request.size <= disk_bytes - request.offset &&
+               read_disk(context, request.offset, reply + out.size, request.size) &&
+               os_send_all(socket, reply, out.size + request.size);
     }
     free(reply);
 }

@@ -15,3 +15,18 @@ typedef bool vm_nbd_read_fn(void *context, uint64_t offset, uint8_t *bytes, size
 /* Returns when the client leaves or breaks the protocol, or when a read fails. That read gets no
  * answer, so that the caller can tell the cause before the client tells of an I/O error. */
 void vm_nbd_serve(int socket, uint64_t disk_bytes, vm_nbd_read_fn *read_disk, void *context);
+
+/* The rest is also for servers with their own loop. */
+
+enum { VM_NBD_REQUEST_BYTES = 28, VM_NBD_REPLY_BYTES = 16 };
+enum { VM_NBD_READ, VM_NBD_WRITE, VM_NBD_DISCONNECT, VM_NBD_FLUSH, VM_NBD_WRITE_ZEROES = 6 };
+
+struct vm_nbd_request {
+    uint64_t cookie, offset;
+    uint32_t command, size;
+};
+
+/* Reads VM_NBD_REQUEST_BYTES, and ignores the flags. False: they are no request. */
+bool vm_nbd_request_read(const uint8_t *bytes, struct vm_nbd_request *request);
+/* Appends a reply that reports success. */
+void vm_nbd_reply_write(struct ppn_writer *out, uint64_t cookie);
