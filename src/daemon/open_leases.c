@@ -6,6 +6,7 @@
 #include "failover/takeover.h"
 #include "host/kvm.h"
 #include "move/move_link.h"
+#include "node/mesh/mesh.h"
 #include "node/tasks/tasks.h"
 #include "node/vms/own_vms.h"
 #include "replica/replicas.h"
@@ -26,6 +27,17 @@ static bool is_moving(void *context, const struct ppn_request_id *vm)
     const struct node *node = context;
     const struct node_task *task = node_tasks_holder(node->flows.tasks, vm);
     return task != NULL && strcmp(node_task_kind_name(task), NODE_MOVE_KIND) == 0;
+}
+
+static bool is_relayed(void *context, const struct ppn_node_id *member,
+                       const struct ppn_node_id *relay)
+{
+    const struct node *node = context;
+    const struct path_candidate *path = node_mesh_proven_path(node->flows.mesh, member);
+    struct ppn_node_id through;
+    return path != NULL && path->relay.port != 0 &&
+           node_mesh_whose_relay(node->flows.mesh, &path->relay, &through) &&
+           ppn_node_id_equal(&through, relay);
 }
 
 static enum ppn_error can_take(void *context, const struct ppn_request_id *vm,
@@ -57,13 +69,14 @@ static enum ppn_error take(void *context, const struct ppn_request_id *vm, uint6
 
 enum ppn_error node_open_leases(struct node *node, struct ppn_failure *failure)
 {
-    struct node_leases_config config = {.pool = &node->pool,
-                                        .keys = node->flows.keys,
-                                        .peers = node->flows.peers,
-                                        .own_vms = node->flows.own_vms,
-                                        .ownership = node->flows.ownership,
-                                        .virtual_machine = host_is_virtual(""),
-                                        .hooks = {node, find_holder, is_moving, can_take, take}};
+    struct node_leases_config config = {
+        .pool = &node->pool,
+        .keys = node->flows.keys,
+        .peers = node->flows.peers,
+        .own_vms = node->flows.own_vms,
+        .ownership = node->flows.ownership,
+        .virtual_machine = host_is_virtual(""),
+        .hooks = {node, find_holder, is_moving, is_relayed, can_take, take}};
     return node_leases_open(&config, &node->flows.leases, failure);
 }
 

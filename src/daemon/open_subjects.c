@@ -16,6 +16,7 @@
 #include "devices/people/reach.h"
 #include "devices/vpn/vpn.h"
 #include "encryption/state_key/state_keys.h"
+#include "failover/leases.h"
 #include "failover/takeover.h"
 #include "files/files.h"
 #include "https/https.h"
@@ -157,6 +158,7 @@ static enum ppn_error open_metrics(struct node *node, struct ppn_failure *failur
 static enum ppn_error open_takeovers(struct node *node, struct ppn_failure *failure)
 {
     struct node_flows *flows = &node->flows;
+    node_leases_set_replicas(flows->leases, flows->replicas);
     flows->takeovers = node_takeovers_open(flows);
     return flows->takeovers ? PPN_OK : ppn_fail(failure, PPN_ERROR_NO_MEMORY, "out of memory");
 }

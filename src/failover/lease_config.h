@@ -21,6 +21,9 @@ struct node_leases_hooks {
     bool (*holder)(void *context, const struct ppn_request_id *vm, struct ppn_node_id *holder);
     /* Whether a move of this VM is under way. */
     bool (*moves)(void *context, const struct ppn_request_id *vm);
+    /* Whether this node reaches that member through the relay of the other. */
+    bool (*relayed)(void *context, const struct ppn_node_id *member,
+                    const struct ppn_node_id *relay);
     /* Whether this node could start its replica from that owner and epoch now. */
     enum ppn_error (*can_take)(void *context, const struct ppn_request_id *vm,
                                const struct ppn_node_id *owner, uint64_t epoch,

@@ -23,7 +23,7 @@ enum { LOOK_MS = 1000, DOUBT_S = 8, DOUBT_AGAIN_S = 10 };
 
 /* What people see. */
 struct shown {
-    bool in_force, frozen;
+    bool in_force, automatic, witnessed, frozen;
     char note[PPN_PROTECTION_NOTE_MAX + 1];
     struct ppn_failure stall; /* why it is frozen or does not start, or zeros */
 };
@@ -35,7 +35,9 @@ struct node_owned_vm {
     struct lease_owner core;
     struct vm_fence fence;
     struct shown shown;
-    struct lease logged; /* the lease whose beginning was logged last */
+    struct lease logged;          /* the lease whose beginning was logged last */
+    bool wants_log;               /* it has voters for a lease that names a log */
+    enum replica_sync_lease told; /* what the replicas have heard last */
 };
 
 /* ---- whether a VM should have a lease now, and with which voters ---- */
@@ -47,20 +49,36 @@ enum { NOTE_SIZE = PPN_PROTECTION_NOTE_MAX + 1 };
 
 static bool is_asked_for(const struct ppn_vm_info *info)
 {
-    return info->config.protection.restart_elsewhere && info->status.state != PPN_VM_TRASHED;
+    return (info->config.protection.restart_elsewhere || info->config.protection.sync) &&
+           info->status.state != PPN_VM_TRASHED;
+}
+
+static bool has_feature(const struct node_pool *pool, const struct ppn_node_id *id,
+                        uint64_t feature)
+{
+    struct ppn_profile profile;
+    return node_profile_by_id(pool, id, &profile) && (profile.features & feature) != 0;
 }
 
 static bool is_able(const struct node_pool *pool, const struct ppn_node_id *id)
 {
-    struct ppn_profile profile;
-    return node_member_alive(pool, id) && node_profile_by_id(pool, id, &profile) &&
-           (profile.features & PPN_FEATURE_LEASES) != 0;
+    return node_member_alive(pool, id) && has_feature(pool, id, PPN_FEATURE_LEASES);
 }
 
-/* The choice is random, so a bad witness is not asked for ever. The last to fail ranks lowest. */
-static void choose_witness(const struct node_pool *pool, const struct lease_owner *core,
-                           struct lease *lease)
+/* If one voter is the relay to the other, its death silences both. */
+static bool fail_together(const struct node_lease_side *side, const struct ppn_node_id *one,
+                          const struct ppn_node_id *other)
 {
+    const struct node_leases_hooks *hooks = &side->config.hooks;
+    return hooks->relayed(hooks->context, one, other) || hooks->relayed(hooks->context, other, one);
+}
+
+/* The choice is random, so a bad witness is not asked for ever. The last to fail ranks lowest, and
+ * those that suit a write log rank highest. A manual lease takes no other. */
+static void choose_witness(const struct node_lease_side *side, const struct lease_owner *core,
+                           bool sync, struct lease *lease)
+{
+    const struct node_pool *pool = side->config.pool;
     struct node_member member;
     uint64_t best = 0;
     for (uint32_t cursor = 0; node_member_next(pool, &cursor, &member);) {
@@ -68,7 +86,11 @@ static void choose_witness(const struct node_pool *pool, const struct lease_owne
             ppn_node_id_equal(&member.id, &lease->holder) || !is_able(pool, &member.id))
             continue;
         bool failed = core->voter_failed && ppn_node_id_equal(&member.id, &core->failed_voter);
-        uint64_t rank = failed ? 1 : os_random_u64() | 2;
+        bool suits = sync && has_feature(pool, &member.id, PPN_FEATURE_SYNC) &&
+                     !fail_together(side, &member.id, &lease->holder);
+        if (lease->manual && !suits)
+            continue;
+        uint64_t rank = failed ? 1 : (uint64_t)suits << 63 | os_random_u64() >> 1 | 2;
         if (rank > best)
             lease->witness = member.id;
         best = rank > best ? rank : best;
@@ -98,45 +120,82 @@ static const char *own_obstacle(const struct node_lease_side *side, const struct
     return hooks->moves(hooks->context, &info->id) ? "it is being moved" : NULL;
 }
 
-static bool choose_voters(const struct node_lease_side *side, const struct lease_owner *core,
-                          bool sealed, struct lease *lease, char note[static NOTE_SIZE])
+/* Returns whether the holder would take the VM without a person. If not, `note` says why. */
+static bool holder_takes(const struct node_lease_side *side, const struct node_member *holder,
+                         bool sealed, bool unable, char note[static NOTE_SIZE])
 {
+    if ((holder->rights & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) != PPN_RIGHT_OPERATE)
+        (void)snprintf(note, NOTE_SIZE, "its copy is on %.32s, which %s and never takes a VM",
+                       holder->name,
+                       holder->rights & PPN_RIGHT_RENTED ? "is rented" : "lacks the right operate");
+    else if (sealed && !node_sealing_state(side->config.keys, &holder->id).pinned)
+        (void)snprintf(note, NOTE_SIZE,
+                       "its copy is on %.32s, which is not sealed; choose a sealed machine for it",
+                       holder->name);
+    else if (unable)
+        (void)snprintf(note, NOTE_SIZE,
+                       "its copy is on %.32s, which lacks room for it or a way to its key",
+                       holder->name);
+    return note[0] == '\0';
+}
+
+/* Keeps the first reason, and returns false. */
+static bool no_lease(char note[static NOTE_SIZE], const char *why)
+{
+    if (note[0] == '\0')
+        (void)ppn_text_copy(note, NOTE_SIZE, why);
+    return false;
+}
+
+static bool choose_voters(struct node_owned_vm *vm, const struct ppn_vm_config *config,
+                          struct lease *lease, char note[static NOTE_SIZE])
+{
+    const struct node_lease_side *side = vm->owned->side;
+    const struct lease_owner *core = &vm->core;
     const struct node_pool *pool = side->config.pool;
     const struct node_leases_hooks *hooks = &side->config.hooks;
     struct node_member holder;
     if (core->state == LEASE_FREE && !has_two_others(pool))
-        (void)ppn_text_copy(note, NOTE_SIZE,
-                            "it needs a third machine that is on and has this version of PPN");
-    else if (!hooks->holder(hooks->context, &lease->vm, &lease->holder) ||
-             !node_member_by_id(pool, &lease->holder, &holder))
-        (void)ppn_text_copy(note, NOTE_SIZE, "it has no current copy");
-    else if ((holder.rights & (PPN_RIGHT_OPERATE | PPN_RIGHT_RENTED)) != PPN_RIGHT_OPERATE)
-        (void)snprintf(note, NOTE_SIZE, "its copy is on %.32s, which %s and never takes a VM",
-                       holder.name,
-                       holder.rights & PPN_RIGHT_RENTED ? "is rented" : "lacks the right operate");
-    else if (sealed && !node_sealing_state(side->config.keys, &holder.id).pinned)
-        (void)snprintf(note, NOTE_SIZE,
-                       "its copy is on %.32s, which is not sealed; choose a sealed machine for it",
-                       holder.name);
-    else if (core->state != LEASE_FREE)
-        return true; /* from here on the voters' own answers count, not gossip */
-    else if (!is_able(pool, &holder.id))
+        return no_lease(note, "it needs a third machine that is on and has this version of PPN");
+    if (!hooks->holder(hooks->context, &lease->vm, &lease->holder) ||
+        !node_member_by_id(pool, &lease->holder, &holder))
+        return no_lease(note, "it has no current copy");
+    bool sync = config->protection.sync && has_feature(pool, &holder.id, PPN_FEATURE_SYNC);
+    uint64_t log = sync ? node_replicas_write_log(side->replicas, &lease->vm, &holder.id) : 0;
+    lease->manual =
+        !config->protection.restart_elsewhere ||
+        !holder_takes(side, &holder, config->demand.sealed, log != 0 && core->holder_unable, note);
+    /* Once a lease has begun, the voters' own answers count, not gossip. */
+    if (core->state != LEASE_FREE) {
+        lease->witness = (core->state == LEASE_ASKING ? core->asking : core->row.lease).witness;
+    } else if (is_able(pool, &holder.id)) {
+        choose_witness(side, core, sync, lease);
+    } else {
         (void)snprintf(note, NOTE_SIZE, "%.32s, which has its copy, does not answer", holder.name);
-    else
-        choose_witness(pool, core, lease);
-    return note[0] == '\0';
+        return false;
+    }
+    vm->wants_log = sync && !core->row.forced &&
+                    has_feature(pool, &lease->witness, PPN_FEATURE_SYNC) &&
+                    !(lease->manual && fail_together(side, &lease->witness, &holder.id));
+    lease->write_log = vm->wants_log ? log : 0;
+    if (!lease->manual || lease->write_log != 0)
+        return true;
+    return no_lease(note, vm->wants_log ? "its copy is not in step"
+                                        : "it needs two other machines with this version of PPN, "
+                                          "of which neither relays for the other");
 }
 
 /* Returns the value for lease_owner_facts.wanted. If its id is 0, `note` says why. */
-static struct lease choose_lease(const struct node_lease_side *side, const struct ppn_vm_info *info,
-                                 const struct lease_owner *core, char note[static NOTE_SIZE])
+static struct lease choose_lease(struct node_owned_vm *vm, const struct ppn_vm_info *info,
+                                 char note[static NOTE_SIZE])
 {
+    const struct node_lease_side *side = vm->owned->side;
     struct lease lease = {.vm = info->id,
                           .epoch = ppn_vm_epoch(&info->ownership),
                           .owner = side->config.pool->identity.id};
     const char *obstacle = own_obstacle(side, info);
     (void)ppn_text_copy(note, NOTE_SIZE, obstacle != NULL ? obstacle : "");
-    if (obstacle == NULL && choose_voters(side, core, info->config.demand.sealed, &lease, note))
+    if (obstacle == NULL && choose_voters(vm, &info->config, &lease, note))
         lease.id = os_random_u64() | 1;
     return lease;
 }
@@ -172,6 +231,7 @@ static struct node_owned_vm *add(struct node_owned *owned, const struct ppn_requ
     owned->first = vm;
     lease_owner_init(&vm->core, row, owned->side->config.pool->boot, os_clock_boottime());
     vm->logged = vm->core.row.lease;
+    vm->told = lease_owner_holds_flushes(&vm->core) ? REPLICA_SYNC_LEASED : REPLICA_SYNC_NO_LEASE;
     vm_fence_open(&vm->fence, host_of(owned), id, on_fence, vm);
     return vm;
 }
@@ -181,7 +241,8 @@ bool node_owned_load(struct node_owned *owned, const struct ppn_request_id *vm,
                      const struct lease_row *row)
 {
     struct lease_row unknown = {.lease = {*vm, 1, 1, owned->side->config.pool->identity.id,
-                                          .holder.bytes = {1}, .witness.bytes = {2}}};
+                                          .holder.bytes = {1}, .witness.bytes = {2},
+                                          .write_log = 1}};
     struct ppn_vm_info info;
     if (vm_host_find(host_of(owned), vm, &info))
         unknown.lease.epoch = ppn_vm_epoch(&info.ownership);
@@ -195,16 +256,34 @@ void node_owned_touch(struct node_owned *owned, const struct ppn_vm_info *info)
         node_lease_wake(owned->side);
 }
 
+static bool guest_is_disowned(const struct node_owned_vm *vm, const struct ppn_vm_info *info)
+{
+    struct ppn_failure why = {0};
+    return info != NULL && vm_fence_guards(&vm->fence) &&
+           !node_ownership_may_run(vm->owned->side->config.ownership, &info->id, &info->config,
+                                   &info->ownership, &why);
+}
+
+enum replica_sync_lease node_owned_sync_state(const struct node_owned *owned,
+                                              const struct ppn_request_id *id)
+{
+    const struct node_owned_vm *vm = find(owned, id);
+    struct ppn_vm_info info;
+    if (vm == NULL)
+        return REPLICA_SYNC_NO_LEASE;
+    if (lease_owner_holds_flushes(&vm->core) ||
+        (vm_host_find(host_of(owned), id, &info) && guest_is_disowned(vm, &info)))
+        return REPLICA_SYNC_LEASED;
+    return vm->wants_log ? REPLICA_SYNC_LEASE_WANTED : REPLICA_SYNC_NO_LEASE;
+}
+
 /* The fence stays on a guest that another node has taken, so it cannot run before it is killed. */
 static void set_fence(struct node_owned_vm *vm, const struct ppn_vm_info *info)
 {
-    struct ppn_failure why = {0};
     if (info != NULL && lease_owner_bound(&vm->core) &&
         vm->core.row.lease.epoch >= ppn_vm_epoch(&info->ownership))
         vm_fence_hold(&vm->fence, vm->core.until);
-    else if (info == NULL || !vm_fence_guards(&vm->fence) ||
-             node_ownership_may_run(vm->owned->side->config.ownership, &info->id, &info->config,
-                                    &info->ownership, &why))
+    else if (!guest_is_disowned(vm, info))
         vm_fence_lift(&vm->fence);
 }
 
@@ -214,7 +293,8 @@ static void describe(void *context, struct ppn_vm_info *info)
     struct ppn_vm_status *status = &info->status;
     if (vm == NULL || status->state == PPN_VM_TRASHED)
         return;
-    status->protection.automatic = vm->shown.in_force;
+    status->protection.automatic = vm->shown.automatic;
+    status->protection.sync_witnessed = vm->shown.witnessed;
     memcpy(status->protection.voter_note, vm->shown.note, sizeof(vm->shown.note));
     if (vm->shown.frozen && status->state != PPN_VM_STOPPING)
         status->state = PPN_VM_PAUSED;
@@ -255,9 +335,12 @@ static void explain_stall(const struct node_owned_vm *vm, const struct ppn_vm_in
     const struct node_pool *pool = vm->owned->side->config.pool;
     const struct lease *lease = &vm->core.row.lease;
     char scratch[2][PPN_FINGERPRINT_TEXT];
-    bool waits = (info->status.state == PPN_VM_WAITING || info->status.state == PPN_VM_STARTING) &&
-                 !vm_fence_guards(&vm->fence) &&
-                 ppn_due(ppn_after(vm->core.since, ppn_seconds(LEASE_RENEW_S)), now);
+    bool starts = (info->status.state == PPN_VM_WAITING || info->status.state == PPN_VM_STARTING) &&
+                  !vm_fence_guards(&vm->fence);
+    bool flushes = info->status.state == PPN_VM_RUNNING && vm->core.state == LEASE_ENDING &&
+                   lease->write_log != 0;
+    bool waits =
+        (starts || flushes) && ppn_due(ppn_after(vm->core.since, ppn_seconds(LEASE_RENEW_S)), now);
     if (!lease_owner_bound(&vm->core))
         return;
     shown->frozen = vm_fence_frozen(&vm->fence, now);
@@ -285,7 +368,8 @@ static void explain_voters(const struct node_owned_vm *vm, bool encrypted, char 
     else if (note[0] != '\0')
         return;
     else if (lease_owner_in_force(&vm->core))
-        (void)ppn_text_copy(note, size, config->virtual_machine ? NESTED_TEXT : "");
+        (void)ppn_text_copy(
+            note, size, config->virtual_machine && !vm->core.row.lease.manual ? NESTED_TEXT : "");
     else if (vm->fence.failure.code != PPN_OK)
         (void)ppn_text_copy(note, size, vm->fence.failure.text);
     else if (vm->core.voter_failed)
@@ -316,6 +400,8 @@ static void show(struct node_owned_vm *vm, const struct ppn_vm_info *info, struc
                  struct shown *shown)
 {
     shown->in_force = lease_owner_in_force(&vm->core);
+    shown->automatic = shown->in_force && !vm->core.row.lease.manual;
+    shown->witnessed = shown->in_force && vm->core.row.lease.write_log != 0;
     if (info != NULL)
         explain_stall(vm, info, now, shown);
     if (info != NULL && is_asked_for(info))
@@ -343,6 +429,15 @@ static void doubt_links(struct node_owned_vm *vm, struct ppn_instant now)
     node_peers_doubt(peers, &core->row.lease.witness);
 }
 
+static void tell_replicas(struct node_owned_vm *vm)
+{
+    enum replica_sync_lease state = node_owned_sync_state(vm->owned, &vm->entry.vm);
+    if (state == vm->told)
+        return;
+    vm->told = state;
+    node_replicas_lease_changed(vm->owned->side->replicas, &vm->entry.vm);
+}
+
 /* Returns false if nothing is left to do for this VM. */
 static bool step(struct node_owned_vm *vm, struct ppn_instant now)
 {
@@ -359,11 +454,13 @@ static bool step(struct node_owned_vm *vm, struct ppn_instant now)
         .later = node_lease_later(side, &core->row.lease),
         .holder_removed = !node_member_now(side->config.pool, &core->row.lease.holder, &holder)};
     bool unfenced = lease_owner_in_force(core) && vm->fence.failure.code != PPN_OK;
+    vm->wants_log = false;
     if (info != NULL && is_asked_for(info) && !unfenced)
-        facts.wanted = choose_lease(side, info, core, shown.note);
+        facts.wanted = choose_lease(vm, info, shown.note);
     lease_owner_step(core, now, &facts, &updates);
     set_fence(vm, info);
     node_lease_carry(side, &vm->entry, &core->row, &core->disk, &updates);
+    tell_replicas(vm);
     doubt_links(vm, now);
     show(vm, info, now, &shown);
     return (info != NULL && is_asked_for(info)) || core->state != LEASE_FREE ||
@@ -406,7 +503,7 @@ void node_owned_hear(struct node_owned *owned, const struct ppn_node_id *from,
 bool node_owned_any(const struct node_owned *owned)
 {
     for (const struct node_owned_vm *vm = owned->first; vm != NULL; vm = vm->next) {
-        if (lease_owner_bound(&vm->core))
+        if (lease_owner_bound(&vm->core) || vm->wants_log)
             return true;
     }
     return false;

@@ -4,6 +4,7 @@
 /* The VMs of this node that have a lease, want one, or still have a fence. */
 
 #include "failover/lease_side.h"
+#include "replica/replicas.h"
 
 struct node_owned {
     struct node_lease_side *side;
@@ -21,7 +22,9 @@ void node_owned_touch(struct node_owned *owned, const struct ppn_vm_info *info);
 struct ppn_instant node_owned_step(struct node_owned *owned, struct ppn_instant now);
 void node_owned_hear(struct node_owned *owned, const struct ppn_node_id *from,
                      const struct lease_message *message);
-/* Whether a lease binds any VM. */
+enum replica_sync_lease node_owned_sync_state(const struct node_owned *owned,
+                                              const struct ppn_request_id *vm);
+/* Whether a lease binds any VM, or a sender expects one. */
 bool node_owned_any(const struct node_owned *owned);
 /* Returns why silent voters keep a VM frozen or from starting, or NULL if they do not. */
 const struct ppn_failure *node_owned_stall(const struct node_owned *owned,

@@ -156,8 +156,10 @@ void node_lease_log(const struct node_lease_side *side, const struct lease *leas
     const struct node_pool *pool = side->config.pool;
     char vm[PPN_UUID_TEXT], scratch[3][PPN_FINGERPRINT_TEXT];
     ppn_request_id_text(&lease->vm, vm);
-    ppn_log(PPN_LOG_INFO, "vm-keepers", "step=%s vm=%s owner=%s holder=%s witness=%s", what, vm,
+    ppn_log(PPN_LOG_INFO, "vm-keepers",
+            "step=%s vm=%s owner=%s holder=%s witness=%s log=%016llx manual=%d", what, vm,
             node_member_name(pool, &lease->owner, scratch[0]),
             node_member_name(pool, &lease->holder, scratch[1]),
-            node_member_name(pool, &lease->witness, scratch[2]));
+            node_member_name(pool, &lease->witness, scratch[2]),
+            (unsigned long long)lease->write_log, lease->manual);
 }

@@ -12,7 +12,8 @@
 struct node_lease_side {
     struct node_leases_config config;
     struct node_lease_write *writes;
-    struct os_timer *timer; /* steps both sides */
+    struct node_replicas *replicas; /* they open later, but before the first step */
+    struct os_timer *timer;         /* steps both sides */
     bool leaving;
 };
 

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "base/log.h"
-#include "failover/core/voter.h"
 #include "node/pool/pool.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
@@ -59,7 +58,7 @@ static bool can_take(const struct node_voters *voters, struct node_voter *lease,
     bool unable = hooks->can_take(hooks->context, &about->vm, &about->owner, about->epoch,
                                   &failure) != PPN_OK;
     ppn_request_id_text(&about->vm, vm);
-    if (unable && !lease->unable)
+    if (unable && !lease->unable && !about->manual)
         ppn_log(PPN_LOG_WARN, "vm-keepers", "step=unable vm=%s text=\"%s\"", vm, failure.text);
     lease->unable = unable;
     return !unable;
@@ -76,7 +75,8 @@ static struct lease_voter_facts facts_of(const struct node_voters *voters, struc
                                           !node_member_now(pool, &about->owner, &owner)};
     if (facts.willing && facts.later == LEASE_NO_LATER && !lease->core.taking &&
         ppn_node_id_equal(&about->holder, &pool->identity.id))
-        facts.willing = can_take(voters, lease, about);
+        facts.unable = !can_take(voters, lease, about);
+    facts.willing &= about->manual || !facts.unable;
     return facts;
 }
 
@@ -178,6 +178,19 @@ void node_voters_not_taken(struct node_voters *voters, const struct ppn_request_
         if (lease->core.taking && ppn_request_id_equal(&lease->entry.vm, vm))
             give_up(lease, failure);
     }
+}
+
+const struct lease_voter *node_voters_find(const struct node_voters *voters,
+                                           const struct ppn_request_id *vm,
+                                           const struct ppn_node_id *owner)
+{
+    for (const struct node_voter *lease = voters->first; lease != NULL; lease = lease->next) {
+        if (ppn_request_id_equal(&lease->entry.vm, vm) &&
+            ppn_node_id_equal(&lease->entry.owner, owner) &&
+            node_lease_later(voters->side, &lease->core.row.lease) == LEASE_NO_LATER)
+            return &lease->core;
+    }
+    return NULL;
 }
 
 bool node_voters_any(const struct node_voters *voters)

@@ -3,6 +3,7 @@
 
 /* The leases of other nodes' VMs in which this node votes, as the holder or the witness. */
 
+#include "failover/core/voter.h"
 #include "failover/lease_side.h"
 
 enum { NODE_VOTERS_MAX = 8192 }; /* one owner may use at most PPN_VMS_MAX of them */
@@ -23,5 +24,9 @@ void node_voters_hear(struct node_voters *voters, const struct ppn_node_id *from
                       const struct lease_message *message);
 void node_voters_not_taken(struct node_voters *voters, const struct ppn_request_id *vm,
                            const struct ppn_failure *failure);
+/* Returns NULL if there is no such voter, or if the VM has changed hands since its lease. */
+const struct lease_voter *node_voters_find(const struct node_voters *voters,
+                                           const struct ppn_request_id *vm,
+                                           const struct ppn_node_id *owner);
 /* Whether any lease is left, also on the disk. */
 bool node_voters_any(const struct node_voters *voters);

@@ -12,7 +12,7 @@
 #include "os/os_clock.h"
 #include "wire/peer.h"
 
-/* The daemon stays this long, since an owner only learns that its lease ended by asking again. */
+/* The daemon stays this long, so that its last answers reach the owners, and its orders the senders. */
 enum { LINGER_MS = 5 * LEASE_HURRY_MS };
 
 struct node_leases {
@@ -67,6 +67,25 @@ enum ppn_error node_leases_open(const struct node_leases_config *config, struct 
     return PPN_OK;
 }
 
+static enum replica_sync_lease sync_state(void *context, const struct ppn_request_id *vm)
+{
+    const struct node_leases *leases = context;
+    return node_owned_sync_state(&leases->owned, vm);
+}
+
+static void on_log_changed(void *context)
+{
+    const struct node_leases *leases = context;
+    node_lease_wake(&leases->side);
+}
+
+void node_leases_set_replicas(struct node_leases *leases, struct node_replicas *replicas)
+{
+    leases->side.replicas = replicas;
+    node_replicas_set_leases(replicas,
+                             &(struct node_replicas_leases){sync_state, on_log_changed, leases});
+}
+
 void node_leases_close(struct node_leases *leases)
 {
     if (leases == NULL)
@@ -119,6 +138,14 @@ enum ppn_error node_leases_frame(struct node_leases *leases, const struct ppn_no
     return PPN_OK;
 }
 
+enum lease_verdict node_leases_verdict(const struct node_leases *leases,
+                                       const struct ppn_request_id *vm,
+                                       const struct ppn_node_id *owner,
+                                       const struct lease_verdict_facts *facts)
+{
+    return lease_verdict(node_voters_find(&leases->voters, vm, owner), os_clock_boottime(), facts);
+}
+
 bool node_leases_stalled(const struct node_leases *leases, const struct ppn_request_id *vm,
                          struct ppn_failure *why)
 {
@@ -129,12 +156,18 @@ bool node_leases_stalled(const struct node_leases *leases, const struct ppn_requ
 }
 
 enum ppn_error node_leases_thaw(struct node_leases *leases, const struct ppn_vm_info *info,
-                                struct ppn_failure *failure)
+                                struct ppn_failure *warning, struct ppn_failure *failure)
 {
     if (node_owned_stall(&leases->owned, &info->id) == NULL)
         return ppn_fail_with(failure, PPN_ERROR_CONFLICT, PPN_NEXT(LIST_VMS),
                              "VM %s does not wait for its keepers; {next} shows its state",
                              info->config.name);
+    if (node_owned_sync_state(&leases->owned, &info->id) == REPLICA_SYNC_LEASED)
+        (void)ppn_fail(warning, PPN_ERROR_UNREACHABLE,
+                       "%s now writes without its copy. If one of its other keepers is on after "
+                       "all, a takeover may wrongly say that nothing was lost, until they reach "
+                       "this machine again.",
+                       info->config.name);
     node_owned_force(&leases->owned, &info->id);
     return PPN_OK;
 }

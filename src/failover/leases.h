@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* --restart-elsewhere: this node as the owner of its VMs' leases, and as a voter for others.
+/* --restart-elsewhere and --sync: this node as the owner of its VMs' leases, and as a voter for others.
  * failover/core/lease.h has the states, the invariants and the table of failures. */
 
 #include <stdbool.h>
@@ -10,10 +10,12 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/vm.h"
+#include "failover/core/voter.h"
 #include "failover/lease_config.h"
 #include "os/os_loop.h"
 
 struct node_leases;
+struct node_replicas;
 struct wire_peer_frame;
 
 enum { NODE_LEAVE_S = 5 };
@@ -21,6 +23,8 @@ enum { NODE_LEAVE_S = 5 };
 /* Call it before the loop runs, so that a stored lease can block a start. It calls no hook. */
 enum ppn_error node_leases_open(const struct node_leases_config *config,
                                 struct node_leases **leases, struct ppn_failure *failure) PPN_CHECK;
+/* Lets leases name write logs. Call it before the loop runs. */
+void node_leases_set_replicas(struct node_leases *leases, struct node_replicas *replicas);
 /* The fences stay in place. NULL is allowed, here and in the next three. */
 void node_leases_close(struct node_leases *leases);
 /* Call it when a VM of this node has changed. */
@@ -35,9 +39,16 @@ bool node_leases_leave(struct node_leases *leases, os_fn *done, void *context);
 enum ppn_error node_leases_frame(struct node_leases *leases, const struct ppn_node_id *from,
                                  const struct wire_peer_frame *frame) PPN_CHECK;
 
+/* Judges this node's replica of a VM, which came from that owner. */
+enum lease_verdict node_leases_verdict(const struct node_leases *leases,
+                                       const struct ppn_request_id *vm,
+                                       const struct ppn_node_id *owner,
+                                       const struct lease_verdict_facts *facts);
+
 /* Whether silent voters keep a VM of this node frozen or from starting. If so, it fills `why`. */
 bool node_leases_stalled(const struct node_leases *leases, const struct ppn_request_id *vm,
                          struct ppn_failure *why);
-/* Lets a stalled VM run without its voters. CONFLICT: the VM is not stalled. */
+/* Lets a stalled VM run without its voters. CONFLICT: the VM is not stalled. If its lease
+ * names a log, `warning` gets what that gives up. */
 enum ppn_error node_leases_thaw(struct node_leases *leases, const struct ppn_vm_info *info,
-                                struct ppn_failure *failure) PPN_CHECK;
+                                struct ppn_failure *warning, struct ppn_failure *failure) PPN_CHECK;

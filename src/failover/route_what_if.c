@@ -301,8 +301,9 @@ static json_t *effect_json(const struct what_if_effect *e)
     if (e->vm == NULL)
         return json;
     ppn_request_id_text(&e->vm->id, id);
-    (void)json_object_update_new(
-        json, json_pack("{ss ss ss}", "id", id, "name", e->vm->config.name, "node", e->node));
+    (void)json_object_update_new(json,
+                                 json_pack("{ss ss ss sb}", "id", id, "name", e->vm->config.name,
+                                           "node", e->node, "in_step", e->in_step));
     if (e->data_age_ms >= 0)
         (void)json_object_set_new(json, "data_age_ms", json_integer(e->data_age_ms));
     return json;

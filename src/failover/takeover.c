@@ -12,6 +12,7 @@
 #include "failover/takeover_offer.h"
 #include "failover/takeover_order.h"
 #include "failover/takeover_ports.h"
+#include "failover/takeover_verdict.h"
 #include "node/api/sealed.h"
 #include "node/pool/owners.h"
 #include "node/vms/own_vms.h"
@@ -19,13 +20,14 @@
 #include "os/os_clock.h"
 #include "os/os_random.h"
 #include "vm/arrival/vm_arrival.h"
-#include "vm/replica/vm_replica.h"
+#include "vm/replica/vm_replica_log.h"
 
 enum {
     AGAIN_MS = 1000,
     POLL_MS = 100,
     LAUNCH_PATIENCE_S = 20, /* then the task ends, and the VM's status says what it waits for */
-    KEY_PATIENCE_S = 5
+    KEY_PATIENCE_S = 5,
+    WITNESS_PATIENCE_S = LEASE_CHECK_S + 2
 };
 
 enum step { CHECK, OWN, PROMOTE, START, STEPS };
@@ -44,6 +46,7 @@ struct caller {
 struct node_takeovers {
     const struct node_flows *flows;
     struct caller *callers;
+    json_t *replay_failures; /* their texts, by the point of the replica */
 };
 
 struct takeover {
@@ -53,7 +56,9 @@ struct takeover {
     struct node_takeover_order order;
     struct node_life_probe *probe;
     struct ppn_instant accepted_at;
-    bool seized, accepting;
+    struct ppn_instant checked_at; /* by CLOCK_BOOTTIME */
+    struct node_takeover_verdict verdict;
+    bool seized, accepting, without_log;
 };
 
 static const struct ppn_request_id *vm_of(const struct takeover *takeover)
@@ -176,6 +181,44 @@ static enum ppn_error check_order(const struct node_flows *flows,
                            node_member_name(pool, &order->dead, scratch), pool->name, failure);
 }
 
+/* ---- what the takeover has lost ---- */
+
+static void judge(struct takeover *takeover)
+{
+    struct node_replica replica;
+    takeover->verdict = (struct node_takeover_verdict){.lease = LEASE_NO_LOG};
+    if (node_replicas_find(takeover->flows->replicas, vm_of(takeover), &replica) &&
+        replica.record != NULL)
+        takeover->verdict = node_takeover_verdict(takeover->flows, &replica, takeover->without_log,
+                                                  takeover->checked_at);
+}
+
+/* The lease ends with the record, so a task that is resumed keeps the verdict that it has stored. */
+static void go_with_verdict(const struct takeover *takeover, enum step row)
+{
+    struct node_task_step step = {.row = row};
+    if (!node_task_resumed(takeover->task))
+        step.state = node_takeover_verdict_add(node_takeover_order_json(&takeover->order),
+                                               &takeover->verdict);
+    node_task_step(takeover->task, &step);
+}
+
+static void describe(void *context, struct ppn_vm_info *info)
+{
+    const struct node_flows *flows = ((const struct node_takeovers *)context)->flows;
+    if (!info->config.protection.sync || flows->tasks == NULL)
+        return;
+    const struct ppn_ownership_record *record = node_owner_of(flows->pool, &info->id);
+    const struct node_task *task =
+        record != NULL ? node_tasks_find(flows->tasks, &record->task) : NULL;
+    if (task == NULL)
+        return;
+    json_auto_t *json = node_task_json(task);
+    const json_t *said =
+        node_task_finished(task) ? json_object_get(json, "result") : node_task_state(task);
+    info->status.protection.taken_in_step = json_is_true(json_object_get(said, "in_step"));
+}
+
 /* ---- after the record ---- */
 
 static void go_on(void *context);
@@ -261,7 +304,7 @@ static void wait_for_launch(struct takeover *takeover, const struct ppn_vm_info 
     enum ppn_vm_state state = info->status.state;
     struct vm_replica *replica = replica_of(takeover);
     struct ppn_failure kept;
-    char message[2 * PPN_NAME_MAX + PPN_REASON_MAX + 32];
+    const char *note = node_task_state_text(takeover->task, "note");
     if (replica != NULL)
         (void)!vm_replica_remove(replica, &kept); /* on failure it removes itself later */
     if (takeover->accepted_at.ns == 0)
@@ -276,14 +319,16 @@ static void wait_for_launch(struct takeover *takeover, const struct ppn_vm_info 
         node_task_after(takeover->task, ppn_ms(POLL_MS), go_on);
         return;
     }
-    (void)snprintf(message, sizeof(message), "%s is %s on %s%s%s", info->config.name,
-                   ppn_vm_state_name(state), pool->name, info->status.reason[0] != '\0' ? ": " : "",
-                   info->status.reason);
+    json_t *message =
+        json_sprintf("%s is %s on %s%s%s%s%s", info->config.name, ppn_vm_state_name(state),
+                     pool->name, info->status.reason[0] != '\0' ? ": " : "", info->status.reason,
+                     note[0] != '\0' ? ". " : "", note);
     struct ppn_advice advice = ppn_advice_unpack(&info->status.reason_advice);
+    json_t *result = json_pack("{s:o, s:s, s:s}", "message", message, "node", pool->name, "state",
+                               ppn_vm_state_name(state));
     end(takeover, NULL,
-        ppn_advice_add(json_pack("{s:s, s:s, s:s}", "message", message, "node", pool->name, "state",
-                                 ppn_vm_state_name(state)),
-                       &advice));
+        node_takeover_verdict_copy(ppn_advice_add(result, &advice),
+                                   node_task_state(takeover->task)));
 }
 
 static void give_way(struct takeover *takeover)
@@ -309,7 +354,7 @@ static void go_on(void *context)
              info.ownership.standing == PPN_STANDING_HELD)
         wait_for_launch(takeover, &info);
     else if (node_task_row(takeover->task) == OWN)
-        node_task_go(takeover->task, PROMOTE);
+        go_with_verdict(takeover, PROMOTE);
     else
         promote(takeover);
 }
@@ -345,9 +390,13 @@ static void on_probed(void *context, enum node_life life)
     char scratch[PPN_FINGERPRINT_TEXT];
     struct ppn_failure failure;
     takeover->probe = NULL;
+    judge(takeover);
     if (node_life_check(life, node_member_name(pool, &takeover->order.dead, scratch), pool->name,
                         &failure) != PPN_OK)
         fail(takeover, &failure);
+    else if (takeover->verdict.lease == LEASE_UNCONFIRMED &&
+             !node_task_waited(takeover->task, ppn_seconds(WITNESS_PATIENCE_S)))
+        node_task_repeat(takeover->task, ppn_ms(POLL_MS));
     else
         write_record(takeover);
 }
@@ -371,7 +420,9 @@ static void on_checked(void *context, const struct ppn_failure *failure)
     struct takeover *takeover = context;
     struct ppn_failure damaged;
     if (failure == NULL) {
-        node_task_go(takeover->task, OWN);
+        takeover->checked_at = os_clock_boottime();
+        judge(takeover);
+        go_with_verdict(takeover, OWN);
         return;
     }
     bool corrupt = failure->code == PPN_ERROR_CORRUPT;
@@ -382,6 +433,53 @@ static void on_checked(void *context, const struct ppn_failure *failure)
     fail(takeover, &damaged);
 }
 
+static const char *point_text(const struct vm_replica *replica, char text[static PPN_UUID_TEXT])
+{
+    struct ppn_request_id point = vm_replica_status(replica).origin.point;
+    ppn_request_id_text(&point, text);
+    return text;
+}
+
+const char *node_takeover_replay_failure(const struct node_takeovers *takeovers,
+                                         const struct ppn_request_id *vm)
+{
+    char point[PPN_UUID_TEXT];
+    const struct vm_replica *replica =
+        vm_replica_find(node_replicas_store(takeovers->flows->replicas), vm);
+    return json_string_value(
+        json_object_get(takeovers->replay_failures, point_text(replica, point)));
+}
+
+static void fail_replay(struct takeover *takeover, const struct ppn_failure *failure)
+{
+    json_t *failures = takeover->takeovers->replay_failures;
+    char point[PPN_UUID_TEXT];
+    if (json_object_size(failures) >= VM_REPLICAS_MAX)
+        (void)json_object_clear(failures);
+    (void)json_object_set_new(failures, point_text(replica_of(takeover), point),
+                              json_string(failure->text));
+    fail(takeover,
+         PPN_ADVISED(failure->code, PPN_CAUSE(NONE),
+                     "its write log cannot be replayed: %.130s. Mend that, and take it over again; "
+                     "a second failure starts it without its last writes",
+                     failure->text));
+}
+
+static void on_replayed(void *context, const struct ppn_failure *failure)
+{
+    struct takeover *takeover = context;
+    struct vm_replica *replica = replica_of(takeover);
+    takeover->without_log = failure != NULL;
+    if (replica == NULL)
+        fail(takeover, &PPN_FAILURE(PPN_ERROR_NOT_FOUND, "its copy is gone"));
+    else if (failure == NULL ||
+             (by_person(&takeover->order) &&
+              node_takeover_replay_failure(takeover->takeovers, vm_of(takeover)) != NULL))
+        vm_replica_check(replica, on_checked, takeover);
+    else
+        fail_replay(takeover, failure);
+}
+
 static void on_seized(void *context)
 {
     struct takeover *takeover = context;
@@ -389,7 +487,7 @@ static void on_seized(void *context)
     if (node_task_row(takeover->task) != CHECK)
         go_on(takeover);
     else if (replica != NULL)
-        vm_replica_check(replica, on_checked, takeover);
+        vm_replica_log_replay(replica, on_replayed, takeover);
     else
         fail(takeover, &PPN_FAILURE(PPN_ERROR_NOT_FOUND, "its copy is gone"));
 }
@@ -571,13 +669,19 @@ struct node_takeovers *node_takeovers_open(const struct node_flows *flows)
     if (takeovers == NULL)
         return NULL;
     takeovers->flows = flows;
+    takeovers->replay_failures = json_object();
+    node_own_vms_add_describer(flows->own_vms, describe, takeovers);
     node_tasks_register(flows->tasks, &kind, takeovers);
     return takeovers;
 }
 
 void node_takeovers_close(struct node_takeovers *takeovers)
 {
-    while (takeovers != NULL && takeovers->callers != NULL) {
+    if (takeovers == NULL)
+        return;
+    node_own_vms_remove_describer(takeovers->flows->own_vms, takeovers);
+    json_decref(takeovers->replay_failures);
+    while (takeovers->callers != NULL) {
         struct caller *caller = takeovers->callers;
         takeovers->callers = caller->next;
         free(caller);

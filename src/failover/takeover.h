@@ -15,9 +15,12 @@
  *   4. A person's takeover is recorded only while the old machine does not answer here.
  *   5. An encrypted VM never starts on a rented machine. It waits there, with empty CD drives, for
  *      the move that the plan names.
+ *   6. The write log is replayed before the record. Only a person's takeover goes on without it,
+ *      and only after an earlier replay has failed, so that its plan has said so.
  *
  * WHAT CAN FAIL
  *   the replica is damaged            the task fails; `ppn restore` is the way out
+ *   the replay fails                  the task fails; the next plan warns, and gives the point's age
  *   the disk is full before `own`     the task fails, and can be asked for again
  *   ... after it                      the task waits, says so, and goes on when there is room
  *   this daemon dies before `own`     the task fails at its next start, because the old machine may
@@ -51,6 +54,9 @@ void node_takeovers_close(struct node_takeovers *takeovers);
 enum ppn_error node_takeover_begin(struct node_takeovers *takeovers,
                                    const struct node_takeover_order *order, node_task_fn *done,
                                    void *context, struct ppn_failure *failure) PPN_CHECK;
+/* Returns why the last replay of this replica's write log failed, or NULL if it did not. */
+const char *node_takeover_replay_failure(const struct node_takeovers *takeovers,
+                                         const struct ppn_request_id *vm);
 /* Returns a new id for a takeover task. */
 struct ppn_request_id node_takeover_new_id(void);
 

@@ -101,6 +101,11 @@ json_t *node_takeover_losses(const struct ppn_vm_info *listed, const json_t *off
         add_ports(lost, new, old, "the publishing of ", "");
         add_fields(lost, settings, copied);
     }
+    if (listed->config.protection.sync && json_object_get(offer, "in_step") == NULL)
+        (void)json_array_append_new(
+            lost,
+            json_string(
+                "synchronous replication, because the machine with its copy has an older PPN"));
     json_decref(settings);
     return lost;
 }

@@ -12,9 +12,11 @@
 #include "failover/takeover_key.h"
 #include "failover/takeover_losses.h"
 #include "failover/takeover_offer.h"
+#include "failover/takeover_verdict.h"
 #include "node/vms/directory.h"
 #include "node/vms/ownership.h"
 #include "node/vms/spawn/placement_view.h"
+#include "os/os_clock.h"
 #include "vm/replica/vm_replica.h"
 
 enum { OFFERS_MAX = 4 * VM_REPLICAS_MAX, TEXT_MAX = 2 * PPN_FAILURE_TEXT_MAX };
@@ -39,8 +41,12 @@ static json_t *assignment_json(const struct ppn_vm_assignment *assignment)
                      ppn_json_hex(assignment->signature, PPN_ASSIGNMENT_SIGNATURE));
 }
 
-static json_t *offer_json(const struct node_takeover_offer *offer)
+static json_t *offer_json(const struct node_flows *flows, const struct node_takeover_offer *offer)
 {
+    const char *replay_failure = node_takeover_replay_failure(flows->takeovers, &offer->replica.vm);
+    struct node_takeover_verdict verdict =
+        node_takeover_verdict(flows, &offer->replica, replay_failure != NULL,
+                              ppn_after(os_clock_boottime(), ppn_seconds(-LEASE_CHECK_S)));
     struct ppn_vm_info info = node_takeover_info(&offer->replica);
     const struct ppn_vm_lock *lock = &info.config.lock;
     char id[PPN_UUID_TEXT];
@@ -52,13 +58,16 @@ static json_t *offer_json(const struct node_takeover_offer *offer)
         ppn_json_hex(ppn_vm_requester(&info.ownership)->bytes, PPN_ID_SIZE), "assignment",
         assignment_json(&info.ownership.assignment), "ipv6",
         ppn_json_hex(info.status.address.ipv6, sizeof(info.status.address.ipv6)), "age_ms",
-        (json_int_t)offer->replica.age_ms, "wanted", offer->wanted, "memory_bytes",
+        (json_int_t)verdict.age_ms, "wanted", offer->wanted, "memory_bytes",
         (json_int_t)info.config.demand.memory_bytes, "need_bytes", (json_int_t)offer->need_bytes,
         "free_bytes", (json_int_t)offer->free_bytes, "problem", offer->problem.text, "no_room",
         offer->no_room.text, "onward", offer->onward, "key_id",
         ppn_json_hex(lock->key_id, PPN_KEY_ID_SIZE), "pool_key_id",
         ppn_json_hex(lock->pool_key_id, PPN_POOL_KEY_ID_SIZE), "settings",
         node_takeover_settings(&info.config));
+    (void)node_takeover_verdict_add(json, &verdict);
+    if (replay_failure != NULL)
+        (void)json_object_set_new(json, "replay_failure", json_string(replay_failure));
     (void)ppn_advice_set(json, "problem_advice", &offer->problem.advice);
     return ppn_advice_set(json, "no_room_advice", &offer->no_room.advice);
 }
@@ -72,7 +81,7 @@ json_t *node_takeover_report(const struct node_flows *flows, const struct ppn_no
     for (uint32_t cursor = 0; node_replicas_next(flows->replicas, &cursor, &replica);) {
         if (node_takeover_offer(flows, &replica.vm, &offer) &&
             node_member_was(flows->pool, dead, &offer.owner))
-            (void)json_array_append_new(offers, offer_json(&offer));
+            (void)json_array_append_new(offers, offer_json(flows, &offer));
     }
     return json_pack("{s:s, s:o}", "life", node_life_words[life], "offers", offers);
 }
@@ -416,6 +425,15 @@ static json_t *losses(const struct planning *planning, const struct ppn_request_
     return lost;
 }
 
+static void add_verdict(json_t *row, const json_t *offer)
+{
+    (void)node_takeover_verdict_copy(row, offer);
+    if (has(offer, "replay_failure"))
+        warn(row, NODE_TAKEOVER_REPLAY_FAILED, PPN_CAUSE(NONE),
+             "its last writes are lost if the replay of its write log fails again (%s)",
+             ppn_json_text(offer, "replay_failure"));
+}
+
 /* `used` maps each node to the memory that earlier rows take there. */
 static void judge(const struct planning *planning, json_t *row, json_t *used)
 {
@@ -437,6 +455,7 @@ static void judge(const struct planning *planning, json_t *row, json_t *used)
                   json_object_get(offer, "node_id"), "rented", json_object_get(offer, "rented"),
                   "data_age_ms", (json_int_t)number_of(offer, "age_ms"), "start", start, "warning",
                   "", "warnings", "code", "ready", "problem", "", "fix", ""));
+    add_verdict(row, offer);
     warn_of_identity(planning->flows, row, &offered, &info);
     (void)json_object_set_new(row, "lost", losses(planning, &info.id, offer));
     if (!judge_encryption(planning, row, &info))

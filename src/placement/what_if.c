@@ -223,7 +223,7 @@ static bool has_room(const struct loss *c, const struct what_if_vm *last,
     return verdict.reason == PLACEMENT_FITS;
 }
 
-static void from_locked_replica(const struct loss *c, const struct what_if_vm *vm, const char *age,
+static void from_locked_replica(const struct loss *c, const struct what_if_vm *vm, const char *data,
                                 struct what_if_effect *e)
 {
     bool rented = (c->pool->nodes[vm->replica_node].rights & PPN_RIGHT_RENTED) != 0;
@@ -231,14 +231,13 @@ static void from_locked_replica(const struct loss *c, const struct what_if_vm *v
     e->needs_recovery_phrase = !any_opens(c, vm);
     if (vm->info->config.demand.sealed) {
         say(e->text,
-            "%s would survive on %s, with data %s old, but no sealed machine would be left "
+            "%s would survive on %s, with %s, but no sealed machine would be left "
             "to run it",
-            vm->info->config.name, e->node, age);
+            vm->info->config.name, e->node, data);
         advise(e, PPN_NEXT(LIST_NODES), "seal a second machine; {next} says what each one lacks");
         return;
     }
-    say(e->text, "%s would survive on %s, with data %s old, but %s%s", vm->info->config.name,
-        e->node, age,
+    say(e->text, "%s would survive on %s, with %s, but %s%s", vm->info->config.name, e->node, data,
         rented ? "a rented machine cannot run it: it needs a new machine of yours"
                : "could not start there: its swap is not encrypted",
         rented && e->needs_recovery_phrase ? ", and the paper" : "");
@@ -248,8 +247,27 @@ static void from_locked_replica(const struct loss *c, const struct what_if_vm *v
         advise(e, PPN_NEXT(ENCRYPT_SWAP, e->node), "on %s: {next}", e->node);
 }
 
+/* What a machine that is down has said last about its VM may no longer be true. */
+static void say_data(const struct loss *c, const struct what_if_vm *vm, struct what_if_effect *e,
+                     char data[static WHAT_IF_TEXT])
+{
+    const struct ppn_protection_status *status = &vm->info->status.protection;
+    bool known = vm->info->config.protection.sync &&
+                 c->pool->nodes[vm->node].state == PLACEMENT_STATE_ALIVE &&
+                 status->sync_state != PPN_SYNC_IDLE && status->sync_state != PPN_SYNC_UNKNOWN;
+    bool in_step = known && status->sync_state == PPN_SYNC_IN_STEP;
+    char age[AGE_TEXT];
+    e->in_step = in_step && status->sync_witnessed;
+    if (in_step)
+        say(data, "all that it has saved (its copy is in step%s)",
+            e->in_step ? "" : ", but no witness could confirm that");
+    else
+        say(data, "data %s old%s", age_text(e->data_age_ms, age),
+            known ? " (its copy is not in step)" : "");
+}
+
 /* The commands here tell what would follow the loss. They are no advice for now. */
-static void say_start(const struct loss *c, const char *place, bool itself, const char *age,
+static void say_start(const struct loss *c, const char *place, bool itself, const char *data,
                       struct what_if_effect *e)
 {
     struct ppn_advice then = PPN_NEXT_OR(PPN_STEP(TAKEOVER, c->name), PPN_STEP(UNLOCK_PAPER));
@@ -263,10 +281,10 @@ static void say_start(const struct loss *c, const char *place, bool itself, cons
             e->usb_devices > 1 ? " and others" : "");
     ppn_advise(takeover, sizeof(takeover), &then, "after {next}");
     ppn_advise(unlock, sizeof(unlock), &then, " ({other})");
-    say(e->text, "%s would %s on %s %s%s%s, with data %s old%s", name, verb, place,
-        itself ? "by itself" : takeover, paper, e->needs_recovery_phrase ? unlock : "", age, usb);
-    say(e->plain, "%s would %s on %s %s%s, with data %s old%s", name, verb, place,
-        itself ? "by itself" : "after a takeover", paper, age, usb);
+    say(e->text, "%s would %s on %s %s%s%s, with %s%s", name, verb, place,
+        itself ? "by itself" : takeover, paper, e->needs_recovery_phrase ? unlock : "", data, usb);
+    say(e->plain, "%s would %s on %s %s%s, with %s%s", name, verb, place,
+        itself ? "by itself" : "after a takeover", paper, data, usb);
 }
 
 static const char *lan_loss(const struct loss *c, const struct what_if_vm *vm, uint32_t target)
@@ -282,15 +300,15 @@ static void from_replica(struct loss *c, const struct what_if_vm *vm)
 {
     const struct ppn_protection_status *status = &vm->info->status.protection;
     const char *name = vm->info->config.name;
-    char age[AGE_TEXT], why[PPN_REASON_MAX + 1];
+    char data[WHAT_IF_TEXT], why[PPN_REASON_MAX + 1];
     struct what_if_effect *e = add(c, WHAT_IF_TAKEOVER, true);
     e->vm = vm->info;
     e->node = c->pool->nodes[vm->replica_node].name;
     e->data_age_ms = age_of(c, status->replica_unix_ms - vm->clock_lead_ms);
-    (void)age_text(e->data_age_ms, age);
+    say_data(c, vm, e, data);
     uint32_t target = destination(c, vm);
     if (target == WHAT_IF_NOWHERE) {
-        from_locked_replica(c, vm, age, e);
+        from_locked_replica(c, vm, data, e);
         return;
     }
     const char *place = c->pool->nodes[target].name;
@@ -317,7 +335,7 @@ static void from_replica(struct loss *c, const struct what_if_vm *vm)
         bool itself = status->automatic && !stays_off(vm->info) && target == vm->replica_node;
         e->kind = itself && !e->needs_recovery_phrase ? WHAT_IF_RESTARTS : WHAT_IF_TAKEOVER;
         e->blocks = status->replica_state == PPN_REPLICA_BEHIND;
-        say_start(c, place, itself, age, e);
+        say_start(c, place, itself, data, e);
         if (e->blocks)
             advise(e, PPN_NEXT(SHOW_VM, name), "see why its copy is behind: {next}");
     }

@@ -75,6 +75,7 @@ struct what_if_effect {
     enum what_if_kind kind;
     bool blocks;                  /* because of this, the machine cannot be lost */
     bool needs_recovery_phrase;   /* somebody would have to type the recovery phrase */
+    bool in_step;                 /* its replica is in step, and a witness would confirm that */
     const struct ppn_vm_info *vm; /* NULL: it is about the pool */
     const char *node;             /* where its replica is, or "" */
     int64_t data_age_ms;          /* -1: no data is left, or it is about the pool */

@@ -48,10 +48,14 @@ static void print_vm(FILE *out, const json_t *vm)
         (void)snprintf(age, sizeof(age), "%lld minutes", (long long)(age_s + 59) / 60);
     else
         (void)snprintf(age, sizeof(age), "%lld hours", (long long)(age_s + 3599) / 3600);
-    (void)fprintf(out, "%s will %s on %s%s, with data that is at most %s old.\n", name,
-                  cli_flag(vm, "start") ? "run" : "be stopped",
+    (void)fprintf(out, "%s will %s on %s%s", name, cli_flag(vm, "start") ? "run" : "be stopped",
                   cli_text(vm, moves_on(vm) ? "onward" : "node"),
-                  cli_flag(vm, "rented") && !moves_on(vm) ? ", a rented machine" : "", age);
+                  cli_flag(vm, "rented") && !moves_on(vm) ? ", a rented machine" : "");
+    if (!cli_flag(vm, "in_step"))
+        (void)fprintf(out, ", with data that is at most %s old", age);
+    (void)fputs(".\n", out);
+    if (cli_text(vm, "note")[0] != '\0')
+        print_line(out, "  ", "", cli_text(vm, "note"));
     if (moves_on(vm))
         print_line(out, "  It is moved there from its encrypted copy on ", cli_text(vm, "node"),
                    ", which does not start it");
@@ -142,6 +146,13 @@ static int follow(struct cli *cli, const struct cli_task *task, json_t *vm)
     int code = cli_task_follow(cli, &quiet, json_object_get(vm, "task"), &finished);
     if (finished != NULL)
         (void)json_object_set_new(vm, "task", finished);
+    /* The task asks the witness again, so its verdict replaces that of the plan. */
+    json_t *result = json_object_get(finished, "result");
+    static const char *const keys[] = {"in_step", "certain_unix_ms", "verdict", "note"};
+    for (size_t i = 0; i < sizeof(keys) / sizeof(*keys); i++)
+        (void)json_object_set(vm, keys[i], json_object_get(result, keys[i]));
+    if (moves_on(vm) && !cli->json && cli_text(result, "note")[0] != '\0')
+        print_line(stderr, cli_text(vm, "name"), ": ", cli_text(result, "note"));
     return code;
 }
 

@@ -112,6 +112,8 @@ static void write_task(struct node_history *history, struct node_task *task)
         entry.result = HISTORY_RUNNING;
     } else if (code == NULL) {
         entry.result = HISTORY_DONE;
+        history_text(entry.note, sizeof(entry.note),
+                     json_string_value(json_object_get(json_object_get(json, "result"), "note")));
     } else if (strcmp(code, ppn_error_name(PPN_ERROR_CANCELLED)) == 0) {
         entry.result = HISTORY_CANCELLED;
     } else {

@@ -7,7 +7,8 @@ bool lease_equal(const struct lease *a, const struct lease *b)
 {
     return a->id == b->id && a->epoch == b->epoch && ppn_request_id_equal(&a->vm, &b->vm) &&
            ppn_node_id_equal(&a->owner, &b->owner) && ppn_node_id_equal(&a->holder, &b->holder) &&
-           ppn_node_id_equal(&a->witness, &b->witness);
+           ppn_node_id_equal(&a->witness, &b->witness) && a->write_log == b->write_log &&
+           a->manual == b->manual;
 }
 
 void lease_send(struct lease_updates *updates, const struct ppn_node_id *to,

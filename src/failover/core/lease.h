@@ -10,6 +10,9 @@
  * A lease never changes its voters. The owner ends it, for which one other voter is enough, and
  * begins another. Between leases the VM is an ordinary one: it is neither frozen nor taken.
  *
+ * A lease may name a write log (replica/core/replica_sync.h). No flush then returns without the
+ * holder until the lease has ended. A manual lease serves only that purpose: nobody claims or votes.
+ *
  *   owner   FREE -> ASKING -> =disk= ARMING -> ARMED -> ENDING -> FREE     (=disk= is a write
  *                   RENEW            ARM       RENEW    RETIRE    FORGET    that must end first)
  *   voter   no lease -- ARM =disk= --> has it -- RETIRE =disk= --> no lease
@@ -27,6 +30,8 @@
  *   5. No guest is launched, and no VM is given away, while a lease binds its owner.
  *   6. A vote or an owner's lease is dropped for a later epoch only once that epoch is on the disk.
  *   7. So without force a VM never runs twice, and never from an older disk after a newer one.
+ *   8. While both voters have a lease, only force frees its owner. Force asserts that both are off,
+ *      so it is ruled out if one has been running ever since the owner last renewed the lease.
  *
  * WHAT CAN FAIL
  *   the owner dies, sleeps, hangs or is cut off   The guest is frozen; the holder takes the VM.
@@ -66,7 +71,10 @@ enum {
     LEASE_GRACE_S = 180,   /* the promise of a voter that has just started, or leaves */
     LEASE_RETRY_S = 30,    /* after a takeover that failed */
     LEASE_WRITE_AGAIN_S = 2,
-    LEASE_ABANDON_S = 24 * 3600, /* a voter drops a lease after this much silence */
+    LEASE_ABANDON_S = 24 * 3600,          /* a voter drops a lease after this much silence */
+    LEASE_ABANDON_LOG_S = 30 * 24 * 3600, /* ... if it names a log, since a person may come late */
+    LEASE_CHECK_S = 4, /* after this much silence the holder checks such a lease with the witness */
+    LEASE_ASLEEP_S = 10, /* a voter that makes no step for this long counts as having been off */
     LEASE_MESSAGES_MAX = 2
 };
 _Static_assert(LEASE_HOLD_S * 102 + 200 <= LEASE_PROMISE_S * 100,
@@ -80,6 +88,8 @@ struct lease {
     uint64_t epoch;
     uint64_t id; /* random; 0: no lease */
     struct ppn_node_id owner, holder, witness;
+    uint64_t write_log; /* 0: none */
+    bool manual;        /* only a person takes the VM over; such a lease always names a log */
 };
 
 /* These values go over the wire, and must not change. */
@@ -95,7 +105,10 @@ enum lease_kind {
     LEASE_KEPT,     /* a promise, and the lease is on the voter's disk */
     LEASE_ENDED,
     LEASE_REFUSED, /* no promise: the VM is taken, or may be */
-    LEASE_VOTE     /* from the witness to the holder */
+    LEASE_VOTE,    /* from the witness to the holder */
+    /* Only for a lease that names a log. In these two, `run` and `asked` are the holder's. */
+    LEASE_CHECK, /* from the holder: does the witness still have the lease? */
+    LEASE_CONFIRMED
 };
 
 struct lease_message {
@@ -105,6 +118,9 @@ struct lease_message {
     struct ppn_instant asked; /* by the owner's clock */
     uint64_t ticket;          /* ARM repeats the ticket of the voter's last answer */
     bool willing;             /* in answers: the sender can be a voter */
+    /* These two are sent only with a lease that names a log. */
+    bool unable; /* in the holder's answers: it could not take the VM without a person */
+    bool awake;  /* in CONFIRMED: as in struct lease_voter */
 };
 
 /* What one side has on its disk. */

@@ -107,6 +107,7 @@ static void watch_voters(struct lease_owner *owner, struct ppn_instant now)
 static bool is_wanted(const struct lease *lease, const struct lease *wanted)
 {
     return wanted->id != 0 && wanted->epoch == lease->epoch &&
+           wanted->write_log == lease->write_log && wanted->manual == lease->manual &&
            ppn_node_id_equal(&wanted->holder, &lease->holder);
 }
 
@@ -181,6 +182,8 @@ void lease_owner_hear(struct lease_owner *owner, struct ppn_instant now,
         heard->promised = now;
         heard->kept |= kind == LEASE_KEPT;
     }
+    if (ours && index == 0)
+        owner->holder_unable = message->unable;
     heard->answered = true;
     heard->ticket = message->ticket;
     /* An answer to a request from before ARMED may still say UNKNOWN, which is harmless. */
@@ -193,6 +196,11 @@ void lease_owner_hear(struct lease_owner *owner, struct ppn_instant now,
 bool lease_owner_bound(const struct lease_owner *owner)
 {
     return owner->row.lease.id != 0 && !owner->row.forced;
+}
+
+bool lease_owner_holds_flushes(const struct lease_owner *owner)
+{
+    return lease_owner_bound(owner) && owner->row.lease.write_log != 0;
 }
 
 bool lease_owner_in_force(const struct lease_owner *owner)

@@ -23,6 +23,7 @@ struct lease_owner {
     bool told;                       /* an ARM may have been sent */
     bool voter_failed;               /* a voter caused the end of the last lease */
     struct ppn_node_id failed_voter; /* that voter */
+    bool holder_unable;              /* by its last answer, it accepts only a manual lease */
     struct lease_heard heard[2];     /* holder, witness */
     struct ppn_instant until;        /* the fence's deadline; it never moves back */
     struct ppn_instant since;        /* when `state` was entered */
@@ -31,7 +32,7 @@ struct lease_owner {
 
 struct lease_owner_facts {
     /* The lease that the VM should have now, with id 0 for none. The present lease goes on as long
-     * as it has the same epoch and holder as this one. */
+     * as it has the same epoch, holder, log and `manual` as this one. */
     struct lease wanted;
     bool fenced; /* a fence watches the guest */
     enum lease_later later;
@@ -51,7 +52,9 @@ void lease_owner_hear(struct lease_owner *owner, struct ppn_instant now,
 
 /* Whether the guest may run only under a fence, until `until`. No new guest is launched then. */
 bool lease_owner_bound(const struct lease_owner *owner);
-/* Whether the VM would start elsewhere if this machine died now. */
+/* Whether it is bound by a lease that names a log, so that no flush may return without the holder. */
+bool lease_owner_holds_flushes(const struct lease_owner *owner);
+/* Whether both voters have the lease. Unless that is manual, the VM would now fail over. */
 bool lease_owner_in_force(const struct lease_owner *owner);
 /* A person asserts that the VM was not taken over. The voters are still asked to end the lease. */
 void lease_owner_force(struct lease_owner *owner, struct ppn_instant now);

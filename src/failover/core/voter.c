@@ -22,7 +22,7 @@ static void give_grace(struct lease_voter *voter, struct ppn_instant now)
 void lease_voter_init(struct lease_voter *voter, const struct ppn_node_id *self,
                       const struct lease_row *stored, uint64_t ticket, struct ppn_instant now)
 {
-    *voter = (struct lease_voter){.self = *self, .ticket = ticket};
+    *voter = (struct lease_voter){.self = *self, .ticket = ticket, .stepped = now};
     promise(voter, now);
     if (stored == NULL)
         return;
@@ -30,11 +30,32 @@ void lease_voter_init(struct lease_voter *voter, const struct ppn_node_id *self,
     give_grace(voter, now);
 }
 
+static bool has_slept(const struct lease_voter *voter, struct ppn_instant now)
+{
+    return ppn_due(ppn_after(voter->stepped, ppn_seconds(LEASE_ASLEEP_S)), now);
+}
+
+/* The new ticket tells later messages from those that are already on their way. */
+static void forget_evidence(struct lease_voter *voter)
+{
+    voter->awake = false;
+    voter->confirmation = (struct lease_confirmation){0};
+    voter->ticket++;
+}
+
+static void notice_sleep(struct lease_voter *voter, struct ppn_instant now)
+{
+    if (has_slept(voter, now))
+        forget_evidence(voter);
+    voter->stepped = now;
+}
+
 static void replace(struct lease_voter *voter, const struct lease *lease)
 {
     voter->row = (struct lease_row){.lease = *lease};
     voter->disk.dirty = true;
-    voter->ticket++;
+    voter->retired.id = 0;
+    forget_evidence(voter);
 }
 
 static void drop(struct lease_voter *voter)
@@ -45,8 +66,11 @@ static void drop(struct lease_voter *voter)
 static enum lease_kind on_retire(struct lease_voter *voter, bool mine)
 {
     voter->ticket += 1; /* an ARM for the retired lease may still be on its way */
-    if (mine)
+    if (mine) {
+        struct lease lease = voter->row.lease;
         drop(voter);
+        voter->retired = lease;
+    }
     return lease_written(&voter->disk) ? LEASE_ENDED : LEASE_PROMISED;
 }
 
@@ -55,6 +79,7 @@ static enum lease_kind on_question(struct lease_voter *voter, struct ppn_instant
                                    const struct lease_voter_facts *facts)
 {
     bool mine = lease_equal(&question->lease, &voter->row.lease);
+    bool fresh = question->ticket == voter->ticket;
     if (facts->later != LEASE_NO_LATER || voter->taking || (mine && voter->row.voted))
         return LEASE_REFUSED;
     if (!mine && question->kind != LEASE_RETIRE) {
@@ -65,6 +90,8 @@ static enum lease_kind on_question(struct lease_voter *voter, struct ppn_instant
     promise(voter, now);
     if (question->kind == LEASE_RETIRE)
         return on_retire(voter, mine);
+    voter->awake |= fresh;
+    voter->check_at = ppn_after(now, ppn_seconds(LEASE_CHECK_S));
     return lease_written(&voter->disk) ? LEASE_KEPT : LEASE_PROMISED;
 }
 
@@ -93,6 +120,27 @@ static void on_claim(struct lease_voter *voter, struct ppn_instant now, const st
     voter->vote_due = voter->row.voted;
 }
 
+static void on_check(const struct lease_voter *voter, const struct lease_message *question,
+                     const struct lease_voter_facts *facts, struct lease_updates *updates)
+{
+    struct lease_message answer = *question;
+    bool kept = lease_equal(&voter->row.lease, &question->lease) && facts->later == LEASE_NO_LATER;
+    answer.kind = kept ? LEASE_CONFIRMED : LEASE_UNKNOWN;
+    answer.awake = voter->awake;
+    lease_send(updates, &question->lease.holder, &answer);
+}
+
+/* A witness that restarts later takes nothing back, since the holder has been running meanwhile. */
+static void on_confirmed(struct lease_voter *voter, struct ppn_instant now,
+                         const struct lease_message *answer)
+{
+    if (answer->run != voter->ticket || ppn_before(now, answer->asked))
+        return;
+    voter->confirmation.given = true;
+    voter->confirmation.awake |= answer->awake;
+    voter->confirmation.asked = answer->asked;
+}
+
 static void on_witness(struct lease_voter *voter, struct ppn_instant now,
                        const struct lease_message *answer, const struct lease_voter_facts *facts,
                        struct lease_updates *updates)
@@ -101,8 +149,10 @@ static void on_witness(struct lease_voter *voter, struct ppn_instant now,
         return;
     if (answer->kind == LEASE_UNKNOWN)
         drop(voter);
+    else if (answer->kind == LEASE_CONFIRMED)
+        on_confirmed(voter, now, answer);
     else if (answer->kind == LEASE_VOTE && ppn_due(voter->promise, now) && facts->willing)
-        voter->taking = updates->take = facts->later == LEASE_NO_LATER;
+        voter->taking = updates->take = facts->later == LEASE_NO_LATER && !answer->lease.manual;
 }
 
 void lease_voter_hear(struct lease_voter *voter, struct ppn_instant now,
@@ -113,18 +163,23 @@ void lease_voter_hear(struct lease_voter *voter, struct ppn_instant now,
     bool holder = ppn_node_id_equal(&voter->self, &lease->holder);
     bool witness = ppn_node_id_equal(&voter->self, &lease->witness);
     bool by_owner = ppn_node_id_equal(from, &lease->owner);
+    bool by_holder = ppn_node_id_equal(from, &lease->holder);
     *updates = (struct lease_updates){0};
+    notice_sleep(voter, now);
     if (by_owner && (holder || witness) && message->kind <= LEASE_RETIRE) {
         struct lease_message answer = *message;
         answer.kind = on_question(voter, now, message, facts);
         answer.ticket = voter->ticket;
         answer.willing = facts->willing && !voter->disk.failed;
+        answer.unable = facts->unable;
         lease_send(updates, from, &answer);
     } else if (by_owner && witness && message->kind == LEASE_FORGET) {
         if (lease_equal(lease, &voter->row.lease))
             drop(voter);
-    } else if (witness && message->kind == LEASE_CLAIM && ppn_node_id_equal(from, &lease->holder)) {
+    } else if (by_holder && witness && message->kind == LEASE_CLAIM && !lease->manual) {
         on_claim(voter, now, lease, updates);
+    } else if (by_holder && witness && message->kind == LEASE_CHECK) {
+        on_check(voter, message, facts, updates);
     } else if (holder && ppn_node_id_equal(from, &lease->witness)) {
         on_witness(voter, now, message, facts, updates);
     }
@@ -133,7 +188,8 @@ void lease_voter_hear(struct lease_voter *voter, struct ppn_instant now,
 static bool is_over(const struct lease_voter *voter, struct ppn_instant now,
                     const struct lease_voter_facts *facts)
 {
-    bool abandoned = ppn_due(ppn_after(voter->promise, ppn_seconds(LEASE_ABANDON_S)), now);
+    int64_t patience_s = voter->row.lease.write_log != 0 ? LEASE_ABANDON_LOG_S : LEASE_ABANDON_S;
+    bool abandoned = ppn_due(ppn_after(voter->promise, ppn_seconds(patience_s)), now);
     return facts->later == LEASE_LATER_STORED ||
            (abandoned && !voter->taking && (!voter->row.voted || facts->owner_removed));
 }
@@ -142,17 +198,28 @@ static void claim(struct lease_voter *voter, struct ppn_instant now, struct leas
 {
     struct ppn_instant doubt =
         ppn_after(voter->promise, ppn_seconds(LEASE_DOUBT_S - LEASE_PROMISE_S));
-    if (!ppn_due(doubt, now) || !ppn_due(voter->claim_at, now))
+    if (voter->row.lease.manual || !ppn_due(doubt, now) || !ppn_due(voter->claim_at, now))
         return;
     voter->claim_at = ppn_after(now, ppn_ms(LEASE_CLAIM_MS / 2));
     lease_send(updates, &voter->row.lease.witness,
                &(struct lease_message){.kind = LEASE_CLAIM, .lease = voter->row.lease});
 }
 
+static void check(struct lease_voter *voter, struct ppn_instant now, struct lease_updates *updates)
+{
+    const struct lease_message question = {
+        .kind = LEASE_CHECK, .lease = voter->row.lease, .run = voter->ticket, .asked = now};
+    if (question.lease.write_log == 0 || !ppn_due(voter->check_at, now))
+        return;
+    voter->check_at = ppn_after(now, ppn_ms(LEASE_CLAIM_MS / 2));
+    lease_send(updates, &question.lease.witness, &question);
+}
+
 void lease_voter_step(struct lease_voter *voter, struct ppn_instant now,
                       const struct lease_voter_facts *facts, struct lease_updates *updates)
 {
     *updates = (struct lease_updates){0};
+    notice_sleep(voter, now);
     if (voter->row.lease.id != 0 && is_over(voter, now, facts)) {
         voter->taking = false;
         drop(voter);
@@ -163,7 +230,16 @@ void lease_voter_step(struct lease_voter *voter, struct ppn_instant now,
         lease_send(updates, &voter->row.lease.holder,
                    &(struct lease_message){.kind = LEASE_VOTE, .lease = voter->row.lease});
     }
-    if (holds(voter) && facts->willing && facts->later == LEASE_NO_LATER && !voter->taking)
+    /* The guest's flushes may wait for this, so it does not wait for the next RETIRE. */
+    if (voter->retired.id != 0 && lease_written(&voter->disk)) {
+        lease_send(updates, &voter->retired.owner,
+                   &(struct lease_message){.kind = LEASE_ENDED, .lease = voter->retired});
+        voter->retired.id = 0;
+    }
+    if (!holds(voter) || voter->taking || facts->later != LEASE_NO_LATER)
+        return;
+    check(voter, now, updates);
+    if (facts->willing)
         claim(voter, now, updates);
 }
 
@@ -187,4 +263,20 @@ void lease_voter_leave(struct lease_voter *voter, struct ppn_instant now,
 bool lease_voter_idle(const struct lease_voter *voter, struct ppn_instant now)
 {
     return voter->row.lease.id == 0 && lease_written(&voter->disk) && ppn_due(voter->promise, now);
+}
+
+enum lease_verdict lease_verdict(const struct lease_voter *holder, struct ppn_instant now,
+                                 const struct lease_verdict_facts *facts)
+{
+    if (facts->write_log == 0)
+        return LEASE_NO_LOG;
+    if (holder == NULL || !holds(holder) || holder->row.lease.write_log != facts->write_log ||
+        holder->row.lease.epoch != facts->epoch)
+        return LEASE_NOT_NAMED;
+    const struct lease_confirmation *witness = &holder->confirmation;
+    bool confirmed = witness->given && ppn_due(facts->since, witness->asked);
+    /* A holder that is taking the VM has a vote, after which the witness ends nothing. */
+    if (has_slept(holder, now) || !(confirmed || holder->taking))
+        return LEASE_UNCONFIRMED;
+    return holder->awake || witness->awake ? LEASE_IN_STEP : LEASE_INTERRUPTED;
 }

@@ -16,11 +16,20 @@ struct lease_voter {
     struct ppn_instant promise;            /* the voter has promised to wait until then */
     struct ppn_instant claim_at;           /* holder: the earliest time for the next claim */
     struct ppn_instant suspected, claimed; /* witness: the first and the latest claim in a series */
+    struct lease retired;                  /* its owner gets ENDED as soon as the disk lacks it */
+    struct ppn_instant stepped;
+    bool awake; /* it has neither restarted nor slept since the owner last renewed the lease */
+    struct ppn_instant check_at; /* holder: the earliest time for the next CHECK */
+    struct lease_confirmation {
+        bool given, awake;
+        struct ppn_instant asked;
+    } confirmation; /* holder: the witness's last CONFIRMED */
 };
 
 /* Facts about the lease in the message, or in the row if there is no message. */
 struct lease_voter_facts {
-    bool willing; /* this node is not leaving, and as holder could start that owner's replica */
+    bool willing; /* this node is not leaving, and is not `unable` unless the lease is manual */
+    bool unable;  /* it is the holder, and could not start that owner's replica without a person */
     enum lease_later later;
     bool owner_removed; /* the owner is no longer a member */
 };
@@ -42,3 +51,22 @@ void lease_voter_leave(struct lease_voter *voter, struct ppn_instant now,
                        struct lease_updates *updates);
 /* Whether the voter may be freed: it has no lease in memory or on disk, and its promise is over. */
 bool lease_voter_idle(const struct lease_voter *voter, struct ppn_instant now);
+
+/* Whether a replica has every write that its guest has flushed, or why that is not known. */
+enum lease_verdict {
+    LEASE_IN_STEP,
+    LEASE_NO_LOG,      /* no log continues the replica */
+    LEASE_NOT_NAMED,   /* the holder has no lease that names the log */
+    LEASE_UNCONFIRMED, /* the witness may have ended the lease; its answer can still come */
+    LEASE_INTERRUPTED  /* both voters have been off, so a person may have thawed the guest */
+};
+
+struct lease_verdict_facts {
+    uint64_t epoch;           /* the VM's latest, before the takeover */
+    uint64_t write_log;       /* the log that continues the replica or was replayed into it, or 0 */
+    struct ppn_instant since; /* the answer to an earlier CHECK does not count */
+};
+
+/* `holder` is NULL if this node has no voter for the VM and its owner. */
+enum lease_verdict lease_verdict(const struct lease_voter *holder, struct ppn_instant now,
+                                 const struct lease_verdict_facts *facts);

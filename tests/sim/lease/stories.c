@@ -204,7 +204,7 @@ static void step_owner(void)
 static void answer(int from, enum lease_kind kind, uint64_t run, struct ppn_instant asked)
 {
     struct ppn_node_id sender = machine_id(from);
-    struct lease_message message = {kind, lease, run, asked, TICKET, true};
+    struct lease_message message = {kind, lease, run, asked, TICKET, .willing = true};
     lease_owner_hear(&owner, now, &sender, &message, &updates);
     step_owner();
 }

@@ -60,3 +60,4 @@ foreach(replaced node_member_next node_directory_listed node_sealing_state node_
         admission_device_addresses api_request_route api_request_asker api_request_guard)
     target_link_options(unit_sealed PRIVATE LINKER:--wrap=${replaced})
 endforeach()
+ppn_test(unit_lease SOURCES lease_test.c LINK ppn_failover_core)

@@ -54,6 +54,14 @@ Test(takeover, a_holder_of_0_3_0_tells_only_some_settings)
           "disk size and other settings, which the older PPN that has the copy does not tell\"]");
 }
 
+Test(takeover, an_older_holder_ends_synchronous_replication)
+{
+    struct ppn_vm_config listed = copied;
+    listed.protection.sync = true;
+    loses(&listed, offer(),
+          "[\"synchronous replication, because the machine with its copy has an older PPN\"]");
+}
+
 Test(takeover, a_move_that_it_ended_does_not_say_that_the_vm_stays)
 {
     const struct move_source_record record = {.step = MOVE_STEP_UNDO,

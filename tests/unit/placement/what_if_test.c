@@ -63,6 +63,23 @@ Test(what_if, a_current_copy_starts_and_its_age_is_rounded_up)
     expect(0, WHAT_IF_RESTARTS, true);
 }
 
+Test(what_if, a_copy_is_in_step_only_while_its_machine_says_so)
+{
+    struct ppn_protection_status *status = add_vm(GIB, 1);
+    infos[0].config.protection.sync = true;
+    status->sync_state = PPN_SYNC_DEGRADED;
+    cr_assert(
+        strstr(expect(0, WHAT_IF_TAKEOVER, false)->text, "21 s old (its copy is not in step)"));
+    status->sync_state = PPN_SYNC_IN_STEP;
+    cr_assert(strstr(expect(0, WHAT_IF_TAKEOVER, false)->text, "in step, but no witness"));
+    cr_assert_not(effects[0].in_step);
+    status->sync_witnessed = true;
+    cr_assert(expect(0, WHAT_IF_TAKEOVER, false)->in_step);
+    machines.nodes[0].state = PLACEMENT_STATE_SUSPECT;
+    cr_assert_not(expect(0, WHAT_IF_TAKEOVER, false)->in_step);
+    cr_assert_null(strstr(effects[0].text, "in step"));
+}
+
 Test(what_if, a_card_needs_a_holder_that_connects_it_to_the_same_lan)
 {
     (void)add_vm(GIB, 1);

@@ -91,8 +91,8 @@ Test(wire_sweep, another_major_version_says_so)
     for (uint32_t i = 0; i < samples.count; i++) {
         struct sample *sample = &samples.items[i];
         size_t at = sample->bytes[0] == 0xdc ? 3 : 1;
-        cr_assert(sample->bytes[at] == 1, "%s", sample->name);
-        sample->bytes[at] = 2;
+        cr_assert(sample->bytes[at] == 1 || sample->bytes[at] == 2, "%s", sample->name);
+        sample->bytes[at] = 3;
         cr_assert(sample->decode(ppn_slice(sample->bytes, sample->size)) == PPN_ERROR_VERSION, "%s",
                   sample->name);
     }

@@ -83,9 +83,10 @@ static enum ppn_error decode_lease_row(struct ppn_slice bytes)
 static void add_leases(struct samples *samples, bool maximal)
 {
     uint64_t number = maximal ? UINT64_MAX : 1;
-    struct lease lease = {{{1}}, number, number, {{1}}, {{2}}, {{3}}};
-    struct lease_message message = {LEASE_VOTE, lease, number, {maximal ? INT64_MAX : 1},
-                                    number,     true};
+    struct lease lease = {{{1}},  number, number, {{1}}, {{2}}, {{3}}, maximal ? number : 0,
+                          maximal};
+    struct lease_message message = {LEASE_VOTE, lease, number,  {maximal ? INT64_MAX : 1},
+                                    number,     true,  maximal, maximal};
     uint8_t bytes[WIRE_LEASE_MAX];
     struct ppn_writer writer = ppn_writer(bytes, sizeof(bytes));
     enum ppn_error error = wire_lease_encode(&message, &writer);

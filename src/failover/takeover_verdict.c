@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: ISC
+#include "failover/takeover_verdict.h"
+
+#include <time.h>
+
+#include "failover/leases.h"
+#include "os/os_clock.h"
+#include "os/os_zone.h"
+#include "vm/replica/vm_replica_log.h"
+
+struct words {
+    const char *code, *doubt;
+};
+
+static const struct words verdicts[] = {
+    [LEASE_IN_STEP] = {"in-step", NULL},
+    [LEASE_NO_LOG] = {"no-log", "it has no usable write log"},
+    [LEASE_NOT_NAMED] = {"no-lease", "no third machine can confirm that it stayed in step"},
+    [LEASE_UNCONFIRMED] = {"unconfirmed", "the witness has not confirmed that it stayed in step"},
+    [LEASE_INTERRUPTED] = {"interrupted", "both other keepers have been off since, and the VM may "
+                                          "have been thawed meanwhile"}};
+static const struct words replay_failed = {NODE_TAKEOVER_REPLAY_FAILED,
+                                           "its write log could not be replayed"};
+
+struct node_takeover_verdict node_takeover_verdict(const struct node_flows *flows,
+                                                   const struct node_replica *replica,
+                                                   bool without_log, struct ppn_instant since)
+{
+    const struct vm_replica *files =
+        vm_replica_find(node_replicas_store(flows->replicas), &replica->vm);
+    struct vm_replica_log log = vm_replica_log(files);
+    struct lease_verdict_facts facts = {replica->epoch, without_log ? 0 : log.log, since};
+    int64_t point_age_ms = os_clock_wall().unix_ms - vm_replica_status(files).origin.data_unix_ms;
+    int64_t age_ms = without_log && point_age_ms > replica->age_ms ? point_age_ms : replica->age_ms;
+    return (struct node_takeover_verdict){
+        .lease = log.pending
+                     ? LEASE_UNCONFIRMED
+                     : node_leases_verdict(flows->leases, &replica->vm, &replica->source, &facts),
+        .sync = replica->record->config.protection.sync || without_log,
+        .without_log = without_log,
+        .certain_unix_ms = replica->data_unix_ms - (age_ms - replica->age_ms),
+        .age_ms = age_ms};
+}
+
+static json_t *note_json(const char *doubt, int64_t certain_unix_ms)
+{
+    char when[sizeof("10000-01-01 00:00:00")] = "";
+    time_t seconds = certain_unix_ms / 1000 + os_zone_offset_s(certain_unix_ms);
+    struct tm local;
+    if (doubt == NULL)
+        return json_string("The copy was in step, so nothing that the VM had saved was lost");
+    if (gmtime_r(&seconds, &local) != NULL)
+        (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
+    return json_sprintf(
+        "The copy has all that the VM saved before %s. Later writes may be missing, because %s",
+        when, doubt);
+}
+
+json_t *node_takeover_verdict_add(json_t *json, const struct node_takeover_verdict *verdict)
+{
+    const struct words *words = verdict->without_log ? &replay_failed : &verdicts[verdict->lease];
+    (void)json_object_update_new(json, json_pack("{sb sI}", "in_step", words->doubt == NULL,
+                                                 "certain_unix_ms",
+                                                 (json_int_t)verdict->certain_unix_ms));
+    if (verdict->sync)
+        (void)json_object_update_new(json,
+                                     json_pack("{ss so}", "verdict", words->code, "note",
+                                               note_json(words->doubt, verdict->certain_unix_ms)));
+    return json;
+}
+
+json_t *node_takeover_verdict_copy(json_t *json, const json_t *from)
+{
+    json_t *certain = json_object_get(from, "certain_unix_ms");
+    (void)json_object_update_new(
+        json,
+        json_pack("{sb sO* ss* ss*}", "in_step", json_is_true(json_object_get(from, "in_step")),
+                  "certain_unix_ms", json_is_integer(certain) ? certain : NULL, "verdict",
+                  json_string_value(json_object_get(from, "verdict")), "note",
+                  json_string_value(json_object_get(from, "note"))));
+    return json;
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: ISC
+#pragma once
+
+/* What a takeover says about the writes in its replica. Offers, plans and results share the JSON. */
+
+#include <jansson.h>
+
+#include "failover/core/voter.h"
+#include "node/pool/flows.h"
+#include "replica/replicas.h"
+
+struct node_takeover_verdict {
+    enum lease_verdict lease;
+    bool sync;                       /* the VM has synchronous replication */
+    bool without_log;                /* the replay has failed, so the log does not count */
+    int64_t certain_unix_ms, age_ms; /* the replica has all that was flushed before */
+};
+
+/* The witness's answer counts only if it was asked at `since` or later, by CLOCK_BOOTTIME. */
+struct node_takeover_verdict node_takeover_verdict(const struct node_flows *flows,
+                                                   const struct node_replica *replica,
+                                                   bool without_log, struct ppn_instant since);
+/* Both add "in_step" and "certain_unix_ms" to `json`, with `sync` also "verdict" and "note", and
+ * return it. `from` may come from any member, or from a release without these fields. */
+json_t *node_takeover_verdict_add(json_t *json, const struct node_takeover_verdict *verdict);
+json_t *node_takeover_verdict_copy(json_t *json, const json_t *from);
+
+#define NODE_TAKEOVER_REPLAY_FAILED "replay-failed"
