@@ -182,6 +182,12 @@ export interface Vm {
   copy_left_s?: number;
   copy_note?: string;
   copy_note_advice?: Advice;
+  sync?: boolean;
+  sync_state?: "off" | "idle" | "catching-up" | "in-step" | "paused" | "degraded" | "waiting" | "unknown";
+  sync_note?: string;
+  sync_cost?: string;
+  sync_witnessed?: boolean;
+  sync_overdue?: boolean;
   has_keepers?: boolean;
   keeper_note?: string;
   backup_unix_ms?: number;

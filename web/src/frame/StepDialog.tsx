@@ -15,6 +15,7 @@ import { TimeZoneDialog } from "../screens/settings/TimeZone";
 import { KeepCopies } from "../screens/vm/KeepCopies";
 import { GrowDisk } from "../screens/vm/Room";
 import { Thaw } from "../screens/vm/State";
+import { SyncDialog } from "../screens/vm/Sync";
 import { pool } from "../store/live";
 import { findVm } from "../store/pool";
 import { Dialog } from "../ui";
@@ -46,8 +47,8 @@ function Opened({ opening }: { opening: Opening }) {
     return join ? <AdmitDialog join={join} onClose={onClose} /> : gone;
   }
   if (dialog === "protect") return <KeepCopies names={problem?.values?.vms ?? [subject]} onClose={onClose} />;
-  if (dialog === "thaw" || dialog === "grow-disk") {
-    const OfVm = dialog === "thaw" ? Thaw : GrowDisk;
+  if (dialog === "thaw" || dialog === "grow-disk" || dialog === "sync") {
+    const OfVm = { "thaw": Thaw, "grow-disk": GrowDisk, "sync": SyncDialog }[dialog];
     const vm = findVm(then, problem?.subject.id ?? "") ?? findVm(then, subject);
     return vm ? <OfVm vm={vm} onClose={onClose} /> : gone;
   }

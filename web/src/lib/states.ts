@@ -15,6 +15,7 @@ export function vmState(vm: Vm): Shown {
   const word = capital(vm.state);
   switch (vm.state) {
     case "running":
+      if (vm.sync_state === "waiting") return { tone: "bad", word: "Cannot save" };
       if (appFails(vm)) return { tone: "bad", word: "Does not answer" };
       if (vm.problem) return { tone: "warn", word: "Has a problem" };
       if (vm.task) return { tone: "busy", word: `Busy: ${vm.task}` };
@@ -56,11 +57,15 @@ export const hasKvm = (machine: Machine): boolean => machine.kvm === "fast" || m
 export const isRented = (machine: Machine): boolean => machine.rights?.split(",").includes("rented") === true;
 /** One that can be started. */
 export const hasCopy = (vm: Vm): boolean => vm.copy_state === "current" || vm.copy_state === "behind";
+/** No event corrects the last report of a machine that has died. */
+export const inStep = (vm: Vm): boolean => vm.sync_state === "in-step" && vm.state !== "lost" && !vm.copy_down;
 export const vmInTrouble = (vm: Vm): boolean => ["bad", "warn"].includes(vmState(vm).tone);
 
 export function copyState(vm: Vm): Shown {
   const node = vm.copy_node ?? "";
   if (hasCopy(vm) && vm.copy_down) return { tone: "warn", word: `Copy on ${node}, which is down` };
+  if (inStep(vm)) return { tone: "quiet", word: `In step on ${node}` };
+  if (hasCopy(vm) && (vm.sync_overdue || vm.sync_state === "degraded")) return { tone: "warn", word: `Copy on ${node}, not in step` };
   if (vm.copy_state === "current") return { tone: "quiet", word: `Copy on ${node}` };
   if (vm.copy_state === "behind") return { tone: vm.state === "lost" ? "quiet" : "warn", word: `Older copy on ${node}` };
   if (vm.copy_state === "first") return { tone: "quiet", word: `Copying to ${node}` };

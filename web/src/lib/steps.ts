@@ -6,7 +6,7 @@ import { href } from "./route";
 
 export type DialogName =
   | "admit" | "drain" | "grow-disk" | "invite" | "journal" | "protect" | "reboot" | "revoke" | "rights"
-  | "takeover" | "thaw" | "time-zone" | "unlock" | "unlock-disk";
+  | "sync" | "takeover" | "thaw" | "time-zone" | "unlock" | "unlock-disk";
 
 /** "{vm}" stands for that argument of the step. In a route, an argument that is missing leaves the list. */
 type Row =
@@ -145,6 +145,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "list-catalog": link("New VM", "new"),
   "pull-image": link("New VM", "new"),
   "remove-image": link("Images", "settings", "images"),
+  "show-history": link("Activity", "activity"),
   "list-tasks": link("Activity", "activity"),
   "wait-task": link("Activity", "activity"),
   "cancel-task": link("Cancel the task", "activity"),
@@ -152,6 +153,7 @@ export const STEPS: Record<string, Row | typeof NONE> = {
   "protect": { button: "Keep a copy", dialog: "protect", right: "operate", of: "vm" },
   "protect-on": atVm("Protect"),
   "protect-rented": atVm("Protect"),
+  "no-sync": { button: "Stop copying every save", dialog: "sync", right: "operate", of: "vm" },
   "list-copies": link("See {node}", "machines", "{node}"),
   "list-copy-ids": NONE,
   "list-backups": link("See backups", "backups"),

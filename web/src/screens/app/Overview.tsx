@@ -14,6 +14,7 @@ import { Opens } from "../shared/Opens";
 import { OwnerOnly } from "../shared/OwnerOnly";
 import { usePorts } from "../vm/Address";
 import { Room } from "../vm/Room";
+import { SyncCard } from "../vm/Sync";
 import { portPlaces } from "../vm/words";
 import { AppAddress } from "./AppAddress";
 import { LoginsDialog } from "./Logins";
@@ -152,6 +153,7 @@ export function Overview({ vm, closed }: { vm: Vm; closed: string | undefined })
         <PeopleCard vm={vm} app={app} part={filled("login")} open={open} />
         {versions && <Versions vm={vm} app={app} part={versions} />}
         {imports && <MovingIn vm={vm} app={app} part={imports} />}
+        <SyncCard vm={vm} />
       </div>
       {other && (
         <Card title={`More about ${vm.name}`}>

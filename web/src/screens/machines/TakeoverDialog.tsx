@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import { ApiError, followTask, path, request, toError } from "../../api/client";
 import type { Advice, Failure, Task } from "../../api/types";
-import { count, durationAtMost, list } from "../../lib/format";
+import { capital, count, durationAtMost, list } from "../../lib/format";
 import { newId } from "../../lib/id";
 import { useLoad, useTick } from "../../store/hooks";
 import { Checkbox, ErrorNote, FormDialog, Loading, Note, Prose, TaskProgress, toast } from "../../ui";
@@ -21,6 +21,10 @@ interface PlannedVm extends Advice {
   onward?: string;
   needs_paper?: boolean;
   data_age_ms?: number;
+  /** It is certain that the copy has every save. */
+  in_step?: boolean;
+  /** What is known of a copy that should be in step. */
+  note?: string;
   start?: boolean;
   unconfirmed_task?: string;
   task?: Task;
@@ -37,14 +41,23 @@ function Outlook({ vm }: { vm: PlannedVm }) {
     return <div><strong>{vm.name}</strong> cannot come back<span class="hint"><Prose text={why} advice={vm} /></span></div>;
   }
   const warnings: NonNullable<PlannedVm["warnings"]> = vm.warnings ?? (vm.warning ? [{ text: vm.warning }] : []);
+  const data = vm.in_step ? "all that was saved" : `data at most ${durationAtMost(vm.data_age_ms ?? 0)} old`;
   return (
     <div>
-      With <strong>data at most {durationAtMost(vm.data_age_ms ?? 0)} old</strong>, {vm.name} will {vm.start ? "run" : "be stopped"} on {vm.onward || vm.node}{vm.rented && !vm.onward && ", a rented machine"}.
+      With <strong>{data}</strong>, {vm.name} will {vm.start ? "run" : "be stopped"} on {vm.onward || vm.node}{vm.rented && !vm.onward && ", a rented machine"}.
+      {vm.note && <span class="hint">{capital(vm.note)}.</span>}
       {vm.onward && <span class="hint">It is moved there from its encrypted copy on {vm.node}. Keep this dialog open.</span>}
       {warnings.map((one) => <span key={one.text} class="hint toned warn">But <Prose text={one.text} advice={one} /></span>)}
       {vm.lost?.map((what) => <span key={what} class="hint toned warn">Lost: {what}.</span>)}
     </div>
   );
+}
+
+function lacking(vms: PlannedVm[]): string {
+  const snapshots = "any snapshot that had not reached them";
+  if (vms.every((vm) => vm.in_step)) return `The copies lack ${snapshots}.`;
+  if (vms.some((vm) => vm.note)) return `Copies that are not known to be in step may lack later saves. All lack ${snapshots}.`;
+  return `The copies lack what was saved since then, and ${snapshots}.`;
 }
 
 const LISTING_TRIES = 60;
@@ -119,7 +132,7 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
       {plan && plan.vms.length > 0 && <ul class="rows">{plan.vms.map((vm) => <li key={vm.id}><Outlook vm={vm} /></li>)}</ul>}
       {plan && plan.silent.length > 0 && <Note tone="warn">{list(plan.silent)} did not answer. It may have other copies, or still reach {node}.</Note>}
       {able.length > 0 && (
-        <Note tone="warn">The copies lack what was saved since then, and any snapshot that had not reached them. Make sure that {node} is off, and switch it on again only with a network: else it starts the same VMs.</Note>
+        <Note tone="warn">{lacking(able)} Make sure that {node} is off, and switch it on again only with a network: else it starts the same VMs.</Note>
       )}
       {plan && plan.vms.length > 0 && <Checkbox label="Leave them stopped" hint="For a machine that lacks the memory to run them." checked={stopped} onChange={setStopped} />}
       <TaskProgress task={task} />

@@ -12,6 +12,7 @@ import { machineOptions, useForm } from "../shared/hooks";
 import { Opens } from "../shared/Opens";
 import { useEncryption } from "../shared/useEncryption";
 import type { VmDialog } from "./Power";
+import { SyncButton, SyncState } from "./Sync";
 import { copyAge, fate, isOutOfReach } from "./words";
 
 function Protect({ vm, onClose }: VmDialog) {
@@ -56,12 +57,14 @@ export function Safety({ vm }: { vm: Vm }) {
     <Card title="Copy and backup" actions={may && <Opens small icon="safe" dialog={(close) => <Protect vm={vm} onClose={close} />}>Protect</Opens>}>
       <Facts rows={[
         ["Copy", <><Badge {...copyAge(vm, now)} />{remark(vm.copy_note, vm.copy_note_advice)}</>],
+        ["Every save", vm.sync === true && <SyncState vm={vm} />],
         ["Backup", <>{capital(ago(vm.backup_unix_ms, now))}{vm.no_backup && ", and the schedule leaves it out"}{remark(vm.backup_note, vm.backup_note_advice, FAILED)}</>],
         ["Proof", Boolean(vm.backup_unix_ms) && <>{capital(ago(vm.proof_unix_ms, now))}{vm.proof_app && ": the app answers"}{remark(vm.proof_note, vm.proof_note_advice, FAILED)}</>],
         [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{(hasCopy(vm) && !vm.copy_down && copyNeeds(vm, keys)) || fate(vm)}{remark(vm.keeper_note, undefined)}</>],
       ]} />
       <div class="row">
         {may && hasCopy(vm) && !vm.copy_down && <Button small onClick={update}>Update the copy now</Button>}
+        <SyncButton vm={vm} />
         <LinkButton small href={href("backups")}>Go to backups</LinkButton>
       </div>
     </Card>

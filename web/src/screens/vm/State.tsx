@@ -19,9 +19,11 @@ function Running({ task }: { task: Task }) {
 }
 
 export function Thaw({ vm, onClose }: VmDialog) {
+  const sync = vm.sync === true || vm.sync_state === "waiting";
   return (
-    <FormDialog title={`Thaw ${vm.name}?`} action="That machine is off: thaw" danger onClose={onClose} onSubmit={() => request("POST", path`/v1/vms/${vm.id}/thaw`)}>
+    <FormDialog title={`Thaw ${vm.name}?`} action={sync ? "Both machines are off: thaw" : "That machine is off: thaw"} danger onClose={onClose} onSubmit={() => request("POST", path`/v1/vms/${vm.id}/thaw`)}>
       <p>If the machine with its copy is on, {vm.name} may run there already. What it writes here is then set aside later.</p>
+      {sync && <p>The third machine, its witness, must be off too. Otherwise a takeover may wrongly say that nothing was lost.</p>}
     </FormDialog>
   );
 }

@@ -1,7 +1,7 @@
 // What the screen of a VM says about it. Pure.
 import type { Advice, Problem, Vm } from "../../api/types";
 import { bytes, capital, count, duration } from "../../lib/format";
-import { appFails, hasCopy, type Shown, type Tone } from "../../lib/states";
+import { appFails, hasCopy, inStep, type Shown, type Tone } from "../../lib/states";
 
 export interface Port {
   vm_id: string;
@@ -55,6 +55,7 @@ export function stateNote(vm: Vm, problems: readonly Problem[] = []): { tone: To
     case "paused":
       return note("warn", "It stands still, and loses nothing.", said);
     case "running":
+      if (vm.sync_state === "waiting") return note("bad", "It cannot save until another machine answers. Home says how to go on.");
       if (appFails(vm)) return note("bad", "The VM runs, but its app does not answer.", said || "A restart may help.");
       if (vm.problem) return note("warn", said);
       return vm.ready === false && !vm.no_cloud_init ? note("busy", "Its first boot has not finished yet.") : undefined;
@@ -65,11 +66,40 @@ export function stateNote(vm: Vm, problems: readonly Problem[] = []): { tone: To
 
 export function copyAge(vm: Vm, now: number): Shown {
   const where = vm.copy_node ?? "another machine";
+  if (inStep(vm)) return { tone: "good", word: `On ${where}` };
   if (hasCopy(vm)) return { tone: vm.copy_state === "current" && !vm.copy_down ? "good" : "warn", word: `On ${where}, ${duration(now - (vm.copy_unix_ms ?? now))} old` };
   if ((vm.copy ?? "off") === "off") return { tone: "quiet", word: "Switched off" };
   if (vm.copy_state === "first") return { tone: "busy", word: `On its way to ${where}${vm.copy_left_s ? `, about ${duration(vm.copy_left_s * 1000)} left` : ""}` };
   if (vm.copy_state === "damaged") return { tone: "bad", word: `Damaged on ${where}` };
   return { tone: "warn", word: "None yet" };
+}
+
+/** The state of synchronous replication. The texts lack their capital and their full stop. */
+export function syncState(vm: Vm): Shown & { texts: string[] } {
+  const risk = `if ${vm.node} dies, the latest changes are lost`;
+  const shown = (tone: Tone, word: string, ...texts: (string | false | undefined)[]) =>
+    ({ tone, word, texts: [...texts, vm.sync_cost ?? "its cost is measured when it runs and has a copy"].filter((text) => typeof text === "string") });
+  if (!vm.sync) return { tone: "quiet", word: "Not copied at once", texts: hasCopy(vm) && !isOutOfReach(vm) ? [risk] : [] };
+  if (inStep(vm)) {
+    const unwitnessed = "without a third machine as its witness, a takeover gives only the last second that is certain";
+    return shown("good", "In step", `every save is on ${vm.node} and on ${vm.copy_node ?? ""}`, !vm.sync_witnessed && unwitnessed);
+  }
+  const slow = vm.sync_overdue ? "warn" : "busy";
+  switch (vm.state === "lost" ? "unknown" : vm.sync_state) {
+    case "idle":
+      return shown("quiet", "Copied whenever it runs");
+    case "off":
+    case "catching-up":
+      return shown(slow, "Catching up", `until that is done, ${risk}`);
+    case "paused":
+      return shown(slow, "Paused for other work", `until that is done, ${risk}`);
+    case "degraded":
+      return shown("warn", "Not in step", vm.sync_note, risk);
+    case "waiting":
+      return shown("bad", "Waits for another machine", vm.sync_note);
+    default:
+      return { tone: "warn", word: "Not known", texts: vm.state === "lost" ? ["a takeover first shows what the copy has"] : [] };
+  }
 }
 
 /** What becomes of it if its machine dies. */

@@ -1,0 +1,33 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Vm } from "../src/api/types";
+import { copyState, vmState } from "../src/lib/states";
+import { copyAge, syncState } from "../src/screens/vm/words";
+
+const books = {
+  name: "books", node: "ant", state: "running", copy: "own", copy_state: "current", copy_node: "bee", copy_unix_ms: 1000,
+  sync: true, sync_state: "in-step", sync_witnessed: true, sync_cost: "the cost",
+} as Vm;
+const words = (vm: Vm) => [syncState(vm).word, copyState(vm).word, copyAge(vm, 31_000).word];
+
+test("a copy in step has no age", () => {
+  assert.deepEqual(words(books), ["In step", "In step on bee", "On bee"]);
+  assert.deepEqual(syncState(books).texts, ["every save is on ant and on bee", "the cost"]);
+  assert.match(syncState({ ...books, sync_witnessed: false }).texts.join(), /last second that is certain/);
+});
+
+test("the last report is not believed once either machine is gone", () => {
+  for (const gone of [{ state: "lost" }, { copy_down: true }, { sync_state: "unknown" }, { sync_state: "of-a-later-release" }]) {
+    const vm = { ...books, ...gone } as Vm;
+    assert.notEqual(syncState(vm).tone, "good");
+    assert.doesNotMatch(words(vm).join(), /In step/);
+    assert.match(copyAge(vm, 31_000).word, /30 s old/);
+  }
+});
+
+test("a fault shows its cause, and a VM that cannot save is not green", () => {
+  const degraded: Vm = { ...books, sync_state: "degraded", sync_note: "the cause" };
+  assert.ok(syncState(degraded).texts.includes("the cause"));
+  assert.equal(copyState(degraded).tone, "warn");
+  assert.deepEqual(vmState({ ...books, sync_state: "waiting" }), { tone: "bad", word: "Cannot save" });
+});
