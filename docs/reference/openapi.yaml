@@ -782,6 +782,7 @@ paths:
                         needs_paper: { type: boolean, description: "it is encrypted, and no helper would be left" }
                         node: { type: string, description: "where its copy is; empty: nowhere" }
                         data_age_ms: { type: integer, description: of the copy or the backup }
+                        in_step: { type: boolean, description: "its copy is in step, and has a witness" }
                         blocks: { type: boolean }
                         text: { type: string }
                         fix: { type: string }
@@ -853,7 +854,7 @@ paths:
                         cause_code: { type: string }
                         next: { $ref: '#/components/schemas/Step' }
                         other: { $ref: '#/components/schemas/Step' }
-                        warnings: { type: array, items: { type: object }, description: "each with text, perhaps next, and a code: address-lost, name-taken, plain-copy, needs-paper, away, needs-helper, no-lan" }
+                        warnings: { type: array, items: { type: object }, description: "each with text, perhaps next, and a code: address-lost, name-taken, plain-copy, needs-paper, away, needs-helper, no-lan, replay-failed" }
                         lost: { type: array, items: { type: string }, description: "settings that the copy lacks, for people" }
                         node: { type: string, description: that has the copy }
                         encrypted: { type: boolean }
@@ -862,6 +863,11 @@ paths:
                         node_id: { type: string }
                         rented: { type: boolean }
                         data_age_ms: { type: integer, description: the copy has all that the guest wrote before this long ago }
+                        in_step: { type: boolean, description: "it is certain that the copy has every flushed write. The task's result has this and the next three too" }
+                        certain_unix_ms: { type: integer, description: "the copy has all that was flushed before this; absent if its machine is older" }
+                        verdict: { type: string, description: "with synchronous replication: in-step, no-log, no-lease, unconfirmed, interrupted or replay-failed" }
+                        replay_failure: { type: string, description: why its write log could not be replayed }
+                        note: { type: string, description: the verdict in words }
                         start: { type: boolean }
                         unconfirmed_task: { type: string, description: the id of a task that may have begun although its node did not answer in time }
                         task: { $ref: '#/components/schemas/Task' }
@@ -1077,7 +1083,7 @@ paths:
       operationId: vm_thaw
       x-from: members
       summary: Runs a frozen VM without its keepers
-      description: The caller vouches that the VM was not started elsewhere. A VM that does not wait for its keepers is a conflict. The VM's node needs the feature leases.
+      description: The caller vouches that the VM was not started elsewhere. It also lets go of flushes that wait for a keeper; copy_warning then has the risk. A VM that does not wait for its keepers is a conflict. The VM's node needs the feature leases.
       responses:
         "200":
           description: The VM
@@ -1121,6 +1127,7 @@ paths:
                 copy_on: { type: string, description: "the only node for the copy; empty: any" }
                 copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
                 restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
+                sync: { type: boolean, description: "synchronous replication: a flush waits for the copy. It ends with the copy" }
                 no_backup: { type: boolean, description: the pool's schedule leaves it out }
                 iso: { type: string, description: 'the ISO for its first CD drive; "" ejects. The answer waits until its node has the file' }
                 iso2: { type: string, description: the same for the second drive }
@@ -1140,7 +1147,10 @@ paths:
       operationId: vm_protect
       x-from: members
       summary: Gives a VM a copy on a second machine, or changes the rules for it
-      description: Without the field copy, a VM that has none gets one. The VM's node needs the feature copies.
+      description: >-
+        Without the field copy, a VM that has none gets one, unless the request only switches sync off. The VM's node needs the
+        feature copies, and for sync that feature too. With sync, the way to a machine that has a complete copy is measured first.
+        An unfit pair is refused, with a cause_code as in sync_cause. Otherwise, and in other routes, sync_state tells later.
       requestBody:
         content:
           application/json:
@@ -1152,6 +1162,7 @@ paths:
                 copy_on: { type: string, description: "the only node for the copy; empty: any" }
                 copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
                 restart_elsewhere: { type: boolean }
+                sync: { type: boolean, description: "synchronous replication: a flush waits for the copy. It ends with the copy" }
             example: { copy_every_s: 300 }
       responses:
         "200":
@@ -3622,6 +3633,7 @@ components:
         copy_on: { type: string, description: "the only node for the copy; empty: any" }
         copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
         restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
+        sync: { type: boolean, description: "synchronous replication: a flush waits for the copy. It ends with the copy" }
         no_backup: { type: boolean, description: the pool's schedule leaves it out }
         iso: { type: string, description: "an image of the format iso, as its CD. Without `image` the disk is empty, and the default memory is 2 GiB. Such a VM takes no keys, password or user data" }
         iso2: { type: string, description: a second CD }
@@ -3864,7 +3876,7 @@ components:
             release: { type: string, description: the first 16 digits of the release's SHA-256 }
             packages_unix_ms: { type: integer, description: the day on which that release got Debian's packages }
         vcpus_per_cpu: { type: integer, description: "its VMs may have this many vCPUs for each of its CPUs, together" }
-        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, os-releases, state-keys, sealing, apps, restore-in-place, maintenance, problems, wake, usb-devices, time-zone, hardware, app-actions, wifi-lan" }
+        features: { type: array, items: { type: string }, description: "what its version can do: root-login, default-disk, graceful-remove, guest-problems, uefi, transfer, vm-changes, move, copies, leases, backups, alerts, screen, tpm, figures, web, encryption, cpu-types, backup-places, backup-streams, disk-import, move-to-copy, copy-snapshots, people, https, os-releases, state-keys, sealing, apps, restore-in-place, maintenance, problems, wake, usb-devices, time-zone, hardware, app-actions, wifi-lan, sync" }
         ovmf: { type: boolean, description: the UEFI firmware is installed }
         swtpm: { type: boolean, description: "swtpm is installed, which a VM with a TPM needs" }
         clear_swap: { type: boolean, description: "it has swap that is not encrypted, so it runs no encrypted VM" }
@@ -3941,6 +3953,7 @@ components:
         copy_on: { type: string, description: "the only node for the copy; empty: any" }
         copy_every_s: { type: integer, description: "how often the copy is updated; 0: by the power and the line" }
         restart_elsewhere: { type: boolean, description: start it from its copy without a person when its machine dies }
+        sync: { type: boolean, description: "synchronous replication: a flush waits for the copy. It ends with the copy" }
         no_backup: { type: boolean, description: the pool's schedule leaves it out }
         iso: { type: string, description: 'the ISO in its first CD drive, or ""' }
         iso2: { type: string }
@@ -3952,8 +3965,17 @@ components:
         clock_lead_ms: { type: integer, description: "only if the clock of the VM's machine is ahead: by so much copy_unix_ms was made earlier" }
         copy_left_s: { type: integer, description: "about how long a first copy still takes; 0 without one, and in its first minute" }
         copy_note: { type: string, description: why the copy is missing or behind }
+        sync_state: { type: string, enum: ["off", idle, catching-up, in-step, paused, degraded, waiting, unknown], description: "see sync.md; unknown while its node does not answer" }
+        sync_cause: { type: string, description: "why it is not in step: sync-silent, sync-slow, sync-log-full, sync-no-space, sync-too-far, sync-slow-disk, sync-slow-link, sync-old-holder, sync-no-copy or sync-failed" }
+        sync_note: { type: string, description: "that cause and what to do, in words" }
+        sync_flush_us: { type: integer, description: "until 4 KiB are on the disk of the copy's machine; 0: not measured" }
+        sync_bytes_per_s: { type: integer, description: of large writes onto that disk }
+        sync_cost: { type: string, description: those two in words }
+        sync_witnessed: { type: boolean, description: a takeover could confirm that nothing was lost }
+        sync_overdue: { type: boolean, description: it has run for ten minutes without being in step }
+        taken_in_step: { type: boolean, description: the takeover that brought it to its node lost nothing }
         has_keepers: { type: boolean, description: restart_elsewhere is in force }
-        keeper_note: { type: string, description: "why restart_elsewhere is not in force, or a warning about it" }
+        keeper_note: { type: string, description: "why restart_elsewhere is not in force or sync has no witness, or a warning about it" }
         backup_unix_ms: { type: integer, description: "the time of the data in the newest complete backup; 0: none" }
         backup_node: { type: string, description: the only machine that reaches that backup }
         backup_note: { type: string, description: why the last backup failed }
