@@ -36,6 +36,6 @@ program_pids() { # NODE PROGRAM
 }
 takes_over() { # FROM DEAD: the plan is in $work/plan
     within 120 asks "$1" takeover "$2" --dry-run --json || fail "no plan: $(cat "$work/said")"
-    cp "$work/said" "$work/plan"
+    grep '^{' "$work/said" >"$work/plan"
     does "$1" takeover "$2" --yes
 }
