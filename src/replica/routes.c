@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/json.h"
 #include "base/step.h"
 #include "base/vm_fields.h"
 #include "node/api/action.h"
@@ -36,23 +35,15 @@ static bool asks_for_sync(const struct node_call *call)
     return ((const struct ppn_vm_change *)call->arguments)->to.protection.sync;
 }
 
-/* An older node would call the field unknown. Its VMs are never synchronous. */
+/* An older node would only call the field unknown. */
 static void prepare_protect(struct node_call *call)
 {
     struct ppn_failure failure;
-    enum ppn_error error =
-        node_check_features(call->flows->pool, &call->vm.node, PPN_FEATURE_SYNC, &failure);
-    if (error != PPN_OK && asks_for_sync(call)) {
+    uint64_t needed = json_object_get(call->body, "sync") != NULL ? PPN_FEATURE_SYNC : 0;
+    if (node_check_features(call->flows->pool, &call->vm.node, needed, &failure) != PPN_OK)
         node_call_fail(call, &failure);
-        return;
-    }
-    if (error != PPN_OK && ppn_json_has(call->body, "sync")) {
-        (void)json_object_del(call->body, "sync");
-        if (json_object_size(call->body) == 0 &&
-            call->vm.info.config.protection.copy == PPN_REPLICA_OFF)
-            (void)json_object_set_new(call->body, "copy", json_string("off"));
-    }
-    node_call_proceed(call);
+    else
+        node_call_proceed(call);
 }
 
 static enum ppn_error check_holder(const struct node_pool *pool, const struct ppn_vm_config *next,

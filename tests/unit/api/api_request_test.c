@@ -529,7 +529,7 @@ Test(golden, vms)
         "emulation\":false,\"isolation_min\":\"tcg\",\"lan\":false,\"restart\":\"always\","
         "\"copy\":\"off\",\"copy_every_s\":0,\"restart_elsewhere\":false,\"no_backup\":false,"
         "\"tpm\":false,\"from_iso\":false,\"windows\":false,\"encrypted\":false,"
-        "\"cpu_type\":\"default\",\"sealed\":false,\"update\":\"off\",\"node\":"
+        "\"cpu_type\":\"default\",\"sealed\":false,\"update\":\"off\",\"sync\":false,\"node\":"
         "\"n1\",\"node_id\":\"0100000000000000000000000000000000000000000000000000000000000000\","
         "\"asked_by\":\"\",\"request_id\":\"01900000-0000-7000-8000-000000000009\",\"state\":"
         "\"running\",\"ready\":true,\"isolation\":\"kvm+sandbox\",\"created_unix_ms\":"
@@ -537,7 +537,9 @@ Test(golden, vms)
         "\"copy_left_s\":0,\"has_keepers\":false,\"backup_unix_ms\":0,\"proof_unix_ms\":0,\"proof_"
         "boot_s\":0,"
         "\"locked\":false,\"health\":\"none\",\"proof_app\":false,\"update_unix_ms\":0,"
-        "\"update_result\":\"none\"}]}\n");
+        "\"update_result\":\"none\",\"sync_state\":\"off\",\"sync_flush_us\":0,"
+        "\"sync_bytes_per_s\":0,\"sync_witnessed\":false,\"sync_overdue\":false,"
+        "\"taken_in_step\":false}]}\n");
     api_request_release(request);
 }
 

@@ -500,3 +500,14 @@ Test(options, keys_of_a_new_network)
     cr_expect_eq(PARSE("--found", "office", "--admin-key", "0011"), PPN_ERROR_INVALID);
     cr_expect_eq(PARSE("--recovery-key", "not a key"), PPN_ERROR_INVALID);
 }
+
+Test(options, the_timeout_of_synchronous_replication)
+{
+    static const char *const wrong[] = {"",      "ms",   "0",    "499ms",
+                                        "-600ms", "1200", "1.5s", "99999999999999999999ms"};
+    cr_assert(PARSE("--name", "attic") == PPN_OK && options.sync_timeout_ms == 1200);
+    cr_assert(PARSE("--sync-timeout", "500ms") == PPN_OK && options.sync_timeout_ms == 500);
+    cr_assert(set("sync-timeout", "10m") == PPN_OK && options.sync_timeout_ms == 600000);
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
+        cr_expect_eq(set("sync-timeout", wrong[i]), PPN_ERROR_INVALID, "%s", wrong[i]);
+}

@@ -293,6 +293,46 @@ Test(judge, a_vm_that_the_office_does_not_reach)
     cr_expect_str_eq(problem_value(RAISED("lan-unreachable"), "address"), "192.168.1.9");
 }
 
+Test(judge, a_copy_that_is_not_in_step)
+{
+    static const enum alert_verdict verdicts[][2] = {
+        [PPN_SYNC_IDLE] = {ALERT_GOOD, ALERT_GOOD},
+        [PPN_SYNC_CATCHING_UP] = {ALERT_UNKNOWN, ALERT_BAD},
+        [PPN_SYNC_IN_STEP] = {ALERT_GOOD, ALERT_GOOD},
+        [PPN_SYNC_PAUSED] = {ALERT_UNKNOWN, ALERT_BAD},
+        [PPN_SYNC_DEGRADED] = {ALERT_BAD, ALERT_BAD},
+        [PPN_SYNC_WAITING] = {ALERT_BAD, ALERT_BAD},
+        [PPN_SYNC_UNKNOWN] = {ALERT_UNKNOWN, ALERT_UNKNOWN}};
+    info.config.protection.sync = true;
+    for (enum ppn_sync_state state = PPN_SYNC_IDLE; state <= PPN_SYNC_UNKNOWN; state++) {
+        for (int overdue = 0; overdue < 2; overdue++) {
+            WITH(protection->sync_state = state, protection->sync_overdue = overdue);
+            cr_expect_eq(alert(ALERT_SYNC, true), verdicts[state][overdue], "state %d", state);
+        }
+    }
+    for (enum ppn_cause cause = PPN_CAUSE_SYNC_SILENT; cause <= PPN_CAUSE_SYNC_FAILED; cause++) {
+        WITH(protection->sync_state = PPN_SYNC_DEGRADED, protection->sync_cause = cause);
+        cr_expect(RAISED("sync-degraded")->advice.cause == cause && !list.items[0].implied);
+        cr_expect_eq(alert(ALERT_SYNC, true), ALERT_BAD);
+        cr_expect_not_null(strstr(condition.text, ppn_sync_cause_text(cause)));
+        cr_expect_not_null(strstr(condition.text, ppn_sync_cause_fix(cause)));
+    }
+    WITH(info.config.protection.sync = false, protection->sync_state = PPN_SYNC_WAITING);
+    cr_expect_eq(RAISED("sync-waiting")->advice.next.action, PPN_ACTION_THAW);
+    WITH(protection->sync_state = PPN_SYNC_OFF);
+    cr_expect_eq(alert(ALERT_SYNC, true), ALERT_GOOD);
+}
+
+Test(judge, only_a_takeover_in_step_has_lost_nothing)
+{
+    vm.owner =
+        &(struct ppn_ownership_record){.kind = PPN_OWNERSHIP_FAILOVER, .granted_unix_ms = NOW_MS};
+    WITH(info.config.protection.sync = true, protection->sync_state = PPN_SYNC_IN_STEP);
+    cr_expect(alert(ALERT_RESTARTED, true) == ALERT_BAD && !strstr(condition.text, "nothing"));
+    WITH(protection->taken_in_step = true);
+    cr_expect(alert(ALERT_RESTARTED, true) == ALERT_BAD && strstr(condition.text, "nothing"));
+}
+
 Test(judge, a_usb_device_that_the_guest_lacks)
 {
     WITH(SET(info.config.usb[1].text, "0529:0001|attic|||Sentinel HL|"));

@@ -243,6 +243,19 @@ static bool follows_cd(const struct ppn_field *field, uint64_t changed)
            (strncmp(field->key, "iso2_", 5) == 0 && (changed & ppn_vm_field_bit("iso2")));
 }
 
+Test(vm_fields, sync_is_stored_only_when_set_and_ends_with_the_copy)
+{
+    struct ppn_vm_config config = {.protection = {.copy = PPN_REPLICA_OWN, .sync = true}};
+    struct ppn_vm_change off = {.fields = ppn_vm_field_bit("copy")};
+    struct ppn_vm_change on = {.fields = ppn_vm_field_bit("sync"), .to.protection.sync = true};
+    json_auto_t *with = vm_config_to_json(&config);
+    cr_assert(json_is_true(json_object_get(with, "sync")));
+    cr_assert_eq(ppn_vm_config_change(&config, &off, NULL), PPN_OK);
+    cr_assert_eq(ppn_vm_config_change(&config, &on, NULL), PPN_ERROR_INVALID);
+    json_auto_t *without = vm_config_to_json(&config);
+    cr_assert_null(json_object_get(without, "sync"));
+}
+
 Test(vm_fields, a_change_is_whole_or_not_at_all)
 {
     uint32_t applied = 0;
