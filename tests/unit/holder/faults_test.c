@@ -16,6 +16,7 @@
 #include "vm/host/vm_file.h"
 #include "vm/qemu/vm_uefi.h"
 #include "vm/replica/vm_replica_internal.h"
+#include "vm/replica/vm_replica_log.h"
 
 static const struct vm_promotion promotion = {.isolation = PPN_ISOLATION_TCG};
 
@@ -104,14 +105,18 @@ static bool has_journal(void)
 
 int work_until_killed(const char *work, uint32_t turns)
 {
-    struct vm_replica_increment increment;
-    FILE *file = fopen("increment", "re");
-    CHECK(file && fread(&increment, sizeof(increment), 1, file) == 1 && fclose(file) == 0);
+    struct vm_replica_increment increment = {0};
+    bool replays = strcmp(work, "replay") == 0;
+    FILE *file = replays ? NULL : fopen("increment", "re");
+    CHECK(replays ||
+          (file && fread(&increment, sizeof(increment), 1, file) == 1 && fclose(file) == 0));
     holder_start();
     if (increment.has_disk)
         CHECK(rename("in.qcow2", replica_file("in.qcow2")) == 0 &&
               rename("in.pack", replica_file("in.pack")) == 0);
-    if (strcmp(work, "promote") == 0)
+    if (replays)
+        vm_replica_log_replay(replica(), rig_done, NULL);
+    else if (strcmp(work, "promote") == 0)
         vm_replica_promote(replica(), &promotion, rig_done, NULL);
     else
         vm_replica_apply(replica(), &increment, rig_done, NULL);

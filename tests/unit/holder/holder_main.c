@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* vm_holder FOLDER [all-kills|full-disk]: the store of replicas, with real qemu-img and ppn-sums. */
+/* vm_holder FOLDER [PART]: the store of replicas, with real qemu-img and ppn-sums. */
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,6 +29,10 @@ int main(int argc, char **argv)
         test_kills(program, false);
     } else if (strcmp(argv[2], "full-disk") == 0) {
         test_full_disk();
+    } else if (strcmp(argv[2], "log") == 0) {
+        test_log();
+    } else if (strcmp(argv[2], "log-faults") == 0) {
+        test_log_faults(program);
     } else {
         test_sums(60);
         test_kills(program, true);

@@ -45,7 +45,7 @@ __asm__(".pushsection .rodata\n"
         ".popsection\n");
 extern const uint8_t sector[512];
 
-struct rig rig;
+struct rig rig = {.base_hash.bytes = {1}};
 static struct os_worker *worker;
 
 void rig_fail(const char *file, int line, const char *what)
@@ -102,7 +102,7 @@ static bool find_image(void *context, const struct ppn_hash *hash, struct vm_ima
     (void)context;
     *image = (struct vm_image){.format = IMAGE_RAW, .virtual_bytes = MIB};
     (void)snprintf(image->path, sizeof(image->path), "%s", rig.base);
-    return hash->bytes[0] == 1;
+    return ppn_hash_equal(hash, &rig.base_hash);
 }
 
 static bool has_room(void *context, const struct vm_record *record, struct ppn_failure *why)
@@ -312,7 +312,7 @@ void guest_run(struct node *node, enum ppn_firmware firmware)
                              .config = {.name = "counter",
                                         .user = "user",
                                         .demand = {.image = "sector",
-                                                   .image_hash.bytes = {1},
+                                                   .image_hash = rig.base_hash,
                                                    .memory_bytes = (uint64_t)64 * MIB,
                                                    .disk_bytes = DISK_BYTES,
                                                    .vcpus = 1,
@@ -360,7 +360,7 @@ void guest_counts(const struct node *node)
 }
 
 /* A kill, or the instant of the look, may leave a cluster unused, which is exit code 3. */
-static void decrypt(const struct node *node, const char *raw)
+static void decrypt(const struct node *node, const char *disk, const char *raw)
 {
     static const char script[] =
         "set -e; key=secret,id=key,data=$1; "
@@ -373,9 +373,15 @@ static void decrypt(const struct node *node, const char *raw)
     char text[KEYS_TEXT];
     CHECK(!vm_key_unlock(&record.config.lock, &pool_secret, &key, &rig.failure));
     vm_key_text(&key, VM_KEY_LUKS, text);
-    CHECK(node_signal(node, "vms", SIGSTOP));
-    CHECK(RUN("sh", "-c", script, "sh", text, node_file(node, "vms", "disk.qcow2"), raw));
-    CHECK(node_signal(node, "vms", SIGCONT));
+    CHECK(RUN("sh", "-c", script, "sh", text, disk, raw));
+}
+
+void guest_disk_read(const struct node *node, const char *disk, const char *raw)
+{
+    if (rig.runtime)
+        decrypt(node, disk, raw);
+    else
+        CHECK(RUN("qemu-img", "convert", "-U", "-f", "qcow2", "-O", "raw", disk, raw));
 }
 
 void guest_lost_nothing(const struct node *node)
@@ -385,11 +391,9 @@ void guest_lost_nothing(const struct node *node)
     guest_counts(node);
     uint32_t last = guest_count(node, "vms").last;
     CHECK(!os_file_exists(node_file(node, "vms", "overlay-1.qcow2")));
-    if (rig.runtime)
-        decrypt(node, raw);
-    else
-        CHECK(RUN("qemu-img", "convert", "-U", "-f", "qcow2", "-O", "raw",
-                  node_file(node, "vms", "disk.qcow2"), raw));
+    CHECK(!rig.runtime || node_signal(node, "vms", SIGSTOP));
+    guest_disk_read(node, node_file(node, "vms", "disk.qcow2"), raw);
+    CHECK(!rig.runtime || node_signal(node, "vms", SIGCONT));
     int fd = open(raw, O_RDONLY | O_CLOEXEC);
     for (uint32_t number = 1; number <= last; number++) {
         uint16_t found = 0;

@@ -19,6 +19,7 @@ struct rig {
     struct node nodes[2];
     struct ppn_vm_spec spec;
     char base[256];
+    struct ppn_hash base_hash; /* made up, unless a test sets it after rig_open */
     const char *runtime; /* on a tmpfs; set before rig_open, it makes the guests encrypted */
     bool taken;          /* by a third node: no guest may run */
     bool taskless;       /* no task has the VM */
@@ -70,6 +71,8 @@ struct count {
 struct count guest_count(const struct node *node, const char *place);
 /* Waits for two more writes. */
 void guest_counts(const struct node *node);
+/* Converts the disk of the node's VM, or a copy of it, into a raw file of what the guest sees. */
+void guest_disk_read(const struct node *node, const char *disk, const char *raw);
 /* The VM has one disk file, and plain qemu-img finds every number in it. The inner image of an
  * encrypted one passes `qemu-img check`. */
 void guest_lost_nothing(const struct node *node);
