@@ -330,7 +330,7 @@ static void take(struct node_feed *feed)
     replica_sync_cancel(&feed->sync.core);
     if (stays_current(feed))
         on_taken(feed, &(struct vm_increment){.outcome = VM_INCREMENT_UNCHANGED}, NULL);
-    else if (!node_feed_sync_taking(feed))
+    else if (!node_feed_sync_taking(&feed->sync))
         on_taken(feed, NULL, &unclear);
     else if (vm_increment_take(feed->flows->host, &request, &feed->round, &failure) != PPN_OK)
         on_taken(feed, NULL, &failure);
@@ -610,19 +610,21 @@ static void pump(void *context)
     struct node_feed *feed = context;
     struct ppn_vm_info info = {.id = feed->vm};
     int64_t now_ms = node_replica_now_ms();
+    feed->sync.active = feed->active && !feed->removed;
+    feed->sync.choosing = now_ms < feed->first_choice_ms;
     if (feed->active && (feed->removed || vm_host_find(feed->flows->host, &feed->vm, &info))) {
         if (!feed->removed)
             memcpy(feed->name, info.config.name, sizeof(feed->name));
         choose(feed, &info, now_ms);
         struct replica_action action;
         do {
-            node_feed_sync_step(feed, now_ms);
+            node_feed_sync_step(&feed->sync, now_ms);
             action = replica_source_next(&feed->core, now_ms);
             act(feed, &action, &info);
         } while (action.work != REPLICA_SOURCE_NOTHING);
         ask_for_log(feed, &info, now_ms);
     } else {
-        node_feed_sync_step(feed, now_ms);
+        node_feed_sync_step(&feed->sync, now_ms);
     }
     node_feed_snapshots_pump(&feed->snapshots, &feed->core, feed->active && !feed->removed);
     show(feed, info.config.protection.copy != PPN_REPLICA_OFF, now_ms);
@@ -642,7 +644,14 @@ struct node_feed *node_feed_new(const struct node_flows *flows, const struct ppn
     feed->name[0] = '-';
     feed->snapshots = (struct node_feed_snapshots){.flows = flows, .vm = *vm, .name = feed->name};
     feed->removed = row->removed;
-    feed->changed_ms = feed->sync.ended_ms = feed->sync.fine_ms = now_ms;
+    feed->changed_ms = now_ms;
+    feed->sync = (struct node_feed_sync){.flows = flows,
+                                         .vm = *vm,
+                                         .name = feed->name,
+                                         .rounds = core,
+                                         .pump = &feed->pump,
+                                         .ended_ms = now_ms,
+                                         .fine_ms = now_ms};
     replica_sync_init(&feed->sync.core, flows->pool->options.sync_timeout_ms, now_ms);
     if (row->epoch > 1 && ppn_node_id_is_zero(&row->holder))
         feed->first_choice_ms = now_ms + TELL_PATIENCE_MS;
@@ -666,7 +675,7 @@ void node_feed_free(struct node_feed *feed, bool forget)
     uint8_t key[KEY_SIZE];
     struct store_batch batch;
     node_feed_snapshots_stop(&feed->snapshots);
-    node_feed_sync_close(feed);
+    node_feed_sync_close(&feed->sync);
     vm_increment_cancel(feed->round);
     node_pull_forget(feed->pull);
     withdraw(feed);

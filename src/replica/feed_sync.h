@@ -4,20 +4,36 @@
 /* The shell around replica/core/replica_sync.h for one feed. It opens the tunnel of each write log,
  * measures it, and gives the sender its orders. */
 
-#include "replica/replicas.h"
+#include "base/protection.h"
+#include "os/os_loop.h"
+#include "replica/core/replica_sync.h"
 #include "vm/write_log/vm_write_log_probe.h"
 
-struct node_feed;
+/* How the leases take part. Neither function may call back into the replicas. */
+struct node_replicas_leases {
+    enum replica_sync_lease (*state)(void *context, const struct ppn_request_id *vm);
+    void (*changed)(void *context); /* node_replicas_write_log has a new answer for some VM */
+    void *context;
+};
 
 /* What the feeds of one node share. */
 struct node_sync_shared {
     struct node_replicas_leases leases;
-    const struct node_feed *probing; /* two probes at once would each see half of the link */
+    const struct node_feed_sync *probing; /* two probes at once would each see half of the link */
 };
 
 struct node_feed_sync {
-    struct replica_sync core;
+    /* The feed sets these. */
+    const struct node_flows *flows;
+    struct ppn_request_id vm;
+    const char *name;
+    struct replica_source *rounds;
+    struct os_closure *pump;
     struct node_sync_shared *shared;
+    bool active;   /* the VM is this node's */
+    bool choosing; /* its first holder is still to be chosen */
+
+    struct replica_sync core;
     enum ppn_sync_state state;
     enum ppn_cause cause, fault; /* what people see; the last failure of a log or a probe */
     int64_t ended_ms;            /* when the last log did */
@@ -37,11 +53,11 @@ struct node_feed_sync {
 };
 
 /* Carries out what the core wants. */
-void node_feed_sync_step(struct node_feed *feed, int64_t now_ms);
+void node_feed_sync_step(struct node_feed_sync *sync, int64_t now_ms);
 /* Closes the tunnel, which ends its log. The sender stays. */
-void node_feed_sync_close(struct node_feed *feed);
+void node_feed_sync_close(struct node_feed_sync *sync);
 /* See replica_sync_taking. */
-bool node_feed_sync_taking(struct node_feed *feed);
+bool node_feed_sync_taking(struct node_feed_sync *sync);
 /* See node_replicas_measured. */
-enum ppn_error node_feed_sync_measured(const struct node_feed *feed, int64_t since_ms,
-                                       struct ppn_failure *failure) PPN_CHECK;
+enum ppn_error node_feed_sync_measured(const struct node_feed_sync *sync, int64_t since_ms,
+                                       int64_t patience_ms, struct ppn_failure *failure) PPN_CHECK;

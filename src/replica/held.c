@@ -359,7 +359,7 @@ enum ppn_error node_held_drop(struct node_held *held, const char *why, struct pp
     struct vm_replica *replica = replica_of(held);
     withdraw_checksums(held);
     node_held_snapshots_stop(&held->snapshots);
-    node_held_log_stop(held);
+    node_held_log_stop(&held->log);
     enum ppn_error error = PPN_OK;
     if (replica != NULL)
         error = is_encrypted(held) ? vm_replica_remove_plain(replica, failure)
@@ -424,7 +424,7 @@ void node_held_order(struct node_held *held, const struct ppn_node_id *from,
         held->stream = message->stream;
     }
     if (message->order.kind == REPLICA_ASK && message->write_log != 0 && !held->core.seized)
-        node_held_log_open(held, message->write_log);
+        node_held_log_open(&held->log, from, message->write_log);
     begin(held, work);
     if (work == REPLICA_HOLDER_NOTHING || held->core.work != REPLICA_HOLDER_NOTHING)
         answer(held, from, message->order.round);
@@ -432,7 +432,7 @@ void node_held_order(struct node_held *held, const struct ppn_node_id *from,
 
 void node_held_void(struct node_held *held)
 {
-    node_held_log_stop(held);
+    node_held_log_stop(&held->log);
     node_held_snapshots_stop(&held->snapshots);
     withdraw_checksums(held);
     begin(held, replica_holder_void(&held->core));
@@ -471,6 +471,8 @@ struct node_held *node_held_new(const struct node_flows *flows, struct vm_replic
                                                    .name = held->name,
                                                    .source = &held->source,
                                                    .core = &held->core};
+    held->log =
+        (struct node_held_log){.flows = flows, .store = store, .vm = *vm, .name = held->name};
     os_timer_init(&held->redial, flows->pool->loop, dial, held);
     os_closure_init(&held->settled, on_settled, held);
     replica_holder_init(&held->core, node_replica_seed(), now_ms);
@@ -481,7 +483,7 @@ struct node_held *node_held_new(const struct node_flows *flows, struct vm_replic
 
 void node_held_free(struct node_held *held)
 {
-    node_held_log_stop(held);
+    node_held_log_stop(&held->log);
     node_held_snapshots_stop(&held->snapshots);
     node_pull_forget(held->pull);
     (void)stop_receiving(held);

@@ -3,50 +3,50 @@
 
 #include "base/log.h"
 #include "node/transfer/tunnel.h"
-#include "replica/held.h"
+#include "replica/replica_link.h"
 #include "vm/replica/vm_replica_log.h"
 
-void node_held_log_stop(struct node_held *held)
+void node_held_log_stop(struct node_held_log *log)
 {
-    struct vm_replica *replica = vm_replica_find(held->store, &held->vm);
-    if (held->log.tunnel != NULL && replica != NULL && !held->gone)
+    struct vm_replica *replica = vm_replica_find(log->store, &log->vm);
+    if (log->tunnel != NULL && replica != NULL)
         vm_replica_log_stop(replica);
-    node_tunnel_close(held->log.tunnel);
-    held->log.tunnel = NULL;
+    node_tunnel_close(log->tunnel);
+    log->tunnel = NULL;
 }
 
 static void on_end(void *context, const struct ppn_failure *failure)
 {
-    struct node_held *held = context;
-    ppn_log(PPN_LOG_INFO, "sync-log-ended", "vm=%s text=\"%s\"", held->name,
+    struct node_held_log *log = context;
+    ppn_log(PPN_LOG_INFO, "sync-log-ended", "vm=%s text=\"%s\"", log->name,
             failure != NULL ? failure->text : "");
-    node_held_log_stop(held);
+    node_held_log_stop(log);
 }
 
 static void on_tunnel(void *context, int fd, const struct ppn_failure *failure)
 {
-    struct node_held *held = context;
-    struct vm_replica *replica = vm_replica_find(held->store, &held->vm);
+    struct node_held_log *log = context;
+    struct vm_replica *replica = vm_replica_find(log->store, &log->vm);
     struct ppn_failure cause;
-    if (failure != NULL || replica == NULL || held->gone)
-        on_end(held, failure);
-    else if (vm_replica_log_receive(replica, held->log.id, fd, on_end, held, &cause) != PPN_OK)
-        on_end(held, &cause);
+    if (failure != NULL || replica == NULL)
+        on_end(log, failure);
+    else if (vm_replica_log_receive(replica, log->id, fd, on_end, log, &cause) != PPN_OK)
+        on_end(log, &cause);
     else
-        node_tunnel_unthrottle(held->log.tunnel);
+        node_tunnel_unthrottle(log->tunnel);
 }
 
-void node_held_log_open(struct node_held *held, uint64_t id)
+void node_held_log_open(struct node_held_log *log, const struct ppn_node_id *source, uint64_t id)
 {
     struct ppn_failure failure;
-    struct node_tunnel_config config = {.key = node_replica_log_key(&held->vm, id),
-                                        .peer = held->source,
-                                        .context = held,
+    struct node_tunnel_config config = {.key = node_replica_log_key(&log->vm, id),
+                                        .peer = *source,
+                                        .context = log,
                                         .ready = on_tunnel};
-    if (id == held->log.id)
+    if (id == log->id)
         return;
-    node_held_log_stop(held);
-    held->log.id = id;
-    if (node_tunnel_dial(held->flows->transfers, &config, &held->log.tunnel, &failure) != PPN_OK)
-        on_end(held, &failure);
+    node_held_log_stop(log);
+    log->id = id;
+    if (node_tunnel_dial(log->flows->transfers, &config, &log->tunnel, &failure) != PPN_OK)
+        on_end(log, &failure);
 }

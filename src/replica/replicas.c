@@ -302,7 +302,8 @@ enum ppn_error node_replicas_measured(struct node_replicas *replicas,
     if (feed == NULL || ppn_node_id_is_zero(&feed->core.holder))
         return ppn_fail(failure, PPN_ERROR_NOT_FOUND, "no machine holds a copy of it yet");
     *cost = feed->sync.cost;
-    return node_feed_sync_measured(feed, since_ms, failure);
+    return node_feed_sync_measured(&feed->sync, since_ms, (int64_t)NODE_REPLICAS_PATIENCE_S * 1000,
+                                   failure);
 }
 
 void node_replicas_set_leases(struct node_replicas *replicas,
@@ -325,7 +326,7 @@ void node_replicas_lease_changed(struct node_replicas *replicas, const struct pp
     struct node_feed *feed = node_feeds_find(&replicas->feeds, vm);
     if (feed == NULL)
         return;
-    node_feed_sync_step(feed, node_replica_now_ms());
+    node_feed_sync_step(&feed->sync, node_replica_now_ms());
     node_feed_wake(feed);
 }
 

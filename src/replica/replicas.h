@@ -13,7 +13,7 @@
 #include "base/error.h"
 #include "base/id.h"
 #include "base/vm.h"
-#include "replica/core/replica_sync.h"
+#include "replica/feed_sync.h"
 
 struct node_link;
 struct node_flows;
@@ -114,13 +114,7 @@ enum ppn_error node_replicas_measured(struct node_replicas *replicas,
                                       struct write_log_cost *cost,
                                       struct ppn_failure *failure) PPN_CHECK;
 
-/* How the leases take part. Neither function may call back into the replicas. */
-struct node_replicas_leases {
-    enum replica_sync_lease (*state)(void *context, const struct ppn_request_id *vm);
-    void (*changed)(void *context); /* node_replicas_write_log has a new answer for some VM */
-    void *context;
-};
-/* NULL removes them. Without them, no flush that waits for a voter is let go. */
+/* NULL removes the leases. Without them, no flush that waits for a voter is let go. */
 void node_replicas_set_leases(struct node_replicas *replicas,
                               const struct node_replicas_leases *leases);
 /* Returns the write log that a lease with this holder may name now, or 0. */
