@@ -19,7 +19,13 @@ void vm_nbd_serve(int socket, uint64_t disk_bytes, vm_nbd_read_fn *read_disk, vo
 /* The rest is also for servers with their own loop. */
 
 enum { VM_NBD_REQUEST_BYTES = 28, VM_NBD_REPLY_BYTES = 16 };
-enum { VM_NBD_READ, VM_NBD_WRITE, VM_NBD_DISCONNECT, VM_NBD_FLUSH, VM_NBD_WRITE_ZEROES = 6 };
+enum {
+    VM_NBD_READ = 0,
+    VM_NBD_WRITE = 1,
+    VM_NBD_DISCONNECT = 2,
+    VM_NBD_FLUSH = 3,
+    VM_NBD_WRITE_ZEROES = 6
+};
 
 struct vm_nbd_request {
     uint64_t cookie, offset;

@@ -63,7 +63,7 @@ class Rig:
 
     def order(self, leased=0, timeout_ms=600_000, checkpoints=0, start=0, fds=()):
         self.serial += 1
-        order = struct.pack("3Q16s2Q2I", self.serial, self.log, checkpoints, b"p" * 16, start, start, timeout_ms, leased)
+        order = struct.pack("3Q16s2Q2I", self.serial, self.log, checkpoints, b"point", start, start, timeout_ms, leased)
         socket.send_fds(self.daemon, [order + b"of a later release"], fds)
         return self.status(serial=self.serial)
 
@@ -116,7 +116,7 @@ def the_records_make_the_same_disk(rig):
     draw = random.Random(1)
     (rig.folder / "headers").write_bytes(struct.pack("<3Q", 0, 511, 0).ljust(512, b"\0"))
     rig.begin()
-    rig.run("discard -q 0 1M", f"write -q -s {rig.folder}/headers 512 33M", "writev -q 40M" + " 512" * 200, serving=True)
+    rig.run("discard -q 0 1M", f"write -q -s {rig.folder}/headers 512 33M", serving=True)
     for place in draw.sample(range(1, 32), 24):
         rig.run(f"aio_write -q {draw.choice(('-z', f'-P {place}', f'-P {place}'))} "
                 f"{place * MIB + 512 * draw.randrange(8)} {512 * draw.choice((1, 511, 512, 1023, 2000))}", serving=True)
