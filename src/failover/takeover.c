@@ -472,6 +472,10 @@ static void on_replayed(void *context, const struct ppn_failure *failure)
     takeover->without_log = failure != NULL;
     if (replica == NULL)
         fail(takeover, &PPN_FAILURE(PPN_ERROR_NOT_FOUND, "its copy is gone"));
+    else if (vm_replica_status(replica).state != VM_REPLICA_GOOD)
+        /* Such a replica is not replayed. The check might find it whole, and start it without. */
+        on_checked(takeover, PPN_ADVISED(PPN_ERROR_CORRUPT, PPN_CAUSE(NONE), "%s",
+                                         vm_replica_status(replica).problem));
     else if (failure == NULL ||
              (by_person(&takeover->order) &&
               node_takeover_replay_failure(takeover->takeovers, vm_of(takeover)) != NULL))

@@ -19,6 +19,7 @@ static const struct words verdicts[] = {
     [LEASE_UNCONFIRMED] = {"unconfirmed", "the witness has not confirmed that it stayed in step"},
     [LEASE_INTERRUPTED] = {"interrupted", "both other keepers have been off since, and the VM may "
                                           "have been thawed meanwhile"}};
+static const struct words log_unread = {"unconfirmed", "its write log has not been read yet"};
 static const struct words replay_failed = {NODE_TAKEOVER_REPLAY_FAILED,
                                            "its write log could not be replayed"};
 
@@ -38,6 +39,7 @@ struct node_takeover_verdict node_takeover_verdict(const struct node_flows *flow
                      : node_leases_verdict(flows->leases, &replica->vm, &replica->source, &facts),
         .sync = replica->record->config.protection.sync || without_log,
         .without_log = without_log,
+        .log_unread = log.pending,
         .certain_unix_ms = replica->data_unix_ms - (age_ms - replica->age_ms),
         .age_ms = age_ms};
 }
@@ -58,7 +60,9 @@ static json_t *note_json(const char *doubt, int64_t certain_unix_ms)
 
 json_t *node_takeover_verdict_add(json_t *json, const struct node_takeover_verdict *verdict)
 {
-    const struct words *words = verdict->without_log ? &replay_failed : &verdicts[verdict->lease];
+    const struct words *words = verdict->log_unread ? &log_unread : &verdicts[verdict->lease];
+    if (verdict->without_log)
+        words = &replay_failed;
     (void)json_object_update_new(json, json_pack("{sb sI}", "in_step", words->doubt == NULL,
                                                  "certain_unix_ms",
                                                  (json_int_t)verdict->certain_unix_ms));

@@ -13,6 +13,7 @@ struct node_takeover_verdict {
     enum lease_verdict lease;
     bool sync;                       /* the VM has synchronous replication */
     bool without_log;                /* the replay has failed, so the log does not count */
+    bool log_unread;                 /* it is still being received, or scanned */
     int64_t certain_unix_ms, age_ms; /* the replica has all that was flushed before */
 };
 

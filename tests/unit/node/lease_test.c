@@ -7,7 +7,8 @@
 #include "failover/core/owner.h"
 #include "failover/core/voter.h"
 
-enum { OWNER, HOLDER, WITNESS, MACHINES, LOG = 7, TICK_MS = 200 };
+enum { OWNER, HOLDER, WITNESS, MACHINES };
+enum { LOG = 7, TICK_MS = 200 };
 
 static const struct ppn_node_id ids[MACHINES] = {{{1}}, {{2}}, {{3}}};
 static struct lease_owner owner;
