@@ -2,6 +2,7 @@
 /* The write log of a replica, with the real ppn-log-store. The test plays the sender. */
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -265,13 +266,20 @@ static void replay_waits_for_any_receiver(void)
     replay_gives_truth(source.log);
 }
 
-static void a_removed_file_ends_its_receiver(void)
+static void encryption_overwrites_the_log(void)
 {
-    connect_anew();
-    checkpoint(0);
-    CHECK(unlink(replica_file("log")) == 0);
-    MUST(vm_replica_check, replica());
+    uint8_t bytes[4 * PAGE];
+    begin_log(1);
+    int fd = open(replica_file("log"), O_RDONLY | O_CLOEXEC);
+    holder.record.config.demand.encrypted = true;
+    holder.record.config.demand.image_hash = (struct ppn_hash){0};
+    holder.record.config.lock = (struct ppn_vm_lock){{1}, {2}, {3}};
+    memset(holder.record.login_secret, 0, sizeof(holder.record.login_secret));
+    CHECK(apply(send_increment(VM_REPLICA_APPLY_FULL)) == PPN_OK);
     CHECK(source.error == PPN_ERROR_NOT_FOUND && scanned().log == 0);
+    UNTIL(pread(fd, bytes, sizeof(bytes), 0) == sizeof(bytes) &&
+          ppn_all_zero(bytes, sizeof(bytes)));
+    close(fd);
 }
 
 void test_log(void)
@@ -284,7 +292,7 @@ void test_log(void)
     damage_gives_the_prefix();
     bad_records_end_the_log();
     replay_waits_for_any_receiver();
-    a_removed_file_ends_its_receiver();
+    encryption_overwrites_the_log();
     CHECK(!vm_replica_remove(replica(), &rig.failure));
     UNTIL(
         !vm_replica_open(holder.replicas, &holder.record.id, &holder.record.config, &empty, NULL));
