@@ -107,7 +107,7 @@ setup: |
 people: files people
 status: files status
 action: files action
-report: files report
+report: files report "$PPN_SYNC"
 grow: files grow
 restore: files restore
 

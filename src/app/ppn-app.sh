@@ -52,7 +52,8 @@ run_script_of() ( # FOLDER NAME [COMMAND-BEFORE-IT...]
     [ -s "$script" ] || exit 0
     if [ "$(head -c 2 "$script")" = '#!' ]; then set -- "$@" "$script"; else set -- "$@" /bin/sh -e "$script"; fi
     PPN_DOMAIN=$(text_of "$recipe/domain") PPN_WEB=$(text_of "$recipe/web")
-    export PPN_DOMAIN PPN_WEB PPN_LOGINS="$state/logins"
+    if [ -e "$state/sync" ]; then PPN_SYNC=yes; else PPN_SYNC=no; fi
+    export PPN_DOMAIN PPN_WEB PPN_SYNC PPN_LOGINS="$state/logins"
     for PPN_SETTING in "$state"/settings/*; do
         case $PPN_SETTING in *'*' | *.ppn-new) continue ;; esac
         PPN_VALUE=$(cat "$PPN_SETTING" && echo .) # the dot keeps the line breaks at its end
@@ -505,6 +506,15 @@ refresh_people() {
     printf '%s\n' "$people" | write "$state/people" 600
 }
 
+# The machine takes a second to answer, so only a recipe that cares asks. A change makes its report run soon.
+refresh_sync() {
+    grep -qs PPN_SYNC "$recipe"/scripts/* || return 0
+    case $(ask_machine sync) in
+    yes) [ -e "$state/sync" ] || { touch "$state/sync" && sync && touch /run/ppn-app.changed; } ;;
+    no) [ ! -e "$state/sync" ] || { rm "$state/sync" && touch /run/ppn-app.changed; } ;;
+    esac
+}
+
 # After a failed setup the app may still answer, but its people script does not run.
 has_stale_logins() {
     [ -s "$recipe/scripts/people" ] && ! is_interrupted && { [ -e "$recipe/unfinished" ] || [ -e /run/ppn-app.people-failed ]; }
@@ -583,6 +593,7 @@ watch() {
 
 refresh() { # ROUND
     [ -d "$recipe" ] && [ ! -e "$recipe/unfinished" ] && try_lock job || return 0
+    refresh_sync || : # logins must follow the people also on a full disk
     refresh_people
     [ $(($1 % 10)) != 9 ] || refresh_proxy
 }

@@ -167,6 +167,16 @@ static void send_people(struct https_client *client)
         answer(client, "503 Service Unavailable", "the people of this VM are not known", "\n");
 }
 
+/* Only flushed writes are replicated synchronously, so an app may want to flush more often. */
+static void send_sync(struct https_client *client)
+{
+    struct node_vm vm;
+    if (find_vm(client->guests->flows, client->address, &vm))
+        answer(client, "200 OK", vm.info.config.protection.sync ? "yes" : "no", "\n");
+    else
+        answer(client, "503 Service Unavailable", "this VM is not known", "\n");
+}
+
 static enum ppn_error check_on(const struct node_flows *flows, struct ppn_failure *failure)
 {
     if (https_is_on(flows))
@@ -181,6 +191,8 @@ static void on_timer(void *context)
     struct ppn_failure failure;
     if (client->request == HTTPS_REQUEST_PEOPLE)
         send_people(client);
+    else if (client->request == HTTPS_REQUEST_SYNC)
+        send_sync(client);
     else if (check_on(client->guests->flows, &failure) != PPN_OK)
         answer(client, "404 Not Found", failure.text, "\n");
     else if (client->request != HTTPS_REQUEST_CERTIFICATE)

@@ -8,7 +8,7 @@ import subprocess
 import sys
 from typing import Any
 
-from . import common, convert, folders, people, recycle, versions, volume
+from . import common, convert, folders, people, recycle, store, versions, volume
 from .common import Command, Json, Refused, Request
 from .incoming import jobs, restore
 
@@ -60,8 +60,14 @@ def status(_: list[str]) -> None:
     print(json.dumps(whole))
 
 
-def report(_: list[str]) -> None:
-    """Print the room and the problems, as the runner passes them on."""
+def report(arguments: list[str]) -> None:
+    """Print the room and the problems, as the runner passes them on. An argument is the runner's PPN_SYNC."""
+    if arguments:
+        try:
+            store.set_sync(arguments == ["yes"])
+            volume.commit_often(arguments == ["yes"])
+        except FAILURES:
+            print("problem sync-not-applied warning The change of Copy every save is not in force for the folders yet.")
     if usage := volume.usage():
         print("usage", *usage)
     for problem in problems():

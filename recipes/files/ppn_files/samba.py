@@ -56,6 +56,7 @@ path = {DATA / share["directory"]}
 valid users = {" ".join(users) if share["everyone"] == "none" else ""}
 read only = {"no" if share["everyone"] == "write" else "yes"}
 write list = {" ".join(user for user in users if users[user] == "write" != share["everyone"])}
+sync always = {"yes" if share.get("sync") else "no"}
 {SHARE_SETTINGS}"""
 
 

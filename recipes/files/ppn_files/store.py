@@ -68,7 +68,7 @@ def share_of(config: Config, folder: Folder) -> Json:
     rights = {login.user: folder.right_of(person) for person, login in config.logins.items()}
     return {"directory": folder.directory, "everyone": folder.everyone,
             "users": {user: right for user, right in rights.items() if right != "none"},
-            "permission": "FULL" if config.full_control else "CHANGE"}
+            "permission": "FULL" if config.full_control else "CHANGE", **common.load("sync")}
 
 
 def access(shares: Json, name: str, user: str) -> tuple[str, str, str] | None:
@@ -151,6 +151,13 @@ def change(rewrite: bool = False, wait: float = 30) -> Iterator[Config]:
             for directory in [HOMES, *(folder.directory for folder in config.shared())]:
                 make_directory(DATA / directory)
         APPLIED.write_text(seen)
+
+
+def set_sync(wanted: bool) -> None:
+    """Make Samba flush each write before it answers, or no longer. During another change, the next report does it."""
+    if wanted != bool(common.load("sync")):
+        with contextlib.suppress(Refused), change(wait=0):
+            common.save("sync", {"sync": True} if wanted else {})
 
 
 def catch_up() -> None:

@@ -97,6 +97,18 @@ def mount() -> None:
     run("losetup", "--direct-io=on", _device(), check=False)
 
 
+def commit_often(wanted: bool) -> None:
+    """Put changed names on the disk after one second, or after the usual 30.
+
+    Samba's module syncops should flush them at once, but in 4.17 and 4.22 it misses those in subdirectories.
+    """
+    for line in Path("/proc/self/mounts").read_text(errors="replace").strip().split("\n"):
+        _, path, _, listed, *_ = line.split(" ")
+        options = listed.split(",")
+        if path == str(VOLUME) and "rw" in options and wanted != ("commit=1" in options):
+            run("mount", "-o", f"remount,commit={1 if wanted else 30}", VOLUME)
+
+
 def prepare() -> None:
     """Create what is missing of the volume, and mount it."""
     with common.lock("volume", wait=3600):

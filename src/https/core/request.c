@@ -38,6 +38,8 @@ enum https_request https_request_read(struct ppn_slice bytes,
         return HTTPS_REQUEST_INCOMPLETE;
     if (ppn_text_after(text, "GET /people ") != NULL)
         return HTTPS_REQUEST_PEOPLE;
+    if (ppn_text_after(text, "GET /sync ") != NULL)
+        return HTTPS_REQUEST_SYNC;
     if (ppn_text_after(text, "GET /certificate ") != NULL)
         return HTTPS_REQUEST_SCRIPT;
     return ppn_text_after(text, "POST /certificate ") != NULL ? read_key(blank_line + 4, key)

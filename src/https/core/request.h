@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Reads what a guest sends to its gateway: "GET /people", "GET /certificate" for the script, or
- * "POST /certificate" with a P-256 public key in PEM. A request has no field for a name, so a guest
- * cannot ask for another's. Headers are skipped, and the key is only compared with its fixed form,
- * so that no parser of HTTP or ASN.1 reads a guest's bytes beside the authority's key. */
+/* Reads what a guest sends to its gateway: "GET /people", "GET /sync", "GET /certificate" for the
+ * script, or "POST /certificate" with a P-256 public key in PEM.
+ *
+ * A request has no field for a name, so a guest cannot ask for another's. Headers are skipped, and
+ * the key is only compared with its fixed form, so that no parser of HTTP or ASN.1 reads a guest's
+ * bytes beside the authority's key. */
 
 #include "base/slice.h"
 
@@ -15,6 +17,7 @@ enum https_request {
     HTTPS_REQUEST_BAD,
     HTTPS_REQUEST_SCRIPT,
     HTTPS_REQUEST_PEOPLE,
+    HTTPS_REQUEST_SYNC,
     HTTPS_REQUEST_CERTIFICATE /* `key` is a SubjectPublicKeyInfo in DER */
 };
 
