@@ -7,7 +7,7 @@ static const struct {
 } causes[] = {
     [PPN_CAUSE_NONE] = {"", ""},
     [PPN_CAUSE_SYNC_SILENT] = {"the machine with the copy stopped answering",
-                               "check that it is on, and that its network works"},
+                               "check the power and the network of the copy's machine"},
     [PPN_CAUSE_SYNC_SLOW] = {"the machine with the copy made saves wait too long",
                              "connect both by cable, or keep the copy on a faster machine"},
     [PPN_CAUSE_SYNC_LOG_FULL] = {"the VM wrote faster than its copy could follow",

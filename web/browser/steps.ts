@@ -56,6 +56,15 @@ export async function newVm(page: Page, name: string, node: string): Promise<voi
   await page.getByRole("heading", { level: 1, name: new RegExp(`^${name}`) }).waitFor();
 }
 
+/** On the screen of a running VM. */
+export async function copyEverySave(page: Page): Promise<void> {
+  await button(page, "Copy every save").click();
+  await confirm(page, "Switch on");
+  await page.getByRole("dialog").getByText("In step", { exact: true }).waitFor();
+  await page.getByRole("dialog").getByText(/Each save takes at least [\d.]+ ms/).waitFor();
+  await confirm(page, "Done");
+}
+
 export const THAW = "That machine is off: thaw";
 
 export async function openThaw(page: Page, name: string): Promise<void> {

@@ -17,7 +17,7 @@ import { folders } from "./folders";
 import { person } from "./person";
 import { makeScene, step } from "./scenes";
 import { StandIn } from "./stand-in";
-import { go, newVm, openThaw, problem, terminal, THAW, type } from "./steps";
+import { copyEverySave, go, newVm, openThaw, problem, terminal, THAW, type } from "./steps";
 
 const [labTool = "", folder = ""] = process.argv.slice(2);
 /** A label has no spaces, quotes or equals signs. */
@@ -102,6 +102,13 @@ async function password(page: Page): Promise<void> {
   await confirm(page, "Set password");
   const [, , salt = "", hash = ""] = (await ppn("n1", "ssh", "web", "cat /tmp/shadow")).split("$");
   assert.equal(await run("openssl", "passwd", "-6", "-salt", salt, "Grüße a'b"), `$6$${salt}$${hash}`);
+}
+
+async function everySave(page: Page): Promise<void> {
+  await copyEverySave(page);
+  await button(page, "Stop copying every save").click();
+  await confirm(page, "Switch off");
+  await button(page, "Copy every save").waitFor();
 }
 
 async function advice(page: Page): Promise<void> {
@@ -332,6 +339,7 @@ await visit("n1", async (here) => {
   await here.step("the first VM, from an upload", () => firstVm(page));
   await here.step("typing in both consoles", () => consoles(page));
   await here.step("a password is set later", () => password(page));
+  await here.step("every save is copied, and then no longer", () => everySave(page));
   await here.step("advice is a button", () => advice(page));
   await here.step("another site is refused", () => foreignOrigin(here, page));
   await here.step("the other screens, and markup in a label and in notes", () => otherScreens(page));

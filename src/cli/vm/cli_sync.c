@@ -54,7 +54,7 @@ void cli_sync_show(const struct cli *cli, const json_t *vm)
     cli_fact(cli, "sync", CLI_PLAIN,
              "if the copy's machine is gone, it waits a moment and goes on alone");
     cli_fact(cli, "sync", CLI_PLAIN,
-             "if it has a witness and that is gone too, it cannot save until one of them is back, "
+             "if it has a witness and that is gone too, it stands still until one of them is back, "
              "or until: ppn thaw %s",
              cli_text(vm, "name"));
 }

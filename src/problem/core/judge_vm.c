@@ -136,7 +136,9 @@ static void judge_state(const struct trial *t)
     /* These have so many causes that the reason knows the step best. */
     if (row == PROBLEM_VM_LOCKED || row == PROBLEM_VM_WAITING || row == PROBLEM_VM_NOTE)
         problem_advise(problem, &advice);
-    problem->implied = row == PROBLEM_VM_LOCKED && t->node->away;
+    problem->implied = (row == PROBLEM_VM_LOCKED && t->node->away) ||
+                       ((row == PROBLEM_VM_FROZEN || advice.cause == PPN_CAUSE_UNCONFIRMED) &&
+                        t->status->protection.sync_state == PPN_SYNC_WAITING);
 }
 
 static void judge_app(struct trial *t)
@@ -228,7 +230,6 @@ static void judge_sync(struct trial *t)
         struct problem *problem = PROBLEM_ADD(t->list, SYNC_WAITING, &t->subject,
                                               t->node->subject.name, status->replica_node);
         problem->level = ALERT_SYNC_WAITING;
-        problem->implied = ppn_advice_unpack(&t->status->reason_advice).cause == PPN_CAUSE_FROZEN;
     } else if (ppn_sync_degraded(status)) {
         const char *cause = ppn_sync_cause_text(status->sync_cause);
         if (cause[0] == '\0')

@@ -77,7 +77,7 @@ async function moveOn({ id, node, onward }: PlannedVm, onTask: (task: Task) => v
 }
 
 /** Follows the tasks one after another, because a browser has few connections. Gives what went wrong. */
-async function follow(vms: PlannedVm[], onTask: (task: Task) => void): Promise<Failure[]> {
+async function follow(vms: PlannedVm[], promised: string[], onTask: (task: Task) => void): Promise<Failure[]> {
   const failures: Failure[] = [];
   for (const vm of vms) {
     const fail = (message: string, { next, other }: Advice) => failures.push({ code: "refused", message: `${vm.name}: ${message}`, next, other });
@@ -86,7 +86,10 @@ async function follow(vms: PlannedVm[], onTask: (task: Task) => void): Promise<F
       continue;
     }
     try {
-      await followTask(vm.task, onTask);
+      const { result } = await followTask(vm.task, onTask);
+      // The plan was a forecast: the witness may have gone since, or the write log may be damaged.
+      if (promised.includes(vm.id) && result?.in_step !== true)
+        toast({ warning: `${vm.name} may lack its latest saves after all. Activity says until when it has everything.` });
       if (vm.onward) await moveOn(vm, onTask);
     } catch (thrown) {
       fail(toError(thrown).message, toError(thrown));
@@ -113,7 +116,7 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
     try {
       // Naming the machine of each copy starts no other one than was shown.
       const begun = await request<Plan>("POST", url, { stopped, vms: able.map((vm) => `${vm.id}@${vm.node ?? ""}`) });
-      const failures = await follow(begun.vms, setTask);
+      const failures = await follow(begun.vms, able.filter((vm) => vm.in_step).map(({ id }) => id), setTask);
       const lines = ["Not all VMs came back.", ...failures.map(({ message }) => message)];
       if (failures.length > 0) throw new ApiError("refused", lines.join("\n"), 0, failures.find(({ next }) => next));
       toast(`${list(able.map((vm) => vm.name))} came back.${able.some((vm) => vm.needs_paper) ? " Now type the paper, as Home says." : ""}`);

@@ -60,7 +60,7 @@ export function Safety({ vm }: { vm: Vm }) {
         ["Every save", vm.sync === true && <SyncState vm={vm} />],
         ["Backup", <>{capital(ago(vm.backup_unix_ms, now))}{vm.no_backup && ", and the schedule leaves it out"}{remark(vm.backup_note, vm.backup_note_advice, FAILED)}</>],
         ["Proof", Boolean(vm.backup_unix_ms) && <>{capital(ago(vm.proof_unix_ms, now))}{vm.proof_app && ": the app answers"}{remark(vm.proof_note, vm.proof_note_advice, FAILED)}</>],
-        [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{(hasCopy(vm) && !vm.copy_down && copyNeeds(vm, keys)) || fate(vm)}{remark(vm.keeper_note, undefined)}</>],
+        [`If ${vm.node} dies`, !isOutOfReach(vm) && <>{(hasCopy(vm) && !vm.copy_down && copyNeeds(vm, keys)) || fate(vm)}{vm.restart_elsewhere && remark(vm.keeper_note, undefined)}</>],
       ]} />
       <div class="row">
         {may && hasCopy(vm) && !vm.copy_down && <Button small onClick={update}>Update the copy now</Button>}

@@ -8,6 +8,7 @@ import { usePool } from "../../store/live";
 import { findVm } from "../../store/pool";
 import { useMay } from "../../store/session";
 import { Badge, Button, Card, Dialog, FormDialog, Note } from "../../ui";
+import { isShare } from "../shared/apps";
 import { Opens } from "../shared/Opens";
 import type { VmDialog } from "./Power";
 import { isOutOfReach, syncState } from "./words";
@@ -23,7 +24,9 @@ function Explanation({ vm }: { vm: Vm }) {
     <>
       <p>
         Each save waits until it is on {holder} too. If {vm.node} dies, the copy has all that {vm.name} had saved to its disk.
-        Databases save at once. Some programs leave a file in memory for about half a minute, and that is lost as in a power cut.
+        {" "}{isShare(vm)
+          ? "Shared folders then save each file at once. Renaming and deleting follow about two seconds later."
+          : "Databases save at once. Some programs leave a file in memory for about half a minute, and that is lost as in a power cut."}
       </p>
       <p>
         Saving gets slower. PPN measures the two machines {hasCopy(vm) ? "now" : "once the first copy is made"}, and shows by how
@@ -31,7 +34,7 @@ function Explanation({ vm }: { vm: Vm }) {
       </p>
       <Note tone="warn">
         If the machine with the copy is gone, {vm.name} waits a moment and goes on alone, and Home tells you. With three or more
-        machines, it tells a third one first. If your switch or router fails, it cannot save until they hear each other again.
+        machines, it tells a third one first: if your switch or router fails, it stands still until they hear each other again.
       </Note>
     </>
   );

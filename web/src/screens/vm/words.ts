@@ -82,7 +82,8 @@ export function syncState(vm: Vm): Shown & { texts: string[] } {
   if (!vm.sync) return { tone: "quiet", word: "Not copied at once", texts: hasCopy(vm) && !isOutOfReach(vm) ? [risk] : [] };
   if (inStep(vm)) {
     const unwitnessed = "without a third machine as its witness, a takeover gives only the last second that is certain";
-    return shown("good", "In step", `every save is on ${vm.node} and on ${vm.copy_node ?? ""}`, !vm.sync_witnessed && unwitnessed);
+    return shown("good", "In step", `every save is on ${vm.node} and on ${vm.copy_node ?? ""}`, !vm.sync_witnessed && unwitnessed,
+      !vm.restart_elsewhere && vm.keeper_note);
   }
   const slow = vm.sync_overdue ? "warn" : "busy";
   switch (vm.state === "lost" ? "unknown" : vm.sync_state) {

@@ -1,0 +1,97 @@
+// "Copy every save" in a lab of three; tests/system/sync/page starts it. The app "books" runs on n2, and has no copy yet.
+import assert from "node:assert/strict";
+import type { Page } from "playwright-core";
+import { SIZES } from "./chromium";
+import { button, confirm, look, ppn, run, until, visit } from "./lab";
+import { copyEverySave, go, problem } from "./steps";
+
+const [labTool = ""] = process.argv.slice(2);
+const qdisc = (verb: string, ...rest: string[]) => run(labTool, "exec", "n2", "--", "tc", "qdisc", verb, "dev", "eth0", "root", ...rest);
+
+async function lookAtBoth(page: Page, name: string): Promise<void> {
+  await look(page, name);
+  await page.setViewportSize(SIZES.phone);
+  await look(page, `${name}-phone`);
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is wider than a phone`);
+  await page.setViewportSize(SIZES.desktop);
+}
+
+async function openBooks(page: Page): Promise<void> {
+  await go(page, "VMs");
+  await page.getByRole("link", { name: "books", exact: true }).first().click();
+}
+
+async function witnessed(): Promise<void> {
+  await until("it is in step, with a witness", async () => /"sync_witnessed": ?true/.test(await ppn("n1", "ls", "--json")));
+}
+
+async function refusal(page: Page): Promise<void> {
+  await button(page, "Stop copying every save").click();
+  await confirm(page, "Switch off");
+  await qdisc("add", "tbf", "rate", "2mbit", "burst", "32k", "latency", "50ms");
+  await button(page, "Copy every save").click();
+  await button(page, "Switch on").click();
+  await page.getByRole("dialog").getByRole("alert").getByText(/too slow \(n1: round trip/).waitFor();
+  await lookAtBoth(page, "refused");
+  assert.match(await ppn("n2", "ls", "--json"), /"sync": ?false/);
+  await qdisc("del");
+  await button(page, "Cancel").click();
+  await copyEverySave(page);
+  await witnessed();
+}
+
+async function faults(page: Page): Promise<void> {
+  await go(page, "Home");
+  await button(page, /^Show all \d+$/).click();
+  await run(labTool, "cut", "n2", "n1");
+  await run(labTool, "cut", "n2", "n3");
+  await button(problem(page, "sync-waiting"), "Thaw").click();
+  await button(page, "Both machines are off: thaw").waitFor();
+  await lookAtBoth(page, "waiting");
+  await button(page, "Cancel").click();
+  await run(labTool, "stop", "n1");
+  await run(labTool, "heal");
+  await problem(page, "sync-degraded").waitFor();
+  await lookAtBoth(page, "degraded");
+  await run(labTool, "start", "n1");
+  await problem(page, "sync-degraded").waitFor({ state: "detached" });
+  await witnessed();
+  await go(page, "Activity");
+  await page.getByText("its copy is not in step: the machine with the copy stopped answering").first().waitFor();
+  await look(page, "history");
+}
+
+async function takeover(page: Page): Promise<void> {
+  await go(page, "Machines");
+  await page.getByRole("heading", { level: 3 }).getByRole("link", { name: "n2" }).click();
+  await page.locator(".fates").getByText(/in step/).waitFor();
+  await look(page, "what-if");
+  await openBooks(page);
+  await run(labTool, "off", "n2");
+  await page.getByText("Not known", { exact: true }).waitFor();
+  assert.doesNotMatch(await ppn("n1", "ls"), /in-step/);
+  await button(page, "Take over").click();
+  await page.getByRole("dialog").getByText("all that was saved", { exact: true }).waitFor();
+  await lookAtBoth(page, "takeover");
+  await confirm(page, "Take over 1 VM");
+  await page.getByText("books came back.").waitFor();
+  await go(page, "Activity");
+  await page.getByText(/nothing .*lost/i).first().waitFor();
+  await until("Home says it too", async () => (await ppn("n1", "status", "--json")).includes("nothing that it had saved was lost"));
+}
+
+await visit("n2", async (here) => {
+  const page = await here.open(await here.link());
+  await here.step("an app without a copy gets one, and shows the cost", async () => {
+    await openBooks(page);
+    await copyEverySave(page);
+    await witnessed();
+    await lookAtBoth(page, "app");
+    await page.getByRole("link", { name: "VM details" }).click();
+    await page.getByRole("link", { name: "Go to backups" }).scrollIntoViewIfNeeded();
+    await look(page, "vm");
+  });
+  await here.step("a slow network is refused", () => refusal(page));
+  await here.step("both problems come, and end by themselves", () => faults(page));
+});
+if (!process.exitCode) await visit("n1", (here) => here.step("a takeover loses nothing", async () => takeover(await here.open(await here.link()))));
