@@ -82,6 +82,8 @@ void write_log_sender_appended(struct write_log_sender *sender, enum write_log_a
         log->timed = (struct write_log_wait){end, now_ms};
     }
     sender->status.position = end;
+    if (!write_log_sender_has_room(sender))
+        log->full_ms = now_ms;
     if (what == WRITE_LOG_APPENDED_HEARTBEAT)
         log->heartbeat_unanswered = true;
     if (what == WRITE_LOG_APPENDED_WRITE)
@@ -98,8 +100,9 @@ bool write_log_sender_flush(struct write_log_sender *sender, int64_t now_ms)
         return false;
     if (!guest_waits(sender))
         sender->log.waiting_ms = now_ms;
+    int64_t since_ms = now_ms < sender->log.backlog_ms ? sender->log.full_ms : now_ms;
     sender->flushes[sender->flush_count++] =
-        (struct write_log_wait){sender->status.live ? sender->log.written : 0, now_ms};
+        (struct write_log_wait){sender->status.live ? sender->log.written : 0, since_ms};
     return true;
 }
 
@@ -126,6 +129,8 @@ void write_log_sender_acknowledged(struct write_log_sender *sender, uint64_t pos
         return;
     if (guest_waits(sender))
         count_wait(sender, position - log->acknowledged, now_ms);
+    if (!write_log_sender_has_room(sender))
+        log->backlog_ms = now_ms + WRITE_LOG_BACKLOG_MS;
     log->acknowledged = position;
     log->heartbeat_unanswered = false;
     log->progress_ms = log->waiting_ms = now_ms;
@@ -153,6 +158,8 @@ static int64_t expiry(const struct write_log_sender *sender)
     if (all_acknowledged(sender))
         return INT64_MAX;
     int64_t since = earlier(log->progress_ms, log->timed.since_ms + sender->order.timeout_ms);
+    if (!write_log_sender_has_room(sender))
+        since = earlier(since, log->full_ms);
     uint32_t oldest = acknowledged_flushes(sender);
     if (oldest < sender->flush_count)
         since = earlier(since, sender->flushes[oldest].since_ms);

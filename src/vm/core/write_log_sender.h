@@ -8,14 +8,15 @@
  *
  * A log ends as
  *   SILENT  if a record is unacknowledged, and there has been no progress for the timeout;
- *   SLOW    if a flush has waited for the timeout, if a record has waited for two, or if long waits
- *           overflow a leaky bucket. A wait is long if the guest sees no progress for a quarter of
- *           the timeout, plus half a timeout for each window that is then acknowledged. */
+ *   SLOW    if a flush or a full window has waited for the timeout, if a record has waited for two,
+ *           or if long waits overflow a leaky bucket. A wait is long if there is no progress for a
+ *           quarter of the timeout, plus half a timeout for each window that is then acknowledged. */
 
 #include "vm/write_log/write_log.h"
 
 enum {
     WRITE_LOG_FLUSHES_MAX = 16, /* QEMU's NBD client has no more requests in flight */
+    WRITE_LOG_BACKLOG_MS = 50,  /* to read the requests that have waited for the window */
     WRITE_LOG_BUCKET_TIMEOUTS = 3,
     WRITE_LOG_BUCKET_LEAK = 30 /* long waits may take one part in so many of the time */
 };
@@ -32,6 +33,8 @@ struct write_log_progress {
     uint64_t checkpoints, checkpoint_end; /* of the last checkpoint that was appended */
     struct write_log_wait timed;          /* one record at a time is timed, as in TCP */
     int64_t progress_ms, waiting_ms, heartbeat_ms, bucket_empty_ms;
+    int64_t full_ms;    /* when the window last became full */
+    int64_t backlog_ms; /* a flush that is read before this time may have waited since then */
     bool heartbeat_unanswered; /* it takes no room in the log, so positions do not show that */
 };
 

@@ -7,8 +7,9 @@
  * several requests, between which those of other entries arrive. Only the offset tells such a part
  * from a header, since the guest chooses its content.
  *
- * The entry of a flush is ignored, because the filter writes none after a write with FUA. QEMU
- * always flushes the filter's children too, so NBD's own flush comes in both cases. */
+ * Only NBD's own flush counts. The filter may write no entry for the flush of a write with FUA, and
+ * may skip the flush after its superblock. But bdrv_co_flush then flushes each writable child, and
+ * the NBD client sends that even if nothing was written. */
 
 #include "vm/stream/vm_nbd_server.h"
 

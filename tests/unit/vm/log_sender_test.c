@@ -121,6 +121,21 @@ Test(log_sender, a_trickle_is_slow)
     cr_assert(stream(1000, 100, false) < INT64_C(3) * TIMEOUT && ended_as(WRITE_LOG_SLOW));
 }
 
+Test(log_sender, the_timeout_includes_the_wait_for_the_window)
+{
+    for (uint64_t log = 1; log <= 2; log++) {
+        order(log, false, 0);
+        put(WRITE_LOG_WINDOW + 1);
+        now += TIMEOUT - 1;
+        acknowledge(log); /* only the second makes room, so that a flush is read */
+        if (write_log_sender_has_room(&sender))
+            (void)write_log_sender_flush(&sender, now);
+        cr_assert(step() == 0 && sender.status.live);
+        now++;
+        cr_assert(step() == log - 1 && ended_as(WRITE_LOG_SLOW));
+    }
+}
+
 Test(log_sender, only_recurring_long_waits_are_slow)
 {
     cr_assert(stalls(1000, 0) == 4 && ended_as(WRITE_LOG_SLOW));
