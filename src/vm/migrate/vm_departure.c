@@ -313,9 +313,9 @@ static void sync_top(struct vm_script *script)
 
 void vm_departure_lock(struct vm_departure *departure, vm_done_fn *done, void *context)
 {
-    static vm_script_step *const steps[] = {await_merge, vm_write_log_yield, vm_step_settle,
-                                            lock_vm,     await_off,          vm_step_written,
-                                            sync_top,    NULL};
+    static vm_script_step *const steps[] = {
+        await_merge, vm_write_log_yield, vm_step_settle, lock_vm,
+        await_off,   vm_step_written,    sync_top,       NULL};
     begin(departure, steps, done, context);
 }
 
