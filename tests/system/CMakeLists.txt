@@ -81,6 +81,8 @@ set(first_world "$((PPN_SEED << 20))")
 long_check(failover/lease-worlds "'$<TARGET_FILE:ppn-lease-sim>' $(scaled 20000 100000) ${first_world}")
 long_check(failover/ownership-worlds "'$<TARGET_FILE:ppn-ownership-sim>' $(scaled 20000 100000) ${first_world}")
 long_check(replica/worlds "'$<TARGET_FILE:ppn-replica-sim>' $(scaled 30000 100000) ${first_world}")
+long_check(sync/worlds "'$<TARGET_FILE:ppn-sync-sim>' $(scaled 100000 1000000) ${first_world}")
+long_check(sync/mutants "'$<TARGET_FILE:ppn-sync-sim>' --mutants")
 long_check(encryption/worlds "'$<TARGET_FILE:ppn-keys-sim>' $(scaled 10000 100000) ${first_world}")
 long_check(admission/histories "'$<TARGET_FILE:ppn-admission-property>' --dags $(scaled 10000 100000) --seed ${first_world}")
 # Its seed is fixed, because not every seed notices each broken rule.

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: ISC
+/* What must hold between any two events. */
+
+#include "world.h"
+
+enum {
+    WAIT_MAX_MS = 2000,
+    STALL_MS = 400,      /* no request waits this long for a healthy holder */
+    FLAP_STALLS_MAX = 4, /* in five minutes */
+    SLUGGISH_MAX_MS = 30 * 1000,
+    CATCH_UP_MS = 12 * 1000,
+    CERTAIN_LAG_MS = 1000,
+    RECOVERY_MS = (REPLICA_SYNC_PAUSE_MAX_S + 300) * 1000
+};
+
+static int64_t earlier(int64_t one, int64_t other)
+{
+    return one < other ? one : other;
+}
+
+/* ---- the data ---- */
+
+/* After a crash a disk may have any write that had begun, and has all that had been flushed. The
+ * earliest crash that explains this disk is therefore at the beginning of its newest write. */
+static void check_copy(struct world *world, struct copy *copy)
+{
+    int64_t newest = 0, lacks_write_ms = NEVER;
+    copy->lacks_flush_ms = NEVER;
+    for (unsigned i = 0; i < BLOCKS; i++) {
+        const struct write *write = &world->writes[copy->replayed.blocks[i]];
+        newest = later(newest, copy->replayed.blocks[i]);
+        lacks_write_ms = earlier(lacks_write_ms, write->replaced_ms);
+        copy->lacks_flush_ms = earlier(copy->lacks_flush_ms, write->obsolete_ms);
+    }
+    check(world, disk_covers(&copy->replayed, &world->writes[newest].flushed),
+          "a takeover would start a disk that no crash could have left");
+    check(world, lacks_write_ms >= later(copy->data_ms, copy->scan.unix_ms),
+          "a copy lacks a write from before its certain time");
+    check(world, copy->harmed || disk_covers(&copy->replayed, &copy->promised),
+          "a copy lacks a flush that was acknowledged in step");
+}
+
+/* A person's takeover answers for the flushes before it began, so this tries the earliest that would
+ * be wrong. An automatic one answers for all, and its verdict ignores that time. */
+static void check_verdict(struct world *world, const struct machine *holder)
+{
+    int64_t lacks_ms = holder->copy.lacks_flush_ms;
+    if (lacks_ms != NEVER && works(world, holder->index))
+        check(world, !leases_say_in_step(world, holder, lacks_ms + 1),
+              "a takeover would say that nothing was lost, but a flush is");
+}
+
+static bool is_witnessed(const struct world *world)
+{
+    return world->feed.owner.state == LEASE_ARMED && world->feed.owner.row.lease.write_log != 0;
+}
+
+/* Without a lease the sender goes on alone before the daemon hears of it. So the daemon's word holds
+ * for the time of the sender's last status. */
+static void check_source(struct world *world)
+{
+    const struct feed *feed = &world->feed;
+    if (!world->machines[SOURCE].up || feed->sync.state != REPLICA_SYNC_IN_STEP)
+        return;
+    const struct copy *copy = &world->machines[later(machine_of(&feed->sync.holder), 0)].copy;
+    int64_t until_ms = is_witnessed(world) ? NEVER : feed->status_ms;
+    check(world, copy->harmed || (copy->whole && copy->lacks_flush_ms >= until_ms),
+          "the source says in step, but the copy lacks a flush");
+    check(world,
+          world->plot != PLOT_PLANNED || lasts(world, copy->scan.unix_ms + CERTAIN_LAG_MS) ||
+              lasts(world, copy->data_ms + CERTAIN_LAG_MS),
+          "the certain time of a copy in step lags behind");
+}
+
+/* ---- the guest's waits ---- */
+
+static bool can_end_lease(const struct world *world, const struct machine *machine)
+{
+    const struct lease_voter *voter = &machine->voter;
+    int64_t lossy_ms = later(machine->lossy_until_ms, world->machines[SOURCE].lossy_until_ms);
+    return can_talk(world, SOURCE, machine->index) && !voter->taking && !voter->row.voted &&
+           !voter->disk.failed &&
+           !lasts(world,
+                  later(lossy_ms, later(machine->full_until_ms, machine->store_busy_until_ms)));
+}
+
+/* The bound does not apply while the source itself stands still, or no voter can end its lease. A
+ * voter that returns hears the next of the owner's repeated requests. */
+static void excuse_waits(struct world *world)
+{
+    const struct sender *sender = &world->sender;
+    int64_t until_ms = world->processes[SENDER].stalled_until_ms;
+    if (sender->core.order.leased || !sender->alive)
+        until_ms = later(until_ms, later(world->machines[SOURCE].back_ms,
+                                         world->processes[DAEMON + SOURCE].stalled_until_ms));
+    if (!sender->core.status.live && world->feed.owner.row.lease.write_log != 0 &&
+        !world->feed.owner.row.forced && !can_end_lease(world, &world->machines[1]) &&
+        !can_end_lease(world, &world->machines[2]))
+        until_ms = later(until_ms, world->now_ms + (int64_t)LEASE_RENEW_S * 1000);
+    world->excused_until_ms = later(world->excused_until_ms, until_ms);
+}
+
+/* Large writes queue for a slow link as for a slow disk, so the sender's queue counts as waiting only
+ * while it stands still. A flush that the sender has read gets no such allowance. */
+static void check_bound(struct world *world, const struct request *request)
+{
+    int64_t since_ms = later(request->began_ms, request->moved_ms);
+    int64_t waited_ms = world->now_ms - later(since_ms, world->excused_until_ms);
+    world->tally->longest_wait_ms = later(world->tally->longest_wait_ms, waited_ms);
+    check(world, waited_ms <= WAIT_MAX_MS, "the guest waits for more than 2 s");
+}
+
+void check_wait(struct world *world, const struct request *request)
+{
+    check_bound(world, request);
+    if (world->now_ms - request->began_ms < STALL_MS)
+        return;
+    world->stalls += request->began_ms >= world->stalled_until_ms;
+    world->stalled_ms += world->now_ms - later(request->began_ms, world->stalled_until_ms);
+    world->stalled_until_ms = world->now_ms;
+    check(world, world->plot != PLOT_PLANNED, "the guest stalls without a fault");
+    check(world, world->plot != PLOT_FLAPPING || world->stalls <= FLAP_STALLS_MAX,
+          "a flapping holder stalls the guest again and again");
+    check(world, world->plot != PLOT_SLUGGISH || world->stalled_ms <= SLUGGISH_MAX_MS,
+          "a slow holder stalls the guest for more than a tenth of the time");
+}
+
+/* ---- progress ---- */
+
+static bool is_protected(const struct world *world)
+{
+    const struct feed *feed = &world->feed;
+    const struct lease *lease = &feed->owner.row.lease;
+    return feed->sync.state == REPLICA_SYNC_IN_STEP && world->machines[SOURCE].up &&
+           world->sender.core.status.live &&
+           machine_of(&feed->sync.holder) == machine_of(&feed->rounds.holder) &&
+           (world->machine_count < MACHINES ||
+            (is_witnessed(world) && lease->manual != world->restarts_elsewhere));
+}
+
+static void check_progress(struct world *world)
+{
+    if (is_protected(world)) {
+        world->protected_ms = world->now_ms;
+        world->over = !lasts(world, later(world->calm_ms, world->excused_until_ms) + WAIT_MAX_MS);
+        count(world, CASE_RECOVERED, world->over);
+        return;
+    }
+    check(world,
+          world->plot != PLOT_PLANNED ||
+              lasts(world, later(world->protected_ms, world->ordered_ms) + CATCH_UP_MS),
+          "without a fault it takes long to get in step");
+    check(world, lasts(world, world->calm_ms + RECOVERY_MS),
+          "after the faults the VM does not get in step again");
+}
+
+void check_all(struct world *world)
+{
+    for (int i = 1; i < world->machine_count; i++) {
+        struct machine *holder = &world->machines[i];
+        if (holder->copy.whole && world->data_changed)
+            check_copy(world, &holder->copy);
+        if (holder->copy.whole)
+            check_verdict(world, holder);
+    }
+    world->data_changed = false;
+    check_source(world);
+    excuse_waits(world);
+    for (unsigned i = 0; i < REQUESTS_MAX; i++)
+        if (world->guest.requests[i].stage >= REQUEST_QUEUED)
+            check_bound(world, &world->guest.requests[i]);
+    check_progress(world);
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: ISC
+/* The source's rounds: what replica/feed.c does, with a disk that knows the changes since two points. */
+
+#include "world.h"
+
+void rounds_start(struct world *world)
+{
+    struct replica_source *rounds = &world->feed.rounds;
+    replica_source_init(rounds, 1, ppn_random_u64(&world->random), clock_of(world, SOURCE));
+    rounds->every_ms = world->every_ms;
+    rounds->holder = id_of(world->stored_holder);
+    rounds->good = id_of(world->stored_good);
+    replica_source_peer(rounds, &rounds->holder, true)->used = true;
+    if (world->stored_good >= 0)
+        replica_source_peer(rounds, &rounds->good, true)->used = true;
+}
+
+void rounds_hear(struct world *world, const struct message *message)
+{
+    struct ppn_node_id from = id_of(message->peer);
+    struct replica_state state = {.answer = message->state.answer,
+                                  .round = message->state.round,
+                                  .ticket = message->state.ticket,
+                                  .point = message->state.point,
+                                  .whole = message->state.whole,
+                                  .failure.code = message->state.code};
+    replica_source_state(&world->feed.rounds, &from, &state, clock_of(world, SOURCE));
+}
+
+void rounds_send(struct world *world, int to, const struct replica_order *order)
+{
+    const struct feed *feed = &world->feed;
+    bool dials = order->kind == REPLICA_ASK && feed->probe_ends_ms != 0;
+    if (order->kind == REPLICA_UPDATE && feed->sync.round.waits)
+        return;
+    post_to_member(world, to,
+                   &(struct message){.kind = MESSAGE_REPLICA_ORDER,
+                                     .log = dials ? feed->probed_log : 0,
+                                     .replica_order = *order});
+}
+
+static void fail(struct world *world, enum ppn_error code)
+{
+    replica_source_failed(&world->feed.rounds, &(struct ppn_failure){.code = code},
+                          clock_of(world, SOURCE));
+}
+
+/* The guest is made busy, so that requests are in flight around the point. */
+static void begin_taking(struct world *world)
+{
+    struct feed *feed = &world->feed;
+    struct replica_sync_facts facts = source_facts(world);
+    feed->has_point = feed->offers = false;
+    feed->work_ms = after(world, 30, 3000);
+    replica_sync_cancel(&feed->sync);
+    if (!replica_sync_taking(&feed->sync, &facts)) {
+        fail(world, PPN_ERROR_BUSY);
+    } else if (chance(world, 50)) {
+        world->guest.next_ms = world->now_ms;
+        wake(world, GUEST, world->now_ms);
+    }
+}
+
+static bool has_unlogged_write(const struct guest *guest)
+{
+    bool found = false;
+    for (unsigned i = 0; i < REQUESTS_MAX; i++)
+        found |= guest->requests[i].write != 0 && guest->requests[i].stage >= REQUEST_IN_FILE;
+    return found;
+}
+
+static void take_point(struct world *world)
+{
+    struct feed *feed = &world->feed;
+    struct replica_source *rounds = &feed->rounds;
+    struct increment base = {.point = rounds->held}, *next = &feed->increment;
+    const struct increment *bitmap =
+        &world->bitmaps[replica_point_equal(&world->bitmaps[1].point, &base.point)];
+    if (rounds->has_checksums) {
+        base = (struct increment){.disk = feed->table};
+    } else if (!replica_point_is_zero(&base.point)) {
+        if (!replica_point_equal(&bitmap->point, &base.point)) {
+            replica_source_needs_checksums(rounds, clock_of(world, SOURCE));
+            return;
+        }
+        base = *bitmap;
+    }
+    *next = (struct increment){.point = base.point, .disk = world->guest.file};
+    for (unsigned i = 0; i < BLOCKS; i++)
+        next->blocks |= (unsigned)(next->disk.blocks[i] != base.disk.blocks[i]) << i;
+    if (next->blocks != 0 || rounds->has_checksums) {
+        uint64_t id = ppn_random_u64(&world->random);
+        memcpy(next->point.bytes, &id, sizeof(id));
+    }
+    world->bitmaps[0] = base;
+    world->bitmaps[1] = *next;
+    feed->has_point = true;
+    feed->work_ms = after(world, 30, 3000);
+    trace(world, "point %02x is taken", next->point.bytes[0]);
+    count(world, CASE_IN_FLIGHT, feed->sync.round.log != 0 && has_unlogged_write(&world->guest));
+    faults_invite(world, 4);
+}
+
+static void end_work(struct world *world)
+{
+    struct feed *feed = &world->feed;
+    struct replica_source *rounds = &feed->rounds;
+    int holder = machine_of(&rounds->holder);
+    if (lasts(world, world->machines[SOURCE].full_until_ms)) {
+        fail(world, PPN_ERROR_NO_SPACE);
+    } else if (rounds->work == REPLICA_SOURCE_TAKE && !feed->has_point) {
+        take_point(world);
+    } else if (rounds->work == REPLICA_SOURCE_TAKE) {
+        feed->offers = true;
+        if (feed->sync.round.begun)
+            replica_sync_taken(&feed->sync, &feed->increment.point);
+        replica_source_taken(rounds, &rounds->held, &feed->increment.point,
+                             clock_of(world, SOURCE));
+    } else if (can_talk(world, SOURCE, holder) &&
+               world->machines[holder].holder.answer == REPLICA_HASHED) {
+        feed->table = world->machines[holder].table;
+        replica_source_fetched(rounds);
+    } else {
+        fail(world, PPN_ERROR_TIMEOUT);
+    }
+}
+
+static void save(struct world *world)
+{
+    struct replica_source *rounds = &world->feed.rounds;
+    bool stored = !lasts(world, world->machines[SOURCE].full_until_ms);
+    if (stored) {
+        world->stored_holder = machine_of(&rounds->holder);
+        world->stored_good = machine_of(&rounds->good);
+    }
+    replica_source_saved(rounds, stored, clock_of(world, SOURCE));
+}
+
+bool rounds_step(struct world *world)
+{
+    struct feed *feed = &world->feed;
+    struct replica_action action = replica_source_next(&feed->rounds, clock_of(world, SOURCE));
+    switch (action.work) {
+    case REPLICA_SOURCE_NOTHING:
+        if (feed->rounds.work == REPLICA_SOURCE_NOTHING || !has_come(world, feed->work_ms))
+            return false;
+        end_work(world);
+        break;
+    case REPLICA_SOURCE_SEND:
+        rounds_send(world, machine_of(&action.to), &action.order);
+        break;
+    case REPLICA_SOURCE_SAVE:
+        save(world);
+        break;
+    case REPLICA_SOURCE_TAKE:
+        begin_taking(world);
+        break;
+    case REPLICA_SOURCE_FETCH:
+        feed->work_ms = after(world, 100, 3000);
+        break;
+    case REPLICA_SOURCE_CANCEL:
+        fail(world, PPN_ERROR_CANCELLED);
+        break;
+    case REPLICA_SOURCE_CONFIRM:
+        replica_sync_confirmed(&feed->sync);
+        feed->offers = false;
+        break;
+    case REPLICA_SOURCE_ABANDON:
+        replica_sync_cancel(&feed->sync);
+        feed->offers = false;
+        break;
+    }
+    return true;
+}
