@@ -203,8 +203,8 @@ static enum ppn_sync_state state_of(const struct node_feed_sync *sync,
 {
     const struct replica_sync *core = &sync->core;
     const struct vm_record *record = vm_host_record(sync->flows->host, &sync->vm);
-    if (facts->sender.serial != 0 && core->order.log == 0 && core->order.leased &&
-        now_ms - sync->ended_ms > VOTER_MS)
+    if (vm_write_log_view(sync->flows->host, &sync->vm).present && core->order.log == 0 &&
+        core->order.leased && now_ms - sync->ended_ms > VOTER_MS)
         return PPN_SYNC_WAITING;
     if (!is_asked_for(record))
         return PPN_SYNC_OFF;
