@@ -324,7 +324,9 @@ static void act(struct vm_script *script)
                                          : vm_snapshot_plan_next(&op->plan, &facts);
     op->runs = facts.runs;
     script->encrypted = instance->vm.record.config.demand.encrypted;
-    script->logged = vm_write_log_view(instance->host, &instance->vm.record.id).present;
+    /* After a crash the filter may be gone, while the guest is still paused for its snapshot. */
+    script->logged = instance->vm.record.config.protection.sync ||
+                     vm_write_log_view(instance->host, &instance->vm.record.id).present;
     op->file_bytes = facts.file_bytes;
     op->room_bytes = facts.room_bytes;
     script->worker = instance->host->writer;

@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "vm/host/vm_scope.h"
-#include "vm/write_log/vm_write_log_filter.h"
+#include "vm/host/vm_write_log_filter.h"
 #include "vm/write_log/vm_write_log_sender.h"
 
 enum {
