@@ -61,6 +61,6 @@ def peak_mib(node: str) -> float:
     return int(re.findall(r"VmHWM:\s*(\d+)", (daemon(node) / "status").read_text())[0]) / 1024
 
 
-def sent_bytes(node: str = "n1") -> int:
-    """What the node has put on its cable."""
-    return int(re.findall(r"eth0:(.*)", (daemon(node) / "net/dev").read_text())[0].split()[8])
+def sent_bytes(node: str = "n1", interface: str = "eth0") -> int:
+    """What the node has put on its cable, or into another interface."""
+    return int(re.findall(f"{interface}:(.*)", (daemon(node) / "net/dev").read_text())[0].split()[8])
