@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: ISC
 /* Steps that all scripts of a replica share: file work, child processes, the journal, failures. */
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -350,11 +351,22 @@ static void begin_journal(struct vm_script *script)
     vm_replica_log_step(replica, "commit");
 }
 
+static bool any_log_arrives(const struct vm_replicas *replicas)
+{
+    for (uint32_t i = 0; i < replicas->count; i++)
+        if (replicas->all[i]->log.receiver)
+            return true;
+    return false;
+}
+
 /* The commit also grows the disk. -d keeps the increment intact, so that it can be repeated. */
 void vm_replica_step_commit(struct vm_script *script)
 {
     static const char *const arguments[] = {"commit", "-q", "-d", VM_IMG_DISK, NULL};
-    const struct vm_replica_facts *facts = &((struct vm_replica *)script->owner)->facts;
+    static const char *const few_at_once[] = {
+        "commit", "-q", "-d", "--object=main-loop,id=loop,thread-pool-max=4", VM_IMG_DISK, NULL};
+    const struct vm_replica *replica = script->owner;
+    const struct vm_replica_facts *facts = &replica->facts;
     struct vm_replica_chain chain;
     if (!vm_replica_chain(script, VM_REPLICA_NEXT_DISK, VM_REPLICA_DISK, &facts->image_hash,
                           &chain))
@@ -362,7 +374,14 @@ void vm_replica_step_commit(struct vm_script *script)
     struct vm_img_config config = {.arguments = arguments, .layer_count = chain.count};
     memcpy(config.layers, chain.layers, chain.count * sizeof(chain.layers[0]));
     config.layers[0].writable = config.layers[1].writable = true;
+    /* One sync at the end would keep a hard disk busy for longer than a guest waits for its log. */
+    if (any_log_arrives(replica->replicas)) {
+        config.arguments = few_at_once;
+        config.layers[1].fd = open(chain.paths[1], O_RDWR | O_DSYNC | O_NOFOLLOW | O_CLOEXEC);
+    }
     vm_script_img(script, &config, 0);
+    if (config.layers[1].fd > 0)
+        os_close(&config.layers[1].fd);
 }
 
 static void change_disk(struct vm_script *script)
