@@ -168,7 +168,8 @@ static void on_detached(void *context, const struct ppn_failure *failure)
 static bool start_sender(struct disk *disk, const struct vm_instance *instance)
 {
     struct ppn_failure failure = {0};
-    if (vm_sender_start(&disk->sender, instance->process, &failure) != PPN_OK)
+    bool has_sata = instance->vm.record.config.demand.windows;
+    if (vm_sender_start(&disk->sender, instance->process, has_sata, &failure) != PPN_OK)
         fail(disk, &failure);
     vm_sender_order(&disk->sender, &disk->order, -1);
     return disk->sender.fd >= 0;

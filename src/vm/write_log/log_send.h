@@ -2,7 +2,7 @@
 #pragma once
 
 /* ppn-log-send is the sender of write_log.h. There is one for each QEMU, and it ends with that QEMU
- * or by SIGKILL. It takes no arguments, needs no privilege, and confines itself.
+ * or by SIGKILL. It needs no privilege, and confines itself.
  *
  * Each message on the control socket is one struct write_log_order or write_log_status. A shorter
  * one is filled with zeros and a longer one is cut. The order that begins a log carries the tunnel
@@ -14,6 +14,10 @@
  *
  * The filter adds two buffers to a write, and QEMU hangs or aborts if there are then more than
  * 1,024. The sender cannot prevent that: long writes must be split before they reach the filter. */
+
+/* With this argument each write waits like a flush. QEMU's SATA disk ignores the flag FUA, with
+ * which databases on Windows commit, so any of its writes may be a commit. */
+#define LOG_SEND_WRITE_THROUGH "--write-through"
 
 enum {
     LOG_SEND_FD_GUEST = 3,   /* a pidfd of QEMU */

@@ -35,7 +35,7 @@ static struct ppn_writer requests, replies, acks, queue;
 static size_t queue_sent;
 static uint64_t flush_cookies[WRITE_LOG_FLUSHES_MAX];
 static int64_t now_ms, holder_unix_ms;
-static bool status_due;
+static bool status_due, write_through;
 
 static void consume(struct ppn_writer *buffer, size_t size)
 {
@@ -195,13 +195,15 @@ static bool serve(const struct log_nbd_message *message)
 {
     if (nbd.phase == LOG_NBD_UNFRAMED)
         write_log_sender_end(&sender, WRITE_LOG_FAILED);
-    if (message->kind == LOG_NBD_WRITE || message->kind == LOG_NBD_ZERO) {
+    bool writes = message->kind == LOG_NBD_WRITE || message->kind == LOG_NBD_ZERO;
+    if (writes)
         append(message->kind == LOG_NBD_WRITE ? WRITE_LOG_WRITE : WRITE_LOG_ZERO, message->offset,
                message->size, message->data);
+    if (writes && !write_through) {
         vm_nbd_reply_write(&replies, message->cookie);
         return true;
     }
-    if (message->kind == LOG_NBD_FLUSH && write_log_sender_flush(&sender, now_ms)) {
+    if ((writes || message->kind == LOG_NBD_FLUSH) && write_log_sender_flush(&sender, now_ms)) {
         flush_cookies[sender.flush_count - 1] = message->cookie;
         return true;
     }
@@ -286,8 +288,9 @@ static void set_up(void)
     unpack_confine_server();
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
+    write_through = argc > 1 && strcmp(argv[1], LOG_SEND_WRITE_THROUGH) == 0;
     set_up();
     for (await_events(); watched[GUEST].revents == 0; await_events()) {
         /* If this process has stood still since the poll, the holder may have answered in time. */

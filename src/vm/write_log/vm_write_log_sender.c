@@ -105,12 +105,13 @@ static bool admit_qemu(const char *folder)
 }
 
 enum ppn_error vm_sender_start(struct vm_sender *sender, const struct os_child *guest,
-                               struct ppn_failure *failure)
+                               bool write_through, struct ppn_failure *failure)
 {
     int nbd = vm_sidecar_listen(NBD(sender->folder), SOCK_STREAM, failure);
     if (nbd < 0)
         return failure->code;
     struct vm_sidecar sidecar = {.program = "ppn-log-send",
+                                 .arguments = {write_through ? LOG_SEND_WRITE_THROUGH : NULL},
                                  .guest = guest,
                                  .socket = CONTROL(sender->folder),
                                  .child = {.fds = {{nbd, LOG_SEND_FD_NBD}}, .fd_count = 1}};

@@ -27,7 +27,7 @@ bool vm_sender_sockets_exist(const char *folder);
 /* Connects to the sender of an earlier daemon. False: it is certain that none runs. */
 bool vm_sender_find(struct vm_sender *sender);
 enum ppn_error vm_sender_start(struct vm_sender *sender, const struct os_child *guest,
-                               struct ppn_failure *failure) PPN_CHECK;
+                               bool write_through, struct ppn_failure *failure) PPN_CHECK;
 /* Kills a sender that does not take the order. */
 void vm_sender_order(struct vm_sender *sender, const struct write_log_order *order, int tunnel);
 /* `changed` follows once it is dead. */

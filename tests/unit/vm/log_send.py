@@ -26,7 +26,7 @@ def readable(*files, seconds=PATIENCE_S):
 
 
 class Rig:
-    def __init__(self, folder):
+    def __init__(self, folder, options):
         self.folder, self.serial, self.log, self.tunnel = folder, 0, 0, None
         self.copy = bytearray(DISK_BYTES)
         with (folder / "disk").open("wb") as disk:
@@ -41,12 +41,12 @@ class Rig:
              f"driver=blklogwrites,file.driver=file,file.filename={folder}/disk,log-sector-size=512,"
              f"log.driver=nbd,log.server.type=unix,log.server.path={folder}/nbd,log.reconnect-delay=600"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
-        self.spawn()
+        self.spawn(options)
 
-    def spawn(self):
+    def spawn(self, options=()):
         fds = os.pidfd_open(self.qemu.pid), *(listener.fileno() for listener in self.listeners)
         moves = [(os.POSIX_SPAWN_DUP2, os.dup2(fd, 200 + i, False), 3 + i) for i, fd in enumerate(fds)]
-        self.sender = os.posix_spawn(sys.argv[1], sys.argv[1:2], os.environ, file_actions=moves)
+        self.sender = os.posix_spawn(sys.argv[1], [sys.argv[1], *options], os.environ, file_actions=moves)
 
     def connect(self):
         self.daemon = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
@@ -146,6 +146,25 @@ def each_kind_of_flush_waits_for_the_holder(rig):
         rig.finish()
 
 
+def write_through_holds_each_write(rig):
+    the_records_make_the_same_disk(rig)
+    for write, kind in (("write -q 0 4k", WRITE), ("write -q -z 0 4k", ZERO)):
+        rig.ask(write)
+        rig.take(kind)
+        assert rig.waits()
+        rig.acknowledge()
+        rig.finish()
+    rig.order(leased=1)
+    rig.tunnel.close()
+    rig.status(live=0)
+    rig.run(*(f"aio_write -q {place}M 4k" for place in range(32)))
+    rig.ask("write -q 40M 4k")
+    assert rig.waits()
+    rig.order()
+    rig.finish()
+    assert rig.begin().live
+
+
 def a_checkpoint_counts_when_it_is_acknowledged(rig):
     rig.begin()
     rig.run("write -q 0 4k", "flush", serving=True)
@@ -197,9 +216,10 @@ def a_filter_that_reconnects_is_served_without_a_log(rig):
 
 for case in (the_records_make_the_same_disk, a_write_of_many_buffers_passes, each_kind_of_flush_waits_for_the_holder,
              a_checkpoint_counts_when_it_is_acknowledged, writes_wait_for_the_window_until_the_timeout,
-             a_lease_holds_flushes_after_each_end, a_filter_that_reconnects_is_served_without_a_log):
+             a_lease_holds_flushes_after_each_end, a_filter_that_reconnects_is_served_without_a_log,
+             write_through_holds_each_write):
     with tempfile.TemporaryDirectory() as work:
-        tested = Rig(pathlib.Path(work))
+        tested = Rig(pathlib.Path(work), ["--write-through"] if case is write_through_holds_each_write else [])
         try:
             tested.finish()
             tested.connect()
