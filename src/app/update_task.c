@@ -6,9 +6,9 @@
 #include "node/membership/time.h"
 #include "vm/core/vm_msg.h"
 #include "vm/host/vm_command.h"
+#include "vm/host/vm_write_log.h"
 #include "vm/net/vm_address.h"
 #include "vm/net/vm_nic.h"
-#include "vm/write_log/vm_write_log.h"
 
 /* Returns false if it must be called again. */
 static bool store_result(const struct update_work *work, enum ppn_update_result result,

@@ -11,7 +11,7 @@
 #include "replica/replica_link.h"
 #include "vm/core/vm.h"
 #include "vm/host/vm_hold.h"
-#include "vm/write_log/vm_write_log.h"
+#include "vm/host/vm_write_log.h"
 
 enum {
     DIAL_TIMEOUTS = 5, /* the holder has so many times `sync-timeout` to open the tunnel */

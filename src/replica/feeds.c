@@ -8,7 +8,7 @@
 #include "node/vms/ownership.h"
 #include "vm/core/vm.h"
 #include "vm/host/vm_host.h"
-#include "vm/write_log/vm_write_log.h"
+#include "vm/host/vm_write_log.h"
 
 enum standing {
     HERE,

@@ -1,7 +1,8 @@
 file(GLOB core CONFIGURE_DEPENDS core/*.c)
 file(GLOB pure_net CONFIGURE_DEPENDS net/vm_address.c net/vm_dhcp.c net/vm_packet.c)
 ppn_core(vm SOURCES ${core} ${pure_net} LINK ppn_base)
-ppn_core(write_log SOURCES write_log/write_log_record.c write_log/write_log_scan.c LINK ppn_base)
+ppn_core(write_log SOURCES write_log/core/write_log_record.c write_log/core/write_log_scan.c
+    write_log/core/write_log_sender.c LINK ppn_base)
 ppn_library(vm_json SOURCES json/vm_json.c json/vm_manifest.c LINK ppn_os ppn_base PkgConfig::JANSSON)
 file(GLOB shell CONFIGURE_DEPENDS net/*.c qemu/*.c secret/*.c guest/*.c job/*.c disk/*.c host/*.c arrival/*.c migrate/*.c increment/*.c replica/*.c
     stream/vm_stream_job.c write_log/vm_*.c)
@@ -41,9 +42,9 @@ target_link_libraries(ppn-stream PRIVATE ppn_vm_confined ppn_vm_stream PkgConfig
 set_target_properties(ppn-sums ppn-flatten ppn-stream PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-sums ppn-flatten ppn-stream RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
 
-ppn_library(log_send_nbd SOURCES write_log/log_send_nbd.c LINK ppn_vm_stream)
-add_executable(ppn-log-send write_log/log_send_main.c)
-target_link_libraries(ppn-log-send PRIVATE ppn_log_send_nbd ppn_vm ppn_vm_confined ppn_write_log)
+ppn_library(log_send_nbd SOURCES write_log/send/log_send_nbd.c LINK ppn_vm_stream)
+add_executable(ppn-log-send write_log/send/log_send_main.c)
+target_link_libraries(ppn-log-send PRIVATE ppn_log_send_nbd ppn_vm_confined ppn_write_log)
 set_target_properties(ppn-log-send PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 install(TARGETS ppn-log-send RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/ppn)
 

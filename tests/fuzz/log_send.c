@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: ISC
 #include "base/assert.h"
 #include "fuzz.h"
-#include "vm/core/write_log_sender.h"
-#include "vm/write_log/log_send_nbd.h"
-#include "vm/write_log/write_log_record.h"
+#include "vm/write_log/core/write_log_record.h"
+#include "vm/write_log/core/write_log_sender.h"
+#include "vm/write_log/send/log_send_nbd.h"
 
 static void check_record(const struct log_nbd_message *message)
 {

@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "fuzz.h"
+#include "vm/write_log/core/write_log_scan.h"
 #include "vm/write_log/store/log_file.h"
-#include "vm/write_log/write_log_scan.h"
 
 enum { DISK_BYTES = 1 << 20 };
 

@@ -24,10 +24,10 @@
 #include "os/os_file.h"
 #include "os/os_path.h"
 #include "vm/guest/vm_legacy.h"
+#include "vm/host/vm_write_log.h"
 #include "vm/increment/vm_increment.h"
 #include "vm/migrate/vm_moves.h"
 #include "wire/vm.h"
-#include "vm/write_log/vm_write_log.h"
 
 enum { TOLD_MAX = 64, OBEY_AGAIN_S = 1, DESCRIBERS_MAX = 4, TIMES_EVERY_S = 15 };
 

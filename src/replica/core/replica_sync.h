@@ -3,7 +3,7 @@
 
 /* SYNCHRONOUS REPLICATION
  *
- * The rounds of replica.h go on, and the holder also stores a write log (vm/write_log/write_log.h).
+ * The rounds of replica.h go on, and the holder also stores a write log (vm/write_log/core/write_log.h).
  * A flush returns when the holder has synced the writes before it. Each round puts a checkpoint into
  * the log. A takeover replays the log from the checkpoint of the replica's point.
  *
@@ -39,7 +39,7 @@
  * Pure. This is the source's side; the holder decides nothing. Times are as in replica.h. */
 
 #include "replica/core/replica.h"
-#include "vm/write_log/write_log.h"
+#include "vm/write_log/core/write_log.h"
 
 enum {
     REPLICA_SYNC_PAUSE_S = 5, /* after the first failure; it doubles with each further one */

@@ -16,9 +16,9 @@
 #include "vm/host/vm_instance.h"
 #include "vm/host/vm_keys.h"
 #include "vm/host/vm_scope.h"
+#include "vm/host/vm_write_log.h"
 #include "vm/job/vm_block.h"
 #include "vm/job/vm_img_bitmaps.h"
-#include "vm/write_log/vm_write_log.h"
 
 enum { IMG_TIMEOUT_S = 120 };
 #define HOLD_TEXT "its disk grows"

@@ -17,11 +17,11 @@
 #include "vm/host/vm_fetched.h"
 #include "vm/host/vm_flatten.h"
 #include "vm/host/vm_instance.h"
+#include "vm/host/vm_write_log.h"
 #include "vm/job/vm_block.h"
 #include "vm/job/vm_control.h"
 #include "vm/job/vm_img_bitmaps.h"
 #include "vm/json/vm_json.h"
-#include "vm/write_log/vm_write_log.h"
 
 enum {
     CHANGING_LOOK_MS = 100,

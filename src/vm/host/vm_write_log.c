@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/write_log/vm_write_log.h"
+#include "vm/host/vm_write_log.h"
 
 #include <stdlib.h>
 

@@ -13,9 +13,9 @@
 #include "base/step.h"
 #include "os/os_clock.h"
 #include "vm/host/vm_hold.h"
+#include "vm/host/vm_write_log.h"
 #include "vm/increment/vm_increment_session.h"
 #include "vm/job/vm_img_bitmaps.h"
-#include "vm/write_log/vm_write_log.h"
 
 enum {
     LOOK_MS = 100, /* the poll interval while a session runs */

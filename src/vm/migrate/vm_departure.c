@@ -17,10 +17,10 @@
 #include "os/os_file.h"
 #include "vm/disk/vm_pack.h"
 #include "vm/host/vm_file.h"
+#include "vm/host/vm_write_log.h"
 #include "vm/migrate/vm_migrate_internal.h"
 #include "vm/migrate/vm_steps.h"
 #include "vm/qemu/vm_tpm.h"
-#include "vm/write_log/vm_write_log.h"
 
 static struct vm_instance *instance_of(const struct vm_departure *departure)
 {

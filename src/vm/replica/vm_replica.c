@@ -218,9 +218,11 @@ void vm_replica_promote(struct vm_replica *replica, const struct vm_promotion *p
 
 void vm_replica_log_replay(struct vm_replica *replica, vm_done_fn *done, void *context)
 {
-    ask(replica,
-        &(struct vm_replica_request){
-            .steps = vm_replica_replaying, .urgent = true, .done = done, .context = context});
+    ask(replica, &(struct vm_replica_request){.steps = vm_replica_replaying,
+                                              .from_log = true,
+                                              .urgent = true,
+                                              .done = done,
+                                              .context = context});
     vm_replica_log_stop(replica);
 }
 

@@ -14,6 +14,7 @@ struct vm_replica_request {
     struct vm_replica_increment increment;
     struct vm_promotion promotion;
     struct vm_replica_snapshot_update update;
+    bool from_log;    /* it replays the write log */
     bool urgent;      /* it interrupts a scrub */
     vm_done_fn *done; /* NULL: the caller has gone */
     void *context;

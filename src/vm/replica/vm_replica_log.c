@@ -88,7 +88,7 @@ void vm_replica_log_close(struct vm_replica *replica)
 static bool replay_is_asked(const struct vm_replica *replica)
 {
     for (uint32_t i = 0; i < replica->request_count; i++)
-        if (replica->requests[i].steps == vm_replica_replaying)
+        if (replica->requests[i].from_log)
             return true;
     return false;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The write log of a replica (vm/write_log/write_log.h): receiving it, and replaying it. */
+/* The write log of a replica (vm/write_log/core/write_log.h): receiving it, and replaying it. */
 
 #include "vm/replica/vm_replica.h"
 

@@ -6,7 +6,7 @@
  * data is still under way after three timeouts, it reports that speed and shuts the tunnel down. */
 
 #include "vm/job/vm_helper.h"
-#include "vm/write_log/write_log.h"
+#include "vm/write_log/core/write_log.h"
 
 struct vm_write_log_probe {
     struct vm_helper *helper; /* NULL unless it runs */

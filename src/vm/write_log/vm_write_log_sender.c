@@ -11,7 +11,7 @@
 #include "os/os_file.h"
 #include "os/os_send_fd.h"
 #include "vm/job/vm_sidecar.h"
-#include "vm/write_log/log_send.h"
+#include "vm/write_log/send/log_send.h"
 
 #define CONTROL(folder) ((struct vm_sidecar_socket){folder, "write-log-control.sock"})
 #define NBD(folder)     ((struct vm_sidecar_socket){folder, VM_SENDER_NBD_SOCKET})

@@ -4,7 +4,7 @@
 /* The daemon's connection to the ppn-log-send (log_send.h) of one VM. */
 
 #include "os/os_child.h"
-#include "vm/write_log/write_log.h"
+#include "vm/write_log/core/write_log.h"
 
 #define VM_SENDER_NBD_SOCKET "write-log.sock"
 

@@ -1,10 +1,10 @@
 # The cores of synchronous replication, with a switch in each rule (mutants.cmake), in random worlds.
 set(src ${PROJECT_SOURCE_DIR}/src)
 set(mutants ${CMAKE_CURRENT_BINARY_DIR}/mutants)
-set(sources failover/core/owner.c failover/core/voter.c replica/core/replica_sync.c vm/core/write_log_sender.c
-    vm/write_log/write_log_scan.c)
+set(sources failover/core/owner.c failover/core/voter.c replica/core/replica_sync.c vm/write_log/core/write_log_sender.c
+    vm/write_log/core/write_log_scan.c)
 set(unchanged failover/core/lease.c replica/core/replica_holder.c replica/core/replica_source.c
-    vm/write_log/write_log_record.c)
+    vm/write_log/core/write_log_record.c)
 list(TRANSFORM sources PREPEND ${mutants}/ OUTPUT_VARIABLE copies)
 list(TRANSFORM sources PREPEND ${src}/)
 list(TRANSFORM unchanged PREPEND ${src}/)

@@ -4,8 +4,8 @@ cmake_minimum_required(VERSION 3.25)
 include(${CMAKE_CURRENT_LIST_DIR}/../mutate.cmake)
 
 set(sync replica/core/replica_sync.c)
-set(sender vm/core/write_log_sender.c)
-set(scan vm/write_log/write_log_scan.c)
+set(sender vm/write_log/core/write_log_sender.c)
+set(scan vm/write_log/core/write_log_scan.c)
 set(owner failover/core/owner.c)
 set(voter failover/core/voter.c)
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* The daemon of the VM's machine: what replica/feed_sync.c and vm/write_log/vm_write_log.c do. */
+/* The daemon of the VM's machine: what replica/feed_sync.c and vm/host/vm_write_log.c do. */
 
 #include "world.h"
 

@@ -15,8 +15,8 @@
 #include "replica/core/replica_holder.h"
 #include "replica/core/replica_source.h"
 #include "replica/core/replica_sync.h"
-#include "vm/core/write_log_sender.h"
-#include "vm/write_log/write_log_scan.h"
+#include "vm/write_log/core/write_log_scan.h"
+#include "vm/write_log/core/write_log_sender.h"
 
 /* A run fails unless each of these has happened. */
 #define CASES(X)                                                                                   \

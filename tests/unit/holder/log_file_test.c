@@ -10,8 +10,8 @@
 
 #include "../../fuzz/fuzz.h"
 #include "base/random.h"
+#include "vm/write_log/core/write_log_scan.h"
 #include "vm/write_log/store/log_file.h"
-#include "vm/write_log/write_log_scan.h"
 
 enum { LOG = 77, DISK_BYTES = 1 << 30, SECTOR = 512, FILE_MAX = 8 * LOG_FILE_SEGMENT };
 

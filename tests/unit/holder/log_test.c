@@ -11,8 +11,8 @@
 #include "holder_rig.h"
 #include "os/os_file.h"
 #include "vm/replica/vm_replica_log.h"
+#include "vm/write_log/core/write_log_record.h"
 #include "vm/write_log/vm_write_log_probe.h"
-#include "vm/write_log/write_log_record.h"
 
 enum { PATIENT_MS = 60000, SECTOR = 512, PAGE = 4096 };
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/random.h"
-#include "vm/write_log/log_send_nbd.h"
+#include "vm/write_log/send/log_send_nbd.h"
 
 #define SECTOR UINT64_C(512)
 

@@ -11,7 +11,7 @@
  * The functions block, and return 0 or an errno. */
 
 #include "base/hash.h"
-#include "vm/write_log/write_log_record.h"
+#include "vm/write_log/core/write_log_record.h"
 
 enum {
     LOG_FILE_VERSION = 1,

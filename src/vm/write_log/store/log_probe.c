@@ -7,8 +7,8 @@
 #include "base/number.h"
 #include "os/os_clock.h"
 #include "os/os_random.h"
+#include "vm/write_log/core/write_log_record.h"
 #include "vm/write_log/store/log_store.h"
-#include "vm/write_log/write_log_record.h"
 
 enum { SAMPLES_MIN = 3, SAMPLES_MAX = 15, SAMPLING_MS = 200, FLUSHED_BYTES = 4096 };
 enum { BULK_MS = 500, BULK_BYTES = 24 * 1024 * 1024, FIRST_WINDOW = 32 * 1024 };

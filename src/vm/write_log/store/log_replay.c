@@ -10,9 +10,9 @@
 #include "base/number.h"
 #include "vm/disk/vm_chain.h"
 #include "vm/stream/vm_stream_file.h"
+#include "vm/write_log/core/write_log_scan.h"
 #include "vm/write_log/store/log_file.h"
 #include "vm/write_log/store/log_store.h"
-#include "vm/write_log/write_log_scan.h"
 
 enum { BLOCK = VM_STREAM_ALIGNMENT };
 

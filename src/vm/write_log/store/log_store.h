@@ -5,7 +5,7 @@
 
 #include "base/slice.h"
 #include "base/time.h"
-#include "vm/write_log/write_log.h"
+#include "vm/write_log/core/write_log.h"
 
 enum { LOG_STORE_PROTOCOL = 1, LOG_STORE_LAYERS_MAX = 2 };
 enum log_store_job { LOG_STORE_PROBE, LOG_STORE_RECEIVE, LOG_STORE_SCAN, LOG_STORE_REPLAY };

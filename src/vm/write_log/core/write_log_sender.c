@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/core/write_log_sender.h"
+#include "vm/write_log/core/write_log_sender.h"
 
 #include <string.h>
 

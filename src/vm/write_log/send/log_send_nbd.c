@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/write_log/log_send_nbd.h"
+#include "vm/write_log/send/log_send_nbd.h"
 
 #include <endian.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/write_log/write_log_scan.h"
+#include "vm/write_log/core/write_log_scan.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The decisions of a write log's sender (vm/write_log/write_log.h). Pure; times are monotonic.
+/* The decisions of a write log's sender (vm/write_log/core/write_log.h). Pure; times are monotonic.
  *
  * A flush returns when the writes before it are acknowledged, or when there is no live log. But once
  * `leased` has been set without a live log, no flush returns until an order clears it.
@@ -12,7 +12,7 @@
  *           or if long waits overflow a leaky bucket. A wait is long if there is no progress for a
  *           quarter of the timeout, plus half a timeout for each window that is then acknowledged. */
 
-#include "vm/write_log/write_log.h"
+#include "vm/write_log/core/write_log.h"
 
 enum {
     WRITE_LOG_FLUSHES_MAX = 16, /* QEMU's NBD client has no more requests in flight */

@@ -15,7 +15,7 @@
 
 #include "base/error.h"
 #include "base/id.h"
-#include "vm/write_log/write_log.h"
+#include "vm/write_log/core/write_log.h"
 
 struct vm_host;
 struct vm_instance;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-/* ppn-log-send: see log_send.h. vm/core/write_log_sender.h makes its decisions. */
+/* ppn-log-send: see log_send.h. vm/write_log/core/write_log_sender.h makes its decisions. */
 
 #include <errno.h>
 #include <poll.h>
@@ -13,10 +13,10 @@
 #include "os/os_clock.h"
 #include "os/os_file.h"
 #include "unpack/confine.h"
-#include "vm/core/write_log_sender.h"
-#include "vm/write_log/log_send.h"
-#include "vm/write_log/log_send_nbd.h"
-#include "vm/write_log/write_log_record.h"
+#include "vm/write_log/core/write_log_record.h"
+#include "vm/write_log/core/write_log_sender.h"
+#include "vm/write_log/send/log_send.h"
+#include "vm/write_log/send/log_send_nbd.h"
 
 _Static_assert((int)LOG_NBD_PAYLOAD_MAX <= (int)WRITE_LOG_DATA_MAX, "a request makes one record");
 

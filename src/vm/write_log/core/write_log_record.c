@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: ISC
-#include "vm/write_log/write_log_record.h"
+#include "vm/write_log/core/write_log_record.h"
 
 size_t write_log_record_size(const struct write_log_record *record)
 {

@@ -4,7 +4,7 @@
 /* Decides which part of a stored write log continues a replica. It begins at the `from` of the latest
  * checkpoint for the replica's point that is unbroken from there, and ends at the next gap. Pure. */
 
-#include "vm/write_log/write_log_record.h"
+#include "vm/write_log/core/write_log_record.h"
 
 struct write_log_scan {
     /* The caller sets these three, and zeroes the rest. */

@@ -6,7 +6,7 @@
  * Pure. */
 
 #include "base/slice.h"
-#include "vm/write_log/write_log.h"
+#include "vm/write_log/core/write_log.h"
 
 enum {
     WRITE_LOG_HEADER = 48,
