@@ -30,8 +30,8 @@ enum {
     VM_FD_CHANNEL = 8,
     VM_FD_LAN = 9,
     VM_FD_AGENT = 10,
-    VM_FD_CD = 14,  /* of the first drive; that of the second follows */
-    VM_FD_KEY = 16, /* these three only for an encrypted VM */
+    VM_FD_CD = 14,   /* of the first drive; that of the second follows */
+    VM_FD_KEY = 16,  /* these three only for an encrypted VM */
     VM_FD_SEED = 17,
     VM_FD_LOG = 18,
     VM_FD_TPM = 20,
@@ -73,9 +73,9 @@ void vm_layer_blockdev(uint32_t number, const char *below, bool frozen,
 
 /* An encrypted guest's device has the first node, which lies in the second, and that in the top
  * layer. The secret is needed only to open them. */
-#define VM_NODE_CLEAR     "clear"
-#define VM_NODE_LUKS      "luks"
-#define VM_SECRET         "disk-key"
+#define VM_NODE_CLEAR "clear"
+#define VM_NODE_LUKS  "luks"
+#define VM_SECRET     "disk-key"
 #define VM_NODE_WRITE_LOG "write-log" /* the filter of vm/host/vm_write_log.h */
 #define VM_CLEAR_OPTIONS                                                                           \
     "{\"driver\":\"qcow2\",\"node-name\":\"" VM_NODE_CLEAR "\",\"file\":\"" VM_NODE_LUKS           \
@@ -111,14 +111,14 @@ struct vm_qemu {
     uint32_t overlays;
     bool encrypted, sealed;
     const char *incoming_cpu; /* not NULL: it waits for a running guest that has this -cpu */
-    bool network;             /* a tap comes as VM_FD_TAP */
+    bool network; /* a tap comes as VM_FD_TAP */
     uint8_t mac[6];
     bool lan; /* a second one comes as VM_FD_LAN */
     uint8_t lan_mac[6];
-    bool vhost[VM_CARDS_MAX];  /* /dev/vhost-net comes open for this card */
-    uint32_t generation;       /* of the devices; 0: as for a guest that boots */
-    bool by_hand, windows;     /* as in struct ppn_demand */
-    bool usb;                  /* it gets the host's USB devices */
+    bool vhost[VM_CARDS_MAX]; /* /dev/vhost-net comes open for this card */
+    uint32_t generation;      /* of the devices; 0: as for a guest that boots */
+    bool by_hand, windows;    /* as in struct ppn_demand */
+    bool usb;                 /* it gets the host's USB devices */
     uint32_t cd_sets[PPN_CDS]; /* vm_cd_set of the ISO that comes as VM_FD_CD; 0: an empty drive */
 };
 
