@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "failover/leases.h"
+#include "node/pool/pool.h"
 #include "os/os_clock.h"
 #include "os/os_zone.h"
 #include "vm/replica/vm_replica_log.h"
@@ -20,6 +21,8 @@ static const struct words verdicts[] = {
     [LEASE_INTERRUPTED] = {"interrupted", "both other keepers have been off since, and the VM may "
                                           "have been thawed meanwhile"}};
 static const struct words log_unread = {"unconfirmed", "its write log has not been read yet"};
+static const struct words revoked = {"interrupted",
+                                     "its machine was revoked, and may have gone on alone"};
 static const struct words replay_failed = {NODE_TAKEOVER_REPLAY_FAILED,
                                            "its write log could not be replayed"};
 
@@ -30,6 +33,7 @@ struct node_takeover_verdict node_takeover_verdict(const struct node_flows *flow
     const struct vm_replica *files =
         vm_replica_find(node_replicas_store(flows->replicas), &replica->vm);
     struct vm_replica_log log = vm_replica_log(files);
+    struct node_member source;
     struct lease_verdict_facts facts = {replica->epoch, without_log ? 0 : log.log, since};
     int64_t point_age_ms = os_clock_wall().unix_ms - vm_replica_status(files).origin.data_unix_ms;
     int64_t age_ms = without_log && point_age_ms > replica->age_ms ? point_age_ms : replica->age_ms;
@@ -40,6 +44,7 @@ struct node_takeover_verdict node_takeover_verdict(const struct node_flows *flow
         .sync = replica->record->config.protection.sync || without_log,
         .without_log = without_log,
         .log_unread = log.pending,
+        .revoked = !node_member_now(flows->pool, &replica->source, &source),
         .certain_unix_ms = replica->data_unix_ms - (age_ms - replica->age_ms),
         .age_ms = age_ms};
 }
@@ -61,6 +66,8 @@ static json_t *note_json(const char *doubt, int64_t certain_unix_ms)
 json_t *node_takeover_verdict_add(json_t *json, const struct node_takeover_verdict *verdict)
 {
     const struct words *words = verdict->log_unread ? &log_unread : &verdicts[verdict->lease];
+    if (verdict->revoked && words->doubt == NULL)
+        words = &revoked;
     if (verdict->without_log)
         words = &replay_failed;
     (void)json_object_update_new(json, json_pack("{sb sI}", "in_step", words->doubt == NULL,

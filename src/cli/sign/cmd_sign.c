@@ -420,6 +420,14 @@ static void name_copied(const struct cli *cli, const json_t *vms, const char *no
         (void)fprintf(stderr, "\n");
 }
 
+/* A revoked machine reaches no voter, so it can neither renew a lease nor end it. */
+static void warn_of_freeze(const json_t *vm, const char *node)
+{
+    if (runs_there(vm, node) && (cli_flag(vm, "has_keepers") || cli_flag(vm, "sync_witnessed")))
+        (void)fprintf(stderr, "If %s is kept running, it freezes until ppn thaw is run on %s.\n",
+                      cli_text(vm, "name"), node);
+}
+
 void cli_warn_unseen(struct cli *cli, const char *who)
 {
     char node[CLI_TEXT_MAX];
@@ -455,6 +463,7 @@ int cli_settle_vms(struct cli *cli, const char *who, const char *how)
     json_array_foreach(vms, index, vm) any = any || runs_there(vm, node);
     name_asked_for(vms, node);
     name_copied(cli, vms, node);
+    json_array_foreach(vms, index, vm) warn_of_freeze(vm, node);
     if (!all)
         (void)fprintf(stderr,
                       "Ports that were published from %s will close, but count again for a "

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 
 #include "base/number.h"
@@ -83,6 +84,7 @@ int main(int argc, char **argv)
     struct log_store_answer answer = {0};
     (void)argv;
     vm_helper_begin(argc, &request, sizeof(request), LOG_STORE_PROTOCOL);
+    (void)prctl(PR_SET_DUMPABLE, 0); /* other programs of the user nobody must not read the log */
     unpack_confine();
     answer.error = (uint64_t)run(&request, &answer);
     vm_helper_finish(&answer, sizeof(answer), "");
