@@ -51,6 +51,7 @@ static struct replica_sync_facts facts_of(const struct node_feed_sync *sync)
                                        .sender = view.status,
                                        .resting = sync->rounds->phase == REPLICA_RESTING &&
                                                   sync->rounds->owed == REPLICA_SOURCE_NOTHING};
+    /* While the daemon starts or ends, it cannot tell that a lease is over. */
     if (leases->state != NULL)
         facts.lease = leases->state(leases->context, &sync->vm);
     else if (sync->core.order.serial == 0 || sync->core.order.leased)
@@ -113,13 +114,9 @@ static void on_probed(void *context, const struct write_log_cost *cost,
             " text=\"%s\"",
             sync->name, sync->cost.round_trip_us, sync->cost.flush_us, sync->cost.bytes_per_s,
             failure != NULL ? failure->text : "");
-    if (sync->core.state == REPLICA_SYNC_PROBING) {
-        replica_sync_probed(&sync->core, fit ? sync->log : 0, sync->probed_ms);
-    } else {
+    replica_sync_probed(&sync->core, fit ? sync->log : 0, sync->probed_ms);
+    if (sync->core.state != REPLICA_SYNC_PROBING)
         node_feed_sync_close(sync);
-        if (fit) /* a person asked, perhaps after mending the cause */
-            sync->core.pause_until_ms = sync->probed_ms;
-    }
     node_own_vms_described(sync->flows->own_vms, false);
     os_defer(sync->flows->pool->loop, sync->pump);
 }

@@ -68,7 +68,11 @@ static void note_failure(struct replica_sync *sync, bool stalled, int64_t now_ms
 
 void replica_sync_probed(struct replica_sync *sync, uint64_t log, int64_t now_ms)
 {
-    PPN_ASSERT(sync->state == REPLICA_SYNC_PROBING);
+    if (sync->state != REPLICA_SYNC_PROBING) {
+        if (log != 0)
+            sync->pause_until_ms = now_ms;
+        return;
+    }
     sync->probed = true;
     sync->next_log = log;
     if (log == 0)

@@ -119,7 +119,8 @@ void replica_sync_init(struct replica_sync *sync, uint32_t timeout_ms, int64_t n
 struct replica_sync_updates replica_sync_step(struct replica_sync *sync,
                                               const struct replica_sync_facts *facts,
                                               int64_t now_ms);
-/* `log` is the random id of the new log, or 0 if the probe failed or the pair is unfit. */
+/* `log` is the random id of the new log, or 0 if the probe failed or the pair is unfit. Outside
+ * PROBING a person has asked for it, perhaps after mending the cause, so a fit pair ends the pause. */
 void replica_sync_probed(struct replica_sync *sync, uint64_t log, int64_t now_ms);
 /* Returns the highest cost at which a pair of machines is fit. */
 struct write_log_cost replica_sync_limits(uint32_t timeout_ms);

@@ -224,6 +224,7 @@ static void reconcile(struct disk *disk, struct vm_instance *instance)
     if (ended && disk->filter != ABSENT)
         forget_filter(disk);
     disk->guest = guest;
+    /* Work that has called vm_write_log_yield does not report its end, so the VM's state tells. */
     disk->yields = is_moving(instance) ||
                    (disk->yields && (instance->departing || vm_disk_due(&instance->vm) ||
                                      (instance->vm.kept_off && disk->filter == ABSENT)));
@@ -275,7 +276,7 @@ static void on_tick(void *context)
             continue;
         if (disk->sender.silent_s > SILENT_S + (disk->order.timeout_ms / 1000))
             vm_sender_kill(&disk->sender);
-        else if (disk->sender.silent_s == 2)
+        else if (disk->sender.silent_s == 2) /* without a log it speaks only after an order */
             vm_sender_order(&disk->sender, &disk->order, -1);
     }
     look(logs);

@@ -92,6 +92,17 @@ Test(sync_pause, doubles_twice_after_a_stall_until_a_log_is_steady)
     }
 }
 
+Test(sync_pause, ends_when_a_person_asks_only_if_the_pair_is_fit)
+{
+    run_log(1, WRITE_LOG_CLOSED);
+    replica_sync_probed(&core, 0, now_ms);
+    cr_assert_eq(pause_s(), 5);
+    run_log(1, WRITE_LOG_CLOSED);
+    replica_sync_probed(&core, 7, now_ms);
+    cr_assert_eq(pause_s(), 0);
+    cr_assert_not(step().begins); /* that probe's tunnel is closed */
+}
+
 Test(sync_pause, ends_with_another_holder_or_when_sync_is_switched_off)
 {
     run_log(1, WRITE_LOG_SILENT);

@@ -5,7 +5,8 @@
 
 #include "base/hash.h"
 
-/* The first half of a replay's point leaves out the old point, which nobody knows afterwards. */
+/* A scan recognises by this half of a point that the log was replayed up to `end`. It cannot depend
+ * on the old point, since the replay overwrites that. */
 static uint64_t first_half(uint64_t log, uint64_t end)
 {
     return ppn_hash64((struct ppn_hash_key){log, end}, ppn_slice("", 0));

@@ -17,7 +17,7 @@ enum {
     SILENT_TIMEOUTS = 4,
     SILENCE_MIN_MS = 5000,
     SILENCE_MAX_MS = 3600 * 1000,
-    FIRST_RECORD_MS = 600 * 1000, /* the source attaches the filter only between two rounds */
+    FIRST_RECORD_MS = 600 * 1000, /* the longest `sync-timeout` */
     MARK_APART_MS = 1000,
     LINGER_MS = 1000
 };
