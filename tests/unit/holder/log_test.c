@@ -214,6 +214,7 @@ static void log_follows_the_point(void)
     hang_up();
     CHECK(source.error == PPN_OK && scanned().log == source.log);
     replay_gives_truth(source.log);
+    holder.origin.data_unix_ms = 0; /* the rig adds a second, which must not lead into the future */
     CHECK(apply(send_increment(VM_REPLICA_APPLY_CHANGES)) == PPN_OK);
     CHECK(scanned().log == 0 && !os_file_exists(replica_file("log")));
 }
