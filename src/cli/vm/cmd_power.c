@@ -93,7 +93,8 @@ static int run_thaw(struct cli *cli)
 {
     int code = cli_confirm(cli, yes,
                            "If the machine with its copy is on, %.64s may run there already, and "
-                           "what it writes here is set aside later. Are both other keepers off?",
+                           "what it writes here is set aside later. Is that machine off (and "
+                           "with --sync, the witness too)?",
                            cli->args[0]);
     return cli_finish(code == CLI_OK ? post(cli, cli->args[0], "/thaw", NULL) : code);
 }

@@ -142,8 +142,10 @@ static int protect(struct cli *cli, const char *typed, json_t *body, bool waits)
     else if (code == CLI_OK && !waits && cli_flag(body, "sync"))
         cli_sync_show(cli, vm);
     else if (code == CLI_OK && only_ends_sync(body))
-        (void)printf("%s no longer waits for its copy: a takeover loses its latest changes\n",
-                     cli_text(vm, "name"));
+        (void)printf("--sync is off for %s%s\n", cli_text(vm, "name"),
+                     cli_sync_is(vm, "waiting")
+                         ? ", but it still cannot save until a machine answers; see ppn status"
+                         : ": a takeover loses its latest changes");
     else if (code == CLI_OK && !waits)
         (void)printf("%s gets its copy in the background; see ppn ps\n", cli_text(vm, "name"));
     else if (code == CLI_OK)
