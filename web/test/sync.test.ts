@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Vm } from "../src/api/types";
 import { copyState, vmState } from "../src/lib/states";
-import { copyAge, syncState } from "../src/screens/vm/words";
+import { type AppStatus, flushing, partOf } from "../src/screens/app/status";
+import { copyAge, mayRetrySync, syncState } from "../src/screens/vm/words";
 
 const books = {
   name: "books", node: "ant", state: "running", copy: "own", copy_state: "current", copy_node: "bee", copy_unix_ms: 1000,
@@ -23,6 +24,20 @@ test("the last report is not believed once either machine is gone", () => {
     assert.doesNotMatch(words(vm).join(), /In step/);
     assert.match(copyAge(vm, 31_000).word, /30 s old/);
   }
+});
+
+test("shared folders count as flushing only if they say so", () => {
+  const saying = (...values: string[]): AppStatus => ({
+    facts: values.map((value) => ({ name: "flushes-writes", label: "", type: "text", value })),
+    entries: [], actions: [], jobs: [], problems: [], people: [],
+  });
+  assert.deepEqual([saying(), saying("no"), saying("yes")].map(flushing), ["unable", "no", "yes"]);
+  assert.deepEqual(partOf(saying("yes"), "other").facts, []);
+});
+
+test("a retry is offered after a fault, once the copy's machine is back", () => {
+  const degraded: Vm = { ...books, sync_state: "degraded" };
+  assert.deepEqual([books, degraded, { ...degraded, copy_down: true }].map(mayRetrySync), [false, true, false]);
 });
 
 test("a fault shows its cause, and a VM that cannot save is not green", () => {

@@ -21,7 +21,7 @@ import { LoginsDialog } from "./Logins";
 import { MovingIn } from "./MovingIn";
 import { publishedShare } from "./office";
 import { AppProblems, Asking, Buttons, Contents, Entries } from "./Parts";
-import { type CardName, isEmpty, type Part, partOf } from "./status";
+import { type AppStatus, type CardName, flushing, isEmpty, type Part, partOf } from "./status";
 import { type App, useApp } from "./useApp";
 
 interface Props {
@@ -131,6 +131,19 @@ function Outdated({ vm }: { vm: Vm }) {
   );
 }
 
+/** A copy that is in step lacks what the file server still has in memory. */
+function Unflushed({ vm, status }: { vm: Vm; status: AppStatus }) {
+  const state = flushing(status);
+  if (!vm.sync || state === "yes") return null;
+  if (state === "no") return <Note tone="warn">The folders do not save each file at once yet. That takes about a minute.</Note>;
+  return (
+    <Note tone="warn">
+      These folders are from an earlier PPN, so the files of the last half minute can still be lost.
+      {" "}{status.outdated ? "Convert them first." : <><a href={href("new", vm.name)}>Change the app</a> once, and leave its settings as they are.</>}
+    </Note>
+  );
+}
+
 /** `closed` says why sealing keeps this device out of the app. */
 export function Overview({ vm, closed }: { vm: Vm; closed: string | undefined }) {
   const { own } = useMay();
@@ -153,7 +166,7 @@ export function Overview({ vm, closed }: { vm: Vm; closed: string | undefined })
         <PeopleCard vm={vm} app={app} part={filled("login")} open={open} />
         {versions && <Versions vm={vm} app={app} part={versions} />}
         {imports && <MovingIn vm={vm} app={app} part={imports} />}
-        <SyncCard vm={vm} />
+        <SyncCard vm={vm}>{isShare(vm) && app.status && <Unflushed vm={vm} status={app.status} />}</SyncCard>
       </div>
       {other && (
         <Card title={`More about ${vm.name}`}>

@@ -122,7 +122,7 @@ export function actionsOf(status: AppStatus, { actions = [] }: Entry | Job): App
 
 /** The share of a status that one card shows. Its actions are those that need no entry and no job. */
 export type Part = Pick<AppStatus, "facts" | "entries" | "actions" | "jobs">;
-export type CardName = "address" | "folder" | "login" | "version" | "import" | "other";
+export type CardName = "address" | "folder" | "login" | "version" | "import" | "sync" | "other";
 
 function cardOfKind(kind = ""): CardName {
   if (kind === "home" || kind === "removed") return "folder";
@@ -131,6 +131,7 @@ function cardOfKind(kind = ""): CardName {
 
 function cardOfFact({ name }: Fact): CardName {
   if (name === "windows-name" || name === "mdns-name") return "address";
+  if (name === "flushes-writes") return "sync";
   return /version|recycle/.test(name) ? "version" : "other";
 }
 
@@ -143,6 +144,13 @@ export function partOf(status: AppStatus, card: CardName): Part {
     actions: status.actions.filter(({ name, kind, entry }) => !entry && !bound.includes(name) && cardOfKind(kind) === card),
     jobs: status.jobs.filter((job) => cardOfKind(actionsOf(status, job)[0]?.kind) === card),
   };
+}
+
+/** Whether shared folders flush each write. Those of an earlier release do not say, and never do. */
+export function flushing(status: AppStatus): "yes" | "no" | "unable" {
+  const [fact] = partOf(status, "sync").facts;
+  if (fact === undefined) return "unable";
+  return fact.value === "yes" ? "yes" : "no";
 }
 
 export const isEmpty = (part: Part): boolean => Object.values(part).every((items) => items.length === 0);

@@ -103,6 +103,9 @@ export function syncState(vm: Vm): Shown & { texts: string[] } {
   }
 }
 
+/** After repeated faults PPN pauses for up to half an hour, also if the owner has mended the cause. */
+export const mayRetrySync = (vm: Vm): boolean => vm.sync_state === "degraded" && hasCopy(vm) && !vm.copy_down;
+
 /** What becomes of it if its machine dies. */
 export function fate(vm: Vm): string {
   if (hasCopy(vm) && vm.copy_down) return `Its copy helps only when ${vm.copy_node ?? ""} is back`;
