@@ -865,7 +865,7 @@ paths:
                         data_age_ms: { type: integer, description: the copy has all that the guest wrote before this long ago }
                         in_step: { type: boolean, description: "it is certain that the copy has every flushed write. The task's result has this and the next three too" }
                         certain_unix_ms: { type: integer, description: "the copy has all that was flushed before this; absent if its machine is older" }
-                        verdict: { type: string, description: "with synchronous replication: in-step, no-log, no-lease, unconfirmed, interrupted or replay-failed" }
+                        verdict: { type: string, description: "with synchronous replication: in-step, no-log, no-lease, unconfirmed, interrupted, encrypted-windows or replay-failed" }
                         replay_failure: { type: string, description: why its write log could not be replayed }
                         note: { type: string, description: the verdict in words }
                         start: { type: boolean }

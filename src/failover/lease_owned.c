@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/name.h"
 #include "base/step.h"
+#include "base/vm_sync.h"
 #include "encryption/keys/sealing.h"
 #include "failover/core/owner.h"
 #include "node/peers/peers.h"
@@ -47,9 +48,15 @@ struct node_owned_vm {
 
 enum { NOTE_SIZE = PPN_PROTECTION_NOTE_MAX + 1 };
 
+/* A lease can freeze the guest, so it names a log only if that proves something. */
+static bool wants_witness(const struct ppn_vm_config *config)
+{
+    return config->protection.sync && !ppn_sync_misses_commits(&config->demand);
+}
+
 static bool is_asked_for(const struct ppn_vm_info *info)
 {
-    return (info->config.protection.restart_elsewhere || info->config.protection.sync) &&
+    return (info->config.protection.restart_elsewhere || wants_witness(&info->config)) &&
            info->status.state != PPN_VM_TRASHED;
 }
 
@@ -160,7 +167,7 @@ static bool choose_voters(struct node_owned_vm *vm, const struct ppn_vm_config *
     if (!hooks->holder(hooks->context, &lease->vm, &lease->holder) ||
         !node_member_by_id(pool, &lease->holder, &holder))
         return no_lease(note, "it has no current copy");
-    bool sync = config->protection.sync && has_feature(pool, &holder.id, PPN_FEATURE_SYNC);
+    bool sync = wants_witness(config) && has_feature(pool, &holder.id, PPN_FEATURE_SYNC);
     uint64_t log = sync ? node_replicas_write_log(side->replicas, &lease->vm, &holder.id) : 0;
     lease->manual =
         !config->protection.restart_elsewhere ||

@@ -3,6 +3,7 @@
 
 #include <time.h>
 
+#include "base/vm_sync.h"
 #include "failover/leases.h"
 #include "node/pool/pool.h"
 #include "os/os_clock.h"
@@ -23,6 +24,8 @@ static const struct words verdicts[] = {
 static const struct words log_unread = {"unconfirmed", "its write log has not been read yet"};
 static const struct words revoked = {"interrupted",
                                      "its machine was revoked, and may have gone on alone"};
+static const struct words misses_commits = {
+    "encrypted-windows", "the write log of an encrypted Windows VM can miss what a database saves"};
 static const struct words replay_failed = {NODE_TAKEOVER_REPLAY_FAILED,
                                            "its write log could not be replayed"};
 
@@ -44,6 +47,7 @@ struct node_takeover_verdict node_takeover_verdict(const struct node_flows *flow
         .sync = replica->record->config.protection.sync || without_log,
         .without_log = without_log,
         .log_unread = log.pending,
+        .misses_commits = ppn_sync_misses_commits(&replica->record->config.demand),
         .revoked = !node_member_now(flows->pool, &replica->source, &source),
         .certain_unix_ms = replica->data_unix_ms - (age_ms - replica->age_ms),
         .age_ms = age_ms};
@@ -68,6 +72,8 @@ json_t *node_takeover_verdict_add(json_t *json, const struct node_takeover_verdi
     const struct words *words = verdict->log_unread ? &log_unread : &verdicts[verdict->lease];
     if (verdict->revoked && words->doubt == NULL)
         words = &revoked;
+    if (verdict->misses_commits)
+        words = &misses_commits;
     if (verdict->without_log)
         words = &replay_failed;
     (void)json_object_update_new(json, json_pack("{sb sI}", "in_step", words->doubt == NULL,

@@ -15,6 +15,7 @@ struct node_takeover_verdict {
     bool without_log;                /* the replay has failed, so the log does not count */
     bool log_unread;                 /* it is still being received, or scanned */
     bool revoked;                    /* its machine can no longer tell a voter of a thaw */
+    bool misses_commits;             /* see ppn_sync_misses_commits */
     int64_t certain_unix_ms, age_ms; /* the replica has all that was flushed before */
 };
 

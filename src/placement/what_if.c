@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/step.h"
+#include "base/vm_sync.h"
 
 enum { AGE_TEXT = 32, VMS_NAMED_MAX = 4 };
 
@@ -253,6 +254,7 @@ static void say_data(const struct loss *c, const struct what_if_vm *vm, struct w
 {
     const struct ppn_protection_status *status = &vm->info->status.protection;
     bool known = vm->info->config.protection.sync &&
+                 !ppn_sync_misses_commits(&vm->info->config.demand) &&
                  c->pool->nodes[vm->node].state == PLACEMENT_STATE_ALIVE &&
                  status->sync_state != PPN_SYNC_IDLE && status->sync_state != PPN_SYNC_UNKNOWN;
     bool in_step = known && status->sync_state == PPN_SYNC_IN_STEP;

@@ -31,6 +31,9 @@ static const char *state_text(const json_t *vm)
         {"paused", "not in step until other work on the VM has ended"},
         {"degraded", "not in step"},
         {"waiting", "unable to save until another machine answers"}};
+    if (cli_sync_is(vm, "in-step") && cli_flag(vm, "windows") && cli_flag(vm, "encrypted"))
+        return "on, but an encrypted Windows VM may still lose what a database has saved since the "
+               "copy's last update";
     for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
         if (cli_sync_is(vm, states[i][0]))
             return states[i][1];

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/vm_sync.h"
 #include "vm/job/vm_helper.h"
 #include "vm/replica/vm_replica_internal.h"
 
@@ -204,17 +205,22 @@ void vm_replica_log_review(struct vm_replica *replica)
     }
 }
 
+static int64_t certain_unix_ms(const struct vm_replica *replica)
+{
+    const struct vm_record *record = vm_replica_status(replica).record;
+    int64_t point_ms = replica->facts.origin.data_unix_ms, log_ms = replica->log.answer.unix_ms;
+    bool counts = record != NULL && !ppn_sync_misses_commits(&record->config.demand);
+    return counts && log_ms > point_ms ? log_ms : point_ms;
+}
+
 struct vm_replica_log vm_replica_log(const struct vm_replica *replica)
 {
     const struct log_store_answer *answer = &replica->log.answer;
-    int64_t point_unix_ms = replica->facts.origin.data_unix_ms;
     if (!replica->log.exists || vm_replica_state(replica) != VM_REPLICA_GOOD)
         return (struct vm_replica_log){.pending = replica->log.receiver != NULL};
     if (!is_scanned(replica) || (answer->log == 0 && answer->unix_ms <= 0))
         return (struct vm_replica_log){.pending = !is_scanned(replica)};
-    return (struct vm_replica_log){.log = answer->log,
-                                   .data_unix_ms = answer->unix_ms > point_unix_ms ? answer->unix_ms
-                                                                                   : point_unix_ms};
+    return (struct vm_replica_log){.log = answer->log, .data_unix_ms = certain_unix_ms(replica)};
 }
 
 /* ---- replaying ---- */
@@ -271,8 +277,7 @@ static void apply_increment(struct vm_script *script)
     if (answer->writes == 0)
         return;
     memcpy(origin.point.bytes, answer->point, sizeof(answer->point));
-    if (answer->unix_ms > origin.data_unix_ms)
-        origin.data_unix_ms = answer->unix_ms;
+    origin.data_unix_ms = certain_unix_ms(replica);
     replica->requests[0].increment = (struct vm_replica_increment){.kind = VM_REPLICA_APPLY_CHANGES,
                                                                    .from = replica->log.point,
                                                                    .origin = origin,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "failover/takeover_losses.h"
+#include "failover/takeover_verdict.h"
 #include "move/move_report.h"
 
 static const struct ppn_vm_config copied = {
@@ -72,4 +73,14 @@ Test(takeover, a_move_that_it_ended_does_not_say_that_the_vm_stays)
     cr_assert_not_null(strstr(failure.text, "n1 took it over"));
     failure = node_move_failure(&record, "v", "n3", NULL);
     cr_assert_null(strstr(failure.text, "n3"));
+}
+
+Test(takeover, a_log_that_can_miss_commits_is_never_called_in_step)
+{
+    struct node_takeover_verdict verdict = {.lease = LEASE_IN_STEP, .sync = true};
+    json_auto_t *json = node_takeover_verdict_add(json_object(), &verdict);
+    cr_assert(json_is_true(json_object_get(json, "in_step")));
+    verdict.misses_commits = true;
+    cr_assert(json_is_false(json_object_get(node_takeover_verdict_add(json, &verdict), "in_step")));
+    cr_assert_str_eq(json_string_value(json_object_get(json, "verdict")), "encrypted-windows");
 }

@@ -75,6 +75,10 @@ Test(what_if, a_copy_is_in_step_only_while_its_machine_says_so)
     cr_assert_not(effects[0].in_step);
     status->sync_witnessed = true;
     cr_assert(expect(0, WHAT_IF_TAKEOVER, false)->in_step);
+    infos[0].config.demand.windows = infos[0].config.demand.encrypted = true;
+    cr_assert_gt(what_if(&view, 0, effects, EFFECTS), 0);
+    cr_assert(!effects[0].in_step && strstr(effects[0].text, "in step") == NULL);
+    infos[0].config.demand.windows = infos[0].config.demand.encrypted = false;
     machines.nodes[0].state = PLACEMENT_STATE_SUSPECT;
     cr_assert_not(expect(0, WHAT_IF_TAKEOVER, false)->in_step);
     cr_assert_null(strstr(effects[0].text, "in step"));
