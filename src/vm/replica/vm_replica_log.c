@@ -207,9 +207,8 @@ void vm_replica_log_review(struct vm_replica *replica)
 
 static int64_t certain_unix_ms(const struct vm_replica *replica)
 {
-    const struct vm_record *record = vm_replica_status(replica).record;
     int64_t point_ms = replica->facts.origin.data_unix_ms, log_ms = replica->log.answer.unix_ms;
-    bool counts = record != NULL && !ppn_sync_misses_commits(&record->config.demand);
+    bool counts = replica->has_record && !ppn_sync_misses_commits(&replica->record.config.demand);
     return counts && log_ms > point_ms ? log_ms : point_ms;
 }
 
