@@ -227,7 +227,7 @@ static void damage_gives_the_prefix(void)
     write_random("truth.raw", 0, SECTOR);
     post_truth(0, SECTOR);
     CHECK(flush());
-    rig_nap();
+    (void)usleep(2000); /* a nap counts from the last turn of the loop, and may end at once */
     post(WRITE_LOG_ZERO, 0, MIB, NULL);
     CHECK(flush());
     hang_up();
