@@ -46,3 +46,7 @@ test("a fault shows its cause, and a VM that cannot save is not green", () => {
   assert.equal(copyState(degraded).tone, "warn");
   assert.deepEqual(vmState({ ...books, sync_state: "waiting" }), { tone: "bad", word: "Cannot save" });
 });
+
+test("an encrypted Windows VM is not promised every save", () => {
+  assert.match(syncState({ ...books, windows: true, encrypted: true }).texts.join(), /^an encrypted Windows VM may still lose/);
+});

@@ -80,6 +80,9 @@ export function syncState(vm: Vm): Shown & { texts: string[] } {
   const shown = (tone: Tone, word: string, ...texts: (string | false | undefined)[]) =>
     ({ tone, word, texts: [...texts, vm.sync_cost ?? "its cost is measured when it runs and has a copy"].filter((text) => typeof text === "string") });
   if (!vm.sync) return { tone: "quiet", word: "Not copied at once", texts: hasCopy(vm) && !isOutOfReach(vm) ? [risk] : [] };
+  if (inStep(vm) && vm.windows && vm.encrypted) {
+    return shown("warn", "Partly in step", "an encrypted Windows VM may still lose what a database has saved since the copy's last update");
+  }
   if (inStep(vm)) {
     const unwitnessed = "without a third machine as its witness, a takeover gives only the last second that is certain";
     return shown("good", "In step", `every save is on ${vm.node} and on ${vm.copy_node ?? ""}`, !vm.sync_witnessed && unwitnessed,
