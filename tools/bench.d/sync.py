@@ -1,18 +1,23 @@
 # SPDX-License-Identifier: ISC
-"""What synchronous replication costs a Linux guest. Its VM runs on n1, n2 has the copy, and n3 is the witness."""
+"""What synchronous replication costs a guest. Its VM runs on n1, n2 has the copy, and n3 is the witness."""
 
 import argparse
 import json
+import os
 import re
+import select
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from statistics import median
 from typing import Any
 
 from common import LAB, MIB, PORT, finish, lab, on, report, results, sent_bytes, start_on, until
 
 SMALL, LARGE = 4096, 4 * MIB
+ACPI_TIMER_HZ = 3579545
+Turn = Callable[[], list[float]]  # writes, and returns the seconds of each flush
 WRITER, SLOW_FLUSHES = LAB / "sync_writer", LAB / "slow_flushes"
 SINK = f"""import socket, sys
 peer = socket.create_server((sys.argv[1], {PORT}), family=socket.getaddrinfo(sys.argv[1], 0)[0][0]).accept()[0]
@@ -69,7 +74,25 @@ def changes_of_state() -> int:
     return lab("logs", "n1").count("event=sync-state")
 
 
-def guest(name: str, node: str, *protection: str) -> Writer:
+def small_guest(name: str, node: str, *protection: str) -> Turn:
+    """A running sync_guest.s."""
+    ppn("run", "sector", "--name", name, "--node", node, "--memory", "32M", "--disk", "64M", "--no-copy",
+        "--allow-emulation")
+    ppn("protect", name, "--on", "n2", "--every", "1d", *protection)
+    console = subprocess.Popen(["tools/lab", "exec", node, "--", "ppn", "console", name], text=True, errors="replace",
+                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+
+    def turn(patience_s: int = 60) -> list[float]:
+        assert console.stdout
+        print("w", end="", file=console.stdin, flush=True)
+        line = console.stdout.readline() if select.select([console.stdout], [], [], patience_s)[0] else ""
+        return [int(ticks, 16) / ACPI_TIMER_HZ for ticks in re.findall("=([0-9a-f]{6})", line)]
+
+    until("the guest", lambda: turn(5))
+    return turn
+
+
+def linux_guest(name: str, node: str, *protection: str) -> Writer:
     ppn("run", "tiny", "--name", name, "--node", node, "--memory", "192M", "--disk", "512M", "--user", "root",
         "--no-copy", "--allow-emulation", "--wait-ready")
     subprocess.run(["tools/lab", "exec", "n1", "--", "ppn", "ssh", name, "cat >/tmp/writer; chmod +x /tmp/writer"],
@@ -79,19 +102,23 @@ def guest(name: str, node: str, *protection: str) -> Writer:
     return writer
 
 
-def in_turns(writers: list[Writer], turns: int, size_bytes: int, count: int) -> list[float]:
+def in_turns(writers: list[Turn], turns: int) -> list[float]:
     """Returns the median time of each. Short turns give all of them the same share of the machine's other load."""
-    times: dict[Writer, list[float]] = {writer: [] for writer in writers}
+    times: dict[Turn, list[float]] = {writer: [] for writer in writers}
     for turn in range(turns):
         for writer in writers[::-1] if turn % 2 else writers:
-            times[writer] += writer.write(size_bytes, count)
+            times[writer] += writer() or sys.exit("bench: a guest does not write")
     return [median(each) for each in times.values()]
 
 
-def flushes(disk: str, writers: list[Writer], most: float | None = None) -> None:
+def flushes(disk: str, *wrapper: str, most: float | None = None) -> None:
+    """All nodes share one disk, so each is the slower one."""
+    host = Writer(*wrapper, WRITER, LAB / "bare")
+    writers = [small_guest("small", "n1", "--sync", "--restart-elsewhere"), small_guest("plain", "n1"),
+               lambda: host.write(SMALL, 25)]
     await_step()
     before = changes_of_state()
-    synced, plain, bare = in_turns(writers, 20, SMALL, 25)
+    synced, plain, bare = in_turns(writers, 30)
     pings = on("n1", "ping", "-c", 100, "-i", 0.005, holder_address())
     trip = median(map(float, re.findall(r"time=([\d.]+)", pings))) / 1000
     if changes_of_state() != before:
@@ -166,26 +193,25 @@ def pool(options: argparse.Namespace, *wrapper: str) -> None:
         lab("stop", node)
         subprocess.check_call([*wrapper, "tools/lab", "start", node, "--open", str(PORT)], stdout=subprocess.DEVNULL)
     await_pool()
-    ppn("image", "add", options.image, "--name", "tiny")
-
-
-def three_writers(*wrapper: str) -> list[Writer]:
-    """In a VM with --sync, in one without, and on the disk that all nodes share."""
-    plain = guest("plain", "n1")
-    return [guest("synced", "n1", "--sync", "--restart-elsewhere"), plain, Writer(*wrapper, WRITER, LAB / "bare")]
+    on("n1", "as", "--32", "-o", LAB / "guest.o", os.path.abspath("tools/bench.d/sync_guest.s"))
+    on("n1", *"ld -m elf_i386 -e 0x7c00 -Ttext 0x7c00 --oformat binary -o".split(), LAB / "guest.raw", LAB / "guest.o")
+    os.truncate(LAB / "guest.raw", MIB)
+    ppn("image", "add", LAB / "guest.raw", "--name", "sector")
 
 
 def slow_disk(options: argparse.Namespace) -> None:
     # The variable lets `lab down` find the process that delays the calls.
     wrapper = "env", f"PPN_LAB_DIR={LAB}", str(SLOW_FLUSHES), str(options.flush_ms)
     pool(options, *wrapper)
-    flushes("slow disk", three_writers(*wrapper), most=1.5)
+    flushes("slow disk", *wrapper, most=1.5)
 
 
 def fast_disk(options: argparse.Namespace) -> None:
     pool(options)
-    synced, *_ = writers = three_writers()
-    flushes("fast disk", writers)
+    flushes("fast disk")
+    ppn("kill", "small")
+    ppn("image", "add", options.image, "--name", "tiny")
+    synced = linux_guest("synced", "n1", "--sync", "--restart-elsewhere")
     traffic(synced)
     large_writes(synced, 1000, 24)
     large_writes(synced, 100, 8)
@@ -201,11 +227,9 @@ def beside_release(options: argparse.Namespace) -> None:
     (LAB / "bin/ppn-node").symlink_to(f"{release}/bin/ppn-node")
     lab("start", "n3")
     await_pool()
-    writers = [guest("new", "n1"), guest("old", "n3")]
-    for name, size_bytes, count in ("4 KiB", SMALL, 10), ("4 MiB", LARGE, 1):
-        new, old = in_turns(writers, 300, size_bytes, count)
-        report(f"speed without --sync / 0.4.0-dev, {name} and flush", old / new, f"{new * 1e3:.2f}, {old * 1e3:.2f} ms",
-               least=0.95)
+    new, old = in_turns([small_guest("new", "n1"), small_guest("old", "n3")], 200)
+    report("4 KiB and flush without --sync, speed / 0.4.0-dev", old / new, f"{new * 1e3:.3f}, {old * 1e3:.3f} ms",
+           least=0.95)
 
 
 PARTS = {"slow-disk": slow_disk, "fast-disk": fast_disk, "release": beside_release}

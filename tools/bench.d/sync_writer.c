@@ -25,7 +25,7 @@ static void write_blocks(int fd, long bytes, long count, long flush_every)
 {
     long long began_us = now_us();
     for (long i = 0; i < count; i++) {
-        if (pwrite(fd, noise, (size_t)bytes, START + i * bytes) != bytes)
+        if (pwrite(fd, noise + i * bytes % BLOCK_MAX, (size_t)bytes, START + i * bytes) != bytes)
             err(EXIT_FAILURE, "write");
         if ((i + 1) % flush_every != 0)
             continue;
