@@ -363,6 +363,7 @@ void node_task_end(struct node_task *task, const struct ppn_failure *failure, js
         failure == NULL && (kind->replicated || kind->adds_snapshots || kind->removes_snapshots);
     if (failure != NULL) {
         change->failure.code = failure->code;
+        change->failure.advice = failure->advice;
         task_text_copy(change->failure.text, sizeof(change->failure.text), failure->text);
     }
     task_close_work(task); /* last, because `failure` may lie in the work */

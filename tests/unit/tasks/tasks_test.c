@@ -280,6 +280,16 @@ Test(tasks, it_is_resumed_at_its_last_step_and_keeps_its_result)
     cr_expect_str_eq(shown(1, "result"), "{\"message\":\"copied\"}");
 }
 
+Test(tasks, a_failure_keeps_its_advice)
+{
+    struct ppn_failure failure;
+    (void)ppn_fail_with(&failure, PPN_ERROR_NO_SPACE, PPN_NEXT(LIST_TRASH), "see {next}");
+    node_task_end(begin(1, 9), &failure, NULL);
+    settle();
+    restart(true);
+    cr_expect_not_null(strstr(shown(1, "error"), "\"next\":{\"action\":\"list-trash\""));
+}
+
 Test(tasks, a_step_is_repeated_until_the_task_goes_on_or_ends)
 {
     struct node_task *task = begin(1, 9);
