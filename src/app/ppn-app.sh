@@ -559,10 +559,12 @@ report() { # ok|failed
 
 is_interrupted() { [ -d "$state/next" ] || { [ -e "$recipe/unfinished" ] && [ ! -e "$recipe/failed" ]; }; }
 
-# It ends early when there is something new to do or to report.
-rest() { # SECONDS
-    left=$1 before=$size
+# It ends early when there is something new to do or to report. An app that starts is checked often, but only once its
+# setup has ended, which needs the CPU.
+rest() {
+    left=30 before=$size
     while sleep 5 && read_size && [ "$left" -gt 5 ] && [ ! -e /run/ppn-app.changed ] && [ "$size" = "$before" ]; do
+        [ "$pause" = 30 ] || is_interrupted || break
         left=$((left - 5))
     done
     [ ! -e /run/ppn-app.changed ] || rm /run/ppn-app.changed
@@ -587,7 +589,7 @@ watch() {
         # It runs beside the checks, so that a slow script does not look like a silent app.
         if [ $pause = 30 ] || [ $((round % 10)) = 9 ]; then sh $program refresh $round & fi
         round=$((round + 1))
-        rest $pause
+        rest
     done
 }
 
@@ -831,9 +833,12 @@ job_update() {
 take_locks() { ! is_locked restore && try_lock job; }
 
 job() { # apply|resume|fetch|update [FOLDER]
-    if [ "$1" = resume ] && has_systemd; then systemctl is-system-running --wait >/dev/null || :; fi
-    if ! take_locks; then
-        [ "$1" = resume ] || echo "Waiting for the work that is already running in the VM"
+    if [ "$1" = resume ]; then
+        ! has_systemd || systemctl is-system-running --wait >/dev/null || :
+        # A setup starts the watcher, so this mostly waits for a setup that is still running.
+        until take_locks; do sleep 10 && is_interrupted || return 0; done
+    elif ! take_locks; then
+        echo "Waiting for the work that is already running in the VM"
         until take_locks; do sleep 1; done
     fi
     keep_route
