@@ -140,6 +140,9 @@ bool vm_report_judge(struct vm_report *report, struct ppn_instant now, bool runs
     if (runs) {
         report->pause_to = ppn_after(now, ppn_seconds(VM_REPORT_PAUSE_S));
         report->drift_at = ppn_after(now, ppn_seconds(VM_REPORT_DRIFT_S));
+    } else {
+        /* A resize may pause the guest for a moment, and its answer needs the report. */
+        report->pause_to = now;
     }
     return true;
 }

@@ -89,6 +89,8 @@ Test(report, a_disk_at_the_threshold_does_not_flap)
     cr_expect_not(is_told(VM_REPORT_DRIFT_S, 7950));
     cr_expect(is_told(30, 7890));
     cr_expect(vm_report_judge(&report, now, false) && report.shown.usage.total_bytes == 0);
+    cr_expect(vm_report_judge(&report, now, true) && report.shown.usage.total_bytes > 0,
+              "it returns at once when the guest runs again");
 }
 
 Test(report, a_guest_cannot_flood_the_pool_and_its_last_word_is_not_lost)
