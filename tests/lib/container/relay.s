@@ -34,6 +34,8 @@ start:  xor %ax, %ax
         mov $0x42, %ah                  # empty sectors clear the queues, and the node sees a boot loader at work
         mov $packet, %si
         int $0x13
+        mov $0x4300, %ax                # without a write, the node takes a container that starts slowly for a hang
+        int $0x13
         mov $0xcf8, %bp
         set 0, PCI + 4, %eax
         set 4, 7, %ax                   # command: it may access the memory
