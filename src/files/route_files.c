@@ -59,12 +59,22 @@ static void serve(const struct node_call *call, struct node_files_order *order)
     node_files_serve(call->flows->files, call->request, order);
 }
 
+/* Other tasks may change the VM's snapshots. Putting files back only reads one, by these routes. */
+static enum ppn_error check_free(const struct node_call *call, struct ppn_failure *failure)
+{
+    const struct node_task *holder = node_tasks_holder(call->flows->tasks, &call->vm.info.id);
+    if (holder != NULL && strcmp(node_task_kind_name(holder), "put-back") == 0)
+        return PPN_OK;
+    return node_tasks_check_free(call->flows->tasks, &call->vm.info.id, failure);
+}
+
 static void run_snapshot(const struct node_call *call)
 {
     static struct vm_snapshots list;
     const char *name = api_request_segment(call->request, 1);
     struct ppn_failure failure;
-    if (vm_host_snapshots(call->flows->host, &call->vm.info.id, &list, &failure) != PPN_OK) {
+    if (check_free(call, &failure) != PPN_OK ||
+        vm_host_snapshots(call->flows->host, &call->vm.info.id, &list, &failure) != PPN_OK) {
         api_reply_failure(call->request, &failure);
         return;
     }
@@ -78,10 +88,10 @@ static void run_snapshot(const struct node_call *call)
     serve(call, &(struct node_files_order){.vm = call->vm.info.id, .snapshot = snapshot->id});
 }
 
-const struct node_action node_action_snapshot_files = {.feature = PPN_FEATURE_RESTORE_IN_PLACE,
-                                                       .run = run_snapshot};
-const struct node_action node_action_snapshot_download = {.feature = PPN_FEATURE_RESTORE_IN_PLACE,
-                                                          .run = run_snapshot};
+const struct node_action node_action_snapshot_files = {
+    .feature = PPN_FEATURE_RESTORE_IN_PLACE, .while_held = true, .run = run_snapshot};
+const struct node_action node_action_snapshot_download = {
+    .feature = PPN_FEATURE_RESTORE_IN_PLACE, .while_held = true, .run = run_snapshot};
 
 /* A reader learns the path, and decides what is put back. So a sealed VM needs a sealed one. */
 static enum ppn_error check_runner(const struct node_call *call, const struct ppn_node_id *runner,
