@@ -835,8 +835,11 @@ take_locks() { ! is_locked restore && try_lock job; }
 job() { # apply|resume|fetch|update [FOLDER]
     if [ "$1" = resume ]; then
         ! has_systemd || systemctl is-system-running --wait >/dev/null || :
-        # A setup starts the watcher, so this mostly waits for a setup that is still running.
-        until take_locks; do sleep 10 && is_interrupted || return 0; done
+        # A setup starts the watcher, so this mostly waits for a setup that is still running. It must end with that,
+        # because no update begins while it is there.
+        until take_locks; do
+            for _ in $(seq 10); do sleep 1 && is_interrupted || return 0; done
+        done
     elif ! take_locks; then
         echo "Waiting for the work that is already running in the VM"
         until take_locks; do sleep 1; done
