@@ -36,16 +36,16 @@ struct node_feed_sync {
     struct replica_sync core;
     enum ppn_sync_state state;
     enum ppn_cause cause, fault; /* what people see; the last failure of a log or a probe */
-    int64_t ended_ms;            /* when the last log did */
-    int64_t fine_ms;             /* when the VM was last in step, or did not run */
     bool overdue;
+    int64_t ended_ms; /* when the last log did */
+    int64_t fine_ms;  /* when the VM was last in step, or did not run */
 
     struct node_tunnel *tunnel;
     struct ppn_node_id peer;
+    bool asked;     /* a person waits for the cost */
     int fd;         /* of the tunnel, once the holder has dialled */
     uint64_t log;   /* the id that the tunnel is for */
     int64_t ask_ms; /* when to ask the holder for it again; 0: it has dialled */
-    bool asked;     /* a person waits for the cost */
     struct vm_write_log_probe probe;
     struct write_log_cost cost; /* these three are of the last probe */
     enum ppn_cause unfit;

@@ -20,11 +20,11 @@ struct rig {
     struct ppn_vm_spec spec;
     char base[256];
     struct ppn_hash base_hash; /* made up, unless a test sets it after rig_open */
-    const char *runtime; /* on a tmpfs; set before rig_open, it makes the guests encrypted */
-    bool taken;          /* by a third node: no guest may run */
-    bool taskless;       /* no task has the VM */
-    bool pauses;         /* the test has paused the guest */
-    bool ended;          /* the step that got rig_done */
+    const char *runtime;       /* on a tmpfs; set before rig_open, it makes the guests encrypted */
+    bool taken;                /* by a third node: no guest may run */
+    bool taskless;             /* no task has the VM */
+    bool pauses;               /* the test has paused the guest */
+    bool ended;                /* the step that got rig_done */
     struct ppn_failure failure;
 };
 extern struct rig rig;
