@@ -199,7 +199,8 @@ no_unit_failed() {
     ! grep -aE -B 20 'Failed to start|Failed with result' "$work/serial" || fail "a unit failed"
 }
 
-six_words() { screen read | grep -E '^    ([a-z]+ ){5}[a-z]+$' | xargs | grep .; }
+# Sets $words. A second look could fail, because the screen is empty for a moment at each redraw.
+read_six_words() { words=$(screen read | grep -E '^    ([a-z]+ ){5}[a-z]+$' | xargs | grep .); }
 
 os_node() { on n1 ppn nodes --json | jq -e ".nodes[] | select(.name == \"attic\") | $1"; } # FILTER
 await_member() { await "attic is a member" os_node '.state == "alive" and .os'; }
