@@ -64,7 +64,8 @@ setup: |
       ppn-app install $(dpkg-query -Wf '${Recommends}' wordpress | grep -o 'wordpress-theme-[a-z]*' | head -n 1)
   systemctl start mariadb
   # The socket tells MariaDB who connects, so there is no password.
-  mariadb -e "CREATE DATABASE IF NOT EXISTS wordpress CHARACTER SET utf8mb4;
+  # TLS adds nothing there, and on a busy machine its handshake can outlast the server's 10 seconds.
+  mariadb --skip-ssl -e "CREATE DATABASE IF NOT EXISTS wordpress CHARACTER SET utf8mb4;
       CREATE USER IF NOT EXISTS 'www-data'@localhost IDENTIFIED VIA unix_socket;
       GRANT ALL ON wordpress.* TO 'www-data'@localhost"
   echo "$PPN_DOMAIN" >/etc/wordpress/domain
