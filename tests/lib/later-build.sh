@@ -20,23 +20,30 @@ END
     cat >"$1/bin/note-time" <<'END'
 #!/bin/sh
 . /etc/os-release
-date "+$VERSION_CODENAME %s" >>/dev/shm/times
+date "+$VERSION_CODENAME-$1 %s" >>/dev/shm/times
 END
     # in_debian empties the environment before it runs its script.
     cat >"$1/bin/mmdebstrap" <<'END'
 #!/bin/sh
-PPN_SCRIPT=". /dev/shm/settings; note-time; $PPN_SCRIPT" exec /usr/bin/mmdebstrap "$@"
+PPN_SCRIPT=". /dev/shm/settings; note-time build; $PPN_SCRIPT" \
+    exec /usr/bin/mmdebstrap --customize-hook='chroot "$1" note-time install' "$@"
+END
+    # A machine that ignores the expiry of Debian's lists would pass that on. The check has to do so itself.
+    cat >"$1/bin/apt-config" <<'END'
+#!/bin/sh
+[ -n "$PPN_DEBIAN_KEPT" ] && [ "$1" = dump ] || exec /usr/bin/apt-config "$@"
+/usr/bin/apt-config "$@" | sed '/^Acquire::Check-/d'
 END
     # The root of PPN OS is also entered without mmdebstrap.
     cat >"$1/bin/chroot" <<'END'
 #!/bin/sh
 [ ! -e "$1/dev/shm/settings" ] || exec /usr/sbin/chroot "$@"
-exec unshare --mount sh -ec 'mount --rbind /dev "$1/dev"; /usr/sbin/chroot "$1" note-time; exec /usr/sbin/chroot "$@"' - "$@"
+exec unshare --mount sh -ec 'mount --rbind /dev "$1/dev"; /usr/sbin/chroot "$1" note-time chroot; exec /usr/sbin/chroot "$@"' - "$@"
 END
     chmod -R 755 "$1" && chmod 1777 "$1"
 }
 
-# FOLDER becomes /dev/shm, which mmdebstrap mounts in each Debian. FOLDER/times gets the suite and the time of each.
+# FOLDER becomes /dev/shm, which mmdebstrap mounts in each Debian. FOLDER/times gets the time of each step in them.
 with_later_clock() { # FOLDER COMMAND...
     # shellcheck disable=SC2016 # for the inner shell
     unshare --mount sh -ec 'mount --bind "$0" /dev/shm; . /dev/shm/settings; exec "$@"' "$@"
