@@ -22,11 +22,12 @@ END
 . /etc/os-release
 date "+$VERSION_CODENAME-$1 %s" >>/dev/shm/times
 END
-    # in_debian empties the environment before it runs its script.
+    # in_debian empties the environment before it runs its script. mmdebstrap needs a pipe with a one-digit descriptor,
+    # and libfaketime takes one of those.
     cat >"$1/bin/mmdebstrap" <<'END'
 #!/bin/sh
 PPN_SCRIPT=". /dev/shm/settings; note-time build; $PPN_SCRIPT" \
-    exec /usr/bin/mmdebstrap --customize-hook='chroot "$1" note-time install' "$@"
+    exec /usr/bin/mmdebstrap --customize-hook='chroot "$1" note-time install' "$@" 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-
 END
     # A machine that ignores the expiry of Debian's lists would pass that on. The check has to do so itself.
     cat >"$1/bin/apt-config" <<'END'
