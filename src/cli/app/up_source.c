@@ -113,10 +113,10 @@ bool up_read_beside(const struct up_document *document, const char *path, struct
                     struct ppn_failure *failure)
 {
     struct stat status;
+    *failure = (struct ppn_failure){0};
     int fd = up_open_beside(document, path, false, &status, failure);
     if (fd < 0)
         return false;
-    *failure = (struct ppn_failure){0};
     if (S_ISDIR(status.st_mode)) /* some call their Python environment .env */
         (void)ppn_fail(failure, PPN_ERROR_NOT_FOUND, "is a folder; name a file");
     else if (status.st_size > APP_YAML_FILE_MAX)

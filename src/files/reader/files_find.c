@@ -99,7 +99,7 @@ static bool spells(const char *text, const char *value, bool any_case)
             byte = (uint8_t)strtoul((char[]){text[2], text[3], '\0'}, NULL, 16);
             text += 3;
         }
-        value += byte >= 0x80 && ppn_text_after(value, "M-") != NULL ? 2 : 0;
+        value += byte >= 0x80 && ppn_begins(value, "M-") ? 2 : 0;
         int wanted = iscntrl(byte & 0x7f) ? (byte & 0x7f) ^ '@' : byte & 0x7f;
         value += *value == (iscntrl(byte & 0x7f) ? '^' : '\\');
         if (any_case ? tolower((uint8_t)*value) != tolower(wanted) : *value != wanted)
