@@ -14,8 +14,10 @@ export LD_PRELOAD=/dev/shm/libfaketimeMT.so.1 FAKETIME=+$2d NO_FAKE_STAT=1 FAKE_
 export PATH=/dev/shm/bin:\$PATH BASH_ENV=/dev/shm/bash-env
 END
     # usrmerge and the build of the initrd copy each library that ldd names.
+    # tools/os-image sets its own PATH, so it gets one wrapper as a function, and the other in /usr/sbin.
     cat >"$1/bash-env" <<'END'
 [ "${0##*/}" != ldd ] || unset LD_PRELOAD
+chroot() { /dev/shm/bin/chroot "$@"; }
 END
     cat >"$1/bin/note-time" <<'END'
 #!/bin/sh
@@ -26,8 +28,8 @@ END
     # and libfaketime takes one of those.
     cat >"$1/bin/mmdebstrap" <<'END'
 #!/bin/sh
-PPN_SCRIPT=". /dev/shm/settings; note-time build; $PPN_SCRIPT" \
-    exec /usr/bin/mmdebstrap --customize-hook='chroot "$1" note-time install' "$@" 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-
+PPN_SCRIPT=". /dev/shm/settings; note-time build; cp $0 /usr/sbin; $PPN_SCRIPT" \
+    exec /usr/bin/mmdebstrap --customize-hook='chroot "$1" /dev/shm/bin/note-time install' "$@" 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-
 END
     # A machine that ignores the expiry of Debian's lists would pass that on. The check has to do so itself.
     cat >"$1/bin/apt-config" <<'END'
@@ -39,7 +41,8 @@ END
     cat >"$1/bin/chroot" <<'END'
 #!/bin/sh
 [ ! -e "$1/dev/shm/settings" ] || exec /usr/sbin/chroot "$@"
-exec unshare --mount sh -ec 'mount --rbind /dev "$1/dev"; /usr/sbin/chroot "$1" note-time chroot; exec /usr/sbin/chroot "$@"' - "$@"
+exec unshare --mount sh -ec 'mount --rbind /dev "$1/dev"; /usr/sbin/chroot "$1" /dev/shm/bin/note-time chroot
+    exec /usr/sbin/chroot "$@"' - "$@"
 END
     chmod -R 755 "$1" && chmod 1777 "$1"
 }
