@@ -33,10 +33,19 @@ export const FOLDERS: AppStatus = {
     { name: "import-repeat", label: "Copy again", kind: "import", entry: true },
     { name: "import-failures", label: "Failures", kind: "import", entry: true },
   ],
-  jobs: [{
-    name: "import-1", label: "\\\\nas\\office", state: "done", done: 6 * GIB, total: 6 * GIB, unit: "bytes",
-    failure_count: 2, failures: [failure("<b>locked</b>.xlsx")], actions: ["import-repeat", "import-failures"],
-  }],
+  jobs: [
+    {
+      name: "import-1",
+      label: "\\\\nas\\office",
+      state: "done",
+      done: 6 * GIB,
+      total: 6 * GIB,
+      unit: "bytes",
+      failure_count: 2,
+      failures: [failure("<b>locked</b>.xlsx")],
+      actions: ["import-repeat", "import-failures"],
+    },
+  ],
 };
 
 export function appStatus(recipe: string, forPerson: boolean): AppStatus {

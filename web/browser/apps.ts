@@ -14,7 +14,10 @@ async function answerUp(page: Page, changes: string[], notes: string, removed: s
   await page.route(/\/web\/commands\/up/, (route) => {
     const fields = route.request().postDataJSON() as Record<string, unknown>;
     if (!fields.dry_run) real.push(fields);
-    const error = { code: "io", message: `HTTPS is on.\n  No such image\n${String(fields.name)} is not set up, and keeps its data. Mend what the VM has reported, and try again.` };
+    const error = {
+      code: "io",
+      message: `HTTPS is on.\n  No such image\n${String(fields.name)} is not set up, and keeps its data. Mend what the VM has reported, and try again.`,
+    };
     return route.fulfill({ body: `${JSON.stringify(fields.dry_run ? { done: true, result: { changes, removed }, notes } : { error })}\n` });
   });
   return real;
@@ -54,7 +57,10 @@ async function change(page: Page): Promise<void> {
   await button(page, "Apply to wiki").click();
   await page.getByRole("alert").getByText("wiki is not set up").waitFor();
   await look(page, "app-failed");
-  assert.deepEqual(real.map(({ name, env }) => [name, env]), [["wiki", "A=1"]]);
+  assert.deepEqual(
+    real.map(({ name, env }) => [name, env]),
+    [["wiki", "A=1"]],
+  );
 }
 
 async function tiles(page: Page): Promise<void> {
@@ -67,17 +73,25 @@ async function tiles(page: Page): Promise<void> {
   assert.equal(await page.getByLabel("Disk (GiB)").getAttribute("placeholder"), "20");
   await button(page, "Create the app").click();
   await page.getByText("No such image").waitFor();
-  assert.deepEqual(real.map(({ recipe, name, settings }) => [recipe, name, settings]), [["website", "website", { TITLE: "Anna's $(shop)" }]]);
+  assert.deepEqual(
+    real.map(({ recipe, name, settings }) => [recipe, name, settings]),
+    [["website", "website", { TITLE: "Anna's $(shop)" }]],
+  );
   const warned = await answerUp(page, ["make the VM"], "The Compose file, line 4: PASSWORD is not in .env, so it is empty");
   await page.getByRole("radio", { name: "Docker Compose" }).check();
-  await page.getByLabel("Choose the Compose file").setInputFiles({ name: "compose.yaml", mimeType: "text/yaml", buffer: Buffer.from("\ufeffservices: {}\r\n", "utf16le") });
+  await page
+    .getByLabel("Choose the Compose file")
+    .setInputFiles({ name: "compose.yaml", mimeType: "text/yaml", buffer: Buffer.from("\ufeffservices: {}\r\n", "utf16le") });
   await page.waitForFunction(() => document.querySelector("textarea")?.value.startsWith("services"));
   await button(page, "Create the app").click();
   await page.getByText("PASSWORD is not in .env").waitFor();
   await look(page, "app-compose");
   await button(page, "Create it all the same").click();
   await page.getByText("No such image").waitFor();
-  assert.deepEqual(warned.map(({ compose }) => compose), ["services: {}\r\n"]);
+  assert.deepEqual(
+    warned.map(({ compose }) => compose),
+    ["services: {}\r\n"],
+  );
 }
 
 async function herLogin(page: Page): Promise<void> {
@@ -87,7 +101,7 @@ async function herLogin(page: Page): Promise<void> {
   await button(page, "Your login for files").click();
   await page.getByRole("dialog").getByText("p4x9-stand-in").waitFor();
   assert.equal(await page.getByText("k7m2-stand-in").count(), 0);
-  assert.doesNotMatch(`${await page.title()} ${await page.locator("body").textContent() ?? ""}`, /VM/);
+  assert.doesNotMatch(`${await page.title()} ${(await page.locator("body").textContent()) ?? ""}`, /VM/);
 }
 
 export async function apps(here: Visit): Promise<void> {
@@ -97,7 +111,11 @@ export async function apps(here: Visit): Promise<void> {
   const subject = { type: "vm", id: wiki?.id, name: "wiki" };
   standIn.scene.status.problems = [
     problem("app-down", "error", { subject, title: "wiki does not answer" }),
-    problem("update-failed", "warning", { subject, title: "wiki could not be updated", next: step("show-vm", "ppn show wiki", { vm: "wiki" }) }),
+    problem("update-failed", "warning", {
+      subject,
+      title: "wiki could not be updated",
+      next: step("show-vm", "ppn show wiki", { vm: "wiki" }),
+    }),
   ];
   try {
     const address = await standIn.listen();

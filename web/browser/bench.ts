@@ -21,10 +21,17 @@ const [root = "", ppn = "", socket = "", pid = "", work = ""] = process.argv.sli
 
 /** All that a browser may fetch, but for the licences and the two chunks with xterm.js and noVNC. */
 function weight(): number {
-  const assets = readdirSync(join(root, "assets")).filter((name) => !name.endsWith(".gz")).map((name) => join(root, "assets", name));
-  const page = assets.filter((file) => !file.endsWith(".js") || !/xterm-helper-textarea|Unexpected server connection/.test(readFileSync(file, "utf8")));
+  const assets = readdirSync(join(root, "assets"))
+    .filter((name) => !name.endsWith(".gz"))
+    .map((name) => join(root, "assets", name));
+  const page = assets.filter(
+    (file) => !file.endsWith(".js") || !/xterm-helper-textarea|Unexpected server connection/.test(readFileSync(file, "utf8")),
+  );
   if (assets.length - page.length !== 2) throw new Error("the consoles are not two chunks of their own");
-  return [join(root, "index.html"), join(root, "icon.svg"), ...page].reduce((sum, file) => sum + statSync(file.endsWith(".woff2") ? file : `${file}.gz`).size, 0);
+  return [join(root, "index.html"), join(root, "icon.svg"), ...page].reduce(
+    (sum, file) => sum + statSync(file.endsWith(".woff2") ? file : `${file}.gz`).size,
+    0,
+  );
 }
 
 /**
@@ -36,20 +43,23 @@ async function slowest(page: Page, word: string, change: (on: boolean) => Promis
   await settled(page);
   for (let round = 0; round < CHANGES; round++) {
     const on = round % 2 === 0;
-    const watch = await page.evaluateHandle(([text, wanted]) => {
-      const shown = () => document.querySelector("main")?.textContent.includes(text) === wanted;
-      if (shown()) throw new Error(`"${text}" is as wanted before the change`);
-      const drawn = new Promise<number>((resolve, reject) => {
-        const observer = new MutationObserver(() => {
-          if (!shown()) return;
-          observer.disconnect();
-          requestAnimationFrame(() => setTimeout(() => resolve(Date.now())));
+    const watch = await page.evaluateHandle(
+      ([text, wanted]) => {
+        const shown = () => document.querySelector("main")?.textContent.includes(text) === wanted;
+        if (shown()) throw new Error(`"${text}" is as wanted before the change`);
+        const drawn = new Promise<number>((resolve, reject) => {
+          const observer = new MutationObserver(() => {
+            if (!shown()) return;
+            observer.disconnect();
+            requestAnimationFrame(() => setTimeout(() => resolve(Date.now())));
+          });
+          observer.observe(document.body, { subtree: true, childList: true, characterData: true });
+          setTimeout(() => reject(new Error(`"${text}" did not change`)), 20_000);
         });
-        observer.observe(document.body, { subtree: true, childList: true, characterData: true });
-        setTimeout(() => reject(new Error(`"${text}" did not change`)), 20_000);
-      });
-      return { drawn };
-    }, [word, on] as const);
+        return { drawn };
+      },
+      [word, on] as const,
+    );
     const happened = await change(on);
     most = Math.max(most, (await watch.evaluate(({ drawn }) => drawn)) - happened);
     await sleep(150);
@@ -67,13 +77,16 @@ function memory(): { own: number; resident: number } {
 function cordon(on: boolean): Promise<number> {
   return new Promise((resolve, reject) => {
     const request = get({ socketPath: socket, path: "/v1/events", timeout: 20_000 }, (response) => {
-      createInterface(response).on("error", reject).on("line", (line) => {
-        const event = JSON.parse(line) as PoolEvent;
-        if (event.type === "synced") execFileSync(ppn, [on ? "cordon" : "uncordon", "n2"], { env: { PPN_SOCKET: socket }, stdio: "ignore" });
-        if (event.node !== "n2" || event.detail?.cordoned !== on) return;
-        resolve(event.time_unix_ms);
-        request.destroy();
-      });
+      createInterface(response)
+        .on("error", reject)
+        .on("line", (line) => {
+          const event = JSON.parse(line) as PoolEvent;
+          if (event.type === "synced")
+            execFileSync(ppn, [on ? "cordon" : "uncordon", "n2"], { env: { PPN_SOCKET: socket }, stdio: "ignore" });
+          if (event.node !== "n2" || event.detail?.cordoned !== on) return;
+          resolve(event.time_unix_ms);
+          request.destroy();
+        });
     });
     request.on("error", reject).on("timeout", () => request.destroy(new Error("no event came")));
   });
@@ -104,7 +117,10 @@ async function inLargePool(page: Page): Promise<number[]> {
     return Promise.resolve(time);
   };
   let turn = 0;
-  const churn = setInterval(() => standIn.emit({ type: "vm-updated", vm: { ...vms[500 + (turn++ % 500)], copy_unix_ms: Date.now() } }), CHURN_MS);
+  const churn = setInterval(
+    () => standIn.emit({ type: "vm-updated", vm: { ...vms[500 + (turn++ % 500)], copy_unix_ms: Date.now() } }),
+    CHURN_MS,
+  );
   try {
     await standIn.listenAt(join(work, "stand-in.sock"));
     return await served(ppn, join(work, "stand-in.sock"), root, async (link) => {
@@ -114,7 +130,13 @@ async function inLargePool(page: Page): Promise<number[]> {
       await page.goto(routeOf(link, "vms"));
       const list = await slowest(page, "Stopping", stopping);
       await page.goto(routeOf(link, "machines"));
-      return [home, list, await slowest(page, "Down", (on) => emit({ type: on ? "node-dead" : "node-alive", detail: { ...machine, state: on ? "dead" : "alive" } }))];
+      return [
+        home,
+        list,
+        await slowest(page, "Down", (on) =>
+          emit({ type: on ? "node-dead" : "node-alive", detail: { ...machine, state: on ? "dead" : "alive" } }),
+        ),
+      ];
     });
   } finally {
     clearInterval(churn);
@@ -136,9 +158,20 @@ try {
     ["the same: Machines, when one dies", map, GOALS.ms, "ms"],
     ["ppn-node with an open page: more memory of its own", lab.own / 1000, GOALS.daemonBytes / 1000, "kB"],
   ];
-  for (const [what, value, goal, unit] of rows) console.log(`${what.padEnd(54)} ${value.toFixed(0).padStart(5)} ${unit}   promised: under ${goal}`);
+  for (const [what, value, goal, unit] of rows)
+    console.log(`${what.padEnd(54)} ${value.toFixed(0).padStart(5)} ${unit}   promised: under ${goal}`);
   console.log(`${"the same with the code that it mapped (RSS)".padEnd(54)} ${(lab.resident / 1000).toFixed(0).padStart(5)} kB`);
-  console.log(JSON.stringify({ schema: 1, bench: "web", bytes, lab_ms: lab.ms, large_ms: [home, list, map], own_bytes: lab.own, rss_bytes: lab.resident }));
+  console.log(
+    JSON.stringify({
+      schema: 1,
+      bench: "web",
+      bytes,
+      lab_ms: lab.ms,
+      large_ms: [home, list, map],
+      own_bytes: lab.own,
+      rss_bytes: lab.resident,
+    }),
+  );
   process.exitCode = rows.every(([, value, goal]) => value < goal) ? 0 : 1;
 } finally {
   await browser.close();

@@ -4,7 +4,8 @@ export const SIZES = { desktop: { width: 1280, height: 800 }, tablet: { width: 8
 export type Size = keyof typeof SIZES;
 
 /** Debian's Chromium. */
-export const launch = (): Promise<Browser> => chromium.launch({ executablePath: process.env.PPN_CHROMIUM ?? "/usr/bin/chromium", args: ["--disable-gpu"] });
+export const launch = (): Promise<Browser> =>
+  chromium.launch({ executablePath: process.env.PPN_CHROMIUM ?? "/usr/bin/chromium", args: ["--disable-gpu"] });
 
 /** Waits until the page has been drawn, and has run the effects that follow a drawing. */
 export async function drawn(page: Page): Promise<void> {

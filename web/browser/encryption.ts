@@ -60,7 +60,10 @@ void visit("n1", async (current) => {
     await ppn("n1", "kill", "plain");
     await button(page, "Encrypt plain").click();
     await button(page.getByRole("dialog"), "Encrypt").click();
-    await page.getByRole("dialog", { name: "plain is encrypted" }).getByText(/remain/i).waitFor();
+    await page
+      .getByRole("dialog", { name: "plain is encrypted" })
+      .getByText(/remain/i)
+      .waitFor();
     await until("the daemon says so too", async () => (await vm("plain"))?.encrypted);
     await page.keyboard.press("Escape");
   });
@@ -72,6 +75,6 @@ void visit("n1", async (current) => {
     await button(problem(page, "takeover"), "Take over").click();
     await page.getByRole("dialog").getByText("from its copy on n3").waitFor();
     await confirm(page, /^Take over \d VM/);
-    await until("it runs on n1", async () => (await vm("far").then((far) => far?.node === "n1" && far.state === "running")));
+    await until("it runs on n1", async () => await vm("far").then((far) => far?.node === "n1" && far.state === "running"));
   });
 });

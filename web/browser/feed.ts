@@ -58,7 +58,9 @@ async function approve(page: Page): Promise<void> {
 
 async function current(page: Page): Promise<void> {
   await go(page, "Machines");
-  await card(page, "PPN OS").getByText(`Release ${hash.slice(0, 16)}`).waitFor();
+  await card(page, "PPN OS")
+    .getByText(`Release ${hash.slice(0, 16)}`)
+    .waitFor();
   await card(page, "PPN OS").getByText("Current", { exact: true }).waitFor();
   await openSettings(page);
   await page.getByText("Nothing new").waitFor();

@@ -54,9 +54,11 @@ async function fetchFiles(page: Page): Promise<void> {
   if (process.env.PPN_SCREENSHOTS) await page.screenshot({ path: join(process.env.PPN_SCREENSHOTS, "files-phone.png") });
 }
 
-await visit(putsBack ? "n2" : "n1", (here) => here.step("the owner gets files from a backup", async () => {
-  const page = await here.open(await here.link());
-  await page.getByRole("link", { name: "Backups" }).first().click();
-  await button(page, "Files of shop").click();
-  await (putsBack ? putBack(page) : fetchFiles(page));
-}));
+await visit(putsBack ? "n2" : "n1", (here) =>
+  here.step("the owner gets files from a backup", async () => {
+    const page = await here.open(await here.link());
+    await page.getByRole("link", { name: "Backups" }).first().click();
+    await button(page, "Files of shop").click();
+    await (putsBack ? putBack(page) : fetchFiles(page));
+  }),
+);

@@ -48,11 +48,21 @@ async function pictures(page: Page, name: string): Promise<void> {
 }
 
 async function officeAddress(page: Page): Promise<string> {
-  return (await page.getByText(/^smb:\/\/[\d.]+$/).first().innerText()).replace("smb://", "");
+  return (
+    await page
+      .getByText(/^smb:\/\/[\d.]+$/)
+      .first()
+      .innerText()
+  ).replace("smb://", "");
 }
 
 async function shownLogin(dialog: Locator): Promise<string> {
-  const value = (what: string) => dialog.locator(".copy").filter({ has: button(dialog.page(), `Copy the ${what}`) }).first().innerText();
+  const value = (what: string) =>
+    dialog
+      .locator(".copy")
+      .filter({ has: button(dialog.page(), `Copy the ${what}`) })
+      .first()
+      .innerText();
   return `${(await value("user")).trim()}%${(await value("password")).trim()}`;
 }
 
@@ -194,7 +204,10 @@ async function grow(page: Page): Promise<void> {
   await page.getByText("People can work on").waitFor();
   await pictures(page, "grow");
   await confirm(page, "Grow");
-  await page.locator(".tile").getByText(/^[1-7]?\d% full$/).waitFor();
+  await page
+    .locator(".tile")
+    .getByText(/^[1-7]?\d% full$/)
+    .waitFor();
   await problem(page, "guest-disk-full").waitFor({ state: "detached" });
   await smb("Anna", "Shared", "put - sequel.mp4", "head -c 100M /dev/urandom");
   assert.match(await smb("Anna", "Shared", "ls sequel.mp4"), / 104857600 /);
@@ -216,7 +229,10 @@ async function takeOver(page: Page): Promise<void> {
 async function afterwards(page: Page): Promise<void> {
   await go(page, "Folders");
   await page.getByText("Shared folders on n3").waitFor();
-  await page.locator(".page-head").getByText(/^(Running|Has a problem)$/).waitFor();
+  await page
+    .locator(".page-head")
+    .getByText(/^(Running|Has a problem)$/)
+    .waitFor();
   assert.equal(await officeAddress(page), noted("address"));
   await assertWrites("Anna", "payroll", "after.txt");
   assert.match(await smb("Ben", "payroll", "get wages.txt -"), /^written$/m);
@@ -226,8 +242,19 @@ async function afterwards(page: Page): Promise<void> {
 }
 
 const STEPS: Partial<Record<string, (page: Page, here: Visit) => Promise<void>>> = {
-  "set-up": setUp, "move-in": moveIn, anna: (page) => addPerson(page, "Anna"), ben: (page) => addPerson(page, "Ben"), folders, employee,
-  "back-up": backUp, "put-back": putBack, fill, grow, "protected": isProtected, "take-over": takeOver, afterwards,
+  "set-up": setUp,
+  "move-in": moveIn,
+  anna: (page) => addPerson(page, "Anna"),
+  ben: (page) => addPerson(page, "Ben"),
+  folders,
+  employee,
+  "back-up": backUp,
+  "put-back": putBack,
+  fill,
+  grow,
+  protected: isProtected,
+  "take-over": takeOver,
+  afterwards,
 };
 
 await visit("n1", async (here) => {

@@ -8,7 +8,13 @@ import { assertAccessible, button, confirm, run, until, type Visit, visit } from
 
 const folder = process.argv.at(-1) ?? "";
 const store = join(folder, ".pki", "nssdb"); // where Chromium keeps what its user has imported
-const opens = (here: Visit, url: string) => until(`${url} opens`, () => here.open(url).then((page) => page.close().then(() => true), () => false));
+const opens = (here: Visit, url: string) =>
+  until(`${url} opens`, () =>
+    here.open(url).then(
+      (page) => page.close().then(() => true),
+      () => false,
+    ),
+  );
 
 async function check(page: Page, name: string): Promise<void> {
   await assertAccessible(page);
@@ -19,17 +25,24 @@ process.env.HOME = folder;
 mkdirSync(store, { recursive: true });
 await run("certutil", "-N", "-d", `sql:${store}`, "--empty-password");
 
-await visit("n1", (here) => here.step("a device switches HTTPS on, and gets the root", async () => {
-  await opens(here, "http://pool.ppn/");
-  const page = await here.open("http://pool.ppn/#/settings/https");
-  await button(page, "Switch HTTPS on").waitFor();
-  await check(page, "https-off");
-  await button(page, "Switch HTTPS on").click();
-  await until("the browser warns", () => here.open("https://pool.ppn/").then(() => false, (error: unknown) => String(error).includes("ERR_CERT_AUTHORITY_INVALID")));
-  await page.getByText("Insecure download blocked").waitFor();
-  const [file] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "get the root certificate" }).click()]);
-  await run("certutil", "-A", "-d", `sql:${store}`, "-n", "ppn", "-t", "C,,", "-i", await file.path());
-}));
+await visit("n1", (here) =>
+  here.step("a device switches HTTPS on, and gets the root", async () => {
+    await opens(here, "http://pool.ppn/");
+    const page = await here.open("http://pool.ppn/#/settings/https");
+    await button(page, "Switch HTTPS on").waitFor();
+    await check(page, "https-off");
+    await button(page, "Switch HTTPS on").click();
+    await until("the browser warns", () =>
+      here.open("https://pool.ppn/").then(
+        () => false,
+        (error: unknown) => String(error).includes("ERR_CERT_AUTHORITY_INVALID"),
+      ),
+    );
+    await page.getByText("Insecure download blocked").waitFor();
+    const [file] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "get the root certificate" }).click()]);
+    await run("certutil", "-A", "-d", `sql:${store}`, "-n", "ppn", "-t", "C,,", "-i", await file.path());
+  }),
+);
 
 await visit("n1", async (here) => {
   await here.step("the owner switches HTTP off, and it still leads to the root", async () => {
@@ -47,7 +60,9 @@ await visit("n1", async (here) => {
   await here.step("the page and a console by HTTPS", async () => {
     const page = await here.open("https://pool.ppn/#/vms/shop");
     assert.ok(await page.evaluate(() => isSecureContext && "credentials" in navigator));
-    await button(page, "Serial console").or(page.getByRole("link", { name: "Serial console" })).click();
+    await button(page, "Serial console")
+      .or(page.getByRole("link", { name: "Serial console" }))
+      .click();
     await page.getByText("PPN-TINY").first().waitFor();
   });
 });

@@ -19,7 +19,10 @@ const DESCRIBE_MS = 60_000;
 const POLL_MS = 500;
 
 const bin = process.env.PPN_BIN ?? "";
-const environment = (node: string) => ({ ...process.env, PPN_SOCKET: `/run/ppn-lab/${process.env.PPN_LAB_NAME ?? ""}/nodes/${node}/ppn.sock` });
+const environment = (node: string) => ({
+  ...process.env,
+  PPN_SOCKET: `/run/ppn-lab/${process.env.PPN_LAB_NAME ?? ""}/nodes/${node}/ppn.sock`,
+});
 
 export async function run(program: string, ...words: string[]): Promise<string> {
   return (await promisify(execFile)(program, words, { timeout: WAIT_MS })).stdout;
@@ -52,9 +55,15 @@ export async function confirm(page: Page, name: string | RegExp): Promise<void> 
 export async function assertAccessible(page: Page): Promise<void> {
   await settled(page);
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
-  const { violations } = await page.evaluate(() => (window as unknown as { axe: typeof axe }).axe.run({ resultTypes: ["violations"], preload: false }));
+  const { violations } = await page.evaluate(() =>
+    (window as unknown as { axe: typeof axe }).axe.run({ resultTypes: ["violations"], preload: false }),
+  );
   const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
-  assert.deepEqual(serious.flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary ?? ""}`)), [], `axe on ${page.url()}`);
+  assert.deepEqual(
+    serious.flatMap(({ id, nodes }) => nodes.map((node) => `${id}: ${node.html} ${node.failureSummary ?? ""}`)),
+    [],
+    `axe on ${page.url()}`,
+  );
 }
 
 /** Checks the screen, and leaves its picture in the folder PPN_SCREENSHOTS, if that is set. */
@@ -80,11 +89,17 @@ export class Visit {
   private server?: ChildProcessByStdio<Writable, Readable, null>;
   private links?: AsyncIterator<string, undefined>;
 
-  constructor(readonly browser: Browser, private readonly node: string) {}
+  constructor(
+    readonly browser: Browser,
+    private readonly node: string,
+  ) {}
 
   async link(): Promise<string> {
     this.server?.stdin.write("\n");
-    this.server ??= spawn(join(bin, "ppn"), ["web", "--no-open", "--json"], { env: environment(this.node), stdio: ["pipe", "pipe", "inherit"] });
+    this.server ??= spawn(join(bin, "ppn"), ["web", "--no-open", "--json"], {
+      env: environment(this.node),
+      stdio: ["pipe", "pipe", "inherit"],
+    });
     this.links ??= createInterface(this.server.stdout)[Symbol.asyncIterator]();
     const { value } = await this.links.next();
     assert.ok(value, "ppn web has ended");
@@ -95,7 +110,8 @@ export class Visit {
   async open(url: string, options: BrowserContextOptions = {}): Promise<Page> {
     const { host } = new URL(url);
     const page = await this.browser.newPage({ viewport: SIZES.desktop, reducedMotion: "reduce", ...options });
-    const check = (asked: string) => /^(data|blob):/.test(asked) || new URL(asked).host === host || this.faults.push(`a request to ${asked}`);
+    const check = (asked: string) =>
+      /^(data|blob):/.test(asked) || new URL(asked).host === host || this.faults.push(`a request to ${asked}`);
     page.setDefaultTimeout(WAIT_MS);
     page.on("request", (request) => check(request.url()));
     page.on("websocket", (socket) => check(socket.url()));
@@ -118,9 +134,16 @@ export class Visit {
     const folder = process.env.PPN_FAILURE_FOLDER ?? mkdtempSync(join(tmpdir(), "ppn-failure-"));
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, "error.txt"), [inspect(error), ...this.faults].join("\n"));
-    for (const [index, page] of this.browser.contexts().flatMap((context) => context.pages()).entries()) {
+    for (const [index, page] of this.browser
+      .contexts()
+      .flatMap((context) => context.pages())
+      .entries()) {
       page.setDefaultTimeout(DESCRIBE_MS);
-      if (process.env.PPN_TRACE) await page.context().tracing.stop({ path: join(folder, `trace-${index}.zip`) }).catch(console.log);
+      if (process.env.PPN_TRACE)
+        await page
+          .context()
+          .tracing.stop({ path: join(folder, `trace-${index}.zip`) })
+          .catch(console.log);
       console.log(`---- ${page.url()}\n${await page.locator("body").ariaSnapshot().catch(String)}`);
       await page.screenshot({ path: join(folder, `tab-${index}.png`) }).catch(console.log);
     }

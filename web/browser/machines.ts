@@ -12,7 +12,8 @@ const [labTool = "", folder = ""] = process.argv.slice(2);
 
 const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
 const card = (page: Page, name: string) => page.getByRole("article").filter({ has: page.getByRole("link", { name, exact: true }) });
-const machine = async (name: string) => (JSON.parse(await ppn("n1", "nodes", "--json")) as { nodes: Machine[] }).nodes.find((node) => node.name === name);
+const machine = async (name: string) =>
+  (JSON.parse(await ppn("n1", "nodes", "--json")) as { nodes: Machine[] }).nodes.find((node) => node.name === name);
 const vm = async () => (JSON.parse(await ppn("n1", "ps", "--json")) as { vms: Vm[] }).vms[0];
 
 async function openMachine(page: Page, name: string): Promise<void> {
@@ -45,11 +46,15 @@ async function joining(page: Page): Promise<void> {
   await run(labTool, "start", "n3", "--token", `@${join(folder, "token")}`);
   await page.getByText("3 of 3 machines up").waitFor();
   await page.getByRole("img", { name: "Every known path is direct" }).waitFor();
-  assert.deepEqual([(await machine("n2"))?.rights, (await machine("n3"))?.rights, await machine("n4")], ["host,operate", "host,rented", undefined]);
+  assert.deepEqual(
+    [(await machine("n2"))?.rights, (await machine("n3"))?.rights, await machine("n4")],
+    ["host,operate", "host,rented", undefined],
+  );
 }
 
 async function stick(page: Page): Promise<void> {
-  const file = join(folder, "ppn.txt"), password = ' a #"b\\c" ';
+  const file = join(folder, "ppn.txt"),
+    password = ' a #"b\\c" ';
   await button(page, "Add a machine").click();
   await page.getByRole("radio", { name: "USB stick" }).check();
   await page.getByLabel("Name", { exact: true }).fill("n2");
@@ -59,11 +64,18 @@ async function stick(page: Page): Promise<void> {
   await page.getByText("There is a machine n2 already").waitFor();
   await assertAccessible(page);
   await page.getByLabel("Name", { exact: true }).fill("attic");
-  const [download, asked] = await Promise.all([page.waitForEvent("download"), page.waitForRequest(/\/v1\/invites$/), button(page, "Download ppn.txt").click()]);
+  const [download, asked] = await Promise.all([
+    page.waitForEvent("download"),
+    page.waitForRequest(/\/v1\/invites$/),
+    button(page, "Download ppn.txt").click(),
+  ]);
   assert.deepEqual([download.suggestedFilename(), Object.keys(asked.postDataJSON() as object)], ["ppn.txt", ["ttl_seconds"]]);
   await download.saveAs(file);
   const { settings } = JSON.parse(await ppn("n1", "stick", "--json", "--check", file)) as { settings: Record<string, string> };
-  assert.deepEqual({ ...settings, invite: settings["invite"]?.slice(0, 5) }, { invite: "ppn1-", name: "attic", wifi: "Büro", "wifi-password": password });
+  assert.deepEqual(
+    { ...settings, invite: settings["invite"]?.slice(0, 5) },
+    { invite: "ppn1-", name: "attic", wifi: "Büro", "wifi-password": password },
+  );
   await page.keyboard.press("Escape");
 }
 
@@ -87,7 +99,10 @@ async function labels(page: Page): Promise<void> {
 
 async function checks(page: Page): Promise<void> {
   await button(page, "Run the checks").click();
-  await page.getByRole("dialog").getByText(/no channel to tell you/i).waitFor();
+  await page
+    .getByRole("dialog")
+    .getByText(/no channel to tell you/i)
+    .waitFor();
   await assertAccessible(page);
   await button(page, "Close").click();
 }
@@ -120,9 +135,27 @@ async function drain(page: Page): Promise<void> {
 async function cancel(page: Page): Promise<void> {
   const [id, file] = [randomUUID(), join(folder, "web.tar")];
   await ppn("n1", "export", "web", file);
-  const body = JSON.stringify({ id, name: "second", allow_emulation: true, manifest: JSON.parse(await run("tar", "-xOf", file, "manifest.json")) as unknown });
+  const body = JSON.stringify({
+    id,
+    name: "second",
+    allow_emulation: true,
+    manifest: JSON.parse(await run("tar", "-xOf", file, "manifest.json")) as unknown,
+  });
   const curl = async (path: string, ...words: string[]) =>
-    JSON.parse(await run(labTool, "exec", "n2", "--", "sh", "-c", 'curl -sS --fail-with-body --unix-socket "$PPN_SOCKET" "$@"', "-", `http://localhost${path}`, ...words)) as { task: Task };
+    JSON.parse(
+      await run(
+        labTool,
+        "exec",
+        "n2",
+        "--",
+        "sh",
+        "-c",
+        'curl -sS --fail-with-body --unix-socket "$PPN_SOCKET" "$@"',
+        "-",
+        `http://localhost${path}`,
+        ...words,
+      ),
+    ) as { task: Task };
   await go(page, "Activity");
   await curl("/v1/imports", "--json", body);
   await button(page, "Cancel: Import second").waitFor();

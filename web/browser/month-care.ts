@@ -7,17 +7,37 @@ import { text } from "node:stream/consumers";
 import type { Page } from "playwright-core";
 import { SIZES } from "./chromium";
 import { button, confirm, ppn, run, until } from "./lab";
-import { act, choose, DESK, dialog, field, go, isRefused, logHas, look, type Part, pressAndSee, sees, tick, told, vmIs, WORK } from "./month-tools";
+import {
+  act,
+  choose,
+  DESK,
+  dialog,
+  field,
+  go,
+  isRefused,
+  logHas,
+  look,
+  type Part,
+  pressAndSee,
+  sees,
+  tick,
+  told,
+  vmIs,
+  WORK,
+} from "./month-tools";
 
 const USB = join(WORK, "usb/ppn");
 const NAS = `sftp:anna@${DESK}:backups`;
 
-const schedule = async () => (await told<{ schedule: { keep: string; at: string; place: string } | null }>("backups", "--from", USB)).schedule;
+const schedule = async () =>
+  (await told<{ schedule: { keep: string; at: string; place: string } | null }>("backups", "--from", USB)).schedule;
 
 /** A backup that the schedule has begun goes on, and would keep its VM busy during the next step. */
 async function endSchedule(page: Page): Promise<void> {
   await act(page, "End the schedule", "End it");
-  await until("no task runs", async () => (await told<{ tasks: { finished: boolean }[] }>("tasks")).tasks.every(({ finished }) => finished));
+  await until("no task runs", async () =>
+    (await told<{ tasks: { finished: boolean }[] }>("tasks")).tasks.every(({ finished }) => finished),
+  );
 }
 
 export const backups: Part = async (page) => {
@@ -125,10 +145,15 @@ export const places: Part = async (page) => {
 
 export const alerts: Part = async (page) => {
   const heard: string[] = [];
-  const server = createServer((request, response) => void text(request).then((body) => {
-    heard.push(`${request.url ?? ""} ${request.headers.authorization ?? ""} ${body}`);
-    response.end();
-  })).listen(8001, DESK).unref();
+  const server = createServer(
+    (request, response) =>
+      void text(request).then((body) => {
+        heard.push(`${request.url ?? ""} ${request.headers.authorization ?? ""} ${body}`);
+        response.end();
+      }),
+  )
+    .listen(8001, DESK)
+    .unref();
   await once(server, "listening");
   await go(page, "settings/alerts");
   await act(page, "Add a channel", "Add the channel", { Address: `http://${DESK}:8001/topic`, Token: "sesame" });
@@ -147,7 +172,10 @@ export const alerts: Part = async (page) => {
   await look(page, "alerts");
   await button(page.locator(".toast").filter({ has: page.getByRole("alert") }), "Close the message").click();
   await act(page, "Remove mail", "Remove");
-  assert.deepEqual((await told<{ alerts: { name: string }[] }>("alerts")).alerts.map(({ name }) => name), ["ntfy"]);
+  assert.deepEqual(
+    (await told<{ alerts: { name: string }[] }>("alerts")).alerts.map(({ name }) => name),
+    ["ntfy"],
+  );
 };
 
 export const images: Part = async (page) => {
@@ -168,7 +196,8 @@ export const images: Part = async (page) => {
 };
 
 export const devices: Part = async (page) => {
-  const mayOf = async () => (await told<{ devices: { name: string; may: string }[] }>("devices")).devices.find(({ name }) => name === "laptop")?.may;
+  const mayOf = async () =>
+    (await told<{ devices: { name: string; may: string }[] }>("devices")).devices.find(({ name }) => name === "laptop")?.may;
   await go(page, "settings");
   await act(page, "Add a device", "Add the device", { Name: "laptop", "Address of that machine": "10.99.0.1" });
   await page.getByRole("img", { name: "QR code for laptop" }).waitFor();
@@ -204,10 +233,27 @@ async function typeOnPhone(phone: Page, kind: string): Promise<void> {
 export const phone: Part = async (page, here) => {
   const open = () => here.open("http://pool.ppn/", { viewport: SIZES.phone, hasTouch: true, isMobile: true });
   const looks = await open();
-  for (const route of ["new", "folders", "people", "vms/web", "backups", "settings/devices", "settings/alerts", "settings/images", "settings/trash"]) {
+  for (const route of [
+    "new",
+    "folders",
+    "people",
+    "vms/web",
+    "backups",
+    "settings/devices",
+    "settings/alerts",
+    "settings/images",
+    "settings/trash",
+  ]) {
     await go(looks, route);
-    const names = await looks.getByRole("main").getByRole("button").evaluateAll((all) => all.map((one) => one.ariaLabel ?? one.textContent));
-    assert.deepEqual(names.filter((name) => !/^(Copy|Show) /.test(name)), [], route);
+    const names = await looks
+      .getByRole("main")
+      .getByRole("button")
+      .evaluateAll((all) => all.map((one) => one.ariaLabel ?? one.textContent));
+    assert.deepEqual(
+      names.filter((name) => !/^(Copy|Show) /.test(name)),
+      [],
+      route,
+    );
     assert.deepEqual(await looks.getByRole("alert").allInnerTexts(), [], route);
   }
   await looks.close();
@@ -225,7 +271,12 @@ export const phone: Part = async (page, here) => {
   }
   await go(operates, "vms/web");
   await button(operates, "Start").tap();
-  await until("web answers", () => ppn("n1", "exec", "web", "--", "true").then(() => true, () => false));
+  await until("web answers", () =>
+    ppn("n1", "exec", "web", "--", "true").then(
+      () => true,
+      () => false,
+    ),
+  );
   await button(operates, "Serial console").tap();
   await sees(operates.locator(".xterm-rows"), "#");
   await typeOnPhone(operates, "Serial console");

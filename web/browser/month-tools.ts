@@ -21,7 +21,8 @@ export async function vmIs(name: string, wanted: Partial<Vm>): Promise<void> {
   await until(`${name} has ${JSON.stringify(wanted)}`, async () => (await vms()).some(holds));
 }
 
-export const logHas = (name: string, text: string): Promise<void> => until(`${name} prints ${text}`, async () => (await ppn("n1", "logs", name)).includes(text));
+export const logHas = (name: string, text: string): Promise<void> =>
+  until(`${name} prints ${text}`, async () => (await ppn("n1", "logs", name)).includes(text));
 export const field = (within: Page | Locator, label: string): Locator => within.getByLabel(label, { exact: true });
 export const dialog = (page: Page): Locator => page.getByRole("dialog");
 export const tick = (page: Page, name: string, on = true): Promise<void> => page.getByRole("checkbox", { name }).setChecked(on);
@@ -67,12 +68,19 @@ export async function look(page: Page, name: string): Promise<void> {
   const folder = process.env.PPN_SCREENSHOTS;
   const before = page.viewportSize() ?? SIZES.desktop;
   await assertAccessible(page);
-  for (const [size, colorScheme] of [["phone", "dark"], ["desktop", "light"]] as const) {
+  for (const [size, colorScheme] of [
+    ["phone", "dark"],
+    ["desktop", "light"],
+  ] as const) {
     if (size === "desktop" && before.width < SIZES.desktop.width) continue;
     await page.setViewportSize(SIZES[size]);
     await page.emulateMedia({ colorScheme });
     await drawn(page);
-    await until(`${name} fits a ${size}`, () => page.evaluate(() => [document.documentElement, ...document.querySelectorAll("dialog")].every((box) => box.scrollWidth <= box.clientWidth)));
+    await until(`${name} fits a ${size}`, () =>
+      page.evaluate(() =>
+        [document.documentElement, ...document.querySelectorAll("dialog")].every((box) => box.scrollWidth <= box.clientWidth),
+      ),
+    );
     if (folder === undefined) continue;
     mkdirSync(folder, { recursive: true });
     await page.evaluate(() => scrollTo(0, 0));

@@ -4,7 +4,26 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { GIB, MIB } from "../src/lib/format";
 import { button, confirm, ppn, run, until } from "./lab";
-import { act, choose, dialog, field, go, isRefused, LAB, logHas, look, MARKUP, type Part, pressAndSee, sees, tick, told, vmIs, vms, WORK } from "./month-tools";
+import {
+  act,
+  choose,
+  dialog,
+  field,
+  go,
+  isRefused,
+  LAB,
+  logHas,
+  look,
+  MARKUP,
+  type Part,
+  pressAndSee,
+  sees,
+  tick,
+  told,
+  vmIs,
+  vms,
+  WORK,
+} from "./month-tools";
 
 async function upload(page: Page, file: string): Promise<void> {
   await field(page, "File").setInputFiles(file);
@@ -13,7 +32,8 @@ async function upload(page: Page, file: string): Promise<void> {
 
 async function fillSmall(page: Page, name: string): Promise<void> {
   await choose(page, "Own size");
-  for (const [label, text] of Object.entries({ CPUs: "1", "Memory (GiB)": "0.1875", "Disk (GiB)": "0.25", Name: name })) await field(page, label).fill(text);
+  for (const [label, text] of Object.entries({ CPUs: "1", "Memory (GiB)": "0.1875", "Disk (GiB)": "0.25", Name: name }))
+    await field(page, label).fill(text);
   await tick(page, "Allow emulation");
   await sees(page, /It goes to n[12]\./);
 }
@@ -45,10 +65,14 @@ export const firstVm: Part = async (page) => {
   await look(page, "new");
 
   // The node gets the first request, and its answer is lost.
-  await page.route("**/v1/vms", async (route) => {
-    await route.fetch({ timeout: 0 });
-    await route.abort();
-  }, { times: 1 });
+  await page.route(
+    "**/v1/vms",
+    async (route) => {
+      await route.fetch({ timeout: 0 });
+      await route.abort();
+    },
+    { times: 1 },
+  );
   await isRefused(page, "Create VM", /did not answer/);
   await vmIs("web", { node: "n2", memory_bytes: 192 * MIB });
   await button(page, "Create VM").click();
@@ -75,7 +99,12 @@ export const consoles: Part = async (page) => {
   await sees(rows, "from-user-data");
   await button(page, "Keyboard").click();
   await typeLine(page, `printf '\\033[38;2;1;200;3m%s\\033[0m\\n' "${MARKUP}$((6*7))"`);
-  await until("the text is green", () => rows.getByText(`${MARKUP}42`).last().evaluate((span) => getComputedStyle(span).color === "rgb(1, 200, 3)"));
+  await until("the text is green", () =>
+    rows
+      .getByText(`${MARKUP}42`)
+      .last()
+      .evaluate((span) => getComputedStyle(span).color === "rgb(1, 200, 3)"),
+  );
   await leavesByKey(page);
   await page.keyboard.press("Shift+Tab");
   await page.keyboard.press("Enter");
@@ -135,7 +164,12 @@ export const power: Part = async (page) => {
   await sees(page, /It gets 256 MiB of memory/);
   await act(page, "Restart", "Restart");
   await vmIs("web", { state: "running", memory_bytes: 256 * MIB, disk_bytes: GIB / 2, pending: undefined });
-  await until("web answers", () => ppn("n1", "exec", "web", "--", "true").then(() => true, () => false));
+  await until("web answers", () =>
+    ppn("n1", "exec", "web", "--", "true").then(
+      () => true,
+      () => false,
+    ),
+  );
   await act(page, "Stop", "Stop");
   await vmIs("web", { state: "stopped" });
   await go(page, "vms/shop");
@@ -157,7 +191,10 @@ export const cancel: Part = async (page) => {
   await page.keyboard.press("Escape");
   await button(page, "Cancel the restart").click();
   await vmIs("web", { task: undefined });
-  await page.getByRole("alert").filter({ hasText: /cancel/i }).waitFor();
+  await page
+    .getByRole("alert")
+    .filter({ hasText: /cancel/i })
+    .waitFor();
   await button(page.locator(".toast").filter({ has: page.getByRole("alert") }), "Close the message").click();
 };
 
@@ -221,7 +258,8 @@ export const copy: Part = async (page) => {
 };
 
 export const ports: Part = async (page) => {
-  const published = async () => (await told<{ ports: { port: number; domain: string }[] }>("publish")).ports.map(({ port, domain }) => domain || port);
+  const published = async () =>
+    (await told<{ ports: { port: number; domain: string }[] }>("publish")).ports.map(({ port, domain }) => domain || port);
   await go(page, "vms/shop");
   await button(page, "Publish").click();
   await field(page, "Answers at").selectOption("n1");

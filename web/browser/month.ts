@@ -4,10 +4,32 @@ import { alerts, backups, devices, images, phone, places } from "./month-care";
 import { CHOSEN } from "./month-tools";
 import { cancel, changes, consoles, copy, download, firstVm, insert, iso, lost, move, ports, power, snapshots, trash } from "./month-vms";
 
-const PARTS = { firstVm, consoles, download, power, snapshots, changes, move, copy, ports, iso, insert, trash, backups, places, alerts, images, devices, phone, cancel, lost };
+const PARTS = {
+  firstVm,
+  consoles,
+  download,
+  power,
+  snapshots,
+  changes,
+  move,
+  copy,
+  ports,
+  iso,
+  insert,
+  trash,
+  backups,
+  places,
+  alerts,
+  images,
+  devices,
+  phone,
+  cancel,
+  lost,
+};
 
 await visit("n1", async (here) => {
   const page = await here.open(await here.link());
   await page.locator("h1").waitFor();
-  for (const [name, part] of Object.entries(PARTS)) if (CHOSEN.length === 0 || CHOSEN.includes(name)) await here.step(name, () => part(page, here));
+  for (const [name, part] of Object.entries(PARTS))
+    if (CHOSEN.length === 0 || CHOSEN.includes(name)) await here.step(name, () => part(page, here));
 });

@@ -4,8 +4,25 @@ import type { Page } from "playwright-core";
 export const NONSENSE = "Twas brillig";
 
 const MESSAGES = [
-  "message", "text", "plain_text", "title", "fix", "reason", "sentence", "unknown", "problem", "warning", "advice", "why", "cause",
-  "detail", "state_detail", "progress", "note", "notes", "copy_warning",
+  "message",
+  "text",
+  "plain_text",
+  "title",
+  "fix",
+  "reason",
+  "sentence",
+  "unknown",
+  "problem",
+  "warning",
+  "advice",
+  "why",
+  "cause",
+  "detail",
+  "state_detail",
+  "progress",
+  "note",
+  "notes",
+  "copy_warning",
 ];
 
 /** Runs in the browser, because Playwright's own interception cannot change a stream. */

@@ -12,7 +12,11 @@ import { go, newVm, openPerson, problem, terminal, type } from "./steps";
 const [labTool = "", plug = "", folder = ""] = process.argv.slice(2);
 const lab = process.env.PPN_LAB_NAME ?? "";
 const store = join(folder, ".pki", "nssdb"); // where Chromium keeps what its user has imported
-const works = (work: Promise<unknown>) => work.then(() => true, () => false);
+const works = (work: Promise<unknown>) =>
+  work.then(
+    () => true,
+    () => false,
+  );
 const sheReaches = (address: string) => works(run("ip", "netns", "exec", `ppn-${lab}-n3`, "ping", "-c", "2", "-W", "2", address));
 
 async function look(page: Page, name: string): Promise<void> {
@@ -106,71 +110,74 @@ process.env.HOME = folder;
 mkdirSync(store, { recursive: true });
 await run("certutil", "-N", "-d", `sql:${store}`, "--empty-password");
 
-await visit("n1", (here) => here.step("the page leads to HTTPS, and the owner trusts the root", async () => {
-  await until("the tunnel works", () => works(run("curl", "-sfm", "5", "http://pool.ppn/")));
-  const page = await here.open("http://pool.ppn/");
-  await look(page, "first");
-  await page.getByRole("link", { name: "set up HTTPS" }).click();
-  await button(page, "Switch HTTPS on").click();
-  const root = await (await download(page.getByRole("link", { name: "get the root certificate" }))).path();
-  await run("certutil", "-A", "-d", `sql:${store}`, "-n", "ppn", "-t", "C,,", "-i", root);
-  await until("HTTPS answers", () => works(run("curl", "-sfm", "5", "--cacert", root, "https://pool.ppn/")));
-}));
+await visit("n1", (here) =>
+  here.step("the page leads to HTTPS, and the owner trusts the root", async () => {
+    await until("the tunnel works", () => works(run("curl", "-sfm", "5", "http://pool.ppn/")));
+    const page = await here.open("http://pool.ppn/");
+    await look(page, "first");
+    await page.getByRole("link", { name: "set up HTTPS" }).click();
+    await button(page, "Switch HTTPS on").click();
+    const root = await (await download(page.getByRole("link", { name: "get the root certificate" }))).path();
+    await run("certutil", "-A", "-d", `sql:${store}`, "-n", "ppn", "-t", "C,,", "-i", root);
+    await until("HTTPS answers", () => works(run("curl", "-sfm", "5", "--cacert", root, "https://pool.ppn/")));
+  }),
+);
 
 // Chromium reads its roots when it starts.
-if (!process.exitCode) await visit("n1", async (here) => {
-  const page = await here.open("https://pool.ppn/");
-  let hers = "";
-  await addAuthenticator(page);
-  await here.step("a passkey", async () => {
-    await button(page, "Make the passkey").click();
-    await button(page, "Make the passkey").waitFor({ state: "detached" });
+if (!process.exitCode)
+  await visit("n1", async (here) => {
+    const page = await here.open("https://pool.ppn/");
+    let hers = "";
+    await addAuthenticator(page);
+    await here.step("a passkey", async () => {
+      await button(page, "Make the passkey").click();
+      await button(page, "Make the passkey").waitFor({ state: "detached" });
+    });
+    await here.step("the owner cannot lock himself out", async () => {
+      await devices(page);
+      await button(page, "Remove phone").click();
+      assert.ok(await button(page.getByRole("dialog"), "Remove").isDisabled());
+      await look(page, "last-device");
+      await confirm(page, "Cancel");
+      await button(page, "Change the right of phone").click();
+      await page.getByRole("radio", { name: "Look" }).check();
+      assert.ok(await button(page, "Save").isDisabled());
+      await confirm(page, "Cancel");
+    });
+    await here.step("the first VM", () => newVm(page, "files", "n1"));
+    await here.step("a machine is admitted", () => admit(page));
+    await here.step("a person and her laptop", async () => {
+      hers = await addPerson(page);
+    });
+    await here.step("a disk is plugged in, and gets a backup", () => backUp(page));
+    await here.step("a file is deleted, and fetched", async () => {
+      await inGuest(page, "rm /disk/offer.txt; sync; cat /disk/offer.txt");
+      await terminal(page).getByText("No such file").first().waitFor();
+      await fetchFile(page, "file");
+    });
+    await here.step("the first machine dies, and the phone takes over", async () => {
+      await takeOver(page);
+      await until("she reaches her VM again", () => sheReaches(hers));
+    });
+    await here.step("the person is removed", async () => {
+      await openPerson(page, "Anna");
+      await button(page, "Remove Anna").click();
+      await confirm(page, "Remove");
+      await devices(page);
+      await page.getByText("Its person is gone").waitFor();
+      assert.equal(await sheReaches(hers), false);
+      await run("ping", "-c", "1", "-w", "30", hers);
+      await look(page, "removed");
+    });
+    await here.step("files come back without the first machine, and the page says what needs the paper", async () => {
+      await fetchFile(page, "file-phone");
+      await go(page, "Home");
+      await problem(page, "node-not-alive").getByRole("link", { name: "See n1" }).click();
+      await button(page, "Revoke").click();
+      await page.getByText("If it was stolen").waitFor();
+      await page.getByLabel("Type n1 to confirm").fill("n1");
+      await button(page.getByRole("dialog"), "Revoke").click();
+      await page.getByRole("alert").getByText("ppn recover --here").waitFor();
+      await look(page, "revoke");
+    });
   });
-  await here.step("the owner cannot lock himself out", async () => {
-    await devices(page);
-    await button(page, "Remove phone").click();
-    assert.ok(await button(page.getByRole("dialog"), "Remove").isDisabled());
-    await look(page, "last-device");
-    await confirm(page, "Cancel");
-    await button(page, "Change the right of phone").click();
-    await page.getByRole("radio", { name: "Look" }).check();
-    assert.ok(await button(page, "Save").isDisabled());
-    await confirm(page, "Cancel");
-  });
-  await here.step("the first VM", () => newVm(page, "files", "n1"));
-  await here.step("a machine is admitted", () => admit(page));
-  await here.step("a person and her laptop", async () => {
-    hers = await addPerson(page);
-  });
-  await here.step("a disk is plugged in, and gets a backup", () => backUp(page));
-  await here.step("a file is deleted, and fetched", async () => {
-    await inGuest(page, "rm /disk/offer.txt; sync; cat /disk/offer.txt");
-    await terminal(page).getByText("No such file").first().waitFor();
-    await fetchFile(page, "file");
-  });
-  await here.step("the first machine dies, and the phone takes over", async () => {
-    await takeOver(page);
-    await until("she reaches her VM again", () => sheReaches(hers));
-  });
-  await here.step("the person is removed", async () => {
-    await openPerson(page, "Anna");
-    await button(page, "Remove Anna").click();
-    await confirm(page, "Remove");
-    await devices(page);
-    await page.getByText("Its person is gone").waitFor();
-    assert.equal(await sheReaches(hers), false);
-    await run("ping", "-c", "1", "-w", "30", hers);
-    await look(page, "removed");
-  });
-  await here.step("files come back without the first machine, and the page says what needs the paper", async () => {
-    await fetchFile(page, "file-phone");
-    await go(page, "Home");
-    await problem(page, "node-not-alive").getByRole("link", { name: "See n1" }).click();
-    await button(page, "Revoke").click();
-    await page.getByText("If it was stolen").waitFor();
-    await page.getByLabel("Type n1 to confirm").fill("n1");
-    await button(page.getByRole("dialog"), "Revoke").click();
-    await page.getByRole("alert").getByText("ppn recover --here").waitFor();
-    await look(page, "revoke");
-  });
-});

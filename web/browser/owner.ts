@@ -41,7 +41,10 @@ await visit("n2", async (here) => {
     await button(page, "Admit n3").click();
     await unlocks(false);
     await button(page, "The words match: admit").click();
-    await page.getByRole("dialog").getByText(/The passkey gave no answer.* NotAllowedError: ./).waitFor();
+    await page
+      .getByRole("dialog")
+      .getByText(/The passkey gave no answer.* NotAllowedError: ./)
+      .waitFor();
     assert.doesNotMatch(await ppn("n1", "nodes"), /n3/);
     await check(page, "owner-refused");
     await unlocks(true);

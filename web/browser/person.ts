@@ -10,12 +10,18 @@ import { go, openPerson } from "./steps";
 const NAME = "Änna <b>bold</b>";
 
 /** Gives the tunnel of tests/lib/web.sh the settings in this file. */
-const connect = (file: string) => run("bash", "-ec", `
+const connect = (file: string) =>
+  run(
+    "bash",
+    "-ec",
+    `
   card=$(ip -o link | grep -om1 'desk[0-9]*')
   grep -v '^Address\\|^DNS' "$0" | wg setconf "$card" /dev/stdin
   ip address flush dev "$card"
   for item in $(sed -n 's/^Address = //p' "$0" | tr -d ,); do ip address add "$item" dev "$card"; done
-  for item in $(sed -n 's/^AllowedIPs = //p' "$0" | tr -d ,); do ip route replace "$item" dev "$card"; done`, file);
+  for item in $(sed -n 's/^AllowedIPs = //p' "$0" | tr -d ,); do ip route replace "$item" dev "$card"; done`,
+    file,
+  );
 
 async function look(page: Page, name: string): Promise<void> {
   const folder = process.env.PPN_SCREENSHOTS;
@@ -32,7 +38,12 @@ export async function becomeHerDevice(owner: Page, name: string): Promise<void> 
   await confirm(owner, "Add the device");
   const [download] = await Promise.all([owner.waitForEvent("download"), owner.getByRole("link", { name: "Save the file" }).click()]);
   await connect(await download.path());
-  await until("her tunnel works", () => run("curl", "-sfm", "5", "http://pool.ppn/").then(() => true, () => false));
+  await until("her tunnel works", () =>
+    run("curl", "-sfm", "5", "http://pool.ppn/").then(
+      () => true,
+      () => false,
+    ),
+  );
   await confirm(owner, "Done");
 }
 

@@ -11,13 +11,44 @@ const EVERYWHERE = ["", "folders", "people", "vms", "machines", "activity", "new
 /** A route, and after "!" the button to press there. After "look:" the visitor may only look. */
 const SHOTS: Record<SceneName, string[]> = {
   empty: [...EVERYWHERE, "!Add a machine"],
-  three: [...EVERYWHERE, "machines/attic", "vms/web", "vms/files", "vms/wiki", `people/${"5f".repeat(8)}`, "activity/log", "settings/trash", "machines/attic!Revoke", "stale"],
+  three: [
+    ...EVERYWHERE,
+    "machines/attic",
+    "vms/web",
+    "vms/files",
+    "vms/wiki",
+    `people/${"5f".repeat(8)}`,
+    "activity/log",
+    "settings/trash",
+    "machines/attic!Revoke",
+    "stale",
+  ],
   large: [...EVERYWHERE, "machines/shop-30"],
-  broken: [...EVERYWHERE, "machines/attic", "machines/cellar", "vms/accounts", "!Take over", "!Compare the words", "look:", "look:machines", "look:machines/cellar", "look:activity"],
+  broken: [
+    ...EVERYWHERE,
+    "machines/attic",
+    "machines/cellar",
+    "vms/accounts",
+    "!Take over",
+    "!Compare the words",
+    "look:",
+    "look:machines",
+    "look:machines/cellar",
+    "look:activity",
+  ],
 };
-const LOOKS: [Size, "light" | "dark"][] = [["desktop", "light"], ["desktop", "dark"], ["tablet", "light"], ["phone", "light"], ["phone", "dark"]];
+const LOOKS: [Size, "light" | "dark"][] = [
+  ["desktop", "light"],
+  ["desktop", "dark"],
+  ["tablet", "light"],
+  ["phone", "light"],
+  ["phone", "dark"],
+];
 
-const { values, positionals: [root = "", out = "", only = ""] } = parseArgs({ options: { axe: { type: "boolean" } }, allowPositionals: true });
+const {
+  values,
+  positionals: [root = "", out = "", only = ""],
+} = parseArgs({ options: { axe: { type: "boolean" } }, allowPositionals: true });
 const faults = new Set<string>();
 
 async function inspect(page: Page, name: string): Promise<void> {
@@ -60,8 +91,13 @@ try {
     try {
       const url = await standIn.listen();
       for (const shot of shots) {
-        const stem = `${scene}-${shot.replace(/(?<=^|:)(?=!|$)/, "home").replace(/[^\w]+/g, "-").toLowerCase()}`;
-        const looks = LOOKS.map((look): [string, ...typeof look] => [`${stem}-${look.join("-")}`, ...look]).filter(([name]) => new RegExp(only).test(name));
+        const stem = `${scene}-${shot
+          .replace(/(?<=^|:)(?=!|$)/, "home")
+          .replace(/[^\w]+/g, "-")
+          .toLowerCase()}`;
+        const looks = LOOKS.map((look): [string, ...typeof look] => [`${stem}-${look.join("-")}`, ...look]).filter(([name]) =>
+          new RegExp(only).test(name),
+        );
         if (looks.length > 0) await shoot(page, standIn, url, shot, looks);
       }
     } finally {

@@ -33,7 +33,10 @@ async function convert(page: Page, opener: string, action: string, done: string)
 async function lists(here: Visit, page: Page): Promise<void> {
   await here.step("a device is trusted, and then not", async () => {
     await change(page, "Trust", "phone");
-    assert.deepEqual((await policy()).devices.map(({ name }) => name), ["phone"]);
+    assert.deepEqual(
+      (await policy()).devices.map(({ name }) => name),
+      ["phone"],
+    );
     await change(page, "Distrust", "phone");
     assert.deepEqual((await policy()).devices, []);
   });
@@ -79,13 +82,15 @@ async function vms(here: Visit, page: Page): Promise<void> {
     await look(page, "sealed-vm");
   });
   const debian = new Visit(here.browser, "n3");
-  await debian.step("a page without authority says why the console is closed", async () => {
-    const other = await debian.open(await debian.link());
-    await other.getByRole("link", { name: "vault", exact: true }).first().click();
-    await other.getByText("This page comes from n3, which is not sealed").waitFor();
-    assert.equal(await button(other, "Serial console").count(), 0);
-    await look(other, "sealed-closed");
-  }).finally(() => debian.stop());
+  await debian
+    .step("a page without authority says why the console is closed", async () => {
+      const other = await debian.open(await debian.link());
+      await other.getByRole("link", { name: "vault", exact: true }).first().click();
+      await other.getByText("This page comes from n3, which is not sealed").waitFor();
+      assert.equal(await button(other, "Serial console").count(), 0);
+      await look(other, "sealed-closed");
+    })
+    .finally(() => debian.stop());
 }
 
 async function trustedDevice(here: Visit): Promise<void> {
@@ -105,7 +110,10 @@ async function trustedDevice(here: Visit): Promise<void> {
     await confirm(page, "Done");
     await page.goto("https://pool.ppn/#/settings/encryption");
     await change(page, "Trust", "tablet");
-    assert.deepEqual((await policy()).devices.map(({ name }) => name), ["pc", "tablet"]);
+    assert.deepEqual(
+      (await policy()).devices.map(({ name }) => name),
+      ["pc", "tablet"],
+    );
   });
   await here.step("it opens a sealed VM", async () => {
     await page.goto("https://pool.ppn/#/vms/vault");

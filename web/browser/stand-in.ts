@@ -8,7 +8,13 @@ import type { Right } from "../src/api/types";
 import { ANSWERS, COMMANDS, firstEvents, stamped } from "./answers";
 import type { Scene } from "./scenes";
 
-const TYPES: Partial<Record<string, string>> = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml", ".png": "image/png" };
+const TYPES: Partial<Record<string, string>> = {
+  ".html": "text/html",
+  ".js": "text/javascript",
+  ".css": "text/css",
+  ".svg": "image/svg+xml",
+  ".png": "image/png",
+};
 const POLICY = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; font-src 'self'; connect-src 'self'";
 const HEARTBEAT_MS = 5000;
 
@@ -21,7 +27,10 @@ export class StandIn {
   private readonly heartbeat = setInterval(() => this.emit({ type: "heartbeat" }), HEARTBEAT_MS);
 
   /** `root` has the built page. */
-  constructor(readonly scene: Scene, private readonly root: string) {}
+  constructor(
+    readonly scene: Scene,
+    private readonly root: string,
+  ) {}
 
   /** Gives the page's address. */
   async listen(): Promise<string> {
@@ -50,7 +59,8 @@ export class StandIn {
 
   private serve(request: IncomingMessage, response: ServerResponse): void {
     const { pathname, searchParams } = new URL(request.url ?? "/", "http://localhost");
-    const json = (status: number, body: object) => response.writeHead(status, { "Content-Type": "application/json" }).end(`${JSON.stringify({ schema: 1, ...body })}\n`);
+    const json = (status: number, body: object) =>
+      response.writeHead(status, { "Content-Type": "application/json" }).end(`${JSON.stringify({ schema: 1, ...body })}\n`);
     const file = join(this.root, pathname === "/" ? "index.html" : pathname);
     const result = COMMANDS[pathname.replace("/web/commands/", "")];
     const [answer] = Object.entries(ANSWERS).flatMap(([route, make]) => {
@@ -62,7 +72,10 @@ export class StandIn {
     else if (pathname === "/web/session") json(200, { token: "stand-in", right: this.right, who: "anna", node: this.scene.status.name });
     else if (result !== undefined) json(200, { done: true, result });
     else if (answer !== undefined) json(200, answer);
-    else if (extname(file) !== "" && existsSync(file)) response.writeHead(200, { "Content-Type": TYPES[extname(file)] ?? "font/woff2", "Content-Security-Policy": POLICY }).end(readFileSync(file));
+    else if (extname(file) !== "" && existsSync(file))
+      response
+        .writeHead(200, { "Content-Type": TYPES[extname(file)] ?? "font/woff2", "Content-Security-Policy": POLICY })
+        .end(readFileSync(file));
     else json(501, { error: { code: "unsupported", message: "the stand-in only shows a pool; use a lab for this" } });
   }
 
@@ -72,7 +85,11 @@ export class StandIn {
       return;
     }
     response.writeHead(200, { "Content-Type": "application/x-ndjson" });
-    response.write(firstEvents(this.scene).map((event) => `${JSON.stringify(event)}\n`).join(""));
+    response.write(
+      firstEvents(this.scene)
+        .map((event) => `${JSON.stringify(event)}\n`)
+        .join(""),
+    );
     this.watchers.add(response);
     response.on("close", () => this.watchers.delete(response));
   }

@@ -6,7 +6,10 @@ import { assertAccessible, button, confirm, until } from "./lab";
 export const go = (page: Page, name: string) => page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name }).click();
 /** The row of Home for the problem with this code. */
 export const problem = (page: Page, code: string) =>
-  page.getByRole("list", { name: "Problems" }).getByRole("listitem").filter({ has: page.locator(`a[href$="#${code}"]`) });
+  page
+    .getByRole("list", { name: "Problems" })
+    .getByRole("listitem")
+    .filter({ has: page.locator(`a[href$="#${code}"]`) });
 export const terminal = (page: Page) => page.getByRole("region", { name: "Console" });
 
 let commands = 0;
@@ -20,11 +23,20 @@ export async function type(page: Page, command: string): Promise<void> {
   await until("the guest has a shell", async () => {
     await page.keyboard.insertText(`expr 7700000 + ${probe}`);
     await page.keyboard.press("Enter");
-    return terminal(page).getByText(`${7700000 + probe}`).first().waitFor({ timeout: 2000 }).then(() => true, () => false);
+    return terminal(page)
+      .getByText(`${7700000 + probe}`)
+      .first()
+      .waitFor({ timeout: 2000 })
+      .then(
+        () => true,
+        () => false,
+      );
   });
   await page.keyboard.insertText(`${command}; `);
   await page.keyboard.type(`expr 7700000 + ${mark}\n`);
-  await terminal(page).getByText(`${7700000 + mark}`).waitFor();
+  await terminal(page)
+    .getByText(`${7700000 + mark}`)
+    .waitFor();
 }
 
 /** A pool without VMs proposes shared folders. */
@@ -41,7 +53,10 @@ export async function newVm(page: Page, name: string, node: string): Promise<voi
   await page.getByRole("link", { name: "New VM" }).first().click();
   await emptySystem(page);
   await button(page, "Add a disk or an ISO").click();
-  await page.getByRole("dialog").getByLabel("File", { exact: true }).setInputFiles(join(process.env.PPN_IMAGES ?? "", "tiny.qcow2"));
+  await page
+    .getByRole("dialog")
+    .getByLabel("File", { exact: true })
+    .setInputFiles(join(process.env.PPN_IMAGES ?? "", "tiny.qcow2"));
   await confirm(page, "Upload");
   await page.getByRole("radio", { name: "tiny" }).check();
   await page.getByRole("radio", { name: "Own size" }).check();
@@ -61,7 +76,10 @@ export async function copyEverySave(page: Page): Promise<void> {
   await button(page, "Copy every save").click();
   await confirm(page, "Switch on");
   await page.getByRole("dialog").getByText("In step", { exact: true }).waitFor();
-  await page.getByRole("dialog").getByText(/Each save takes at least [\d.]+ ms/).waitFor();
+  await page
+    .getByRole("dialog")
+    .getByText(/Each save takes at least [\d.]+ ms/)
+    .waitFor();
   await confirm(page, "Done");
 }
 

@@ -34,10 +34,16 @@ async function assertNoMarkup(page: Page): Promise<void> {
 
 /** As the page asks, with its token. Gives the status and the body. */
 function ask(page: Page, method: string, url: string): Promise<[number, string]> {
-  return page.evaluate(async (asked): Promise<[number, string]> => {
-    const answer = await fetch(asked.url, { method: asked.method, headers: { Authorization: `Bearer ${sessionStorage.getItem("ppn-token") ?? ""}` } });
-    return [answer.status, await answer.text()];
-  }, { method, url });
+  return page.evaluate(
+    async (asked): Promise<[number, string]> => {
+      const answer = await fetch(asked.url, {
+        method: asked.method,
+        headers: { Authorization: `Bearer ${sessionStorage.getItem("ppn-token") ?? ""}` },
+      });
+      return [answer.status, await answer.text()];
+    },
+    { method, url },
+  );
 }
 
 async function openVm(page: Page): Promise<void> {
@@ -73,8 +79,15 @@ async function consoles(page: Page): Promise<void> {
   await button(page, "Screen").click();
   await terminal(page).getByText("Connected", { exact: true }).waitFor();
   const screen = page.getByRole("img", { name: "Screen of web" });
-  const litPixels = () => screen.evaluate((canvas: HTMLCanvasElement) =>
-    canvas.width === 0 ? 0 : canvas.getContext("2d")?.getImageData(0, 0, canvas.width, canvas.height).data.filter((value, at) => at % 4 === 1 && value > 0).length ?? 0);
+  const litPixels = () =>
+    screen.evaluate((canvas: HTMLCanvasElement) =>
+      canvas.width === 0
+        ? 0
+        : (canvas
+            .getContext("2d")
+            ?.getImageData(0, 0, canvas.width, canvas.height)
+            .data.filter((value, at) => at % 4 === 1 && value > 0).length ?? 0),
+    );
   await until("the screen shows a prompt", litPixels);
   const before = await litPixels();
   await screen.click();
@@ -85,7 +98,11 @@ async function consoles(page: Page): Promise<void> {
   }
   // These are keys of a German keyboard, and the guest is American.
   await page.locator("button:enabled", { hasText: "Type text" }).waitFor();
-  for (const [key, code] of [["-", "Slash"], ["z", "KeyY"]]) await screen.dispatchEvent("keydown", { key, code });
+  for (const [key, code] of [
+    ["-", "Slash"],
+    ["z", "KeyY"],
+  ])
+    await screen.dispatchEvent("keydown", { key, code });
   await button(page, "Type text").click();
   await page.getByRole("dialog").getByRole("textbox").fill("_Q:\n");
   await confirm(page, "Type it");
@@ -180,22 +197,36 @@ async function addDevice(page: Page): Promise<void> {
 async function foreignOrigin(here: Visit, page: Page): Promise<void> {
   const link = new URL(await here.link());
   const { ticket } = JSON.parse((await ask(page, "POST", "/web/tickets"))[1]) as { ticket: string };
-  const opens = (from: Page) => from.evaluate((url) => new Promise<boolean>((resolve) => {
-    const socket = new WebSocket(url);
-    socket.onerror = () => resolve(false);
-    socket.onopen = () => {
-      socket.close();
-      resolve(true);
-    };
-  }), `ws://${link.host}/web/vms/web/console?ticket=${ticket}`);
-  const site = createServer((_, response) => response.end("another site")).listen(0, "127.0.0.1").unref();
+  const opens = (from: Page) =>
+    from.evaluate(
+      (url) =>
+        new Promise<boolean>((resolve) => {
+          const socket = new WebSocket(url);
+          socket.onerror = () => resolve(false);
+          socket.onopen = () => {
+            socket.close();
+            resolve(true);
+          };
+        }),
+      `ws://${link.host}/web/vms/web/console?ticket=${ticket}`,
+    );
+  const site = createServer((_, response) => response.end("another site"))
+    .listen(0, "127.0.0.1")
+    .unref();
   await once(site, "listening");
   const foreign = await here.browser.newPage();
   await foreign.goto(`http://127.0.0.1:${(site.address() as AddressInfo).port}/`);
   assert.equal(await opens(foreign), false);
   assert.equal(await opens(page), true);
   const body = JSON.stringify({ code: link.hash.slice("#code=".length) });
-  await foreign.evaluate((asked) => fetch(asked.url, { method: "POST", mode: "no-cors", body: asked.body }).then(() => undefined, () => undefined), { url: `${link.origin}/web/session`, body });
+  await foreign.evaluate(
+    (asked) =>
+      fetch(asked.url, { method: "POST", mode: "no-cors", body: asked.body }).then(
+        () => undefined,
+        () => undefined,
+      ),
+    { url: `${link.origin}/web/session`, body },
+  );
   await foreign.goto(link.href);
   await foreign.getByText("as n1 sees it").waitFor();
   await foreign.close();
@@ -209,7 +240,13 @@ async function lookOnly(here: Visit, owner: Page): Promise<void> {
   await heading(phone, /^web/);
   await assertAccessible(phone);
   assert.equal(await button(phone, /^(Stop|Serial console|Take snapshot)$/).count(), 0);
-  const refused = [["POST", "/v1/vms/web/kill"], ["GET", "/v1/vms/web/logs"], ["POST", "/web/tickets"], ["POST", "/v1/invites"], ["POST", "/web/commands/device-right"]] as const;
+  const refused = [
+    ["POST", "/v1/vms/web/kill"],
+    ["GET", "/v1/vms/web/logs"],
+    ["POST", "/web/tickets"],
+    ["POST", "/v1/invites"],
+    ["POST", "/web/commands/device-right"],
+  ] as const;
   for (const [method, url] of refused) assert.equal((await ask(phone, method, url))[0], 403, url);
   await until("the VM still runs", async () => (await vm())?.state === "running");
 
@@ -221,7 +258,12 @@ async function lookOnly(here: Visit, owner: Page): Promise<void> {
 }
 
 async function takeover(page: Page): Promise<void> {
-  await until("the copy is new", () => ppn("n1", "protect", "web").then(() => true, () => false));
+  await until("the copy is new", () =>
+    ppn("n1", "protect", "web").then(
+      () => true,
+      () => false,
+    ),
+  );
   await go(page, "Home");
   await page.locator(".verdict.warn").waitFor();
   // The devices' tunnels and the only admin key stand in the way.

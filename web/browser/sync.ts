@@ -31,7 +31,11 @@ async function refusal(page: Page): Promise<void> {
   await qdisc("add", "tbf", "rate", "2mbit", "burst", "32k", "latency", "50ms");
   await button(page, "Copy every save").click();
   await button(page, "Switch on").click();
-  await page.getByRole("dialog").getByRole("alert").getByText(/too slow \(n1: round trip/).waitFor();
+  await page
+    .getByRole("dialog")
+    .getByRole("alert")
+    .getByText(/too slow \(n1: round trip/)
+    .waitFor();
   await lookAtBoth(page, "refused");
   assert.match(await ppn("n2", "ls", "--json"), /"sync": ?false/);
   await qdisc("del");
@@ -64,7 +68,10 @@ async function faults(page: Page): Promise<void> {
 async function takeover(page: Page): Promise<void> {
   await go(page, "Machines");
   await page.getByRole("heading", { level: 3 }).getByRole("link", { name: "n2" }).click();
-  await page.locator(".fates").getByText(/in step/).waitFor();
+  await page
+    .locator(".fates")
+    .getByText(/in step/)
+    .waitFor();
   await look(page, "what-if");
   await openBooks(page);
   await run(labTool, "off", "n2");
@@ -76,7 +83,10 @@ async function takeover(page: Page): Promise<void> {
   await confirm(page, "Take over 1 VM");
   await page.getByText("books came back.").waitFor();
   await go(page, "Activity");
-  await page.getByText(/nothing .*lost/i).first().waitFor();
+  await page
+    .getByText(/nothing .*lost/i)
+    .first()
+    .waitFor();
   await until("Home says it too", async () => (await ppn("n1", "status", "--json")).includes("nothing that it had saved was lost"));
 }
 
@@ -94,4 +104,5 @@ await visit("n2", async (here) => {
   await here.step("a slow network is refused", () => refusal(page));
   await here.step("both problems come, and end by themselves", () => faults(page));
 });
-if (!process.exitCode) await visit("n1", (here) => here.step("a takeover loses nothing", async () => takeover(await here.open(await here.link()))));
+if (!process.exitCode)
+  await visit("n1", (here) => here.step("a takeover loses nothing", async () => takeover(await here.open(await here.link()))));

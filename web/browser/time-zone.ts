@@ -9,7 +9,10 @@ await visit("n1", async (here) => {
   const page = await here.open(await here.link());
   await here.step("Home proposes the browser's zone", async () => {
     const proposal = button(page, "Use this device’s time zone");
-    await proposal.or(button(page, /^Show all/)).first().waitFor();
+    await proposal
+      .or(button(page, /^Show all/))
+      .first()
+      .waitFor();
     if (!(await proposal.isVisible())) await button(page, /^Show all/).click();
     await proposal.click();
     await assertAccessible(page);

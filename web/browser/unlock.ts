@@ -24,7 +24,10 @@ async function farIs(state: Vm["state"], node: string): Promise<void> {
 async function away(page: Page): Promise<void> {
   const row = problem(page, "away");
   await button(row, "Revoke").waitFor();
-  await row.getByText(older ? "on another network" : NONSENSE).first().waitFor();
+  await row
+    .getByText(older ? "on another network" : NONSENSE)
+    .first()
+    .waitFor();
   await page.locator(".verdict.bad").waitFor();
   await assertAccessible(page);
   if (process.env.PPN_SCREENSHOTS) await page.screenshot({ path: join(process.env.PPN_SCREENSHOTS, "away.png") });
@@ -36,7 +39,9 @@ async function away(page: Page): Promise<void> {
 
 async function lockedDisk(page: Page): Promise<void> {
   await run(labTool, "off", "n2");
-  const asker = spawn(labTool, ["exec", "n2", "--", "ppn", "state-key", "ask", join(folder, "wrapped")], { stdio: ["ignore", "pipe", "pipe"] });
+  const asker = spawn(labTool, ["exec", "n2", "--", "ppn", "state-key", "ask", join(folder, "wrapped")], {
+    stdio: ["ignore", "pipe", "pipe"],
+  });
   const [got, screen] = [text(asker.stdout), text(asker.stderr)];
   const ended = once(asker, "exit");
   try {
@@ -66,7 +71,12 @@ await visit("n1", async (here) => {
   here.nonsense = !older;
   const page = await here.open(await here.link());
   await here.step("a machine that is away is unlocked", () => away(page));
-  await until("its copy is new", () => ppn("n1", "protect", "far").then(() => true, () => false));
+  await until("its copy is new", () =>
+    ppn("n1", "protect", "far").then(
+      () => true,
+      () => false,
+    ),
+  );
   await here.step("a locked disk gets its key", () => lockedDisk(page));
   await here.step("the machine stays off, and is taken over", () => takeover(page));
 });

@@ -20,7 +20,10 @@ await visit("n1", async (here) => {
     await go(page, "Machines");
     await button(page, "Upgrade").click();
     const release = process.env.PPN_RELEASE ?? "";
-    for (const [name, size, refusal] of [["large", 3 * 2 ** 30, /at most 2 GiB/], ["padded", statSync(release).size, /cut off or damaged/]] as const) {
+    for (const [name, size, refusal] of [
+      ["large", 3 * 2 ** 30, /at most 2 GiB/],
+      ["padded", statSync(release).size, /cut off or damaged/],
+    ] as const) {
       const file = `${release}.${name}`;
       copyFileSync(release, file);
       truncateSync(file, 2 ** 20);

@@ -37,7 +37,10 @@ void visit("n1", async (current) => {
     await dialog.getByText("Plug the disk into that machine").waitFor();
     await button(page, "Done").click();
     await page.getByText(/^Backed up/).waitFor();
-    await page.locator("strong").getByText(/Elements.*on n2/).waitFor();
+    await page
+      .locator("strong")
+      .getByText(/Elements.*on n2/)
+      .waitFor();
     assert.match(await ppn("n1", "usb"), /ext4 "PPN backups" \(in use\)/);
   });
 

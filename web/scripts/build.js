@@ -18,7 +18,12 @@ function licenses(inputs) {
     const files = ["", "docs", "vendor/pako"]
       .map((sub) => join(folder, sub))
       .filter((sub) => existsSync(sub))
-      .flatMap((sub) => readdirSync(sub).filter((file) => /^licen[cs]e/i.test(file)).sort().map((file) => join(sub, file)));
+      .flatMap((sub) =>
+        readdirSync(sub)
+          .filter((file) => /^licen[cs]e/i.test(file))
+          .sort()
+          .map((file) => join(sub, file)),
+      );
     if (files.length === 0) throw new Error(`${name} has no licence file`);
     const texts = files.map((file) => readFileSync(file, "utf8").trim());
     return [`==== ${name} ${version} (its source is the npm package of this name) ====`, ...texts].join("\n\n");

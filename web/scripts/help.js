@@ -9,8 +9,28 @@ const LISTED = { manual: "Manual", reference: "Reference" };
 const FOLDERS = [...Object.keys(LISTED), "internals", "images"];
 /** The chapters of the manual, in the order in which one reads them. */
 const CHAPTERS = [
-  "install", "os", "laptops", "office", "add-machines", "run-vms", "images", "apps", "recipes", "reach-vms", "web", "https",
-  "move-vms", "copies", "backups", "encryption", "sealed", "monitoring", "upgrade", "troubleshooting", "lost", "limits",
+  "install",
+  "os",
+  "laptops",
+  "office",
+  "add-machines",
+  "run-vms",
+  "images",
+  "apps",
+  "recipes",
+  "reach-vms",
+  "web",
+  "https",
+  "move-vms",
+  "copies",
+  "backups",
+  "encryption",
+  "sealed",
+  "monitoring",
+  "upgrade",
+  "troubleshooting",
+  "lost",
+  "limits",
 ].map((name) => `manual/${name}.html`);
 const SERVED = /\.(md|png|yaml)$/;
 
@@ -30,7 +50,10 @@ function addAnchors(tokens) {
   const taken = new Set();
   for (const [at, token] of tokens.entries()) {
     if (token.type !== "heading_open") continue;
-    const stem = textOf(tokens[at + 1]).toLowerCase().replace(/[^\p{L}\p{N} _-]/gu, "").replaceAll(" ", "-");
+    const stem = textOf(tokens[at + 1])
+      .toLowerCase()
+      .replace(/[^\p{L}\p{N} _-]/gu, "")
+      .replaceAll(" ", "-");
     let anchor = stem;
     for (let number = 1; taken.has(anchor); number++) anchor = `${stem}-${number}`;
     taken.add(anchor);
@@ -102,15 +125,21 @@ function contents(pages) {
  */
 export function helpFiles(docs, style) {
   const files = FOLDERS.flatMap((folder) =>
-    readdirSync(join(docs, folder)).filter((name) => SERVED.test(name)).sort().map((name) => `${folder}/${name}`));
-  const pages = files.filter((file) => file.endsWith(".md")).map((file) => {
-    const tokens = markdown.parse(readFileSync(join(docs, file), "utf8"), {});
-    addAnchors(tokens);
-    mendBlocks(tokens);
-    for (const { children } of tokens) mendLinks(children ?? [], posix.dirname(file), files);
-    const body = markdown.renderer.render(tokens, markdown.options, {});
-    return { name: servedName(file), title: textOf(tokens[1]), body };
-  });
+    readdirSync(join(docs, folder))
+      .filter((name) => SERVED.test(name))
+      .sort()
+      .map((name) => `${folder}/${name}`),
+  );
+  const pages = files
+    .filter((file) => file.endsWith(".md"))
+    .map((file) => {
+      const tokens = markdown.parse(readFileSync(join(docs, file), "utf8"), {});
+      addAnchors(tokens);
+      mendBlocks(tokens);
+      for (const { children } of tokens) mendLinks(children ?? [], posix.dirname(file), files);
+      const body = markdown.renderer.render(tokens, markdown.options, {});
+      return { name: servedName(file), title: textOf(tokens[1]), body };
+    });
   /** @type {Map<string, string | Uint8Array>} */
   const served = new Map([["index.html", page("Help", contents(pages), style)]]);
   for (const { name, title, body } of pages) served.set(name, page(title, body, style));

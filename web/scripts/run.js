@@ -15,7 +15,9 @@ if (first === undefined) {
 }
 const sources =
   first === "--test"
-    ? readdirSync(join(root, "test")).filter((name) => name.endsWith(".test.ts")).map((name) => join(root, "test", name))
+    ? readdirSync(join(root, "test"))
+        .filter((name) => name.endsWith(".test.ts"))
+        .map((name) => join(root, "test", name))
     : [resolve(first)];
 
 // Below node_modules, so that the bundle finds the packages.

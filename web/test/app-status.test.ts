@@ -23,7 +23,14 @@ test("the office has an address only while the pool says that it works", () => {
 test("only a working publication of the share's port counts", () => {
   const port = { vm_id: "1", port: 445, protocol: "tcp", addresses: ["fd00::9", "10.0.0.9"], problem: "" } as Port;
   assert.equal(publishedShare(vm, [port]), "10.0.0.9");
-  assert.equal(publishedShare(vm, [{ ...port, problem: "taken" }, { ...port, port: 80 }, { ...port, vm_id: "2" }]), undefined);
+  assert.equal(
+    publishedShare(vm, [
+      { ...port, problem: "taken" },
+      { ...port, port: 80 },
+      { ...port, vm_id: "2" },
+    ]),
+    undefined,
+  );
 });
 
 test("a person has at least what everyone has", () => {

@@ -14,7 +14,10 @@ const wiki = (change: Partial<Vm>) => named(poolWith(change).vms, "wiki");
 test("an app that does not answer says so, unless it starts, is updated or was stopped", () => {
   assert.equal(vmState(wiki({ health: "failed" })).word, "Does not answer");
   const spared: Partial<Vm>[] = [{ health: "starting" }, { health: "failed", task: "update" }, { health: "none", state: "stopped" }];
-  assert.deepEqual(spared.map((change) => vmState(wiki(change)).word), ["App is starting", "Busy: update", "Stopped"]);
+  assert.deepEqual(
+    spared.map((change) => vmState(wiki(change)).word),
+    ["App is starting", "Busy: update", "Stopped"],
+  );
 });
 
 test("the last word of an app on a dead machine does not count", () => {
@@ -28,7 +31,13 @@ test("an update that was undone is shown as that", () => {
 
 test("updates are offered for apps, and for Debian on a machine that knows them", () => {
   const plain = named(poolOf("three").vms, "web");
-  const vms = [wiki({ image: "alpine" }), plain, { ...plain, image: "alpine" }, { ...plain, from_iso: true }, { ...plain, update: undefined }];
+  const vms = [
+    wiki({ image: "alpine" }),
+    plain,
+    { ...plain, image: "alpine" },
+    { ...plain, from_iso: true },
+    { ...plain, update: undefined },
+  ];
   assert.deepEqual(vms.map(hasUpdates), [true, true, false, false, false]);
 });
 
@@ -39,16 +48,27 @@ test("only a web address in the pool becomes a link", () => {
 
 test("the form asks for no secret, and leaves empty settings to the recipe", () => {
   const website = named(RECIPES, "website");
-  assert.deepEqual(askedSettings(website).map(({ name }) => name), ["TITLE"]);
-  assert.deepEqual(upCommand(website, { ...FIRST_APP_WISH, name: "shop", domain: " https://Shop.example.com/", memory: "1.5", settings: { TITLE: "" } }),
-    ["up", { recipe: "website", name: "shop", domain: "shop.example.com", node: "", emulation: false, memory: "1536M", disk: "", settings: {} }]);
+  assert.deepEqual(
+    askedSettings(website).map(({ name }) => name),
+    ["TITLE"],
+  );
+  assert.deepEqual(
+    upCommand(website, { ...FIRST_APP_WISH, name: "shop", domain: " https://Shop.example.com/", memory: "1.5", settings: { TITLE: "" } }),
+    [
+      "up",
+      { recipe: "website", name: "shop", domain: "shop.example.com", node: "", emulation: false, memory: "1536M", disk: "", settings: {} },
+    ],
+  );
 });
 
 test("a Compose file is sent as it is, or refused with the cause", () => {
   const send = (compose: string) => upCommand(named(RECIPES, "compose"), { ...FIRST_APP_WISH, name: "wiki", compose });
   const text = "services: # Büro\r\n";
   assert.deepEqual([textOf(Buffer.from(`\ufeff${text}`)), textOf(Buffer.from(`\ufeff${text}`, "utf16le"))], [text, text]);
-  assert.deepEqual(send(text), ["up-compose", { name: "wiki", domain: "", node: "", emulation: false, memory: "", disk: "", compose: text, env: "" }]);
+  assert.deepEqual(send(text), [
+    "up-compose",
+    { name: "wiki", domain: "", node: "", emulation: false, memory: "", disk: "", compose: text, env: "" },
+  ]);
   assert.throws(() => send(" \n"), /is missing/);
   assert.doesNotThrow(() => send("#".repeat(100_000)));
   assert.throws(() => send("#".repeat(300_000)), /250 KiB/);
@@ -56,7 +76,10 @@ test("a Compose file is sent as it is, or refused with the cause", () => {
 
 test("a failure has its cause first, and what the guest said apart", () => {
   const said = (code: string, message: string) => explain({ code, message });
-  assert.deepEqual(said("io", "HTTPS is on.\n  Installing\n  No such image\nwiki is not set up"), { error: { code: "io", message: "wiki is not set up", next: undefined, other: undefined }, guest: "Installing\nNo such image" });
+  assert.deepEqual(said("io", "HTTPS is on.\n  Installing\n  No such image\nwiki is not set up"), {
+    error: { code: "io", message: "wiki is not set up", next: undefined, other: undefined },
+    guest: "Installing\nNo such image",
+  });
   assert.equal(said("refused", "no node can take it\n  n1: full").error.message, "no node can take it\n  n1: full");
 });
 
@@ -70,11 +93,15 @@ test("what ppn up says beside a success is not lost", () => {
 
 test("the guest's words are those of the update whose result the VM shows", () => {
   const vm = wiki({ update_unix_ms: 30 });
-  const task = (created_unix_ms: number, more: Partial<Task> = {}) => ({ kind: "update", vm_id: vm.id, created_unix_ms, notes: [String(created_unix_ms)], ...more }) as Task;
+  const task = (created_unix_ms: number, more: Partial<Task> = {}) =>
+    ({ kind: "update", vm_id: vm.id, created_unix_ms, notes: [String(created_unix_ms)], ...more }) as Task;
   assert.deepEqual(updateNotes(vm, [task(10), task(20), task(25, { kind: "restart" }), task(26, { vm_id: "other" }), task(40)]), ["20"]);
 });
 
 test("a dry run tells the files and the web port", () => {
-  assert.equal(summary({ changes: [], files: [{ path: "compose.yaml" }, { path: ".env" }], web_port: 8080 }), "The VM gets compose.yaml, .env. HTTPS leads to port 8080.");
+  assert.equal(
+    summary({ changes: [], files: [{ path: "compose.yaml" }, { path: ".env" }], web_port: 8080 }),
+    "The VM gets compose.yaml, .env. HTTPS leads to port 8080.",
+  );
   assert.equal(summary({ changes: [] }), "");
 });

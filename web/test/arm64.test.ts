@@ -10,7 +10,10 @@ const pi = { ...laptop, name: "pi", arch: "aarch64", runs_vms: false };
 
 test("the daemon says who runs VMs, and for an older one the architecture does", () => {
   assert.deepEqual([pi, { ...pi, runs_vms: true }].map(runsVms), [false, true]);
-  assert.deepEqual([undefined, "", "x86_64", "aarch64"].map((arch) => runsVms({ ...laptop, arch })), [true, true, true, false]);
+  assert.deepEqual(
+    [undefined, "", "x86_64", "aarch64"].map((arch) => runsVms({ ...laptop, arch })),
+    [true, true, true, false],
+  );
 });
 
 test("the KVM of an arm64 machine does not count", () => {
@@ -18,7 +21,10 @@ test("the KVM of an arm64 machine does not count", () => {
 });
 
 test("a copy on it has to move before it starts", () => {
-  assert.deepEqual(["pi", "office", "", undefined].filter((name) => holderLimit(name, [laptop, pi])), ["pi"]);
+  assert.deepEqual(
+    ["pi", "office", "", undefined].filter((name) => holderLimit(name, [laptop, pi])),
+    ["pi"],
+  );
 });
 
 test("nobody is told to prepare it for encrypted VMs", () => {

@@ -5,7 +5,8 @@ import { demand, FIRST_WISH } from "../src/screens/new/wish";
 import { copyNeeds, opening } from "../src/screens/shared/encryption";
 
 test("a new VM follows the pool unless the person chose", () => {
-  const sent = (encrypted: boolean | undefined) => (JSON.parse(JSON.stringify(demand({ ...FIRST_WISH, encrypted }, false))) as Vm).encrypted;
+  const sent = (encrypted: boolean | undefined) =>
+    (JSON.parse(JSON.stringify(demand({ ...FIRST_WISH, encrypted }, false))) as Vm).encrypted;
   assert.deepEqual([undefined, true, false].map(sent), [undefined, true, false]);
 });
 
@@ -20,5 +21,10 @@ test("a copy needs the paper if only the VM's own machine helps its holder", () 
 
 test("a machine that has not followed a new paper does not look well", () => {
   const word = (more: object) => opening({ id: "1", name: "attic", self: false, opens: "itself", helped_by: ["office"], ...more }).word;
-  assert.deepEqual([{}, { behind: true }, { behind: true, opens: "away" }, { other_key: true }].map(word), ["Opens by itself", "Not confirmed", "Away", "Other paper"]);
+  assert.deepEqual([{}, { behind: true }, { behind: true, opens: "away" }, { other_key: true }].map(word), [
+    "Opens by itself",
+    "Not confirmed",
+    "Away",
+    "Other paper",
+  ]);
 });

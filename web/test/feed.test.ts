@@ -18,14 +18,23 @@ test("a feed is green only if its last check was good, and it is still valid", (
 
 test("a release is shown until it is approved, also after a later feed was refused", () => {
   const states = ["none", "unused", "current", "downloading", "ready", "withdrawn", "approved"];
-  assert.deepEqual(states.filter((state) => offerOf({ ...feed, state }, true)), ["downloading", "ready", "withdrawn"]);
-  assert.deepEqual(states.filter((state) => offerOf({ ...feed, state })), ["downloading", "ready"]);
+  assert.deepEqual(
+    states.filter((state) => offerOf({ ...feed, state }, true)),
+    ["downloading", "ready", "withdrawn"],
+  );
+  assert.deepEqual(
+    states.filter((state) => offerOf({ ...feed, state })),
+    ["downloading", "ready"],
+  );
   assert.equal(offerOf(failing("forged", "ready")), feed.release);
   assert.equal(offerOf(undefined), undefined);
 });
 
 test("an item of the notes becomes one line, and other lines stay", () => {
-  assert.equal(unwrapped("* Apps:\n  - One\n    two\n    three.\n  - Four.\nRun:\n  this\n"), "* Apps:\n  - One two three.\n  - Four.\nRun:\n  this");
+  assert.equal(
+    unwrapped("* Apps:\n  - One\n    two\n    three.\n  - Four.\nRun:\n  this\n"),
+    "* Apps:\n  - One two three.\n  - Four.\nRun:\n  this",
+  );
 });
 
 test("the form proposes no key that no admin has signed", () => {
@@ -44,10 +53,11 @@ test("the packages that an owner knows are named, and come first", () => {
 });
 
 test("the owner hears beforehand if one approval is not enough for sealed machines", () => {
-  const withKeyOn = (name: string) => poolOf("three", ({ machines }) => {
-    named(machines, "attic").sealing = { state: "sealed", pinned: true, cause: "", fix: "" };
-    named(machines, name).admin_key = true;
-  }).machines;
+  const withKeyOn = (name: string) =>
+    poolOf("three", ({ machines }) => {
+      named(machines, "attic").sealing = { state: "sealed", pinned: true, cause: "", fix: "" };
+      named(machines, name).admin_key = true;
+    }).machines;
   assert.equal(sealedWarning(poolOf("three").machines, undefined), undefined);
   assert.equal(sealedWarning(withKeyOn("attic"), undefined), undefined);
   assert.match(sealedWarning(withKeyOn("attic"), "Use another device.") ?? "", /no approval from here. Use another/);

@@ -9,19 +9,29 @@ const page = (name: string) => String(files.get(name));
 
 test("the contents lead to each page of the manual and the reference", () => {
   const wanted = ["manual", "reference"].flatMap((folder) =>
-    readdirSync(`../docs/${folder}`).filter((name) => name.endsWith(".md")).map((name) => `${folder}/${name}`));
+    readdirSync(`../docs/${folder}`)
+      .filter((name) => name.endsWith(".md"))
+      .map((name) => `${folder}/${name}`),
+  );
   assert.ok(wanted.length > 30);
-  assert.deepEqual(wanted.filter((name) => !page("index.html").includes(`"${name.replace(".md", ".html")}"`)), []);
+  assert.deepEqual(
+    wanted.filter((name) => !page("index.html").includes(`"${name.replace(".md", ".html")}"`)),
+    [],
+  );
 });
 
 test("the contents have the chapters in the order of the README", () => {
   const names = (text: string, link: RegExp) => [...text.matchAll(link)].map(([, name]) => name);
-  assert.deepEqual(names(page("index.html"), /"manual\/(.+?)\.html"/g), names(readFileSync("../README.md", "utf8"), /^\| \[.+?\]\(docs\/manual\/(.+?)\.md\)/gm));
+  assert.deepEqual(
+    names(page("index.html"), /"manual\/(.+?)\.html"/g),
+    names(readFileSync("../README.md", "utf8"), /^\| \[.+?\]\(docs\/manual\/(.+?)\.md\)/gm),
+  );
 });
 
 test("each link of the help leads to a file that is served, and to an anchor that is there", () => {
   const links = pages.flatMap(({ name, html }) =>
-    [...html.matchAll(/<(?:a href|img src)="([^"]+)"/g)].map(([, to = ""]) => new URL(to, `http://pool.ppn/help/${name}`)));
+    [...html.matchAll(/<(?:a href|img src)="([^"]+)"/g)].map(([, to = ""]) => new URL(to, `http://pool.ppn/help/${name}`)),
+  );
   const local = links.filter(({ host, pathname }) => host === "pool.ppn" && pathname !== "/");
   const broken = local.filter(({ pathname, hash }) => {
     const name = pathname.slice("/help/".length);
@@ -33,5 +43,8 @@ test("each link of the help leads to a file that is served, and to an anchor tha
 
 test("the help has nothing that the content security policy forbids", () => {
   const forbidden = /<(script|style)|<[^>]* style=|<img src="\w+:/;
-  assert.deepEqual(pages.filter(({ html }) => forbidden.test(html)).map(({ name }) => name), []);
+  assert.deepEqual(
+    pages.filter(({ html }) => forbidden.test(html)).map(({ name }) => name),
+    [],
+  );
 });

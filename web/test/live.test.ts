@@ -12,14 +12,15 @@ test("of the hidden tabs exactly one listens, also after they began together or 
     document: Object.assign(new EventTarget(), { hidden: true }),
     addEventListener: window.addEventListener.bind(window),
     removeEventListener: window.removeEventListener.bind(window),
-    fetch: (_url: string, { signal }: { signal: AbortSignal }) => new Promise((_resolve, reject) => {
-      const stream = opened++;
-      open.add(stream);
-      signal.addEventListener("abort", () => {
-        open.delete(stream);
-        reject(new Error("aborted"));
-      });
-    }),
+    fetch: (_url: string, { signal }: { signal: AbortSignal }) =>
+      new Promise((_resolve, reject) => {
+        const stream = opened++;
+        open.add(stream);
+        signal.addEventListener("abort", () => {
+          open.delete(stream);
+          reject(new Error("aborted"));
+        });
+      }),
   });
   const onlyOneListens = async () => {
     for (let tries = 0; open.size !== 1 && tries < 500; tries++) await pause(10);

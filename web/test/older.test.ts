@@ -13,7 +13,10 @@ const problem = (code: string, text: string, fix: string) => problemsOf({ alarms
 test("a text is read only in a pool with an older node, and only if it has no step", () => {
   const text = "see ppn why attic; try again when ppn nodes shows it";
   assert.deepEqual(stepsOf(undefined, text, poolOf("three")), []);
-  assert.deepEqual(stepsOf({}, text, mixed).map(({ command }) => command), ["ppn why attic", "ppn nodes"]);
+  assert.deepEqual(
+    stepsOf({}, text, mixed).map(({ command }) => command),
+    ["ppn why attic", "ppn nodes"],
+  );
   assert.deepEqual(stepsOf({ next: step("status", "") }, text, mixed).map(short), ["status"]);
 });
 
@@ -26,13 +29,17 @@ test("the alarms of an older node have their steps", () => {
   const steps = (code: string, fix: string) => [problem(code, "", fix)?.next, problem(code, "", fix)?.other].map(short);
   assert.deepEqual(steps("takeover", "if that machine is dead: ppn takeover barn"), ["takeover barn", undefined]);
   assert.deepEqual(steps("away", "on another machine: ppn unlock a-1. If it was stolen: ppn revoke a-1"), ["unlock a-1", "revoke a-1"]);
-  assert.deepEqual(steps("backup-failed", 'see ppn backups. It is tried again by itself; "ppn backup VM" tries at once'), ["list-backups", undefined]);
+  assert.deepEqual(steps("backup-failed", 'see ppn backups. It is tried again by itself; "ppn backup VM" tries at once'), [
+    "list-backups",
+    undefined,
+  ]);
   assert.deepEqual(steps("unsealed", "press p, then s"), ["show-sealing", undefined]);
 });
 
 test("the alarm of a locked disk gives its machine, its words and its cause", () => {
   const fix = 'you know why it is locked: ppn unlock attic --words "THE WORDS ON ITS SCREEN". If it was stolen: ppn revoke attic';
-  const locked = (cause: string) => problem("disk-locked", `the disk of node attic is locked${cause}, and it asks for its key with the words: a b`, fix);
+  const locked = (cause: string) =>
+    problem("disk-locked", `the disk of node attic is locked${cause}, and it asks for its key with the words: a b`, fix);
   assert.deepEqual([short(locked("")?.next), locked("")?.values], ["unlock-disk attic", { cause: undefined, words: "a b" }]);
   assert.equal(locked(" (its firmware has changed)")?.values?.cause, "its firmware has changed");
 });

@@ -7,22 +7,37 @@ import { applyEvents, findVm, FINISHED_TASKS_MAX, HISTORY_MAX, type Pool, vmKey 
 import { named, poolOf } from "./pools";
 import { seeded } from "./random";
 
-const apply = (pool: Pool, ...events: Omit<PoolEvent, "time_unix_ms">[]) => applyEvents(pool, events.map((event) => ({ time_unix_ms: 0, ...event })));
+const apply = (pool: Pool, ...events: Omit<PoolEvent, "time_unix_ms">[]) =>
+  applyEvents(
+    pool,
+    events.map((event) => ({ time_unix_ms: 0, ...event })),
+  );
 const pool = poolOf("broken");
 const web = named(pool.vms, "web");
 const task = pool.tasks[0] as Task;
 
 test("a change touches only its own list, which stays in the order of names", () => {
-  const next = apply(pool, { type: "vm-updated", vm: { ...web, name: "a10" } }, { type: "vm-updated", vm: { ...web, id: "new", name: "a9" } });
-  assert.deepEqual(next.vms.map(({ name }) => name), ["a9", "a10", "accounts", "files", "sandbox", "shop", "wiki"]);
+  const next = apply(
+    pool,
+    { type: "vm-updated", vm: { ...web, name: "a10" } },
+    { type: "vm-updated", vm: { ...web, id: "new", name: "a9" } },
+  );
+  assert.deepEqual(
+    next.vms.map(({ name }) => name),
+    ["a9", "a10", "accounts", "files", "sandbox", "shop", "wiki"],
+  );
   assert.equal(next.machines, pool.machines);
   assert.equal(named(pool.vms, "web"), web);
 });
 
 test("what is removed, trashed, admitted or revoked leaves", () => {
-  const next = apply(pool,
-    { type: "vm-removed", vm: web }, { type: "vm-updated", vm: { ...named(pool.vms, "wiki"), state: "trashed" } },
-    { type: "join-ended", join: pool.joins[0] }, { type: "node-removed", node_id: named(pool.machines, "attic").id });
+  const next = apply(
+    pool,
+    { type: "vm-removed", vm: web },
+    { type: "vm-updated", vm: { ...named(pool.vms, "wiki"), state: "trashed" } },
+    { type: "join-ended", join: pool.joins[0] },
+    { type: "node-removed", node_id: named(pool.machines, "attic").id },
+  );
   assert.deepEqual([next.vms.length, next.joins.length, next.machines.map(({ name }) => name)], [4, 0, ["cellar", "office"]]);
 });
 
@@ -37,10 +52,25 @@ test("a finished task stays finished; finished ones and history are bounded, run
   assert.equal(apply(pool, { type: "task-updated", task: done }, { type: "task-updated", task }).tasks[0]?.state, "done");
   const many = Array.from({ length: 600 }, (_, index) => [
     { type: "task-updated", task: { ...done, id: `t${index}`, created_unix_ms: task.created_unix_ms + 1 + index } },
-    { type: "history", entry: { id: `h${index}`, time_unix_ms: index, who: "", via: "pool", node: "office", action: "backup", subject: "", result: "done" } as const },
+    {
+      type: "history",
+      entry: {
+        id: `h${index}`,
+        time_unix_ms: index,
+        who: "",
+        via: "pool",
+        node: "office",
+        action: "backup",
+        subject: "",
+        result: "done",
+      } as const,
+    },
   ]);
   const next = apply(pool, ...many.flat());
-  assert.deepEqual([next.tasks.length, next.tasks.at(-1), next.history.length, next.history[0]?.id], [FINISHED_TASKS_MAX + 1, task, HISTORY_MAX, "h599"]);
+  assert.deepEqual(
+    [next.tasks.length, next.tasks.at(-1), next.history.length, next.history[0]?.id],
+    [FINISHED_TASKS_MAX + 1, task, HISTORY_MAX, "h599"],
+  );
 });
 
 test("events give the same pool one by one and together", () => {
@@ -50,7 +80,11 @@ test("events give the same pool one by one and together", () => {
       const id = `vm${below(5)}`;
       return { type: below(3) === 0 ? "vm-removed" : "vm-updated", vm: { ...web, id, name: id, revision: index } };
     });
-    assert.deepEqual(events.reduce((old, event) => apply(old, event), pool), apply(pool, ...events), `seed ${seed}`);
+    assert.deepEqual(
+      events.reduce((old, event) => apply(old, event), pool),
+      apply(pool, ...events),
+      `seed ${seed}`,
+    );
   }
 });
 
@@ -80,7 +114,12 @@ test("a VM is out of reach while its machine is dead, although no event of the V
 test("a VM that was taken over stays when its old machine returns and trashes its disk", () => {
   let now = apply(apply(three, becomes(home, "dead")), { type: "vm-updated", vm: taken });
   const old = { ...shop, by_id_only: true };
-  for (const event of [becomes(home, "alive"), { type: "vm-updated", vm: { ...old, state: "stopped" as const } }, { type: "vm-updated", vm: { ...old, state: "trashed" as const } }, { type: "vm-removed", vm: old }]) {
+  for (const event of [
+    becomes(home, "alive"),
+    { type: "vm-updated", vm: { ...old, state: "stopped" as const } },
+    { type: "vm-updated", vm: { ...old, state: "trashed" as const } },
+    { type: "vm-removed", vm: old },
+  ]) {
     now = apply(now, event);
     assert.deepEqual(shops(now), [`running on ${spare.name}`]);
   }
@@ -88,8 +127,12 @@ test("a VM that was taken over stays when its old machine returns and trashes it
 
 test("a moved VM is listed once, in whichever order its machines tell", () => {
   for (const by_id_only of [false, true]) {
-    const events = [{ type: "vm-updated", vm: { ...taken, by_id_only } }, { type: "vm-removed", vm: shop }];
-    for (const order of [events, [...events].reverse()]) assert.deepEqual(shops(order.reduce((old, event) => apply(old, event), three)), [`running on ${spare.name}`]);
+    const events = [
+      { type: "vm-updated", vm: { ...taken, by_id_only } },
+      { type: "vm-removed", vm: shop },
+    ];
+    for (const order of [events, [...events].reverse()])
+      assert.deepEqual(shops(order.reduce((old, event) => apply(old, event), three)), [`running on ${spare.name}`]);
   }
 });
 

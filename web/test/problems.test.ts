@@ -26,8 +26,11 @@ test("an empty pool does not call itself safe, nor ready while there is a warnin
 test("the verdict of a pool at risk, and of a node that cannot tell", () => {
   const of = (sentence: string, unknown?: string) =>
     verdict(poolOf("three", (scene) => (scene.whatIf = { safe: false, unknown, sentence, fix: "", nodes: [] })));
-  assert.deepEqual(of("If office fails, db would be gone. Also at risk: web."),
-    { tone: "warn", title: "If office fails, db would be gone.", text: "Also at risk: web." });
+  assert.deepEqual(of("If office fails, db would be gone. Also at risk: web."), {
+    tone: "warn",
+    title: "If office fails, db would be gone.",
+    text: "Also at risk: web.",
+  });
   assert.equal(of("That is not known.", "it has just started").tone, "quiet");
 });
 
@@ -37,13 +40,28 @@ test("an event replaces the list, and Home adds nothing to it", () => {
 
 test("many problems with one code push no other off the first rows", () => {
   const rows = firstRows(["a", "a", "b", "a", "c", "d"].map((code) => problem(code, "error")));
-  assert.deepEqual(rows.map((row) => [row.problem.code, row.alike]), [["a", 2], ["b", 0], ["c", 0]]);
+  assert.deepEqual(
+    rows.map((row) => [row.problem.code, row.alike]),
+    [
+      ["a", 2],
+      ["b", 0],
+      ["c", 0],
+    ],
+  );
 });
 
 test("a problem leads to its machine or VM, if that is still there", () => {
   const pool = poolOf("three");
-  const subjects = [{ type: "vm", id: named(pool.vms, "web").id }, { type: "node", name: "attic" }, { type: "node", name: "barn" }, { type: "pool" }];
-  assert.deepEqual(subjects.map((subject) => subjectWay(problem("a", "error", { subject }), pool)?.text), ["Open web", "See attic", undefined, undefined]);
+  const subjects = [
+    { type: "vm", id: named(pool.vms, "web").id },
+    { type: "node", name: "attic" },
+    { type: "node", name: "barn" },
+    { type: "pool" },
+  ];
+  assert.deepEqual(
+    subjects.map((subject) => subjectWay(problem("a", "error", { subject }), pool)?.text),
+    ["Open web", "See attic", undefined, undefined],
+  );
 });
 
 test("each code of problems.def has the section to which Home links", () => {
@@ -51,7 +69,10 @@ test("each code of problems.def has the section to which Home links", () => {
   const links = [...rows].map(([, code = ""]) => helpOf(problem(code, "error")).slice("/help/".length).split("#"));
   const files = helpFiles("../docs", "");
   assert.ok(links.length > 100, "the rows were not found");
-  assert.deepEqual(links.filter(([file = "", anchor = ""]) => !String(files.get(file)).includes(` id="${anchor}"`)), []);
+  assert.deepEqual(
+    links.filter(([file = "", anchor = ""]) => !String(files.get(file)).includes(` id="${anchor}"`)),
+    [],
+  );
 });
 
 test("old lists of packages do not pass for being up to date", () => {

@@ -19,23 +19,36 @@ test("a request keeps its id only until a clear answer", async () => {
   const once = new Once();
   const sent: [string, boolean][] = [];
   for (const code of ["offline", "timeout", "exists", undefined, undefined])
-    await once.send((id, fresh) => {
-      sent.push([id, fresh]);
-      return code === undefined ? Promise.resolve() : Promise.reject(new ApiError(code, ""));
-    }).catch(() => undefined);
-  assert.deepEqual(sent.map(([id]) => sent.findIndex(([other]) => other === id)), [0, 0, 0, 3, 4]);
-  assert.deepEqual(sent.map(([, fresh]) => fresh), [true, false, false, true, true]);
+    await once
+      .send((id, fresh) => {
+        sent.push([id, fresh]);
+        return code === undefined ? Promise.resolve() : Promise.reject(new ApiError(code, ""));
+      })
+      .catch(() => undefined);
+  assert.deepEqual(
+    sent.map(([id]) => sent.findIndex(([other]) => other === id)),
+    [0, 0, 0, 3, 4],
+  );
+  assert.deepEqual(
+    sent.map(([, fresh]) => fresh),
+    [true, false, false, true, true],
+  );
 });
 
 test("a request that was changed after a lost answer gets a new id", async () => {
   const once = new Once();
   const ids: string[] = [];
   for (const wish of ["to ant", "to ant", "to bee"])
-    await once.send((id) => {
-      ids.push(id);
-      return Promise.reject(new ApiError("offline", ""));
-    }, wish).catch(() => undefined);
-  assert.deepEqual(ids.map((id) => ids.indexOf(id)), [0, 0, 2]);
+    await once
+      .send((id) => {
+        ids.push(id);
+        return Promise.reject(new ApiError("offline", ""));
+      }, wish)
+      .catch(() => undefined);
+  assert.deepEqual(
+    ids.map((id) => ids.indexOf(id)),
+    [0, 0, 2],
+  );
 });
 
 test("names from files are valid and free", () => {
@@ -50,7 +63,8 @@ test("names from files are valid and free", () => {
 });
 
 test("each whole MiB survives the form, and an untouched size is no change", () => {
-  for (let mib = 16; mib < 5000; mib++) assert.equal(readSize(typedSize({ vcpus: 1, memory_bytes: mib * MIB, disk_bytes: 0 })).memory_bytes, mib * MIB);
+  for (let mib = 16; mib < 5000; mib++)
+    assert.equal(readSize(typedSize({ vcpus: 1, memory_bytes: mib * MIB, disk_bytes: 0 })).memory_bytes, mib * MIB);
   const odd = { vcpus: 2, memory_bytes: 192 * MIB, disk_bytes: 20 * GIB + 512 };
   assert.deepEqual(sizeChanges(odd, typedSize(odd)), {});
   assert.deepEqual(sizeChanges(odd, { ...typedSize(odd), memory: "1.5" }), { memory_bytes: 1.5 * GIB });
@@ -59,14 +73,26 @@ test("each whole MiB survives the form, and an untouched size is no change", () 
 test("a wish names an image or an ISO, and nothing that was left alone", () => {
   const wish = { ...FIRST_WISH, system: "x", name: " web ", drivers: "virtio" };
   assert.deepEqual(asSent(demand(wish, false)), { image: "x", name: "web", vcpus: 1, memory_bytes: GIB, disk_bytes: 0 });
-  assert.deepEqual(asSent(demand({ ...wish, windows: true }, true)), { iso: "x", iso2: "virtio", windows: true, name: "web", vcpus: 2, memory_bytes: 4 * GIB, disk_bytes: 64 * GIB });
+  assert.deepEqual(asSent(demand({ ...wish, windows: true }, true)), {
+    iso: "x",
+    iso2: "virtio",
+    windows: true,
+    name: "web",
+    vcpus: 2,
+    memory_bytes: 4 * GIB,
+    disk_bytes: 64 * GIB,
+  });
 });
 
 test("keys are read as people paste them", () => {
   const key = Buffer.concat([Buffer.from("\0\0\0\x0bssh-ed25519\0\0\0\x20"), Buffer.alloc(32, 7)]).toString("base64");
   const putty = `---- BEGIN SSH2 PUBLIC KEY ----\r\nComment: "a \\\r\nlaptop"\r\n${key.slice(0, 64)}\r\n${key.slice(64)}\r\n---- END SSH2 PUBLIC KEY ----\r\n`;
-  assert.deepEqual(readKeys(`\uFEFF# mine\r\n ssh-ed25519 ${key} anna \r\n\r\n${putty}`), [`ssh-ed25519 ${key} anna`, `ssh-ed25519 ${key}`]);
-  for (const secret of ["-----BEGIN OPENSSH PRIVATE KEY-----", "PuTTY-User-Key-File-3: ssh-ed25519"]) assert.throws(() => readKeys(secret), /private key/);
+  assert.deepEqual(readKeys(`\uFEFF# mine\r\n ssh-ed25519 ${key} anna \r\n\r\n${putty}`), [
+    `ssh-ed25519 ${key} anna`,
+    `ssh-ed25519 ${key}`,
+  ]);
+  for (const secret of ["-----BEGIN OPENSSH PRIVATE KEY-----", "PuTTY-User-Key-File-3: ssh-ed25519"])
+    assert.throws(() => readKeys(secret), /private key/);
 });
 
 test("keeping fewer backups is noticed", () => {
@@ -85,26 +111,57 @@ test("backups within a day get a count of hours", () => {
 });
 
 test("only folders of one machine take turns", () => {
-  const folders = ["ant:/media/a/ppn", "ant:/media/b/ppn", "bee:/media/a/ppn"].map((location) => ({ key: "", kind: "folder" as const, location }));
+  const folders = ["ant:/media/a/ppn", "ant:/media/b/ppn", "bee:/media/a/ppn"].map((location) => ({
+    key: "",
+    kind: "folder" as const,
+    location,
+  }));
   const places = [...folders, { key: "", kind: "sftp" as const, location: "sftp:anna@nas:/ppn" }];
-  assert.deepEqual(places.map(({ location }) => otherDisks(places, location).map((place) => place.location)), [["ant:/media/b/ppn"], ["ant:/media/a/ppn"], [], []]);
+  assert.deepEqual(
+    places.map(({ location }) => otherDisks(places, location).map((place) => place.location)),
+    [["ant:/media/b/ppn"], ["ant:/media/a/ppn"], [], []],
+  );
 });
 
 test("a mail server's port chooses the kind of TLS", () => {
   const mail = (server: string, user = "") => asSent(channelOf({ ...EMPTY_CHANNEL, type: "mail", to: "me@example.org", server, user }));
-  assert.deepEqual(["a.example", "a.example:465", "[::1]", "[::1]:25"].map((server) => mail(server).url), ["smtp://a.example:587", "smtps://a.example:465", "smtp://[::1]:587", "smtp://[::1]:25"]);
+  assert.deepEqual(
+    ["a.example", "a.example:465", "[::1]", "[::1]:25"].map((server) => mail(server).url),
+    ["smtp://a.example:587", "smtps://a.example:465", "smtp://[::1]:587", "smtp://[::1]:25"],
+  );
   assert.deepEqual([mail("a", "anna").from, mail("a", "pool@example.org").from], ["me@example.org", "pool@example.org"]);
 });
 
 test("only a plain address becomes a link", () => {
-  const port: Port = { vm_id: "", domain: "", port: 8080, vm_port: 80, protocol: "tcp", node: "", lan_only: false, addresses: ["fd00::1", "a@b/c"], problem: "" };
+  const port: Port = {
+    vm_id: "",
+    domain: "",
+    port: 8080,
+    vm_port: 80,
+    protocol: "tcp",
+    node: "",
+    lan_only: false,
+    addresses: ["fd00::1", "a@b/c"],
+    problem: "",
+  };
   assert.deepEqual(portPlaces(port), [{ text: "[fd00::1]:8080", link: "http://[fd00::1]:8080" }, { text: "a@b/c:8080" }]);
   assert.deepEqual(portPlaces({ ...port, port: 445, vm_port: 445, addresses: ["192.168.1.9"] }), [{ text: "\\\\192.168.1.9" }]);
   assert.equal(portPlaces({ ...port, vm_port: 22 })[0]?.link, undefined);
 });
 
 test("a VM says why it is in its state, and how old its copy is", () => {
-  const vm: Vm = { id: "", name: "web", node: "ant", state: "running", image: "", memory_bytes: 0, copy: "own", copy_state: "behind", copy_node: "bee", copy_unix_ms: 1000 };
+  const vm: Vm = {
+    id: "",
+    name: "web",
+    node: "ant",
+    state: "running",
+    image: "",
+    memory_bytes: 0,
+    copy: "own",
+    copy_state: "behind",
+    copy_node: "bee",
+    copy_unix_ms: 1000,
+  };
   assert.equal(stateNote(vm), undefined);
   assert.match(stateNote({ ...vm, state: "waiting", reason: "the battery is low" })?.text ?? "", /by itself.*The battery is low\.$/);
   assert.match(stateNote({ ...vm, state: "lost" })?.text ?? "", /from its copy/);
@@ -123,7 +180,11 @@ test("keys of the consoles", () => {
 });
 
 test("the screen gets the keys of the guest's layout", () => {
-  const keyboard = { layout: "de", layouts: [], keys: { z: [[0x15]], Z: [[0x2a, 0x15]], "@": [[0xb8, 0x10]], é: [[0x0d], [0x12]], "\n": [[0x1c]] } };
+  const keyboard = {
+    layout: "de",
+    layouts: [],
+    keys: { z: [[0x15]], Z: [[0x2a, 0x15]], "@": [[0xb8, 0x10]], é: [[0x0d], [0x12]], "\n": [[0x1c]] },
+  };
   const sent = (key: string, code: string, more = {}, layout = "de") =>
     translate({ ...keyboard, layout }, { key, code, shift: false, altGr: false, capsLock: false, ...more })?.map(codesOf);
   assert.deepEqual(codesOf([0x29, 0x2b, 0x35, 0x56]), ["Backquote", "Backslash", "Slash", "IntlBackslash"]);
@@ -131,7 +192,14 @@ test("the screen gets the keys of the guest's layout", () => {
   assert.deepEqual(sent("Z", "KeyZ", { capsLock: true }), [["KeyY"]]);
   assert.deepEqual(sent("@", "Digit2", { shift: true }), [["AltRight", "KeyQ"]]);
   assert.deepEqual(sent("Dead", "BracketLeft"), []);
-  const asItIs = [sent("z", "KeyY"), sent("@", "KeyQ", { altGr: true }), sent("Dead", "Equal"), sent("F1", "F1"), sent("я", "KeyZ"), sent("z", "KeyZ", {}, "other")];
+  const asItIs = [
+    sent("z", "KeyY"),
+    sent("@", "KeyQ", { altGr: true }),
+    sent("Dead", "Equal"),
+    sent("F1", "F1"),
+    sent("я", "KeyZ"),
+    sent("z", "KeyZ", {}, "other"),
+  ];
   assert.deepEqual(asItIs.filter(Boolean), []);
   assert.deepEqual(strokesOf(keyboard, "e\u0301\r\n").map(codesOf), [["Equal"], ["KeyE"], ["Enter"]]);
   assert.throws(() => strokesOf(keyboard, "z🙂"), /no “🙂”/);
@@ -143,6 +211,16 @@ test("output that is in the log already is shown once", () => {
 });
 
 test("the steps for trusting the root are those of the device's system", () => {
-  const devices = [["Windows NT 10.0", 10], ["Linux; Android 14", 5], ["iPhone; like Mac OS X", 5], ["Macintosh", 5], ["Macintosh", 0], ["X11; Linux", 0]] as const;
-  assert.deepEqual(devices.map(([agent, touchPoints]) => systemOf(agent, touchPoints)), ["windows", "android", "ios", "ios", "macos", "linux"]);
+  const devices = [
+    ["Windows NT 10.0", 10],
+    ["Linux; Android 14", 5],
+    ["iPhone; like Mac OS X", 5],
+    ["Macintosh", 5],
+    ["Macintosh", 0],
+    ["X11; Linux", 0],
+  ] as const;
+  assert.deepEqual(
+    devices.map(([agent, touchPoints]) => systemOf(agent, touchPoints)),
+    ["windows", "android", "ios", "ios", "macos", "linux"],
+  );
 });

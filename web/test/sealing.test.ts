@@ -5,40 +5,90 @@ import { demand, FIRST_WISH } from "../src/screens/new/wish";
 import { canAccept, deviceRows, isLastOwner, noAuthority, paperMachines, releaseRows, sealState } from "../src/screens/shared/sealing";
 
 const seal = (state: string, pinned = true): Seal => ({ state, pinned, cause: state === "sealed" ? "" : "it differs", fix: "look" });
-const sealing = (more: Partial<Sealing>): Sealing => ({ on: true, self_sealed: true, authority: false, machines: [], releases: [], devices: [], ...more });
+const sealing = (more: Partial<Sealing>): Sealing => ({
+  on: true,
+  self_sealed: true,
+  authority: false,
+  machines: [],
+  releases: [],
+  devices: [],
+  ...more,
+});
 
 test("only a machine that was sealed looks wrong, and only its firmware can be accepted", () => {
-  const seals = [seal("sealed"), seal("off"), seal("no-tpm", false), seal("no-tpm"), seal("old-quote"), seal("other-tpm"), seal("other-firmware")];
-  assert.deepEqual(seals.map((one) => sealState(one).tone), ["good", "quiet", "quiet", "bad", "warn", "bad", "bad"]);
+  const seals = [
+    seal("sealed"),
+    seal("off"),
+    seal("no-tpm", false),
+    seal("no-tpm"),
+    seal("old-quote"),
+    seal("other-tpm"),
+    seal("other-firmware"),
+  ];
+  assert.deepEqual(
+    seals.map((one) => sealState(one).tone),
+    ["good", "quiet", "quiet", "bad", "warn", "bad", "bad"],
+  );
   assert.deepEqual(seals.filter(canAccept), [seal("other-firmware")]);
-  assert.deepEqual([seal("sealed"), seal("other-tpm")].map((one) => sealState(one).text), ["", "It differs. Next: look."]);
+  assert.deepEqual(
+    [seal("sealed"), seal("other-tpm")].map((one) => sealState(one).text),
+    ["", "It differs. Next: look."],
+  );
 });
 
 test("a device without authority learns where to go", () => {
-  const machines = [{ id: "1", name: "attic", ...seal("sealed") }, { id: "2", name: "cellar", ...seal("off") }];
-  assert.match(noAuthority(sealing({ self_sealed: false, machines }), "office", true) ?? "", /office, which is not sealed.* through attic\.$/);
+  const machines = [
+    { id: "1", name: "attic", ...seal("sealed") },
+    { id: "2", name: "cellar", ...seal("off") },
+  ];
+  assert.match(
+    noAuthority(sealing({ self_sealed: false, machines }), "office", true) ?? "",
+    /office, which is not sealed.* through attic\.$/,
+  );
   assert.match(noAuthority(sealing({ machines }), "attic", true) ?? "", /do not trust this device/);
-  assert.deepEqual([sealing({ authority: true }), undefined].map((state) => noAuthority(state, "attic", true)), [undefined, undefined]);
+  assert.deepEqual(
+    [sealing({ authority: true }), undefined].map((state) => noAuthority(state, "attic", true)),
+    [undefined, undefined],
+  );
 });
 
 test("the release of an upgrade is offered unless it is approved", () => {
   const state = sealing({ releases: [{ sha256: "aabbcc", nodes: ["attic"] }] });
-  const rows = (release: string) => releaseRows(state, { approved: { release }, nodes: [] }).map(({ sha256, approved }) => [sha256, approved]);
+  const rows = (release: string) =>
+    releaseRows(state, { approved: { release }, nodes: [] }).map(({ sha256, approved }) => [sha256, approved]);
   assert.deepEqual(rows("aabb"), [["aabbcc", true]]);
-  assert.deepEqual(rows("ddee"), [["aabbcc", true], ["ddee", false]]);
+  assert.deepEqual(rows("ddee"), [
+    ["aabbcc", true],
+    ["ddee", false],
+  ]);
 });
 
 test("a device is trusted by its id, and only one of the owner outside the VPN is offered", () => {
   const phone = { id: "1", name: "phone", may: "owner", live: true };
-  const all = [phone, { ...phone, id: "2" }, { ...phone, id: "3", vpn: true }, { ...phone, id: "4", may: "operate" }, { ...phone, id: "5", live: false }];
-  assert.deepEqual(deviceRows(sealing({ devices: [phone] }), all).map(({ id, trusted }) => [id, trusted]), [["1", true], ["2", false]]);
+  const all = [
+    phone,
+    { ...phone, id: "2" },
+    { ...phone, id: "3", vpn: true },
+    { ...phone, id: "4", may: "operate" },
+    { ...phone, id: "5", live: false },
+  ];
+  assert.deepEqual(
+    deviceRows(sealing({ devices: [phone] }), all).map(({ id, trusted }) => [id, trusted]),
+    [
+      ["1", true],
+      ["2", false],
+    ],
+  );
 });
 
 test("only a trusted device stands in for a trusted one", () => {
   const phone = { id: "1", name: "phone", may: "owner", live: true };
   const pc = { ...phone, id: "2", name: "pc" };
   const states = [undefined, sealing({ devices: [phone] }), sealing({ devices: [phone, pc] }), sealing({ devices: [pc] })];
-  assert.deepEqual(states.map((state) => isLastOwner(phone, [phone, pc], state)), [false, true, false, false]);
+  assert.deepEqual(
+    states.map((state) => isLastOwner(phone, [phone, pc], state)),
+    [false, true, false, false],
+  );
   assert.ok(isLastOwner(phone, [phone, { ...pc, blocked: true }], undefined));
 });
 

@@ -31,13 +31,20 @@ const scenes = [makeScene("empty"), makeScene("three"), makeScene("broken")];
 
 function check(route: string, type: string, answers: object[]): void {
   const [method = "", path = ""] = route.split(" ");
-  const response = closed(lookUp(["paths", path, method.toLowerCase(), "responses", "200"])) as { content: Record<string, { schema: object }> } | undefined;
+  const response = closed(lookUp(["paths", path, method.toLowerCase(), "responses", "200"])) as
+    { content: Record<string, { schema: object }> } | undefined;
   assert.ok(response, `${route} is not in openapi.yaml`);
   const valid = ajv.compile(response.content[type]?.schema ?? false);
   for (const answer of answers) assert.ok(valid(JSON.parse(JSON.stringify(answer))), `${route}: ${JSON.stringify(valid.errors)}`);
 }
 
 for (const [route, make] of Object.entries(ANSWERS)) {
-  test(route, () => check(route, "application/json", scenes.map((scene) => ({ schema: 1, ...make(scene, "attic", new URLSearchParams("minutes=3")) }))));
+  test(route, () =>
+    check(
+      route,
+      "application/json",
+      scenes.map((scene) => ({ schema: 1, ...make(scene, "attic", new URLSearchParams("minutes=3")) })),
+    ),
+  );
 }
 test("GET /v1/events", () => check("GET /v1/events", "application/x-ndjson", scenes.flatMap(firstEvents)));

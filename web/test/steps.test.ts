@@ -20,14 +20,25 @@ const shown = (text: string, ...steps: Step[]) => {
 
 test("the table has a row for each action of steps.def, and no other", () => {
   assert.ok(DEFINED.size > 90, "the rows were not found");
-  assert.deepEqual([...DEFINED.keys()].filter((action) => !(action in STEPS)), [], "add these to src/lib/steps.ts");
-  assert.deepEqual(Object.keys(STEPS).filter((action) => !DEFINED.has(action)), []);
+  assert.deepEqual(
+    [...DEFINED.keys()].filter((action) => !(action in STEPS)),
+    [],
+    "add these to src/lib/steps.ts",
+  );
+  assert.deepEqual(
+    Object.keys(STEPS).filter((action) => !DEFINED.has(action)),
+    [],
+  );
 });
 
 test("a row uses only arguments that its action has", () => {
   for (const [action, row] of Object.entries(STEPS)) {
     const used = [...JSON.stringify(row).matchAll(/\{(\w+)\}|"of":"(\w+)"/g)].map(([, inText, of]) => inText ?? of ?? "");
-    assert.deepEqual(used.filter((name) => !DEFINED.get(action)?.includes(name)), [], action);
+    assert.deepEqual(
+      used.filter((name) => !DEFINED.get(action)?.includes(name)),
+      [],
+      action,
+    );
   }
 });
 
@@ -35,16 +46,21 @@ test("a step is a link or a dialog, and without its argument it leads to the lis
   assert.deepEqual(wayOf(step("start", "", { vm: "a/b" }), owner), { kind: "link", text: "Start a/b", href: "#/vms/a%2Fb" });
   assert.deepEqual(wayOf(step("start", ""), owner), { kind: "link", text: "Start a VM", href: "#/vms" });
   assert.deepEqual(wayOf(step("takeover", ""), owner), { kind: "link", text: "Take over", href: "#/machines" });
-  assert.deepEqual(wayOf(step("takeover", "", { node: "barn" }), owner),
-    { kind: "dialog", text: "Take over", opening: { dialog: "takeover", subject: "barn", problem: undefined } });
+  assert.deepEqual(wayOf(step("takeover", "", { node: "barn" }), owner), {
+    kind: "dialog",
+    text: "Take over",
+    opening: { dialog: "takeover", subject: "barn", problem: undefined },
+  });
 });
 
 test("a step without a button, also an unknown one, has the words for its machine", () => {
   for (const action of ["restart-daemon", "of-a-newer-version", "constructor"]) {
     const at = (node?: string, without_shell?: string) => wayOf({ ...step(action, "sudo it", { node }), without_shell }, owner);
     const command = { kind: "command", text: "sudo it" };
-    assert.deepEqual([at("attic", "key o"), at("cellar", "key o"), at(undefined, "key o"), at("attic")],
-      [{ kind: "words", text: "key o" }, command, command, command]);
+    assert.deepEqual(
+      [at("attic", "key o"), at("cellar", "key o"), at(undefined, "key o"), at("attic")],
+      [{ kind: "words", text: "key o" }, command, command, command],
+    );
   }
 });
 
@@ -68,12 +84,19 @@ test("a step takes the place of its whole command, or else follows the sentence"
 
 test("a command in the details of a problem is worded there, and not again in its advice", () => {
   const [rejoin, log] = [step("rejoin", "sudo ppn-node --rejoin"), step("daemon-log", "sudo journalctl")];
-  assert.deepEqual(placeInBoth("to keep its VMs: sudo ppn-node --rejoin", "wait", [rejoin, log]),
-    { details: ["to keep its VMs: ", rejoin], fix: ["wait"], left: [log] });
+  assert.deepEqual(placeInBoth("to keep its VMs: sudo ppn-node --rejoin", "wait", [rejoin, log]), {
+    details: ["to keep its VMs: ", rejoin],
+    fix: ["wait"],
+    left: [log],
+  });
 });
 
 test("advice that begins with a command can be typed as it is shown", () => {
-  assert.deepEqual(["sudo rm /etc/a", "ppn publish web", "plug it in"].map(sentenceStart), ["sudo rm /etc/a", "ppn publish web", "Plug it in"]);
+  assert.deepEqual(["sudo rm /etc/a", "ppn publish web", "plug it in"].map(sentenceStart), [
+    "sudo rm /etc/a",
+    "ppn publish web",
+    "Plug it in",
+  ]);
 });
 
 test("a screen that shows a sentence of the daemon also takes its advice", () => {
@@ -82,7 +105,10 @@ test("a screen that shows a sentence of the daemon also takes its advice", () =>
   const screens = readdirSync("src/screens", { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".tsx"));
   const uses = screens.flatMap((file) => readFileSync(`src/screens/${file}`, "utf8").match(/<Prose .*? \/>/g) ?? []);
   const shows = (use: string) => [...fields].some((field) => new RegExp(`\\.${field}\\b`).test(use));
-  assert.deepEqual(uses.filter((use) => shows(use) && !use.includes(" advice=")), []);
+  assert.deepEqual(
+    uses.filter((use) => shows(use) && !use.includes(" advice=")),
+    [],
+  );
 });
 
 test("placing steps loses no step and no word", () => {

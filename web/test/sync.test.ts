@@ -6,8 +6,17 @@ import { type AppStatus, flushing, partOf } from "../src/screens/app/status";
 import { copyAge, mayRetrySync, syncState } from "../src/screens/vm/words";
 
 const books = {
-  name: "books", node: "ant", state: "running", copy: "own", copy_state: "current", copy_node: "bee", copy_unix_ms: 1000,
-  sync: true, sync_state: "in-step", sync_witnessed: true, sync_cost: "the cost",
+  name: "books",
+  node: "ant",
+  state: "running",
+  copy: "own",
+  copy_state: "current",
+  copy_node: "bee",
+  copy_unix_ms: 1000,
+  sync: true,
+  sync_state: "in-step",
+  sync_witnessed: true,
+  sync_cost: "the cost",
 } as Vm;
 const words = (vm: Vm) => [syncState(vm).word, copyState(vm).word, copyAge(vm, 31_000).word];
 
@@ -29,7 +38,11 @@ test("the last report is not believed once either machine is gone", () => {
 test("shared folders count as flushing only if they say so", () => {
   const saying = (...values: string[]): AppStatus => ({
     facts: values.map((value) => ({ name: "flushes-writes", label: "", type: "text", value })),
-    entries: [], actions: [], jobs: [], problems: [], people: [],
+    entries: [],
+    actions: [],
+    jobs: [],
+    problems: [],
+    people: [],
   });
   assert.deepEqual([saying(), saying("no"), saying("yes")].map(flushing), ["unable", "no", "yes"]);
   assert.deepEqual(partOf(saying("yes"), "other").facts, []);

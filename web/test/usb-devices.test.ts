@@ -9,7 +9,8 @@ const dongle: UsbDevice = { id: "0529:0001", name: "Sentinel HL", serial: "", po
 test("only a device that the guest has is green", () => {
   assert.equal(usbState(vm, dongle).tone, "good");
   assert.equal(usbState({ ...vm, state: "lost" }, dongle).tone, "quiet");
-  for (const state of ["unplugged", "elsewhere", "needs-restart", "failed"] as const) assert.equal(usbState(vm, { ...dongle, state }).tone, "warn");
+  for (const state of ["unplugged", "elsewhere", "needs-restart", "failed"] as const)
+    assert.equal(usbState(vm, { ...dongle, state }).tone, "warn");
   assert.equal(usbState(vm, { ...dongle, state: "unplugged", port: "1-2" }).hint, "Plug it into attic, at port 1-2.");
   assert.match(usbState({ ...vm, usb_note: "it is a hub" }, { ...dongle, state: "failed" }).hint ?? "", /^It is a hub/);
 });
@@ -23,7 +24,13 @@ test("a device is offered unless a VM or the machine has it", () => {
 });
 
 test("of two devices with one id, the right one is detached", () => {
-  const [first, second] = [{ ...dongle, serial: "A7" }, { ...dongle, port: "1-2" }];
+  const [first, second] = [
+    { ...dongle, serial: "A7" },
+    { ...dongle, port: "1-2" },
+  ];
   assert.equal(usbKey({ ...vm, usb_devices: [first] }, first), "0529:0001");
-  assert.deepEqual([first, second].map((device) => usbKey({ ...vm, usb_devices: [first, second] }, device)), ["A7", "1-2"]);
+  assert.deepEqual(
+    [first, second].map((device) => usbKey({ ...vm, usb_devices: [first, second] }, device)),
+    ["A7", "1-2"],
+  );
 });

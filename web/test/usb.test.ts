@@ -4,7 +4,16 @@ import { chosenDisk, contentText, diskTitle, obstacle, usablePath, type UsbDisk 
 
 const boot = { size_bytes: 2, type: "vfat", label: "EFI", path: "/media/ppn-usb/1a2b3c4d/ppn" };
 const data = { size_bytes: 998, type: "ntfs", label: "", path: "" };
-const disk: UsbDisk = { id: "1", node: "attic", vendor: "", model: "", size_bytes: 1000, in_use: false, read_only: false, volumes: [boot, data] };
+const disk: UsbDisk = {
+  id: "1",
+  node: "attic",
+  vendor: "",
+  model: "",
+  size_bytes: 1000,
+  in_use: false,
+  read_only: false,
+  volumes: [boot, data],
+};
 
 test("a boot partition is no place, and the question names every volume", () => {
   assert.equal(usablePath(disk), undefined);

@@ -11,7 +11,12 @@ export class ApiError extends Error implements Failure {
   readonly other?: Step;
 
   /** `status` is 0 if no answer came, or if the error came within a stream. */
-  constructor(readonly code: string, message: string, readonly status = 0, advice: Advice = {}) {
+  constructor(
+    readonly code: string,
+    message: string,
+    readonly status = 0,
+    advice: Advice = {},
+  ) {
     super(message);
     this.next = advice.next;
     this.other = advice.other;
@@ -21,7 +26,10 @@ export class ApiError extends Error implements Failure {
 const failed = (failure: Failure, status = 0) => new ApiError(failure.code, failure.message, status, failure);
 
 const offline = () =>
-  new ApiError("offline", "The machine that serves this page did not answer. If you asked for a change, look under Activity before you try again.");
+  new ApiError(
+    "offline",
+    "The machine that serves this page did not answer. If you asked for a change, look under Activity before you try again.",
+  );
 
 export function toError(thrown: unknown): ApiError {
   if (thrown instanceof ApiError) return thrown;
@@ -91,16 +99,21 @@ export function send(method: Method, url: string, body?: object, signal?: AbortS
     return next();
   };
   // An approval that came while this one waited for its turn covers every GET.
-  const signed = method === "GET" ? () => plain().catch(ifUnsigned(() => approve(method, url, body, signal).then(plain))) : () => approve(method, url, body, signal);
+  const signed =
+    method === "GET"
+      ? () => plain().catch(ifUnsigned(() => approve(method, url, body, signal).then(plain)))
+      : () => approve(method, url, body, signal);
   // A device has one nonce, and a browser one prompt.
   return plain().catch(ifUnsigned(() => (lastApproval = lastApproval.then(signed, signed))));
 }
 
 export async function request<T = unknown>(method: Method, url: string, body?: object, signal?: AbortSignal): Promise<T> {
   const response = await send(method, url, body, signal);
-  return warned((await response.json().catch(() => {
-    throw offline();
-  })) as T);
+  return warned(
+    (await response.json().catch(() => {
+      throw offline();
+    })) as T,
+  );
 }
 
 /** For polls, which must not ask for the passkey. Where that is needed, it fails with the code "signature". */
@@ -114,7 +127,7 @@ export async function readLines<T>(response: Response, onLines: (lines: T[]) => 
   const lines = new LineReader();
   if (reader === undefined) return;
   try {
-    for (let done = false; !done; ) {
+    for (let done = false; !done;) {
       let read: object[];
       try {
         const chunk = await reader.read();
@@ -132,7 +145,11 @@ export async function readLines<T>(response: Response, onLines: (lines: T[]) => 
 
 /** A request that answers with lines. Gives the last one; a line with "error" is thrown. */
 export async function stream<T extends object>(
-  method: Method, url: string, body: object | undefined, onLine: (line: T) => void, signal?: AbortSignal,
+  method: Method,
+  url: string,
+  body: object | undefined,
+  onLine: (line: T) => void,
+  signal?: AbortSignal,
 ): Promise<T> {
   let last: T | undefined;
   await readLines<T & { error?: Failure }>(await send(method, url, body, signal), (lines) => {
@@ -148,16 +165,26 @@ export async function stream<T extends object>(
 
 /** Work that ppn does on the client's side; ppn-web has the table of them. `notes` is the end of its standard error. */
 export async function commandWithNotes<T = unknown>(
-  name: string, fields: object = {}, onProgress?: (text: string, percent?: number) => void, signal?: AbortSignal,
+  name: string,
+  fields: object = {},
+  onProgress?: (text: string, percent?: number) => void,
+  signal?: AbortSignal,
 ): Promise<{ result: T; notes: string }> {
-  const last = await stream<{ progress?: string; percent?: number; done?: boolean; result: T; notes?: string }>("POST", path`/web/commands/${name}`, fields, (line) => {
-    if (line.progress !== undefined) onProgress?.(line.progress, line.percent);
-  }, signal);
+  const last = await stream<{ progress?: string; percent?: number; done?: boolean; result: T; notes?: string }>(
+    "POST",
+    path`/web/commands/${name}`,
+    fields,
+    (line) => {
+      if (line.progress !== undefined) onProgress?.(line.progress, line.percent);
+    },
+    signal,
+  );
   if (last.done !== true) throw offline();
   return { result: warned(last.result), notes: last.notes ?? "" };
 }
 
-export const command = async <T = unknown>(...call: Parameters<typeof commandWithNotes>): Promise<T> => (await commandWithNotes<T>(...call)).result;
+export const command = async <T = unknown>(...call: Parameters<typeof commandWithNotes>): Promise<T> =>
+  (await commandWithNotes<T>(...call)).result;
 
 /** Sends a file, and gives the last line of the answer. fetch() cannot tell how far an upload is. */
 export function upload<T>(url: string, file: Blob, onSent: (bytes: number) => void, signal?: AbortSignal): Promise<T> {

@@ -33,26 +33,46 @@ async function answerOf<T>(prompt: Promise<Credential | null>): Promise<{ rawId:
 /** Makes a passkey, and gives the body of POST /v1/passkey. */
 export async function create(pool: string, device: string): Promise<object> {
   const name = `${device} in ${pool}`;
-  const { rawId, response } = await answerOf<AuthenticatorAttestationResponse>(navigator.credentials.create({
-    publicKey: {
-      rp: { name: "PPN" },
-      // All pools are pool.ppn, and a passkey with the id of an older one would replace that.
-      user: { id: random(), name, displayName: name },
-      challenge: random(),
-      pubKeyCredParams: [ES256, RS256].map((alg) => ({ type: "public-key", alg })),
-      authenticatorSelection: { residentKey: "preferred", userVerification: "required" },
-      timeout: TIMEOUT_MS,
-    },
-  }));
+  const { rawId, response } = await answerOf<AuthenticatorAttestationResponse>(
+    navigator.credentials.create({
+      publicKey: {
+        rp: { name: "PPN" },
+        // All pools are pool.ppn, and a passkey with the id of an older one would replace that.
+        user: { id: random(), name, displayName: name },
+        challenge: random(),
+        pubKeyCredParams: [ES256, RS256].map((alg) => ({ type: "public-key", alg })),
+        authenticatorSelection: { residentKey: "preferred", userVerification: "required" },
+        timeout: TIMEOUT_MS,
+      },
+    }),
+  );
   return { id: hex(rawId), public_key: hex(response.getPublicKey() ?? new ArrayBuffer(0)) };
 }
 
 /** The challenge is a hash of the request, so no machine on the way can use the signature for another. */
-export async function sign(id: string, { nonce, method, target, body }: Record<"nonce" | "method" | "target" | "body", string>, signal?: AbortSignal): Promise<object> {
-  const challenge = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(["ppn-approval-1", nonce, method, target, body].join("\n")));
-  const { response } = await answerOf<AuthenticatorAssertionResponse>(navigator.credentials.get({
-    publicKey: { challenge, allowCredentials: [{ type: "public-key", id: unhex(id) }], userVerification: "required", timeout: TIMEOUT_MS },
-    signal,
-  }));
-  return { authenticator_data: hex(response.authenticatorData), client_data: hex(response.clientDataJSON), signature: hex(response.signature) };
+export async function sign(
+  id: string,
+  { nonce, method, target, body }: Record<"nonce" | "method" | "target" | "body", string>,
+  signal?: AbortSignal,
+): Promise<object> {
+  const challenge = await crypto.subtle.digest(
+    "SHA-256",
+    new TextEncoder().encode(["ppn-approval-1", nonce, method, target, body].join("\n")),
+  );
+  const { response } = await answerOf<AuthenticatorAssertionResponse>(
+    navigator.credentials.get({
+      publicKey: {
+        challenge,
+        allowCredentials: [{ type: "public-key", id: unhex(id) }],
+        userVerification: "required",
+        timeout: TIMEOUT_MS,
+      },
+      signal,
+    }),
+  );
+  return {
+    authenticator_data: hex(response.authenticatorData),
+    client_data: hex(response.clientDataJSON),
+    signature: hex(response.signature),
+  };
 }

@@ -122,8 +122,18 @@ export interface Machine {
 }
 
 export type VmState =
-  | "prepared" | "starting" | "running" | "paused" | "stopping" | "stopped"
-  | "waiting" | "failed" | "trashed" | "damaged" | "lost" | "unknown";
+  | "prepared"
+  | "starting"
+  | "running"
+  | "paused"
+  | "stopping"
+  | "stopped"
+  | "waiting"
+  | "failed"
+  | "trashed"
+  | "damaged"
+  | "lost"
+  | "unknown";
 
 export interface UsbDevice {
   id: string;
@@ -258,7 +268,15 @@ export interface Encryption {
   helpers: string[];
   encrypted_vms: number;
   plain_vms: number;
-  nodes: { id: string; name: string; self: boolean; opens: "itself" | "paper" | "away" | "swap" | "rented" | "old"; helped_by: string[]; behind?: boolean; other_key?: boolean }[];
+  nodes: {
+    id: string;
+    name: string;
+    self: boolean;
+    opens: "itself" | "paper" | "away" | "swap" | "rented" | "old";
+    helped_by: string[];
+    behind?: boolean;
+    other_key?: boolean;
+  }[];
   /** Only while a rotation is unfinished. */
   next_key_id?: string;
 }
@@ -348,8 +366,15 @@ export interface WhatIf extends Advice {
 }
 
 export type Column =
-  | "cpu_percent" | "memory_used_bytes" | "disk_used_bytes" | "disk_read_bytes_per_s" | "disk_write_bytes_per_s"
-  | "network_receive_bytes_per_s" | "network_transmit_bytes_per_s" | "temperature_celsius" | "battery_percent";
+  | "cpu_percent"
+  | "memory_used_bytes"
+  | "disk_used_bytes"
+  | "disk_read_bytes_per_s"
+  | "disk_write_bytes_per_s"
+  | "network_receive_bytes_per_s"
+  | "network_transmit_bytes_per_s"
+  | "temperature_celsius"
+  | "battery_percent";
 
 /** The release of PPN OS that a machine runs. */
 export interface Os {

@@ -70,16 +70,26 @@ function Sidebar({ entry }: { entry: string }) {
             <a key={place} href={place === "folders" ? foldersLink(pool) : href(place)} aria-current={place === entry ? "page" : undefined}>
               <Icon name={icon} />
               {text}
-              {number > 0 && <span class={`count ${place === "" ? "bad" : "busy"}`}>{number}<span class="unseen"> {meaning}</span></span>}
+              {number > 0 && (
+                <span class={`count ${place === "" ? "bad" : "busy"}`}>
+                  {number}
+                  <span class="unseen"> {meaning}</span>
+                </span>
+              )}
             </a>
           );
         })}
-        <a class="wide-only" href="/help/index.html"><Icon name="help" />Help</a>
+        <a class="wide-only" href="/help/index.html">
+          <Icon name="help" />
+          Help
+        </a>
       </nav>
       <div class="view">
         <Badge tone={live ? "good" : "warn"} word={live ? "Live" : "Not live"} />
         <span>as {pool.status?.name ?? session.node} sees it</span>
-        <span class={session.right === "look" ? "who" : "who wide-only"}>{session.who}, {RIGHTS[session.right]}</span>
+        <span class={session.right === "look" ? "who" : "who wide-only"}>
+          {session.who}, {RIGHTS[session.right]}
+        </span>
       </div>
     </header>
   );
@@ -95,7 +105,9 @@ function StaleBanner() {
       {state === "stale" && (
         <p class="note warn">
           <span class="spinner" />
-          <span><strong>No contact with {node}.</strong> This is how the pool was {when}. The page keeps trying. {problem || advice}</span>
+          <span>
+            <strong>No contact with {node}.</strong> This is how the pool was {when}. The page keeps trying. {problem || advice}
+          </span>
         </p>
       )}
     </div>
@@ -107,7 +119,11 @@ function Guarded({ route }: { route: string[] }) {
   const [thrown] = useErrorBoundary(console.error) as [unknown, unknown];
   if (thrown === undefined) return <Screen route={route} />;
   const message = `This screen has a bug (${thrown instanceof Error ? thrown.message : "no reason"}). Load the page again, or use the command ppn.`;
-  return <Page title="Something went wrong"><ErrorNote error={{ code: "page", message }} /></Page>;
+  return (
+    <Page title="Something went wrong">
+      <ErrorNote error={{ code: "page", message }} />
+    </Page>
+  );
 }
 
 function Frame() {
@@ -129,24 +145,40 @@ function Frame() {
 
   // The title is what a tab in the background shows.
   const urgent = urgentCount(pool) + pool.joins.length;
-  const name = (first !== "people" && place.split("/")[1]) || (PLACES.find(([known]) => known === first)?.[1] ?? (first === "new" ? "New VM" : "Not found"));
+  const name =
+    (first !== "people" && place.split("/")[1]) ||
+    (PLACES.find(([known]) => known === first)?.[1] ?? (first === "new" ? "New VM" : "Not found"));
   const title = `${state === "stale" ? "(no contact) " : urgent > 0 ? `(${urgent}) ` : ""}${name} · ${pool.status?.network ?? "PPN"}`;
   useEffect(() => {
     document.title = title;
   }, [title]);
 
   if (state === "connecting") {
-    if (problem === "") return <main class="door"><Loading text="Connecting" /></main>;
-    return <Door title="The pool does not answer yet"><ErrorNote error={{ code: "unreachable", message: problem }} /><Loading text="The page keeps trying" /></Door>;
+    if (problem === "")
+      return (
+        <main class="door">
+          <Loading text="Connecting" />
+        </main>
+      );
+    return (
+      <Door title="The pool does not answer yet">
+        <ErrorNote error={{ code: "unreachable", message: problem }} />
+        <Loading text="The page keeps trying" />
+      </Door>
+    );
   }
   return (
     <div class="frame">
-      <button type="button" class="button skip" onClick={() => main.current?.focus()}>Skip to the content</button>
+      <button type="button" class="button skip" onClick={() => main.current?.focus()}>
+        Skip to the content
+      </button>
       <Sidebar entry={entryOf(route, pool)} />
       <main ref={main} tabIndex={-1} aria-label={name}>
         <StaleBanner />
         <PasskeyNote />
-        <div class={state === "stale" ? "stale" : undefined}><Guarded key={place} route={route} /></div>
+        <div class={state === "stale" ? "stale" : undefined}>
+          <Guarded key={place} route={route} />
+        </div>
         <HelpLinks entry={entryOf(route, pool)} />
         <StepDialog />
         <Toasts />
@@ -157,7 +189,12 @@ function Frame() {
 
 export function App() {
   const current = useCell(login);
-  if (current.state === "pending") return <main class="door"><Loading text="Connecting" /></main>;
+  if (current.state === "pending")
+    return (
+      <main class="door">
+        <Loading text="Connecting" />
+      </main>
+    );
   if (current.state === "out") return <Refused {...current} />;
   return current.session.right === "person" ? <Mine /> : <Frame />;
 }

@@ -33,8 +33,13 @@ export function Refused({ why, message }: Extract<Login, { state: "out" }>) {
   if (why === "https") {
     return (
       <Door title="This page opens by HTTPS">
-        <LinkButton kind="primary" href="https://pool.ppn/">Open https://pool.ppn</LinkButton>
-        <p class="muted">If the browser warns you there, this device must first trust the pool’s root. Ask the owner for its fingerprint, which is under Settings, HTTPS.</p>
+        <LinkButton kind="primary" href="https://pool.ppn/">
+          Open https://pool.ppn
+        </LinkButton>
+        <p class="muted">
+          If the browser warns you there, this device must first trust the pool’s root. Ask the owner for its fingerprint, which is under
+          Settings, HTTPS.
+        </p>
         <Trust file="/root.crt" />
       </Door>
     );
@@ -51,7 +56,9 @@ export function Refused({ why, message }: Extract<Login, { state: "out" }>) {
   return (
     <Door title={why === "offline" ? TITLES.offline : "This device may not open the page"}>
       <p class="muted">{why === "offline" ? "Check that this device's WireGuard tunnel is on." : <Prose text={message} />}</p>
-      <Button kind="primary" onClick={logIn}>Try again</Button>
+      <Button kind="primary" onClick={logIn}>
+        Try again
+      </Button>
     </Door>
   );
 }

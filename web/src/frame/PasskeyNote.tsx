@@ -21,14 +21,31 @@ export function PasskeyNote() {
   return (
     <div class="banner">
       <Note tone="warn">
-        {!own && <>To manage machines, people and keys from this device, <a href={href("settings", "https")}>set up HTTPS</a> and open <a href="https://pool.ppn/">https://pool.ppn</a>.</>}
+        {!own && (
+          <>
+            To manage machines, people and keys from this device, <a href={href("settings", "https")}>set up HTTPS</a> and open{" "}
+            <a href="https://pool.ppn/">https://pool.ppn</a>.
+          </>
+        )}
         {data?.may_add === true && (
           <div class="stack">
-            <p>This device needs a passkey. It then asks for your fingerprint, face or PIN before it changes machines, people or keys, or can destroy or show data.</p>
-            <div><Button small kind="primary" onClick={make}>Make the passkey</Button></div>
+            <p>
+              This device needs a passkey. It then asks for your fingerprint, face or PIN before it changes machines, people or keys, or can
+              destroy or show data.
+            </p>
+            <div>
+              <Button small kind="primary" onClick={make}>
+                Make the passkey
+              </Button>
+            </div>
           </div>
         )}
-        {data?.may_add === false && <>This device made no passkey within a day. Give it its right again, on another device of the owner or with <code>ppn device may {who} owner</code></>}
+        {data?.may_add === false && (
+          <>
+            This device made no passkey within a day. Give it its right again, on another device of the owner or with{" "}
+            <code>ppn device may {who} owner</code>
+          </>
+        )}
       </Note>
     </div>
   );

@@ -22,8 +22,13 @@ import { Dialog } from "../ui";
 import { opened } from "../ui/Advice";
 
 const OF_MACHINE = {
-  drain: DrainDialog, journal: JournalDialog, reboot: RebootDialog,
-  revoke: RevokeDialog, rights: RightsDialog, takeover: TakeoverDialog, unlock: UnlockDialog,
+  drain: DrainDialog,
+  journal: JournalDialog,
+  reboot: RebootDialog,
+  revoke: RevokeDialog,
+  rights: RightsDialog,
+  takeover: TakeoverDialog,
+  unlock: UnlockDialog,
 };
 
 function Opened({ opening }: { opening: Opening }) {
@@ -33,7 +38,11 @@ function Opened({ opening }: { opening: Opening }) {
   const onClose = () => {
     if (opened.value === opening) opened.set(undefined);
   };
-  const gone = <Dialog title={`${subject} is not there any more`} onClose={onClose}><p>Nothing was changed.</p></Dialog>;
+  const gone = (
+    <Dialog title={`${subject} is not there any more`} onClose={onClose}>
+      <p>Nothing was changed.</p>
+    </Dialog>
+  );
   if (dialog === "invite") return <InviteDialog onClose={onClose} />;
   if (dialog === "time-zone") return <TimeZoneDialog onClose={onClose} />;
   if (dialog === "unlock-disk") {
@@ -42,13 +51,14 @@ function Opened({ opening }: { opening: Opening }) {
   }
   if (dialog === "admit") {
     // Two machines may ask with one name.
-    const join = then.joins.find(({ id }) => id === problem?.subject.id)
-      ?? then.joins.find(({ id, name, fingerprint }) => [id, name, fingerprint].includes(subject));
+    const join =
+      then.joins.find(({ id }) => id === problem?.subject.id) ??
+      then.joins.find(({ id, name, fingerprint }) => [id, name, fingerprint].includes(subject));
     return join ? <AdmitDialog join={join} onClose={onClose} /> : gone;
   }
   if (dialog === "protect") return <KeepCopies names={problem?.values?.vms ?? [subject]} onClose={onClose} />;
   if (dialog === "thaw" || dialog === "grow-disk" || dialog === "sync") {
-    const OfVm = { "thaw": Thaw, "grow-disk": GrowDisk, "sync": SyncDialog }[dialog];
+    const OfVm = { thaw: Thaw, "grow-disk": GrowDisk, sync: SyncDialog }[dialog];
     const vm = findVm(then, problem?.subject.id ?? "") ?? findVm(then, subject);
     return vm ? <OfVm vm={vm} onClose={onClose} /> : gone;
   }

@@ -6,7 +6,12 @@ import type { Pool } from "../store/pool";
 const FOR_NODE = ["drain", "revoke", "takeover", "uncordon", "unlock", "why"];
 const FOR_VM = ["backup", "move", "protect", "prove", "restart", "start", "stop", "thaw"];
 const PLAIN: Partial<Record<string, string>> = {
-  backups: "list-backups", enroll: "enroll", nodes: "list-nodes", ps: "list-vms", thaw: "thaw", trash: "list-trash",
+  backups: "list-backups",
+  enroll: "enroll",
+  nodes: "list-nodes",
+  ps: "list-vms",
+  thaw: "thaw",
+  trash: "list-trash",
 };
 const COMMAND = /(?:sudo )?ppn ([a-z]+)(?: USER@HOST|( [a-z0-9][\w-]*)( --words "[^"]*")?)?/g;
 
@@ -41,8 +46,10 @@ function problemOf({ code, text, fix }: Alarm, severity: Problem["severity"]): P
 
 /** What the serving node has judged: its problems, or else its alarms and findings. */
 export function problemsOf(status: Status | undefined): Problem[] {
-  return status?.problems ?? [
-    ...(status?.alarms ?? []).map((alarm) => problemOf(alarm, "error")),
-    ...(status?.findings ?? []).filter(({ severity }) => severity === "problem").map((finding) => problemOf(finding, "warning")),
-  ];
+  return (
+    status?.problems ?? [
+      ...(status?.alarms ?? []).map((alarm) => problemOf(alarm, "error")),
+      ...(status?.findings ?? []).filter(({ severity }) => severity === "problem").map((finding) => problemOf(finding, "warning")),
+    ]
+  );
 }

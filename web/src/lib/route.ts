@@ -5,7 +5,11 @@ import { useEffect, useState } from "preact/hooks";
 export function parseRoute(hash: string): string[] {
   if (!hash.startsWith("#/")) return [];
   try {
-    return hash.slice(2).split("/").filter((part) => part !== "").map(decodeURIComponent);
+    return hash
+      .slice(2)
+      .split("/")
+      .filter((part) => part !== "")
+      .map(decodeURIComponent);
   } catch {
     return [hash];
   }

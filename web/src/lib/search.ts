@@ -6,7 +6,10 @@ export const TROUBLE = "trouble";
 
 /** Those whose text has every word of the query. */
 export function search<T>(items: readonly T[], query: string, text: (item: T) => string): readonly T[] {
-  const words = query.toLowerCase().split(/\s+/).filter((word) => word !== "");
+  const words = query
+    .toLowerCase()
+    .split(/\s+/)
+    .filter((word) => word !== "");
   if (words.length === 0) return items;
   return items.filter((item) => {
     const known = text(item).toLowerCase();
@@ -17,5 +20,15 @@ export function search<T>(items: readonly T[], query: string, text: (item: T) =>
 /** Without the machine of the copy, so that the name of a machine finds what runs there. */
 export function vmText(vm: Vm): string {
   const copy = copyState(vm);
-  return [vm.name, vm.node, vm.image, vm.group, vm.ipv4, vm.state, vmState(vm).word, vmInTrouble(vm) ? TROUBLE : "", copy.word === "No copy" ? copy.word : ""].join(" ");
+  return [
+    vm.name,
+    vm.node,
+    vm.image,
+    vm.group,
+    vm.ipv4,
+    vm.state,
+    vmState(vm).word,
+    vmInTrouble(vm) ? TROUBLE : "",
+    copy.word === "No copy" ? copy.word : "",
+  ].join(" ");
 }

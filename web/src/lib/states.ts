@@ -78,5 +78,7 @@ export function copyState(vm: Vm): Shown {
 export function troubleFirst<T>(items: readonly T[], state: (item: T) => Shown, most: number): readonly T[] {
   if (items.length <= most) return items;
   const tones = items.map((item) => state(item).tone);
-  return (["bad", "warn", "busy", "good", "quiet"] as const).flatMap((tone) => items.filter((_, index) => tones[index] === tone)).slice(0, most);
+  return (["bad", "warn", "busy", "good", "quiet"] as const)
+    .flatMap((tone) => items.filter((_, index) => tones[index] === tone))
+    .slice(0, most);
 }

@@ -35,7 +35,7 @@ export function useLoad<T>(key: string | null, load: (signal: AbortSignal) => Pr
     const run = async () => {
       wanted = true;
       if (running) return;
-      for (running = true; wanted && !controller.signal.aborted; ) {
+      for (running = true; wanted && !controller.signal.aborted;) {
         wanted = false;
         const news = await latest.current(controller.signal).then(
           (data) => ({ data, error: undefined }),

@@ -13,7 +13,9 @@ function asNow(vm: Vm, dead: readonly Machine[]): Vm {
   const lost = dead.some(({ id }) => id === vm.node_id);
   if (dead.some(({ name }) => name === vm.copy_node)) vm = { ...vm, copy_down: true };
   if (lost === (vm.state === "lost")) return vm;
-  return lost ? { ...vm, state: "lost", last_state: vm.state } : { ...vm, state: (vm.last_state ?? "unknown") as Vm["state"], last_state: undefined };
+  return lost
+    ? { ...vm, state: "lost", last_state: vm.state }
+    : { ...vm, state: (vm.last_state ?? "unknown") as Vm["state"], last_state: undefined };
 }
 
 const weight = (vm: Vm) => (vm.state === "lost" ? 0 : vm.by_id_only === true ? 1 : 2);

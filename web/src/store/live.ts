@@ -77,7 +77,10 @@ export function watchPool(): () => void {
     clearTimeout(retry);
     if (!wanted || connection !== undefined) return;
     connection = new AbortController();
-    listen(connection).then(() => ended(""), (thrown: unknown) => ended(toError(thrown).status === 0 ? "" : toError(thrown).message));
+    listen(connection).then(
+      () => ended(""),
+      (thrown: unknown) => ended(toError(thrown).status === 0 ? "" : toError(thrown).message),
+    );
   };
   const rest = () => {
     wanted = false;

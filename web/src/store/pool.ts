@@ -23,7 +23,17 @@ export interface Pool {
   seen: Readonly<Record<string, number>>;
 }
 
-export const EMPTY_POOL: Pool = { machines: [], vms: [], listings: new Map(), joins: [], status: undefined, whatIf: undefined, tasks: [], history: [], seen: {} };
+export const EMPTY_POOL: Pool = {
+  machines: [],
+  vms: [],
+  listings: new Map(),
+  joins: [],
+  status: undefined,
+  whatIf: undefined,
+  tasks: [],
+  history: [],
+  seen: {},
+};
 
 const collator = new Intl.Collator("en", { numeric: true });
 const byName = (a: { name: string }, b: { name: string }) => collator.compare(a.name, b.name);
@@ -60,7 +70,8 @@ function mergeTasks(old: readonly Task[], news: readonly Task[]): readonly Task[
 }
 
 function mergeVms(pool: Pool, news: [Vm, gone: boolean][], dead: Machine[]): Pick<Pool, "vms" | "listings"> {
-  if (news.length === 0 && dead.map(idOf).join() === deadOf(pool.machines).map(idOf).join()) return { vms: pool.vms, listings: pool.listings };
+  if (news.length === 0 && dead.map(idOf).join() === deadOf(pool.machines).map(idOf).join())
+    return { vms: pool.vms, listings: pool.listings };
   const listings = new Map(pool.listings);
   for (const [vm, gone] of news) {
     listings.delete(listingKey(vm));

@@ -22,8 +22,18 @@ export function WayButton({ way, look }: { way: Way; look: string }) {
     currentTarget.closest("dialog")?.close();
     if (way.kind === "dialog") opened.set({ ...way.opening });
   };
-  if (way.kind === "link") return <a class={`button ${look}`} href={way.href} onClick={go}>{way.text}</a>;
-  if (way.kind === "dialog") return <button type="button" class={`button ${look}`} onClick={go}>{way.text}</button>;
+  if (way.kind === "link")
+    return (
+      <a class={`button ${look}`} href={way.href} onClick={go}>
+        {way.text}
+      </a>
+    );
+  if (way.kind === "dialog")
+    return (
+      <button type="button" class={`button ${look}`} onClick={go}>
+        {way.text}
+      </button>
+    );
   return way.kind === "command" ? <code>{way.text}</code> : <>{way.text}</>;
 }
 
@@ -41,7 +51,9 @@ export function Prose({ text, advice }: { text: string; advice?: Advice }) {
   return (
     <>
       {parts.map((part) => (typeof part === "string" ? withCode(part) : shown(part)))}
-      {left.map((step) => <> {shown(step)}</>)}
+      {left.map((step) => (
+        <> {shown(step)}</>
+      ))}
     </>
   );
 }

@@ -38,7 +38,14 @@ export function Button(props: ButtonProps) {
     result.catch((thrown: unknown) => toast(toError(thrown))).finally(() => setWorking(false));
   };
   return (
-    <button type={props.submit ? "submit" : "button"} class={classes(props)} disabled={props.disabled} aria-disabled={busy || undefined} aria-label={props.label} onClick={click}>
+    <button
+      type={props.submit ? "submit" : "button"}
+      class={classes(props)}
+      disabled={props.disabled}
+      aria-disabled={busy || undefined}
+      aria-label={props.label}
+      onClick={click}
+    >
       {busy ? <span class="spinner" /> : props.icon && <Icon name={props.icon} />}
       {props.children}
     </button>

@@ -14,11 +14,15 @@ const MINUTES_MIN = 30;
 
 function graphs(day: Day): GraphProps[] {
   // A machine or a VM that is new has less than a day: its figures get the whole width.
-  const begins = Object.values(day.columns).map((values) => values.findIndex((value) => value !== null)).filter((index) => index >= 0);
+  const begins = Object.values(day.columns)
+    .map((values) => values.findIndex((value) => value !== null))
+    .filter((index) => index >= 0);
   const first = Math.max(0, Math.min(...begins, day.time.length - MINUTES_MIN));
   const of = (...columns: [label: string, column: Column][]) => ({
     times: day.time.slice(first),
-    series: columns.map(([label, column]) => ({ label, values: day.columns[column]?.slice(first) ?? [] })).filter(({ values }) => values.some((value) => value !== null)),
+    series: columns
+      .map(([label, column]) => ({ label, values: day.columns[column]?.slice(first) ?? [] }))
+      .filter(({ values }) => values.some((value) => value !== null)),
   });
   return [
     { title: "CPU", format: percent, max: 100, ...of(["CPU", "cpu_percent"]) },
@@ -35,13 +39,21 @@ export function DayGraphs({ url }: { url: string }) {
   const [minutes, setMinutes] = useState(1440);
   const { data, error } = useGet<Day>(`${url}?minutes=${minutes}`, [useTick(60_000)]);
   const shown = useMemo(() => data && graphs(data), [data]);
-  const other = <Button small onClick={() => setMinutes(minutes === 60 ? 1440 : 60)}>{minutes === 60 ? "Show a day" : "Show an hour"}</Button>;
+  const other = (
+    <Button small onClick={() => setMinutes(minutes === 60 ? 1440 : 60)}>
+      {minutes === 60 ? "Show a day" : "Show an hour"}
+    </Button>
+  );
   return (
     <Card title={minutes === 60 ? "The last hour" : "The last day"} actions={other}>
       <ErrorNote error={error} />
       {shown === undefined && error === undefined && <Loading />}
       {shown?.length === 0 && <p class="muted">There are no figures yet. The first ones come within a minute.</p>}
-      <div class="columns graphs">{shown?.map((graph) => <Graph key={graph.title} {...graph} />)}</div>
+      <div class="columns graphs">
+        {shown?.map((graph) => (
+          <Graph key={graph.title} {...graph} />
+        ))}
+      </div>
     </Card>
   );
 }

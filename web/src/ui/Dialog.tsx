@@ -22,9 +22,10 @@ export function Dialog({ title, onClose, wide, children }: DialogProps) {
     const opener = document.activeElement;
     dialog?.showModal();
     dialog?.querySelector<HTMLElement>("input:not([type=checkbox], [type=radio]), textarea")?.focus();
-    return () => queueMicrotask(() => {
-      if (opener instanceof HTMLElement && document.activeElement === document.body) opener.focus();
-    });
+    return () =>
+      queueMicrotask(() => {
+        if (opener instanceof HTMLElement && document.activeElement === document.body) opener.focus();
+      });
   }, []);
   return (
     <dialog ref={element} class={wide ? "wide" : undefined} aria-labelledby={id} onClose={onClose}>
@@ -69,7 +70,9 @@ export function FormDialog({ action, danger, disabled, onSubmit, children, ...di
         <ErrorNote error={error} />
         <footer>
           <Button onClick={dialog.onClose}>{busy ? "Close" : "Cancel"}</Button>
-          <Button submit kind={danger ? "danger" : "primary"} busy={busy} disabled={disabled}>{action}</Button>
+          <Button submit kind={danger ? "danger" : "primary"} busy={busy} disabled={disabled}>
+            {action}
+          </Button>
         </footer>
       </form>
     </Dialog>

@@ -7,13 +7,21 @@ interface Labelled {
 }
 
 /** A label and a hint around any control. */
-export function Field({ label, hint, children }: Labelled & { children: (ids: { id: string; "aria-describedby"?: string }) => ComponentChildren }) {
+export function Field({
+  label,
+  hint,
+  children,
+}: Labelled & { children: (ids: { id: string; "aria-describedby"?: string }) => ComponentChildren }) {
   const id = useId();
   return (
     <div class="field">
       <label for={id}>{label}</label>
       {children({ id, "aria-describedby": hint ? `${id}-hint` : undefined })}
-      {hint && <p class="hint" id={`${id}-hint`}>{hint}</p>}
+      {hint && (
+        <p class="hint" id={`${id}-hint`}>
+          {hint}
+        </p>
+      )}
     </div>
   );
 }
@@ -37,9 +45,12 @@ export function TextField({ label, hint, onInput, rows, type = "text", ...rest }
   return (
     <Field label={label} hint={hint}>
       {(ids) =>
-        rows === undefined
-          ? <input {...ids} {...plain} {...rest} type={kind} onInput={(event) => onInput(event.currentTarget.value)} />
-          : <textarea {...ids} {...plain} {...rest} rows={rows} onInput={(event) => onInput(event.currentTarget.value)} />}
+        rows === undefined ? (
+          <input {...ids} {...plain} {...rest} type={kind} onInput={(event) => onInput(event.currentTarget.value)} />
+        ) : (
+          <textarea {...ids} {...plain} {...rest} rows={rows} onInput={(event) => onInput(event.currentTarget.value)} />
+        )
+      }
     </Field>
   );
 }
@@ -55,7 +66,11 @@ export function Select<T extends string>({ label, hint, value, options, onChange
     <Field label={label} hint={hint}>
       {(ids) => (
         <select {...ids} value={value} onChange={(event) => onChange(event.currentTarget.value as T)}>
-          {options.map(([option, text]) => <option key={option} value={option}>{text}</option>)}
+          {options.map(([option, text]) => (
+            <option key={option} value={option}>
+              {text}
+            </option>
+          ))}
         </select>
       )}
     </Field>
@@ -66,7 +81,10 @@ export function Checkbox({ label, hint, checked, onChange }: Labelled & { checke
   return (
     <label class="check">
       <input type="checkbox" checked={checked} onChange={(event) => onChange(event.currentTarget.checked)} />
-      <span>{label}{hint && <span class="hint">{hint}</span>}</span>
+      <span>
+        {label}
+        {hint && <span class="hint">{hint}</span>}
+      </span>
     </label>
   );
 }
@@ -96,5 +114,14 @@ export function Choices<T extends string>({ label, value, options, onChange }: C
 }
 
 export function Search({ label, value, onInput }: { label: string; value: string; onInput: (value: string) => void }) {
-  return <input class="search" type="search" aria-label={label} placeholder={label} value={value} onInput={(event) => onInput(event.currentTarget.value)} />;
+  return (
+    <input
+      class="search"
+      type="search"
+      aria-label={label}
+      placeholder={label}
+      value={value}
+      onInput={(event) => onInput(event.currentTarget.value)}
+    />
+  );
 }

@@ -8,13 +8,28 @@ interface Titled {
 }
 
 /** A screen, with its one h1. */
-export function Page({ title, badge, lead, back, actions, children }: Titled & { badge?: ComponentChildren; lead?: ComponentChildren; back?: [text: string, href: string] }) {
+export function Page({
+  title,
+  badge,
+  lead,
+  back,
+  actions,
+  children,
+}: Titled & { badge?: ComponentChildren; lead?: ComponentChildren; back?: [text: string, href: string] }) {
   return (
     <div class="page">
       <header class="page-head">
         <div>
-          {back && <a class="back" href={back[1]}><Icon name="back" />{back[0]}</a>}
-          <div class="row"><h1>{title}</h1>{badge}</div>
+          {back && (
+            <a class="back" href={back[1]}>
+              <Icon name="back" />
+              {back[0]}
+            </a>
+          )}
+          <div class="row">
+            <h1>{title}</h1>
+            {badge}
+          </div>
           {lead && <p class="muted">{lead}</p>}
         </div>
         {actions && <div class="row">{actions}</div>}
@@ -28,7 +43,10 @@ export function Page({ title, badge, lead, back, actions, children }: Titled & {
 export function Section({ title, actions, children }: Titled) {
   return (
     <section class="section">
-      <header><h2>{title}</h2>{actions && <div class="row">{actions}</div>}</header>
+      <header>
+        <h2>{title}</h2>
+        {actions && <div class="row">{actions}</div>}
+      </header>
       {children}
     </section>
   );
@@ -37,7 +55,12 @@ export function Section({ title, actions, children }: Titled) {
 export function Card({ title, actions, children }: Partial<Titled>) {
   return (
     <section class="card stack">
-      {title && <header><h2>{title}</h2>{actions && <div class="row">{actions}</div>}</header>}
+      {title && (
+        <header>
+          <h2>{title}</h2>
+          {actions && <div class="row">{actions}</div>}
+        </header>
+      )}
       {children}
     </section>
   );
@@ -46,7 +69,9 @@ export function Card({ title, actions, children }: Partial<Titled>) {
 export function Empty({ icon, title, actions, children }: Titled & { icon: IconName }) {
   return (
     <div class="empty">
-      <span class="emblem"><Icon name={icon} /></span>
+      <span class="emblem">
+        <Icon name={icon} />
+      </span>
       <strong>{title}</strong>
       {children && <p class="muted">{children}</p>}
       {actions && <div class="row">{actions}</div>}
@@ -58,7 +83,14 @@ export function Empty({ icon, title, actions, children }: Titled & { icon: IconN
 export function Facts({ rows }: { rows: [name: string, value: ComponentChildren][] }) {
   return (
     <dl class="facts">
-      {rows.filter(([, value]) => value === 0 || Boolean(value)).map(([name, value]) => <div key={name}><dt>{name}</dt><dd>{value}</dd></div>)}
+      {rows
+        .filter(([, value]) => value === 0 || Boolean(value))
+        .map(([name, value]) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
     </dl>
   );
 }
@@ -66,11 +98,20 @@ export function Facts({ rows }: { rows: [name: string, value: ComponentChildren]
 export function Tabs({ label, tabs }: { label: string; tabs: { text: string; href: string; current: boolean }[] }) {
   return (
     <nav class="tabs" aria-label={label}>
-      {tabs.map((tab) => <a key={tab.href} href={tab.href} aria-current={tab.current ? "page" : undefined}>{tab.text}</a>)}
+      {tabs.map((tab) => (
+        <a key={tab.href} href={tab.href} aria-current={tab.current ? "page" : undefined}>
+          {tab.text}
+        </a>
+      ))}
     </nav>
   );
 }
 
 export function Loading({ text = "Loading" }: { text?: string }) {
-  return <p class="loading" role="status"><span class="spinner" />{text}</p>;
+  return (
+    <p class="loading" role="status">
+      <span class="spinner" />
+      {text}
+    </p>
+  );
 }

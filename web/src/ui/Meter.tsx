@@ -16,7 +16,9 @@ export function Meter({ label, value, max, text, tone }: { label: string; value:
     <div class="meter">
       <span>{label}</span>
       <span>{text}</span>
-      <div class={`bar ${tone ?? (full >= 92 ? "warn" : "busy")}`} aria-hidden="true"><div style={{ width: `${full}%` }} /></div>
+      <div class={`bar ${tone ?? (full >= 92 ? "warn" : "busy")}`} aria-hidden="true">
+        <div style={{ width: `${full}%` }} />
+      </div>
     </div>
   );
 }
@@ -26,7 +28,9 @@ export function Progress({ label, done = 0, total = 0, text }: { label: string; 
   const full = total > 0 ? Math.round(share(done, total)) : undefined;
   return (
     <div class="meter">
-      <span><Prose text={label} /></span>
+      <span>
+        <Prose text={label} />
+      </span>
       <span>{text ?? (full === undefined ? "" : `${full}%`)}</span>
       <div class={`bar busy${full === undefined ? " endless" : ""}`} role="progressbar" aria-label={label} aria-valuenow={full}>
         <div style={{ width: `${full ?? 30}%` }} />

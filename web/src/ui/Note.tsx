@@ -26,8 +26,14 @@ export function ErrorNote({ error }: { error: Failure | undefined }) {
     <div class="note bad" role="alert">
       <Icon name="warning" />
       <div>
-        <strong><Prose text={cause} advice={advice(true)} /></strong>
-        {(rest || advice(false).next) && <p><Prose text={rest} advice={advice(false)} /></p>}
+        <strong>
+          <Prose text={cause} advice={advice(true)} />
+        </strong>
+        {(rest || advice(false).next) && (
+          <p>
+            <Prose text={rest} advice={advice(false)} />
+          </p>
+        )}
       </div>
     </div>
   );

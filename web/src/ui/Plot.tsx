@@ -31,15 +31,32 @@ function options(element: HTMLElement, props: GraphProps, onCursor: (index: numb
     hooks: { setCursor: [(plot) => onCursor(plot.cursor.idx ?? null)] },
     scales: { y: { range: (_plot, _low, high) => [0, Math.max(props.max ?? high * 1.15, high, props.binary ? 2048 : 2)] } },
     axes: [
-      { ...axis, size: 24, space: 80, grid: { show: false }, incrs: [60, 300, 900, 1800, 3600, 10800, 21600, 43200], values: (_plot, ticks) => ticks.map((tick) => clock(tick * 1000)) },
-      { ...axis, size: 66, space: 26, grid: { stroke: color("--line"), width: 1 }, ...(props.binary && { incrs: POWERS_OF_TWO }), values: (_plot, ticks) => ticks.map(props.format) },
+      {
+        ...axis,
+        size: 24,
+        space: 80,
+        grid: { show: false },
+        incrs: [60, 300, 900, 1800, 3600, 10800, 21600, 43200],
+        values: (_plot, ticks) => ticks.map((tick) => clock(tick * 1000)),
+      },
+      {
+        ...axis,
+        size: 66,
+        space: 26,
+        grid: { stroke: color("--line"), width: 1 },
+        ...(props.binary && { incrs: POWERS_OF_TWO }),
+        values: (_plot, ticks) => ticks.map(props.format),
+      },
     ],
-    series: [{}, ...props.series.map((_, index) => ({
-      width: 1.5,
-      stroke: color(index === 0 ? "--accent" : "--muted"),
-      fill: index === 0 ? color("--accent-wash") : undefined,
-      points: { show: false },
-    }))],
+    series: [
+      {},
+      ...props.series.map((_, index) => ({
+        width: 1.5,
+        stroke: color(index === 0 ? "--accent" : "--muted"),
+        fill: index === 0 ? color("--accent-wash") : undefined,
+        points: { show: false },
+      })),
+    ],
   };
 }
 
@@ -78,7 +95,10 @@ export function Plot(props: GraphProps) {
         <strong>{title}</strong>
         {cursor !== null && <span>{clock((times[index] ?? 0) * 1000)}</span>}
         {series.map(({ label, values }, order) => (
-          <span key={label} class={series.length > 1 ? `key key-${order}` : undefined}>{series.length > 1 && `${label} `}{said(values[index])}</span>
+          <span key={label} class={series.length > 1 ? `key key-${order}` : undefined}>
+            {series.length > 1 && `${label} `}
+            {said(values[index])}
+          </span>
         ))}
       </figcaption>
       <div ref={element} role="img" aria-label={peaks.join("; ")} />

@@ -24,8 +24,21 @@ export function toast(what: Toast["what"]): void {
 }
 
 function Message({ what }: Pick<Toast, "what">) {
-  if (typeof what === "string") return <p class="note good"><Icon name="check" /><span><Prose text={what} /></span></p>;
-  if ("warning" in what) return <Note tone="warn"><Prose text={what.warning} advice={what.advice} /></Note>;
+  if (typeof what === "string")
+    return (
+      <p class="note good">
+        <Icon name="check" />
+        <span>
+          <Prose text={what} />
+        </span>
+      </p>
+    );
+  if ("warning" in what)
+    return (
+      <Note tone="warn">
+        <Prose text={what.warning} advice={what.advice} />
+      </Note>
+    );
   return <ErrorNote error={what} />;
 }
 

@@ -3,7 +3,10 @@ import { useEffect, useState } from "preact/hooks";
 import { Loading } from "./Layout";
 import { ErrorNote } from "./Note";
 
-const FAILURE = { code: "offline", message: "This part of the page did not arrive, perhaps because PPN was upgraded. Load the page again." };
+const FAILURE = {
+  code: "offline",
+  message: "This part of the page did not arrive, perhaps because PPN was upgraded. Load the page again.",
+};
 
 /** A component whose code is fetched when it is first shown. */
 export function lazy<P extends object>(load: () => Promise<FunctionComponent<P>>): FunctionComponent<P> {
@@ -11,10 +14,13 @@ export function lazy<P extends object>(load: () => Promise<FunctionComponent<P>>
   return function Lazy(props: P) {
     const [state, setState] = useState<"loading" | "here" | "failed">("loading");
     useEffect(() => {
-      load().then((component) => {
-        Loaded = component;
-        setState("here");
-      }, () => setState("failed"));
+      load().then(
+        (component) => {
+          Loaded = component;
+          setState("here");
+        },
+        () => setState("failed"),
+      );
     }, []);
     if (Loaded) return <Loaded {...props} />;
     return state === "failed" ? <ErrorNote error={FAILURE} /> : <Loading />;

@@ -27,11 +27,18 @@ function Running({ task }: { task: Task }) {
   const what = `${capital(task.kind)} ${task.subject}`;
   return (
     <li class={silent ? "task stale" : "task"}>
-      <div><strong>{what}</strong><span class="hint">{actor(task.who, task.via, task.asked_by)}, {ago(task.created_unix_ms, now)}</span></div>
+      <div>
+        <strong>{what}</strong>
+        <span class="hint">
+          {actor(task.who, task.via, task.asked_by)}, {ago(task.created_unix_ms, now)}
+        </span>
+      </div>
       {silent ? <p class="hint">{task.node} is down, so how far it got is not known.</p> : <TaskProgress task={task} />}
       {task.state === "cancelling" && <Badge tone="busy" word="Cancelling" />}
       {operate && !silent && task.cancellable && task.state === "running" && (
-        <Button small label={`Cancel: ${what}`} onClick={() => request("POST", path`/v1/tasks/${task.id}/cancel?node=${task.node_id}`)}>Cancel</Button>
+        <Button small label={`Cancel: ${what}`} onClick={() => request("POST", path`/v1/tasks/${task.id}/cancel?node=${task.node_id}`)}>
+          Cancel
+        </Button>
       )}
     </li>
   );
@@ -46,7 +53,11 @@ function Entry({ entry }: { entry: HistoryEntry }) {
         {capital(entry.action)} <strong>{entry.subject}</strong>
         <span class="hint">{actor(entry.who, entry.via, entry.node)}</span>
         {entry.note && <span class="hint">{entry.note}</span>}
-        {why && <span class="hint toned bad"><Prose text={why} advice={entry.error} /></span>}
+        {why && (
+          <span class="hint toned bad">
+            <Prose text={why} advice={entry.error} />
+          </span>
+        )}
       </div>
       <Badge {...RESULTS[entry.result]} />
     </li>
@@ -78,10 +89,18 @@ function History() {
       {byDay(found, now).map(([day, some]) => (
         <div key={day} class="day">
           <h3>{day}</h3>
-          <ol class="rows entries">{some.map((entry) => <Entry key={entry.id} entry={entry} />)}</ol>
+          <ol class="rows entries">
+            {some.map((entry) => (
+              <Entry key={entry.id} entry={entry} />
+            ))}
+          </ol>
         </div>
       ))}
-      {data?.history.length === PAGE_ENTRIES && !older.end && <div><Button onClick={loadOlder}>Show older ones</Button></div>}
+      {data?.history.length === PAGE_ENTRIES && !older.end && (
+        <div>
+          <Button onClick={loadOlder}>Show older ones</Button>
+        </div>
+      )}
     </Card>
   );
 }
@@ -103,14 +122,27 @@ function SignedLog() {
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       <ol class="rows">
-        {data?.entries.slice(-most).reverse().map((entry) => (
-          <li key={entry.id}>
-            <div>{entry.text}<span class="hint">{dateTime(entry.time_unix_ms)}{entry.author_name && `, signed by ${entry.author_name}`}</span></div>
-            {!entry.effective && <Badge tone="quiet" word="Overruled" />}
-          </li>
-        ))}
+        {data?.entries
+          .slice(-most)
+          .reverse()
+          .map((entry) => (
+            <li key={entry.id}>
+              <div>
+                {entry.text}
+                <span class="hint">
+                  {dateTime(entry.time_unix_ms)}
+                  {entry.author_name && `, signed by ${entry.author_name}`}
+                </span>
+              </div>
+              {!entry.effective && <Badge tone="quiet" word="Overruled" />}
+            </li>
+          ))}
       </ol>
-      {data && data.entries.length > most && <div><Button onClick={() => setMost(most + PAGE_ENTRIES)}>Show older ones</Button></div>}
+      {data && data.entries.length > most && (
+        <div>
+          <Button onClick={() => setMost(most + PAGE_ENTRIES)}>Show older ones</Button>
+        </div>
+      )}
     </Card>
   );
 }
@@ -118,12 +150,23 @@ function SignedLog() {
 export function Activity({ route }: { route: string[] }) {
   const running = usePool().tasks.filter((task) => !task.finished);
   const log = route[0] === "log";
-  const tabs = [{ text: "Tasks and history", href: href("activity"), current: !log }, { text: "Signed log", href: href("activity", "log"), current: log }];
+  const tabs = [
+    { text: "Tasks and history", href: href("activity"), current: !log },
+    { text: "Signed log", href: href("activity", "log"), current: log },
+  ];
   return (
     <Page title="Activity" lead="Who did what, on all machines.">
       <Tabs label="Activity" tabs={tabs} />
       <div class="stack">
-        {!log && running.length > 0 && <Card title="Running now"><ul class="rows">{running.map((task) => <Running key={task.id} task={task} />)}</ul></Card>}
+        {!log && running.length > 0 && (
+          <Card title="Running now">
+            <ul class="rows">
+              {running.map((task) => (
+                <Running key={task.id} task={task} />
+              ))}
+            </ul>
+          </Card>
+        )}
         {log ? <SignedLog /> : <History />}
       </div>
     </Page>

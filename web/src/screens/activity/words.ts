@@ -25,9 +25,11 @@ const CAUSES: Partial<Record<string, string>> = {
 };
 
 /** The history keeps only the code of an error whose text might quote a secret. */
-export const failureText = ({ error }: HistoryEntry): string | undefined => error && (error.message ?? CAUSES[error.code] ?? `Error: ${error.code.replaceAll("_", " ")}`);
+export const failureText = ({ error }: HistoryEntry): string | undefined =>
+  error && (error.message ?? CAUSES[error.code] ?? `Error: ${error.code.replaceAll("_", " ")}`);
 
-export const entryText = (entry: HistoryEntry): string => [entry.action, entry.subject, actor(entry.who, entry.via, entry.node), entry.result].join(" ");
+export const entryText = (entry: HistoryEntry): string =>
+  [entry.action, entry.subject, actor(entry.who, entry.via, entry.node), entry.result].join(" ");
 
 export function dayName(unixMs: number, now: number): string {
   const day = (time: number) => new Date(time).toDateString();

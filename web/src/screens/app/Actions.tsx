@@ -3,8 +3,20 @@ import { useState } from "preact/hooks";
 import { Checkbox, FormDialog, Note, Select, TextField, toast } from "../../ui";
 import { Opens } from "../shared/Opens";
 import {
-  ACCESS_OPTIONS, type ActionField, actionsOf, type AppAction, askedFields, defaultValue, type Entry,
-  fieldsToSend, type FieldValue, type FieldValues, type Job, type Named, presentValue, type Rights,
+  ACCESS_OPTIONS,
+  type ActionField,
+  actionsOf,
+  type AppAction,
+  askedFields,
+  defaultValue,
+  type Entry,
+  fieldsToSend,
+  type FieldValue,
+  type FieldValues,
+  type Job,
+  type Named,
+  presentValue,
+  type Rights,
 } from "./status";
 import type { App } from "./useApp";
 
@@ -24,17 +36,29 @@ function RightsInput({ field, initial, edit, people, onEdit }: InputProps) {
   return (
     <fieldset class="rights">
       <legend>{field.label}</legend>
-      {[...people].sort((a, b) => a.name.localeCompare(b.name)).map(({ id, name }) => (
-        <Select key={id} label={name} value={rights[id] ?? "none"} options={ACCESS_OPTIONS}
-          onChange={(access) => onEdit({ ...asRights(edit), [id]: access })} />
-      ))}
+      {[...people]
+        .sort((a, b) => a.name.localeCompare(b.name))
+        .map(({ id, name }) => (
+          <Select
+            key={id}
+            label={name}
+            value={rights[id] ?? "none"}
+            options={ACCESS_OPTIONS}
+            onChange={(access) => onEdit({ ...asRights(edit), [id]: access })}
+          />
+        ))}
       <p class="hint">{people.length > 0 ? field.help : "You have added no people yet. You can give them access later."}</p>
     </fieldset>
   );
 }
 
 function Input(props: InputProps) {
-  const { field: { type, label, help, required, choices = [] }, initial, edit: value = initial, onEdit } = props;
+  const {
+    field: { type, label, help, required, choices = [] },
+    initial,
+    edit: value = initial,
+    onEdit,
+  } = props;
   if (type === "rights") return <RightsInput {...props} />;
   if (type === "flag") return <Checkbox label={label} hint={help} checked={value === true} onChange={onEdit} />;
   const shared = { label, hint: help, value: typeof value === "object" ? "" : String(value) };
@@ -65,8 +89,14 @@ export function ActionDialog(props: ActionProps & { onClose: () => void }) {
     <FormDialog title={titleOf(props)} action={action.label} danger={action.danger} onClose={onClose} onSubmit={submit}>
       {action.help && (action.danger ? <Note tone="warn">{action.help}</Note> : <p class="muted">{action.help}</p>)}
       {askedFields(action, subject).map((field) => (
-        <Input key={field.name} field={field} initial={presentValue(field, subject) ?? defaultValue(field)} edit={edits[field.name]}
-          people={app.status?.people ?? []} onEdit={(value) => setEdits((old) => ({ ...old, [field.name]: value }))} />
+        <Input
+          key={field.name}
+          field={field}
+          initial={presentValue(field, subject) ?? defaultValue(field)}
+          edit={edits[field.name]}
+          people={app.status?.people ?? []}
+          onEdit={(value) => setEdits((old) => ({ ...old, [field.name]: value }))}
+        />
       ))}
     </FormDialog>
   );
@@ -75,11 +105,21 @@ export function ActionDialog(props: ActionProps & { onClose: () => void }) {
 export function ActionButton(props: ActionProps) {
   const { danger, label } = props.action;
   const dialog = (close: () => void) => <ActionDialog {...props} onClose={close} />;
-  return <Opens small kind={danger ? "quiet" : "plain"} label={titleOf(props)} dialog={dialog}>{label}</Opens>;
+  return (
+    <Opens small kind={danger ? "quiet" : "plain"} label={titleOf(props)} dialog={dialog}>
+      {label}
+    </Opens>
+  );
 }
 
 /** The buttons of an entry or a job. */
 export function ActionsOf({ app, subject, onDone }: { app: App; subject: Entry | Job; onDone?: () => void }) {
   const actions = app.status ? actionsOf(app.status, subject) : [];
-  return <>{actions.map((action) => <ActionButton key={action.name} app={app} action={action} subject={subject} onDone={onDone} />)}</>;
+  return (
+    <>
+      {actions.map((action) => (
+        <ActionButton key={action.name} app={app} action={action} subject={subject} onDone={onDone} />
+      ))}
+    </>
+  );
 }

@@ -19,8 +19,12 @@ function Steps({ system, hosts }: { system: System; hosts: Hosts }) {
   const [first, ...rest] = SHARE_STEPS[system];
   return (
     <ol class="numbered">
-      <li>{first} <Copy text={shareAddress(system, hosts)} what="the address" /></li>
-      {rest.map((step) => <li key={step}>{step}</li>)}
+      <li>
+        {first} <Copy text={shareAddress(system, hosts)} what="the address" />
+      </li>
+      {rest.map((step) => (
+        <li key={step}>{step}</li>
+      ))}
     </ol>
   );
 }
@@ -34,15 +38,29 @@ function ShareAddress({ vm, published, facts }: Props) {
   const addresses = office && [...new Set([shareAddress("windows", office), shareAddress(system, sameHost(office.address))])];
   return (
     <>
-      <Facts rows={[
-        ["In the office", addresses
-          ? <div class="row">{addresses.map((text) => <Copy key={text} text={text} what={text} />)}</div>
-          : <span class={lanFault(vm) ? "toned bad" : "muted"}>{whyNoOffice(vm)}</span>],
-        ["Elsewhere", <>
-          <Copy text={shareAddress(system, remote)} what="the address for elsewhere" />
-          <span class="hint">On a device with WireGuard switched on.</span>
-        </>],
-      ]} />
+      <Facts
+        rows={[
+          [
+            "In the office",
+            addresses ? (
+              <div class="row">
+                {addresses.map((text) => (
+                  <Copy key={text} text={text} what={text} />
+                ))}
+              </div>
+            ) : (
+              <span class={lanFault(vm) ? "toned bad" : "muted"}>{whyNoOffice(vm)}</span>
+            ),
+          ],
+          [
+            "Elsewhere",
+            <>
+              <Copy text={shareAddress(system, remote)} what="the address for elsewhere" />
+              <span class="hint">On a device with WireGuard switched on.</span>
+            </>,
+          ],
+        ]}
+      />
       <details class="more">
         <summary>Steps for Windows, macOS and phones</summary>
         <div class="stack">
@@ -60,11 +78,25 @@ export function AppAddress(props: Props) {
   if (isShare(vm)) return <ShareAddress {...props} />;
   const url = vm.app_url || `${vm.name}.ppn`;
   const office = officeHosts(vm, undefined);
-  const link = isWebAddress(url) ? <a href={url} target="_blank" rel="noreferrer">{url}</a> : <Copy text={url} what="the address" />;
+  const link = isWebAddress(url) ? (
+    <a href={url} target="_blank" rel="noreferrer">
+      {url}
+    </a>
+  ) : (
+    <Copy text={url} what="the address" />
+  );
   return (
-    <Facts rows={[
-      ["In the office", office ? <Copy text={office.address} what="the office address" /> : lanFault(vm)],
-      ["Anywhere", <>{link}<span class="hint">On a device with WireGuard switched on.</span></>],
-    ]} />
+    <Facts
+      rows={[
+        ["In the office", office ? <Copy text={office.address} what="the office address" /> : lanFault(vm)],
+        [
+          "Anywhere",
+          <>
+            {link}
+            <span class="hint">On a device with WireGuard switched on.</span>
+          </>,
+        ],
+      ]}
+    />
   );
 }

@@ -22,13 +22,22 @@ function Failures({ app, job, onClose }: { app: App; job: Job; onClose: () => vo
     <Dialog title={`Failures: ${job.label}`} wide onClose={onClose}>
       <ul class="rows">
         {shown.map(({ path, message }, at) => (
-          <li key={at}><div><strong><bdi>{path}</bdi></strong><span class="hint">{capital(message)}</span></div></li>
+          <li key={at}>
+            <div>
+              <strong>
+                <bdi>{path}</bdi>
+              </strong>
+              <span class="hint">{capital(message)}</span>
+            </div>
+          </li>
         ))}
       </ul>
       {shown.length < total && (
         <div class="row">
           {pageable && <Button onClick={showMore}>Show more</Button>}
-          <span class="hint">{shown.length} of {count(total, "failure")}</span>
+          <span class="hint">
+            {shown.length} of {count(total, "failure")}
+          </span>
         </div>
       )}
     </Dialog>
@@ -43,14 +52,20 @@ export function JobRow({ app, job }: { app: App; job: Job }) {
     <li>
       <div class="job">
         <div class="row">
-          <strong><bdi>{job.label}</bdi></strong>
+          <strong>
+            <bdi>{job.label}</bdi>
+          </strong>
           <Badge tone={partly ? "warn" : (TONES[job.state] ?? "quiet")} word={partly ? "Done, with failures" : capital(job.state)} />
         </div>
         {isActive(job) && <Progress label="Progress" done={job.done} total={job.total} text={progressText(job)} />}
         {job.message && <p>{job.message}</p>}
         <span class="hint">{factsLine(job.facts)}</span>
         <div class="row">
-          {failures > 0 && <Opens small icon="warning" dialog={dialog}>Show {count(failures, "failure")}</Opens>}
+          {failures > 0 && (
+            <Opens small icon="warning" dialog={dialog}>
+              Show {count(failures, "failure")}
+            </Opens>
+          )}
           <ActionsOf app={app} subject={job} />
         </div>
       </div>

@@ -41,10 +41,20 @@ function OneLogin({ app, login, onChange }: { app: App; login: Login; onChange: 
     ? "Changed by its user, so it cannot be shown."
     : login.password && <Copy text={login.password} what="the password" />;
   return (
-    <Facts rows={[
-      ["User", login.user && <Copy text={login.user} what="the user" />],
-      ["Password", password && <div class="row">{password}{entry && <ActionsOf app={app} subject={entry} onDone={onChange} />}</div>],
-    ]} />
+    <Facts
+      rows={[
+        ["User", login.user && <Copy text={login.user} what="the user" />],
+        [
+          "Password",
+          password && (
+            <div class="row">
+              {password}
+              {entry && <ActionsOf app={app} subject={entry} onDone={onChange} />}
+            </div>
+          ),
+        ],
+      ]}
+    />
   );
 }
 
@@ -56,7 +66,11 @@ export function Logins({ app, person }: Props) {
     <>
       {error && asPerson ? <Note tone="warn">Your login cannot be shown now. Ask the owner for it.</Note> : <ErrorNote error={error} />}
       {!data && !error && <Loading text={`Asking ${app.vm.name}`} />}
-      {data?.length === 0 && <p>{app.vm.name} lists no {person && "personal "}login. A new one can take a minute.</p>}
+      {data?.length === 0 && (
+        <p>
+          {app.vm.name} lists no {person && "personal "}login. A new one can take a minute.
+        </p>
+      )}
       {data?.map((login) => (
         <section key={`${login.person} ${login.user}`}>
           {person === undefined && <h3>{login.name || "The owner"}</h3>}
@@ -68,5 +82,9 @@ export function Logins({ app, person }: Props) {
 }
 
 export function LoginsDialog({ title, onClose, ...props }: Props & { title: string; onClose: () => void }) {
-  return <Dialog title={title} onClose={onClose}><Logins {...props} /></Dialog>;
+  return (
+    <Dialog title={title} onClose={onClose}>
+      <Logins {...props} />
+    </Dialog>
+  );
 }

@@ -21,15 +21,31 @@ function AwaitDisk({ app }: { app: App }) {
   const polls = Math.min(useTick(DISK_POLL_MS), DISK_POLLS_MAX);
   useEffect(app.reload, [polls]);
   if (polls < DISK_POLLS_MAX) return <Loading text="Reading the disk" />;
-  const again = <Button small onClick={app.reload}>Read it again</Button>;
-  return <Note tone="warn">{app.vm.name} finds no files on what is attached. It cannot read an encrypted disk. {again}</Note>;
+  const again = (
+    <Button small onClick={app.reload}>
+      Read it again
+    </Button>
+  );
+  return (
+    <Note tone="warn">
+      {app.vm.name} finds no files on what is attached. It cannot read an encrypted disk. {again}
+    </Note>
+  );
 }
 
 function Obstacle({ vm, device }: { vm: Vm; device: UsbDevice }) {
   const { hint } = usbState(vm, device);
   if (device.state !== "needs-restart") return hint ? <Note tone="warn">{hint}</Note> : null;
-  const restart = <Opens small icon="restart" dialog={(close) => <Restart vm={vm} onClose={close} />}>Restart {vm.name}</Opens>;
-  return <Note tone="warn">For its first USB disk, {vm.name} must restart once. Then begin the copy here again. {restart}</Note>;
+  const restart = (
+    <Opens small icon="restart" dialog={(close) => <Restart vm={vm} onClose={close} />}>
+      Restart {vm.name}
+    </Opens>
+  );
+  return (
+    <Note tone="warn">
+      For its first USB disk, {vm.name} must restart once. Then begin the copy here again. {restart}
+    </Note>
+  );
 }
 
 function FromUsb({ vm, ...props }: ActionProps & { vm: Vm; onClose: () => void }) {
@@ -40,9 +56,13 @@ function FromUsb({ vm, ...props }: ActionProps & { vm: Vm; onClose: () => void }
   if (!lacksDisk) return <ActionDialog {...props} />;
   return (
     <Dialog title={action.label} onClose={onClose}>
-      <p>Plug the disk into the machine <strong>{vm.node}</strong>, and attach it here.</p>
+      <p>
+        Plug the disk into the machine <strong>{vm.node}</strong>, and attach it here.
+      </p>
       <PluggedDevices key={attachments} vm={vm} onAttached={() => setAttachments(attachments + 1)} />
-      {devices.map((device) => <Obstacle key={usbDetails(device)} vm={vm} device={device} />)}
+      {devices.map((device) => (
+        <Obstacle key={usbDetails(device)} vm={vm} device={device} />
+      ))}
       {devices.some(({ state }) => state === "attached") && <AwaitDisk key={`disk ${attachments}`} app={app} />}
     </Dialog>
   );
@@ -58,8 +78,14 @@ function AttachedDisks({ vm, busy }: { vm: Vm; busy: boolean }) {
             <strong>{device.name}</strong>
             <span class="hint">{usbState(vm, device).hint ?? "When the copy is done, detach the disk, and then unplug it."}</span>
           </div>
-          <Opens small disabled={busy} label={`Detach ${device.name}`}
-            dialog={(close) => <Detach vm={vm} device={device} text="You can then unplug the disk." onClose={close} />}>Detach</Opens>
+          <Opens
+            small
+            disabled={busy}
+            label={`Detach ${device.name}`}
+            dialog={(close) => <Detach vm={vm} device={device} text="You can then unplug the disk." onClose={close} />}
+          >
+            Detach
+          </Opens>
         </li>
       ))}
     </ul>
@@ -73,7 +99,11 @@ export function MovingIn({ vm, app, part }: { vm: Vm; app: App; part: Part }) {
       {part.jobs.length === 0 && <p class="muted">Copy your files from where they are now. Nothing is changed there.</p>}
       <div class="row">
         <Buttons app={app} actions={part.actions.filter((action) => action !== usb)} />
-        {usb && <Opens small dialog={(close) => <FromUsb vm={vm} app={app} action={usb} onClose={close} />}>{usb.label}</Opens>}
+        {usb && (
+          <Opens small dialog={(close) => <FromUsb vm={vm} app={app} action={usb} onClose={close} />}>
+            {usb.label}
+          </Opens>
+        )}
       </div>
       <Contents app={app} part={part} />
       {usb && <AttachedDisks vm={vm} busy={part.jobs.some(isActive)} />}

@@ -29,20 +29,33 @@ interface Props {
   app: App;
 }
 
-const FOLDED_KINDS = [["home", "Personal folders"], ["removed", "Removed folders"]] as const;
+const FOLDED_KINDS = [
+  ["home", "Personal folders"],
+  ["removed", "Removed folders"],
+] as const;
 
 function AddressCard({ vm, app }: Props) {
   const { ports } = usePorts(vm);
   const places = ports.filter(({ problem }) => !problem && !isShare(vm)).flatMap(portPlaces);
   const published = places.map(({ text, link }) => (
-    <div key={text}>{link ? <a href={link} target="_blank" rel="noreferrer">{text}</a> : text}</div>
+    <div key={text}>
+      {link ? (
+        <a href={link} target="_blank" rel="noreferrer">
+          {text}
+        </a>
+      ) : (
+        text
+      )}
+    </div>
   ));
   return (
     <Card title="Address">
       {published.length > 0 && <Facts rows={[["Published at", published]]} />}
       <AppAddress vm={vm} published={publishedShare(vm, ports)} facts={app.status?.facts} />
       {vm.app_url?.startsWith("https") && (
-        <p class="hint">If a browser warns, let it trust the pool under <a href={href("settings", "https")}>HTTPS</a>.</p>
+        <p class="hint">
+          If a browser warns, let it trust the pool under <a href={href("settings", "https")}>HTTPS</a>.
+        </p>
       )}
     </Card>
   );
@@ -53,12 +66,17 @@ function Folders({ app, part }: { app: App; part: Part }) {
   return (
     <Card title="Folders" actions={<Buttons app={app} actions={part.actions} />}>
       <Contents app={app} part={{ ...part, entries: ofKind("folder") }} />
-      {FOLDED_KINDS.map(([kind, title]) => ofKind(kind).length > 0 && (
-        <details key={kind} class="more">
-          <summary>{title} ({ofKind(kind).length})</summary>
-          <Entries app={app} entries={ofKind(kind)} />
-        </details>
-      ))}
+      {FOLDED_KINDS.map(
+        ([kind, title]) =>
+          ofKind(kind).length > 0 && (
+            <details key={kind} class="more">
+              <summary>
+                {title} ({ofKind(kind).length})
+              </summary>
+              <Entries app={app} entries={ofKind(kind)} />
+            </details>
+          ),
+      )}
     </Card>
   );
 }
@@ -66,8 +84,9 @@ function Folders({ app, part }: { app: App; part: Part }) {
 function PeopleCard({ vm, app, part, open }: Props & { part: Part | undefined; open: boolean }) {
   const { data, reload } = usePeople();
   const people = data?.people.filter(({ vms }) => vms.some(({ id }) => id === vm.id));
-  const logins = (title: string, person?: string) => (close: () => void) =>
-    <LoginsDialog title={title} app={app} person={person} onClose={close} />;
+  const logins = (title: string, person?: string) => (close: () => void) => (
+    <LoginsDialog title={title} app={app} person={person} onClose={close} />
+  );
   const onChange = () => {
     reload();
     app.reload();
@@ -79,17 +98,29 @@ function PeopleCard({ vm, app, part, open }: Props & { part: Part | undefined; o
         <ul class="rows">
           {people?.map(({ id, name }) => (
             <li key={id}>
-              <div><a href={href("people", id)}>{name}</a></div>
-              {open && <Opens small label={`Login of ${name}`} dialog={logins(`Login of ${name}`, id)}>Login</Opens>}
+              <div>
+                <a href={href("people", id)}>{name}</a>
+              </div>
+              {open && (
+                <Opens small label={`Login of ${name}`} dialog={logins(`Login of ${name}`, id)}>
+                  Login
+                </Opens>
+              )}
             </li>
           ))}
         </ul>
       )}
       {part && <Contents app={app} part={{ ...part, entries: [] }} />}
       <div class="row">
-        {open && <Opens small icon="lock" dialog={logins(`Logins for ${vm.name}`)}>Show logins</Opens>}
+        {open && (
+          <Opens small icon="lock" dialog={logins(`Logins for ${vm.name}`)}>
+            Show logins
+          </Opens>
+        )}
         <Buttons app={app} actions={part?.actions ?? []} />
-        <LinkButton small kind="quiet" href={href("people")}>All people</LinkButton>
+        <LinkButton small kind="quiet" href={href("people")}>
+          All people
+        </LinkButton>
       </div>
       <OwnerOnly what="see its logins and folders" />
     </Card>
@@ -100,10 +131,19 @@ function FromBackup({ vm }: { vm: Vm }) {
   const places = useGet<{ places: Place[] }>("/v1/backup-places").data?.places;
   const schedule = useGet<{ schedule: Schedule | null }>("/v1/backup-schedule").data?.schedule;
   if (places === undefined) return null;
-  if (places.length === 0) return <LinkButton small icon="backup" href={href("backups")}>Set up backups</LinkButton>;
+  if (places.length === 0)
+    return (
+      <LinkButton small icon="backup" href={href("backups")}>
+        Set up backups
+      </LinkButton>
+    );
   const first = schedule?.present_place ?? schedule?.place;
   const dialog = (close: () => void) => <BackupFiles places={places} first={first} vm={vm} onClose={close} />;
-  return <Opens small icon="backup" dialog={dialog}>Get files from a backup</Opens>;
+  return (
+    <Opens small icon="backup" dialog={dialog}>
+      Get files from a backup
+    </Opens>
+  );
 }
 
 function Versions({ vm, app, part }: Props & { part: Part }) {
@@ -114,7 +154,10 @@ function Versions({ vm, app, part }: Props & { part: Part }) {
       {isShare(vm) && (
         <p class="hint">In Windows, right-click a file, and choose Properties, Previous Versions. Deleted files are in “Recycle Bin”.</p>
       )}
-      <div class="row"><FromBackup vm={vm} /><Buttons app={app} actions={part.actions} /></div>
+      <div class="row">
+        <FromBackup vm={vm} />
+        <Buttons app={app} actions={part.actions} />
+      </div>
     </Card>
   );
 }
@@ -124,9 +167,14 @@ function Outdated({ vm }: { vm: Vm }) {
     <Card title="These shared folders are from an earlier PPN">
       <p>Convert them to get folders with their own people, and versions that need little room. Files, logins and versions stay.</p>
       <Note tone="warn">
-        Nobody can open the folders until every file has been copied once, which can take hours. Make a backup first, and choose a quiet time.
+        Nobody can open the folders until every file has been copied once, which can take hours. Make a backup first, and choose a quiet
+        time.
       </Note>
-      <div class="row"><LinkButton kind="primary" href={href("new", vm.name)}>Convert</LinkButton></div>
+      <div class="row">
+        <LinkButton kind="primary" href={href("new", vm.name)}>
+          Convert
+        </LinkButton>
+      </div>
     </Card>
   );
 }
@@ -138,8 +186,14 @@ function Unflushed({ vm, status }: { vm: Vm; status: AppStatus }) {
   if (state === "no") return <Note tone="warn">The folders do not save each file at once yet. That takes about a minute.</Note>;
   return (
     <Note tone="warn">
-      These folders are from an earlier PPN, so the files of the last half minute can still be lost.
-      {" "}{status.outdated ? "Convert them first." : <><a href={href("new", vm.name)}>Change the app</a> once, and leave its settings as they are.</>}
+      These folders are from an earlier PPN, so the files of the last half minute can still be lost.{" "}
+      {status.outdated ? (
+        "Convert them first."
+      ) : (
+        <>
+          <a href={href("new", vm.name)}>Change the app</a> once, and leave its settings as they are.
+        </>
+      )}
     </Note>
   );
 }
@@ -158,8 +212,15 @@ export function Overview({ vm, closed }: { vm: Vm; closed: string | undefined })
     <>
       <AppProblems app={app} />
       {app.status?.outdated && isShare(vm) && <Outdated vm={vm} />}
-      <div class="columns"><AddressCard vm={vm} app={app} /><Room vm={vm} /></div>
-      {own && closed && <Note>{vm.name} is sealed, so its folders and logins are closed here. {closed}</Note>}
+      <div class="columns">
+        <AddressCard vm={vm} app={app} />
+        <Room vm={vm} />
+      </div>
+      {own && closed && (
+        <Note>
+          {vm.name} is sealed, so its folders and logins are closed here. {closed}
+        </Note>
+      )}
       {open && <Asking app={app} />}
       <div class="columns">
         {folders && <Folders app={app} part={folders} />}
@@ -171,7 +232,11 @@ export function Overview({ vm, closed }: { vm: Vm; closed: string | undefined })
       {other && (
         <Card title={`More about ${vm.name}`}>
           <Contents app={app} part={other} />
-          {other.actions.length > 0 && <div class="row"><Buttons app={app} actions={other.actions} /></div>}
+          {other.actions.length > 0 && (
+            <div class="row">
+              <Buttons app={app} actions={other.actions} />
+            </div>
+          )}
         </Card>
       )}
     </>

@@ -13,11 +13,28 @@ export function Asking({ app: { vm, status, error, reload, unlock } }: { app: Ap
   if (vm.state !== "running") return null;
   if (error === undefined) return status ? null : <Loading text={`Asking ${vm.name}`} />;
   if (error.code === "signature") {
-    const button = <Button small icon="lock" onClick={unlock}>Use the passkey</Button>;
-    return <Note>{status ? "To see what has changed in" : "To look into"} {vm.name}, confirm that it is you. {button}</Note>;
+    const button = (
+      <Button small icon="lock" onClick={unlock}>
+        Use the passkey
+      </Button>
+    );
+    return (
+      <Note>
+        {status ? "To see what has changed in" : "To look into"} {vm.name}, confirm that it is you. {button}
+      </Note>
+    );
   }
   if (vm.health === "starting") return <Note>{vm.name} is starting. More is shown here as soon as it answers.</Note>;
-  return <><ErrorNote error={error} /><div class="row"><Button small onClick={reload}>Ask again</Button></div></>;
+  return (
+    <>
+      <ErrorNote error={error} />
+      <div class="row">
+        <Button small onClick={reload}>
+          Ask again
+        </Button>
+      </div>
+    </>
+  );
 }
 
 /** Who may not read the status still sees the problems that the guest reports to the pool. */
@@ -31,7 +48,8 @@ export function AppProblems({ app }: { app: App }) {
         const action = app.status?.actions.find(({ name, entry }) => name === problem.action && !entry);
         return (
           <Note key={`${problem.code} ${at}`} tone={problem.severity === "error" ? "bad" : "warn"}>
-            {capital(problem.message) || `${app.vm.name} reports the problem ${problem.code}.`} {action && <ActionButton app={app} action={action} />}
+            {capital(problem.message) || `${app.vm.name} reports the problem ${problem.code}.`}{" "}
+            {action && <ActionButton app={app} action={action} />}
           </Note>
         );
       })}
@@ -43,7 +61,12 @@ export function EntryName({ entry, children }: { entry: Entry; children?: Compon
   return (
     <div class="entry">
       {["folder", "home", "removed"].includes(entry.kind) && <Icon name="folder" />}
-      <div><strong><bdi>{entry.name}</bdi></strong>{children}</div>
+      <div>
+        <strong>
+          <bdi>{entry.name}</bdi>
+        </strong>
+        {children}
+      </div>
     </div>
   );
 }
@@ -59,8 +82,13 @@ export function Entries({ app, entries }: { app: App; entries: Entry[] }) {
     <ul class="rows">
       {entries.map((entry) => (
         <li key={`${entry.kind} ${entry.name}`}>
-          <EntryName entry={entry}><span class="hint">{who(entry)}</span><span class="hint">{factsLine(entry.facts)}</span></EntryName>
-          <div class="row"><ActionsOf app={app} subject={entry} /></div>
+          <EntryName entry={entry}>
+            <span class="hint">{who(entry)}</span>
+            <span class="hint">{factsLine(entry.facts)}</span>
+          </EntryName>
+          <div class="row">
+            <ActionsOf app={app} subject={entry} />
+          </div>
         </li>
       ))}
     </ul>
@@ -69,7 +97,13 @@ export function Entries({ app, entries }: { app: App; entries: Entry[] }) {
 
 export function Buttons({ app, actions }: { app: App; actions: AppAction[] }) {
   const harmlessFirst = [...actions.filter(({ danger }) => !danger), ...actions.filter(({ danger }) => danger)];
-  return <>{harmlessFirst.map((action) => <ActionButton key={action.name} app={app} action={action} />)}</>;
+  return (
+    <>
+      {harmlessFirst.map((action) => (
+        <ActionButton key={action.name} app={app} action={action} />
+      ))}
+    </>
+  );
 }
 
 /** All of a part but its actions, which each card places by itself. */
@@ -78,7 +112,13 @@ export function Contents({ app, part: { facts, entries, jobs } }: { app: App; pa
     <>
       {facts.length > 0 && <Facts rows={factRows(facts)} />}
       <Entries app={app} entries={entries} />
-      {jobs.length > 0 && <ul class="rows">{jobs.map((job) => <JobRow key={job.name} app={app} job={job} />)}</ul>}
+      {jobs.length > 0 && (
+        <ul class="rows">
+          {jobs.map((job) => (
+            <JobRow key={job.name} app={app} job={job} />
+          ))}
+        </ul>
+      )}
     </>
   );
 }

@@ -14,7 +14,11 @@ function SetUp() {
   return (
     <Page title="Set up shared folders" lead={recipe?.description}>
       <ErrorNote error={error} />
-      {!own && <Empty icon="folder" title="No shared folders yet">The owner can set them up. On a device, that needs HTTPS.</Empty>}
+      {!own && (
+        <Empty icon="folder" title="No shared folders yet">
+          The owner can set them up. On a device, that needs HTTPS.
+        </Empty>
+      )}
       {own && !data && !error && <Loading />}
       {recipe && <NewApp recipe={recipe} />}
     </Page>
@@ -29,7 +33,11 @@ export function SharedFolders() {
   if (hadNone) return <SetUp />;
   return (
     <Page title="Shared folders">
-      <div class="grid">{shares.map((vm) => <VmCard key={vm.id} vm={vm} pool={pool} latest={undefined} />)}</div>
+      <div class="grid">
+        {shares.map((vm) => (
+          <VmCard key={vm.id} vm={vm} pool={pool} latest={undefined} />
+        ))}
+      </div>
     </Page>
   );
 }

@@ -17,9 +17,9 @@ export interface Hosts {
 }
 
 const LAN_FAULTS: Partial<Record<string, string>> = {
-  "disconnected": "The office does not reach it: its machine could not connect it to the office network.",
+  disconnected: "The office does not reach it: its machine could not connect it to the office network.",
   "no-address": "The office does not reach it: the router has given it no address.",
-  "unreachable": "The office does not reach it: it does not answer in the office network.",
+  unreachable: "The office does not reach it: it does not answer in the office network.",
 };
 
 export const sameHost = (address: string): Hosts => ({ address, windows: address, apple: address });
@@ -66,12 +66,6 @@ export const SHARE_STEPS: Record<System, string[]> = {
     "In the app Files, tap Browse, the three dots, and Connect to Server. Enter:",
     "Choose Registered User, and enter your user and password.",
   ],
-  android: [
-    "In a file manager that has network storage, add a server of the type SMB:",
-    "Enter your user and password.",
-  ],
-  linux: [
-    "In the file manager, press Ctrl+L, and enter:",
-    "Enter your user and password. Leave the domain as it is.",
-  ],
+  android: ["In a file manager that has network storage, add a server of the type SMB:", "Enter your user and password."],
+  linux: ["In the file manager, press Ctrl+L, and enter:", "Enter your user and password. Leave the domain as it is."],
 };

@@ -94,7 +94,10 @@ export function factText({ type, value }: Fact): string {
 }
 
 export const factRows = (facts: readonly Fact[] = []): [string, string][] => facts.map((fact) => [fact.label, factText(fact)]);
-export const factsLine = (facts: readonly Fact[] = []): string => factRows(facts).map((row) => row.join(": ")).join(" · ");
+export const factsLine = (facts: readonly Fact[] = []): string =>
+  factRows(facts)
+    .map((row) => row.join(": "))
+    .join(" · ");
 
 export function progressText({ done = 0, total = 0, unit = "" }: Job): string {
   if (total === 0) return "";

@@ -35,7 +35,10 @@ export function useApp(vm: AppVm, wanted: boolean, person?: string): App {
     if (tick > 0) reload();
   }, [tick]);
   return {
-    vm, status: data, error, reload,
+    vm,
+    status: data,
+    error,
+    reload,
     unlock: () => request("GET", url).then(reload),
     act: (action, fields) => request("POST", route + path`/${action}` + forPerson(person), { fields }),
   };

@@ -15,7 +15,24 @@ const KINDS = [
   { value: "s3", title: "S3", text: "at a provider" },
   { value: "folder", title: "Mounted disk", text: "by its path" },
 ];
-const EMPTY = { kind: "usb", share: "", user: "", userPassword: "", also: false, node: "", folder: "", systemDisk: false, account: "", bucket: "", keyId: "", secret: "", region: "", ca: "", password: "", nightly: true };
+const EMPTY = {
+  kind: "usb",
+  share: "",
+  user: "",
+  userPassword: "",
+  also: false,
+  node: "",
+  folder: "",
+  systemDisk: false,
+  account: "",
+  bucket: "",
+  keyId: "",
+  secret: "",
+  region: "",
+  ca: "",
+  password: "",
+  nightly: true,
+};
 type Fields = ReturnType<typeof useForm<typeof EMPTY>>;
 
 const KNOWN_TRIES = 100;
@@ -32,20 +49,48 @@ async function untilKnown(place: Place): Promise<void> {
 function placeBody(form: typeof EMPTY, disk?: string): object {
   const common = { create: true, password: form.password || undefined };
   if (disk !== undefined) return { ...common, place: disk };
-  if (form.kind === "smb") return { ...common, place: sharePlace(form.share, form.password !== ""), smb_user: form.user.trim() || "guest", smb_password: form.userPassword };
-  if (form.kind === "folder") return { ...common, place: `${form.node && `${form.node}:`}${form.folder.trim()}`, system_disk: form.systemDisk };
-  return { ...common, place: `s3:${form.bucket.trim().replace(/^s3:/, "")}`, s3_key_id: form.keyId.trim(), s3_secret: form.secret.trim(), s3_region: form.region.trim() || undefined, ca: form.ca.trim() || undefined };
+  if (form.kind === "smb")
+    return {
+      ...common,
+      place: sharePlace(form.share, form.password !== ""),
+      smb_user: form.user.trim() || "guest",
+      smb_password: form.userPassword,
+    };
+  if (form.kind === "folder")
+    return { ...common, place: `${form.node && `${form.node}:`}${form.folder.trim()}`, system_disk: form.systemDisk };
+  return {
+    ...common,
+    place: `s3:${form.bucket.trim().replace(/^s3:/, "")}`,
+    s3_key_id: form.keyId.trim(),
+    s3_secret: form.secret.trim(),
+    s3_region: form.region.trim() || undefined,
+    ca: form.ca.trim() || undefined,
+  };
 }
 
 function Where({ fields: { form, set, bind } }: { fields: Fields }) {
   const { node } = useSession();
   const others = usePool().machines.filter(({ name }) => name !== node);
   if (form.kind === "sftp")
-    return <TextField label="Account and folder" required placeholder="anna@nas:backups" hint="With a port: //anna@nas:2222/backups. Use an account that has nothing but backups: each of your machines can then log in to it." {...bind("account")} />;
+    return (
+      <TextField
+        label="Account and folder"
+        required
+        placeholder="anna@nas:backups"
+        hint="With a port: //anna@nas:2222/backups. Use an account that has nothing but backups: each of your machines can then log in to it."
+        {...bind("account")}
+      />
+    );
   if (form.kind === "smb")
     return (
       <>
-        <TextField label="Share" required placeholder={"\\\\nas\\backup"} hint="As in Windows Explorer. An address may stand for the name." {...bind("share")} />
+        <TextField
+          label="Share"
+          required
+          placeholder={"\\\\nas\\backup"}
+          hint="As in Windows Explorer. An address may stand for the name."
+          {...bind("share")}
+        />
         <div class="fields">
           <TextField label="User" hint="Empty, if the share is open to guests." {...bind("user")} />
           <TextField label="Password of that user" type="password" {...bind("userPassword")} />
@@ -67,8 +112,19 @@ function Where({ fields: { form, set, bind } }: { fields: Fields }) {
   return (
     <>
       <Select label="Connected to" value={form.node} options={machineOptions(others, node)} onChange={set("node")} />
-      <TextField label="Folder" required placeholder="/media/usb/ppn" hint="The disk must be mounted below /media, /mnt or /srv." {...bind("folder")} />
-      <Checkbox label="It may be on that machine’s own disk" hint="Then the backups die with the machine." checked={form.systemDisk} onChange={set("systemDisk")} />
+      <TextField
+        label="Folder"
+        required
+        placeholder="/media/usb/ppn"
+        hint="The disk must be mounted below /media, /mnt or /srv."
+        {...bind("folder")}
+      />
+      <Checkbox
+        label="It may be on that machine’s own disk"
+        hint="Then the backups die with the machine."
+        checked={form.systemDisk}
+        onChange={set("systemDisk")}
+      />
     </>
   );
 }
@@ -107,7 +163,11 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
     return undefined;
   };
   const addOther = async (disk?: string) => {
-    const { place, created } = await request<{ place: Place; created: boolean }>("POST", "/v1/backup-places", placeBody(erases ? { ...form, password: "" } : form, disk));
+    const { place, created } = await request<{ place: Place; created: boolean }>(
+      "POST",
+      "/v1/backup-places",
+      placeBody(erases ? { ...form, password: "" } : form, disk),
+    );
     await untilKnown(place);
     if (created) onCreated(place);
     else toast({ warning: "This place has backups already, so the schedule stays as it is. To back up there, choose it in the schedule." });
@@ -118,14 +178,40 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
   };
   const add = () => (form.kind === "sftp" ? addServer() : form.kind === "usb" ? usb.prepare(addOther) : addOther());
   return (
-    <FormDialog title="Add a place for backups" action={question ? "Yes, go on" : erases ? "Erase and add the place" : "Add the place"} danger={erases} disabled={form.kind === "usb" && !usb.ready}
-      onClose={onClose} onSubmit={() => add().finally(onChange)}>
-      <div class="place-kinds"><Choices label="Kind" value={form.kind} options={KINDS} onChange={set("kind")} /></div>
+    <FormDialog
+      title="Add a place for backups"
+      action={question ? "Yes, go on" : erases ? "Erase and add the place" : "Add the place"}
+      danger={erases}
+      disabled={form.kind === "usb" && !usb.ready}
+      onClose={onClose}
+      onSubmit={() => add().finally(onChange)}
+    >
+      <div class="place-kinds">
+        <Choices label="Kind" value={form.kind} options={KINDS} onChange={set("kind")} />
+      </div>
       {form.kind === "usb" ? <UsbChoice choice={usb} /> : <Where fields={fields} />}
-      {form.kind === "sftp" && !form.password && <p class="hint">All VMs are then backed up there every night{scheduled && !form.also && ", in place of the present schedule"}.</p>}
-      {!erases && <TextField label="Password from the printed page" type="password" hint="Only if the place has backups already." {...bind("password")} />}
-      {form.kind !== "sftp" && !scheduled && !form.password && <Checkbox label="Back up all VMs now, and then every night" checked={form.nightly} onChange={set("nightly")} />}
-      {scheduled && !schedule.second_place && !form.password && <Checkbox label="Make it the second place of the schedule" hint="It then gets every backup too. Best is a place in another building." checked={form.also} onChange={set("also")} />}
+      {form.kind === "sftp" && !form.password && (
+        <p class="hint">All VMs are then backed up there every night{scheduled && !form.also && ", in place of the present schedule"}.</p>
+      )}
+      {!erases && (
+        <TextField
+          label="Password from the printed page"
+          type="password"
+          hint="Only if the place has backups already."
+          {...bind("password")}
+        />
+      )}
+      {form.kind !== "sftp" && !scheduled && !form.password && (
+        <Checkbox label="Back up all VMs now, and then every night" checked={form.nightly} onChange={set("nightly")} />
+      )}
+      {scheduled && !schedule.second_place && !form.password && (
+        <Checkbox
+          label="Make it the second place of the schedule"
+          hint="It then gets every backup too. Best is a place in another building."
+          checked={form.also}
+          onChange={set("also")}
+        />
+      )}
       <div role="status">{question && <Note tone="warn">{question}</Note>}</div>
     </FormDialog>
   );

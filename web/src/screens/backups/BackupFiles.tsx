@@ -21,13 +21,20 @@ export function BackupFiles({ places, first, vm, onClose }: Props) {
   const backup = choices.find(({ id }) => id === form.backup) ?? choices[0];
   return (
     <Dialog title={`Files of ${vm.name}`} wide onClose={onClose}>
-      {places.length > 1 && <Select label="Place" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />}
+      {places.length > 1 && (
+        <Select label="Place" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />
+      )}
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Reading the list of backups" />}
       {data && !backup && <Note>This place has no backup of this VM.</Note>}
       {backup && (
         <>
-          <Select label="Backup" value={backup.id} options={choices.map((one) => [one.id, dateTime(one.time_unix_ms)])} onChange={set("backup")} />
+          <Select
+            label="Backup"
+            value={backup.id}
+            options={choices.map((one) => [one.id, dateTime(one.time_unix_ms)])}
+            onChange={set("backup")}
+          />
           <Files route={path`/v1/backups/${backup.id}`} place={form.key} top={vm.name} back={{ vm: vm.id, backup: backup.id }} />
         </>
       )}

@@ -29,8 +29,19 @@ export function Backups() {
     planned.reload();
   };
   const error = known.error ?? planned.error;
-  const restore = <Opens icon="restart" dialog={(close) => <Restore places={places} first={schedule?.present_place ?? schedule?.place} onClose={close} />}>Restore a VM</Opens>;
-  const first = <button type="button" class="button primary" onClick={() => setAdding(true)}>Add a place</button>;
+  const restore = (
+    <Opens
+      icon="restart"
+      dialog={(close) => <Restore places={places} first={schedule?.present_place ?? schedule?.place} onClose={close} />}
+    >
+      Restore a VM
+    </Opens>
+  );
+  const first = (
+    <button type="button" class="button primary" onClick={() => setAdding(true)}>
+      Add a place
+    </button>
+  );
   return (
     <Page title="Backups" lead="They bring a VM back after a mistake, a theft or a fire." actions={operate && places.length > 0 && restore}>
       <div class="stack">
@@ -53,7 +64,9 @@ export function Backups() {
           </>
         )}
       </div>
-      {adding && <AddPlace places={places} schedule={schedule} onChange={reload} onCreated={setPrinting} onClose={() => setAdding(false)} />}
+      {adding && (
+        <AddPlace places={places} schedule={schedule} onChange={reload} onCreated={setPrinting} onClose={() => setAdding(false)} />
+      )}
       {printing && <PrintedPage place={printing} onClose={() => setPrinting(undefined)} />}
     </Page>
   );

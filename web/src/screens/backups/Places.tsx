@@ -13,7 +13,14 @@ const KINDS = { folder: "A disk or a share", smb: "A NAS or a Windows share", sf
 function Forget({ place, scheduled, onDone, onClose }: { place: Place; scheduled: boolean; onDone: () => void; onClose: () => void }) {
   const [sure, setSure] = useState(false);
   return (
-    <FormDialog title="Forget this place" action="Forget" danger disabled={!sure} onClose={onClose} onSubmit={() => request("DELETE", path`/v1/backup-places/${place.key}`).then(onDone)}>
+    <FormDialog
+      title="Forget this place"
+      action="Forget"
+      danger
+      disabled={!sure}
+      onClose={onClose}
+      onSubmit={() => request("DELETE", path`/v1/backup-places/${place.key}`).then(onDone)}
+    >
       <p>The pool forgets {place.location} and its password. The backups stay there, but only the printed page opens them.</p>
       {scheduled && <Note tone="warn">The schedule backs up to this place. Change or end it first.</Note>}
       <Checkbox label="I have the printed page, or need these backups no more" checked={sure} onChange={setSure} />
@@ -33,16 +40,42 @@ export function Places({ places, schedule, onAdd, onPrint, onChange }: Props) {
   const { own } = useMay();
   const disks = useGet<{ disks: UsbDisk[] }>(places.some(isUsb) ? "/v1/usb-disks" : null, [places.length]).data?.disks ?? [];
   return (
-    <Card title="Places" actions={own && <Button small icon="plus" onClick={onAdd}>Add a place</Button>}>
+    <Card
+      title="Places"
+      actions={
+        own && (
+          <Button small icon="plus" onClick={onAdd}>
+            Add a place
+          </Button>
+        )
+      }
+    >
       <ul class="rows">
         {places.map((place) => (
           <li key={place.key}>
-            <div><strong>{isUsb(place) ? placeTitle(place.location, disks) : place.location}</strong><span class="hint">{isUsb(place) ? place.location : KINDS[place.kind]}</span></div>
+            <div>
+              <strong>{isUsb(place) ? placeTitle(place.location, disks) : place.location}</strong>
+              <span class="hint">{isUsb(place) ? place.location : KINDS[place.kind]}</span>
+            </div>
             {own && (
               <div class="row">
-                <Button small label={`Print the password of ${place.location}`} onClick={() => onPrint(place)}>Print the password</Button>
-                <Opens small kind="quiet" icon="trash" label={`Forget ${place.location}`}
-                  dialog={(close) => <Forget place={place} scheduled={[schedule?.place, schedule?.second_place].includes(place.location)} onDone={onChange} onClose={close} />} />
+                <Button small label={`Print the password of ${place.location}`} onClick={() => onPrint(place)}>
+                  Print the password
+                </Button>
+                <Opens
+                  small
+                  kind="quiet"
+                  icon="trash"
+                  label={`Forget ${place.location}`}
+                  dialog={(close) => (
+                    <Forget
+                      place={place}
+                      scheduled={[schedule?.place, schedule?.second_place].includes(place.location)}
+                      onDone={onChange}
+                      onClose={close}
+                    />
+                  )}
+                />
               </div>
             )}
           </li>

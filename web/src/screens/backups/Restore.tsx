@@ -31,7 +31,9 @@ export function Restore({ places, first, vm, onClose }: Props) {
   const may = useMay();
   const { vms } = usePool();
   const { task, run, leadTo } = useTask();
-  const { data, error } = useLoad(form.key, async (signal) => (await request<{ backups: Backup[] }>("GET", path`/v1/backups?place=${form.key}`, undefined, signal)).backups.reverse());
+  const { data, error } = useLoad(form.key, async (signal) =>
+    (await request<{ backups: Backup[] }>("GET", path`/v1/backups?place=${form.key}`, undefined, signal)).backups.reverse(),
+  );
   const all = (data ?? []).filter((backup) => vm === undefined || backup.vm === vm);
   const newest = all.filter((backup, index) => all.findIndex((other) => other.vm === backup.vm) === index);
   const whose = (newest.find((backup) => backup.vm === form.vm) ?? newest[0])?.vm ?? "";
@@ -54,24 +56,55 @@ export function Restore({ places, first, vm, onClose }: Props) {
     if (typeof result?.old_ports === "string") toast(`The original had published ${result.old_ports}. This VM has not.`);
     leadTo("vms", name);
   };
-  const title = (one: Backup) => vms.find(({ id }) => id === one.vm)?.name ?? `${one.name} (gone; last backup ${dateTime(one.time_unix_ms)})`;
+  const title = (one: Backup) =>
+    vms.find(({ id }) => id === one.vm)?.name ?? `${one.name} (gone; last backup ${dateTime(one.time_unix_ms)})`;
   return (
     <FormDialog title="Restore from a backup" action="Restore" disabled={!backup} onClose={onClose} onSubmit={inPlace ? replace : restore}>
-      {inPlace
-        ? <p>{present.name} keeps its name, addresses and ports. If it runs, it is shut down for a while. Its present state is kept as a snapshot.</p>
-        : <p>This makes a new VM, with an address of its own. The old one is not touched.</p>}
-      {places.length > 1 && <Select label="Place" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />}
+      {inPlace ? (
+        <p>
+          {present.name} keeps its name, addresses and ports. If it runs, it is shut down for a while. Its present state is kept as a
+          snapshot.
+        </p>
+      ) : (
+        <p>This makes a new VM, with an address of its own. The old one is not touched.</p>
+      )}
+      {places.length > 1 && (
+        <Select label="Place" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />
+      )}
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Reading the list of backups" />}
       {data && !backup && <Note>This place has no backup{vm && " of this VM"}.</Note>}
       {backup && (
         <>
           <Select label="VM" value={whose} options={newest.map((one) => [one.vm, title(one)])} onChange={set("vm")} />
-          <Select label="Backup" value={backup.id} options={choices.map((one) => [one.id, `${dateTime(one.time_unix_ms)}, ${bytes(one.data_bytes)}`])} onChange={set("backup")} />
-          {laterEncrypted && !backup.encrypted && <Note tone="warn">This backup is from before the VM was encrypted. Its disk will lie on a machine in clear, until you encrypt it.</Note>}
-          {mayReplace && <Checkbox label="Restore in place" hint={`${present.name} itself goes back to this backup.`} checked={form.inPlace} onChange={set("inPlace")} />}
+          <Select
+            label="Backup"
+            value={backup.id}
+            options={choices.map((one) => [one.id, `${dateTime(one.time_unix_ms)}, ${bytes(one.data_bytes)}`])}
+            onChange={set("backup")}
+          />
+          {laterEncrypted && !backup.encrypted && (
+            <Note tone="warn">
+              This backup is from before the VM was encrypted. Its disk will lie on a machine in clear, until you encrypt it.
+            </Note>
+          )}
+          {mayReplace && (
+            <Checkbox
+              label="Restore in place"
+              hint={`${present.name} itself goes back to this backup.`}
+              checked={form.inPlace}
+              onChange={set("inPlace")}
+            />
+          )}
           {!inPlace && <TextField label="Name of the new VM" placeholder={suggested} {...bind("name")} />}
-          {!inPlace && <Checkbox label="Start it" hint="Its programs run as in the original, and may send the same mails." checked={form.start} onChange={set("start")} />}
+          {!inPlace && (
+            <Checkbox
+              label="Start it"
+              hint="Its programs run as in the original, and may send the same mails."
+              checked={form.start}
+              onChange={set("start")}
+            />
+          )}
         </>
       )}
       <TaskProgress task={task} />

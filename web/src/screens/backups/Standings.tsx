@@ -40,8 +40,16 @@ interface Setting {
 
 const ROWS_MAX = 30;
 const WORK = {
-  backups: { action: "Back up", done: "is backed up", text: "The VM keeps running. Only what changed since its last backup there is stored. Every backup stays for at least 48 hours; then the schedule may thin it out." },
-  proofs: { action: "Prove", done: "boots from its backup", text: "Its newest backup is restored, booted without a network, and thrown away. The VM itself is not touched." },
+  backups: {
+    action: "Back up",
+    done: "is backed up",
+    text: "The VM keeps running. Only what changed since its last backup there is stored. Every backup stays for at least 48 hours; then the schedule may thin it out.",
+  },
+  proofs: {
+    action: "Prove",
+    done: "boots from its backup",
+    text: "Its newest backup is restored, booted without a network, and thrown away. The VM itself is not touched.",
+  },
 };
 
 function Begin({ work, vm, places, schedule, onClose }: Setting & { work: keyof typeof WORK; vm: Standing; onClose: () => void }) {
@@ -49,7 +57,12 @@ function Begin({ work, vm, places, schedule, onClose }: Setting & { work: keyof 
   const { task, run } = useTask();
   const { action, done, text } = WORK[work];
   return (
-    <FormDialog title={`${action} ${vm.name}`} action={action} onClose={onClose} onSubmit={() => run(`/v1/${work}`, { vm: vm.id, place }).then(() => toast(`${vm.name} ${done}.`))}>
+    <FormDialog
+      title={`${action} ${vm.name}`}
+      action={action}
+      onClose={onClose}
+      onSubmit={() => run(`/v1/${work}`, { vm: vm.id, place }).then(() => toast(`${vm.name} ${done}.`))}
+    >
       <p>{text}</p>
       <Select label="Place" value={place} options={places.map(({ location }) => [location, location])} onChange={setPlace} />
       <TaskProgress task={task} />
@@ -69,12 +82,54 @@ function Actions({ vm, ...setting }: Setting & { vm: Standing }) {
   const none = vm.backup_unix_ms === 0;
   return (
     <div class="row">
-      <Opens small label={`Back up ${vm.name} now`} dialog={(close) => <Begin work="backups" vm={vm} {...setting} onClose={close} />}>Back up</Opens>
-      <Opens small disabled={none} label={`Prove ${vm.name}`} dialog={(close) => <Begin work="proofs" vm={vm} {...setting} onClose={close} />}>Prove</Opens>
-      {own && <Opens small disabled={none} label={`Files of ${vm.name}`} dialog={(close) => <BackupFiles places={setting.places} first={setting.schedule?.present_place ?? setting.schedule?.place} vm={vm} onClose={close} />}>Files</Opens>}
-      <Opens small disabled={none} label={`Restore ${vm.name}`} dialog={(close) => <Restore places={setting.places} first={setting.schedule?.present_place ?? setting.schedule?.place} vm={vm.id} onClose={close} />}>Restore</Opens>
-      {setting.schedule && vm.no_backup && <Button small kind="quiet" label={`Take in ${vm.name}`} onClick={leaveOut}>Take in</Button>}
-      {setting.schedule && !vm.no_backup && <Opens small kind="quiet" label={`Leave out ${vm.name}`} dialog={confirm}>Leave out</Opens>}
+      <Opens small label={`Back up ${vm.name} now`} dialog={(close) => <Begin work="backups" vm={vm} {...setting} onClose={close} />}>
+        Back up
+      </Opens>
+      <Opens
+        small
+        disabled={none}
+        label={`Prove ${vm.name}`}
+        dialog={(close) => <Begin work="proofs" vm={vm} {...setting} onClose={close} />}
+      >
+        Prove
+      </Opens>
+      {own && (
+        <Opens
+          small
+          disabled={none}
+          label={`Files of ${vm.name}`}
+          dialog={(close) => (
+            <BackupFiles
+              places={setting.places}
+              first={setting.schedule?.present_place ?? setting.schedule?.place}
+              vm={vm}
+              onClose={close}
+            />
+          )}
+        >
+          Files
+        </Opens>
+      )}
+      <Opens
+        small
+        disabled={none}
+        label={`Restore ${vm.name}`}
+        dialog={(close) => (
+          <Restore places={setting.places} first={setting.schedule?.present_place ?? setting.schedule?.place} vm={vm.id} onClose={close} />
+        )}
+      >
+        Restore
+      </Opens>
+      {setting.schedule && vm.no_backup && (
+        <Button small kind="quiet" label={`Take in ${vm.name}`} onClick={leaveOut}>
+          Take in
+        </Button>
+      )}
+      {setting.schedule && !vm.no_backup && (
+        <Opens small kind="quiet" label={`Leave out ${vm.name}`} dialog={confirm}>
+          Leave out
+        </Opens>
+      )}
     </div>
   );
 }
@@ -83,21 +138,42 @@ function Row({ vm, task, now, ...setting }: Setting & { vm: Standing; task: Task
   const backedUp = vm.backup_unix_ms > 0;
   const proven = vm.proof_unix_ms > 0;
   const failure = (what: string, note: string, advice?: Advice) =>
-    note && <span class="hint bad toned"><Prose text={`The last ${what} failed: ${note}`} advice={advice} /></span>;
+    note && (
+      <span class="hint bad toned">
+        <Prose text={`The last ${what} failed: ${note}`} advice={advice} />
+      </span>
+    );
   return (
     <li>
       <div>
-        <a href={href("vms", vm.id)}><strong>{vm.name}</strong></a>
+        <a href={href("vms", vm.id)}>
+          <strong>{vm.name}</strong>
+        </a>
         {vm.no_backup && <span class="hint">The schedule leaves it out</span>}
-        {!!vm.thinning_unix_ms && <span class="hint warn toned">Its old backups are deleted from {dateTime(vm.thinning_unix_ms)} on. To keep them, leave it out again.</span>}
+        {!!vm.thinning_unix_ms && (
+          <span class="hint warn toned">
+            Its old backups are deleted from {dateTime(vm.thinning_unix_ms)} on. To keep them, leave it out again.
+          </span>
+        )}
         {failure("backup", vm.backup_note, vm.backup_note_advice)}
         {failure("proof", vm.proof_note, vm.proof_note_advice)}
         <TaskProgress task={task} />
       </div>
       <div class="standing">
-        <Badge tone={vm.backup_note ? "bad" : backedUp ? "good" : vm.no_backup ? "quiet" : "warn"} word={backedUp ? `Backed up ${ago(vm.backup_unix_ms, now)}` : "No backup"} />
-        {backedUp && <span class="hint">{capital(proven ? `proven ${ago(vm.proof_unix_ms, now)}${SIGNS[vm.proof_sign] ?? `, up in ${vm.proof_boot_s} s`}` : "not proven yet")}</span>}
-        {backedUp && setting.schedule?.second_place && <span class="hint">Second place: {vm.second_backup_unix_ms ? ago(vm.second_backup_unix_ms, now) : "not yet"}</span>}
+        <Badge
+          tone={vm.backup_note ? "bad" : backedUp ? "good" : vm.no_backup ? "quiet" : "warn"}
+          word={backedUp ? `Backed up ${ago(vm.backup_unix_ms, now)}` : "No backup"}
+        />
+        {backedUp && (
+          <span class="hint">
+            {capital(
+              proven ? `proven ${ago(vm.proof_unix_ms, now)}${SIGNS[vm.proof_sign] ?? `, up in ${vm.proof_boot_s} s`}` : "not proven yet",
+            )}
+          </span>
+        )}
+        {backedUp && setting.schedule?.second_place && (
+          <span class="hint">Second place: {vm.second_backup_unix_ms ? ago(vm.second_backup_unix_ms, now) : "not yet"}</span>
+        )}
       </div>
       {useMay().operate && <Actions vm={vm} {...setting} />}
     </li>
@@ -109,12 +185,18 @@ export function Standings({ standings, ...setting }: Setting & { standings: Stan
   const now = useNow();
   const tasks = usePool().tasks.filter((task) => !task.finished && /^(backup|pro)/.test(task.kind));
   const troubled = (vm: Standing) => Number(vm.backup_note !== "" || vm.proof_note !== "");
-  const found = standings.filter(({ name }) => name.includes(filter.trim().toLowerCase())).sort((a, b) => troubled(b) - troubled(a) || a.name.localeCompare(b.name, "en", { numeric: true }));
+  const found = standings
+    .filter(({ name }) => name.includes(filter.trim().toLowerCase()))
+    .sort((a, b) => troubled(b) - troubled(a) || a.name.localeCompare(b.name, "en", { numeric: true }));
   return (
     <Card title="VMs" actions={standings.length > ROWS_MAX && <Search label="Find a VM" value={filter} onInput={setFilter} />}>
-      {found.length === 0 ? <p class="muted">There is no {filter && "such "}VM.</p> : (
+      {found.length === 0 ? (
+        <p class="muted">There is no {filter && "such "}VM.</p>
+      ) : (
         <ul class="rows standings">
-          {found.slice(0, ROWS_MAX).map((vm) => <Row key={vm.id} vm={vm} now={now} task={tasks.find(({ subject }) => subject === vm.name)} {...setting} />)}
+          {found.slice(0, ROWS_MAX).map((vm) => (
+            <Row key={vm.id} vm={vm} now={now} task={tasks.find(({ subject }) => subject === vm.name)} {...setting} />
+          ))}
         </ul>
       )}
       {found.length > ROWS_MAX && <p class="hint">{found.length - ROWS_MAX} more are not shown. Those with a failure come first.</p>}

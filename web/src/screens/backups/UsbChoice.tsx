@@ -8,13 +8,20 @@ import { chosenDisk, contentText, diskTitle, keyOf, obstacle, usablePath, type U
 
 /** Consent to erase is for one disk with one content, because a disk's id changes with its content. */
 export function useUsbChoice(active: boolean, places: readonly Place[]) {
-  const { data, error, reload } = useGet<{ disks: UsbDisk[]; internal_disks?: UsbDisk[]; silent: string[] }>(active ? "/v1/usb-disks" : null, [useTick(4000)]);
+  const { data, error, reload } = useGet<{ disks: UsbDisk[]; internal_disks?: UsbDisk[]; silent: string[] }>(
+    active ? "/v1/usb-disks" : null,
+    [useTick(4000)],
+  );
   const [picked, pick] = useState("");
   const [doomed, setDoomed] = useState("");
   // While the work goes on, the list changes under it.
   const [frozen, setFrozen] = useState<typeof data>();
   const shown = frozen ?? (data && { ...data, disks: [...data.disks, ...(data.internal_disks ?? [])] });
-  const obstacleOf = (disk: UsbDisk) => obstacle(disk, places.map(({ location }) => location));
+  const obstacleOf = (disk: UsbDisk) =>
+    obstacle(
+      disk,
+      places.map(({ location }) => location),
+    );
   const free = shown?.disks.filter((disk) => !obstacleOf(disk)) ?? [];
   const disk = chosenDisk(free, picked);
   const erase = disk !== undefined && doomed === keyOf(disk);
@@ -23,7 +30,9 @@ export function useUsbChoice(active: boolean, places: readonly Place[]) {
     if (!disk) return undefined;
     setFrozen(shown);
     try {
-      const ready = erase ? (await request<{ disk: UsbDisk }>("POST", path`/v1/nodes/${disk.node}/format-usb-disk`, { disk: disk.id })).disk : disk;
+      const ready = erase
+        ? (await request<{ disk: UsbDisk }>("POST", path`/v1/nodes/${disk.node}/format-usb-disk`, { disk: disk.id })).disk
+        : disk;
       return await add(`${disk.node}:${usablePath(ready) ?? ""}`);
     } finally {
       setFrozen(undefined);
@@ -31,24 +40,62 @@ export function useUsbChoice(active: boolean, places: readonly Place[]) {
     }
   };
   const setErase = (on: boolean) => setDoomed(on && disk ? keyOf(disk) : "");
-  return { shown, error, free, disk, erase, ready: disk !== undefined && (erase || usablePath(disk) !== undefined), obstacleOf, pick, setErase, prepare };
+  return {
+    shown,
+    error,
+    free,
+    disk,
+    erase,
+    ready: disk !== undefined && (erase || usablePath(disk) !== undefined),
+    obstacleOf,
+    pick,
+    setErase,
+    prepare,
+  };
 }
 
-export function UsbChoice({ choice: { shown, error, free, disk, erase, obstacleOf, pick, setErase } }: { choice: ReturnType<typeof useUsbChoice> }) {
+export function UsbChoice({
+  choice: { shown, error, free, disk, erase, obstacleOf, pick, setErase },
+}: {
+  choice: ReturnType<typeof useUsbChoice>;
+}) {
   if (!shown) return error ? <ErrorNote error={error} /> : <Loading />;
   const usable = disk && usablePath(disk) !== undefined;
   return (
     <div class="stack usb">
       {free.every((one) => one.internal) && <Note>Plug a USB disk into one of your machines. It shows here in a few seconds.</Note>}
       {free.length > 0 && (
-        <Choices label="Disk" value={disk ? keyOf(disk) : ""} onChange={pick} options={free.map((one) => ({ value: keyOf(one), title: diskTitle(one), text: `It has ${contentText(one)}.` }))} />
+        <Choices
+          label="Disk"
+          value={disk ? keyOf(disk) : ""}
+          onChange={pick}
+          options={free.map((one) => ({ value: keyOf(one), title: diskTitle(one), text: `It has ${contentText(one)}.` }))}
+        />
       )}
-      {shown.disks.filter(obstacleOf).map((one) => <p key={keyOf(one)} class="hint">{diskTitle(one)}, {obstacleOf(one)}.</p>)}
+      {shown.disks.filter(obstacleOf).map((one) => (
+        <p key={keyOf(one)} class="hint">
+          {diskTitle(one)}, {obstacleOf(one)}.
+        </p>
+      ))}
       {shown.silent.length > 0 && <p class="hint">No answer from {list(shown.silent)}.</p>}
-      {disk?.internal && <Note tone="warn">This disk is inside {disk.node}. A theft or a fire takes it with that machine, so back up to a second place too.</Note>}
-      {disk && !disk.in_use && <Checkbox label="Erase this disk, and format it for backups" checked={erase} onChange={setErase}
-        hint={usable ? "Without this, its files stay, and the backups go into a folder “ppn”." : "PPN cannot use it as it is."} />}
-      {disk && erase && <Note tone="warn">This erases {disk.volumes.length > 0 ? contentText(disk) : "the disk"} for good. Windows cannot read the disk afterwards.</Note>}
+      {disk?.internal && (
+        <Note tone="warn">
+          This disk is inside {disk.node}. A theft or a fire takes it with that machine, so back up to a second place too.
+        </Note>
+      )}
+      {disk && !disk.in_use && (
+        <Checkbox
+          label="Erase this disk, and format it for backups"
+          checked={erase}
+          onChange={setErase}
+          hint={usable ? "Without this, its files stay, and the backups go into a folder “ppn”." : "PPN cannot use it as it is."}
+        />
+      )}
+      {disk && erase && (
+        <Note tone="warn">
+          This erases {disk.volumes.length > 0 ? contentText(disk) : "the disk"} for good. Windows cannot read the disk afterwards.
+        </Note>
+      )}
     </div>
   );
 }

@@ -44,7 +44,10 @@ export function readKeep(text: string): Keep {
 
 const used = (keep: Keep) => PERIOD_LETTERS.filter((letter) => keep[letter] > 0);
 
-export const writeKeep = (keep: Keep): string => used(keep).map((letter) => `${keep[letter]}${letter}`).join(",") || "all";
+export const writeKeep = (keep: Keep): string =>
+  used(keep)
+    .map((letter) => `${keep[letter]}${letter}`)
+    .join(",") || "all";
 
 export function keepText(keep: Keep): string {
   const parts = used(keep).map((letter) => count(keep[letter], PERIODS[letter]));

@@ -22,7 +22,15 @@ export interface UsbDisk {
   volumes: Volume[];
 }
 
-const TYPES = new Map([["ntfs", "NTFS"], ["exfat", "exFAT"], ["vfat", "FAT"], ["apfs", "APFS"], ["hfsplus", "Mac OS"], ["crypto_LUKS", "encrypted"], ["", "unknown"]]);
+const TYPES = new Map([
+  ["ntfs", "NTFS"],
+  ["exfat", "exFAT"],
+  ["vfat", "FAT"],
+  ["apfs", "APFS"],
+  ["hfsplus", "Mac OS"],
+  ["crypto_LUKS", "encrypted"],
+  ["", "unknown"],
+]);
 
 export const keyOf = ({ node, id }: UsbDisk): string => `${node}:${id}`;
 
@@ -42,13 +50,15 @@ export function chosenDisk(free: readonly UsbDisk[], picked: string): UsbDisk | 
 }
 
 export function contentText({ volumes }: UsbDisk): string {
-  const one = ({ label, type, size_bytes }: Volume) => `${label ? `“${label}”` : "a volume without a name"} (${TYPES.get(type) ?? type}, ${bytes(size_bytes)})`;
+  const one = ({ label, type, size_bytes }: Volume) =>
+    `${label ? `“${label}”` : "a volume without a name"} (${TYPES.get(type) ?? type}, ${bytes(size_bytes)})`;
   return volumes.map(one).join(", ") || "no file system";
 }
 
 /** The path on the largest volume that PPN mounts. The small boot partition beside NTFS is not what the owner means. */
 export function usablePath({ volumes, size_bytes }: Pick<UsbDisk, "volumes" | "size_bytes">): string | undefined {
-  return volumes.filter((volume) => volume.path && volume.size_bytes > size_bytes / 10).sort((a, b) => b.size_bytes - a.size_bytes)[0]?.path;
+  return volumes.filter((volume) => volume.path && volume.size_bytes > size_bytes / 10).sort((a, b) => b.size_bytes - a.size_bytes)[0]
+    ?.path;
 }
 
 /** Why the disk cannot become a place, or "". */

@@ -29,9 +29,12 @@ function useDisplay(vm: Vm, kind: ConsoleKind, takeCtrl: () => boolean) {
   useEffect(() => {
     const readLog = async () => new Uint8Array(await (await send("GET", path`/v1/vms/${vm.id}/logs?tail=${LOG_LINES}`)).arrayBuffer());
     let made: Display | undefined;
-    load(kind).then((Kind) => {
-      if (parent.current) setDisplay((made = new Kind({ parent: parent.current, label: `${TITLES[kind]} of ${vm.name}`, readLog, takeCtrl })));
-    }).catch(() => setFailure(MISSING));
+    load(kind)
+      .then((Kind) => {
+        if (parent.current)
+          setDisplay((made = new Kind({ parent: parent.current, label: `${TITLES[kind]} of ${vm.name}`, readLog, takeCtrl })));
+      })
+      .catch(() => setFailure(MISSING));
     return () => made?.close();
   }, []);
   useEffect(() => {
@@ -48,8 +51,14 @@ function KeyRow({ display, ctrl, onCtrl }: { display: Display | undefined; ctrl:
   // A tap must leave the focus in the console, or the phone's keyboard goes away.
   return (
     <div class="keys" role="group" aria-label="Keys" onMouseDown={(event) => event.preventDefault()}>
-      <button type="button" class="button plain small" aria-pressed={ctrl} onClick={onCtrl}>Ctrl</button>
-      {(Object.keys(KEYS) as KeyName[]).map((key) => <Button key={key} small label={KEYS[key].label} onClick={() => display?.press(key)}>{KEYS[key].face}</Button>)}
+      <button type="button" class="button plain small" aria-pressed={ctrl} onClick={onCtrl}>
+        Ctrl
+      </button>
+      {(Object.keys(KEYS) as KeyName[]).map((key) => (
+        <Button key={key} small label={KEYS[key].label} onClick={() => display?.press(key)}>
+          {KEYS[key].face}
+        </Button>
+      ))}
     </div>
   );
 }
@@ -60,9 +69,25 @@ function ScreenButtons({ vm, display, open }: { vm: Vm; display: Display; open: 
   useEffect(() => void (display.keyboard = keyboard), [keyboard]);
   return (
     <>
-      {operate && <Opens small disabled={!keyboard} dialog={(close) => keyboard && <Layout vm={vm} keyboard={keyboard} onDone={reload} onClose={close} />}>Layout</Opens>}
-      <Opens small disabled={!keyboard || !open} dialog={(close) => keyboard && <TypeText keyboard={keyboard} display={display} onClose={close} />}>Type text</Opens>
-      <Button small onClick={display.ctrlAltDel}>Ctrl-Alt-Del</Button>
+      {operate && (
+        <Opens
+          small
+          disabled={!keyboard}
+          dialog={(close) => keyboard && <Layout vm={vm} keyboard={keyboard} onDone={reload} onClose={close} />}
+        >
+          Layout
+        </Opens>
+      )}
+      <Opens
+        small
+        disabled={!keyboard || !open}
+        dialog={(close) => keyboard && <TypeText keyboard={keyboard} display={display} onClose={close} />}
+      >
+        Type text
+      </Opens>
+      <Button small onClick={display.ctrlAltDel}>
+        Ctrl-Alt-Del
+      </Button>
     </>
   );
 }
@@ -95,15 +120,32 @@ function OpenConsole({ vm, kind }: { vm: Vm; kind: ConsoleKind }) {
   return (
     <div class="console" ref={frame}>
       <ErrorNote error={failure} />
-      <div class={`glass ${kind === "console" ? "serial" : "picture"}${open ? "" : " dark"}`} onKeyDownCapture={onKey}><div ref={parent} /></div>
+      <div class={`glass ${kind === "console" ? "serial" : "picture"}${open ? "" : " dark"}`} onKeyDownCapture={onKey}>
+        <div ref={parent} />
+      </div>
       <KeyRow display={display} ctrl={ctrl} onCtrl={() => hold(!ctrl)} />
       <div class="row">
-        <span role="status"><Badge tone={open ? "good" : runs ? "busy" : "quiet"} word={open ? "Connected" : runs ? "Connecting" : "Waits until it runs"} /></span>
-        <span class="hint" id="console-hint">{hint}<span class="wide-only">Ctrl+] takes the keyboard back.</span></span>
-        {display?.speak && <button type="button" class="button plain small on-focus" aria-pressed={speaks} onClick={speak}>Screen reader mode</button>}
-        <button type="button" class="button plain small" ref={way} aria-describedby="console-hint" onClick={() => display?.focus()}>Keyboard</button>
+        <span role="status">
+          <Badge tone={open ? "good" : runs ? "busy" : "quiet"} word={open ? "Connected" : runs ? "Connecting" : "Waits until it runs"} />
+        </span>
+        <span class="hint" id="console-hint">
+          {hint}
+          <span class="wide-only">Ctrl+] takes the keyboard back.</span>
+        </span>
+        {display?.speak && (
+          <button type="button" class="button plain small on-focus" aria-pressed={speaks} onClick={speak}>
+            Screen reader mode
+          </button>
+        )}
+        <button type="button" class="button plain small" ref={way} aria-describedby="console-hint" onClick={() => display?.focus()}>
+          Keyboard
+        </button>
         {display && kind === "screen" && <ScreenButtons vm={vm} display={display} open={open} />}
-        {document.fullscreenEnabled && <Button small onClick={enlarge}>Full screen</Button>}
+        {document.fullscreenEnabled && (
+          <Button small onClick={enlarge}>
+            Full screen
+          </Button>
+        )}
       </div>
     </div>
   );
@@ -122,7 +164,11 @@ export function Console({ vm, first, reachable }: { vm: Vm; first: string | unde
           {kind === undefined && <p class="hint">As if you sat in front of it. It works when its network does not.</p>}
         </div>
         <div class="row">
-          {kinds.map((one) => <button key={one} type="button" class="button" aria-pressed={one === kind} onClick={() => setKind(one)}>{TITLES[one]}</button>)}
+          {kinds.map((one) => (
+            <button key={one} type="button" class="button" aria-pressed={one === kind} onClick={() => setKind(one)}>
+              {TITLES[one]}
+            </button>
+          ))}
           {kind && <Button kind="quiet" small icon="close" label="Close the console" onClick={() => setKind(undefined)} />}
         </div>
       </header>

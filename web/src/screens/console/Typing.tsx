@@ -8,8 +8,16 @@ import type { Display } from "./display";
 export function Layout({ vm, keyboard, onDone, onClose }: { vm: Vm; keyboard: Keyboard; onDone: () => void; onClose: () => void }) {
   const [layout, setLayout] = useState(keyboard.layout);
   return (
-    <FormDialog title={`Keyboard layout of ${vm.name}`} action="Save" onClose={onClose} onSubmit={() => request("PUT", path`/v1/vms/${vm.id}/keyboard`, { layout }).then(onDone)}>
-      <p>If the screen gets other letters than you type, choose the layout that is set inside the VM. It need not be that of your own keyboard.</p>
+    <FormDialog
+      title={`Keyboard layout of ${vm.name}`}
+      action="Save"
+      onClose={onClose}
+      onSubmit={() => request("PUT", path`/v1/vms/${vm.id}/keyboard`, { layout }).then(onDone)}
+    >
+      <p>
+        If the screen gets other letters than you type, choose the layout that is set inside the VM. It need not be that of your own
+        keyboard.
+      </p>
       <Select label="The VM uses" value={layout} options={keyboard.layouts.map(({ name, title }) => [name, title])} onChange={setLayout} />
     </FormDialog>
   );
@@ -17,9 +25,16 @@ export function Layout({ vm, keyboard, onDone, onClose }: { vm: Vm; keyboard: Ke
 
 export function TypeText({ keyboard, display, onClose }: { keyboard: Keyboard; display: Display; onClose: () => void }) {
   const [text, setText] = useState("");
-  const layout = keyboard.layout === "other" ? "It is typed as on an American keyboard; if the system has another one, first choose its layout. " : "";
+  const layout =
+    keyboard.layout === "other" ? "It is typed as on an American keyboard; if the system has another one, first choose its layout. " : "";
   return (
-    <FormDialog title="Type text on the screen" action="Type it" disabled={text === ""} onClose={onClose} onSubmit={() => Promise.resolve(display.type?.(text))}>
+    <FormDialog
+      title="Type text on the screen"
+      action="Type it"
+      disabled={text === ""}
+      onClose={onClose}
+      onSubmit={() => Promise.resolve(display.type?.(text))}
+    >
       <TextField label="Text" rows={3} hint={`${layout}The end of a line presses Enter.`} value={text} onInput={setText} />
     </FormDialog>
   );

@@ -38,7 +38,12 @@ async function connectOnce(url: string, display: Display, onOpen: () => void, si
   return end.code === REFUSED ? { code: "refused", message: end.reason } : undefined;
 }
 
-export async function stayConnected(url: string, display: Display, onChange: (connection: Connection) => void, signal: AbortSignal): Promise<void> {
+export async function stayConnected(
+  url: string,
+  display: Display,
+  onChange: (connection: Connection) => void,
+  signal: AbortSignal,
+): Promise<void> {
   const tell = (connection: Connection) => {
     if (!signal.aborted) onChange(connection);
   };

@@ -26,13 +26,35 @@ export function withCtrl(text: string): string {
 const named = (prefix: string, characters: string) => Array.from(characters, (character) => prefix + character);
 /** KeyboardEvent.code by scancode. */
 const CODES: Partial<Record<number, string>> = {
-  ...Object.fromEntries([
-    "", "Escape", ...named("Digit", "1234567890"), "Minus", "Equal", "Backspace",
-    "Tab", ...named("Key", "QWERTYUIOP"), "BracketLeft", "BracketRight", "Enter",
-    "ControlLeft", ...named("Key", "ASDFGHJKL"), "Semicolon", "Quote", "Backquote",
-    "ShiftLeft", "Backslash", ...named("Key", "ZXCVBNM"), "Comma", "Period", "Slash",
-  ].entries()),
-  0x39: "Space", 0x56: "IntlBackslash", 0xb8: "AltRight",
+  ...Object.fromEntries(
+    [
+      "",
+      "Escape",
+      ...named("Digit", "1234567890"),
+      "Minus",
+      "Equal",
+      "Backspace",
+      "Tab",
+      ...named("Key", "QWERTYUIOP"),
+      "BracketLeft",
+      "BracketRight",
+      "Enter",
+      "ControlLeft",
+      ...named("Key", "ASDFGHJKL"),
+      "Semicolon",
+      "Quote",
+      "Backquote",
+      "ShiftLeft",
+      "Backslash",
+      ...named("Key", "ZXCVBNM"),
+      "Comma",
+      "Period",
+      "Slash",
+    ].entries(),
+  ),
+  0x39: "Space",
+  0x56: "IntlBackslash",
+  0xb8: "AltRight",
 };
 
 export const codesOf = (stroke: Stroke): string[] => stroke.map((scancode) => CODES[scancode] ?? "");
@@ -58,7 +80,8 @@ export interface Pressed {
 export function translate({ layout, keys }: Keyboard, { key, code, shift, altGr, capsLock }: Pressed): Stroke[] | undefined {
   if (layout === "other" || code.startsWith("Numpad") || key === " ") return undefined;
   const own = [...(shift ? ["ShiftLeft"] : []), ...(altGr ? ["AltRight"] : []), code].join();
-  const beginsWithIt = (strokes: Stroke[] | undefined, count: number) => strokes?.length === count && codesOf(strokes[0] ?? []).join() === own;
+  const beginsWithIt = (strokes: Stroke[] | undefined, count: number) =>
+    strokes?.length === count && codesOf(strokes[0] ?? []).join() === own;
   // The browser does not say which accent a dead key has. The guest gets it only if it has a dead key there too.
   if (key === "Dead") return Object.values(keys).some((strokes) => beginsWithIt(strokes, 2)) ? undefined : [];
   // The guest's Caps Lock is on too, and changes the case again.

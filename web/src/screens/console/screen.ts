@@ -27,7 +27,14 @@ export class Screen implements Display {
 
   constructor(private readonly options: DisplayOptions) {
     const { field } = this;
-    Object.assign(field, { className: "unseen", tabIndex: -1, autocapitalize: "off", autocomplete: "off", spellcheck: false, hidden: !this.touch });
+    Object.assign(field, {
+      className: "unseen",
+      tabIndex: -1,
+      autocapitalize: "off",
+      autocomplete: "off",
+      spellcheck: false,
+      hidden: !this.touch,
+    });
     field.setAttribute("autocorrect", "off");
     field.setAttribute("aria-label", `Keyboard of ${options.label}`);
     field.onfocus = () => this.refill();
@@ -65,7 +72,8 @@ export class Screen implements Display {
   type = (text: string): void => {
     if (this.keyboard === undefined || this.rfb === undefined) throw new Error("The screen is not connected. Nothing was typed.");
     const strokes = strokesOf(this.keyboard, text);
-    if (this.waiting.length + strokes.length > WAITING_KEYS_MAX) throw new Error(`The text is too long. Type at most ${WAITING_KEYS_MAX} keys at a time.`);
+    if (this.waiting.length + strokes.length > WAITING_KEYS_MAX)
+      throw new Error(`The text is too long. Type at most ${WAITING_KEYS_MAX} keys at a time.`);
     for (const stroke of strokes) this.enqueue(codesOf(stroke));
   };
 
@@ -94,12 +102,15 @@ export class Screen implements Display {
     if (key === "Shift") this.shiftKey = code;
     if (this.keyboard === undefined || event.target === this.field || ["Shift", "Alt", "AltGraph", "Control"].includes(key)) return;
     const altGr = event.getModifierState("AltGraph") || (ON_MAC && event.altKey);
-    const strokes = this.accentWaits ? undefined : translate(this.keyboard, { key, code, shift, altGr, capsLock: event.getModifierState("CapsLock") });
+    const strokes = this.accentWaits
+      ? undefined
+      : translate(this.keyboard, { key, code, shift, altGr, capsLock: event.getModifierState("CapsLock") });
     this.accentWaits = key === "Dead" && strokes === undefined && !this.accentWaits;
     if (strokes === undefined) return;
     event.preventDefault();
     event.stopPropagation();
-    for (const held of [...(shift ? ["ShiftLeft", "ShiftRight"] : []), ...(altGr ? ["AltLeft", "AltRight"] : [])]) this.rfb?.sendKey(NO_KEYSYM, held, false);
+    for (const held of [...(shift ? ["ShiftLeft", "ShiftRight"] : []), ...(altGr ? ["AltLeft", "AltRight"] : [])])
+      this.rfb?.sendKey(NO_KEYSYM, held, false);
     for (const stroke of strokes) this.strike(codesOf(stroke));
     if (shift && this.shiftKey !== undefined) this.rfb?.sendKey(NO_KEYSYM, this.shiftKey, true);
   }

@@ -73,9 +73,12 @@ export class Serial implements Display {
 
   recall = (): void => {
     const { socket } = this;
-    this.options.readLog().then((log) => {
-      if (this.socket === socket) this.replay(log);
-    }).catch(() => undefined); // its machine may be off too
+    this.options
+      .readLog()
+      .then((log) => {
+        if (this.socket === socket) this.replay(log);
+      })
+      .catch(() => undefined); // its machine may be off too
   };
 
   speak = (on: boolean): void => {

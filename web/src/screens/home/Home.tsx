@@ -26,17 +26,32 @@ function summary(pool: Pool, now: number): string[] {
   const proof = newest((vm) => vm.proof_unix_ms);
   return [
     `${share(machines.filter((machine) => !isDown(machine)).length, machines.length, "machine")} up`,
-    pool.vms.length === 0 ? "No VMs yet" : `${share(pool.vms.filter((vm) => vm.state === "running").length, pool.vms.length, "VM")} running`,
+    pool.vms.length === 0
+      ? "No VMs yet"
+      : `${share(pool.vms.filter((vm) => vm.state === "running").length, pool.vms.length, "VM")} running`,
     ...(backup > 0 ? [`Last backup ${ago(backup, now)}`] : []),
     ...(proof > 0 ? [`A backup last booted ${ago(proof, now)}`] : []),
   ];
 }
 
 function FoldersOffer() {
-  const setUp = <LinkButton kind="primary" href={href("folders")}>Set up shared folders</LinkButton>;
+  const setUp = (
+    <LinkButton kind="primary" href={href("folders")}>
+      Set up shared folders
+    </LinkButton>
+  );
   return (
     <Card>
-      <Empty icon="folder" title="Shared folders for your office" actions={<>{setUp}<LinkButton href={href("new")}>See all choices</LinkButton></>}>
+      <Empty
+        icon="folder"
+        title="Shared folders for your office"
+        actions={
+          <>
+            {setUp}
+            <LinkButton href={href("new")}>See all choices</LinkButton>
+          </>
+        }
+      >
         They take the place of a NAS: each person gets a login, and each file its earlier versions.
       </Empty>
     </Card>
@@ -51,26 +66,59 @@ export function Home() {
   const { tone, title, text } = verdict(pool);
   const appsFirst = [...pool.vms.filter((vm) => vm.app), ...pool.vms.filter((vm) => !vm.app)];
   const more = (total: number, shown: number, what: string, place: string) =>
-    total > shown && <LinkButton small kind="quiet" href={href(place)}>All {count(total, what)}</LinkButton>;
+    total > shown && (
+      <LinkButton small kind="quiet" href={href(place)}>
+        All {count(total, what)}
+      </LinkButton>
+    );
   return (
     <div class="page">
       <header class={`verdict ${tone}`}>
-        <span class="emblem"><Icon name={tone === "good" ? "safe" : tone === "busy" ? "check" : "unsafe"} /></span>
+        <span class="emblem">
+          <Icon name={tone === "good" ? "safe" : tone === "busy" ? "check" : "unsafe"} />
+        </span>
         <div>
-          <div aria-live="polite"><h1>{title}</h1>{text && <p class="because">{text}</p>}</div>
-          <ul class="summary">{summary(pool, now).map((part) => <li key={part}>{part}</li>)}</ul>
+          <div aria-live="polite">
+            <h1>{title}</h1>
+            {text && <p class="because">{text}</p>}
+          </div>
+          <ul class="summary">
+            {summary(pool, now).map((part) => (
+              <li key={part}>{part}</li>
+            ))}
+          </ul>
         </div>
       </header>
       {pool.vms.length === 0 && pool.status?.phase === "member" && may.operate && tone !== "bad" && <FoldersOffer />}
       <ProblemList />
       <Releases onlyNews />
       {pool.vms.length > 0 && (
-        <Section title={appsFirst[0]?.app ? "Apps and VMs" : "VMs"} actions={<>{more(pool.vms.length, VM_CARDS, "VM", "vms")}{may.operate && <LinkButton small icon="plus" href={href("new")}>New VM</LinkButton>}</>}>
-          <div class="grid">{troubleFirst(appsFirst, vmState, VM_CARDS).map((vm) => <VmCard key={vm.id} vm={vm} pool={pool} latest={figures.get(vm.id)} />)}</div>
+        <Section
+          title={appsFirst[0]?.app ? "Apps and VMs" : "VMs"}
+          actions={
+            <>
+              {more(pool.vms.length, VM_CARDS, "VM", "vms")}
+              {may.operate && (
+                <LinkButton small icon="plus" href={href("new")}>
+                  New VM
+                </LinkButton>
+              )}
+            </>
+          }
+        >
+          <div class="grid">
+            {troubleFirst(appsFirst, vmState, VM_CARDS).map((vm) => (
+              <VmCard key={vm.id} vm={vm} pool={pool} latest={figures.get(vm.id)} />
+            ))}
+          </div>
         </Section>
       )}
       <Section title="Machines" actions={more(pool.machines.length, MACHINE_CARDS, "machine", "machines")}>
-        <div class="grid">{troubleFirst(pool.machines, machineState, MACHINE_CARDS).map((machine) => <MachineCard key={machine.id} machine={machine} latest={figures.get(machine.id)} />)}</div>
+        <div class="grid">
+          {troubleFirst(pool.machines, machineState, MACHINE_CARDS).map((machine) => (
+            <MachineCard key={machine.id} machine={machine} latest={figures.get(machine.id)} />
+          ))}
+        </div>
       </Section>
     </div>
   );

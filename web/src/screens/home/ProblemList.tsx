@@ -23,10 +23,17 @@ function Row({ problem, alike, first }: { problem: Problem; alike: number; first
         <strong>{title}</strong>
         {alike > 0 && <span class="muted"> and {alike} more like it</span>}
         {text && <p class="muted">{details}</p>}
-        <p>{words} <a href={helpOf(problem)}>Explain<span class="unseen"> this problem</span></a></p>
+        <p>
+          {words}{" "}
+          <a href={helpOf(problem)}>
+            Explain<span class="unseen"> this problem</span>
+          </a>
+        </p>
       </div>
       <div class="row">
-        {ways.map((way, at) => <WayButton key={way.text} way={way} look={first && at === 0 && severity !== "info" ? "primary" : "plain"} />)}
+        {ways.map((way, at) => (
+          <WayButton key={way.text} way={way} look={first && at === 0 && severity !== "info" ? "primary" : "plain"} />
+        ))}
       </div>
     </li>
   );
@@ -39,11 +46,17 @@ export function ProblemList() {
   const first = firstRows(problems);
   const rows = whole ? problems.map((problem) => ({ problem, alike: 0 })) : first;
   if (problems.length === 0) return null;
-  const toggle = <Button small kind="quiet" onClick={() => setWhole(!whole)}>{whole ? "Show fewer" : `Show all ${problems.length}`}</Button>;
+  const toggle = (
+    <Button small kind="quiet" onClick={() => setWhole(!whole)}>
+      {whole ? "Show fewer" : `Show all ${problems.length}`}
+    </Button>
+  );
   return (
     <Card title="To do" actions={problems.length > first.length && toggle}>
       <ol class="rows todos" aria-label="Problems">
-        {rows.map((row, at) => <Row key={`${row.problem.code} ${row.problem.subject.id ?? ""} ${at}`} {...row} first={at === 0} />)}
+        {rows.map((row, at) => (
+          <Row key={`${row.problem.code} ${row.problem.subject.id ?? ""} ${at}`} {...row} first={at === 0} />
+        ))}
       </ol>
       {whole && Boolean(status?.problems_left_out) && <p class="hint">{status?.problems_left_out} more are not listed.</p>}
     </Card>

@@ -29,12 +29,25 @@ interface Admin {
 function useRows<T>(name: "invites" | "admins") {
   const { data, error } = useLoad(name, async (signal) => (await command<Record<typeof name, T[]>>(name, {}, undefined, signal))[name]);
   const [dropped, setDropped] = useState<T[]>([]);
-  const state = <><ErrorNote error={error} />{!data && !error && <Loading />}</>;
+  const state = (
+    <>
+      <ErrorNote error={error} />
+      {!data && !error && <Loading />}
+    </>
+  );
   return { rows: data?.filter((row) => !dropped.includes(row)), drop: (row: T) => setDropped((old) => [...old, row]), state };
 }
 
 function Row({ title, hint, children }: { title: string; hint: string; children: ComponentChildren }) {
-  return <li><div><strong>{title}</strong><span class="hint">{hint}</span></div>{children}</li>;
+  return (
+    <li>
+      <div>
+        <strong>{title}</strong>
+        <span class="hint">{hint}</span>
+      </div>
+      {children}
+    </li>
+  );
 }
 
 export function InvitesDialog({ onClose }: { onClose: () => void }) {
@@ -55,7 +68,9 @@ export function InvitesDialog({ onClose }: { onClose: () => void }) {
       <ul class="rows">
         {open?.map((invite) => (
           <Row key={invite.id} title={invite.id} hint={hint(invite)}>
-            <Button small label={`Close the invite ${invite.id}`} onClick={() => close(invite)}>Close the invite</Button>
+            <Button small label={`Close the invite ${invite.id}`} onClick={() => close(invite)}>
+              Close the invite
+            </Button>
           </Row>
         ))}
       </ul>
@@ -68,7 +83,13 @@ export function AdminKeysDialog({ onClose }: { onClose: () => void }) {
   const nameOf = (admin: Admin) => admin.name || "founder";
   const isRoot = (admin: Admin) => admin.powers.split(",").includes("root");
   const remove = (admin: Admin) => (close: () => void) => (
-    <FormDialog title={`Remove the key ${nameOf(admin)}?`} action="Remove" danger onClose={close} onSubmit={() => command("admin-remove", { key: admin.key }).then(() => drop(admin))}>
+    <FormDialog
+      title={`Remove the key ${nameOf(admin)}?`}
+      action="Remove"
+      danger
+      onClose={close}
+      onSubmit={() => command("admin-remove", { key: admin.key }).then(() => drop(admin))}
+    >
       <p>It can sign nothing more, and its invites are closed. The machines and devices that it has added stay.</p>
     </FormDialog>
   );
@@ -77,11 +98,13 @@ export function AdminKeysDialog({ onClose }: { onClose: () => void }) {
       <p>They decide who is a member. Only your paper replaces a root key: see “It was the first machine” in the manual.</p>
       {state}
       <ul class="rows">
-        {rows?.filter((admin) => admin.live).map((admin) => (
-          <Row key={admin.key} title={nameOf(admin)} hint={`${admin.fingerprint}${isRoot(admin) ? ", a root key" : ""}`}>
-            {!isRoot(admin) && <Opens small kind="quiet" icon="trash" label={`Remove ${nameOf(admin)}`} dialog={remove(admin)} />}
-          </Row>
-        ))}
+        {rows
+          ?.filter((admin) => admin.live)
+          .map((admin) => (
+            <Row key={admin.key} title={nameOf(admin)} hint={`${admin.fingerprint}${isRoot(admin) ? ", a root key" : ""}`}>
+              {!isRoot(admin) && <Opens small kind="quiet" icon="trash" label={`Remove ${nameOf(admin)}`} dialog={remove(admin)} />}
+            </Row>
+          ))}
       </ul>
     </Dialog>
   );

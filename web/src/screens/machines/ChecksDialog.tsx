@@ -15,22 +15,37 @@ function Row({ finding }: { finding: Finding }) {
     <li class={LOOKS[severity][0]}>
       <Icon name={LOOKS[severity][1]} />
       <div>
-        <span class="unseen">{severity}: </span>{details}
+        <span class="unseen">{severity}: </span>
+        {details}
         {words && <span class="hint">{words}</span>}
-        {buttons.length > 0 && <div class="row">{buttons.map((way) => <WayButton key={way.text} way={way} look="plain small" />)}</div>}
+        {buttons.length > 0 && (
+          <div class="row">
+            {buttons.map((way) => (
+              <WayButton key={way.text} way={way} look="plain small" />
+            ))}
+          </div>
+        )}
       </div>
     </li>
   );
 }
 
 function Findings({ findings }: { findings: Finding[] }) {
-  return <ul class="rows fates">{findings.map((finding) => <Row key={finding.text} finding={finding} />)}</ul>;
+  return (
+    <ul class="rows fates">
+      {findings.map((finding) => (
+        <Row key={finding.text} finding={finding} />
+      ))}
+    </ul>
+  );
 }
 
 /** ppn doctor. Where the page is served, it also works while ppn-node does not answer. */
 export function ChecksDialog({ node, onClose }: { node: string; onClose: () => void }) {
   const here = usePool().status?.name === node;
-  const { data, error } = useLoad<{ findings: Finding[] }>(node, (signal) => (here ? command("doctor", {}, undefined, signal) : request("GET", path`/v1/nodes/${node}/checks`, undefined, signal)));
+  const { data, error } = useLoad<{ findings: Finding[] }>(node, (signal) =>
+    here ? command("doctor", {}, undefined, signal) : request("GET", path`/v1/nodes/${node}/checks`, undefined, signal),
+  );
   const of = (severity: Finding["severity"]) => data?.findings.filter((finding) => finding.severity === severity) ?? [];
   return (
     <Dialog title={`Checks of ${node}`} wide onClose={onClose}>
@@ -38,7 +53,12 @@ export function ChecksDialog({ node, onClose }: { node: string; onClose: () => v
       {!data && !error && <Loading text="Checking" />}
       {data && of("problem").length === 0 && <Note tone="good">No problem was found.</Note>}
       <Findings findings={[...of("problem"), ...of("hint")]} />
-      {of("ok").length > 0 && <details><summary>{count(of("ok").length, "check")} passed</summary><Findings findings={of("ok")} /></details>}
+      {of("ok").length > 0 && (
+        <details>
+          <summary>{count(of("ok").length, "check")} passed</summary>
+          <Findings findings={of("ok")} />
+        </details>
+      )}
     </Dialog>
   );
 }

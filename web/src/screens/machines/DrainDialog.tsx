@@ -24,19 +24,28 @@ export async function look(vms: Vm[], signal: AbortSignal): Promise<Outlook[]> {
 function sentence({ plan, problem }: Outlook): string {
   if (plan === undefined) return `Cannot go: ${problem?.message ?? ""}`;
   const way = { live: ", and keeps running", stopped: "", restart: `, and is restarted: ${plan.why ?? ""}` }[plan.way];
-  return [`Goes to ${plan.to}${plan.to_rented ? " (rented: its provider can read the VM)" : ""}${way}.`, ...plan.notes.map(capital)].join(" ");
+  return [`Goes to ${plan.to}${plan.to_rented ? " (rented: its provider can read the VM)" : ""}${way}.`, ...plan.notes.map(capital)].join(
+    " ",
+  );
 }
 
 export function DrainDialog({ node, onClose }: { node: string; onClose: () => void }) {
   const { vms } = usePool();
   const [task, setTask] = useState<Task>();
-  const { data, error, reload } = useLoad(node, (signal) => look(vms.filter((vm) => vm.node === node), signal));
+  const { data, error, reload } = useLoad(node, (signal) =>
+    look(
+      vms.filter((vm) => vm.node === node),
+      signal,
+    ),
+  );
   const ids = (chosen: (outlook: Outlook) => unknown) => (data ?? []).filter(chosen).map(({ vm }) => vm.id);
   const drain = async () => {
     // Only what was shown is allowed.
     const allowed = { restart_vms: ids(({ plan }) => plan?.way === "restart"), rented_vms: ids(({ plan }) => plan?.to_rented) };
     const losing = ids(({ plan }) => plan?.loses_usb);
-    await runTask(path`/v1/nodes/${node}/drain`, losing.length > 0 ? { ...allowed, usb_loss_vms: losing } : allowed, setTask).finally(reload);
+    await runTask(path`/v1/nodes/${node}/drain`, losing.length > 0 ? { ...allowed, usb_loss_vms: losing } : allowed, setTask).finally(
+      reload,
+    );
     toast(`${node} has no VMs now, and takes no new ones.`);
   };
   return (
@@ -50,7 +59,9 @@ export function DrainDialog({ node, onClose }: { node: string; onClose: () => vo
             <li key={outlook.vm.id}>
               <div>
                 <strong>{outlook.vm.name}</strong>
-                <span class={outlook.plan && !outlook.plan.loses_usb ? "hint" : "hint toned warn"}><Prose text={sentence(outlook)} advice={outlook.problem} /></span>
+                <span class={outlook.plan && !outlook.plan.loses_usb ? "hint" : "hint toned warn"}>
+                  <Prose text={sentence(outlook)} advice={outlook.problem} />
+                </span>
               </div>
             </li>
           ))}

@@ -23,7 +23,13 @@ function WhoseChoice({ value, onChange }: { value: Whose; onChange: (whose: Whos
 }
 
 export function Words({ words }: { words: string }) {
-  return <ol class="words" aria-label="The six words">{words.split(/[\s-]+/).map((word, index) => <li key={index}>{word}</li>)}</ol>;
+  return (
+    <ol class="words" aria-label="The six words">
+      {words.split(/[\s-]+/).map((word, index) => (
+        <li key={index}>{word}</li>
+      ))}
+    </ol>
+  );
 }
 
 export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void }) {
@@ -38,13 +44,24 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
   };
   return (
     <FormDialog title={`Admit ${join.name}?`} action="The words match: admit" onSubmit={admit} onClose={onClose}>
-      <p>The new machine shows six words: on its screen with PPN OS, and in <code>sudo ppn status</code> with Debian. They must be these:</p>
+      <p>
+        The new machine shows six words: on its screen with PPN OS, and in <code>sudo ppn status</code> with Debian. They must be these:
+      </p>
       <Words words={join.words} />
       <WhoseChoice value={whose} onChange={setWhose} />
-      {whose === "rented" && <Checkbox label="Let it relay" hint="It passes on packets, which it cannot read, between machines that cannot meet." checked={relay} onChange={setRelay} />}
+      {whose === "rented" && (
+        <Checkbox
+          label="Let it relay"
+          hint="It passes on packets, which it cannot read, between machines that cannot meet."
+          checked={relay}
+          onChange={setRelay}
+        />
+      )}
       {down.length > 0 && (
         <Select
-          label="Does it replace a machine?" value={replaces} onChange={setReplaces}
+          label="Does it replace a machine?"
+          value={replaces}
+          onChange={setReplaces}
           options={[["", "No"], ...down.map((machine) => [machine.id, `Yes, ${machine.name}`] as const)]}
           hint={replaces && "The old one can never join again. Take its VMs over first."}
         />
@@ -55,8 +72,17 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
 
 export function DenyDialog({ join, onClose }: { join: Join; onClose: () => void }) {
   return (
-    <FormDialog title={`Deny ${join.name}?`} action="Deny" danger onSubmit={() => request("POST", path`/v1/joins/${join.id}/deny`)} onClose={onClose}>
-      <p>That is permanent. If it is yours after all, give it a new identity, with which it asks again: the key i on the screen of PPN OS, or <code>sudo ppn-node --rejoin</code> on Debian.</p>
+    <FormDialog
+      title={`Deny ${join.name}?`}
+      action="Deny"
+      danger
+      onSubmit={() => request("POST", path`/v1/joins/${join.id}/deny`)}
+      onClose={onClose}
+    >
+      <p>
+        That is permanent. If it is yours after all, give it a new identity, with which it asks again: the key i on the screen of PPN OS, or{" "}
+        <code>sudo ppn-node --rejoin</code> on Debian.
+      </p>
     </FormDialog>
   );
 }
@@ -71,7 +97,9 @@ function Invite() {
         <Copy text={invite.token} what="the invite" />
         <p>Save it on the new machine, in a file that only root can read, and run there:</p>
         <Copy text="sudo ppn setup token=@FILE" what="the command" />
-        <Note tone="warn">Whoever has it gets in, so send it in private. It is good for one machine, until {clock(invite.expires_unix_ms)}.</Note>
+        <Note tone="warn">
+          Whoever has it gets in, so send it in private. It is good for one machine, until {clock(invite.expires_unix_ms)}.
+        </Note>
       </>
     );
   }
@@ -79,7 +107,9 @@ function Invite() {
     <>
       <WhoseChoice value={whose} onChange={setWhose} />
       <ErrorNote error={error} />
-      <Button kind="primary" busy={busy} onClick={() => run(async () => setInvite(await request("POST", "/v1/invites", rightsOf(whose))))}>Make an invite</Button>
+      <Button kind="primary" busy={busy} onClick={() => run(async () => setInvite(await request("POST", "/v1/invites", rightsOf(whose))))}>
+        Make an invite
+      </Button>
     </>
   );
 }
@@ -103,19 +133,32 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
   return (
     <Dialog title="Add a machine" onClose={onClose}>
       <Choices label="How shall it join?" value={way} options={WAYS} onChange={setWay} />
-      {way === "stick" && <StickForm rented={whose === "rented"}><WhoseChoice value={whose} onChange={setWhose} /></StickForm>}
+      {way === "stick" && (
+        <StickForm rented={whose === "rented"}>
+          <WhoseChoice value={whose} onChange={setWhose} />
+        </StickForm>
+      )}
       {way === "words" && (
         <>
-          <p>With PPN OS, press j on its screen and type <code>{seed}</code>. With Debian 12 or 13, install PPN's package and run there:</p>
+          <p>
+            With PPN OS, press j on its screen and type <code>{seed}</code>. With Debian 12 or 13, install PPN's package and run there:
+          </p>
           <Copy text={`sudo ppn setup seed=${seed}`} what="the command" />
           {joins.length === 0 && <Loading text="It appears here when it asks" />}
-          {joins.map((join) => <Button key={join.id} kind="primary" onClick={() => setChosen(join)}>{join.name} asks: compare the words</Button>)}
+          {joins.map((join) => (
+            <Button key={join.id} kind="primary" onClick={() => setChosen(join)}>
+              {join.name} asks: compare the words
+            </Button>
+          ))}
         </>
       )}
       {way === "invite" && <Invite />}
       {way === "ssh" && (
         <>
-          <p>Run this on {status?.name}, if that runs Debian, with a login on the new machine that may use sudo. For a rented one, add <code>--rented</code>. For a Raspberry Pi, add <code>--package</code> and the arm64 package.</p>
+          <p>
+            Run this on {status?.name}, if that runs Debian, with a login on the new machine that may use sudo. For a rented one, add{" "}
+            <code>--rented</code>. For a Raspberry Pi, add <code>--package</code> and the arm64 package.
+          </p>
           <Copy text="sudo ppn enroll USER@HOST" what="the command" />
         </>
       )}

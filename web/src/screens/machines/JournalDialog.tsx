@@ -8,10 +8,19 @@ export function JournalDialog({ node, onClose }: { node: string; onClose: () => 
   const { data, error, reload } = useGet<{ lines: string[] }>(path`/v1/nodes/${node}/journal?lines=${LINES}`);
   return (
     <Dialog title={`Log of ${node}`} wide onClose={onClose}>
-      <p class="muted">What PPN has logged there, the newest first. <Button small onClick={reload}>Refresh</Button></p>
+      <p class="muted">
+        What PPN has logged there, the newest first.{" "}
+        <Button small onClick={reload}>
+          Refresh
+        </Button>
+      </p>
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Reading" />}
-      {data && <pre class="journal" tabIndex={0}>{[...data.lines].reverse().join("\n") || "The log is empty."}</pre>}
+      {data && (
+        <pre class="journal" tabIndex={0}>
+          {[...data.lines].reverse().join("\n") || "The log is empty."}
+        </pre>
+      )}
     </Dialog>
   );
 }

@@ -24,18 +24,41 @@ export function Labels({ machine }: { machine: Machine }) {
   const mine = operate && machine.self === true;
   const labels = Object.entries(machine.labels);
   return (
-    <Card title="Labels" actions={mine && <Button small icon="plus" onClick={() => setAdding(true)}>Add a label</Button>}>
+    <Card
+      title="Labels"
+      actions={
+        mine && (
+          <Button small icon="plus" onClick={() => setAdding(true)}>
+            Add a label
+          </Button>
+        )
+      }
+    >
       {labels.length > 0 && (
         <ul class="row">
           {labels.map(([key, value]) => (
             <li key={key} class="label">
               {key}={value}
-              {mine && !machine.labels_by_admin?.includes(key) && <Button small kind="quiet" icon="close" label={`Remove the label ${key}`} onClick={() => setLabel(key, null)} />}
+              {mine && !machine.labels_by_admin?.includes(key) && (
+                <Button small kind="quiet" icon="close" label={`Remove the label ${key}`} onClick={() => setLabel(key, null)} />
+              )}
             </li>
           ))}
         </ul>
       )}
-      <p class="hint">A VM can ask for a machine with certain labels.{operate && !mine && ("os" in machine ? ` To change them, use a device that connects through ${machine.name}.` : <> To change them, run <code>ppn label</code> or <code>ppn web</code> on {machine.name}.</>)}</p>
+      <p class="hint">
+        A VM can ask for a machine with certain labels.
+        {operate &&
+          !mine &&
+          ("os" in machine ? (
+            ` To change them, use a device that connects through ${machine.name}.`
+          ) : (
+            <>
+              {" "}
+              To change them, run <code>ppn label</code> or <code>ppn web</code> on {machine.name}.
+            </>
+          ))}
+      </p>
       {adding && <LabelDialog onClose={() => setAdding(false)} />}
     </Card>
   );

@@ -2,7 +2,17 @@ import { path, request } from "../../api/client";
 import { Button, FormDialog, Note, toast } from "../../ui";
 import { Words } from "./Joining";
 
-export function LockedDiskDialog({ node, words, cause, onClose }: { node: string; words: string; cause: string | undefined; onClose: () => void }) {
+export function LockedDiskDialog({
+  node,
+  words,
+  cause,
+  onClose,
+}: {
+  node: string;
+  words: string;
+  cause: string | undefined;
+  onClose: () => void;
+}) {
   const target = path`/v1/nodes/${node}/state-key`;
   const agree = async () => {
     await request("POST", target, { words });
@@ -15,12 +25,18 @@ export function LockedDiskDialog({ node, words, cause, onClose }: { node: string
   };
   return (
     <FormDialog title={`Unlock the disk of ${node}?`} action="The words match: unlock" onSubmit={agree} onClose={onClose}>
-      <p>{node} does not start as it did before{cause === undefined ? ", for example after a firmware update or a repair" : `: ${cause}`}. Its own screen must show these six words:</p>
+      <p>
+        {node} does not start as it did before{cause === undefined ? ", for example after a firmware update or a repair" : `: ${cause}`}.
+        Its own screen must show these six words:
+      </p>
       <Words words={words} />
       <Note tone="warn">
-        Agree only if the machine is in your hands and you know why it is locked. Whoever has it can then read its disk. If it was stolen, revoke it under Machines.
+        Agree only if the machine is in your hands and you know why it is locked. Whoever has it can then read its disk. If it was stolen,
+        revoke it under Machines.
       </Note>
-      <p><Button onClick={refuse}>Refuse</Button></p>
+      <p>
+        <Button onClick={refuse}>Refuse</Button>
+      </p>
     </FormDialog>
   );
 }

@@ -51,12 +51,27 @@ export function Vitals({ machine, latest }: Props) {
     <>
       <div class={old ? "meters stale" : "meters"}>
         <Meter label="CPU" tone="busy" value={cpu ?? 0} max={100} text={cpu === undefined ? "not known" : percent(cpu)} />
-        <Meter label="Memory" {...(latest?.memory_used_bytes === undefined ? { value: 0, max: memory, text: bytes(memory) } : of(latest.memory_used_bytes, memory))} />
-        <Meter label="Disk" {...of(latest?.disk_used_bytes ?? disk - (machine.disk_free_bytes ?? 0), disk)} tone={latest?.disk_nearly_full ? "bad" : undefined} />
+        <Meter
+          label="Memory"
+          {...(latest?.memory_used_bytes === undefined
+            ? { value: 0, max: memory, text: bytes(memory) }
+            : of(latest.memory_used_bytes, memory))}
+        />
+        <Meter
+          label="Disk"
+          {...of(latest?.disk_used_bytes ?? disk - (machine.disk_free_bytes ?? 0), disk)}
+          tone={latest?.disk_nearly_full ? "bad" : undefined}
+        />
       </div>
       {shown.length > 0 && (
         <ul class={old ? "signs stale" : "signs"}>
-          {shown.map(([icon, text, tone]) => <li key={text} class={tone}><Icon name={icon} />{icon === "battery" && <span class="unseen">Battery </span>}{text}</li>)}
+          {shown.map(([icon, text, tone]) => (
+            <li key={text} class={tone}>
+              <Icon name={icon} />
+              {icon === "battery" && <span class="unseen">Battery </span>}
+              {text}
+            </li>
+          ))}
         </ul>
       )}
     </>
@@ -68,13 +83,20 @@ export const MachineCard = memo(({ machine, latest, safe }: Props & { safe?: boo
   return (
     <article class={isDown(machine) ? "card tile lost" : "card tile"}>
       <header>
-        <h3><a href={href("machines", machine.name)}>{machine.name}</a></h3>
+        <h3>
+          <a href={href("machines", machine.name)}>{machine.name}</a>
+        </h3>
         <Badge {...machineState(machine)} />
         <span class="hint">{machineLine(machine)}</span>
       </header>
       <Vitals machine={machine} latest={latest} />
       {safe !== undefined && !isDown(machine) && (
-        <ul class="signs fate"><li class={safe ? "quiet" : "warn"}><Icon name={safe ? "safe" : "unsafe"} />{safe ? "You can lose it" : "Not safe if it fails"}</li></ul>
+        <ul class="signs fate">
+          <li class={safe ? "quiet" : "warn"}>
+            <Icon name={safe ? "safe" : "unsafe"} />
+            {safe ? "You can lose it" : "Not safe if it fails"}
+          </li>
+        </ul>
       )}
     </article>
   );

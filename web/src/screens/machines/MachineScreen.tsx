@@ -31,7 +31,13 @@ const ROWS_AT_FIRST = 8;
 /** The first rows of a long list, and the button for the rest. */
 function useFirst<T>(all: T[]) {
   const [whole, setWhole] = useState(false);
-  const rest = !whole && all.length > ROWS_AT_FIRST && <div><Button small onClick={() => setWhole(true)}>Show all {all.length}</Button></div>;
+  const rest = !whole && all.length > ROWS_AT_FIRST && (
+    <div>
+      <Button small onClick={() => setWhole(true)}>
+        Show all {all.length}
+      </Button>
+    </div>
+  );
   return { shown: whole ? all : all.slice(0, ROWS_AT_FIRST), rest };
 }
 
@@ -40,30 +46,49 @@ function Fate({ effect, warns = effect.blocks }: { effect: Effect; warns?: boole
   return (
     <li class={warns ? "warn" : "quiet"}>
       <Icon name={warns ? "warning" : "check"} />
-      <div>{effect.plain_text ?? effect.text}.{words && <span class="hint">{words}</span>}</div>
-      {buttons.map((way) => <WayButton key={way.text} way={way} look="plain" />)}
+      <div>
+        {effect.plain_text ?? effect.text}.{words && <span class="hint">{words}</span>}
+      </div>
+      {buttons.map((way) => (
+        <WayButton key={way.text} way={way} look="plain" />
+      ))}
     </li>
   );
 }
 
 function IfItDies({ machine }: { machine: Machine }) {
   const { seen } = usePool();
-  const { data, error } = useGet<{ safe: boolean; unknown?: string; vms: Effect[]; effects: Effect[]; power_cut?: Effect }>(path`/v1/what-if/${machine.id}`, [seen["what-if"], machine.vm_count, useTick(30_000)]);
+  const { data, error } = useGet<{ safe: boolean; unknown?: string; vms: Effect[]; effects: Effect[]; power_cut?: Effect }>(
+    path`/v1/what-if/${machine.id}`,
+    [seen["what-if"], machine.vm_count, useTick(30_000)],
+  );
   const { shown, rest } = useFirst([...(data?.vms ?? []), ...(data?.effects ?? [])].sort((a, b) => Number(b.blocks) - Number(a.blocks)));
-  const badge = data && !data.unknown && !isDown(machine) && <Badge tone={data.safe ? "good" : "warn"} word={data.safe ? "You can lose it" : "Not safe if it fails"} />;
+  const badge = data && !data.unknown && !isDown(machine) && (
+    <Badge tone={data.safe ? "good" : "warn"} word={data.safe ? "You can lose it" : "Not safe if it fails"} />
+  );
   return (
     <Card title={isDown(machine) ? "If it stays away" : "If it dies"} actions={badge}>
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
-      {data?.unknown && <Note>This may be incomplete: <Prose text={data.unknown} />.</Note>}
+      {data?.unknown && (
+        <Note>
+          This may be incomplete: <Prose text={data.unknown} />.
+        </Note>
+      )}
       {data && shown.length === 0 && <p class="muted">Nothing depends on it.</p>}
       {shown.length > 0 && (
         <ul class="rows fates">
-          {shown.map((effect) => <Fate key={effect.id ?? effect.text} effect={effect} />)}
+          {shown.map((effect) => (
+            <Fate key={effect.id ?? effect.text} effect={effect} />
+          ))}
         </ul>
       )}
       {rest}
-      {data?.power_cut && <ul class="rows fates"><Fate effect={data.power_cut} warns /></ul>}
+      {data?.power_cut && (
+        <ul class="rows fates">
+          <Fate effect={data.power_cut} warns />
+        </ul>
+      )}
     </Card>
   );
 }
@@ -83,14 +108,24 @@ function Paths({ machine }: { machine: Machine }) {
   return (
     <Card title="Paths to the others">
       <ErrorNote error={error} />
-      {data && shown.length === 0 && <p class="muted">{row?.silent ? `${machine.name} does not tell its paths.` : "There is no other machine."}</p>}
+      {data && shown.length === 0 && (
+        <p class="muted">{row?.silent ? `${machine.name} does not tell its paths.` : "There is no other machine."}</p>
+      )}
       {shown.length > 0 && (
         <table>
-          <thead><tr><th>To</th><th>Path</th><th>Round trip</th></tr></thead>
+          <thead>
+            <tr>
+              <th>To</th>
+              <th>Path</th>
+              <th>Round trip</th>
+            </tr>
+          </thead>
           <tbody>
             {shown.map(({ to, path: word, relay, round_trip_us: time }) => (
               <tr key={to}>
-                <th scope="row"><a href={href("machines", to)}>{to}</a></th>
+                <th scope="row">
+                  <a href={href("machines", to)}>{to}</a>
+                </th>
                 <td>{relay ? `Through ${relay}` : KIND_WORDS[kindOf(word)]}</td>
                 <td class="muted">{time !== undefined && roundTrip(time)}</td>
               </tr>
@@ -99,35 +134,65 @@ function Paths({ machine }: { machine: Machine }) {
         </table>
       )}
       {rest}
-      {why?.reason && <p class="hint">From {self}: <Prose text={[why.reason, why.advice].filter(Boolean).join("; ")} advice={why.advice_advice} /></p>}
+      {why?.reason && (
+        <p class="hint">
+          From {self}: <Prose text={[why.reason, why.advice].filter(Boolean).join("; ")} advice={why.advice_advice} />
+        </p>
+      )}
     </Card>
   );
 }
 
 function About({ machine, updates }: { machine: Machine; updates: Updates | undefined }) {
-  const kvm = machine.kvm === "boots" ? "KVM works" : machine.kvm === "none" ? "No KVM: VMs are emulated, and slow" : "KVM has not passed its test";
+  const kvm =
+    machine.kvm === "boots" ? "KVM works" : machine.kvm === "none" ? "No KVM: VMs are emulated, and slow" : "KVM has not passed its test";
   const runs = runsVms(machine);
   return (
     <Card title="About">
-      <Facts rows={[
-        ["Virtualisation", runs ? kvm : `None: VMs need an x86-64 processor, and it has ${machine.arch ?? "another"}`],
-        ["It can", !runs && "Vote, relay, hold copies and make backups"],
-        ["Room for VMs", runs && `${bytes(machine.memory_free_bytes)} of memory`],
-        ["Power", machine.power !== "unknown" && `${capital(machine.power ?? "")}${machine.battery_minutes && !isDown(machine) ? `, about ${count(machine.battery_minutes, "minute")} left` : ""}${machine.lid_closed ? ", lid closed" : ""}`],
-        ["Rights", machine.rights?.replaceAll(",", ", ")],
-        ["Sealed", runs && machine.sealing && (isSealed(machine) ? "Yes" : <>No. <Prose text={sealState(machine.sealing).text} advice={machine.sealing} /></>)],
-        ["Member until", machine.lease_until_unix_ms !== undefined && dateTime(machine.lease_until_unix_ms)],
-        ["Provider", machine.cloud],
-        ["Version", machine.version],
-        ["Debian", updates && `${count(updates.pending, "update")} pending, as of ${dateTime(updates.lists_unix_ms)}`],
-        ["Address", machine.address],
-        ["Fingerprint", machine.fingerprint],
-      ]} />
+      <Facts
+        rows={[
+          ["Virtualisation", runs ? kvm : `None: VMs need an x86-64 processor, and it has ${machine.arch ?? "another"}`],
+          ["It can", !runs && "Vote, relay, hold copies and make backups"],
+          ["Room for VMs", runs && `${bytes(machine.memory_free_bytes)} of memory`],
+          [
+            "Power",
+            machine.power !== "unknown" &&
+              `${capital(machine.power ?? "")}${machine.battery_minutes && !isDown(machine) ? `, about ${count(machine.battery_minutes, "minute")} left` : ""}${machine.lid_closed ? ", lid closed" : ""}`,
+          ],
+          ["Rights", machine.rights?.replaceAll(",", ", ")],
+          [
+            "Sealed",
+            runs &&
+              machine.sealing &&
+              (isSealed(machine) ? (
+                "Yes"
+              ) : (
+                <>
+                  No. <Prose text={sealState(machine.sealing).text} advice={machine.sealing} />
+                </>
+              )),
+          ],
+          ["Member until", machine.lease_until_unix_ms !== undefined && dateTime(machine.lease_until_unix_ms)],
+          ["Provider", machine.cloud],
+          ["Version", machine.version],
+          ["Debian", updates && `${count(updates.pending, "update")} pending, as of ${dateTime(updates.lists_unix_ms)}`],
+          ["Address", machine.address],
+          ["Fingerprint", machine.fingerprint],
+        ]}
+      />
     </Card>
   );
 }
 
-const DIALOGS = { takeover: TakeoverDialog, drain: DrainDialog, revoke: RevokeDialog, checks: ChecksDialog, journal: JournalDialog, reboot: RebootDialog, rights: RightsDialog };
+const DIALOGS = {
+  takeover: TakeoverDialog,
+  drain: DrainDialog,
+  revoke: RevokeDialog,
+  checks: ChecksDialog,
+  journal: JournalDialog,
+  reboot: RebootDialog,
+  rights: RightsDialog,
+};
 
 function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   const may = useMay();
@@ -148,20 +213,46 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   };
   const wake = async () => {
     const { armed } = await request<{ armed?: boolean }>("POST", path`/v1/nodes/${id}/wake`);
-    toast(armed === false ? `The packet is sent, but wake-on-LAN is not armed on ${name}.` : `If ${name} has power, it is up in a few minutes.`);
+    toast(
+      armed === false ? `The packet is sent, but wake-on-LAN is not armed on ${name}.` : `If ${name} has power, it is up in a few minutes.`,
+    );
   };
   return (
     <>
-      {may.operate && wakes && <Button kind="primary" icon="power" onClick={wake}>Wake</Button>}
-      {may.operate && !up && hasVms && <Button kind={wakes ? undefined : "primary"} onClick={() => setOpen("takeover")}>Take over its VMs</Button>}
+      {may.operate && wakes && (
+        <Button kind="primary" icon="power" onClick={wake}>
+          Wake
+        </Button>
+      )}
+      {may.operate && !up && hasVms && (
+        <Button kind={wakes ? undefined : "primary"} onClick={() => setOpen("takeover")}>
+          Take over its VMs
+        </Button>
+      )}
       {up && <Button onClick={() => setOpen("checks")}>Run the checks</Button>}
       {up && machine.features?.includes("hardware") && <Button onClick={saveReport}>Hardware report</Button>}
       {may.own && up && <Button onClick={() => setOpen("journal")}>Read its log</Button>}
       {may.operate && up && (runsVms(machine) || cordoned) && <Button onClick={cordon}>{cordoned ? "Uncordon" : "Cordon"}</Button>}
-      {may.operate && up && hasVms && <Button icon="move" onClick={() => setOpen("drain")}>Move its VMs away</Button>}
-      {may.own && up && <Button icon="restart" onClick={() => setOpen("reboot")}>Reboot</Button>}
-      {may.own && <Button kind="quiet" onClick={() => setOpen("rights")}>Rights</Button>}
-      {may.own && !machine.self && <Button kind="quiet" onClick={() => setOpen("revoke")}>Revoke</Button>}
+      {may.operate && up && hasVms && (
+        <Button icon="move" onClick={() => setOpen("drain")}>
+          Move its VMs away
+        </Button>
+      )}
+      {may.own && up && (
+        <Button icon="restart" onClick={() => setOpen("reboot")}>
+          Reboot
+        </Button>
+      )}
+      {may.own && (
+        <Button kind="quiet" onClick={() => setOpen("rights")}>
+          Rights
+        </Button>
+      )}
+      {may.own && !machine.self && (
+        <Button kind="quiet" onClick={() => setOpen("revoke")}>
+          Revoke
+        </Button>
+      )}
       {Open && <Open node={name} onClose={() => setOpen(undefined)} />}
     </>
   );
@@ -173,26 +264,62 @@ export function MachineScreen({ name }: { name: string }) {
   const machine = pool.machines.find((other) => other.name === name);
   const back: [string, string] = ["Machines", href("machines")];
   if (machine === undefined) {
-    return <Page title={name} back={back}><Card><Empty icon="machine" title="No machine has this name">It may have been revoked.</Empty></Card></Page>;
+    return (
+      <Page title={name} back={back}>
+        <Card>
+          <Empty icon="machine" title="No machine has this name">
+            It may have been revoked.
+          </Empty>
+        </Card>
+      </Page>
+    );
   }
   const vms = pool.vms.filter((vm) => vm.node_id === machine.id);
   const latest = figures.get(machine.id);
   return (
-    <Page title={name} back={back} badge={<Badge {...machineState(machine)} />} lead={machineLine(machine)} actions={<Actions machine={machine} hasVms={vms.length > 0} />}>
+    <Page
+      title={name}
+      back={back}
+      badge={<Badge {...machineState(machine)} />}
+      lead={machineLine(machine)}
+      actions={<Actions machine={machine} hasVms={vms.length > 0} />}
+    >
       <div class="stack">
-        {machine.unsteady && <Note tone="warn">{name} answers, but was down repeatedly or loses packets. It counts as up once it has been steady for a few minutes.</Note>}
-        {machine.state !== "alive" && !machine.unsteady && <Note tone="warn">{pool.status?.name} does not hear {name}{machine.state_detail && ` (${machine.state_detail})`}. What is grey here is the last that it told.</Note>}
+        {machine.unsteady && (
+          <Note tone="warn">
+            {name} answers, but was down repeatedly or loses packets. It counts as up once it has been steady for a few minutes.
+          </Note>
+        )}
+        {machine.state !== "alive" && !machine.unsteady && (
+          <Note tone="warn">
+            {pool.status?.name} does not hear {name}
+            {machine.state_detail && ` (${machine.state_detail})`}. What is grey here is the last that it told.
+          </Note>
+        )}
         {machine.cordoned && <Note>It is cordoned: it takes no new VMs.</Note>}
-        {latest?.disk_health === "failing" && <Note tone="bad">A disk is failing. It reports “{latest.disk_note}”. {runsVms(machine) ? "Move the VMs away, and replace it." : "Replace it."}</Note>}
+        {latest?.disk_health === "failing" && (
+          <Note tone="bad">
+            A disk is failing. It reports “{latest.disk_note}”. {runsVms(machine) ? "Move the VMs away, and replace it." : "Replace it."}
+          </Note>
+        )}
         <div class="columns">
-          <Card title={isDown(machine) ? "Last known" : "Now"}><Vitals machine={machine} latest={latest} /></Card>
+          <Card title={isDown(machine) ? "Last known" : "Now"}>
+            <Vitals machine={machine} latest={latest} />
+          </Card>
           <IfItDies machine={machine} />
         </div>
         <Notes name={name} url={path`/v1/nodes/${machine.id}/notes`} />
-        {vms.length > 0 && <Card title="VMs"><VmTable vms={vms} /></Card>}
+        {vms.length > 0 && (
+          <Card title="VMs">
+            <VmTable vms={vms} />
+          </Card>
+        )}
         {!isDown(machine) && <DayGraphs url={path`/v1/nodes/${machine.id}/figures`} />}
         <div class="columns">
-          <div class="stack"><Paths machine={machine} /><Labels machine={machine} /></div>
+          <div class="stack">
+            <Paths machine={machine} />
+            <Labels machine={machine} />
+          </div>
           <About machine={machine} updates={latest?.updates} />
         </div>
       </div>

@@ -33,20 +33,31 @@ function Joins() {
               <li key={join.id}>
                 <div>
                   <strong>{join.name}</strong>
-                  <span class="hint">from {join.address}, {ago(join.asked_unix_ms, now)}{join.lease_ended && "; its lease has ended"}</span>
+                  <span class="hint">
+                    from {join.address}, {ago(join.asked_unix_ms, now)}
+                    {join.lease_ended && "; its lease has ended"}
+                  </span>
                   <span class="hint">{join.fingerprint}</span>
                 </div>
                 <Words words={join.words} />
                 {own && (
                   <div class="row">
-                    <Button kind="primary" label={`Admit ${join.name}`} onClick={() => setOpen({ join, admit: true })}>Admit</Button>
-                    <Button label={`Deny ${join.name}`} onClick={() => setOpen({ join, admit: false })}>Deny</Button>
+                    <Button kind="primary" label={`Admit ${join.name}`} onClick={() => setOpen({ join, admit: true })}>
+                      Admit
+                    </Button>
+                    <Button label={`Deny ${join.name}`} onClick={() => setOpen({ join, admit: false })}>
+                      Deny
+                    </Button>
                   </div>
                 )}
               </li>
             ))}
           </ul>
-          {!own && <p class="hint">To admit a machine, use the owner’s device, or open this page with <code>ppn web</code> on the one that has the admin key.</p>}
+          {!own && (
+            <p class="hint">
+              To admit a machine, use the owner’s device, or open this page with <code>ppn web</code> on the one that has the admin key.
+            </p>
+          )}
         </Card>
       )}
       {open && <Open join={open.join} onClose={() => setOpen(undefined)} />}
@@ -59,23 +70,41 @@ function MachineList() {
   const figures = useFigures();
   const [inviting, setInviting] = useState(false);
   const [query, setQuery] = useState("");
-  const found = search(machines, query, (machine) => [machine.name, machineState(machine).word, machine.rights, ...Object.entries(machine.labels).map((label) => label.join("="))].join(" "));
+  const found = search(machines, query, (machine) =>
+    [machine.name, machineState(machine).word, machine.rights, ...Object.entries(machine.labels).map((label) => label.join("="))].join(" "),
+  );
   const safe = new Map(whatIf?.nodes.map((row) => [row.node, row.safe]));
   const { own } = useMay();
-  const add = own && <Button kind={joins.length > 0 ? "plain" : "primary"} icon="plus" onClick={() => setInviting(true)}>Add a machine</Button>;
+  const add = own && (
+    <Button kind={joins.length > 0 ? "plain" : "primary"} icon="plus" onClick={() => setInviting(true)}>
+      Add a machine
+    </Button>
+  );
   return (
-    <Page title="Machines" lead={`${machines.filter((machine) => !isDown(machine)).length} of ${count(machines.length, "machine")} up`} actions={add}>
+    <Page
+      title="Machines"
+      lead={`${machines.filter((machine) => !isDown(machine)).length} of ${count(machines.length, "machine")} up`}
+      actions={add}
+    >
       <Joins />
       <Releases />
       {machines.length > 1 && <PathMap />}
       <Section title="All machines" actions={machines.length >= SEARCH_FROM && <Search label="Search" value={query} onInput={setQuery} />}>
-        <div class="grid">{found.map((machine) => <MachineCard key={machine.id} machine={machine} latest={figures.get(machine.id)} safe={safe.get(machine.name)} />)}</div>
+        <div class="grid">
+          {found.map((machine) => (
+            <MachineCard key={machine.id} machine={machine} latest={figures.get(machine.id)} safe={safe.get(machine.name)} />
+          ))}
+        </div>
         {found.length === 0 && <p class="muted">No machine has that name, state or label.</p>}
       </Section>
       {own && (
         <div class="row">
-          <Opens small dialog={(close) => <InvitesDialog onClose={close} />}>Open invites</Opens>
-          <Opens small dialog={(close) => <AdminKeysDialog onClose={close} />}>Admin keys</Opens>
+          <Opens small dialog={(close) => <InvitesDialog onClose={close} />}>
+            Open invites
+          </Opens>
+          <Opens small dialog={(close) => <AdminKeysDialog onClose={close} />}>
+            Admin keys
+          </Opens>
         </div>
       )}
       {inviting && <InviteDialog onClose={() => setInviting(false)} />}

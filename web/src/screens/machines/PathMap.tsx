@@ -32,14 +32,27 @@ function Dot({ machine, at, many, onPoint }: { machine: Machine; at: Point; many
   const ray = `rotate(${(at.angle * 180) / Math.PI + (left ? 90 : -90)})`;
   const { tone, word } = machineState(machine);
   return (
-    <g class={`dot ${tone}${isDown(machine) ? " hollow" : ""}`} transform={`translate(${at.x} ${at.y})`}
-      onPointerEnter={() => onPoint(machine.name)} onPointerLeave={() => onPoint()} onClick={() => go("machines", machine.name)}>
-      <title>{machine.name}: {word}</title>
+    <g
+      class={`dot ${tone}${isDown(machine) ? " hollow" : ""}`}
+      transform={`translate(${at.x} ${at.y})`}
+      onPointerEnter={() => onPoint(machine.name)}
+      onPointerLeave={() => onPoint()}
+      onClick={() => go("machines", machine.name)}
+    >
+      <title>
+        {machine.name}: {word}
+      </title>
       <circle class="halo" r={many ? 8 : 19} />
       <circle r={many ? 4 : 7} />
-      {many
-        ? <text transform={ray} x={left ? -11 : 11} dy="0.35em" text-anchor={left ? "end" : "start"}>{name}</text>
-        : <text y={at.y < -1 ? -28 : 38} text-anchor="middle">{name}</text>}
+      {many ? (
+        <text transform={ray} x={left ? -11 : 11} dy="0.35em" text-anchor={left ? "end" : "start"}>
+          {name}
+        </text>
+      ) : (
+        <text y={at.y < -1 ? -28 : 38} text-anchor="middle">
+          {name}
+        </text>
+      )}
     </g>
   );
 }
@@ -50,7 +63,16 @@ const straight = (a: Point, b: Point) => `M${a.x} ${a.y}L${b.x} ${b.y}`;
 const bent = (a: Point, b: Point) => `M${a.x} ${a.y}Q${round((a.x + b.x) / 6)} ${round((a.y + b.y) / 6)} ${b.x} ${b.y}`;
 
 function lines<T extends { kind: Kind }>(all: T[], line: (one: T) => string) {
-  return KINDS.map((kind) => <path key={kind} class={`edge ${kind}`} d={all.filter((one) => one.kind === kind).map(line).join("")} />);
+  return KINDS.map((kind) => (
+    <path
+      key={kind}
+      class={`edge ${kind}`}
+      d={all
+        .filter((one) => one.kind === kind)
+        .map(line)
+        .join("")}
+    />
+  ));
 }
 
 /** A line for each pair would be a thicket. So an arc joins the machines of a site, and one line two sites. */
@@ -58,10 +80,12 @@ function bundled(sites: string[][], edges: Edge[], at: (name: string) => Point, 
   const inner = radius - 17;
   const ends = sites.map((site) => [at(site[0] ?? "").angle, at(site.at(-1) ?? "").angle] as const);
   const middle = (site: number) => polar(((ends[site]?.[0] ?? 0) + (ends[site]?.[1] ?? 0)) / 2, inner);
-  const arcs = ends.filter(([from, to]) => from !== to).map(([from, to]) => {
-    const [a, b] = [polar(from, inner), polar(to, inner)];
-    return `M${a.x} ${a.y}A${inner} ${inner} 0 ${Number(to - from > Math.PI)} 1 ${b.x} ${b.y}`;
-  });
+  const arcs = ends
+    .filter(([from, to]) => from !== to)
+    .map(([from, to]) => {
+      const [a, b] = [polar(from, inner), polar(to, inner)];
+      return `M${a.x} ${a.y}A${inner} ${inner} 0 ${Number(to - from > Math.PI)} 1 ${b.x} ${b.y}`;
+    });
   const { bundles, odd } = bundle(sites, edges);
   return (
     <>
@@ -77,7 +101,14 @@ function Ring({ machines, edges, width }: { machines: readonly Machine[]; edges:
   const many = machines.length > FEW;
   const ry = many ? Math.min(width / 2 - 58, 70 + 2.4 * machines.length, 260) : machines.length <= 2 ? 0 : 62 + 9 * machines.length;
   const rx = many ? ry : Math.min(width / 2 - 44, Math.max(ry * 2.2, 170));
-  const sites = useMemo(() => sitesOf(machines.map(({ name }) => name), edges), [edges]);
+  const sites = useMemo(
+    () =>
+      sitesOf(
+        machines.map(({ name }) => name),
+        edges,
+      ),
+    [edges],
+  );
   const angles = anglesOf(sites, many);
   const at = (name: string) => polar(angles.get(name) ?? 0, rx, ry);
   const line = ({ a, b }: Edge) => (many ? bent : straight)(at(a), at(b));
@@ -88,16 +119,31 @@ function Ring({ machines, edges, width }: { machines: readonly Machine[]; edges:
   const margin = many ? 66 : 48;
   const [top, bottom] = [Math.min(...ys) - margin, Math.max(...ys) + margin];
   return (
-    <svg class={many ? "map many" : "map"} role="img" aria-label={`Map of the paths. ${describe(edges)}`} width={width} height={bottom - top} viewBox={`${-width / 2} ${top} ${width} ${bottom - top}`}>
+    <svg
+      class={many ? "map many" : "map"}
+      role="img"
+      aria-label={`Map of the paths. ${describe(edges)}`}
+      width={width}
+      height={bottom - top}
+      viewBox={`${-width / 2} ${top} ${width} ${bottom - top}`}
+    >
       <g class={pointed === undefined ? undefined : "dim"}>{all}</g>
       <g class={many ? "thin" : undefined}>{lines(own, line)}</g>
       {timed.map(({ a, b, roundTripUs }) => {
         // Off the middle, where the diagonals of four machines cross.
         const part = machines.length === 4 && Math.abs(at(a).x + at(b).x) + Math.abs(at(a).y + at(b).y) < 1 ? 0.3 : 0.5;
         const along = (axis: "x" | "y") => at(a)[axis] + (at(b)[axis] - at(a)[axis]) * part;
-        return roundTripUs !== undefined && <text key={`${a} ${b}`} class="time" x={along("x")} y={along("y")} dy="0.35em" text-anchor="middle">{roundTrip(roundTripUs)}</text>;
+        return (
+          roundTripUs !== undefined && (
+            <text key={`${a} ${b}`} class="time" x={along("x")} y={along("y")} dy="0.35em" text-anchor="middle">
+              {roundTrip(roundTripUs)}
+            </text>
+          )
+        );
       })}
-      {machines.map((machine) => <Dot key={machine.id} machine={machine} at={at(machine.name)} many={many} onPoint={setPointed} />)}
+      {machines.map((machine) => (
+        <Dot key={machine.id} machine={machine} at={at(machine.name)} many={many} onPoint={setPointed} />
+      ))}
     </svg>
   );
 }
@@ -119,10 +165,17 @@ export function PathMap() {
   return (
     <Card title="Paths" actions={data && <span class="hint">{describe(edges)}</span>}>
       <ErrorNote error={error} />
-      <div ref={host} class={error ? "map-host stale" : "map-host"}>{ring}</div>
+      <div ref={host} class={error ? "map-host stale" : "map-host"}>
+        {ring}
+      </div>
       <ul class="legend">
         {KINDS.filter((kind) => edges.some((edge) => edge.kind === kind)).map((kind) => (
-          <li key={kind}><svg width="22" height="4" aria-hidden="true"><path class={`edge ${kind}`} d="M0 2H22" /></svg>{KIND_WORDS[kind]}</li>
+          <li key={kind}>
+            <svg width="22" height="4" aria-hidden="true">
+              <path class={`edge ${kind}`} d="M0 2H22" />
+            </svg>
+            {KIND_WORDS[kind]}
+          </li>
         ))}
       </ul>
     </Card>

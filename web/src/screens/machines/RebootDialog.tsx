@@ -16,7 +16,16 @@ function obstacle({ plan, problem }: Outlook): string | undefined {
 function Fate({ outlook }: { outlook: Outlook }) {
   const why = obstacle(outlook);
   const text = why === undefined ? `Keeps running on ${outlook.plan?.to ?? ""}, and comes back.` : `Is shut down and started again: ${why}`;
-  return <li><div><strong>{outlook.vm.name}</strong><span class={why === undefined ? "hint" : "hint toned warn"}><Prose text={text} advice={outlook.problem} /></span></div></li>;
+  return (
+    <li>
+      <div>
+        <strong>{outlook.vm.name}</strong>
+        <span class={why === undefined ? "hint" : "hint toned warn"}>
+          <Prose text={text} advice={outlook.problem} />
+        </span>
+      </div>
+    </li>
+  );
 }
 
 export function RebootDialog({ node, onClose }: { node: string; onClose: () => void }) {
@@ -24,7 +33,12 @@ export function RebootDialog({ node, onClose }: { node: string; onClose: () => v
   const { task, run } = useTask();
   const [anyway, setAnyway] = useState(false);
   const own = vms.filter((vm) => vm.node === node);
-  const { data, error } = useLoad(node, (signal) => look(own.filter(({ state }) => ["starting", "running", "paused"].includes(state)), signal));
+  const { data, error } = useLoad(node, (signal) =>
+    look(
+      own.filter(({ state }) => ["starting", "running", "paused"].includes(state)),
+      signal,
+    ),
+  );
   const keys = useGet<{ nodes?: { name: string; opens: string }[] }>(own.some(({ encrypted }) => encrypted) ? "/v1/encryption" : null).data;
   const staying = (data ?? []).filter((outlook) => obstacle(outlook) !== undefined).map(({ vm }) => vm.id);
   const reboot = async () => {
@@ -33,12 +47,32 @@ export function RebootDialog({ node, onClose }: { node: string; onClose: () => v
   };
   return (
     <FormDialog title={`Reboot ${node}`} action="Reboot" disabled={data === undefined} onSubmit={reboot} onClose={onClose}>
-      <p class="muted">This takes some minutes, and goes on if you close the page.{status?.name === node && ` The page comes from ${node}, so it is away meanwhile.`}</p>
+      <p class="muted">
+        This takes some minutes, and goes on if you close the page.
+        {status?.name === node && ` The page comes from ${node}, so it is away meanwhile.`}
+      </p>
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Planning the moves" />}
-      {data && <ul class="rows">{data.map((outlook) => <Fate key={outlook.vm.id} outlook={outlook} />)}</ul>}
-      {keys?.nodes?.some(({ name, opens }) => name === node && opens === "paper") && <Note tone="warn">No other machine can help {node} to open encrypted VMs. After the reboot they wait for the paper, which is typed at a machine.</Note>}
-      {data && staying.length < data.length && <Checkbox label="Reboot also if a move fails" hint="That VM is then shut down and started again." checked={anyway} onChange={setAnyway} />}
+      {data && (
+        <ul class="rows">
+          {data.map((outlook) => (
+            <Fate key={outlook.vm.id} outlook={outlook} />
+          ))}
+        </ul>
+      )}
+      {keys?.nodes?.some(({ name, opens }) => name === node && opens === "paper") && (
+        <Note tone="warn">
+          No other machine can help {node} to open encrypted VMs. After the reboot they wait for the paper, which is typed at a machine.
+        </Note>
+      )}
+      {data && staying.length < data.length && (
+        <Checkbox
+          label="Reboot also if a move fails"
+          hint="That VM is then shut down and started again."
+          checked={anyway}
+          onChange={setAnyway}
+        />
+      )}
       <TaskProgress task={task} />
     </FormDialog>
   );

@@ -22,10 +22,35 @@ export function RevokeDialog({ node, onClose }: { node: string; onClose: () => v
   return (
     <FormDialog title={`Revoke ${node}?`} action="Revoke" danger disabled={typed !== node} onSubmit={revoke} onClose={onClose}>
       <p>For a machine that is sold, stolen or dead. All others drop it, and its identity can never join again.</p>
-      {own && <Note tone="warn">{own} will leave the pool with it. {up ? "If the machine is in your hands, move its VMs away first." : "Copies stay, and you can take them over afterwards."}</Note>}
-      {own && up && <Select label="Its VMs" value={vms} onChange={setVms} options={[["stop", "Shut them down first"], ["keep", "Leave them running there"]]} />}
-      <Checkbox label="Keep the ports that were published from it" hint="Not for a stolen machine: the thief may have published some." checked={keepPorts} onChange={setKeepPorts} />
-      {!machine?.rights?.includes("rented") && <p class="hint">If it was stolen, the thief also has the keys of HTTPS, the VPN, backups and alerts. The manual says how to replace them, under “A machine was stolen”.</p>}
+      {own && (
+        <Note tone="warn">
+          {own} will leave the pool with it.{" "}
+          {up ? "If the machine is in your hands, move its VMs away first." : "Copies stay, and you can take them over afterwards."}
+        </Note>
+      )}
+      {own && up && (
+        <Select
+          label="Its VMs"
+          value={vms}
+          onChange={setVms}
+          options={[
+            ["stop", "Shut them down first"],
+            ["keep", "Leave them running there"],
+          ]}
+        />
+      )}
+      <Checkbox
+        label="Keep the ports that were published from it"
+        hint="Not for a stolen machine: the thief may have published some."
+        checked={keepPorts}
+        onChange={setKeepPorts}
+      />
+      {!machine?.rights?.includes("rented") && (
+        <p class="hint">
+          If it was stolen, the thief also has the keys of HTTPS, the VPN, backups and alerts. The manual says how to replace them, under “A
+          machine was stolen”.
+        </p>
+      )}
       <TextField label={`Type ${node} to confirm`} value={typed} onInput={setTyped} />
     </FormDialog>
   );

@@ -16,7 +16,10 @@ export function RightsDialog({ node, onClose }: { node: string; onClose: () => v
   const machine = usePool().machines.find(({ name }) => name === node);
   const had = (right: Right) => machine?.rights?.split(",").includes(right) === true;
   const { form, set } = useForm({ host: had("host"), operate: had("operate"), relay: had("relay"), rented: had("rented") });
-  const rights = RIGHTS.map(([right]) => right).filter((right) => form[right]).join(",") || "none";
+  const rights =
+    RIGHTS.map(([right]) => right)
+      .filter((right) => form[right])
+      .join(",") || "none";
   const exposes = form.rented ? form.operate : had("rented");
   const demotes = had("operate") && (!form.operate || (form.rented && !had("rented")));
   // The page could not undo that.
@@ -26,11 +29,23 @@ export function RightsDialog({ node, onClose }: { node: string; onClose: () => v
     if (right === "rented" && on) set("operate")(false);
   };
   return (
-    <FormDialog title={`Rights of ${node}`} action="Save" danger={exposes} disabled={demotes && Boolean(needed)} onClose={onClose}
-      onSubmit={() => request("POST", path`/v1/nodes/${machine?.id ?? node}/rights`, { rights })}>
-      {RIGHTS.map(([right, label, hint]) => <Checkbox key={right} label={label} hint={hint} checked={form[right]} onChange={change(right)} />)}
+    <FormDialog
+      title={`Rights of ${node}`}
+      action="Save"
+      danger={exposes}
+      disabled={demotes && Boolean(needed)}
+      onClose={onClose}
+      onSubmit={() => request("POST", path`/v1/nodes/${machine?.id ?? node}/rights`, { rights })}
+    >
+      {RIGHTS.map(([right, label, hint]) => (
+        <Checkbox key={right} label={label} hint={hint} checked={form[right]} onChange={change(right)} />
+      ))}
       {exposes && <Note tone="warn">The provider of {node} could then read your VMs.</Note>}
-      {demotes && needed && <Note tone="warn">{node} {needed}, so it must stay your own and in control.</Note>}
+      {demotes && needed && (
+        <Note tone="warn">
+          {node} {needed}, so it must stay your own and in control.
+        </Note>
+      )}
       {demotes && !needed && <Note tone="warn">{node} then leaves the VPN. A device that connects only through it sees only its VMs.</Note>}
     </FormDialog>
   );

@@ -38,17 +38,32 @@ interface Plan {
 function Outlook({ vm }: { vm: PlannedVm }) {
   if (vm.problem !== "") {
     const why = [vm.problem, vm.fix].filter((part) => part !== "").join("; ");
-    return <div><strong>{vm.name}</strong> cannot come back<span class="hint"><Prose text={why} advice={vm} /></span></div>;
+    return (
+      <div>
+        <strong>{vm.name}</strong> cannot come back
+        <span class="hint">
+          <Prose text={why} advice={vm} />
+        </span>
+      </div>
+    );
   }
   const warnings: NonNullable<PlannedVm["warnings"]> = vm.warnings ?? (vm.warning ? [{ text: vm.warning }] : []);
   const data = vm.in_step ? "all that was saved" : `data at most ${durationAtMost(vm.data_age_ms ?? 0)} old`;
   return (
     <div>
-      With <strong>{data}</strong>, {vm.name} will {vm.start ? "run" : "be stopped"} on {vm.onward || vm.node}{vm.rented && !vm.onward && ", a rented machine"}.
-      {vm.note && <span class="hint">{capital(vm.note)}.</span>}
+      With <strong>{data}</strong>, {vm.name} will {vm.start ? "run" : "be stopped"} on {vm.onward || vm.node}
+      {vm.rented && !vm.onward && ", a rented machine"}.{vm.note && <span class="hint">{capital(vm.note)}.</span>}
       {vm.onward && <span class="hint">It is moved there from its copy on {vm.node}. Keep this dialog open.</span>}
-      {warnings.map((one) => <span key={one.text} class="hint toned warn">But <Prose text={one.text} advice={one} /></span>)}
-      {vm.lost?.map((what) => <span key={what} class="hint toned warn">Lost: {what}.</span>)}
+      {warnings.map((one) => (
+        <span key={one.text} class="hint toned warn">
+          But <Prose text={one.text} advice={one} />
+        </span>
+      ))}
+      {vm.lost?.map((what) => (
+        <span key={what} class="hint toned warn">
+          Lost: {what}.
+        </span>
+      ))}
     </div>
   );
 }
@@ -66,8 +81,13 @@ const LISTING_GAP_MS = 500;
 /** The new list of the copy's machine arrives a moment after its task has ended. */
 async function moveOn({ id, node, onward }: PlannedVm, onTask: (task: Task) => void): Promise<void> {
   const url = path`/v1/vms/${id}/move`;
-  const listed = () => request("POST", url, { id: newId(), node: onward, dry_run: true }).then(() => true, () => false);
-  for (let tries = 0; tries < LISTING_TRIES && !(await listed()); tries++) await new Promise((resolve) => setTimeout(resolve, LISTING_GAP_MS));
+  const listed = () =>
+    request("POST", url, { id: newId(), node: onward, dry_run: true }).then(
+      () => true,
+      () => false,
+    );
+  for (let tries = 0; tries < LISTING_TRIES && !(await listed()); tries++)
+    await new Promise((resolve) => setTimeout(resolve, LISTING_GAP_MS));
   try {
     await followTask((await request<{ task: Task }>("POST", url, { id: newId(), node: onward })).task, onTask);
   } catch (thrown) {
@@ -80,7 +100,8 @@ async function moveOn({ id, node, onward }: PlannedVm, onTask: (task: Task) => v
 async function follow(vms: PlannedVm[], promised: string[], onTask: (task: Task) => void): Promise<Failure[]> {
   const failures: Failure[] = [];
   for (const vm of vms) {
-    const fail = (message: string, { next, other }: Advice) => failures.push({ code: "refused", message: `${vm.name}: ${message}`, next, other });
+    const fail = (message: string, { next, other }: Advice) =>
+      failures.push({ code: "refused", message: `${vm.name}: ${message}`, next, other });
     if (vm.task === undefined) {
       fail(vm.unconfirmed_task === undefined ? vm.problem : "its machine did not answer in time; see under Activity whether it began", vm);
       continue;
@@ -105,7 +126,10 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
   const [task, setTask] = useState<Task>();
   // The data gets older, and the daemon refuses until the machine is certainly gone.
   const tick = useTick(3000);
-  const { data, error } = useLoad(url, (signal) => request<Plan>("POST", url, { dry_run: true, stopped }, signal), [working || tick, stopped]);
+  const { data, error } = useLoad(url, (signal) => request<Plan>("POST", url, { dry_run: true, stopped }, signal), [
+    working || tick,
+    stopped,
+  ]);
   const [agreed, setAgreed] = useState<Plan>();
   const plan = working ? agreed : data;
   const able = plan?.vms.filter((vm) => vm.problem === "") ?? [];
@@ -116,10 +140,22 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
     try {
       // Naming the machine of each copy starts no other one than was shown.
       const begun = await request<Plan>("POST", url, { stopped, vms: able.map((vm) => `${vm.id}@${vm.node ?? ""}`) });
-      const failures = await follow(begun.vms, able.filter((vm) => vm.in_step).map(({ id }) => id), setTask);
+      const failures = await follow(
+        begun.vms,
+        able.filter((vm) => vm.in_step).map(({ id }) => id),
+        setTask,
+      );
       const lines = ["Not all VMs came back.", ...failures.map(({ message }) => message)];
-      if (failures.length > 0) throw new ApiError("refused", lines.join("\n"), 0, failures.find(({ next }) => next));
-      toast(`${list(able.map((vm) => vm.name))} came back.${able.some((vm) => vm.needs_paper) ? " Now type the paper, as Home says." : ""}`);
+      if (failures.length > 0)
+        throw new ApiError(
+          "refused",
+          lines.join("\n"),
+          0,
+          failures.find(({ next }) => next),
+        );
+      toast(
+        `${list(able.map((vm) => vm.name))} came back.${able.some((vm) => vm.needs_paper) ? " Now type the paper, as Home says." : ""}`,
+      );
     } finally {
       setWorking(false);
       setTask(undefined);
@@ -128,16 +164,47 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
 
   const action = able.length > 0 ? `Take over ${count(able.length, "VM")}` : "Take over";
   return (
-    <FormDialog title={`Take over the VMs of ${node}`} action={action} disabled={!working && (able.length === 0 || error !== undefined)} onSubmit={takeOver} onClose={onClose}>
-      {error?.code === "busy" ? <Loading text="Waiting until it is certain that the machine is gone" /> : !working && <ErrorNote error={error} />}
+    <FormDialog
+      title={`Take over the VMs of ${node}`}
+      action={action}
+      disabled={!working && (able.length === 0 || error !== undefined)}
+      onSubmit={takeOver}
+      onClose={onClose}
+    >
+      {error?.code === "busy" ? (
+        <Loading text="Waiting until it is certain that the machine is gone" />
+      ) : (
+        !working && <ErrorNote error={error} />
+      )}
       {!plan && !error && <Loading text="Looking for copies" />}
       {plan?.vms.length === 0 && <p>No VM of {node} is left to take over.</p>}
-      {plan && plan.vms.length > 0 && <ul class="rows">{plan.vms.map((vm) => <li key={vm.id}><Outlook vm={vm} /></li>)}</ul>}
-      {plan && plan.silent.length > 0 && <Note tone="warn">{list(plan.silent)} did not answer. It may have other copies, or still reach {node}.</Note>}
-      {able.length > 0 && (
-        <Note tone="warn">{lacking(able)} Make sure that {node} is off, and switch it on again only with a network: else it starts the same VMs.</Note>
+      {plan && plan.vms.length > 0 && (
+        <ul class="rows">
+          {plan.vms.map((vm) => (
+            <li key={vm.id}>
+              <Outlook vm={vm} />
+            </li>
+          ))}
+        </ul>
       )}
-      {plan && plan.vms.length > 0 && <Checkbox label="Leave them stopped" hint="For a machine that lacks the memory to run them." checked={stopped} onChange={setStopped} />}
+      {plan && plan.silent.length > 0 && (
+        <Note tone="warn">
+          {list(plan.silent)} did not answer. It may have other copies, or still reach {node}.
+        </Note>
+      )}
+      {able.length > 0 && (
+        <Note tone="warn">
+          {lacking(able)} Make sure that {node} is off, and switch it on again only with a network: else it starts the same VMs.
+        </Note>
+      )}
+      {plan && plan.vms.length > 0 && (
+        <Checkbox
+          label="Leave them stopped"
+          hint="For a machine that lacks the memory to run them."
+          checked={stopped}
+          onChange={setStopped}
+        />
+      )}
       <TaskProgress task={task} />
     </FormDialog>
   );

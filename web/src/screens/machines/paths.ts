@@ -102,6 +102,9 @@ export function describe(edges: readonly Edge[]): string {
   const [relayed, none] = [pairs("relayed"), pairs("none")];
   if (edges.length === 0) return "No paths are known.";
   if (relayed + none === 0) return "Every known path is direct.";
-  const parts = [none > 0 && `${count(none, "pair has", "pairs have")} no path`, relayed > 0 && `${count(relayed, "pair needs", "pairs need")} a relay`];
+  const parts = [
+    none > 0 && `${count(none, "pair has", "pairs have")} no path`,
+    relayed > 0 && `${count(relayed, "pair needs", "pairs need")} a relay`,
+  ];
   return `${parts.filter((part) => part !== false).join(", and ")}.`;
 }

@@ -3,7 +3,16 @@
 /** By their keys in the file. "" is not set. */
 export type Settings = Record<"name" | "wifi" | "wifi-password" | "address" | "gateway" | "advertise" | "erase" | "erase-for-vms", string>;
 
-export const NO_SETTINGS: Settings = { name: "", wifi: "", "wifi-password": "", address: "", gateway: "", advertise: "", erase: "", "erase-for-vms": "" };
+export const NO_SETTINGS: Settings = {
+  name: "",
+  wifi: "",
+  "wifi-password": "",
+  address: "",
+  gateway: "",
+  advertise: "",
+  erase: "",
+  "erase-for-vms": "",
+};
 
 const bytes = (text: string) => new TextEncoder().encode(text).length;
 
@@ -20,7 +29,11 @@ function bitsOf(text: string): number {
 
 /** An IP address as 32 or 128 binary digits; "" if the text is none. */
 function binary(ip: string): string {
-  const digits = (groups: string[], radix: number, width: number) => groups.filter(Boolean).map((group) => parseInt(group, radix).toString(2).padStart(width, "0")).join("");
+  const digits = (groups: string[], radix: number, width: number) =>
+    groups
+      .filter(Boolean)
+      .map((group) => parseInt(group, radix).toString(2).padStart(width, "0"))
+      .join("");
   if (bitsOf(ip) !== 128) return bitsOf(ip) === 32 ? digits(ip.split("."), 10, 8) : "";
   const [head = "", tail = ""] = ip.split("::").map((half) => digits(half.split(":"), 16, 16));
   return head.padEnd(128 - tail.length, "0") + tail;
@@ -37,12 +50,27 @@ const isHost = (ip: string, network: string): boolean =>
   !(bitsOf(ip) === 32 && isIn(ip, network) && /^(00+|11+)$/.test(binary(ip).slice(Number(network.split("/")[1]))));
 
 /** As people mean them. Blanks may be part of a Wi-Fi's name and password. */
-export const tidy = (typed: Settings): Settings =>
-  ({ ...typed, name: typed.name.trim(), address: typed.address.trim(), gateway: typed.gateway.trim(), advertise: typed.advertise.trim(),
-    erase: typed.erase.trim(), "erase-for-vms": typed["erase-for-vms"].trim() });
+export const tidy = (typed: Settings): Settings => ({
+  ...typed,
+  name: typed.name.trim(),
+  address: typed.address.trim(),
+  gateway: typed.gateway.trim(),
+  advertise: typed.advertise.trim(),
+  erase: typed.erase.trim(),
+  "erase-for-vms": typed["erase-for-vms"].trim(),
+});
 
 /** What the machine would refuse. It must be found here: there it shows only after the installation. */
-export function mistakeIn({ name, wifi, "wifi-password": password, address, gateway, advertise, erase, "erase-for-vms": second }: Settings): string | undefined {
+export function mistakeIn({
+  name,
+  wifi,
+  "wifi-password": password,
+  address,
+  gateway,
+  advertise,
+  erase,
+  "erase-for-vms": second,
+}: Settings): string | undefined {
   const [ip = "", length = bitsOf(ip) === 32 ? "24" : "", ...more] = address.split("/");
   const network = `${ip}/${length}`;
   const rules: [value: string, right: boolean, words: string][] = [
@@ -50,15 +78,38 @@ export function mistakeIn({ name, wifi, "wifi-password": password, address, gate
     [wifi + password, !/[\p{Cc}\p{Cs}]/u.test(wifi + password), "The Wi-Fi’s name or password has an invisible character. Type it again."],
     [wifi, bytes(wifi) <= 32, "That is too long for the name of a Wi-Fi. Copy it from your phone’s list."],
     [password, wifi !== "", "Give the Wi-Fi’s name too."],
-    [password, (bytes(password) >= 8 && bytes(password) <= 63) || /^[\da-f]{64}$/i.test(password), "The password of a Wi-Fi has 8 to 63 characters."],
+    [
+      password,
+      (bytes(password) >= 8 && bytes(password) <= 63) || /^[\da-f]{64}$/i.test(password),
+      "The password of a Wi-Fi has 8 to 63 characters.",
+    ],
     [address, more.length === 0 && /^[1-9]\d*$/.test(length) && Number(length) <= bitsOf(ip), "Write the address like 192.168.1.20/24."],
-    [address, bitsOf(gateway) === bitsOf(ip) && gateway !== ip && isHost(gateway, network), "Give the router’s own address, such as 192.168.1.1."],
-    [address, isHost(ip, network), "That is a netmask, a whole network or a reserved address. Give one for this machine, like 192.168.1.20/24."],
-    [address, Number(length) === bitsOf(ip) || [network, "fe80::/10", "169.254.0.0/16"].some((near) => isIn(gateway, near)),
-      `The router is outside the network of ${network}. Correct one of the two, or the number after the /. If a provider gave you both, write /${bitsOf(ip)}.`],
+    [
+      address,
+      bitsOf(gateway) === bitsOf(ip) && gateway !== ip && isHost(gateway, network),
+      "Give the router’s own address, such as 192.168.1.1.",
+    ],
+    [
+      address,
+      isHost(ip, network),
+      "That is a netmask, a whole network or a reserved address. Give one for this machine, like 192.168.1.20/24.",
+    ],
+    [
+      address,
+      Number(length) === bitsOf(ip) || [network, "fe80::/10", "169.254.0.0/16"].some((near) => isIn(gateway, near)),
+      `The router is outside the network of ${network}. Correct one of the two, or the number after the /. If a provider gave you both, write /${bitsOf(ip)}.`,
+    ],
     [gateway, address !== "", "A router needs a fixed address too. Give both, or neither."],
-    [advertise, bitsOf(advertise) > 0 || /^(?![\d.]+$)[a-z\d][a-z\d.-]{0,252}$/i.test(advertise), "Write the public address like 203.0.113.7 or server.example.org."],
-    [erase + second, [erase, second].every((serial) => /^[ -~]{0,128}$/.test(serial)), "That is no serial number. The stick’s screen shows them."],
+    [
+      advertise,
+      bitsOf(advertise) > 0 || /^(?![\d.]+$)[a-z\d][a-z\d.-]{0,252}$/i.test(advertise),
+      "Write the public address like 203.0.113.7 or server.example.org.",
+    ],
+    [
+      erase + second,
+      [erase, second].every((serial) => /^[ -~]{0,128}$/.test(serial)),
+      "That is no serial number. The stick’s screen shows them.",
+    ],
     [second, erase !== "" && erase !== second, "The VMs get a second disk only beside the system’s. Give two different serial numbers."],
   ];
   return rules.find(([value, right]) => value !== "" && !right)?.[2];
@@ -66,6 +117,8 @@ export function mistakeIn({ name, wifi, "wifi-password": password, address, gate
 
 /** The quotes keep every character of a value. The byte order mark keeps an old Notepad from guessing the encoding. */
 export function stickFile(settings: Settings, invite: string): string {
-  const lines = Object.entries({ ...settings, invite }).filter(([, value]) => value !== "").map(([key, value]) => `${key} = "${value}"`);
+  const lines = Object.entries({ ...settings, invite })
+    .filter(([, value]) => value !== "")
+    .map(([key, value]) => `${key} = "${value}"`);
   return ["\uFEFF# Settings for PPN OS. Whoever has this file can join the pool.", ...lines, ""].join("\r\n");
 }

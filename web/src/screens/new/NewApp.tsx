@@ -11,17 +11,48 @@ import type { Step } from "../shared/AddImage";
 import { FOLDERS_RECIPE } from "../shared/apps";
 import { machineOptions, useForm, useLifetime } from "../shared/hooks";
 import { freeName, isName, nameAdvice } from "../shared/names";
-import { type AppWish, askedSettings, type DryRun, explain, FIRST_APP_WISH, lastWords, type Recipe, summary, textOf, upCommand, warnings } from "./recipes";
+import {
+  type AppWish,
+  askedSettings,
+  type DryRun,
+  explain,
+  FIRST_APP_WISH,
+  lastWords,
+  type Recipe,
+  summary,
+  textOf,
+  upCommand,
+  warnings,
+} from "./recipes";
 
 type Fields = ReturnType<typeof useForm<AppWish>>;
 
-export const useRecipes = (wanted = true) => useLoad(wanted ? "recipes" : null, (signal) => command<{ recipes: Recipe[] }>("recipes", { list: true }, undefined, signal));
+export const useRecipes = (wanted = true) =>
+  useLoad(wanted ? "recipes" : null, (signal) => command<{ recipes: Recipe[] }>("recipes", { list: true }, undefined, signal));
 
-function TextFile({ what, rows, hint, value, onInput }: { what: string; rows: number; hint: string; value: string; onInput: (text: string) => void }) {
-  const read = (file: File | undefined) => file?.arrayBuffer().then((bytes) => onInput(textOf(new Uint8Array(bytes))), (thrown: unknown) => toast(toError(thrown)));
+function TextFile({
+  what,
+  rows,
+  hint,
+  value,
+  onInput,
+}: {
+  what: string;
+  rows: number;
+  hint: string;
+  value: string;
+  onInput: (text: string) => void;
+}) {
+  const read = (file: File | undefined) =>
+    file?.arrayBuffer().then(
+      (bytes) => onInput(textOf(new Uint8Array(bytes))),
+      (thrown: unknown) => toast(toError(thrown)),
+    );
   return (
     <>
-      <Field label={`Choose the ${what}`} hint={hint}>{(ids) => <input {...ids} type="file" onChange={(event) => void read(event.currentTarget.files?.[0])} />}</Field>
+      <Field label={`Choose the ${what}`} hint={hint}>
+        {(ids) => <input {...ids} type="file" onChange={(event) => void read(event.currentTarget.files?.[0])} />}
+      </Field>
       <TextField label={`Or paste the ${what}`} rows={rows} value={value} onInput={onInput} />
     </>
   );
@@ -29,19 +60,66 @@ function TextFile({ what, rows, hint, value, onInput }: { what: string; rows: nu
 
 function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe; vm: Vm | undefined; fields: Fields }) {
   const { machines } = usePool();
-  const size = (now: number | undefined, least: number) => (now || least ? String(Math.round((100 * Math.max(now ?? 0, least)) / GIB) / 100) : "20");
+  const size = (now: number | undefined, least: number) =>
+    now || least ? String(Math.round((100 * Math.max(now ?? 0, least)) / GIB) / 100) : "20";
   return (
     <Card title={recipe.title}>
       {recipe.compose && <TextFile what="Compose file" rows={10} hint="It goes unchanged to Docker in the VM." {...bind("compose")} />}
-      {recipe.compose && <TextFile what=".env" rows={3} hint="Only if the Compose file came with one. Keep both: a later change needs them again." {...bind("env")} />}
+      {recipe.compose && (
+        <TextFile
+          what=".env"
+          rows={3}
+          hint="Only if the Compose file came with one. Keep both: a later change needs them again."
+          {...bind("env")}
+        />
+      )}
       {askedSettings(recipe).map(({ name, ask, default: usual }) => (
-        <TextField key={name} label={ask || name} placeholder={vm ? "As it is" : usual} required={!vm && usual === undefined} value={form.settings[name] ?? ""} onInput={(value) => set("settings")({ ...form.settings, [name]: value })} />
+        <TextField
+          key={name}
+          label={ask || name}
+          placeholder={vm ? "As it is" : usual}
+          required={!vm && usual === undefined}
+          value={form.settings[name] ?? ""}
+          onInput={(value) => set("settings")({ ...form.settings, [name]: value })}
+        />
       ))}
-      {(recipe.web || recipe.compose) && <TextField label="Domain" placeholder={vm ? "As it is" : "www.example.com"} hint="Optional. With a domain, everybody on the internet reaches it." {...bind("domain")} />}
+      {(recipe.web || recipe.compose) && (
+        <TextField
+          label="Domain"
+          placeholder={vm ? "As it is" : "www.example.com"}
+          hint="Optional. With a domain, everybody on the internet reaches it."
+          {...bind("domain")}
+        />
+      )}
       <div class="fields">
-        <TextField label="Memory (GiB)" type="number" min={0.125} step="any" placeholder={size(vm?.memory_bytes, recipe.memory_bytes)} {...bind("memory")} />
-        <TextField label="Disk (GiB)" type="number" min={0.125} step="any" placeholder={size(vm?.disk_bytes, recipe.disk_bytes)} hint={!vm && `${recipe.name === FOLDERS_RECIPE ? "What your files take now, and half as much again." : "Less if room is short."} You can grow it later.`} {...bind("disk")} />
-        {!vm && <Select label="Machine" value={form.node} options={machineOptions(machines.filter(runsVms), "The best one")} onChange={set("node")} />}
+        <TextField
+          label="Memory (GiB)"
+          type="number"
+          min={0.125}
+          step="any"
+          placeholder={size(vm?.memory_bytes, recipe.memory_bytes)}
+          {...bind("memory")}
+        />
+        <TextField
+          label="Disk (GiB)"
+          type="number"
+          min={0.125}
+          step="any"
+          placeholder={size(vm?.disk_bytes, recipe.disk_bytes)}
+          hint={
+            !vm &&
+            `${recipe.name === FOLDERS_RECIPE ? "What your files take now, and half as much again." : "Less if room is short."} You can grow it later.`
+          }
+          {...bind("disk")}
+        />
+        {!vm && (
+          <Select
+            label="Machine"
+            value={form.node}
+            options={machineOptions(machines.filter(runsVms), "The best one")}
+            onChange={set("node")}
+          />
+        )}
       </div>
     </Card>
   );
@@ -58,10 +136,18 @@ interface Plan {
 function Planned({ plan }: { plan: Plan }) {
   return (
     <>
-      {plan.warnings.map((text) => <Note key={text} tone="warn"><Prose text={text} /></Note>)}
+      {plan.warnings.map((text) => (
+        <Note key={text} tone="warn">
+          <Prose text={text} />
+        </Note>
+      ))}
       {plan.summary && <p>{plan.summary}</p>}
       <p>{plan.changes.length > 0 ? "This will be done:" : "Nothing would change. If the app does not answer, it is set up again."}</p>
-      {plan.changes.length > 0 && <pre class="guest-said" tabIndex={0}>{plan.changes.join("\n")}</pre>}
+      {plan.changes.length > 0 && (
+        <pre class="guest-said" tabIndex={0}>
+          {plan.changes.join("\n")}
+        </pre>
+      )}
     </>
   );
 }
@@ -79,20 +165,26 @@ function useUp(recipe: Recipe, wish: AppWish, exists: boolean) {
       if (exists || toError(thrown).code !== "refused") throw thrown; // only the real run says why no machine takes it
       return undefined;
     });
-    const found = dry && { wish: JSON.stringify(wish), summary: summary(dry.result), changes: dry.result.changes, warnings: warnings(dry.result, dry.notes) };
+    const found = dry && {
+      wish: JSON.stringify(wish),
+      summary: summary(dry.result),
+      changes: dry.result.changes,
+      warnings: warnings(dry.result, dry.notes),
+    };
     if (!exists && !found?.warnings.length) return true;
     setLast(found);
     return false;
   };
-  const begin = () => run(async () => {
-    const [name, fields] = upCommand(recipe, wish);
-    setStep({ label: "Asking the pool" });
-    setLast(undefined);
-    if (!plan && (exists || recipe.compose) && !(await mayGoOn(name, fields))) return;
-    const { notes } = await commandWithNotes(name, fields, (label, done) => setStep({ label, done, total: done ? 100 : 0 }), signal);
-    if (lastWords(notes) !== "") toast({ warning: lastWords(notes) });
-    go("vms", wish.name);
-  });
+  const begin = () =>
+    run(async () => {
+      const [name, fields] = upCommand(recipe, wish);
+      setStep({ label: "Asking the pool" });
+      setLast(undefined);
+      if (!plan && (exists || recipe.compose) && !(await mayGoOn(name, fields))) return;
+      const { notes } = await commandWithNotes(name, fields, (label, done) => setStep({ label, done, total: done ? 100 : 0 }), signal);
+      if (lastWords(notes) !== "") toast({ warning: lastWords(notes) });
+      go("vms", wish.name);
+    });
   return { step: busy ? step : undefined, plan, failure: error && explain(error), begin };
 }
 
@@ -112,7 +204,11 @@ export function NewApp({ recipe, changed }: { recipe: Recipe; changed?: string }
     set("name")(name); // the suggestion would change as soon as the VM is listed
     void begin();
   };
-  const advice = taken ? `Another VM is named ${name}. Choose another name.` : isName(name) ? `It is reached as ${name}.ppn` : nameAdvice(name);
+  const advice = taken
+    ? `Another VM is named ${name}. Choose another name.`
+    : isName(name)
+      ? `It is reached as ${name}.ppn`
+      : nameAdvice(name);
   const action = vm ? (plan ? `Apply to ${name}` : "Show what changes") : plan ? "Create it all the same" : "Create the app";
   return (
     <div class="new-vm">
@@ -120,14 +216,31 @@ export function NewApp({ recipe, changed }: { recipe: Recipe; changed?: string }
         <Settings recipe={recipe} vm={taken ? undefined : vm} fields={fields} />
         <div class="card stack outcome">
           {changed === undefined && <TextField label="Name" placeholder={suggested} hint={advice} {...bind("name")} />}
-          {!vm && machines.some(runsVms) && !machines.some((machine) => machine.state === "alive" && hasKvm(machine)) &&
-            <Checkbox label="Allow emulation" hint="No machine has virtualization switched on in its BIOS. The app can run without it, but slowly, and the machine is not protected from it." checked={form.emulation} onChange={set("emulation")} />}
+          {!vm && machines.some(runsVms) && !machines.some((machine) => machine.state === "alive" && hasKvm(machine)) && (
+            <Checkbox
+              label="Allow emulation"
+              hint="No machine has virtualization switched on in its BIOS. The app can run without it, but slowly, and the machine is not protected from it."
+              checked={form.emulation}
+              onChange={set("emulation")}
+            />
+          )}
           {vm && !taken && !step && <Note>{name} gets what you enter here, and keeps its data.</Note>}
           {plan && <Planned plan={plan} />}
-          {step && <><Progress {...step} /><p class="hint">This takes some minutes. It goes on if you leave, but only this screen can tell why it fails.</p></>}
+          {step && (
+            <>
+              <Progress {...step} />
+              <p class="hint">This takes some minutes. It goes on if you leave, but only this screen can tell why it fails.</p>
+            </>
+          )}
           <ErrorNote error={failure?.error} />
-          {failure?.guest && <pre class="guest-said" tabIndex={0}>{failure.guest}</pre>}
-          <Button submit kind="primary" busy={step !== undefined} disabled={taken}>{step ? "Working" : action}</Button>
+          {failure?.guest && (
+            <pre class="guest-said" tabIndex={0}>
+              {failure.guest}
+            </pre>
+          )}
+          <Button submit kind="primary" busy={step !== undefined} disabled={taken}>
+            {step ? "Working" : action}
+          </Button>
         </div>
       </form>
     </div>
@@ -143,7 +256,11 @@ export function ChangeApp({ name }: { name: string }) {
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       {recipe && <NewApp recipe={recipe} changed={name} />}
-      {data && !recipe && <Note>The page changes only the apps that come with PPN. For a recipe of your own, repeat its command on a machine of the pool.</Note>}
+      {data && !recipe && (
+        <Note>
+          The page changes only the apps that come with PPN. For a recipe of your own, repeat its command on a machine of the pool.
+        </Note>
+      )}
     </Page>
   );
 }

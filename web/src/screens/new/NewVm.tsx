@@ -30,9 +30,21 @@ function Windows({ fields: { form, set }, isos }: { fields: Fields; isos: Image[
   const drivers = isos.filter(({ name }) => name !== form.system).map(({ name }) => [name, name] as const);
   return (
     <>
-      <Checkbox label="This is Windows" hint="It gets UEFI, a TPM, and a disk and a network card that Windows knows." checked={form.windows} onChange={set("windows")} />
-      {form.windows && isos.some(({ name }) => name === form.system) && drivers.length > 0 &&
-        <Select label="Second CD" hint="Optional, for example with drivers." value={form.drivers} options={[["", "None"], ...drivers]} onChange={set("drivers")} />}
+      <Checkbox
+        label="This is Windows"
+        hint="It gets UEFI, a TPM, and a disk and a network card that Windows knows."
+        checked={form.windows}
+        onChange={set("windows")}
+      />
+      {form.windows && isos.some(({ name }) => name === form.system) && drivers.length > 0 && (
+        <Select
+          label="Second CD"
+          hint="Optional, for example with drivers."
+          value={form.drivers}
+          options={[["", "None"], ...drivers]}
+          onChange={set("drivers")}
+        />
+      )}
     </>
   );
 }
@@ -45,7 +57,12 @@ function Sizes({ fields: { form, set }, iso }: { fields: Fields; iso: boolean })
   }));
   return (
     <Card title="Size">
-      <Choices label="You can enlarge it later" value={form.size} options={[...options, { value: "own", title: "Own size", text: "Any numbers" }]} onChange={set("size")} />
+      <Choices
+        label="You can enlarge it later"
+        value={form.size}
+        options={[...options, { value: "own", title: "Own size", text: "Any numbers" }]}
+        onChange={set("size")}
+      />
       {form.size === "own" && <SizeFields size={form.own} onInput={set("own")} />}
     </Card>
   );
@@ -56,16 +73,37 @@ function Login({ fields: { form, bind } }: { fields: Fields }) {
   const { own } = useMay();
   return (
     <Card title="Login">
-      <TextField label="Password" type={shown ? "text" : "password"} hint="For the user ppn at the console. You can also set it later." {...bind("password")} />
+      <TextField
+        label="Password"
+        type={shown ? "text" : "password"}
+        hint="For the user ppn at the console. You can also set it later."
+        {...bind("password")}
+      />
       {form.password && <Checkbox label="Show what I type" checked={shown} onChange={setShown} />}
-      <TextField label="SSH keys" rows={2} placeholder="ssh-ed25519 AAAA…" {...bind("keys")}
-        hint={<>Optional: public keys, one a line{own && ", in place of your own on this machine"}. <code>ppn ssh</code> needs none.</>} />
+      <TextField
+        label="SSH keys"
+        rows={2}
+        placeholder="ssh-ed25519 AAAA…"
+        {...bind("keys")}
+        hint={
+          <>
+            Optional: public keys, one a line{own && ", in place of your own on this machine"}. <code>ppn ssh</code> needs none.
+          </>
+        }
+      />
     </Card>
   );
 }
 
 function Emulation({ fields: { form, set } }: { fields: Fields }) {
-  return <Checkbox label="Allow emulation" hint="For a machine without KVM. The VM is slow, and the machine is not protected from it." checked={form.emulation} onChange={set("emulation")} />;
+  return (
+    <Checkbox
+      label="Allow emulation"
+      hint="For a machine without KVM. The VM is slow, and the machine is not protected from it."
+      checked={form.emulation}
+      onChange={set("emulation")}
+    />
+  );
 }
 
 function Encryption({ fields: { form, set } }: { fields: Fields }) {
@@ -74,8 +112,22 @@ function Encryption({ fields: { form, set } }: { fields: Fields }) {
   if (!data?.on) return null;
   return (
     <>
-      {!form.sealed && <Checkbox label="Encrypt it" hint="Whoever takes its machine cannot read it." checked={form.encrypted ?? data.default} onChange={set("encrypted")} />}
-      {sealing && <Checkbox label="Sealed" hint="It is encrypted, and runs only on sealed machines. Root on another one cannot read it." checked={form.sealed} onChange={set("sealed")} />}
+      {!form.sealed && (
+        <Checkbox
+          label="Encrypt it"
+          hint="Whoever takes its machine cannot read it."
+          checked={form.encrypted ?? data.default}
+          onChange={set("encrypted")}
+        />
+      )}
+      {sealing && (
+        <Checkbox
+          label="Sealed"
+          hint="It is encrypted, and runs only on sealed machines. Root on another one cannot read it."
+          checked={form.sealed}
+          onChange={set("sealed")}
+        />
+      )}
       {form.sealed && closed && <Note tone="warn">{closed}</Note>}
     </>
   );
@@ -88,12 +140,23 @@ function More({ fields, cloud, kvm }: { fields: Fields; cloud: boolean; kvm: boo
       <summary>More options</summary>
       <div class="stack">
         <div class="fields">
-          <Select label="Machine" value={form.node} options={machineOptions(usePool().machines.filter(runsVms), "The best one")} hint="One that you choose keeps the VM." onChange={set("node")} />
+          <Select
+            label="Machine"
+            value={form.node}
+            options={machineOptions(usePool().machines.filter(runsVms), "The best one")}
+            hint="One that you choose keeps the VM."
+            onChange={set("node")}
+          />
           <TextField label="Group" placeholder="default" hint="It reaches only the VMs of its group." {...bind("group")} />
         </div>
         <Checkbox label="Keep a copy on a second machine" checked={form.copy} onChange={set("copy")} />
         <Checkbox label="Keep it off rented machines" checked={form.private} onChange={set("private")} />
-        <Checkbox label="Put it into the office network" hint="It gets an address from your router, and everybody there reaches all its ports." checked={form.lan} onChange={set("lan")} />
+        <Checkbox
+          label="Put it into the office network"
+          hint="It gets an address from your router, and everybody there reaches all its ports."
+          checked={form.lan}
+          onChange={set("lan")}
+        />
         {kvm && <Emulation fields={fields} />}
         {cloud && <TextField label="User data for cloud-init" rows={4} placeholder="#cloud-config" {...bind("userData")} />}
       </div>
@@ -131,7 +194,11 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
     onAdded();
     choose(name);
   };
-  const upload = <Opens small icon="upload" dialog={(close) => <AddImage images={images} onAdded={added} onClose={close} />}>Add a disk or an ISO</Opens>;
+  const upload = (
+    <Opens small icon="upload" dialog={(close) => <AddImage images={images} onAdded={added} onClose={close} />}>
+      Add a disk or an ISO
+    </Opens>
+  );
   // The dialog has a form of its own, so the card with its button stands outside this one.
   return (
     <div class="new-vm">
@@ -146,13 +213,25 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
           <More fields={fields} cloud={cloud} kvm={kvm} />
         </div>
         <div class="card stack outcome">
-          <TextField label="Name" placeholder={suggested} hint={isName(wish.name) ? `It is reached as ${wish.name}.ppn` : nameAdvice(wish.name)} {...bind("name")} />
+          <TextField
+            label="Name"
+            placeholder={suggested}
+            hint={isName(wish.name) ? `It is reached as ${wish.name}.ppn` : nameAdvice(wish.name)}
+            {...bind("name")}
+          />
           <Encryption fields={fields} />
           {!kvm && machines.some(runsVms) && <Emulation fields={fields} />}
           {form.system !== "" && <Placement body={demand(isName(wish.name) ? wish : { ...wish, name: suggested }, iso)} frozen={busy} />}
-          {busy && step && <><Progress {...step} /><p class="hint">Stay on this screen until the VM starts.</p></>}
+          {busy && step && (
+            <>
+              <Progress {...step} />
+              <p class="hint">Stay on this screen until the VM starts.</p>
+            </>
+          )}
           <ErrorNote error={error} />
-          <Button submit kind="primary" busy={busy} disabled={form.system === ""}>Create VM</Button>
+          <Button submit kind="primary" busy={busy} disabled={form.system === ""}>
+            Create VM
+          </Button>
         </div>
       </form>
     </div>
@@ -166,16 +245,42 @@ export function NewVm() {
   const images = useImages();
   const catalog = useLoad("catalog", (signal) => command<{ catalog: Offer[] }>("catalog", {}, undefined, signal));
   const back: [string, string] = ["VMs", href("vms")];
-  if (!operate) return <Page title="New VM" back={back}><Empty icon="vm" title="This device may only look">The owner can let it operate, under Settings.</Empty></Page>;
+  if (!operate)
+    return (
+      <Page title="New VM" back={back}>
+        <Empty icon="vm" title="This device may only look">
+          The owner can let it operate, under Settings.
+        </Empty>
+      </Page>
+    );
   const known = images.data && (catalog.data ?? catalog.error) && (!own || (listed.data ?? listed.error));
   const recipes = [...(listed.data?.recipes ?? [])].sort((a, b) => Number(a.compose) - Number(b.compose));
   const recipe = recipes.find(({ name }) => name === kind);
-  const kinds = [...recipes.map(({ name, title, description }) => ({ value: name, title, text: description })), { value: "", title: "An empty system", text: "Linux or Windows, for you to set up." }];
-  const form = recipe ? <NewApp key={kind} recipe={recipe} /> : <Form images={images.data?.images ?? []} catalog={catalog.data?.catalog ?? []} onAdded={images.reload} />;
+  const kinds = [
+    ...recipes.map(({ name, title, description }) => ({ value: name, title, text: description })),
+    { value: "", title: "An empty system", text: "Linux or Windows, for you to set up." },
+  ];
+  const form = recipe ? (
+    <NewApp key={kind} recipe={recipe} />
+  ) : (
+    <Form images={images.data?.images ?? []} catalog={catalog.data?.catalog ?? []} onAdded={images.reload} />
+  );
   return (
-    <Page title="New VM" back={back} lead={<>Or <a href={href("backups")}>restore one from a backup</a>.</>}>
+    <Page
+      title="New VM"
+      back={back}
+      lead={
+        <>
+          Or <a href={href("backups")}>restore one from a backup</a>.
+        </>
+      }
+    >
       <ErrorNote error={images.error ?? catalog.error ?? listed.error} />
-      {known && recipes.length > 0 && <Card><Choices label="What shall it run?" value={kind} options={kinds} onChange={setKind} /></Card>}
+      {known && recipes.length > 0 && (
+        <Card>
+          <Choices label="What shall it run?" value={kind} options={kinds} onChange={setKind} />
+        </Card>
+      )}
       <OwnerOnly what="set up an app, such as shared folders" />
       {known ? form : !images.error && <Loading />}
     </Page>

@@ -9,13 +9,22 @@ const TYPING_PAUSE_MS = 200;
 const ROWS_MAX = 12;
 
 function Reason({ row }: { row: Row }) {
-  return <li><strong>{row.node}</strong> <span class="muted"><Prose text={row.reason} advice={row.reason_advice} /></span></li>;
+  return (
+    <li>
+      <strong>{row.node}</strong>{" "}
+      <span class="muted">
+        <Prose text={row.reason} advice={row.reason_advice} />
+      </span>
+    </li>
+  );
 }
 
 function Reasons({ rows }: { rows: Row[] }) {
   return (
     <ul class="reasons">
-      {rows.slice(0, ROWS_MAX).map((row) => <Reason key={row.node} row={row} />)}
+      {rows.slice(0, ROWS_MAX).map((row) => (
+        <Reason key={row.node} row={row} />
+      ))}
       {rows.length > ROWS_MAX && <li class="muted">and {rows.length - ROWS_MAX} more</li>}
     </ul>
   );
@@ -36,11 +45,31 @@ export function Placement({ body, frozen }: { body: object; frozen: boolean }) {
   if (error) return <ErrorNote error={error} />;
   if (data === undefined) return <Loading text="Looking for a machine" />;
   if (frozen) return null;
-  if (!best?.fits) return <div class="stack" role="status"><Note tone="warn"><strong>No machine can take it now.</strong></Note><Reasons rows={data} /></div>;
+  if (!best?.fits)
+    return (
+      <div class="stack" role="status">
+        <Note tone="warn">
+          <strong>No machine can take it now.</strong>
+        </Note>
+        <Reasons rows={data} />
+      </div>
+    );
   return (
     <>
-      <div role="status"><Note tone="good"><strong>It goes to {best.node}.</strong><p>{best.node} {best.reason}</p></Note></div>
-      {others.length > 0 && <details><summary>The other {others.length === 1 ? "machine" : count(others.length, "machine")}</summary><Reasons rows={others} /></details>}
+      <div role="status">
+        <Note tone="good">
+          <strong>It goes to {best.node}.</strong>
+          <p>
+            {best.node} {best.reason}
+          </p>
+        </Note>
+      </div>
+      {others.length > 0 && (
+        <details>
+          <summary>The other {others.length === 1 ? "machine" : count(others.length, "machine")}</summary>
+          <Reasons rows={others} />
+        </details>
+      )}
     </>
   );
 }

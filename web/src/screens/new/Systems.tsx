@@ -22,8 +22,14 @@ export function Systems({ images, catalog, chosen, onChoose }: Props) {
   const own = images.filter((image, index) => image.name !== "" && images.findIndex(({ name }) => name === image.name) === index);
   const missing = catalog.filter((offer) => !own.some(({ name }) => name === offer.name));
   // The catalog has the newest release of each system first.
-  const offers = missing.filter((offer) => all || offer.name === chosen || catalog.find((other) => family(other) === family(offer)) === offer);
-  const ofPool = own.map((image) => ({ value: image.name, title: image.name, text: `${isIso(image) ? "Installer" : "Disk"}, ${bytes(image.size_bytes)}` }));
+  const offers = missing.filter(
+    (offer) => all || offer.name === chosen || catalog.find((other) => family(other) === family(offer)) === offer,
+  );
+  const ofPool = own.map((image) => ({
+    value: image.name,
+    title: image.name,
+    text: `${isIso(image) ? "Installer" : "Disk"}, ${bytes(image.size_bytes)}`,
+  }));
   const ofCatalog = offers.map(({ name, description }) => {
     const [title = name, text] = (description || name).split(/[;,] | (?=for )/);
     return { value: name, title, text };
@@ -32,7 +38,13 @@ export function Systems({ images, catalog, chosen, onChoose }: Props) {
     <div class="stack systems">
       {ofPool.length > 0 && <Choices label="In your pool" value={chosen} options={ofPool} onChange={onChoose} />}
       {ofCatalog.length > 0 && <Choices label="To download from its publisher" value={chosen} options={ofCatalog} onChange={onChoose} />}
-      {offers.length < missing.length && <div><Button small kind="quiet" icon="plus" onClick={() => setAll(true)}>Show other releases</Button></div>}
+      {offers.length < missing.length && (
+        <div>
+          <Button small kind="quiet" icon="plus" onClick={() => setAll(true)}>
+            Show other releases
+          </Button>
+        </div>
+      )}
     </div>
   );
 }

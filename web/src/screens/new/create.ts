@@ -18,7 +18,8 @@ interface Line {
   vm?: Vm;
 }
 
-export const askPlacement = async (body: object, signal?: AbortSignal): Promise<Row[]> => (await request<{ nodes: Row[] }>("POST", "/v1/placement", body, signal)).nodes;
+export const askPlacement = async (body: object, signal?: AbortSignal): Promise<Row[]> =>
+  (await request<{ nodes: Row[] }>("POST", "/v1/placement", body, signal)).nodes;
 
 const stepOf = (label: string, percent: number | undefined): Step => ({ label, done: percent, total: percent ? 100 : 0 });
 
@@ -27,7 +28,11 @@ async function pullIfMissing(wish: Wish, onStep: (step: Step) => void, signal: A
   const { images } = await request<{ images: Image[] }>("GET", "/v1/images");
   if (images.some(({ name }) => name === wish.system)) return;
   const [best] = await askPlacement(demand(wish, false));
-  if (!best?.fits) throw new ApiError("no_candidate", "No machine can take it now, so nothing was downloaded. Choose a smaller size, or remove what stands in the way.");
+  if (!best?.fits)
+    throw new ApiError(
+      "no_candidate",
+      "No machine can take it now, so nothing was downloaded. Choose a smaller size, or remove what stands in the way.",
+    );
   onStep({ label: `Downloading ${wish.system}` });
   await command("image-pull", { name: wish.system }, (text, percent) => onStep(stepOf(text, percent)), signal);
 }
@@ -48,7 +53,8 @@ export class Creation {
     };
     return this.once.send(async (id, fresh) => {
       const { vm } = await stream<Line>("POST", "/v1/vms", { id, fresh, ...demand(wish, iso), ...login }, onLine, signal);
-      if (vm === undefined) throw new ApiError("closed", "The answer broke off, and the VM may still start. Send it again: that makes no second VM.");
+      if (vm === undefined)
+        throw new ApiError("closed", "The answer broke off, and the VM may still start. Send it again: that makes no second VM.");
       return vm;
     });
   }

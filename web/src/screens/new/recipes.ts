@@ -33,17 +33,42 @@ export interface AppWish {
   env: string;
 }
 
-export const FIRST_APP_WISH: AppWish = { name: "", domain: "", node: "", emulation: false, memory: "", disk: "", settings: {}, compose: "", env: "" };
+export const FIRST_APP_WISH: AppWish = {
+  name: "",
+  domain: "",
+  node: "",
+  emulation: false,
+  memory: "",
+  disk: "",
+  settings: {},
+  compose: "",
+  env: "",
+};
 
 /** Those that `ppn up` asks for on a terminal. Secrets are made in the guest. */
-export const askedSettings = ({ settings }: Recipe): Recipe["settings"] => settings.filter((one) => !one.secret && (one.ask !== "" || one.default === undefined));
+export const askedSettings = ({ settings }: Recipe): Recipe["settings"] =>
+  settings.filter((one) => !one.secret && (one.ask !== "" || one.default === undefined));
 
 const size = (gib: string) => (gib.trim() === "" ? "" : `${Math.round((Number(gib) * GIB) / MIB)}M`);
 
 export function upCommand(recipe: Recipe, wish: AppWish): [name: string, fields: object] {
-  const domain = wish.domain.trim().toLowerCase().replace(/^https?:\/\/|\/$/g, "");
-  const shared = { name: checkedName(wish.name), domain, node: wish.node, emulation: wish.emulation, memory: size(wish.memory), disk: size(wish.disk) };
-  if (!recipe.compose) return ["up", { ...shared, recipe: recipe.name, settings: Object.fromEntries(Object.entries(wish.settings).filter(([, value]) => value)) }];
+  const domain = wish.domain
+    .trim()
+    .toLowerCase()
+    .replace(/^https?:\/\/|\/$/g, "");
+  const shared = {
+    name: checkedName(wish.name),
+    domain,
+    node: wish.node,
+    emulation: wish.emulation,
+    memory: size(wish.memory),
+    disk: size(wish.disk),
+  };
+  if (!recipe.compose)
+    return [
+      "up",
+      { ...shared, recipe: recipe.name, settings: Object.fromEntries(Object.entries(wish.settings).filter(([, value]) => value)) },
+    ];
   const fields = { ...shared, compose: wish.compose, env: wish.env };
   if (wish.compose.trim() === "") throw new ApiError("invalid", "The Compose file is missing. Choose it, or paste its text.");
   if (new TextEncoder().encode(JSON.stringify(fields)).length > BODY_MAX)
@@ -66,7 +91,10 @@ export function explain({ code, message, next, other }: Failure): { error: Failu
   if (end === lines.length) return { error: { code, message, next, other }, guest: "" };
   return {
     error: { code, message: lines.slice(end).join("\n"), next, other },
-    guest: lines.filter(isGuests).map((line) => line.slice(2)).join("\n"),
+    guest: lines
+      .filter(isGuests)
+      .map((line) => line.slice(2))
+      .join("\n"),
   };
 }
 
@@ -90,8 +118,9 @@ export function warnings({ removed = [] }: DryRun, notes: string): string[] {
   const [first, second] = gone.filter((name) => name !== ".env");
   return [
     gone.includes(".env") && "This removes the .env that the app has now, with its passwords. To keep it, choose it here again.",
-    first !== undefined && `This removes ${first}${second ? " and more files" : ""}, which the page cannot send. `
-      + "If the app needs that, make this change with ppn up.",
+    first !== undefined &&
+      `This removes ${first}${second ? " and more files" : ""}, which the page cannot send. ` +
+        "If the app needs that, make this change with ppn up.",
     ...notes.split("\n"),
   ].filter((text): text is string => Boolean(text));
 }

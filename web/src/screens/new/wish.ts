@@ -25,8 +25,23 @@ export interface Wish {
 }
 
 export const FIRST_WISH: Wish = {
-  system: "", windows: false, drivers: "", size: "small", own: { cpus: "2", memory: "2", disk: "20" }, name: "", password: "", keys: "",
-  node: "", group: "", copy: true, private: false, encrypted: undefined, sealed: false, lan: false, emulation: false, userData: "",
+  system: "",
+  windows: false,
+  drivers: "",
+  size: "small",
+  own: { cpus: "2", memory: "2", disk: "20" },
+  name: "",
+  password: "",
+  keys: "",
+  node: "",
+  group: "",
+  copy: true,
+  private: false,
+  encrypted: undefined,
+  sealed: false,
+  lan: false,
+  emulation: false,
+  userData: "",
 };
 
 const size = (vcpus: number, memory: number, disk: number): Size => ({ vcpus, memory_bytes: memory * GIB, disk_bytes: disk * GIB });
@@ -58,7 +73,12 @@ export function demand(wish: Wish, iso: boolean): object {
 
 /** PuTTY saves a public key in the form of RFC 4716. The key itself names its type. */
 function fromPutty(block: string): string {
-  const key = block.replace(/\\\n/g, "").split("\n").filter((line) => !line.includes(":")).join("").replace(/\s/g, "");
+  const key = block
+    .replace(/\\\n/g, "")
+    .split("\n")
+    .filter((line) => !line.includes(":"))
+    .join("")
+    .replace(/\s/g, "");
   const start = /^[A-Za-z0-9+/]{48}/.exec(key)?.[0];
   if (start === undefined) return block;
   const bytes = atob(start);

@@ -33,13 +33,16 @@ function Right({ app, entry, person }: { app: App; entry: Entry; person: Person 
   if (!action || !field) return null;
   const give = (access: Access) => {
     setChosen(access);
-    app.act(action.name, { name: entry.name, [field.name]: { [person.id]: access } }).then(
-      () => toast(`The access of ${person.name} to ${entry.name} is saved.`),
-      (thrown: unknown) => {
-        setChosen(undefined);
-        toast(toError(thrown));
-      },
-    ).finally(app.reload);
+    app
+      .act(action.name, { name: entry.name, [field.name]: { [person.id]: access } })
+      .then(
+        () => toast(`The access of ${person.name} to ${entry.name} is saved.`),
+        (thrown: unknown) => {
+          setChosen(undefined);
+          toast(toError(thrown));
+        },
+      )
+      .finally(app.reload);
   };
   // Nobody can have less than everyone has.
   const least = ACCESS_OPTIONS.findIndex(([access]) => access === (entry.everyone ?? "none"));
@@ -52,20 +55,26 @@ function HerApp({ vm, person }: { vm: Vm; person: Person }) {
   const entries = app.status?.entries ?? [];
   const home = entries.find((entry) => entry.kind === "home" && entry.person === person.id);
   const dialog = (close: () => void) => <LoginsDialog title={`Login of ${person.name}`} app={app} person={person.id} onClose={close} />;
-  const login = <Opens small icon="lock" label={`Login and password for ${vm.name}`} dialog={dialog}>Login and password</Opens>;
+  const login = (
+    <Opens small icon="lock" label={`Login and password for ${vm.name}`} dialog={dialog}>
+      Login and password
+    </Opens>
+  );
   return (
     <Card title={isShare(vm) ? `Folders in ${vm.name}` : vm.name} actions={vm.state === "running" && login}>
       {vm.state !== "running" && <p class="muted">{vm.name} does not run now.</p>}
       <Asking app={app} />
       {entries.length > 0 && (
         <div class="rights">
-          {entries.map((entry) => <Right key={`${entry.kind} ${entry.name}`} app={app} entry={entry} person={person} />)}
+          {entries.map((entry) => (
+            <Right key={`${entry.kind} ${entry.name}`} app={app} entry={entry} person={person} />
+          ))}
         </div>
       )}
       {home && (
         <p class="hint">
-          {person.name} also has the personal folder <strong>{home.name}</strong>.
-          A change here counts at once, and disconnects {person.name} for a moment.
+          {person.name} also has the personal folder <strong>{home.name}</strong>. A change here counts at once, and disconnects{" "}
+          {person.name} for a moment.
         </p>
       )}
     </Card>
@@ -82,13 +91,24 @@ function PersonScreen({ person, reload }: { person: Person; reload: () => void }
   const remove = (close: () => void) => <RemovePerson person={person} onRemoved={leave} onClose={close} />;
   const actions = (
     <>
-      <Opens label={`Change ${person.name}`} dialog={change}>Change</Opens>
-      <Opens kind="quiet" icon="trash" label={`Remove ${person.name}`} dialog={remove}>Remove</Opens>
+      <Opens label={`Change ${person.name}`} dialog={change}>
+        Change
+      </Opens>
+      <Opens kind="quiet" icon="trash" label={`Remove ${person.name}`} dialog={remove}>
+        Remove
+      </Opens>
     </>
   );
   return (
     <Page title={person.name} back={["People", href("people")]} lead={usesText(person)} actions={own && actions}>
-      {person.vms.map((vm) => vm.problem && <Note key={vm.id} tone="warn">Does not reach {vm.name}: {vm.problem}.</Note>)}
+      {person.vms.map(
+        (vm) =>
+          vm.problem && (
+            <Note key={vm.id} tone="warn">
+              Does not reach {vm.name}: {vm.problem}.
+            </Note>
+          ),
+      )}
       <div class="columns">
         {own && appsOf(person, vms).map((vm) => <HerApp key={vm.id} vm={vm} person={person} />)}
         <Devices person={person} />
@@ -101,9 +121,21 @@ function PersonTile({ person }: { person: Person }) {
   return (
     <article class="card tile">
       <header>
-        <h3><a href={href("people", person.id)}>{person.name}</a></h3>
-        <span class="hint">{usesText(person)}{person.devices.length > 0 && ` · ${count(person.devices.length, "device")}`}</span>
-        {person.vms.map((vm) => vm.problem && <span key={vm.id} class="hint toned warn">Does not reach {vm.name}</span>)}
+        <h3>
+          <a href={href("people", person.id)}>{person.name}</a>
+        </h3>
+        <span class="hint">
+          {usesText(person)}
+          {person.devices.length > 0 && ` · ${count(person.devices.length, "device")}`}
+        </span>
+        {person.vms.map(
+          (vm) =>
+            vm.problem && (
+              <span key={vm.id} class="hint toned warn">
+                Does not reach {vm.name}
+              </span>
+            ),
+        )}
       </header>
     </article>
   );
@@ -121,8 +153,18 @@ export function People({ route: [id] }: { route: string[] }) {
     <Page title="People" lead="Each has a login, and reaches only what you choose." actions={own && add}>
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
-      {data?.people.length === 0 && <Card><Empty icon="people" title="No people yet">Add everybody who works with you.</Empty></Card>}
-      <div class="grid">{data?.people.map((one) => <PersonTile key={one.id} person={one} />)}</div>
+      {data?.people.length === 0 && (
+        <Card>
+          <Empty icon="people" title="No people yet">
+            Add everybody who works with you.
+          </Empty>
+        </Card>
+      )}
+      <div class="grid">
+        {data?.people.map((one) => (
+          <PersonTile key={one.id} person={one} />
+        ))}
+      </div>
       <OwnerOnly what="add, change or remove a person" />
     </Page>
   );

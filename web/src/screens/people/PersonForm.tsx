@@ -14,7 +14,11 @@ import { usePorts } from "../vm/Address";
 import type { Person } from "./usePeople";
 
 type Use = "none" | "use" | "operate";
-const USES = [["none", "No access"], ["use", "Use"], ["operate", "Use, start and stop"]] as const;
+const USES = [
+  ["none", "No access"],
+  ["use", "Use"],
+  ["operate", "Use, start and stop"],
+] as const;
 
 export const appsOf = (person: Person, vms: readonly Vm[]): Vm[] => vms.filter((vm) => vm.app && person.vms.some(({ id }) => id === vm.id));
 
@@ -41,8 +45,13 @@ export function PersonForm({ person, onSaved, onClose }: FormProps) {
     <FormDialog title={title} action={action} onClose={onClose} onSubmit={save}>
       <TextField label="Name" required value={name} onInput={setName} />
       {offered.map((vm) => (
-        <Select<Use> key={vm.id} label={vm.name} value={uses[vm.id] ?? "none"} options={USES}
-          onChange={(use) => setUses({ ...uses, [vm.id]: use })} />
+        <Select<Use>
+          key={vm.id}
+          label={vm.name}
+          value={uses[vm.id] ?? "none"}
+          options={USES}
+          onChange={(use) => setUses({ ...uses, [vm.id]: use })}
+        />
       ))}
       {having("operate").length > 0 && <Note>Who may start and stop a VM also has its screen and its console.</Note>}
     </FormDialog>
@@ -73,13 +82,19 @@ export function AddPerson({ vms, small, onChange }: { vms: Vm[]; small?: boolean
   const form = (close: () => void) => <PersonForm person={proposed} onSaved={show} onClose={close} />;
   return (
     <>
-      <Opens small={small} kind={small ? "plain" : "primary"} icon="plus" dialog={form}>Add a person</Opens>
+      <Opens small={small} kind={small ? "plain" : "primary"} icon="plus" dialog={form}>
+        Add a person
+      </Opens>
       {added && (
         <Dialog title={`Give this to ${added.name}`} onClose={() => show()}>
-          {appsOf(added, pool.vms).map((vm) => <FirstLogin key={vm.id} vm={vm} person={added} />)}
+          {appsOf(added, pool.vms).map((vm) => (
+            <FirstLogin key={vm.id} vm={vm} person={added} />
+          ))}
           <footer>
             <LinkButton href={href("people", added.id)}>Folders and devices</LinkButton>
-            <Button kind="primary" onClick={() => show()}>Done</Button>
+            <Button kind="primary" onClick={() => show()}>
+              Done
+            </Button>
           </footer>
         </Dialog>
       )}
@@ -89,10 +104,15 @@ export function AddPerson({ vms, small, onChange }: { vms: Vm[]; small?: boolean
 
 export function RemovePerson({ person, onRemoved, onClose }: { person: Person; onRemoved: () => void; onClose: () => void }) {
   // Without the admin key's machine she is removed too, but the entries of her devices stay.
-  const remove = () => command("person-remove", { id: person.id }).catch(async (thrown: unknown) => {
-    if ((await request<{ people: Person[] }>("GET", "/v1/people")).people.some(({ id }) => id === person.id)) throw thrown;
-    toast(`${person.name} is removed. The devices reach nothing, and can be taken off the list when the machine with the admin key runs.`);
-  }).then(onRemoved);
+  const remove = () =>
+    command("person-remove", { id: person.id })
+      .catch(async (thrown: unknown) => {
+        if ((await request<{ people: Person[] }>("GET", "/v1/people")).people.some(({ id }) => id === person.id)) throw thrown;
+        toast(
+          `${person.name} is removed. The devices reach nothing, and can be taken off the list when the machine with the admin key runs.`,
+        );
+      })
+      .then(onRemoved);
   return (
     <FormDialog title={`Remove ${person.name}`} action="Remove" danger onClose={onClose} onSubmit={remove}>
       <p>The devices of this person stop working at once, and the logins within a minute. No file is deleted now.</p>

@@ -18,7 +18,10 @@ import "./person.css";
 const POLL_MS = 2000;
 const TITLE = "Your folders and apps";
 
-type Told = Pick<Vm, "id" | "name" | "state" | "task" | "ipv4" | "windows" | "from_iso" | "app" | "app_url" | "health" | "lan_address" | "lan_state"> & { reachable: boolean; operate: boolean };
+type Told = Pick<
+  Vm,
+  "id" | "name" | "state" | "task" | "ipv4" | "windows" | "from_iso" | "app" | "app_url" | "health" | "lan_address" | "lan_state"
+> & { reachable: boolean; operate: boolean };
 
 interface Me {
   id: string;
@@ -34,13 +37,26 @@ const whole = (vm: Told): Vm => ({ ...vm, node: "", image: "", memory_bytes: 0 }
 function Address({ vm }: { vm: Told }) {
   if (!vm.reachable) return <>Cannot be reached now. Tell the owner.</>;
   if (vm.app_url) return <>{vm.app_url}</>;
-  return <><a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">{vm.name}.ppn</a>{vm.ipv4 && ` · ${vm.ipv4}`}</>;
+  return (
+    <>
+      <a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">
+        {vm.name}.ppn
+      </a>
+      {vm.ipv4 && ` · ${vm.ipv4}`}
+    </>
+  );
 }
 
 function One({ vm }: { vm: Told }) {
   const here = !isOutOfReach(whole(vm));
   return (
-    <Page title={vm.name} back={[TITLE, href()]} badge={<Badge {...vmState(whole(vm))} />} lead={<Address vm={vm} />} actions={here && <Power vm={whole(vm)} />}>
+    <Page
+      title={vm.name}
+      back={[TITLE, href()]}
+      badge={<Badge {...vmState(whole(vm))} />}
+      lead={<Address vm={vm} />}
+      actions={here && <Power vm={whole(vm)} />}
+    >
       <Console vm={whole(vm)} first={undefined} reachable={here} />
     </Page>
   );
@@ -49,12 +65,28 @@ function One({ vm }: { vm: Told }) {
 function All({ id, name, locked, https, vms }: Me) {
   return (
     <Page title={TITLE} lead={name}>
-      {vms.length === 0 && <Card><Empty icon="folder" title="Nothing here yet">The owner chooses what you reach.</Empty></Card>}
+      {vms.length === 0 && (
+        <Card>
+          <Empty icon="folder" title="Nothing here yet">
+            The owner chooses what you reach.
+          </Empty>
+        </Card>
+      )}
       {[...vms.filter(isShare), ...vms.filter((vm) => !isShare(vm))].map((vm) => (
         <Card key={vm.id} title={vm.name} actions={<Badge {...vmState(whole(vm))} />}>
-          {!(vm.app && vm.reachable) && <p><Address vm={vm} /></p>}
+          {!(vm.app && vm.reachable) && (
+            <p>
+              <Address vm={vm} />
+            </p>
+          )}
           {vm.app && <MyApp vm={vm} person={id} />}
-          {vm.operate && <div class="row"><LinkButton label={`Screen and power of ${vm.name}`} href={href("vms", vm.id)}>Screen and power</LinkButton></div>}
+          {vm.operate && (
+            <div class="row">
+              <LinkButton label={`Screen and power of ${vm.name}`} href={href("vms", vm.id)}>
+                Screen and power
+              </LinkButton>
+            </div>
+          )}
         </Card>
       ))}
       {locked && <Note>Screen and power are yours when the owner has unlocked this device.</Note>}
@@ -63,7 +95,9 @@ function All({ id, name, locked, https, vms }: Me) {
         <details class="card">
           <summary>Set up HTTPS on this device</summary>
           <div class="stack">
-            <p class="muted">The browser then stops calling this page “not secure”. Ask the owner for the fingerprint of the pool’s certificate.</p>
+            <p class="muted">
+              The browser then stops calling this page “not secure”. Ask the owner for the fingerprint of the pool’s certificate.
+            </p>
             <Trust file="/root.crt" />
           </div>
         </details>
@@ -81,7 +115,13 @@ export function Mine() {
   }, [vm?.name]);
   return (
     <main class="mine">
-      <div role="status" class="banner">{error && <Note tone="warn"><strong>No contact.</strong> The page keeps trying. Check that WireGuard is switched on.</Note>}</div>
+      <div role="status" class="banner">
+        {error && (
+          <Note tone="warn">
+            <strong>No contact.</strong> The page keeps trying. Check that WireGuard is switched on.
+          </Note>
+        )}
+      </div>
       {!data && !error && <Loading />}
       <div class={error && "stale"}>{vm ? <One key={vm.id} vm={vm} /> : data && <All {...data} />}</div>
       <Toasts />

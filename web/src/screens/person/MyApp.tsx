@@ -33,7 +33,9 @@ export function MyApp({ vm, person }: { vm: AppVm & Reachable & { published_addr
       <AppAddress vm={vm} published={vm.published_address} facts={app.status?.facts} />
       {vm.state === "running" && (
         <div class="row">
-          <Opens icon="lock" label={title} dialog={login}>Your login</Opens>
+          <Opens icon="lock" label={title} dialog={login}>
+            Your login
+          </Opens>
           <Buttons app={app} actions={app.status?.actions.filter(({ entry }) => !entry) ?? []} />
         </div>
       )}

@@ -20,10 +20,20 @@ function Changes({ release: { changes, compared_with: node } }: { release: FeedR
       <summary>{changesText(changes)}</summary>
       <div class="release-part" role="region" aria-label="Packages that change" tabIndex={0}>
         <table>
-          <thead><tr><th>Package</th><th>Now{node && `, on ${node}`}</th><th>New</th></tr></thead>
+          <thead>
+            <tr>
+              <th>Package</th>
+              <th>Now{node && `, on ${node}`}</th>
+              <th>New</th>
+            </tr>
+          </thead>
           <tbody>
             {knownFirst(changes).map(({ name, from, to }) => (
-              <tr key={name}><th scope="row">{name}</th><td class="muted">{from ?? "not installed"}</td><td>{to ?? "removed"}</td></tr>
+              <tr key={name}>
+                <th scope="row">{name}</th>
+                <td class="muted">{from ?? "not installed"}</td>
+                <td>{to ?? "removed"}</td>
+              </tr>
             ))}
           </tbody>
         </table>
@@ -46,7 +56,11 @@ function Approval({ release, onChange }: { release: FeedRelease; onChange: () =>
         Nothing is installed until you approve. The machines then reboot one at a time, and a VM that cannot move away is shut down and
         started again.{machines.some(isPinned) && " A release can read all sealed VMs."}
       </p>
-      <div class="row"><Button kind="primary" onClick={approve}>Approve and upgrade</Button></div>
+      <div class="row">
+        <Button kind="primary" onClick={approve}>
+          Approve and upgrade
+        </Button>
+      </div>
     </>
   );
 }
@@ -56,16 +70,30 @@ export function Offer({ feed, withdrawn, onChange }: { feed: Feed | undefined; w
   const now = useNow();
   if (!feed || !release) return null;
   const done = feed.downloaded_bytes;
-  const download = feed.error
-    ? <Note tone="warn">It is not downloaded yet, because of <a href={href("settings", "releases")}>a problem with the feed</a>. The pool tries again by itself.</Note>
-    : <Progress label="Downloading" done={done} total={done && release.bytes} text={`${done ? `${bytes(done)} of ` : ""}${bytes(release.bytes)}`} />;
+  const download = feed.error ? (
+    <Note tone="warn">
+      It is not downloaded yet, because of <a href={href("settings", "releases")}>a problem with the feed</a>. The pool tries again by
+      itself.
+    </Note>
+  ) : (
+    <Progress
+      label="Downloading"
+      done={done}
+      total={done && release.bytes}
+      text={`${done ? `${bytes(done)} of ` : ""}${bytes(release.bytes)}`}
+    />
+  );
   return (
     <Card title={feed.state === "withdrawn" ? "A release that the owner has withdrawn" : "A new release of PPN OS"}>
       <p class="muted">
-        Version <bdi>{release.version}</bdi>, release {release.sha256.slice(0, 16)}.
-        Debian’s packages in it were fetched {ago(release.packages_unix_ms, now)}.
+        Version <bdi>{release.version}</bdi>, release {release.sha256.slice(0, 16)}. Debian’s packages in it were fetched{" "}
+        {ago(release.packages_unix_ms, now)}.
       </p>
-      {release.notes.trim() && <div class="notes release-part" role="region" aria-label="What is new" tabIndex={0}>{unwrapped(release.notes)}</div>}
+      {release.notes.trim() && (
+        <div class="notes release-part" role="region" aria-label="What is new" tabIndex={0}>
+          {unwrapped(release.notes)}
+        </div>
+      )}
       <Changes release={release} />
       {feed.state === "downloading" ? download : <Approval release={release} onChange={onChange} />}
     </Card>

@@ -12,7 +12,16 @@ import { useLifetime } from "../shared/hooks";
 
 const RELEASE_MAX_BYTES = 2 ** 31;
 /** In every other state a machine has yet to take the approved release. */
-const TONES: Partial<Record<string, Tone>> = { none: "quiet", current: "good", newer: "good", stopped: "quiet", unknown: "quiet", problem: "warn", unapproved: "warn", failed: "bad" };
+const TONES: Partial<Record<string, Tone>> = {
+  none: "quiet",
+  current: "good",
+  newer: "good",
+  stopped: "quiet",
+  unknown: "quiet",
+  problem: "warn",
+  unapproved: "warn",
+  failed: "bad",
+};
 
 /** The approval is a click of its own, because a browser asks for a passkey only right after one. */
 function UpgradeDialog({ onClose }: { onClose: () => void }) {
@@ -24,8 +33,13 @@ function UpgradeDialog({ onClose }: { onClose: () => void }) {
   const submit = async () => {
     if (release) return request("POST", "/v1/upgrade", { release: release.sha256 });
     // A browser shows a refusal only after it has sent everything.
-    if (!file || /\.img(\.\w+)?$/.test(file.name)) throw new ApiError("invalid", "This is the image for the USB stick of a new machine. Choose the file ppn-os.release, which is made with it.");
-    if (file.size > RELEASE_MAX_BYTES) throw new ApiError("invalid", "A release of PPN OS has at most 2 GiB. Choose the file ppn-os.release.");
+    if (!file || /\.img(\.\w+)?$/.test(file.name))
+      throw new ApiError(
+        "invalid",
+        "This is the image for the USB stick of a new machine. Choose the file ppn-os.release, which is made with it.",
+      );
+    if (file.size > RELEASE_MAX_BYTES)
+      throw new ApiError("invalid", "A release of PPN OS has at most 2 GiB. Choose the file ppn-os.release.");
     setSent(0);
     setRelease(await upload<Release>("/v1/upgrade/release", file, setSent, signal).finally(() => setSent(undefined)));
     return "stay";
@@ -37,9 +51,24 @@ function UpgradeDialog({ onClose }: { onClose: () => void }) {
           {(ids) => <input {...ids} type="file" required onChange={(event) => setFile(event.currentTarget.files?.[0])} />}
         </Field>
       )}
-      {file && sent !== undefined && <Progress label="Uploading" done={sent} total={file.size} text={`${bytes(sent)} of ${bytes(file.size)}`} />}
-      {release && <Facts rows={[["Version", release.version], ["Debian’s packages", `fetched ${ago(release.packages_unix_ms, now)}`], ["SHA-256", release.sha256.replace(/.{16}/g, "$& ")]]} />}
-      {release && <Note tone="warn">A release can do anything on your machines, so approve only one whose publisher you trust. They reboot one at a time. A VM that cannot move away is shut down and started again.</Note>}
+      {file && sent !== undefined && (
+        <Progress label="Uploading" done={sent} total={file.size} text={`${bytes(sent)} of ${bytes(file.size)}`} />
+      )}
+      {release && (
+        <Facts
+          rows={[
+            ["Version", release.version],
+            ["Debian’s packages", `fetched ${ago(release.packages_unix_ms, now)}`],
+            ["SHA-256", release.sha256.replace(/.{16}/g, "$& ")],
+          ]}
+        />
+      )}
+      {release && (
+        <Note tone="warn">
+          A release can do anything on your machines, so approve only one whose publisher you trust. They reboot one at a time. A VM that
+          cannot move away is shut down and started again.
+        </Note>
+      )}
     </FormDialog>
   );
 }
@@ -57,22 +86,43 @@ export function UpgradeCard({ upgrade, onChange, onlyNews }: { upgrade: Upgrade;
   const sign = (body: object) => void run(() => request("POST", "/v1/upgrade", body)).then(onChange);
   const actions = own && (
     <div class="row">
-      {stopped && <Button small disabled={busy} onClick={() => sign({ release: approved?.release })}>Try again</Button>}
-      {approved && nodes.some(({ state }) => state !== "current") && <Button small disabled={busy} onClick={() => sign({ withdraw: true })}>Withdraw</Button>}
-      <Button small onClick={() => setOpen(true)}>Upgrade</Button>
+      {stopped && (
+        <Button small disabled={busy} onClick={() => sign({ release: approved?.release })}>
+          Try again
+        </Button>
+      )}
+      {approved && nodes.some(({ state }) => state !== "current") && (
+        <Button small disabled={busy} onClick={() => sign({ withdraw: true })}>
+          Withdraw
+        </Button>
+      )}
+      <Button small onClick={() => setOpen(true)}>
+        Upgrade
+      </Button>
     </div>
   );
   return (
     <Card title="PPN OS" actions={actions}>
-      {stopped && <Note tone="bad">The upgrade has stopped at {stopped.node}: {stopped.cause}. No further machine takes this release.</Note>}
-      {waiting.length > 0 && <Note tone="warn">Sealed machines wait for your approval of this release: {list(waiting)}. Give it on a trusted device, <a href={href("settings", "encryption")}>under Encryption</a>.</Note>}
+      {stopped && (
+        <Note tone="bad">
+          The upgrade has stopped at {stopped.node}: {stopped.cause}. No further machine takes this release.
+        </Note>
+      )}
+      {waiting.length > 0 && (
+        <Note tone="warn">
+          Sealed machines wait for your approval of this release: {list(waiting)}. Give it on a trusted device,{" "}
+          <a href={href("settings", "encryption")}>under Encryption</a>.
+        </Note>
+      )}
       <ErrorNote error={error} />
       <ul class="rows">
         {nodes.map((node) => (
           <li key={node.name}>
             <div>
               <strong>{node.name}</strong>
-              <span class="hint">Release {node.release} · {packagesText(node, now)}</span>
+              <span class="hint">
+                Release {node.release} · {packagesText(node, now)}
+              </span>
               {node.text && <span class="hint">{capital(node.text)}</span>}
             </div>
             {node.state !== "none" && <Badge tone={TONES[node.state] ?? "busy"} word={capital(node.state)} />}

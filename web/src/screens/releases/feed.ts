@@ -34,7 +34,12 @@ export const unwrapped = (notes: string): string =>
   notes.trim().replace(/^ *[-*] .*(\n +[^-*\s].*)+/gm, (item) => item.replace(/\n +/g, " "));
 
 /** An owner has heard of these, so they come first, in this order. */
-const KNOWN = [[/^ppn$/, "PPN"], [/^linux-image-/, "the Linux kernel"], [/^qemu-/, "QEMU"], [/-microcode$/, "CPU microcode"]] as const;
+const KNOWN = [
+  [/^ppn$/, "PPN"],
+  [/^linux-image-/, "the Linux kernel"],
+  [/^qemu-/, "QEMU"],
+  [/-microcode$/, "CPU microcode"],
+] as const;
 
 export function knownFirst(changes: readonly PackageChange[]): PackageChange[] {
   const rank = ({ name }: PackageChange) => {

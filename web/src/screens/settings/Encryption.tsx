@@ -22,10 +22,16 @@ function Row({ node }: { node: State["nodes"][number] }) {
     <li>
       <div>
         <strong>{node.name}</strong>
-        <span class="hint"><Prose text={text} /></span>
+        <span class="hint">
+          <Prose text={text} />
+        </span>
       </div>
       <Badge tone={tone} word={word} />
-      {unlocks && <Opens small label={`Unlock ${node.name}`} dialog={(close) => <UnlockDialog node={node.name} onClose={close} />}>Unlock</Opens>}
+      {unlocks && (
+        <Opens small label={`Unlock ${node.name}`} dialog={(close) => <UnlockDialog node={node.name} onClose={close} />}>
+          Unlock
+        </Opens>
+      )}
     </li>
   );
 }
@@ -35,9 +41,16 @@ function HelpersDialog({ state, onChange, onClose }: { state: State; onChange: (
   const [helpers, setHelpers] = useState(state.helpers.filter((name) => names.includes(name)));
   const choose = (name: string, chosen: boolean) => setHelpers([...helpers.filter((other) => other !== name), ...(chosen ? [name] : [])]);
   return (
-    <FormDialog title="Choose the helpers" action="Save" onSubmit={() => request("POST", "/v1/encryption", { helpers }).then(onChange)} onClose={onClose}>
+    <FormDialog
+      title="Choose the helpers"
+      action="Save"
+      onSubmit={() => request("POST", "/v1/encryption", { helpers }).then(onChange)}
+      onClose={onClose}
+    >
       <p>After a reboot, a machine opens its encrypted VMs only while one of these answers. If you choose none, any other machine helps.</p>
-      {names.map((name) => <Checkbox key={name} label={name} checked={helpers.includes(name)} onChange={(chosen) => choose(name, chosen)} />)}
+      {names.map((name) => (
+        <Checkbox key={name} label={name} checked={helpers.includes(name)} onChange={(chosen) => choose(name, chosen)} />
+      ))}
     </FormDialog>
   );
 }
@@ -45,27 +58,46 @@ function HelpersDialog({ state, onChange, onClose }: { state: State; onChange: (
 function On({ state, onChange }: { state: State; onChange: () => void }) {
   const flip = () => request("POST", "/v1/encryption", { default: !state.default }).then(onChange);
   const { own } = useMay();
-  const button = own && <Button small onClick={flip}>{state.default ? "Stop encrypting new VMs" : "Encrypt new VMs"}</Button>;
+  const button = own && (
+    <Button small onClick={flip}>
+      {state.default ? "Stop encrypting new VMs" : "Encrypt new VMs"}
+    </Button>
+  );
   return (
     <>
       <Card title="Encryption" actions={button}>
-        <Facts rows={[
-          ["New VMs", state.default ? "Encrypted, unless you choose otherwise" : "Encrypted only if you choose it"],
-          ["Encrypted", `${state.encrypted_vms} of ${count(state.encrypted_vms + state.plain_vms, "VM")}`],
-          ["Helpers", state.helpers.length > 0 ? `Only ${list(state.helpers)}` : "Any other machine of the pool"],
-        ]} />
-        {state.next_key_id && <Note tone="warn">The change to a new paper is not finished, so keep both. On the screen of a sealed machine, press p, then r, and type the new one.</Note>}
+        <Facts
+          rows={[
+            ["New VMs", state.default ? "Encrypted, unless you choose otherwise" : "Encrypted only if you choose it"],
+            ["Encrypted", `${state.encrypted_vms} of ${count(state.encrypted_vms + state.plain_vms, "VM")}`],
+            ["Helpers", state.helpers.length > 0 ? `Only ${list(state.helpers)}` : "Any other machine of the pool"],
+          ]}
+        />
+        {state.next_key_id && (
+          <Note tone="warn">
+            The change to a new paper is not finished, so keep both. On the screen of a sealed machine, press p, then r, and type the new
+            one.
+          </Note>
+        )}
         <p class="hint">Against the theft of all machines at once, name a helper in another building.</p>
         {own && (
           <div class="row">
-            <Opens small dialog={(close) => <HelpersDialog state={state} onChange={onChange} onClose={close} />}>Choose the helpers</Opens>
-            <Opens small dialog={(close) => <NewPaper onClose={close} />}>New paper</Opens>
+            <Opens small dialog={(close) => <HelpersDialog state={state} onChange={onChange} onClose={close} />}>
+              Choose the helpers
+            </Opens>
+            <Opens small dialog={(close) => <NewPaper onClose={close} />}>
+              New paper
+            </Opens>
           </div>
         )}
         <OwnerOnly what="change this or to unlock a machine" />
       </Card>
       <Card title="Encrypted VMs after a reboot">
-        <ul class="rows">{state.nodes.map((node) => <Row key={node.id} node={node} />)}</ul>
+        <ul class="rows">
+          {state.nodes.map((node) => (
+            <Row key={node.id} node={node} />
+          ))}
+        </ul>
       </Card>
       <Sealing />
     </>
@@ -74,14 +106,21 @@ function On({ state, onChange }: { state: State; onChange: () => void }) {
 
 export function Encryption() {
   const { data, error, reload } = useEncryption();
-  if (data?.on) return <div class="stack"><ErrorNote error={error} /><On state={data} onChange={reload} /></div>;
+  if (data?.on)
+    return (
+      <div class="stack">
+        <ErrorNote error={error} />
+        <On state={data} onChange={reload} />
+      </div>
+    );
   return (
     <Card title="Encryption">
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       {data && (
         <Empty icon="lock" title="Whoever takes a machine can read its VMs">
-          The key comes from the words on your paper, and they must never be typed into a browser. So make it once on a machine of your own: with the keys p, e on the screen of PPN OS, or <code>ppn encryption on</code> on Debian. All the rest is done here.
+          The key comes from the words on your paper, and they must never be typed into a browser. So make it once on a machine of your own:
+          with the keys p, e on the screen of PPN OS, or <code>ppn encryption on</code> on Debian. All the rest is done here.
         </Empty>
       )}
     </Card>

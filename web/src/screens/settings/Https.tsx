@@ -45,30 +45,53 @@ function On({ state, root, onChange }: { state: State; root: Root; onChange: () 
     </FormDialog>
   );
   const replace = (close: () => void) => (
-    <FormDialog title="Replace the root" action="Replace it" danger onClose={close} onSubmit={() => request("POST", "/v1/https/new-root", {}).then(onChange)}>
-      <p>Do this after a machine of yours was stolen and revoked. On every device you must then remove the old root, and trust the new one.</p>
+    <FormDialog
+      title="Replace the root"
+      action="Replace it"
+      danger
+      onClose={close}
+      onSubmit={() => request("POST", "/v1/https/new-root", {}).then(onChange)}
+    >
+      <p>
+        Do this after a machine of yours was stolen and revoked. On every device you must then remove the old root, and trust the new one.
+      </p>
     </FormDialog>
   );
   const actions = useMay().own && (
     <>
-      {state.http ? <Opens small dialog={switchOff}>Switch HTTP off</Opens> : <Button small onClick={() => setHttp(true)}>Switch HTTP on</Button>}
-      <Opens small kind="quiet" dialog={replace}>Replace the root</Opens>
+      {state.http ? (
+        <Opens small dialog={switchOff}>
+          Switch HTTP off
+        </Opens>
+      ) : (
+        <Button small onClick={() => setHttp(true)}>
+          Switch HTTP on
+        </Button>
+      )}
+      <Opens small kind="quiet" dialog={replace}>
+        Replace the root
+      </Opens>
     </>
   );
   return (
     <>
       <Card title="HTTPS" actions={actions}>
-        <Facts rows={[
-          ["This page", state.http ? "https://pool.ppn, and also http://pool.ppn" : "Only https://pool.ppn"],
-          ["Root", root.name],
-          ["SHA-256", fingerprint(root.sha256)],
-          ["SHA-1", fingerprint(root.sha1)],
-        ]} />
+        <Facts
+          rows={[
+            ["This page", state.http ? "https://pool.ppn, and also http://pool.ppn" : "Only https://pool.ppn"],
+            ["Root", root.name],
+            ["SHA-256", fingerprint(root.sha256)],
+            ["SHA-1", fingerprint(root.sha1)],
+          ]}
+        />
         <OwnerOnly what="switch HTTP off or on, or to replace the root" />
       </Card>
       <TrustCard root={root} />
       <Card title="A certificate for a VM">
-        <p class="muted">Paste this into the VM’s console. The VM then has a certificate for its own name in /etc/ssl/ppn, and renews it by itself. Its key never leaves it.</p>
+        <p class="muted">
+          Paste this into the VM’s console. The VM then has a certificate for its own name in /etc/ssl/ppn, and renews it by itself. Its key
+          never leaves it.
+        </p>
         <Copy text={state.vm_command} what="the command" />
       </Card>
     </>
@@ -77,13 +100,27 @@ function On({ state, root, onChange }: { state: State; root: Root; onChange: () 
 
 export function Https() {
   const { data, error, reload } = useGet<State>("/v1/https", [usePool().seen.history]);
-  const switchOn = useMay().operate && <Button kind="primary" onClick={() => request("POST", "/v1/https/on", {}).then(reload)}>Switch HTTPS on</Button>;
-  if (data?.root) return <div class="stack"><ErrorNote error={error} /><On state={data} root={data.root} onChange={reload} /></div>;
+  const switchOn = useMay().operate && (
+    <Button kind="primary" onClick={() => request("POST", "/v1/https/on", {}).then(reload)}>
+      Switch HTTPS on
+    </Button>
+  );
+  if (data?.root)
+    return (
+      <div class="stack">
+        <ErrorNote error={error} />
+        <On state={data} root={data.root} onChange={reload} />
+      </div>
+    );
   return (
     <Card title="HTTPS">
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
-      {data?.on && <Empty icon="lock" title="This machine has no certificates">It is rented, or may not operate. Open the page through a machine of your own.</Empty>}
+      {data?.on && (
+        <Empty icon="lock" title="This machine has no certificates">
+          It is rented, or may not operate. Open the page through a machine of your own.
+        </Empty>
+      )}
       {data?.on === false && (
         <Empty icon="lock" title="Browsers call this page and your VMs “not secure”" actions={switchOn}>
           With HTTPS the pool makes its own certificates for names in .ppn. All that works now goes on working.

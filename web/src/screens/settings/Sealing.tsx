@@ -29,8 +29,16 @@ interface ChangeProps {
 /** A button that changes what the sealed machines trust, after it has said what follows. */
 function Change({ verb, subject, target, removes, onChange, children }: ChangeProps) {
   const send = () => request(removes ? "DELETE" : "POST", `/v1/sealing/${target}`).then(onChange);
-  const dialog = (close: () => void) => <FormDialog title={`${verb} ${subject}?`} action={verb} danger={removes} onSubmit={send} onClose={close}><p>{children}</p></FormDialog>;
-  return <Opens small label={`${verb} ${subject}`} dialog={dialog}>{verb}</Opens>;
+  const dialog = (close: () => void) => (
+    <FormDialog title={`${verb} ${subject}?`} action={verb} danger={removes} onSubmit={send} onClose={close}>
+      <p>{children}</p>
+    </FormDialog>
+  );
+  return (
+    <Opens small label={`${verb} ${subject}`} dialog={dialog}>
+      {verb}
+    </Opens>
+  );
 }
 
 function MachineRow({ machine, may, onChange }: Omit<Part, "state"> & { machine: State["machines"][number] }) {
@@ -38,16 +46,25 @@ function MachineRow({ machine, may, onChange }: Omit<Part, "state"> & { machine:
   const self = usePool().status?.id === machine.id;
   return (
     <li>
-      <div><strong>{machine.name}</strong>{text && <span class="hint"><Prose text={text} advice={machine} /></span>}</div>
+      <div>
+        <strong>{machine.name}</strong>
+        {text && (
+          <span class="hint">
+            <Prose text={text} advice={machine} />
+          </span>
+        )}
+      </div>
       <Badge tone={tone} word={word} />
       {may && canAccept(machine) && (
         <Change verb="Accept" subject={`the firmware of ${machine.name}`} target={path`machines/${machine.id}/accept`} onChange={onChange}>
-          Do so only if you have updated its firmware, or changed a card or a dock. Firmware that somebody else has changed can read its sealed VMs.
+          Do so only if you have updated its firmware, or changed a card or a dock. Firmware that somebody else has changed can read its
+          sealed VMs.
         </Change>
       )}
       {may && machine.pinned && !self && (
         <Change verb="Remove" subject={`the seal of ${machine.name}`} target={path`machines/${machine.id}`} removes onChange={onChange}>
-          It stays in the pool, but sealed VMs no longer start there. Move them away first. To seal it again, you type the paper on its screen.
+          It stays in the pool, but sealed VMs no longer start there. Move them away first. To seal it again, you type the paper on its
+          screen.
         </Change>
       )}
     </li>
@@ -63,10 +80,22 @@ function Releases({ state, may, onChange }: Part) {
           const change = { subject: `the release ${sha256.slice(0, 16)}`, target: path`releases/${sha256}`, onChange };
           return (
             <li key={sha256}>
-              <div><code>{sha256.slice(0, 16)}</code><span class="hint">{nodes.length > 0 ? `Runs on ${list(nodes)}` : "No sealed machine runs it"}</span></div>
+              <div>
+                <code>{sha256.slice(0, 16)}</code>
+                <span class="hint">{nodes.length > 0 ? `Runs on ${list(nodes)}` : "No sealed machine runs it"}</span>
+              </div>
               {!approved && <Badge tone="warn" word="Not approved" />}
-              {may && approved && <Change verb="Withdraw" removes {...change}>A machine that boots it is no longer sealed, and gets no key of a sealed VM.</Change>}
-              {may && !approved && <Change verb="Approve" {...change}>{`It can read all sealed VMs, so approve it only if you know who made it. Its SHA-256 must begin with ${sha256.replace(/.{16}/g, "$& ")}`}</Change>}
+              {may && approved && (
+                <Change verb="Withdraw" removes {...change}>
+                  A machine that boots it is no longer sealed, and gets no key of a sealed VM.
+                </Change>
+              )}
+              {may && !approved && (
+                <Change
+                  verb="Approve"
+                  {...change}
+                >{`It can read all sealed VMs, so approve it only if you know who made it. Its SHA-256 must begin with ${sha256.replace(/.{16}/g, "$& ")}`}</Change>
+              )}
             </li>
           );
         })}
@@ -79,16 +108,30 @@ function Devices({ state, may, onChange }: Part) {
   const all = useGet<{ devices: Device[] }>(may ? "/v1/devices" : null, [state]).data?.devices ?? [];
   return (
     <Card title="Trusted devices">
-      <p class="hint">Only these open a sealed VM. Add such a device with the right Owner, from a trusted one or on the screen of a sealed machine. It cannot use the VPN.</p>
+      <p class="hint">
+        Only these open a sealed VM. Add such a device with the right Owner, from a trusted one or on the screen of a sealed machine. It
+        cannot use the VPN.
+      </p>
       <ul class="rows">
         {deviceRows(state, all).map(({ id, name, trusted }) => {
           const change = { subject: name, target: path`devices/${trusted ? id : name}`, onChange };
           return (
             <li key={id}>
-              <div><strong>{name}</strong></div>
+              <div>
+                <strong>{name}</strong>
+              </div>
               <Badge tone={trusted ? "good" : "quiet"} word={trusted ? "Trusted" : "Not trusted"} />
-              {may && trusted && <Change verb="Distrust" removes {...change}>It no longer opens sealed VMs. If it was the last one, you need the paper and the screen of a sealed machine to trust the next.</Change>}
-              {may && !trusted && <Change verb="Trust" {...change}>Whoever unlocks it can then read all sealed VMs. Trust only a device that you have added yourself.</Change>}
+              {may && trusted && (
+                <Change verb="Distrust" removes {...change}>
+                  It no longer opens sealed VMs. If it was the last one, you need the paper and the screen of a sealed machine to trust the
+                  next.
+                </Change>
+              )}
+              {may && !trusted && (
+                <Change verb="Trust" {...change}>
+                  Whoever unlocks it can then read all sealed VMs. Trust only a device that you have added yourself.
+                </Change>
+              )}
             </li>
           );
         })}
@@ -102,17 +145,44 @@ export function Sealing() {
   const { machines } = usePool();
   const { data, error, reload, closed } = useSealing();
   const part = { may: useMay().own && data?.authority === true, onChange: reload };
-  const about = <p class="hint">A sealed machine proves with its TPM that it runs PPN OS, where nobody can log in. Only such machines get the keys of sealed VMs.</p>;
+  const about = (
+    <p class="hint">
+      A sealed machine proves with its TPM that it runs PPN OS, where nobody can log in. Only such machines get the keys of sealed VMs.
+    </p>
+  );
   const all = data?.machines ?? machines.flatMap(({ id, name, sealing }) => (sealing ? [{ id, name, ...sealing }] : []));
   const listed = all.filter(({ id }) => machines.every((machine) => machine.id !== id || runsVms(machine)));
-  const rows = <ul class="rows">{listed.sort((a, b) => a.name.localeCompare(b.name)).map((machine) => <MachineRow key={machine.id} machine={machine} {...part} />)}</ul>;
-  if (!machines.some(isPinned)) return <details class="card"><summary>Sealed machines</summary><div class="stack">{about}{rows}</div></details>;
+  const rows = (
+    <ul class="rows">
+      {listed
+        .sort((a, b) => a.name.localeCompare(b.name))
+        .map((machine) => (
+          <MachineRow key={machine.id} machine={machine} {...part} />
+        ))}
+    </ul>
+  );
+  if (!machines.some(isPinned))
+    return (
+      <details class="card">
+        <summary>Sealed machines</summary>
+        <div class="stack">
+          {about}
+          {rows}
+        </div>
+      </details>
+    );
   return (
     <>
       <Card title="Sealed machines">
         {about}
         <ErrorNote error={error} />
-        {data && <Note tone={closed ? "quiet" : "good"}>{closed ? `You cannot open sealed VMs or change these lists here. ${closed}` : "This device may open sealed VMs, and change these lists."}</Note>}
+        {data && (
+          <Note tone={closed ? "quiet" : "good"}>
+            {closed
+              ? `You cannot open sealed VMs or change these lists here. ${closed}`
+              : "This device may open sealed VMs, and change these lists."}
+          </Note>
+        )}
         {rows}
       </Card>
       {data && <Releases state={data} {...part} />}

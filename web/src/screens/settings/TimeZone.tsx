@@ -17,7 +17,12 @@ export function TimeZoneDialog({ current = "", onChange, onClose }: { current?: 
   const [zone, setZone] = useState(current || browserZone());
   const options = zoneOptions(current, browserZone(), Intl.supportedValuesOf("timeZone"));
   return (
-    <FormDialog title="Time zone of the pool" action="Use this zone" onClose={onClose} onSubmit={() => request("POST", URL, { zone }).then(onChange)}>
+    <FormDialog
+      title="Time zone of the pool"
+      action="Use this zone"
+      onClose={onClose}
+      onSubmit={() => request("POST", URL, { zone }).then(onChange)}
+    >
       <Select label="Time zone" value={zone} options={options} onChange={setZone} hint={`This device is set to ${browserZone()}.`} />
       <p>Backups and nightly updates follow it at once, and new VMs get it.</p>
       <p class="hint">A Windows VM gets this local time at its next start, so choose the same zone in Windows.</p>
@@ -29,10 +34,27 @@ export function TimeZone() {
   const { data, error, reload } = useZone();
   const change = (close: () => void) => <TimeZoneDialog current={data?.zone} onChange={reload} onClose={close} />;
   return (
-    <Card title="Time zone" actions={useMay().operate && data && <Opens small dialog={change}>{data.zone ? "Change" : "Set the time zone"}</Opens>}>
+    <Card
+      title="Time zone"
+      actions={
+        useMay().operate &&
+        data && (
+          <Opens small dialog={change}>
+            {data.zone ? "Change" : "Set the time zone"}
+          </Opens>
+        )
+      }
+    >
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
-      {data && <Facts rows={[["The pool", data.zone || "None. Each machine goes by its own, and PPN OS by UTC"], ["This device", browserZone()]]} />}
+      {data && (
+        <Facts
+          rows={[
+            ["The pool", data.zone || "None. Each machine goes by its own, and PPN OS by UTC"],
+            ["This device", browserZone()],
+          ]}
+        />
+      )}
     </Card>
   );
 }

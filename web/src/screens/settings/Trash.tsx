@@ -21,14 +21,26 @@ function Restore({ vm, onClose }: { vm: Vm; onClose: () => void }) {
   };
   return (
     <FormDialog title={`Restore ${vm.name}`} action="Restore" onClose={onClose} onSubmit={restore}>
-      <TextField label="Name" required hint={`It comes back on ${vm.node}, and stays off until you start it.`} value={name} onInput={setName} />
+      <TextField
+        label="Name"
+        required
+        hint={`It comes back on ${vm.node}, and stays off until you start it.`}
+        value={name}
+        onInput={setName}
+      />
     </FormDialog>
   );
 }
 
 function Row({ vm, onChange }: { vm: Vm; onChange: () => void }) {
   const purge = (close: () => void) => (
-    <FormDialog title={`Delete ${vm.name} for good`} action="Delete for good" danger onClose={close} onSubmit={() => request("DELETE", path`/v1/trash/${vm.id}?node=${vm.node}`).then(onChange)}>
+    <FormDialog
+      title={`Delete ${vm.name} for good`}
+      action="Delete for good"
+      danger
+      onClose={close}
+      onSubmit={() => request("DELETE", path`/v1/trash/${vm.id}?node=${vm.node}`).then(onChange)}
+    >
       <p>Its disk and its snapshots on {vm.node} are deleted. This cannot be undone. Its backups stay.</p>
     </FormDialog>
   );
@@ -36,12 +48,21 @@ function Row({ vm, onChange }: { vm: Vm; onChange: () => void }) {
     <li>
       <div>
         <strong>{vm.name}</strong>
-        <span class="hint">On {vm.node}, {sizeText(vm)}{vm.trash_hours !== undefined && `. Deleted in ${duration(Math.max(1, vm.trash_hours) * HOUR_MS)}`}</span>
-        {vm.reason && <span class="hint"><Prose text={vm.reason} advice={vm.reason_advice} /></span>}
+        <span class="hint">
+          On {vm.node}, {sizeText(vm)}
+          {vm.trash_hours !== undefined && `. Deleted in ${duration(Math.max(1, vm.trash_hours) * HOUR_MS)}`}
+        </span>
+        {vm.reason && (
+          <span class="hint">
+            <Prose text={vm.reason} advice={vm.reason_advice} />
+          </span>
+        )}
       </div>
       {useMay().operate && (
         <div class="row">
-          <Opens small label={`Restore ${vm.name}`} dialog={(close) => <Restore vm={vm} onClose={close} />}>Restore</Opens>
+          <Opens small label={`Restore ${vm.name}`} dialog={(close) => <Restore vm={vm} onClose={close} />}>
+            Restore
+          </Opens>
           <Opens small kind="quiet" icon="trash" label={`Delete ${vm.name} for good`} dialog={purge} />
         </div>
       )}
@@ -56,8 +77,18 @@ export function Trash() {
     <Card title="Removed VMs">
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
-      {data?.vms.length === 0 && <Empty icon="trash" title="The trash is empty">A VM that is removed waits here for seven days.</Empty>}
-      {data && data.vms.length > 0 && <ul class="rows">{data.vms.map((vm) => <Row key={`${vm.id}@${vm.node}`} vm={vm} onChange={reload} />)}</ul>}
+      {data?.vms.length === 0 && (
+        <Empty icon="trash" title="The trash is empty">
+          A VM that is removed waits here for seven days.
+        </Empty>
+      )}
+      {data && data.vms.length > 0 && (
+        <ul class="rows">
+          {data.vms.map((vm) => (
+            <Row key={`${vm.id}@${vm.node}`} vm={vm} onChange={reload} />
+          ))}
+        </ul>
+      )}
     </Card>
   );
 }

@@ -17,10 +17,20 @@ export interface VpnState {
 }
 
 function Endpoint({ state, onChange, onClose }: { state: VpnState; onChange: () => void; onClose: () => void }) {
-  const { form, bind } = useForm({ endpoint: state.router ? state.endpoint ?? "" : "" });
+  const { form, bind } = useForm({ endpoint: state.router ? (state.endpoint ?? "") : "" });
   return (
-    <FormDialog title="Where devices connect" action="Save" onClose={onClose} onSubmit={() => request("POST", "/v1/vpn", { endpoint: form.endpoint.trim() }).then(onChange)}>
-      <TextField label="Public name or address of your router" required hint="Devices that you have added keep the old one." {...bind("endpoint")} />
+    <FormDialog
+      title="Where devices connect"
+      action="Save"
+      onClose={onClose}
+      onSubmit={() => request("POST", "/v1/vpn", { endpoint: form.endpoint.trim() }).then(onChange)}
+    >
+      <TextField
+        label="Public name or address of your router"
+        required
+        hint="Devices that you have added keep the old one."
+        {...bind("endpoint")}
+      />
     </FormDialog>
   );
 }
@@ -29,25 +39,38 @@ export function Vpn({ state, onChange }: { state: VpnState; onChange: () => void
   const may = useMay();
   const { address, router, machines = [] } = state;
   if (!state.on) {
-    const switchOn = may.operate && <Button kind="primary" onClick={() => request("POST", "/v1/vpn/on", {}).then(onChange)}>Switch the VPN on</Button>;
+    const switchOn = may.operate && (
+      <Button kind="primary" onClick={() => request("POST", "/v1/vpn/on", {}).then(onChange)}>
+        Switch the VPN on
+      </Button>
+    );
     return (
       <Card title="VPN">
         <Empty icon="phone" title="Each device depends on one machine" actions={switchOn}>
-          With the VPN, another machine in your office takes over when that one fails. It serves the devices that you add afterwards, and needs one setting in your router.
+          With the VPN, another machine in your office takes over when that one fails. It serves the devices that you add afterwards, and
+          needs one setting in your router.
         </Empty>
       </Card>
     );
   }
   if (address === undefined) return null;
-  const change = may.own && <Opens small dialog={(close) => <Endpoint state={state} onChange={onChange} onClose={close} />}>Change the public address</Opens>;
+  const change = may.own && (
+    <Opens small dialog={(close) => <Endpoint state={state} onChange={onChange} onClose={close} />}>
+      Change the public address
+    </Opens>
+  );
   return (
     <Card title="VPN" actions={change}>
-      <Facts rows={[
-        ["Devices connect to", router ? state.endpoint : `${state.endpoint}, only in your office`],
-        ["Machines", machines.map((name) => (name === state.node ? `${name} (serves now)` : name)).join(", ")],
-        ["Your router", router ? `${capital(router)}. Give that address to nobody else.` : `Give ${address} to nobody else.`],
-      ]} />
-      {router && !state.reached && <Note tone="warn">No device has come through your router yet. Set it, and try a phone on mobile data.</Note>}
+      <Facts
+        rows={[
+          ["Devices connect to", router ? state.endpoint : `${state.endpoint}, only in your office`],
+          ["Machines", machines.map((name) => (name === state.node ? `${name} (serves now)` : name)).join(", ")],
+          ["Your router", router ? `${capital(router)}. Give that address to nobody else.` : `Give ${address} to nobody else.`],
+        ]}
+      />
+      {router && !state.reached && (
+        <Note tone="warn">No device has come through your router yet. Set it, and try a phone on mobile data.</Note>
+      )}
       {machines.length < 2 && <Note tone="warn">It takes a second machine of your own in that network to survive a failure.</Note>}
     </Card>
   );

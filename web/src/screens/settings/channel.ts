@@ -1,6 +1,19 @@
 // From the form of a channel for alerts to its JSON. Pure.
 
-export const EMPTY_CHANNEL = { type: "ntfy", name: "", url: "", token: "", to: "", server: "", user: "", password: "", from: "", ca: "", minutes: "10", private: false };
+export const EMPTY_CHANNEL = {
+  type: "ntfy",
+  name: "",
+  url: "",
+  token: "",
+  to: "",
+  server: "",
+  user: "",
+  password: "",
+  from: "",
+  ca: "",
+  minutes: "10",
+  private: false,
+};
 
 /** Port 465 speaks TLS at once; any other must offer STARTTLS. */
 function mailUrl(server: string): string {

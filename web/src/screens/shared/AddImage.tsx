@@ -12,9 +12,17 @@ export type Step = Parameters<typeof Progress>[0];
 async function sendFile(file: File, name: string, onStep: (step: Step) => void, signal: AbortSignal): Promise<void> {
   // A browser shows a refusal only after it has sent everything.
   const { free_bytes: free } = await command<{ free_bytes: number }>("upload-room");
-  if (file.size > free) throw new ApiError("no_space", `The file has ${bytes(file.size)}, and this machine has room for ${bytes(free)}. Remove an image, or open the page of another machine.`);
+  if (file.size > free)
+    throw new ApiError(
+      "no_space",
+      `The file has ${bytes(file.size)}, and this machine has room for ${bytes(free)}. Remove an image, or open the page of another machine.`,
+    );
   const onSent = (done: number) =>
-    onStep(done < file.size ? { label: "Uploading", done, total: file.size, text: `${bytes(done)} of ${bytes(file.size)}` } : { label: "Checking the file" });
+    onStep(
+      done < file.size
+        ? { label: "Uploading", done, total: file.size, text: `${bytes(done)} of ${bytes(file.size)}` }
+        : { label: "Checking the file" },
+    );
   onSent(0);
   await upload(path`/web/uploads/${name}?file=${file.name}`, file, onSent, signal);
 }
@@ -31,14 +39,27 @@ export function AddImage({ images, onAdded, onClose }: Props) {
   const [step, setStep] = useState<Step>();
   const signal = useLifetime();
   const { own } = useMay();
-  const source = form.from === "file" ? (file?.name ?? "") : (form.url.replace(/[?#].*/, "").split("/").pop() ?? "");
+  const source =
+    form.from === "file"
+      ? (file?.name ?? "")
+      : (form.url
+          .replace(/[?#].*/, "")
+          .split("/")
+          .pop() ?? "");
   const suggested = source && freeName(nameLike(source, "image"), images);
   const name = form.name.trim() || suggested || "image";
   const add = async () => {
-    if (!/^[a-z0-9][a-z0-9.-]*$/.test(name)) throw new ApiError("invalid", `A name has only small letters, digits, dots and dashes. Try ${nameLike(name, "image")}.`);
+    if (!/^[a-z0-9][a-z0-9.-]*$/.test(name))
+      throw new ApiError("invalid", `A name has only small letters, digits, dots and dashes. Try ${nameLike(name, "image")}.`);
     try {
       if (form.from === "file" && file) await sendFile(file, name, setStep, signal);
-      else await command("image-download", { url: form.url.trim(), name, sha256: form.sha256.trim() }, (label, done) => setStep({ label, done, total: done === undefined ? 0 : 100 }), signal);
+      else
+        await command(
+          "image-download",
+          { url: form.url.trim(), name, sha256: form.sha256.trim() },
+          (label, done) => setStep({ label, done, total: done === undefined ? 0 : 100 }),
+          signal,
+        );
     } catch (thrown) {
       throw signal.aborted ? new ApiError("cancelled", `The transfer of ${source} was ended.`) : thrown;
     } finally {
@@ -48,17 +69,36 @@ export function AddImage({ images, onAdded, onClose }: Props) {
   };
   return (
     <FormDialog title="Add a disk or an ISO" action={form.from === "file" ? "Upload" : "Download"} onSubmit={add} onClose={onClose}>
-      {own && <Choices label="From" value={form.from} onChange={set("from")} options={[{ value: "file", title: "This computer" }, { value: "url", title: "A web address" }]} />}
+      {own && (
+        <Choices
+          label="From"
+          value={form.from}
+          onChange={set("from")}
+          options={[
+            { value: "file", title: "This computer" },
+            { value: "url", title: "A web address" },
+          ]}
+        />
+      )}
       <div hidden={form.from !== "file"}>
         <Field label="File" hint="An installer (ISO), or a disk: qcow2, raw, VMDK, VHD, VHDX, VDI or OVA, also packed.">
-          {(ids) => <input {...ids} type="file" required={form.from === "file"} onChange={(event) => setFile(event.currentTarget.files?.[0])} />}
+          {(ids) => (
+            <input {...ids} type="file" required={form.from === "file"} onChange={(event) => setFile(event.currentTarget.files?.[0])} />
+          )}
         </Field>
       </div>
       {form.from === "url" && <TextField label="Address" type="url" required placeholder="https://" {...bind("url")} />}
       {form.from === "url" && <TextField label="SHA-256" hint="Optional. The file must have this checksum." {...bind("sha256")} />}
       <TextField label="Name in the pool" placeholder={suggested} {...bind("name")} />
-      {images.some((image) => image.name === name) && <Note tone="warn">The pool has an image of this name. New VMs will get the new one; existing VMs keep theirs.</Note>}
-      {step && <><Progress {...step} /><p class="hint">Closing this window ends the transfer.</p></>}
+      {images.some((image) => image.name === name) && (
+        <Note tone="warn">The pool has an image of this name. New VMs will get the new one; existing VMs keep theirs.</Note>
+      )}
+      {step && (
+        <>
+          <Progress {...step} />
+          <p class="hint">Closing this window ends the transfer.</p>
+        </>
+      )}
     </FormDialog>
   );
 }

@@ -68,19 +68,33 @@ function Unreadable({ checked, verb, onRest }: Lacking) {
   return (
     <div class="stack" role="alert" ref={box}>
       <strong>{count(total(checked), "entry", "entries")} of that folder cannot be read.</strong>
-      <ul>{lines.slice(0, NAMED_MAX).map((line) => <li key={line} class="notes">{line}</li>)}</ul>
+      <ul>
+        {lines.slice(0, NAMED_MAX).map((line) => (
+          <li key={line} class="notes">
+            {line}
+          </li>
+        ))}
+      </ul>
       <div class="row">
-        <Button small onClick={onRest}>{verb} the rest</Button>
-        <Button small onClick={() => save(new Blob([lines.join("\r\n")]), "unreadable.txt")}>Save the whole list</Button>
+        <Button small onClick={onRest}>
+          {verb} the rest
+        </Button>
+        <Button small onClick={() => save(new Blob([lines.join("\r\n")]), "unreadable.txt")}>
+          Save the whole list
+        </Button>
       </div>
     </div>
   );
 }
 
 const detail = (entry: Entry) =>
-  entry.type === "damaged" ? "damaged"
-  : entry.type === "link" ? `link to ${entry.target ?? "?"}`
-  : [entry.type === "file" && bytes(entry.size_bytes), entry.modified_unix_ms !== 0 && dateTime(entry.modified_unix_ms)].filter(Boolean).join(", ");
+  entry.type === "damaged"
+    ? "damaged"
+    : entry.type === "link"
+      ? `link to ${entry.target ?? "?"}`
+      : [entry.type === "file" && bytes(entry.size_bytes), entry.modified_unix_ms !== 0 && dateTime(entry.modified_unix_ms)]
+          .filter(Boolean)
+          .join(", ");
 
 /** `list` first asks without waiting, to learn what it would wait for. An older node calls that invalid. */
 function useList(route: string) {
@@ -109,13 +123,35 @@ function Row({ entry, where, onOpen, onDownload, onPutBack }: RowProps) {
   return (
     <li>
       <div>
-        {entry.type === "folder" || entry.type === "link"
-          ? <button type="button" class="name" onClick={onOpen}><Icon name={entry.type === "link" ? "next" : "folder"} /><bdi>{entry.name}</bdi></button>
-          : <span class="name"><bdi>{entry.name}</bdi></span>}
-        <span class="hint notes">{where && <>in <bdi>{where}</bdi>, </>}{entry.message ?? detail(entry)}</span>
+        {entry.type === "folder" || entry.type === "link" ? (
+          <button type="button" class="name" onClick={onOpen}>
+            <Icon name={entry.type === "link" ? "next" : "folder"} />
+            <bdi>{entry.name}</bdi>
+          </button>
+        ) : (
+          <span class="name">
+            <bdi>{entry.name}</bdi>
+          </span>
+        )}
+        <span class="hint notes">
+          {where && (
+            <>
+              in <bdi>{where}</bdi>,{" "}
+            </>
+          )}
+          {entry.message ?? detail(entry)}
+        </span>
       </div>
-      {whole && onPutBack && <Button small label={`Put back ${entry.name}`} onClick={onPutBack}>Put back</Button>}
-      {whole && <Button small kind="quiet" label={`Download ${entry.name}`} onClick={onDownload}>Download</Button>}
+      {whole && onPutBack && (
+        <Button small label={`Put back ${entry.name}`} onClick={onPutBack}>
+          Put back
+        </Button>
+      )}
+      {whole && (
+        <Button small kind="quiet" label={`Download ${entry.name}`} onClick={onDownload}>
+          Download
+        </Button>
+      )}
     </li>
   );
 }
@@ -127,7 +163,9 @@ function useFetch({ route, place, top, back }: Props, list: ReturnType<typeof us
   const { task, run } = useTask();
   const signal = useLifetime();
   const offerRest = async (names: string[], skip: number, verb: string, again: (skip: number) => Promise<void>) => {
-    const checked = await request<Checked>("GET", `${route}/files${query(names, place)}&unreadable=true`, undefined, signal).catch(() => undefined);
+    const checked = await request<Checked>("GET", `${route}/files${query(names, place)}&unreadable=true`, undefined, signal).catch(
+      () => undefined,
+    );
     if (!checked || total(checked) <= skip) return false;
     setLacking({ checked, verb, onRest: () => again(total(checked)) });
     return true;
@@ -136,9 +174,13 @@ function useFetch({ route, place, top, back }: Props, list: ReturnType<typeof us
     const name = names.at(-1) ?? top;
     await list(query(names, place), signal);
     try {
-      const blob = await (await send("GET", `${route}/download${query(names, place)}&zip=true${skip > 0 ? `&skip=${skip}` : ""}`, undefined, signal)).blob().catch(() => {
-        throw new ApiError("io", `The download of ${name} broke off. If that happens again, try another backup or snapshot.`);
-      });
+      const blob = await (
+        await send("GET", `${route}/download${query(names, place)}&zip=true${skip > 0 ? `&skip=${skip}` : ""}`, undefined, signal)
+      )
+        .blob()
+        .catch(() => {
+          throw new ApiError("io", `The download of ${name} broke off. If that happens again, try another backup or snapshot.`);
+        });
       save(blob, name + (skip > 0 ? ".incomplete" : "") + (folder ? ".zip" : ""));
     } catch (thrown) {
       if (!folder || !(await offerRest(names, skip, "Download", (more) => download(names, true, more)))) throw thrown;
@@ -154,7 +196,8 @@ function useFetch({ route, place, top, back }: Props, list: ReturnType<typeof us
     } catch (thrown) {
       const error = toError(thrown);
       if (signal.aborted) throw thrown; // The dialog is closed, so the button tells it in a toast.
-      if (!(folder && error.code === "corrupt" && await offerRest(names, skip, "Put back", (more) => putBack(names, true, more)))) setOutcome({ error });
+      if (!(folder && error.code === "corrupt" && (await offerRest(names, skip, "Put back", (more) => putBack(names, true, more)))))
+        setOutcome({ error });
     }
   };
   const forget = () => {
@@ -169,7 +212,9 @@ function Outcome({ task, outcome }: Pick<ReturnType<typeof useFetch>, "task" | "
   if (!task && !outcome) return null;
   return (
     <div class="stack" role="status" ref={box}>
-      {task && <Progress label={`${task.text}. This goes on if you close the page.`} text={task.done_bytes ? bytes(task.done_bytes) : ""} />}
+      {task && (
+        <Progress label={`${task.text}. This goes on if you close the page.`} text={task.done_bytes ? bytes(task.done_bytes) : ""} />
+      )}
       {outcome?.message && <Note tone="good">{outcome.message}.</Note>}
       <ErrorNote error={outcome?.error} />
     </div>
@@ -177,14 +222,32 @@ function Outcome({ task, outcome }: Pick<ReturnType<typeof useFetch>, "task" | "
 }
 
 /** Inside an app's data, the folders above it are one button. */
-function Crumbs({ top, parts, home, onOpen }: { top: string; parts: string[]; home: string[] | undefined; onOpen: (names: string[]) => void }) {
+function Crumbs({
+  top,
+  parts,
+  home,
+  onOpen,
+}: {
+  top: string;
+  parts: string[];
+  home: string[] | undefined;
+  onOpen: (names: string[]) => void;
+}) {
   const skipped = home && within(parts, home) ? home.length : 0;
   return (
     <nav class="row" aria-label="Folders">
       {[home && skipped === 0 ? "Whole disk" : top, ...parts.slice(skipped)].map((name, depth) => (
-        <Button key={depth} small kind="quiet" icon={depth > 0 ? "next" : "disk"} onClick={() => onOpen(parts.slice(0, skipped + depth))}><bdi>{name}</bdi></Button>
+        <Button key={depth} small kind="quiet" icon={depth > 0 ? "next" : "disk"} onClick={() => onOpen(parts.slice(0, skipped + depth))}>
+          <bdi>{name}</bdi>
+        </Button>
       ))}
-      {home && <span style={{ marginInlineStart: "auto" }}><Button small kind="quiet" onClick={() => onOpen(skipped > 0 ? [] : home)}>{skipped > 0 ? "Whole disk" : "The app's data"}</Button></span>}
+      {home && (
+        <span style={{ marginInlineStart: "auto" }}>
+          <Button small kind="quiet" onClick={() => onOpen(skipped > 0 ? [] : home)}>
+            {skipped > 0 ? "Whole disk" : "The app's data"}
+          </Button>
+        </span>
+      )}
     </nav>
   );
 }
@@ -204,7 +267,11 @@ export function Files(props: Props) {
   const { data, error } = parts.length > 0 ? below : root;
   const searches = wanted !== "" && (deep || (data?.omitted ?? 0) > 0);
   const scope = here + (deep ? "&recursive=true" : "");
-  const searched = useLoad(searches ? route + scope : null, async (stop) => ({ wanted, ...(await list(scope + path`&search=${searchable(wanted)}`, stop)) }), [wanted]);
+  const searched = useLoad(
+    searches ? route + scope : null,
+    async (stop) => ({ wanted, ...(await list(scope + path`&search=${searchable(wanted)}`, stop)) }),
+    [wanted],
+  );
   const searching = searches && !searched.error && searched.data?.wanted !== wanted;
   const shown = searched.data ?? data;
   const open = (names: string[]) => {
@@ -217,7 +284,8 @@ export function Files(props: Props) {
     setSearch({ wanted, deep: true });
   };
   // A link to a file is listed as that file.
-  const found = (shown?.files ?? (data ? [data] : [])).filter(({ name }) => name.toLowerCase().includes(wanted.toLowerCase()))
+  const found = (shown?.files ?? (data ? [data] : []))
+    .filter(({ name }) => name.toLowerCase().includes(wanted.toLowerCase()))
     .sort((a, b) => Number(b.type === "folder") - Number(a.type === "folder") || a.name.localeCompare(b.name));
   const hidden = Math.max(found.length - ROWS_MAX, 0) + (shown?.omitted ?? 0);
   const row = (entry: Entry) => {
@@ -225,8 +293,14 @@ export function Files(props: Props) {
     const inData = home !== undefined && within(names, home);
     const folder = entry.type === "folder";
     return (
-      <Row key={entry.path ?? entry.name} entry={entry} where={entry.path && names.slice(inData ? home.length : 0, -1).join("/")} onOpen={() => open(names)}
-        onDownload={() => download(names, folder)} onPutBack={back && inData ? () => putBack(names, folder) : undefined} />
+      <Row
+        key={entry.path ?? entry.name}
+        entry={entry}
+        where={entry.path && names.slice(inData ? home.length : 0, -1).join("/")}
+        onOpen={() => open(names)}
+        onDownload={() => download(names, folder)}
+        onPutBack={back && inData ? () => putBack(names, folder) : undefined}
+      />
     );
   };
   return (
@@ -239,11 +313,15 @@ export function Files(props: Props) {
       {data?.files && (
         <form class="row" onSubmit={searchAll}>
           <Search label="Find in this folder" value={wanted} onInput={(text) => setSearch({ wanted: text, deep: false })} />
-          <Button submit disabled={wanted === ""}>{parts.length === 0 || parts.join("/") === home?.join("/") ? "Search all folders" : "Search its folders too"}</Button>
+          <Button submit disabled={wanted === ""}>
+            {parts.length === 0 || parts.join("/") === home?.join("/") ? "Search all folders" : "Search its folders too"}
+          </Button>
         </form>
       )}
       {searching && <Loading text={deep ? "Searching the folders. That may take two minutes." : "Searching the whole folder."} />}
-      {shown?.incomplete && <Note tone="warn">Not every folder was searched. Open a folder and search there, or type more of the name.</Note>}
+      {shown?.incomplete && (
+        <Note tone="warn">Not every folder was searched. Open a folder and search there, or type more of the name.</Note>
+      )}
       {data && !searching && found.length === 0 && <p class="muted">Nothing here.</p>}
       <ul class="rows">{found.slice(0, ROWS_MAX).map(row)}</ul>
       {hidden > 0 && <p class="hint">{count(hidden, "more entry", "more entries")} not shown. Search, or download the whole folder.</p>}

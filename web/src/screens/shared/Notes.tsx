@@ -14,8 +14,20 @@ interface Props {
 function Edit({ name, url, notes, onDone, onClose }: Props & { notes: string; onDone: () => void; onClose: () => void }) {
   const [text, setText] = useState(notes);
   return (
-    <FormDialog title={`Notes on ${name}`} action="Save" wide onClose={onClose} onSubmit={() => request("PUT", url, { notes: text.trimEnd() }).then(onDone)}>
-      <TextField label="Notes" rows={8} hint="Everybody who sees this page can read them, so leave passwords out." value={text} onInput={setText} />
+    <FormDialog
+      title={`Notes on ${name}`}
+      action="Save"
+      wide
+      onClose={onClose}
+      onSubmit={() => request("PUT", url, { notes: text.trimEnd() }).then(onDone)}
+    >
+      <TextField
+        label="Notes"
+        rows={8}
+        hint="Everybody who sees this page can read them, so leave passwords out."
+        value={text}
+        onInput={setText}
+      />
     </FormDialog>
   );
 }
@@ -25,6 +37,14 @@ export function Notes({ name, url }: Props) {
   const { data, reload } = useGet<{ notes: string }>(url, [usePool().seen.history, useTick(30_000)]);
   const { operate } = useMay();
   if (data === undefined || (data.notes === "" && !operate)) return null;
-  const edit = <Opens small dialog={(close) => <Edit name={name} url={url} notes={data.notes} onDone={reload} onClose={close} />}>{data.notes ? "Edit notes" : "Add notes"}</Opens>;
-  return <Card title="Notes" actions={operate && edit}>{data.notes && <p class="notes">{data.notes}</p>}</Card>;
+  const edit = (
+    <Opens small dialog={(close) => <Edit name={name} url={url} notes={data.notes} onDone={reload} onClose={close} />}>
+      {data.notes ? "Edit notes" : "Add notes"}
+    </Opens>
+  );
+  return (
+    <Card title="Notes" actions={operate && edit}>
+      {data.notes && <p class="notes">{data.notes}</p>}
+    </Card>
+  );
 }

@@ -2,7 +2,12 @@ import { TextField } from "../../ui";
 import type { TypedSize } from "./sizes";
 
 export function SizeFields({ size, onInput }: { size: TypedSize; onInput: (size: TypedSize) => void }) {
-  const field = (key: keyof TypedSize) => ({ type: "number" as const, required: true, value: size[key], onInput: (value: string) => onInput({ ...size, [key]: value }) });
+  const field = (key: keyof TypedSize) => ({
+    type: "number" as const,
+    required: true,
+    value: size[key],
+    onInput: (value: string) => onInput({ ...size, [key]: value }),
+  });
   return (
     <div class="fields">
       <TextField label="CPUs" min={1} max={64} {...field("cpus")} />

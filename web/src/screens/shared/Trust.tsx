@@ -14,10 +14,26 @@ export function Trust({ file }: { file: string }) {
     <>
       <Select label="System" value={system} options={options} onChange={(value) => setSystem(value as System)} />
       <ol class="numbered">
-        <li>With the tunnel on, <a href={file} download={download}>get the root certificate</a>.</li>
-        {!isSecureContext && system !== "ios" && <li>The browser may stop the file, as Chrome does with “Insecure download blocked”, and say that it may have been tampered with. That is because this page has no HTTPS yet. Choose Keep, or “Download insecure file”. The fingerprint then shows whether it is the right file.</li>}
-        {SYSTEMS[system].steps.map((step) => <li key={step}>{step}</li>)}
-        <li>Open <a href="https://pool.ppn/">https://pool.ppn</a>. If the browser warns, start it again.</li>
+        <li>
+          With the tunnel on,{" "}
+          <a href={file} download={download}>
+            get the root certificate
+          </a>
+          .
+        </li>
+        {!isSecureContext && system !== "ios" && (
+          <li>
+            The browser may stop the file, as Chrome does with “Insecure download blocked”, and say that it may have been tampered with.
+            That is because this page has no HTTPS yet. Choose Keep, or “Download insecure file”. The fingerprint then shows whether it is
+            the right file.
+          </li>
+        )}
+        {SYSTEMS[system].steps.map((step) => (
+          <li key={step}>{step}</li>
+        ))}
+        <li>
+          Open <a href="https://pool.ppn/">https://pool.ppn</a>. If the browser warns, start it again.
+        </li>
       </ol>
     </>
   );

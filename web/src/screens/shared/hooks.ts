@@ -9,7 +9,10 @@ import { Once } from "./once";
 export function useForm<T extends object>(initial: T) {
   type Texts = { [K in keyof T]: string extends T[K] ? K : never }[keyof T];
   const [form, setForm] = useState(initial);
-  const set = <K extends keyof T>(key: K) => (value: T[K]) => setForm((old) => ({ ...old, [key]: value }));
+  const set =
+    <K extends keyof T>(key: K) =>
+    (value: T[K]) =>
+      setForm((old) => ({ ...old, [key]: value }));
   const bind = (key: Texts) => ({ value: form[key] as string, onInput: set(key) as (value: string) => void });
   return { form, set, bind };
 }

@@ -6,11 +6,17 @@ const ENDINGS = /(\.(qcow2?|img|raw|iso|vmdk|vhdx?|vdi|ova|xz|gz|zst|bz2|zip))+$
 /** A valid name that is like the text, such as a file's name. */
 export function nameLike(text: string, otherwise: string): string {
   const plain = text.replace(ENDINGS, "").normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
-  return plain.replace(/[^a-z0-9]+/g, "-").slice(0, NAME_MAX).replace(/^-|-$/g, "") || otherwise;
+  return (
+    plain
+      .replace(/[^a-z0-9]+/g, "-")
+      .slice(0, NAME_MAX)
+      .replace(/^-|-$/g, "") || otherwise
+  );
 }
 
 export const isName = (name: string): boolean => name.length <= NAME_MAX && /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(name);
-export const nameAdvice = (name: string): string => `A name has up to ${NAME_MAX} small letters, digits and dashes. Try ${nameLike(name, "one-like-this")}.`;
+export const nameAdvice = (name: string): string =>
+  `A name has up to ${NAME_MAX} small letters, digits and dashes. Try ${nameLike(name, "one-like-this")}.`;
 
 /** A name is never changed in silence, because people will look for what they typed. */
 export function checkedName(typed: string): string {

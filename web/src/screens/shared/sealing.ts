@@ -14,14 +14,18 @@ export function sealState({ state, cause, fix, pinned }: Seal): Shown & { text: 
   if (state === "sealed") return { tone: "good", word: "Sealed", text };
   if (state === "off" || state === "gone") return { tone: "quiet", word: capital(state), text };
   if (!pinned) return { tone: "quiet", word: "Not sealed", text };
-  return state === "no-quote" || state === "old-quote" ? { tone: "warn", word: "Unproven", text } : { tone: "bad", word: "No longer sealed", text };
+  return state === "no-quote" || state === "old-quote"
+    ? { tone: "warn", word: "Unproven", text }
+    : { tone: "bad", word: "No longer sealed", text };
 }
 
 /** The approved releases, and that of the pool's upgrade if it is none of them. The log has only the first digits of its hash. */
 export function releaseRows({ releases }: Sealing, upgrade: Upgrade | undefined): { sha256: string; nodes: string[]; approved: boolean }[] {
   const next = upgrade?.approved?.release;
   const rows = releases.map((release) => ({ ...release, approved: true }));
-  return next === undefined || releases.some(({ sha256 }) => sha256.startsWith(next)) ? rows : [...rows, { sha256: next, nodes: [], approved: false }];
+  return next === undefined || releases.some(({ sha256 }) => sha256.startsWith(next))
+    ? rows
+    : [...rows, { sha256: next, nodes: [], approved: false }];
 }
 
 export interface Device {
@@ -33,7 +37,8 @@ export interface Device {
   blocked?: boolean;
 }
 
-export const isTrusted = (state: Sealing | undefined, { id }: Device): boolean => state?.devices.some((device) => device.id === id) === true;
+export const isTrusted = (state: Sealing | undefined, { id }: Device): boolean =>
+  state?.devices.some((device) => device.id === id) === true;
 
 /** Whether no other device could stand in for this one. A trusted one needs another that is trusted. */
 export function isLastOwner(device: Device, all: readonly Device[], state: Sealing | undefined): boolean {
@@ -52,7 +57,9 @@ export function noAuthority(state: Sealing | undefined, node: string, device: bo
   if (state === undefined || state.authority) return undefined;
   const sealed = list(state.machines.filter((machine) => machine.state === "sealed").map(({ name }) => name)) || "a sealed machine";
   if (!state.self_sealed) return `This page comes from ${node}, which is not sealed. Use a trusted device that connects through ${sealed}.`;
-  return device ? `The sealed machines do not trust this device. Use one that they do, or add one on the screen of ${node}.` : "Use a device that the sealed machines trust.";
+  return device
+    ? `The sealed machines do not trust this device. Use one that they do, or add one on the screen of ${node}.`
+    : "Use a device that the sealed machines trust.";
 }
 
 export const diskWord = (vm: Vm): string => (vm.sealed ? "Sealed" : vm.encrypted ? "Encrypted" : "Not encrypted");

@@ -19,8 +19,16 @@ export interface TypedSize {
 export const gibText = (bytes: number): string => String(Number((bytes / GIB).toFixed(4)));
 export const gibBytes = (text: string): number => Math.round((Number(text) * GIB) / MIB) * MIB;
 
-export const typedSize = (size: Size): TypedSize => ({ cpus: String(size.vcpus), memory: gibText(size.memory_bytes), disk: gibText(size.disk_bytes) });
-export const readSize = (typed: TypedSize): Size => ({ vcpus: Number(typed.cpus), memory_bytes: gibBytes(typed.memory), disk_bytes: gibBytes(typed.disk) });
+export const typedSize = (size: Size): TypedSize => ({
+  cpus: String(size.vcpus),
+  memory: gibText(size.memory_bytes),
+  disk: gibText(size.disk_bytes),
+});
+export const readSize = (typed: TypedSize): Size => ({
+  vcpus: Number(typed.cpus),
+  memory_bytes: gibBytes(typed.memory),
+  disk_bytes: gibBytes(typed.disk),
+});
 
 /** Only what was changed: a size that the form rounded must not count as a wish. */
 export function sizeChanges(before: Size, typed: TypedSize): Partial<Size> {
@@ -28,7 +36,8 @@ export function sizeChanges(before: Size, typed: TypedSize): Partial<Size> {
   return Object.fromEntries(Object.entries(readSize(typed)).filter(([key, value]) => value !== shown[key as keyof Size]));
 }
 
-export const usedPercent = ({ used_bytes: used, total_bytes: total }: DiskUsage): number => (total > 0 ? Math.floor((100 * used) / total) : 0);
+export const usedPercent = ({ used_bytes: used, total_bytes: total }: DiskUsage): number =>
+  total > 0 ? Math.floor((100 * used) / total) : 0;
 export const usageTone = ({ level }: DiskUsage): Tone => (level === "full" ? "bad" : level === "nearly-full" ? "warn" : "busy");
 
 /** The size that the pool advises, since that fits the machines. Without advice it is half as much again. */

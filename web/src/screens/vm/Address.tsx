@@ -21,7 +21,10 @@ function Publish({ vm, onDone, onClose }: VmDialog & { onDone: () => void }) {
   const { machines } = usePool();
   const isPort = form.kind === "port";
   const publish = async () => {
-    const domain = form.domain.trim().toLowerCase().replace(/^https?:\/\/|\/$/g, "");
+    const domain = form.domain
+      .trim()
+      .toLowerCase()
+      .replace(/^https?:\/\/|\/$/g, "");
     const what = isPort ? { port: Number(form.port), vm_port: Number(form.inside), protocol: form.protocol } : { domain };
     await request("POST", path`/v1/vms/${vm.id}/ports`, { ...what, node: form.node || undefined });
     onDone();
@@ -35,11 +38,28 @@ function Publish({ vm, onDone, onClose }: VmDialog & { onDone: () => void }) {
         <div class="fields">
           <TextField label="Port outside" {...number} {...bind("port")} />
           <TextField label="Port in the VM" {...number} {...bind("inside")} />
-          <Select label="Protocol" value={form.protocol} options={[["tcp", "TCP"], ["udp", "UDP"]]} onChange={set("protocol")} />
+          <Select
+            label="Protocol"
+            value={form.protocol}
+            options={[
+              ["tcp", "TCP"],
+              ["udp", "UDP"],
+            ]}
+            onChange={set("protocol")}
+          />
         </div>
-      ) : <TextField label="Domain" required placeholder="shop.example.com" {...bind("domain")} />}
-      <Select label="Answers at" value={form.node} options={machineOptions(machines, isPort ? "An address of its own in the office" : "The machine with a public address")} onChange={set("node")} />
-      <Note tone="warn">{who} can then connect to {isPort ? `port ${form.inside}` : "ports 80 and 443"} of {vm.name}.</Note>
+      ) : (
+        <TextField label="Domain" required placeholder="shop.example.com" {...bind("domain")} />
+      )}
+      <Select
+        label="Answers at"
+        value={form.node}
+        options={machineOptions(machines, isPort ? "An address of its own in the office" : "The machine with a public address")}
+        onChange={set("node")}
+      />
+      <Note tone="warn">
+        {who} can then connect to {isPort ? `port ${form.inside}` : "ports 80 and 443"} of {vm.name}.
+      </Note>
     </FormDialog>
   );
 }
@@ -47,7 +67,12 @@ function Publish({ vm, onDone, onClose }: VmDialog & { onDone: () => void }) {
 function Published({ vm, port, onDone }: { vm: Vm; port: Port; onDone: () => void }) {
   const name = port.domain || `port ${port.port}${port.protocol === "udp" ? "/udp" : ""}`;
   const close = async () => {
-    await request("DELETE", port.domain ? path`/v1/vms/${vm.id}/ports?domain=${port.domain}` : path`/v1/vms/${vm.id}/ports?port=${port.port}&protocol=${port.protocol}`);
+    await request(
+      "DELETE",
+      port.domain
+        ? path`/v1/vms/${vm.id}/ports?domain=${port.domain}`
+        : path`/v1/vms/${vm.id}/ports?port=${port.port}&protocol=${port.protocol}`,
+    );
     onDone();
   };
   const dialog = (onClose: () => void) => (
@@ -59,14 +84,41 @@ function Published({ vm, port, onDone }: { vm: Vm; port: Port; onDone: () => voi
   return (
     <li>
       <div>
-        {portPlaces(port).map(({ text, link }) => <div key={text}><strong>{link ? <a href={link} target="_blank" rel="noreferrer">{text}</a> : text}</strong></div>)}
+        {portPlaces(port).map(({ text, link }) => (
+          <div key={text}>
+            <strong>
+              {link ? (
+                <a href={link} target="_blank" rel="noreferrer">
+                  {text}
+                </a>
+              ) : (
+                text
+              )}
+            </strong>
+          </div>
+        ))}
         <span class="hint">
-          {port.domain ? records && `Where you manage the domain, set: ${records}` : `To port ${port.vm_port}${port.protocol === "udp" ? " (UDP)" : ""}${port.lan_only ? ", for the office only" : ""}`}
+          {port.domain
+            ? records && `Where you manage the domain, set: ${records}`
+            : `To port ${port.vm_port}${port.protocol === "udp" ? " (UDP)" : ""}${port.lan_only ? ", for the office only" : ""}`}
         </span>
-        {port.protocol === "tcp" && port.port === 445 && <span class="hint">Windows takes this address for the internet, so Office blocks macros there. On each PC, add it under Internet Options, Security, Local intranet, Sites, Advanced.</span>}
-        {port.problem && <span class="hint warn toned"><Prose text={`It does not answer: ${port.problem}`} advice={port.problem_advice} /></span>}
+        {port.protocol === "tcp" && port.port === 445 && (
+          <span class="hint">
+            Windows takes this address for the internet, so Office blocks macros there. On each PC, add it under Internet Options, Security,
+            Local intranet, Sites, Advanced.
+          </span>
+        )}
+        {port.problem && (
+          <span class="hint warn toned">
+            <Prose text={`It does not answer: ${port.problem}`} advice={port.problem_advice} />
+          </span>
+        )}
       </div>
-      {useMay().operate && !isOutOfReach(vm) && <Opens small label={`Unpublish ${name}`} dialog={dialog}>Unpublish</Opens>}
+      {useMay().operate && !isOutOfReach(vm) && (
+        <Opens small label={`Unpublish ${name}`} dialog={dialog}>
+          Unpublish
+        </Opens>
+      )}
     </li>
   );
 }
@@ -80,24 +132,75 @@ export function Address({ vm }: { vm: Vm }) {
   const { data, error, reload, ports } = usePorts(vm);
   const { operate, own } = useMay();
   const office = officeHosts(vm, undefined);
-  if (!vm.ipv4 && !vm.ipv6) return <Card title="Address"><p class="muted">It has no network.</p></Card>;
-  const publish = <Opens small icon="globe" dialog={(close) => <Publish vm={vm} onDone={reload} onClose={close} />}>Publish</Opens>;
+  if (!vm.ipv4 && !vm.ipv6)
+    return (
+      <Card title="Address">
+        <p class="muted">It has no network.</p>
+      </Card>
+    );
+  const publish = (
+    <Opens small icon="globe" dialog={(close) => <Publish vm={vm} onDone={reload} onClose={close} />}>
+      Publish
+    </Opens>
+  );
   const named = !vm.by_id_only && /^[a-z0-9-]+$/.test(vm.name);
   const ownAccounts = vm.no_cloud_init || vm.from_iso;
-  const password = <Opens small dialog={(close) => <Password vm={vm} onClose={close} />}>Set password</Opens>;
+  const password = (
+    <Opens small dialog={(close) => <Password vm={vm} onClose={close} />}>
+      Set password
+    </Opens>
+  );
   return (
     <Card title="Address" actions={operate && !isOutOfReach(vm) && publish}>
-      <Facts rows={[
-        ["In the office", vm.lan && (office ? <Copy text={office.address} what="the office address" /> : (lanFault(vm) ?? "It asks your router for an address."))],
-        ["Name", named && (vm.app_url ? `${vm.name}.ppn` : <a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">{vm.name}.ppn</a>)],
-        ["IPv4", vm.ipv4 && <Copy text={vm.ipv4} what="the IPv4 address" />],
-        ["IPv6", !ownAccounts && vm.ipv6 && <Copy text={vm.ipv6} what="the IPv6 address" />],
-        ["Log in", ownAccounts ? "With an account of its own system" : <Copy text={`ppn ssh ${named ? vm.name : vm.id}`} what="the command" />],
-        ["User", !ownAccounts && <div class="row">{vm.user}{own && vm.state === "running" && password}</div>],
-      ]} />
+      <Facts
+        rows={[
+          [
+            "In the office",
+            vm.lan &&
+              (office ? <Copy text={office.address} what="the office address" /> : (lanFault(vm) ?? "It asks your router for an address.")),
+          ],
+          [
+            "Name",
+            named &&
+              (vm.app_url ? (
+                `${vm.name}.ppn`
+              ) : (
+                <a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">
+                  {vm.name}.ppn
+                </a>
+              )),
+          ],
+          ["IPv4", vm.ipv4 && <Copy text={vm.ipv4} what="the IPv4 address" />],
+          ["IPv6", !ownAccounts && vm.ipv6 && <Copy text={vm.ipv6} what="the IPv6 address" />],
+          [
+            "Log in",
+            ownAccounts ? "With an account of its own system" : <Copy text={`ppn ssh ${named ? vm.name : vm.id}`} what="the command" />,
+          ],
+          [
+            "User",
+            !ownAccounts && (
+              <div class="row">
+                {vm.user}
+                {own && vm.state === "running" && password}
+              </div>
+            ),
+          ],
+        ]}
+      />
       <ErrorNote error={error} />
-      {ports.length > 0 && <><h3>Published</h3><ul class="rows">{ports.map((port) => <Published key={`${port.domain}:${port.port}/${port.protocol}`} vm={vm} port={port} onDone={reload} />)}</ul></>}
-      {data !== undefined && ports.length === 0 && !vm.lan && <p class="hint">Nothing is published: it is reached only from within the pool.</p>}
+      {ports.length > 0 && (
+        <>
+          <h3>Published</h3>
+          <ul class="rows">
+            {ports.map((port) => (
+              <Published key={`${port.domain}:${port.port}/${port.protocol}`} vm={vm} port={port} onDone={reload} />
+            ))}
+          </ul>
+        </>
+      )}
+      {data !== undefined && ports.length === 0 && !vm.lan && (
+        <p class="hint">Nothing is published: it is reached only from within the pool.</p>
+      )}
     </Card>
   );
 }

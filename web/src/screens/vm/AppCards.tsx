@@ -12,10 +12,19 @@ import type { VmDialog } from "./Power";
 import { isOutOfReach } from "./words";
 
 export function App({ vm }: { vm: Vm }) {
-  const change = <LinkButton small href={href("new", vm.name)}>Change the app</LinkButton>;
+  const change = (
+    <LinkButton small href={href("new", vm.name)}>
+      Change the app
+    </LinkButton>
+  );
   return (
     <Card title="App" actions={useMay().own && vm.state === "running" && !vm.by_id_only && change}>
-      <Facts rows={[["Recipe", vm.app], ["Health", <Badge {...health(vm)} />]]} />
+      <Facts
+        rows={[
+          ["Recipe", vm.app],
+          ["Health", <Badge {...health(vm)} />],
+        ]}
+      />
     </Card>
   );
 }
@@ -25,25 +34,61 @@ function Update({ vm, onClose }: VmDialog) {
   const begin = () => request<{ task: Task }>("POST", path`/v1/vms/${vm.id}/update`, { id: newId() });
   return (
     <FormDialog title={`Update ${vm.name} now?`} action="Update" onClose={onClose} onSubmit={begin}>
-      <p>Nobody reaches {vm.name} meanwhile, which may take some minutes. PPN takes a snapshot first, and goes back to it if {vm.app ? "the app does not answer" : "the VM does not come back"} afterwards.</p>
+      <p>
+        Nobody reaches {vm.name} meanwhile, which may take some minutes. PPN takes a snapshot first, and goes back to it if{" "}
+        {vm.app ? "the app does not answer" : "the VM does not come back"} afterwards.
+      </p>
     </FormDialog>
   );
 }
 
 export function Updates({ vm }: { vm: Vm }) {
   const may = useMay().operate && !isOutOfReach(vm) && !vm.task;
-  const { data } = useGet<{ tasks: Task[] }>(updateWentWrong(vm) && !isOutOfReach(vm) ? path`/v1/tasks?node=${vm.node_id ?? vm.node}` : null, [vm.update_unix_ms, vm.task]);
+  const { data } = useGet<{ tasks: Task[] }>(
+    updateWentWrong(vm) && !isOutOfReach(vm) ? path`/v1/tasks?node=${vm.node_id ?? vm.node}` : null,
+    [vm.update_unix_ms, vm.task],
+  );
   const notes = updateNotes(vm, data?.tasks ?? []);
   const nightly = vm.update === "nightly";
   const toggle = () => request("POST", path`/v1/vms/${vm.id}/change`, { update: nightly ? "off" : "nightly" });
-  const now = <Opens small icon="restart" dialog={(close) => <Update vm={vm} onClose={close} />}>Update now</Opens>;
+  const now = (
+    <Opens small icon="restart" dialog={(close) => <Update vm={vm} onClose={close} />}>
+      Update now
+    </Opens>
+  );
   return (
     <Card title="Updates" actions={may && vm.state === "running" && now}>
-      <Facts rows={[
-        ["Schedule", <div class="row">{nightly ? "Every night" : "Off"}{may && <Button small onClick={toggle}>{nightly ? "Stop nightly updates" : "Update every night"}</Button>}</div>],
-        ["Last update", <><Badge {...lastUpdate(vm, useNow())} />{vm.update_note && <span class="hint"><Prose text={capital(vm.update_note)} advice={vm.update_note_advice} /></span>}</>],
-      ]} />
-      {notes.length > 0 && <pre class="guest-said" tabIndex={0}>{notes.join("\n")}</pre>}
+      <Facts
+        rows={[
+          [
+            "Schedule",
+            <div class="row">
+              {nightly ? "Every night" : "Off"}
+              {may && (
+                <Button small onClick={toggle}>
+                  {nightly ? "Stop nightly updates" : "Update every night"}
+                </Button>
+              )}
+            </div>,
+          ],
+          [
+            "Last update",
+            <>
+              <Badge {...lastUpdate(vm, useNow())} />
+              {vm.update_note && (
+                <span class="hint">
+                  <Prose text={capital(vm.update_note)} advice={vm.update_note_advice} />
+                </span>
+              )}
+            </>,
+          ],
+        ]}
+      />
+      {notes.length > 0 && (
+        <pre class="guest-said" tabIndex={0}>
+          {notes.join("\n")}
+        </pre>
+      )}
     </Card>
   );
 }

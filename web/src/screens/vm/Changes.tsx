@@ -21,7 +21,13 @@ export function Resize({ vm, onClose }: VmDialog) {
   const changes = sizeChanges(before, size);
   const grows = (changes.disk_bytes ?? 0) > before.disk_bytes;
   return (
-    <FormDialog title={`Resize ${vm.name}`} action="Resize" disabled={Object.keys(changes).length === 0} onClose={onClose} onSubmit={() => change(vm, changes)}>
+    <FormDialog
+      title={`Resize ${vm.name}`}
+      action="Resize"
+      disabled={Object.keys(changes).length === 0}
+      onClose={onClose}
+      onSubmit={() => change(vm, changes)}
+    >
       <SizeFields size={size} onInput={setSize} />
       <p class="hint">CPUs and memory change when you next start or restart it here.</p>
       {grows && <Note tone="warn">The disk grows at once, and can never shrink again. {growthText(vm)}</Note>}
@@ -32,7 +38,13 @@ export function Resize({ vm, onClose }: VmDialog) {
 export function Rename({ vm, onClose }: VmDialog) {
   const [name, setName] = useState(vm.name);
   return (
-    <FormDialog title={`Rename ${vm.name}`} action="Rename" disabled={name.trim() === vm.name} onClose={onClose} onSubmit={() => change(vm, { name: checkedName(name) })}>
+    <FormDialog
+      title={`Rename ${vm.name}`}
+      action="Rename"
+      disabled={name.trim() === vm.name}
+      onClose={onClose}
+      onSubmit={() => change(vm, { name: checkedName(name) })}
+    >
       <TextField label="New name" required value={name} onInput={setName} />
       <p>The name {vm.name}.ppn stops working. Addresses and published ports stay, and the VM keeps its own host name.</p>
     </FormDialog>
@@ -49,21 +61,54 @@ export function Clone({ vm, onClose }: VmDialog) {
   };
   return (
     <FormDialog title={`Clone ${vm.name}`} action="Clone" onClose={onClose} onSubmit={clone}>
-      <TextField label="Name of the clone" required hint={`It is made on ${vm.node}, with an address of its own and no published ports.`} {...bind("name")} />
-      {snapshots.length > 0 && <Select label="From" value={form.snapshot} options={[["", "Its present state"], ...snapshots.map(({ name }) => [name, name] as const)]} onChange={set("snapshot")} />}
-      <Checkbox label="Start it" hint="Its programs run as in the original, and may send the same mails." checked={form.start} onChange={set("start")} />
+      <TextField
+        label="Name of the clone"
+        required
+        hint={`It is made on ${vm.node}, with an address of its own and no published ports.`}
+        {...bind("name")}
+      />
+      {snapshots.length > 0 && (
+        <Select
+          label="From"
+          value={form.snapshot}
+          options={[["", "Its present state"], ...snapshots.map(({ name }) => [name, name] as const)]}
+          onChange={set("snapshot")}
+        />
+      )}
+      <Checkbox
+        label="Start it"
+        hint="Its programs run as in the original, and may send the same mails."
+        checked={form.start}
+        onChange={set("start")}
+      />
       <TaskProgress task={task} />
     </FormDialog>
   );
 }
 
 export function Options({ vm, onClose }: VmDialog) {
-  const { form, set, bind } = useForm({ group: vm.group ?? "", restart: vm.restart !== "never", private: vm.private === true, stay: Boolean(vm.required_node) });
+  const { form, set, bind } = useForm({
+    group: vm.group ?? "",
+    restart: vm.restart !== "never",
+    private: vm.private === true,
+    stay: Boolean(vm.required_node),
+  });
   const node = vm.required_node || vm.node;
-  const save = () => change(vm, { group: form.group.trim(), restart: form.restart ? "always" : "never", private: form.private, required_node: form.stay ? node : "" });
+  const save = () =>
+    change(vm, {
+      group: form.group.trim(),
+      restart: form.restart ? "always" : "never",
+      private: form.private,
+      required_node: form.stay ? node : "",
+    });
   return (
     <FormDialog title={`Options of ${vm.name}`} action="Save" onClose={onClose} onSubmit={save}>
-      <TextField label="Group" placeholder="default" hint="It reaches only the VMs of its group. A change also cuts open connections." {...bind("group")} />
+      <TextField
+        label="Group"
+        placeholder="default"
+        hint="It reaches only the VMs of its group. A change also cuts open connections."
+        {...bind("group")}
+      />
       <Checkbox label="Start it again after a crash or a power cut" checked={form.restart} onChange={set("restart")} />
       <Checkbox label="Keep it off rented machines" checked={form.private} onChange={set("private")} />
       <Checkbox label={`Keep it on ${node}`} checked={form.stay} onChange={set("stay")} />
@@ -82,10 +127,24 @@ export function Remove({ vm, onClose }: VmDialog) {
   };
   return (
     <FormDialog title={`Remove ${vm.name}`} action={lost ? "Give it up" : "Remove"} danger onClose={onClose} onSubmit={remove}>
-      {lost
-        ? <p>Do this only if {vm.node} is gone for good. The name becomes free. If that machine comes back, the VM stays off and goes into the trash.</p>
-        : <p>{isOn(was) ? "It shuts down and goes" : "It goes"} into the trash, where you can restore it for seven days, or fewer if its machine’s disk is full. Its backups stay.</p>}
-      {hasCopy(was) && <Note tone="warn">{lost ? `It has a copy on ${was.copy_node ?? ""}. To keep the VM, start it from that copy instead.` : `Its copy on ${was.copy_node ?? ""} is deleted.`}</Note>}
+      {lost ? (
+        <p>
+          Do this only if {vm.node} is gone for good. The name becomes free. If that machine comes back, the VM stays off and goes into the
+          trash.
+        </p>
+      ) : (
+        <p>
+          {isOn(was) ? "It shuts down and goes" : "It goes"} into the trash, where you can restore it for seven days, or fewer if its
+          machine’s disk is full. Its backups stay.
+        </p>
+      )}
+      {hasCopy(was) && (
+        <Note tone="warn">
+          {lost
+            ? `It has a copy on ${was.copy_node ?? ""}. To keep the VM, start it from that copy instead.`
+            : `Its copy on ${was.copy_node ?? ""} is deleted.`}
+        </Note>
+      )}
     </FormDialog>
   );
 }

@@ -22,10 +22,20 @@ function Insert({ vm, drive, onClose }: VmDialog & { drive: Drive }) {
   const names = data?.images.filter(isIso).map(({ name }) => name) ?? [];
   const name = chosen ?? names[0];
   return (
-    <FormDialog title="Insert an ISO" action="Insert" disabled={name === undefined} onClose={onClose} onSubmit={() => change(vm, { [drive]: name })}>
+    <FormDialog
+      title="Insert an ISO"
+      action="Insert"
+      disabled={name === undefined}
+      onClose={onClose}
+      onSubmit={() => change(vm, { [drive]: name })}
+    >
       <ErrorNote error={error} />
       {name !== undefined && <Select label="ISO" value={name} options={names.map((one) => [one, one])} onChange={setChosen} />}
-      {data && name === undefined && <Note>The pool has no ISO. <a href={href("settings", "images")}>Add one</a>.</Note>}
+      {data && name === undefined && (
+        <Note>
+          The pool has no ISO. <a href={href("settings", "images")}>Add one</a>.
+        </Note>
+      )}
     </FormDialog>
   );
 }
@@ -36,8 +46,16 @@ function Cd({ vm, drive, may }: { vm: Vm; drive: Drive; may: boolean }) {
   return (
     <div class="row">
       {name || <span class="muted">Empty</span>}
-      {may && name && <Button small label={`Eject ${name}`} onClick={() => change(vm, { [drive]: "" })}>Eject</Button>}
-      {may && !name && <Opens small label={label} dialog={(close) => <Insert vm={vm} drive={drive} onClose={close} />}>Insert</Opens>}
+      {may && name && (
+        <Button small label={`Eject ${name}`} onClick={() => change(vm, { [drive]: "" })}>
+          Eject
+        </Button>
+      )}
+      {may && !name && (
+        <Opens small label={label} dialog={(close) => <Insert vm={vm} drive={drive} onClose={close} />}>
+          Insert
+        </Opens>
+      )}
     </div>
   );
 }
@@ -48,7 +66,11 @@ function Disk({ vm, may }: { vm: Vm; may: boolean }) {
   const sealable = usePool().machines.some(isPinned) && !vm.sealed;
   const offer = (kind: Conversion) => {
     const { button, title } = CONVERSIONS[kind];
-    return <Button small label={kind === "seal" ? undefined : title(vm.name)} disabled={Boolean(vm.task)} onClick={() => setAsks(kind)}>{button}</Button>;
+    return (
+      <Button small label={kind === "seal" ? undefined : title(vm.name)} disabled={Boolean(vm.task)} onClick={() => setAsks(kind)}>
+        {button}
+      </Button>
+    );
   };
   return (
     <div class="row">
@@ -60,29 +82,76 @@ function Disk({ vm, may }: { vm: Vm; may: boolean }) {
   );
 }
 
-const DIALOGS = [["Resize", Resize], ["Move", Move], ["Rename", Rename], ["Clone", Clone], ["Options", Options]] as const;
+const DIALOGS = [
+  ["Resize", Resize],
+  ["Move", Move],
+  ["Rename", Rename],
+  ["Clone", Clone],
+  ["Options", Options],
+] as const;
 
 export function Details({ vm }: { vm: Vm }) {
   const { operate } = useMay();
   const may = operate && !isOutOfReach(vm);
   const drives = vm.from_iso === true || vm.windows === true;
   const disabled = Boolean(vm.task);
-  const remove = <Opens small kind="quiet" icon="trash" label={`Remove ${vm.name}`} disabled={disabled} dialog={(close) => <Remove vm={vm} onClose={close} />}>Remove</Opens>;
-  const rules = [vm.required_node && `must stay on ${vm.required_node}`, vm.private && "never on a rented one", vm.isolation === "tcg" && "emulated: slow, and not isolated from it"];
+  const remove = (
+    <Opens
+      small
+      kind="quiet"
+      icon="trash"
+      label={`Remove ${vm.name}`}
+      disabled={disabled}
+      dialog={(close) => <Remove vm={vm} onClose={close} />}
+    >
+      Remove
+    </Opens>
+  );
+  const rules = [
+    vm.required_node && `must stay on ${vm.required_node}`,
+    vm.private && "never on a rented one",
+    vm.isolation === "tcg" && "emulated: slow, and not isolated from it",
+  ];
   return (
     <Card title="Details" actions={operate && vm.state !== "unknown" && remove}>
-      <Facts rows={[
-        ["Machine", <><a href={href("machines", vm.node)}>{vm.node}</a>{rules.filter(Boolean).map((rule) => `, ${String(rule)}`)}</>],
-        ["Size", sizeText(vm)],
-        ["System", [vm.from_iso ? `Installed from ${vm.image}` : vm.image, vm.windows && "Windows", vm.firmware?.toUpperCase(), vm.tpm && "TPM"].filter(Boolean).join(", ")],
-        ["Disk", <Disk vm={vm} may={may} />],
-        ["CD drive", drives && <Cd vm={vm} drive="iso" may={may} />],
-        ["Second drive", drives && <Cd vm={vm} drive="iso2" may={may} />],
-        ["Group", vm.group === vm.id ? "Alone" : vm.group],
-        ["Needs labels", Object.entries(vm.labels ?? {}).map(([key, value]) => `${key}=${value}`).join(", ")],
-        ["Made", vm.created_unix_ms ? dateTime(vm.created_unix_ms) : undefined],
-      ]} />
-      {may && <div class="row">{DIALOGS.map(([text, Asks]) => <Opens key={text} small disabled={disabled} dialog={(close) => <Asks vm={vm} onClose={close} />}>{text}</Opens>)}</div>}
+      <Facts
+        rows={[
+          [
+            "Machine",
+            <>
+              <a href={href("machines", vm.node)}>{vm.node}</a>
+              {rules.filter(Boolean).map((rule) => `, ${String(rule)}`)}
+            </>,
+          ],
+          ["Size", sizeText(vm)],
+          [
+            "System",
+            [vm.from_iso ? `Installed from ${vm.image}` : vm.image, vm.windows && "Windows", vm.firmware?.toUpperCase(), vm.tpm && "TPM"]
+              .filter(Boolean)
+              .join(", "),
+          ],
+          ["Disk", <Disk vm={vm} may={may} />],
+          ["CD drive", drives && <Cd vm={vm} drive="iso" may={may} />],
+          ["Second drive", drives && <Cd vm={vm} drive="iso2" may={may} />],
+          ["Group", vm.group === vm.id ? "Alone" : vm.group],
+          [
+            "Needs labels",
+            Object.entries(vm.labels ?? {})
+              .map(([key, value]) => `${key}=${value}`)
+              .join(", "),
+          ],
+          ["Made", vm.created_unix_ms ? dateTime(vm.created_unix_ms) : undefined],
+        ]}
+      />
+      {may && (
+        <div class="row">
+          {DIALOGS.map(([text, Asks]) => (
+            <Opens key={text} small disabled={disabled} dialog={(close) => <Asks vm={vm} onClose={close} />}>
+              {text}
+            </Opens>
+          ))}
+        </div>
+      )}
     </Card>
   );
 }

@@ -14,10 +14,25 @@ interface Plan {
 
 /** The field of the request, the button, and what the dialog says before and after. */
 export const CONVERSIONS = {
-  encrypt: { field: undefined, button: "Encrypt", title: (name: string) => `Encrypt ${name}`, done: "is encrypted", text: "Earlier backups and exports stay readable." },
-  key: { field: "new_key", button: "New key", title: (name: string) => `New key for ${name}`, done: "has a new key", text: "Its old key then opens only earlier backups and exports." },
+  encrypt: {
+    field: undefined,
+    button: "Encrypt",
+    title: (name: string) => `Encrypt ${name}`,
+    done: "is encrypted",
+    text: "Earlier backups and exports stay readable.",
+  },
+  key: {
+    field: "new_key",
+    button: "New key",
+    title: (name: string) => `New key for ${name}`,
+    done: "has a new key",
+    text: "Its old key then opens only earlier backups and exports.",
+  },
   seal: {
-    field: "sealed", button: "Seal this VM", title: (name: string) => `Seal ${name}`, done: "is sealed",
+    field: "sealed",
+    button: "Seal this VM",
+    title: (name: string) => `Seal ${name}`,
+    done: "is sealed",
     text: "From then on it runs only on sealed machines, and only a trusted device opens it. That cannot be undone. Earlier backups and exports are not sealed.",
   },
 } as const;
@@ -32,7 +47,15 @@ interface Outcome {
 
 function Remains({ outcome: { message = "", remains = [], remains_advice: advice = [] } }: { outcome: Outcome }) {
   const adviceOf = (line: string) => advice[remains.findIndex((place) => line.endsWith(place))];
-  return <Note>{message.split("\n").map((line) => <div key={line}><Prose text={line} advice={adviceOf(line)} /></div>)}</Note>;
+  return (
+    <Note>
+      {message.split("\n").map((line) => (
+        <div key={line}>
+          <Prose text={line} advice={adviceOf(line)} />
+        </div>
+      ))}
+    </Note>
+  );
 }
 
 /** It stays open at the end, because it says what may remain of the old data. */
@@ -48,10 +71,18 @@ export function Encrypt({ vm, kind, onClose }: VmDialog & { kind: Conversion }) 
     setOutcome((await run(url, field && { [field]: true })).result ?? {});
     return "stay";
   };
-  if (outcome !== undefined) return <Dialog title={`${vm.name} ${done}`} onClose={onClose}><Remains outcome={outcome} /></Dialog>;
+  if (outcome !== undefined)
+    return (
+      <Dialog title={`${vm.name} ${done}`} onClose={onClose}>
+        <Remains outcome={outcome} />
+      </Dialog>
+    );
   return (
     <FormDialog title={title(vm.name)} action={button} disabled={!begun && plan.data === undefined} onClose={onClose} onSubmit={encrypt}>
-      <p>Its disk and its snapshots are encrypted{vm.encrypted && " anew"} on {vm.node}{plan.data && `, which needs ${bytes(plan.data.needed_bytes)} of room for a while`}. {text}</p>
+      <p>
+        Its disk and its snapshots are encrypted{vm.encrypted && " anew"} on {vm.node}
+        {plan.data && `, which needs ${bytes(plan.data.needed_bytes)} of room for a while`}. {text}
+      </p>
       {plan.data?.runs && <Note tone="warn">{vm.name} is shut down meanwhile, and starts again afterwards.</Note>}
       <ErrorNote error={plan.error} />
       <TaskProgress task={task} />

@@ -22,7 +22,11 @@ interface Plan {
   notes_advice?: Advice[];
 }
 
-const WAYS = { live: "It runs on, with a pause of a moment.", restart: "It runs while its disk is copied, and then restarts once.", stopped: "It stays off." };
+const WAYS = {
+  live: "It runs on, with a pause of a moment.",
+  restart: "It runs while its disk is copied, and then restarts once.",
+  stopped: "It stays off.",
+};
 
 const BUSY_TRIES = 30;
 const BUSY_PAUSE_MS = 500;
@@ -54,15 +58,37 @@ export function Move({ vm, onClose }: VmDialog) {
     toast(`${vm.name} is on ${plan.to}.`);
   };
   return (
-    <FormDialog title={`Move ${vm.name}`} action={plan?.way === "restart" ? "Move and restart" : "Move"} disabled={!plan} onClose={onClose} onSubmit={move}>
-      <Select label="To" value={node} options={machineOptions(others, "The machine with its copy, or else the best one")} onChange={setNode} />
+    <FormDialog
+      title={`Move ${vm.name}`}
+      action={plan?.way === "restart" ? "Move and restart" : "Move"}
+      disabled={!plan}
+      onClose={onClose}
+      onSubmit={move}
+    >
+      <Select
+        label="To"
+        value={node}
+        options={machineOptions(others, "The machine with its copy, or else the best one")}
+        onChange={setNode}
+      />
       {!plan && (error ? <ErrorNote error={error} /> : <Loading text="Planning" />)}
       {plan && (
         <Note tone={plan.way === "restart" || plan.to_rented || plan.loses_usb ? "warn" : "quiet"}>
-          <p><strong>It moves to {plan.to}.</strong> {WAYS[plan.way]} About {bytes(plan.disk_bytes + plan.image_bytes + plan.memory_bytes)} are sent.</p>
+          <p>
+            <strong>It moves to {plan.to}.</strong> {WAYS[plan.way]} About {bytes(plan.disk_bytes + plan.image_bytes + plan.memory_bytes)}{" "}
+            are sent.
+          </p>
           {plan.to_rented && <p>That machine is rented: its provider can read the VM, and the VM reaches no other VM there.</p>}
-          {plan.why && <p><Prose text={capital(plan.why)} /></p>}
-          {plan.notes.map((note, at) => <p key={note}><Prose text={capital(note)} advice={plan.notes_advice?.[at]} /></p>)}
+          {plan.why && (
+            <p>
+              <Prose text={capital(plan.why)} />
+            </p>
+          )}
+          {plan.notes.map((note, at) => (
+            <p key={note}>
+              <Prose text={capital(note)} advice={plan.notes_advice?.[at]} />
+            </p>
+          ))}
         </Note>
       )}
       <TaskProgress task={task} />

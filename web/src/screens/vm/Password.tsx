@@ -13,7 +13,13 @@ export function Password({ vm, onClose }: VmDialog) {
   };
   return (
     <FormDialog title={`Password of ${vm.name}`} action="Set password" disabled={password.trim() === ""} onClose={onClose} onSubmit={set}>
-      <TextField label="New password" type={shown ? "text" : "password"} hint={`For the user ${vm.user ?? "ppn"} at the console. It works at once.`} value={password} onInput={setPassword} />
+      <TextField
+        label="New password"
+        type={shown ? "text" : "password"}
+        hint={`For the user ${vm.user ?? "ppn"} at the console. It works at once.`}
+        value={password}
+        onInput={setPassword}
+      />
       <Checkbox label="Show what I type" checked={shown} onChange={setShown} />
     </FormDialog>
   );

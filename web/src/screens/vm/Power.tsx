@@ -16,8 +16,17 @@ export interface VmDialog {
 function Stop({ vm, onClose }: VmDialog) {
   const [cut, setCut] = useState(false);
   return (
-    <FormDialog title={`Stop ${vm.name}`} action={cut ? "Cut the power" : "Stop"} danger={cut} onClose={onClose} onSubmit={() => request("POST", path`/v1/vms/${vm.id}/${cut ? "kill" : "stop"}`, {})}>
-      <p>It is asked to shut down, and loses its power if it is not off after {vm.windows ? "15 minutes" : "a minute"}. It stays off until somebody starts it.</p>
+    <FormDialog
+      title={`Stop ${vm.name}`}
+      action={cut ? "Cut the power" : "Stop"}
+      danger={cut}
+      onClose={onClose}
+      onSubmit={() => request("POST", path`/v1/vms/${vm.id}/${cut ? "kill" : "stop"}`, {})}
+    >
+      <p>
+        It is asked to shut down, and loses its power if it is not off after {vm.windows ? "15 minutes" : "a minute"}. It stays off until
+        somebody starts it.
+      </p>
       <Checkbox label="Cut the power at once" hint="If it hangs. What it has not saved is lost." checked={cut} onChange={setCut} />
     </FormDialog>
   );
@@ -41,9 +50,21 @@ export function Power({ vm }: { vm: Vm }) {
   const startable = !busy && ["stopped", "failed", "paused", "waiting"].includes(vm.state);
   return (
     <>
-      {startable && <Button kind="primary" icon="play" onClick={() => request("POST", path`/v1/vms/${vm.id}/start`, {})}>Start</Button>}
-      {(busy || isOn(vm)) && <Opens icon="restart" disabled={busy || vm.state !== "running"} dialog={(close) => <Restart vm={vm} onClose={close} />}>Restart</Opens>}
-      {(busy || isOn(vm) || vm.state === "waiting") && <Opens icon="power" dialog={(close) => <Stop vm={vm} onClose={close} />}>Stop</Opens>}
+      {startable && (
+        <Button kind="primary" icon="play" onClick={() => request("POST", path`/v1/vms/${vm.id}/start`, {})}>
+          Start
+        </Button>
+      )}
+      {(busy || isOn(vm)) && (
+        <Opens icon="restart" disabled={busy || vm.state !== "running"} dialog={(close) => <Restart vm={vm} onClose={close} />}>
+          Restart
+        </Opens>
+      )}
+      {(busy || isOn(vm) || vm.state === "waiting") && (
+        <Opens icon="power" dialog={(close) => <Stop vm={vm} onClose={close} />}>
+          Stop
+        </Opens>
+      )}
     </>
   );
 }

@@ -36,8 +36,16 @@ export function GrowDisk({ vm, onClose }: VmDialog) {
   return (
     <FormDialog title={`Grow the disk of ${vm.name}`} action="Grow" disabled={gibBytes(size) === present} onClose={onClose} onSubmit={grow}>
       {vm.disk_usage && <UsageMeter usage={vm.disk_usage} />}
-      <TextField label="New size (GiB)" type="number" required min={present / GIB} step="any" value={size} onInput={setSize}
-        hint={`The disk has ${bytes(present)} now, including its system.${free}`} />
+      <TextField
+        label="New size (GiB)"
+        type="number"
+        required
+        min={present / GIB}
+        step="any"
+        value={size}
+        onInput={setSize}
+        hint={`The disk has ${bytes(present)} now, including its system.${free}`}
+      />
       <p>{growthText(vm)} A disk can never shrink again.</p>
       {growsAtBoot && <Checkbox label="Restart it now" hint="Nobody reaches it meanwhile." checked={restart} onChange={setRestart} />}
     </FormDialog>
@@ -49,18 +57,26 @@ export function Room({ vm }: { vm: Vm }) {
   const isShort = usage && usageTone(usage) !== "busy";
   const kind = isShort ? "primary" : "plain";
   const dialog = (close: () => void) => <GrowDisk vm={vm} onClose={close} />;
-  const grow = <Opens small kind={kind} disabled={Boolean(vm.task)} dialog={dialog}>Grow the disk</Opens>;
+  const grow = (
+    <Opens small kind={kind} disabled={Boolean(vm.task)} dialog={dialog}>
+      Grow the disk
+    </Opens>
+  );
   return (
     <Card title="Room" actions={useMay().operate && !isOutOfReach(vm) && grow}>
       {usage ? (
         <div class="stack room">
-          <p><strong>{bytes(Math.max(0, usage.total_bytes - usage.used_bytes))}</strong> free</p>
+          <p>
+            <strong>{bytes(Math.max(0, usage.total_bytes - usage.used_bytes))}</strong> free
+          </p>
           <UsageMeter usage={usage} />
           {isShare(vm) && usage.grows_live && isShort && (
             <p class="hint">Deleted files still take room. To free it, press “Empty the recycle bins”, and then “Remove old versions”.</p>
           )}
         </div>
-      ) : <p class="muted">Its disk has {bytes(vm.disk_bytes ?? 0)}. It has not reported how full that is.</p>}
+      ) : (
+        <p class="muted">Its disk has {bytes(vm.disk_bytes ?? 0)}. It has not reported how full that is.</p>
+      )}
     </Card>
   );
 }

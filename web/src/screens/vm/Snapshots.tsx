@@ -33,8 +33,19 @@ function Take({ vm, taken, onClose }: VmDialog & { taken: Snapshot[] }) {
   const [name, setName] = useState(freeName(`snapshot-${new Date().toLocaleDateString("sv")}`, taken));
   const { task, run } = useTask();
   return (
-    <FormDialog title={`Snapshot of ${vm.name}`} action="Take snapshot" onClose={onClose} onSubmit={() => run(path`/v1/vms/${vm.id}/snapshots`, { name: checkedName(name) })}>
-      <TextField label="Name" required value={name} onInput={setName} hint="It keeps the disk as it is now, and not the memory. The VM runs on." />
+    <FormDialog
+      title={`Snapshot of ${vm.name}`}
+      action="Take snapshot"
+      onClose={onClose}
+      onSubmit={() => run(path`/v1/vms/${vm.id}/snapshots`, { name: checkedName(name) })}
+    >
+      <TextField
+        label="Name"
+        required
+        value={name}
+        onInput={setName}
+        hint="It keeps the disk as it is now, and not the memory. The VM runs on."
+      />
       <TaskProgress task={task} />
     </FormDialog>
   );
@@ -49,7 +60,9 @@ function Revert({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
   };
   return (
     <FormDialog title={`Revert ${vm.name} to ${snapshot.name}`} action="Revert" onClose={onClose} onSubmit={revert}>
-      <p>{on ? "The VM shuts down, and starts again with" : "The VM gets back"} its disk of {dateTime(snapshot.created_unix_ms)}.</p>
+      <p>
+        {on ? "The VM shuts down, and starts again with" : "The VM gets back"} its disk of {dateTime(snapshot.created_unix_ms)}.
+      </p>
       <p>Its present disk is kept as a new snapshot, so you can undo this.</p>
       <TaskProgress task={task} />
     </FormDialog>
@@ -67,8 +80,16 @@ function Browse({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
 function Remove({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
   const { task, run } = useTask();
   return (
-    <FormDialog title={`Remove the snapshot ${snapshot.name}`} action="Remove" danger onClose={onClose} onSubmit={() => run(path`/v1/vms/${vm.id}/snapshots/${snapshot.name}/remove`)}>
-      <p>You can then never go back to {dateTime(snapshot.created_unix_ms)}. The present disk of {vm.name} does not change.</p>
+    <FormDialog
+      title={`Remove the snapshot ${snapshot.name}`}
+      action="Remove"
+      danger
+      onClose={onClose}
+      onSubmit={() => run(path`/v1/vms/${vm.id}/snapshots/${snapshot.name}/remove`)}
+    >
+      <p>
+        You can then never go back to {dateTime(snapshot.created_unix_ms)}. The present disk of {vm.name} does not change.
+      </p>
       <TaskProgress task={task} />
     </FormDialog>
   );
@@ -78,7 +99,11 @@ export function Snapshots({ vm }: { vm: Vm }) {
   const { data, error } = useSnapshots(vm);
   const { operate, own } = useMay();
   const disabled = Boolean(vm.task);
-  const take = <Opens small icon="plus" disabled={disabled} dialog={(close) => <Take vm={vm} taken={data?.snapshots ?? []} onClose={close} />}>Take snapshot</Opens>;
+  const take = (
+    <Opens small icon="plus" disabled={disabled} dialog={(close) => <Take vm={vm} taken={data?.snapshots ?? []} onClose={close} />}>
+      Take snapshot
+    </Opens>
+  );
   return (
     <Card title="Snapshots" actions={operate && take}>
       <ErrorNote error={error} />
@@ -88,12 +113,41 @@ export function Snapshots({ vm }: { vm: Vm }) {
         <ul class="rows">
           {[...data.snapshots].reverse().map((snapshot) => (
             <li key={snapshot.id}>
-              <div><strong>{snapshot.name}</strong><span class="hint">{dateTime(snapshot.created_unix_ms)}, {TAKEN[snapshot.guest]}{hasCopy(vm) && (snapshot.copied ? "; also in the copy" : "; not in the copy yet")}</span></div>
+              <div>
+                <strong>{snapshot.name}</strong>
+                <span class="hint">
+                  {dateTime(snapshot.created_unix_ms)}, {TAKEN[snapshot.guest]}
+                  {hasCopy(vm) && (snapshot.copied ? "; also in the copy" : "; not in the copy yet")}
+                </span>
+              </div>
               {operate && (
                 <div class="row">
-                  {own && <Opens small disabled={disabled} label={`Files of ${snapshot.name}`} dialog={(close) => <Browse vm={vm} snapshot={snapshot} onClose={close} />}>Files</Opens>}
-                  <Opens small disabled={disabled} label={`Revert to ${snapshot.name}`} dialog={(close) => <Revert vm={vm} snapshot={snapshot} onClose={close} />}>Revert</Opens>
-                  <Opens small kind="quiet" icon="trash" disabled={disabled} label={`Remove ${snapshot.name}`} dialog={(close) => <Remove vm={vm} snapshot={snapshot} onClose={close} />} />
+                  {own && (
+                    <Opens
+                      small
+                      disabled={disabled}
+                      label={`Files of ${snapshot.name}`}
+                      dialog={(close) => <Browse vm={vm} snapshot={snapshot} onClose={close} />}
+                    >
+                      Files
+                    </Opens>
+                  )}
+                  <Opens
+                    small
+                    disabled={disabled}
+                    label={`Revert to ${snapshot.name}`}
+                    dialog={(close) => <Revert vm={vm} snapshot={snapshot} onClose={close} />}
+                  >
+                    Revert
+                  </Opens>
+                  <Opens
+                    small
+                    kind="quiet"
+                    icon="trash"
+                    disabled={disabled}
+                    label={`Remove ${snapshot.name}`}
+                    dialog={(close) => <Remove vm={vm} snapshot={snapshot} onClose={close} />}
+                  />
                 </div>
               )}
             </li>

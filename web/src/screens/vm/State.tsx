@@ -12,7 +12,16 @@ function Running({ task }: { task: Task }) {
   const cancel = () => request("POST", path`/v1/tasks/${task.id}/cancel?node=${task.node_id}`);
   const cancellable = useMay().operate && task.cancellable && task.state === "running";
   return (
-    <Card title={`${capital(task.kind)} under way`} actions={cancellable && <Button small onClick={cancel}>Cancel the {task.kind}</Button>}>
+    <Card
+      title={`${capital(task.kind)} under way`}
+      actions={
+        cancellable && (
+          <Button small onClick={cancel}>
+            Cancel the {task.kind}
+          </Button>
+        )
+      }
+    >
       <TaskProgress task={task} />
     </Card>
   );
@@ -21,7 +30,13 @@ function Running({ task }: { task: Task }) {
 export function Thaw({ vm, onClose }: VmDialog) {
   const sync = vm.sync === true || vm.sync_state === "waiting";
   return (
-    <FormDialog title={`Thaw ${vm.name}?`} action={sync ? "Both machines are off: thaw" : "That machine is off: thaw"} danger onClose={onClose} onSubmit={() => request("POST", path`/v1/vms/${vm.id}/thaw`)}>
+    <FormDialog
+      title={`Thaw ${vm.name}?`}
+      action={sync ? "Both machines are off: thaw" : "That machine is off: thaw"}
+      danger
+      onClose={onClose}
+      onSubmit={() => request("POST", path`/v1/vms/${vm.id}/thaw`)}
+    >
       <p>If the machine with its copy is on, {vm.name} may run there already. What it writes here is then set aside later.</p>
       {sync && <p>The third machine, its witness, must be off too. Otherwise a takeover may wrongly say that nothing was lost.</p>}
     </FormDialog>
@@ -39,7 +54,9 @@ function pendingText(vm: Vm): string {
 
 /** Why the VM is as it is, and what is being done to it. */
 export function State({ vm }: { vm: Vm }) {
-  const tasks = usePool().tasks.filter((task) => (task.vm_id ? task.vm_id === vm.id : task.subject === vm.name && !["drain", "reboot"].includes(task.kind)));
+  const tasks = usePool().tasks.filter((task) =>
+    task.vm_id ? task.vm_id === vm.id : task.subject === vm.name && !["drain", "reboot"].includes(task.kind),
+  );
   const note = stateNote(vm, usePool().status?.problems);
   const pending = pendingText(vm);
   const [last] = tasks;
@@ -51,8 +68,16 @@ export function State({ vm }: { vm: Vm }) {
         </Note>
       )}
       {pending && <Note>It gets {pending} when you restart it here. A reboot inside the VM is not enough.</Note>}
-      {last?.state === "failed" && <Note tone="warn">The last {last.kind} failed: <Prose text={last.error?.message ?? ""} advice={last.error} /></Note>}
-      {tasks.filter((task) => !task.finished).map((task) => <Running key={task.id} task={task} />)}
+      {last?.state === "failed" && (
+        <Note tone="warn">
+          The last {last.kind} failed: <Prose text={last.error?.message ?? ""} advice={last.error} />
+        </Note>
+      )}
+      {tasks
+        .filter((task) => !task.finished)
+        .map((task) => (
+          <Running key={task.id} task={task} />
+        ))}
     </>
   );
 }

@@ -16,7 +16,16 @@ import { isOutOfReach, mayRetrySync, syncState } from "./words";
 
 export function SyncState({ vm }: { vm: Vm }) {
   const { texts, ...badge } = syncState(vm);
-  return <div><Badge {...badge} />{texts.map((text) => <span key={text} class="hint">{capital(text)}.</span>)}</div>;
+  return (
+    <div>
+      <Badge {...badge} />
+      {texts.map((text) => (
+        <span key={text} class="hint">
+          {capital(text)}.
+        </span>
+      ))}
+    </div>
+  );
 }
 
 function Explanation({ vm }: { vm: Vm }) {
@@ -24,20 +33,20 @@ function Explanation({ vm }: { vm: Vm }) {
   return (
     <>
       <p>
-        Each save waits until it is on {holder} too. If {vm.node} dies, the copy has all that {vm.name} had saved to its disk.
-        {" "}{isShare(vm)
+        Each save waits until it is on {holder} too. If {vm.node} dies, the copy has all that {vm.name} had saved to its disk.{" "}
+        {isShare(vm)
           ? "Shared folders then save each file at once, unless their Overview says otherwise. Renaming and deleting follow about two seconds later."
           : "Databases save at once. Some programs leave a file in memory for about half a minute, and that is lost as in a power cut."}
       </p>
       <p>
-        Saving gets slower. PPN measures the two machines {hasCopy(vm) ? "now" : "once the first copy is made"}, and shows by how
-        much, or that they are too slow. Both should have a network cable. If another machine has only Wi-Fi, choose the place
-        of the copy under {vm.app && "VM details, "}Protect, so that it stays there.
+        Saving gets slower. PPN measures the two machines {hasCopy(vm) ? "now" : "once the first copy is made"}, and shows by how much, or
+        that they are too slow. Both should have a network cable. If another machine has only Wi-Fi, choose the place of the copy under{" "}
+        {vm.app && "VM details, "}Protect, so that it stays there.
       </p>
       <Note tone="warn">
-        If the machine with the copy is gone, {vm.name} waits a moment and goes on alone, and Home tells you. With three or more
-        machines, it tells a third one first: if your switch or router fails, it stands still until they hear each other again.
-        After a power cut it then starts only when one of those two is on as well.
+        If the machine with the copy is gone, {vm.name} waits a moment and goes on alone, and Home tells you. With three or more machines,
+        it tells a third one first: if your switch or router fails, it stands still until they hear each other again. After a power cut it
+        then starts only when one of those two is on as well.
       </Note>
     </>
   );
@@ -58,14 +67,22 @@ export function SyncDialog({ vm: before, onClose }: VmDialog) {
   if (answer)
     return (
       <Dialog title={title} onClose={onClose}>
-        <div role="status"><SyncState vm={vm.sync ? vm : answer} /></div>
-        <footer><Button kind="primary" onClick={onClose}>Done</Button></footer>
+        <div role="status">
+          <SyncState vm={vm.sync ? vm : answer} />
+        </div>
+        <footer>
+          <Button kind="primary" onClick={onClose}>
+            Done
+          </Button>
+        </footer>
       </Dialog>
     );
   return (
     <FormDialog title={title} action={wanted ? "Switch on" : "Switch off"} onSubmit={submit} onClose={onClose}>
       {wanted ? <Explanation vm={vm} /> : <SyncState vm={vm} />}
-      {!wanted && <p>Without it, saving is faster, and the copy still gets its regular updates. If {vm.node} dies, the latest changes are lost.</p>}
+      {!wanted && (
+        <p>Without it, saving is faster, and the copy still gets its regular updates. If {vm.node} dies, the latest changes are lost.</p>
+      )}
       {!wanted && vm.sync_state === "waiting" && <Note tone="warn">This does not end the present wait. Home says how to go on.</Note>}
     </FormDialog>
   );
@@ -79,8 +96,14 @@ export function SyncButton({ vm }: { vm: Vm }) {
   };
   return (
     <>
-      {mayRetrySync(vm) && <Button small onClick={retry}>Try to get in step now</Button>}
-      <Opens small dialog={(close) => <SyncDialog vm={vm} onClose={close} />}>{vm.sync ? "Stop copying every save" : "Copy every save"}</Opens>
+      {mayRetrySync(vm) && (
+        <Button small onClick={retry}>
+          Try to get in step now
+        </Button>
+      )}
+      <Opens small dialog={(close) => <SyncDialog vm={vm} onClose={close} />}>
+        {vm.sync ? "Stop copying every save" : "Copy every save"}
+      </Opens>
     </>
   );
 }
@@ -92,7 +115,9 @@ export function SyncCard({ vm, children }: { vm: Vm; children: ComponentChildren
     <Card title="Every save on two machines">
       <SyncState vm={vm} />
       {children}
-      <div class="row"><SyncButton vm={vm} /></div>
+      <div class="row">
+        <SyncButton vm={vm} />
+      </div>
     </Card>
   );
 }

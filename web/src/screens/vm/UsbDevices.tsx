@@ -24,14 +24,26 @@ export function PluggedDevices({ vm, onAttached }: { vm: Vm; onAttached: () => v
             const obstacle = usbObstacle(vm, device);
             return (
               <li key={device.port}>
-                <div><strong>{device.name}</strong><span class="hint">{usbDetails(device)}</span>{obstacle && <span class="hint">{obstacle}</span>}</div>
-                {obstacle === undefined && <Button small label={`Attach ${device.name} at port ${device.port}`} onClick={() => attach(device)}>Attach</Button>}
+                <div>
+                  <strong>{device.name}</strong>
+                  <span class="hint">{usbDetails(device)}</span>
+                  {obstacle && <span class="hint">{obstacle}</span>}
+                </div>
+                {obstacle === undefined && (
+                  <Button small label={`Attach ${device.name} at port ${device.port}`} onClick={() => attach(device)}>
+                    Attach
+                  </Button>
+                )}
               </li>
             );
           })}
         </ul>
       )}
-      <div class="row"><Button small onClick={reload}>Look again</Button></div>
+      <div class="row">
+        <Button small onClick={reload}>
+          Look again
+        </Button>
+      </div>
     </>
   );
 }
@@ -39,7 +51,9 @@ export function PluggedDevices({ vm, onAttached }: { vm: Vm; onAttached: () => v
 function Attach({ vm, onClose }: VmDialog) {
   return (
     <Dialog title={`USB devices of ${vm.node}`} onClose={onClose}>
-      <p class="muted">{vm.name} has the device only while it runs on {vm.node}.</p>
+      <p class="muted">
+        {vm.name} has the device only while it runs on {vm.node}.
+      </p>
       <PluggedDevices vm={vm} onAttached={onClose} />
     </Dialog>
   );
@@ -62,7 +76,11 @@ export function UsbDevices({ vm, open }: { vm: Vm; open: boolean }) {
   const devices = vm.usb_devices ?? [];
   const disabled = Boolean(vm.task);
   if (devices.length === 0 && !(own && open)) return null;
-  const attach = <Opens small icon="plus" disabled={disabled} dialog={(close) => <Attach vm={vm} onClose={close} />}>Attach a device</Opens>;
+  const attach = (
+    <Opens small icon="plus" disabled={disabled} dialog={(close) => <Attach vm={vm} onClose={close} />}>
+      Attach a device
+    </Opens>
+  );
   return (
     <Card title="USB devices" actions={own && open && attach}>
       {devices.length === 0 && <p class="muted">None. It can have a licence dongle or a label printer that is plugged into {vm.node}.</p>}
@@ -72,10 +90,23 @@ export function UsbDevices({ vm, open }: { vm: Vm; open: boolean }) {
             const { tone, word, hint } = usbState(vm, device);
             return (
               <li key={`${device.node} ${usbDetails(device)}`}>
-                <div><strong>{device.name}</strong><span class="hint">{usbDetails(device)}</span>{hint && <span class="hint toned warn">{hint}</span>}</div>
+                <div>
+                  <strong>{device.name}</strong>
+                  <span class="hint">{usbDetails(device)}</span>
+                  {hint && <span class="hint toned warn">{hint}</span>}
+                </div>
                 <div class="row">
                   <Badge tone={tone} word={word} />
-                  {operate && open && <Opens small disabled={disabled} label={`Detach ${device.name}`} dialog={(close) => <Detach vm={vm} device={device} onClose={close} />}>Detach</Opens>}
+                  {operate && open && (
+                    <Opens
+                      small
+                      disabled={disabled}
+                      label={`Detach ${device.name}`}
+                      dialog={(close) => <Detach vm={vm} device={device} onClose={close} />}
+                    >
+                      Detach
+                    </Opens>
+                  )}
                 </div>
               </li>
             );

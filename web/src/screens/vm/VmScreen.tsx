@@ -44,8 +44,17 @@ function VmCards({ vm, first, closed }: { vm: Vm; first: string | undefined; clo
   const here = !isOutOfReach(vm);
   return (
     <>
-      {vm.app && <div class="columns even"><App vm={vm} /><Updates vm={vm} /></div>}
-      {operate && closed && <Note>{vm.name} is sealed, so its consoles, password, files, clones and settings are closed here. {closed}</Note>}
+      {vm.app && (
+        <div class="columns even">
+          <App vm={vm} />
+          <Updates vm={vm} />
+        </div>
+      )}
+      {operate && closed && (
+        <Note>
+          {vm.name} is sealed, so its consoles, password, files, clones and settings are closed here. {closed}
+        </Note>
+      )}
       {operate && !closed && <Console vm={vm} first={first} reachable={here} />}
       <div class="columns even">
         <Address vm={vm} />
@@ -70,19 +79,36 @@ export function VmScreen({ route: [key = "", ...rest] }: { route: string[] }) {
   if (vm === undefined)
     return (
       <Page title={key} back={back}>
-        <Empty icon="search" title="The pool has no such VM" actions={<LinkButton icon="trash" href={href("settings", "trash")}>Look in the trash</LinkButton>}>
+        <Empty
+          icon="search"
+          title="The pool has no such VM"
+          actions={
+            <LinkButton icon="trash" href={href("settings", "trash")}>
+              Look in the trash
+            </LinkButton>
+          }
+        >
           It may have been renamed or removed.
         </Empty>
       </Page>
     );
   const here = !isOutOfReach(vm);
-  const takeover = vm.state === "lost" && hasCopy(vm) && <Opens kind="primary" dialog={(close) => <TakeoverDialog node={vm.node} onClose={close} />}>Take over</Opens>;
+  const takeover = vm.state === "lost" && hasCopy(vm) && (
+    <Opens kind="primary" dialog={(close) => <TakeoverDialog node={vm.node} onClose={close} />}>
+      Take over
+    </Opens>
+  );
   const overview = Boolean(vm.app) && rest.length === 0;
   const tabs = [
     { text: "Overview", href: href("vms", key), current: overview },
     { text: "VM details", href: href("vms", key, "details"), current: !overview },
   ];
-  const badge = <><Badge {...vmState(vm)} />{vm.sealed && <Badge tone="good" word="Sealed" />}</>;
+  const badge = (
+    <>
+      <Badge {...vmState(vm)} />
+      {vm.sealed && <Badge tone="good" word="Sealed" />}
+    </>
+  );
   const lead = vm.app ? `${isShare(vm) ? "Shared folders" : "An app"} on ${vm.node}` : `On ${vm.node} · ${sizeText(vm)}`;
   const power = (!overview || vmState(vm).tone !== "good") && <Power vm={vm} />;
   return (

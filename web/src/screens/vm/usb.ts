@@ -33,4 +33,5 @@ export function usbObstacle(vm: Vm, device: PluggedDevice): string | undefined {
   return device.refusal === undefined ? undefined : capital(device.refusal);
 }
 
-export const usbDetails = ({ id, serial, port }: UsbDevice | PluggedDevice): string => [id, port && `port ${port}`, serial && `serial ${serial}`].filter(Boolean).join(" · ");
+export const usbDetails = ({ id, serial, port }: UsbDevice | PluggedDevice): string =>
+  [id, port && `port ${port}`, serial && `serial ${serial}`].filter(Boolean).join(" · ");

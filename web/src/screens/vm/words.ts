@@ -26,15 +26,20 @@ export function sizeText({ vcpus = 1, memory_bytes, disk_bytes }: Pick<Vm, "vcpu
 export function growthText(vm: Vm): string {
   if (vm.disk_usage?.grows_live) return "People can work on, and have the new room in about a minute.";
   if (vm.windows) return "To use the new room, choose Extend Volume in its Disk Management.";
-  return vm.no_cloud_init || vm.from_iso ? "To use the new room, extend the volume inside the VM." : "It gets the new room when it next starts.";
+  return vm.no_cloud_init || vm.from_iso
+    ? "To use the new room, extend the volume inside the VM."
+    : "It gets the new room when it next starts.";
 }
 
 /** Why it is in its state, unless that needs no words. */
 export function stateNote(vm: Vm, problems: readonly Problem[] = []): { tone: Tone; text: string; advice?: Advice } | undefined {
   const said = capital(vm.problem || vm.reason || "").replace(/([^.])$/, "$1.");
   const advice = vm.problem ? vm.problem_advice : vm.reason_advice;
-  const note = (tone: Tone, ...sentences: string[]) =>
-    ({ tone, text: sentences.filter(Boolean).join(" "), advice: sentences.includes(said) ? advice : undefined });
+  const note = (tone: Tone, ...sentences: string[]) => ({
+    tone,
+    text: sentences.filter(Boolean).join(" "),
+    advice: sentences.includes(said) ? advice : undefined,
+  });
   switch (vm.state) {
     case "lost":
       if (problems.some(({ code, subject }) => code === "disk-locked" && subject.name === vm.node))
@@ -43,7 +48,10 @@ export function stateNote(vm: Vm, problems: readonly Problem[] = []): { tone: To
         return note("bad", `Its machine ${vm.node} lacks the disk that has this VM. Home says how to go on.`);
       if (problems.some(({ code, subject }) => ["out-of-power", "silent-since-cut"].includes(code) && subject.name === vm.node))
         return note("bad", `Its machine ${vm.node} is not back from a power cut. Home says how to go on.`);
-      return note("bad", `Its machine ${vm.node} does not answer. The VM was last seen ${vm.last_state ?? "there"}. Switch that machine on${hasCopy(vm) ? ", or start the VM from its copy" : ""}.`);
+      return note(
+        "bad",
+        `Its machine ${vm.node} does not answer. The VM was last seen ${vm.last_state ?? "there"}. Switch that machine on${hasCopy(vm) ? ", or start the VM from its copy" : ""}.`,
+      );
     case "unknown":
       return note("warn", `${vm.node} has a newer PPN than this machine. Upgrade this one.`);
     case "failed":
@@ -67,9 +75,14 @@ export function stateNote(vm: Vm, problems: readonly Problem[] = []): { tone: To
 export function copyAge(vm: Vm, now: number): Shown {
   const where = vm.copy_node ?? "another machine";
   if (inStep(vm)) return { tone: "good", word: `On ${where}` };
-  if (hasCopy(vm)) return { tone: vm.copy_state === "current" && !vm.copy_down ? "good" : "warn", word: `On ${where}, ${duration(now - (vm.copy_unix_ms ?? now))} old` };
+  if (hasCopy(vm))
+    return {
+      tone: vm.copy_state === "current" && !vm.copy_down ? "good" : "warn",
+      word: `On ${where}, ${duration(now - (vm.copy_unix_ms ?? now))} old`,
+    };
   if ((vm.copy ?? "off") === "off") return { tone: "quiet", word: "Switched off" };
-  if (vm.copy_state === "first") return { tone: "busy", word: `On its way to ${where}${vm.copy_left_s ? `, about ${duration(vm.copy_left_s * 1000)} left` : ""}` };
+  if (vm.copy_state === "first")
+    return { tone: "busy", word: `On its way to ${where}${vm.copy_left_s ? `, about ${duration(vm.copy_left_s * 1000)} left` : ""}` };
   if (vm.copy_state === "damaged") return { tone: "bad", word: `Damaged on ${where}` };
   return { tone: "warn", word: "None yet" };
 }
@@ -77,8 +90,11 @@ export function copyAge(vm: Vm, now: number): Shown {
 /** The state of synchronous replication. The texts lack their capital and their full stop. */
 export function syncState(vm: Vm): Shown & { texts: string[] } {
   const risk = `if ${vm.node} dies, the latest changes are lost`;
-  const shown = (tone: Tone, word: string, ...texts: (string | false | undefined)[]) =>
-    ({ tone, word, texts: [...texts, vm.sync_cost ?? "its cost is measured when it runs and has a copy"].filter((text) => typeof text === "string") });
+  const shown = (tone: Tone, word: string, ...texts: (string | false | undefined)[]) => ({
+    tone,
+    word,
+    texts: [...texts, vm.sync_cost ?? "its cost is measured when it runs and has a copy"].filter((text) => typeof text === "string"),
+  });
   if (!vm.sync) return { tone: "quiet", word: "Not copied at once", texts: hasCopy(vm) && !isOutOfReach(vm) ? [risk] : [] };
   if (inStep(vm) && vm.windows && vm.encrypted) {
     return shown("warn", "Partly in step", "an encrypted Windows VM may still lose what a database has saved since the copy's last update");
@@ -86,8 +102,13 @@ export function syncState(vm: Vm): Shown & { texts: string[] } {
   if (inStep(vm) && vm.sync_unflushed) return shown("warn", "Partly in step", "the app does not save files at once");
   if (inStep(vm)) {
     const unwitnessed = "without a third machine as its witness, a takeover gives only the last second that is certain";
-    return shown("good", "In step", `every save is on ${vm.node} and on ${vm.copy_node ?? ""}`, !vm.sync_witnessed && unwitnessed,
-      !vm.restart_elsewhere && vm.keeper_note);
+    return shown(
+      "good",
+      "In step",
+      `every save is on ${vm.node} and on ${vm.copy_node ?? ""}`,
+      !vm.sync_witnessed && unwitnessed,
+      !vm.restart_elsewhere && vm.keeper_note,
+    );
   }
   const slow = vm.sync_overdue ? "warn" : "busy";
   switch (vm.state === "lost" ? "unknown" : vm.sync_state) {
@@ -125,11 +146,14 @@ export function holderLimit(name: string | undefined, machines: readonly Machine
 
 /** Where people find a published port. Only an address of the usual form, at a usual web port, becomes a link. */
 export function portPlaces(port: Port): { text: string; link?: string }[] {
-  const place = (text: string, scheme: string | undefined) => (scheme && /^[\w.:[\]-]+$/.test(text) ? { text, link: `${scheme}://${text}` } : { text });
+  const place = (text: string, scheme: string | undefined) =>
+    scheme && /^[\w.:[\]-]+$/.test(text) ? { text, link: `${scheme}://${text}` } : { text };
   if (port.domain !== "") return [place(port.domain, "https")];
   const schemes: Partial<Record<number, string>> = { 80: "http", 8000: "http", 8080: "http", 443: "https", 8443: "https" };
   const scheme = port.protocol === "tcp" ? schemes[port.vm_port] : undefined;
   if (port.addresses.length === 0) return [{ text: `Port ${port.port}` }];
   const smb = port.protocol === "tcp" && port.port === 445; // Windows takes no port in such an address
-  return port.addresses.map((address) => place(address.includes(":") ? `[${address}]:${port.port}` : smb ? `\\\\${address}` : `${address}:${port.port}`, scheme));
+  return port.addresses.map((address) =>
+    place(address.includes(":") ? `[${address}]:${port.port}` : smb ? `\\\\${address}` : `${address}:${port.port}`, scheme),
+  );
 }

@@ -16,15 +16,31 @@ export function VmCard({ vm, pool, latest }: { vm: Vm; pool: Pool; latest: Lates
   return (
     <article class={vm.state === "lost" ? "card tile lost" : "card tile"}>
       <header>
-        <h3><a href={href("vms", vmKey(pool, vm))}>{vm.name}</a></h3>
+        <h3>
+          <a href={href("vms", vmKey(pool, vm))}>{vm.name}</a>
+        </h3>
         <Badge {...vmState(vm)} />
         <span class="hint">{isShare(vm) ? `Shared folders on ${vm.node}` : `on ${vm.node} · ${vm.app_url || vmSize(vm)}`}</span>
       </header>
       {vm.disk_usage && <UsageMeter usage={vm.disk_usage} />}
       <ul class="signs">
-        <li class={copy.tone}><Icon name={hasCopy(vm) && !vm.copy_down ? "safe" : "unsafe"} />{copy.word}</li>
-        {vm.encrypted && <li><Icon name="lock" />{diskWord(vm)}</li>}
-        {cpu !== undefined && <li class="end"><Icon name="pulse" />{percent(cpu)}<span class="unseen"> CPU</span></li>}
+        <li class={copy.tone}>
+          <Icon name={hasCopy(vm) && !vm.copy_down ? "safe" : "unsafe"} />
+          {copy.word}
+        </li>
+        {vm.encrypted && (
+          <li>
+            <Icon name="lock" />
+            {diskWord(vm)}
+          </li>
+        )}
+        {cpu !== undefined && (
+          <li class="end">
+            <Icon name="pulse" />
+            {percent(cpu)}
+            <span class="unseen"> CPU</span>
+          </li>
+        )}
       </ul>
     </article>
   );

@@ -17,8 +17,12 @@ const ROWS_STEP = 50;
 
 const Row = memo(({ vm, link, backup }: { vm: Vm; link: string; backup: string }) => (
   <tr class="muted">
-    <th scope="row"><a href={link}>{vm.name}</a></th>
-    <td><Badge {...vmState(vm)} /></td>
+    <th scope="row">
+      <a href={link}>{vm.name}</a>
+    </th>
+    <td>
+      <Badge {...vmState(vm)} />
+    </td>
     <td>{vm.node}</td>
     <td class="roomy-only">{vmSize(vm)}</td>
     <td class="wide-only">{vm.disk_usage && `${percent(usedPercent(vm.disk_usage))} full`}</td>
@@ -37,15 +41,30 @@ export function VmTable({ vms }: { vms: readonly Vm[] }) {
       <table>
         <thead>
           <tr>
-            <th>Name</th><th>State</th><th>Machine</th>
-            <th class="roomy-only">Size</th><th class="wide-only">Disk</th><th class="roomy-only">Address</th><th class="wide-only">Copy</th><th class="wide-only">Backup</th>
+            <th>Name</th>
+            <th>State</th>
+            <th>Machine</th>
+            <th class="roomy-only">Size</th>
+            <th class="wide-only">Disk</th>
+            <th class="roomy-only">Address</th>
+            <th class="wide-only">Copy</th>
+            <th class="wide-only">Backup</th>
           </tr>
         </thead>
         <tbody>
-          {vms.slice(0, most).map((vm) => <Row key={vm.id} vm={vm} link={href("vms", vmKey(pool, vm))} backup={vm.no_backup ? "left out" : ago(vm.backup_unix_ms, now)} />)}
+          {vms.slice(0, most).map((vm) => (
+            <Row key={vm.id} vm={vm} link={href("vms", vmKey(pool, vm))} backup={vm.no_backup ? "left out" : ago(vm.backup_unix_ms, now)} />
+          ))}
         </tbody>
       </table>
-      {vms.length > most && <div class="row"><Button onClick={() => setMost(most + 4 * ROWS_STEP)}>Show more</Button><span class="hint">{most} of {count(vms.length, "VM")}</span></div>}
+      {vms.length > most && (
+        <div class="row">
+          <Button onClick={() => setMost(most + 4 * ROWS_STEP)}>Show more</Button>
+          <span class="hint">
+            {most} of {count(vms.length, "VM")}
+          </span>
+        </div>
+      )}
     </>
   );
 }
@@ -55,16 +74,41 @@ export function VmList() {
   const [query, setQuery] = useState("");
   const found = search(vms, query, vmText);
   const troubled = vms.filter(vmInTrouble).length;
-  const create = useMay().operate && <LinkButton kind="primary" icon="plus" href={href("new")}>New VM</LinkButton>;
+  const create = useMay().operate && (
+    <LinkButton kind="primary" icon="plus" href={href("new")}>
+      New VM
+    </LinkButton>
+  );
   const lead = vms.length > 0 && `${vms.filter((vm) => vm.state === "running").length} of ${count(vms.length, "VM")} running`;
   return (
-    <Page title="VMs" lead={lead} actions={<><LinkButton kind="quiet" icon="trash" href={href("settings", "trash")}>Trash</LinkButton>{vms.length > 0 && create}</>}>
+    <Page
+      title="VMs"
+      lead={lead}
+      actions={
+        <>
+          <LinkButton kind="quiet" icon="trash" href={href("settings", "trash")}>
+            Trash
+          </LinkButton>
+          {vms.length > 0 && create}
+        </>
+      }
+    >
       <Card>
-        {vms.length === 0 ? <Empty icon="vm" title="No VMs yet" actions={create}>Choose a system and a size. PPN finds the machine for it.</Empty> : (
+        {vms.length === 0 ? (
+          <Empty icon="vm" title="No VMs yet" actions={create}>
+            Choose a system and a size. PPN finds the machine for it.
+          </Empty>
+        ) : (
           <div class="row">
             <Search label="Search by name, machine or state" value={query} onInput={setQuery} />
-            {troubled > 0 && query === "" && <Button icon="warning" onClick={() => setQuery(TROUBLE)}>{troubled} in trouble</Button>}
-            <span class="hint" role="status">{query && `${count(found.length, "VM")} found`}</span>
+            {troubled > 0 && query === "" && (
+              <Button icon="warning" onClick={() => setQuery(TROUBLE)}>
+                {troubled} in trouble
+              </Button>
+            )}
+            <span class="hint" role="status">
+              {query && `${count(found.length, "VM")} found`}
+            </span>
           </div>
         )}
         {found.length > 0 && <VmTable vms={found} />}
