@@ -61,7 +61,7 @@ static const struct {
 void cli_help_commands(FILE *out, bool all)
 {
     (void)fputs("Usage: ppn [--socket PATH] [--json] COMMAND [ARGUMENT]...\n"
-                "       ppn --node HOST[:PORT] --key FILE COMMAND   for an admin elsewhere\n",
+                "       ppn --node HOST[:PORT] --key FILE COMMAND   (remote administration)\n",
                 out);
     for (const struct cli_section *section = cli_sections; section->heading != NULL; section++) {
         if (section->use == CLI_RARE && !all)
@@ -71,9 +71,9 @@ void cli_help_commands(FILE *out, bool all)
             (void)fprintf(out, "  %-10s %s\n", (*at)->name, (*at)->summary);
     }
     if (!all)
-        (void)fputs("\n\"ppn --help --all\" lists the other commands too.", out);
-    (void)fputs("\n\"ppn COMMAND --help\" explains one command, with an example; \"man ppn\" is "
-                "the full manual.\n",
+        (void)fputs("\nRun \"ppn --help --all\" to list all commands.", out);
+    (void)fputs("\nRun \"ppn COMMAND --help\" for options and examples, or \"man ppn\" for "
+                "details.\n",
                 out);
 }
 

@@ -203,17 +203,18 @@ static int cmd_key(struct cli *cli)
 }
 
 static const struct cli_option key_options[] = {
-    {"new FILE", "makes a key and prints its public half", .complete = ":files"},
+    {"new FILE", "create an admin key in FILE and print its public key", .complete = ":files"},
     {"found [FILE]",
-     "for a new network: shows a recovery key, to be written on paper, and makes the admin key in "
-     "FILE; prints the settings for ppn setup",
+     "prepare the keys for a new pool: show a recovery phrase to write down, create the admin key "
+     "in FILE, and print the settings for ppn setup",
      .complete = ":files"},
-    {"show FILE", "prints the public half of a key", .complete = ":files"},
-    {"--no-passphrase", "anyone who has the file can use the key", .flag = &plain},
+    {"show FILE", "print the public key of the admin key in FILE", .complete = ":files"},
+    {"--no-passphrase", "do not set a passphrase; anyone who has the file can use the key",
+     .flag = &plain},
     {0}};
 
 CLI_COMMAND(cli_key, "key", "new FILE [--no-passphrase] | found [FILE] | show FILE",
-            "Makes an admin key, or shows its public half", .run = cmd_key, .options = key_options,
+            "Creates an admin key, or shows its public key", .run = cmd_key, .options = key_options,
             .arguments = {1, 2, "new found show"}, .examples = "ppn key new admin.key\n");
 
 /* ---- admins ---- */
@@ -272,7 +273,7 @@ static int cmd_admins(struct cli *cli)
     return cli_finish(code);
 }
 
-CLI_COMMAND(cli_admins, "admins", "", "Lists the keys that decide who is a member",
+CLI_COMMAND(cli_admins, "admins", "", "Lists the admin keys, which control membership of the pool",
             .run = cmd_admins, .examples = "ppn admins\n");
 
 /* By name, 64 digits, or fingerprint; NULL: an error was printed. */
@@ -428,13 +429,15 @@ static int cmd_admin(struct cli *cli)
 }
 
 static const struct cli_option admin_options[] = {
-    {"--may LIST", "with add: any of admit,revoke,admin,seal,root (default: the first three)",
+    {"--may LIST",
+     "with add: the key's powers, any of admit,revoke,admin,seal,root (default: "
+     "admit,revoke,admin)",
      .take = take_powers, .complete = "admit revoke admin seal root"},
     {"--trust-until ENTRY",
-     "with remove: the last entry of that key that is still trusted, as its id or number; its "
-     "later entries become invalid (0: all its entries)",
+     "with remove: the ID or number of the key's last trusted log entry; its later entries become "
+     "invalid (0 invalidates them all)",
      .take = take_trust_until, .alias = "cut"},
-    {"--reason TEXT", "for the log", .text = &asked.reason},
+    {"--reason TEXT", "record this reason in the admission log", .text = &asked.reason},
     CLI_SIGNING_OPTIONS(&asked.keys),
     {0}};
 

@@ -84,8 +84,8 @@ static int cmd_joins(struct cli *cli)
     return cli_finish(CLI_OK);
 }
 
-CLI_COMMAND(cli_joins, "joins", "", "Lists machines that ask to join", .run = cmd_joins,
-            .examples = "ppn joins\n");
+CLI_COMMAND(cli_joins, "joins", "", "Lists the machines that are waiting to join the pool",
+            .run = cmd_joins, .examples = "ppn joins\n");
 
 /* --role relay is how 0.1.0 spelled --relay. */
 static int take_role(const struct cli_arg *arg)
@@ -211,24 +211,27 @@ static int cmd_admit(struct cli *cli)
 }
 
 static const struct cli_option admit_options[] = {
-    {"--rented", "you rent it: it runs VMs, but cannot control other machines",
+    {"--rented", "mark the machine as rented: it can run VMs, but cannot control other machines",
      .take = cli_add_right},
     /* This has its own field, so that a readmitted node keeps its other rights. */
-    {"--relay", "it may also relay for others", .key = "relay", .json = "true"},
+    {"--relay", "allow the machine to relay traffic for other machines", .key = "relay",
+     .json = "true"},
     {"--role ROLE", .take = take_role, .key = "relay", .json = "true"},
-    {"--replaces NODE", "the machine was NODE before, and gets NODE's VMs", .text = &given.replaces,
+    {"--replaces NODE", "let the machine replace NODE and inherit its VMs", .text = &given.replaces,
      .key = "replaces"},
-    {"--yes", "do not ask, even if NODE is alive", .flag = &given.yes},
-    {"--lease TIME", "its membership ends after TIME, unless ppn seal --renew extends it", LEASE},
-    {"--label K=V", "a label that the machine cannot change; repeatable", .take = cli_take_label},
+    {"--yes", "do not ask for confirmation, even if NODE is online", .flag = &given.yes},
+    {"--lease TIME", "end the membership after TIME, unless ppn seal --renew extends it", LEASE},
+    {"--label K=V", "set a label that the machine cannot change (repeatable)",
+     .take = cli_take_label},
     CLI_SIGNING_OPTIONS(&given.keys),
     {0}};
 
 CLI_COMMAND(cli_admit, "admit",
             "NAME|FINGERPRINT [--rented] [--relay] [--replaces NODE [--yes]] [--lease TIME] "
             "[--label K=V]... [--key FILE]...",
-            "Admits a machine", .run = cmd_admit, .options = admit_options,
-            .arguments = {1, 1, "/v1/joins"}, .examples = "ppn admit attic\n");
+            "Approves a machine's request to join the pool", .run = cmd_admit,
+            .options = admit_options, .arguments = {1, 1, "/v1/joins"},
+            .examples = "ppn admit attic\n");
 
 static int cmd_deny(struct cli *cli)
 {
@@ -244,8 +247,9 @@ static int cmd_deny(struct cli *cli)
 static const struct cli_option deny_options[] = {CLI_SIGNING_OPTIONS(&given.keys), {0}};
 
 CLI_COMMAND(cli_deny, "deny", "NAME|FINGERPRINT [--key FILE]...",
-            "Refuses a machine that asks to join", .run = cmd_deny, .options = deny_options,
-            .arguments = {1, 1, "/v1/joins"}, .examples = "ppn deny 1234-5678-9abc-def0\n");
+            "Rejects a machine's request to join the pool", .run = cmd_deny,
+            .options = deny_options, .arguments = {1, 1, "/v1/joins"},
+            .examples = "ppn deny 1234-5678-9abc-def0\n");
 
 /* Revokes with the key of this node. A dry run comes first, so that no VM is ended if the
  * revocation would be refused. */
@@ -297,23 +301,25 @@ static int cmd_revoke(struct cli *cli)
 }
 
 static const struct cli_option revoke_options[] = {
-    {"--invite ID", "close this invite, so that nobody can join with it; ppn invites shows its id",
+    {"--invite ID",
+     "close this invite so that no more machines can use it; ppn invites lists the IDs",
      .text = &given.invite, .complete = "!invites"},
     {"--vms WHAT",
-     "what to do with its VMs: keep them running there, or stop or kill them first; ppn asks if "
-     "necessary",
+     "what to do with the VMs on the machine: keep, stop or kill (default: ask if necessary)",
      .text = &given.vms, .complete = "keep stop kill"},
-    {"--ports WHAT", "keep or close the ports that it published for VMs elsewhere; asks",
+    {"--ports WHAT",
+     "what to do with ports that the machine published for VMs on other machines: keep or close "
+     "(default: ask)",
      .text = &given.ports, .complete = "keep close"},
-    {"--yes", "do not ask, even if the member is alive", .flag = &given.yes},
-    {"--reason TEXT", "for the log", .text = &given.reason},
+    {"--yes", "do not ask for confirmation, even if the machine is online", .flag = &given.yes},
+    {"--reason TEXT", "record this reason in the admission log", .text = &given.reason},
     CLI_SIGNING_OPTIONS(&given.keys),
     {0}};
 
 CLI_COMMAND(cli_revoke, "revoke",
             "NAME|FINGERPRINT|ID [--vms keep|stop|kill] [--ports keep|close] [--reason TEXT] "
             "[--yes] [--key FILE]... | --invite ID",
-            "Removes a member permanently, or closes an invite", .run = cmd_revoke,
+            "Permanently removes a machine from the pool, or closes an invite", .run = cmd_revoke,
             .options = revoke_options, .arguments = {0, 1, "/v1/nodes"},
             .examples = "ppn revoke attic --reason stolen\n");
 
@@ -341,21 +347,23 @@ static int cmd_invite(struct cli *cli)
 }
 
 static const struct cli_option invite_options[] = {
-    {"--uses N", "how many machines (default 1)", CLI_NUMBER(1, API_INVITE_USES_MAX),
-     .key = "uses"},
-    {"--ttl TIME", "how long it is valid (default 1h)", CLI_TIME(1, API_TTL_SECONDS_MAX),
+    {"--uses N", "number of machines that can use the invite (default: 1)",
+     CLI_NUMBER(1, API_INVITE_USES_MAX), .key = "uses"},
+    {"--ttl TIME", "how long the invite is valid (default: 1h)", CLI_TIME(1, API_TTL_SECONDS_MAX),
      .key = "ttl_seconds", .error = "--ttl: a time from 1s to 30d, for example 1h"},
-    {"--rented", "you rent them: they run VMs, but cannot control other machines",
+    {"--rented",
+     "mark the invited machines as rented: they can run VMs, but cannot control other machines",
      .take = cli_add_right},
-    {"--relay", "they may also relay for others", .take = cli_add_right},
+    {"--relay", "allow the invited machines to relay traffic for other machines",
+     .take = cli_add_right},
     {"--role ROLE", .take = take_role},
-    {"--lease TIME", "each membership ends after TIME, unless ppn seal --renew extends it", LEASE},
-    {"--label K=V", "repeatable", .take = cli_take_label},
+    {"--lease TIME", "end each membership after TIME, unless ppn seal --renew extends it", LEASE},
+    {"--label K=V", "set a label on the invited machines (repeatable)", .take = cli_take_label},
     CLI_SIGNING_OPTIONS(&given.keys),
     {0}};
 
 CLI_COMMAND(
     cli_invite, "invite",
     "[--uses N] [--ttl TIME] [--rented] [--relay] [--lease TIME] [--label K=V]... [--key FILE]...",
-    "Prints a token that lets machines join without waiting for approval", .run = cmd_invite,
+    "Creates a token that lets machines join without further approval", .run = cmd_invite,
     .options = invite_options, .examples = "ppn invite --uses 2 --ttl 1d\n");

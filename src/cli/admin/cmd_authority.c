@@ -114,12 +114,16 @@ static int cmd_authority(struct cli *cli)
 
 static const struct cli_option options[] = {
     {"show VM", .complete = "/v1/vms"},
-    {"--to-vm VM", "a VM that runs the authority image (tools/image-authority)", .text = &vm},
-    {"--operator FILE", "the key that controls it; from then on: --key vm:VM:FILE", .text = &path},
+    {"--to-vm VM",
+     "move the admin role to this VM, which must run the authority image (tools/image-authority)",
+     .text = &vm},
+    {"--operator FILE",
+     "the key that controls the authority; after the move, sign with --key vm:VM:FILE",
+     .text = &path},
     CLI_FORCE_OPTION,
     {0}};
 
 CLI_COMMAND(cli_authority, "authority", "show VM | move --to-vm VM --operator FILE",
-            "Moves the admin role into a VM, or shows a VM that has it", .run = cmd_authority,
+            "Moves the admin role into a VM, or shows the keys of such a VM", .run = cmd_authority,
             .options = options, .arguments = {1, 2, "show move"},
             .examples = "ppn authority show vault\n");

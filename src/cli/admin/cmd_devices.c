@@ -711,35 +711,38 @@ static int cmd_device(struct cli *cli)
 static const struct cli_option device_options[] = {
     {"add NAME", .help = "shows a code for the app to scan"},
     {"may NAME RIGHT",
-     "sets what it may do on http://pool.ppn: look, operate or nothing; owner: also machines, "
-     "people and keys, with a passkey",
+     "set the device's access to the web UI at http://pool.ppn: nothing, look, operate or owner; "
+     "an owner can also manage machines, people and keys, using a passkey",
      .complete = "!devices"},
-    {"unlock NAME", "with encryption on: lets it operate; run this on a machine at home",
+    {"unlock NAME",
+     "let the device use its operate right in a pool with encryption; run this on one of your own "
+     "machines, on its usual network",
      .complete = "!devices"},
-    {"block NAME", "locks a lost device out for good; this needs no admin key",
+    {"block NAME", "permanently block a lost device; no admin key is needed",
      .complete = "!devices"},
-    {"rm NAME", "removes the device permanently", .complete = "!devices"},
-    {"--yes", "with unlock: do not ask", .flag = &asked.yes},
-    {"--for PERSON", "with add: it reaches only the VMs of that person (default: all VMs)",
+    {"rm NAME", "permanently remove the device", .complete = "!devices"},
+    {"--yes", "with unlock: do not ask for confirmation", .flag = &asked.yes},
+    {"--for PERSON", "with add: limit the device to this person's VMs (default: all VMs)",
      .text = &asked.person, .complete = "/v1/people"},
-    {"--may RIGHT", "with add: look, operate or owner (default: nothing)", .text = &right,
-     .complete = "look operate owner nothing"},
+    {"--may RIGHT",
+     "with add: the device's access to the web UI: look, operate or owner (default: nothing)",
+     .text = &right, .complete = "look operate owner nothing"},
     {"--via NODE",
-     "it connects to NODE (default: this machine, or another one of yours, that is reached from "
-     "the internet)",
+     "connect the device through NODE (default: one of your own machines that is reachable from "
+     "the internet, preferably this one)",
      .text = &asked.via},
-    {"--file FILE", "write the settings for wg-quick to FILE instead", .text = &asked.file},
+    {"--file FILE", "write a wg-quick configuration to FILE instead of showing a QR code",
+     .text = &asked.file},
     {"--endpoint HOST[:PORT]",
-     "where the device finds that machine, for example a name of the router",
+     "the address that the device connects to, such as your router's DNS name",
      .text = &asked.endpoint},
     CLI_SIGNING_OPTIONS(&asked.keys),
     {0}};
 
 CLI_COMMAND(cli_device, "device",
             "add NAME [OPTION]... | may NAME RIGHT | unlock|block|rm NAME [--key FILE]...",
-            "Lets a phone or laptop reach VMs with the WireGuard app, or removes it",
-            .run = cmd_device, .options = device_options,
-            .arguments = {2, 3, "add may unlock block rm"},
+            "Manages a phone's or laptop's access to VMs over WireGuard", .run = cmd_device,
+            .options = device_options, .arguments = {2, 3, "add may unlock block rm"},
             .examples = "ppn device add phone --may look\nppn device may phone operate\n");
 
 /* ---- ppn devices ---- */
@@ -862,5 +865,5 @@ static int cmd_devices(struct cli *cli)
     return cli_finish(code);
 }
 
-CLI_COMMAND(cli_devices, "devices", "", "Lists phones and laptops that reach VMs without PPN",
+CLI_COMMAND(cli_devices, "devices", "", "Lists the phones and laptops that connect over WireGuard",
             .run = cmd_devices, .examples = "ppn devices\n");

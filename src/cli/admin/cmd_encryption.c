@@ -194,20 +194,22 @@ static const struct cli_option encryption_options[] = {
     {"on", .help = "asks for the words on the paper, once for the pool"},
     {"rotate", .help = "a new key and a new paper, after a loss or a theft"},
     {"helpers NODE...", .help = "only these help; choose machines in another building"},
-    {"--default", "new VMs are encrypted (this is what on starts with)", .flag = &given.by_default},
-    {"--no-default", "only those of ppn run --encrypt are", .flag = &given.not_by_default},
-    {"--new-paper", "show new words for the disks, instead of the pool's own",
+    {"--default", "encrypt new VMs by default (the initial setting)", .flag = &given.by_default},
+    {"--no-default", "encrypt only the VMs created with ppn run --encrypt",
+     .flag = &given.not_by_default},
+    {"--new-paper",
+     "create a separate recovery phrase for disks instead of using the pool's existing phrase",
      .flag = &given.new_phrase},
-    {"--yes", "rotate does not ask first", .flag = &given.yes},
-    {"--any", "with helpers: any other member helps", .flag = &given.any},
+    {"--yes", "with rotate: do not ask for confirmation", .flag = &given.yes},
+    {"--any", "with helpers: let any machine help the others to unlock their disks",
+     .flag = &given.any},
     {0}};
 
 CLI_COMMAND(
     cli_encryption, "encryption",
     "[on [--default | --no-default] [--new-paper] | rotate | helpers NODE... | helpers --any]",
-    "Switches encryption of VMs on, or shows which machine helps which to open them",
-    .run = run_encryption, .options = encryption_options,
-    .arguments = {0, CLI_MANY, "on rotate helpers|/v1/nodes|..."},
+    "Shows or changes the pool's disk encryption settings", .run = run_encryption,
+    .options = encryption_options, .arguments = {0, CLI_MANY, "on rotate helpers|/v1/nodes|..."},
     .examples = "ppn encryption on\nppn encryption helpers server\nppn encryption\n");
 
 /* ---- ppn unlock ---- */
@@ -308,14 +310,14 @@ static int run_unlock(struct cli *cli)
 static const struct cli_option unlock_options[] = {
     {"NODE", .help = "it is on another network, and in your hands; type this on another machine"},
     {"--words WORDS",
-     "its disk is locked, and its screen shows these six words. Agree only if it is in your hands "
-     "and you know why it is locked",
+     "unlock NODE's disk using the six words on its screen; do this only if you have the machine "
+     "and know why it is locked",
      .text = &given.words},
-    {"--refuse", "its disk stays locked", .flag = &given.refuse},
-    {"--paper", "unlock this machine with the words on the paper", .flag = &given.phrase},
+    {"--refuse", "reject NODE's request, leaving its disk locked", .flag = &given.refuse},
+    {"--paper", "unlock this machine with the recovery phrase", .flag = &given.phrase},
     {0}};
 
 CLI_COMMAND(cli_unlock, "unlock", "NODE [--words WORDS | --refuse] | --paper",
-            "Lets a machine open its encrypted VMs, or its locked disk", .run = run_unlock,
+            "Unlocks a machine's encrypted VMs or its disk", .run = run_unlock,
             .options = unlock_options, .arguments = {0, 1, "/v1/nodes"},
             .examples = "ppn unlock attic\nppn unlock --paper\n");

@@ -181,8 +181,9 @@ static int cmd_invites(struct cli *cli)
     return cli_finish(code);
 }
 
-CLI_COMMAND(cli_invites, "invites", "", "Lists invites with their uses, author and state",
-            .run = cmd_invites, .examples = "ppn invites\n");
+CLI_COMMAND(cli_invites, "invites", "",
+            "Lists invites, with their creator, state and number of uses", .run = cmd_invites,
+            .examples = "ppn invites\n");
 
 /* ---- closing one ---- */
 

@@ -174,11 +174,11 @@ static int cmd_log(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"audit NODE", "who admitted it, when, and on whose authority", .complete = "/v1/nodes"},
-    {"--verify", "check every signature again", .flag = &verify},
-    {"--export FILE", "write the signed entries; - is standard output", .text = &file},
+    {"audit NODE", "show who admitted NODE, when, and on whose authority", .complete = "/v1/nodes"},
+    {"--verify", "verify every signature in the log", .flag = &verify},
+    {"--export FILE", "write the signed entries to FILE (- for standard output)", .text = &file},
     {0}};
 
 CLI_COMMAND(cli_log, "log", "[audit NODE | --verify | --export FILE]",
-            "Shows the signed log of admissions", .run = cmd_log, .options = options,
-            .arguments = {0, 2, "audit"}, .examples = "ppn log audit attic\n");
+            "Shows the admission log, the signed record of membership changes", .run = cmd_log,
+            .options = options, .arguments = {0, 2, "audit"}, .examples = "ppn log audit attic\n");

@@ -219,19 +219,21 @@ static int run_person(struct cli *cli)
 static const struct cli_option person_options[] = {
     {"change NAME", .complete = "/v1/people"},
     {"rm NAME", .complete = "/v1/people"},
-    {"--vms VM,...", "the VMs that the devices reach; with change it replaces the list",
+    {"--vms VM,...",
+     "the VMs that the person's devices can reach; with change, this replaces the current list",
      .take = take_vms, .complete = "/v1/vms"},
-    {"--operate VM,...", "those of which the page also offers start, stop and the consoles",
+    {"--operate VM,...",
+     "the VMs that the person can also start, stop and open a console on in the web UI",
      .take = take_vms, .complete = "/v1/vms"},
-    {"--name NAME", "with change: a new name", .key = "name", .error = NOT_TEXT},
-    {"--key FILE", "with rm: revoke the devices with this admin key", CLI_KEYS(&keys)},
+    {"--name NAME", "with change: rename the person", .key = "name", .error = NOT_TEXT},
+    {"--key FILE", "with rm: use this admin key to revoke the person's devices", CLI_KEYS(&keys)},
     CLI_FORCE_OPTION,
     {0}};
 
 CLI_COMMAND(cli_person, "person",
             "add NAME [OPTION]... | change NAME OPTION... | rm NAME [--key FILE]...",
-            "Says which VMs somebody's phones and PCs reach, or removes that person",
-            .run = run_person, .options = person_options, .arguments = {2, 2, "add change rm"},
+            "Adds or removes a person, or sets which VMs they can reach", .run = run_person,
+            .options = person_options, .arguments = {2, 2, "add change rm"},
             .examples = "ppn person add anna --vms files,wiki\n"
                         "ppn person change anna --operate wiki\n"
                         "ppn person rm anna\n");

@@ -51,21 +51,22 @@ static int cmd_policy(struct cli *cli)
 }
 
 static const struct cli_option policy_options[] = {
-    {"--admit N", "to admit, deny, invite and set rights", CLI_NUMBER(1, ADMISSION_SIGNATURES_MAX),
-     .number = &wanted.admit},
-    {"--revoke N", "to revoke", CLI_NUMBER(1, ADMISSION_SIGNATURES_MAX), .number = &wanted.revoke},
-    {"--admin N", "to add and remove admins", CLI_NUMBER(1, ADMISSION_SIGNATURES_MAX),
-     .number = &wanted.admin},
-    {"--root N", "to change the policy and root keys", CLI_NUMBER(1, ADMISSION_SIGNATURES_MAX),
-     .number = &wanted.root},
-    {"--version N", "format of new log entries; all members must be able to read it",
+    {"--admit N", "signatures needed to admit, deny or invite machines, and to set their rights",
+     CLI_NUMBER(1, ADMISSION_SIGNATURES_MAX), .number = &wanted.admit},
+    {"--revoke N", "signatures needed to revoke a machine", CLI_NUMBER(1, ADMISSION_SIGNATURES_MAX),
+     .number = &wanted.revoke},
+    {"--admin N", "signatures needed to add or remove an admin key",
+     CLI_NUMBER(1, ADMISSION_SIGNATURES_MAX), .number = &wanted.admin},
+    {"--root N", "signatures needed to change the policy or the root keys",
+     CLI_NUMBER(1, ADMISSION_SIGNATURES_MAX), .number = &wanted.root},
+    {"--version N", "format version of new log entries; every machine must support it",
      CLI_NUMBER(1, UINT16_MAX), .number = &wanted.version},
     CLI_SIGNING_OPTIONS(&keys),
     {0}};
 
 CLI_COMMAND(cli_policy, "policy",
             "[--admit N] [--revoke N] [--admin N] [--root N] [--version N] [--key FILE]...",
-            "Shows or changes how many keys must sign", .run = cmd_policy,
+            "Shows or sets how many admin keys must sign each kind of change", .run = cmd_policy,
             .options = policy_options, .examples = "ppn policy --revoke 2\n");
 
 /* A seal changes leases only with --renew. */
@@ -86,11 +87,12 @@ static int cmd_seal(struct cli *cli)
 }
 
 static const struct cli_option seal_options[] = {
-    {"--renew TIME", "leases of members last at least that long from now", CLI_TIME(1, UINT32_MAX),
-     .number = &renew_s, .error = "--renew: that is not a time such as 12h or 30d"},
+    {"--renew TIME", "extend all membership leases to at least TIME from now",
+     CLI_TIME(1, UINT32_MAX), .number = &renew_s,
+     .error = "--renew: that is not a time such as 12h or 30d"},
     CLI_SIGNING_OPTIONS(&keys),
     {0}};
 
 CLI_COMMAND(cli_seal, "seal", "[--renew TIME] [--key FILE]...",
-            "Seals the log, so that a removed key cannot add older entries", .run = cmd_seal,
+            "Seals the admission log so that entries cannot be backdated", .run = cmd_seal,
             .options = seal_options, .examples = "ppn seal --renew 30d\n");

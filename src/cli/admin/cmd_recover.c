@@ -253,20 +253,21 @@ static int cmd_recover(struct cli *cli)
 
 static const struct cli_option options[] = {
     {"--recovery FILE",
-     "a recovery key that the network was founded with (default: paper, you type its words)",
+     "read the pool's recovery key from FILE (default: paper, which prompts for the recovery "
+     "phrase)",
      CLI_KEYS(&given.drawer)},
-    {"--here", "this machine gets the new root key, as the first one had the old",
-     .flag = &given.here},
-    {"--root KEY", "the public half of a new root key", .take = take_public_key},
-    {"--next KEY", "the public half of a new recovery key (default: keep the old ones)",
+    {"--here", "create the new root key on this machine", .flag = &given.here},
+    {"--root KEY", "make this public key a new root key", .take = take_public_key},
+    {"--next KEY",
+     "make this public key a new recovery key (default: keep the current recovery keys)",
      .take = take_public_key},
-    {"--trust-until KEY:NUMBER", "the entries of that root key after NUMBER become invalid",
+    {"--trust-until KEY:NUMBER",
+     "invalidate the entries that the root key KEY signed after entry NUMBER",
      .take = take_trust_until, .alias = "cut"},
     {0}};
 
 CLI_COMMAND(
     cli_recover, "recover",
     "[--here] [--root KEY]... [--recovery FILE]... [--next KEY]... [--trust-until KEY:NUMBER]...",
-    "Sets new root keys when the old ones are lost or stolen", .run = cmd_recover,
-    .options = options,
+    "Replaces root admin keys that were lost or stolen", .run = cmd_recover, .options = options,
     .examples = "ppn recover --here\nppn recover --root \"$(ppn key show new.key)\"\n");

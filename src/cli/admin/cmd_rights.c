@@ -185,11 +185,13 @@ static const struct cli_option options[] = {
     {"LIST", .help = "all its rights: any of host, operate, relay and rented with commas between "
                      "them, or none; a rented machine stays rented"},
     {"--own", "mark a rented machine as your own", .flag = &wish.own},
-    {"--yes", "do not ask before a rented machine gets more rights", .flag = &wish.yes},
+    {"--yes", "do not ask for confirmation before giving a rented machine more rights",
+     .flag = &wish.yes},
     CLI_SIGNING_OPTIONS(&keys),
     {0}};
 
 CLI_COMMAND(cli_rights, "rights", "NODE [LIST [--own] [--yes]] [--key FILE]...",
-            "Shows or sets what a node may do", .run = cmd_rights, .options = options,
+            "Shows or sets what a machine is allowed to do in the pool", .run = cmd_rights,
+            .options = options,
             .arguments = {1, 2, "/v1/nodes|host,operate host,rented host,operate,relay none"},
             .examples = "ppn rights attic host,operate\n");

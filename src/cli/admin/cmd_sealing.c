@@ -120,7 +120,7 @@ static const struct cli_option options[] = {
 
 CLI_COMMAND(cli_sealing, "sealing",
             "[on | remove|accept NODE | approve|withdraw SHA256 | trust|distrust DEVICE]",
-            "Shows or changes the sealed machines, and what they trust", .run = run_sealing,
+            "Manages sealed machines and the releases and devices they trust", .run = run_sealing,
             .options = options,
             .arguments = {0, 2, "on remove accept approve withdraw trust distrust"},
             .examples = "ppn sealing\nppn sealing trust phone\n");

@@ -280,14 +280,16 @@ static const struct cli_option options[] = {
     {"paper FILE", .help = "prints the key, if you type the words on the paper"},
     {"ask FILE", .help = "prints the key, once the owner agrees on another machine"},
     {"tell FILE", .help = "tells the pool for 30 minutes that the disk of the VMs is missing"},
-    {"--missing DISK", "with tell: the words by which the owner knows that disk",
+    {"--missing DISK", "with tell: a description that helps the owner identify the missing disk",
      .text = &missing_disk},
-    {"--recovery KEY", "with paper: the recovery key is this file, and has no words",
+    {"--recovery KEY",
+     "with paper: read the recovery key from the file KEY instead of prompting for the recovery "
+     "phrase",
      .text = &key_path, .complete = ":files"},
     {0}};
 
 CLI_COMMAND(cli_state_key, "state-key",
             "wrap | paper FILE [--recovery KEY] | ask FILE | tell FILE --missing DISK",
-            "Keeps the key of a disk of PPN OS for the paper and the pool; its screen runs this",
-            .run = run, .options = options, .arguments = {1, 2, "wrap paper ask tell|:files"},
+            "Protects or recovers a machine's disk key (used by PPN OS)", .run = run,
+            .options = options, .arguments = {1, 2, "wrap paper ask tell|:files"},
             .examples = "ppn state-key paper wrapped.json\n");

@@ -221,23 +221,25 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--sha256 HASH", "approve the release only if it has this SHA-256", .take = take_sha256,
-     .flag = &checks},
-    {"--again", "try the approved release again, after a rollback", .flag = &again},
-    {"--withdraw", "let no further machine take the approved release", .flag = &withdraw},
-    {"--follow URL", "check this feed of releases daily", .text = &feed_url},
-    {"--unfollow", "follow no feed any more", .flag = &unfollows},
-    {"--check", "check the feed now", .flag = &checks_feed},
+    {"--sha256 HASH", "approve the release only if it has this SHA-256 checksum",
+     .take = take_sha256, .flag = &checks},
+    {"--again", "retry the approved release after a rollback", .flag = &again},
+    {"--withdraw", "stop any more machines from installing the approved release",
+     .flag = &withdraw},
+    {"--follow URL", "check this release feed every day", .text = &feed_url},
+    {"--unfollow", "stop following the release feed", .flag = &unfollows},
+    {"--check", "check the release feed now", .flag = &checks_feed},
     {"--approve", "approve the release that the feed offers", .flag = &offered},
     {"--key FILE",
-     "sign with this admin key; repeat it if several keys must sign. With --follow, the first is "
-     "the feed's public key, or its file",
+     "sign with this admin key (repeatable if several keys must sign); with --follow, the first "
+     "--key is the feed's public key or a file that contains it",
      CLI_KEYS(&keys)},
-    {"--force", "sign even if no other machine can confirm the log", .take = cli_take_force},
+    {"--force", "sign even if no other machine can confirm that the admission log is up to date",
+     .take = cli_take_force},
     {0}};
 
 CLI_COMMAND(cli_upgrade, "upgrade", "[FILE | --follow URL --key KEY | --approve] [OPTION...]",
-            "Gives the pool a new release of PPN OS, or shows how far that is", .run = run,
+            "Upgrades PPN OS across the pool, or shows the upgrade's progress", .run = run,
             .options = options, .arguments = {0, 1, ":files"},
             .examples =
                 "ppn upgrade ppn-os.release\nppn upgrade\n"

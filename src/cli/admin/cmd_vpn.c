@@ -83,11 +83,12 @@ static const struct cli_option options[] = {
     {"on", .help = "new devices connect to an address that your machines share"},
     {"off", .help = "forgets the key, once no device uses it"},
     {"--endpoint HOST", "the public name or address of your router", .text = &endpoint},
-    {"--address ADDR", "the shared address in your office; by default a free one",
+    {"--address ADDR",
+     "the LAN address that the machines share for the VPN (default: a free address)",
      .text = &address},
     {0}};
 
 CLI_COMMAND(cli_vpn, "vpn", "[on [--endpoint HOST[:PORT]] [--address ADDRESS] | off]",
-            "Lets the tunnels of devices outlive any one machine", .run = run_vpn,
+            "Manages the VPN that keeps devices connected if a machine fails", .run = run_vpn,
             .options = options, .arguments = {0, 1, "on off"},
             .examples = "ppn vpn on\nppn vpn on --endpoint office.example.org\n");

@@ -168,14 +168,16 @@ static int run_app(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--wait", "follow the app's jobs; fail if one leaves work undone", .flag = &waits},
+    {"--wait", "wait for the app's jobs, and fail if any job does not complete its work",
+     .flag = &waits},
     CLI_YES_OPTION(&yes),
     {0}};
 
 CLI_COMMAND(cli_app, "app", "VM [ACTION [NAME] [FIELD=VALUE]...] [--wait]",
             "Shows an app's status, jobs and actions, or runs an action", .run = run_app,
             .options = options, .arguments = {1, CLI_MANY, "/v1/vms"},
-            .note = "A secret is asked for, or read from standard input with FIELD=-.",
+            .note = "You are prompted for secret fields. To read a secret from standard input "
+                    "instead, use FIELD=-.",
             .examples = "ppn app files\n"
                         "ppn app files password-reset anna\n"
                         "ppn app files import-share address=//nas/documents user=admin --wait\n");

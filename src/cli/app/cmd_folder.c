@@ -61,9 +61,11 @@ static int run_folders(struct cli *cli)
 }
 
 static const struct cli_option vm_option[] = {
-    {"--vm VM", "the app, if several have folders", .text = &vm, .complete = "/v1/vms"}, {0}};
+    {"--vm VM", "the app to use, if more than one has shared folders", .text = &vm,
+     .complete = "/v1/vms"},
+    {0}};
 
-CLI_COMMAND(cli_folders, "folders", "[--vm VM]", "Lists the shared folders, and who may open them",
+CLI_COMMAND(cli_folders, "folders", "[--vm VM]", "Lists the shared folders and their permissions",
             .run = run_folders, .options = vm_option, .examples = "ppn folders\n");
 
 /* Sets the field "rights", and collects those who get a right but lack the app. */
@@ -170,22 +172,23 @@ static int take_people(const struct cli_arg *arg)
 #define PEOPLE .take = take_people, .object = &typed_rights, .complete = "/v1/people"
 
 static const struct cli_option options[] = {
-    {"--write PERSON,...", "who may read and write", PEOPLE},
-    {"--read PERSON,...", "who may only read", PEOPLE},
-    {"--none PERSON,...", "whose own right ends", PEOPLE},
-    {"--everyone RIGHT", "for all people of the app: none, read or write", .key = "everyone",
-     .error = "write none, read or write", .complete = "none read write"},
-    {"--name NAME", "with change or restore: a new name", .key = "new_name",
+    {"--write PERSON,...", "give these people read and write access", PEOPLE},
+    {"--read PERSON,...", "give these people read-only access", PEOPLE},
+    {"--none PERSON,...", "remove these people's individual permissions", PEOPLE},
+    {"--everyone RIGHT", "access for everyone who uses the app: none, read or write",
+     .key = "everyone", .error = "write none, read or write", .complete = "none read write"},
+    {"--name NAME", "with change or restore: rename the folder", .key = "new_name",
      .error = "a name must be UTF-8"},
     {.include = vm_option},
     {0}};
 
-CLI_COMMAND(
-    cli_folder, "folder", "add NAME [OPTION]... | change NAME OPTION... | rm NAME | restore NAME",
-    "Adds or removes a shared folder, or says who may open it", .run = run_folder,
-    .options = options, .arguments = {2, 2, "add change rm restore"},
-    .note = "People who are not named keep their rights. A person who lacks the app gets it. "
-            "rm deletes no file at once, and restore brings the folder back.",
-    .examples = "ppn folder add payroll --write anna --read ben\n"
-                "ppn folder change payroll --none ben\n"
-                "ppn folder rm payroll\n");
+CLI_COMMAND(cli_folder, "folder",
+            "add NAME [OPTION]... | change NAME OPTION... | rm NAME | restore NAME",
+            "Adds or removes a shared folder, or sets its permissions", .run = run_folder,
+            .options = options, .arguments = {2, 2, "add change rm restore"},
+            .note = "People you do not name keep their permissions. Giving someone access to a "
+                    "folder also gives them access to the app. The rm subcommand does not delete "
+                    "files immediately, so you can undo it with restore.",
+            .examples = "ppn folder add payroll --write anna --read ben\n"
+                        "ppn folder change payroll --none ben\n"
+                        "ppn folder rm payroll\n");

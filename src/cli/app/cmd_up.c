@@ -363,23 +363,27 @@ static int run_up(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--list", "the recipes that come with PPN", .flag = &up.list},
-    {"--name NAME", "of the VM (default: the recipe's, or the Compose file's)", CLI_FIELD("name")},
-    {"--set NAME=VALUE", "a setting of the recipe; repeatable", .take = take_setting,
+    {"--list", "list the recipes included with PPN", .flag = &up.list},
+    {"--name NAME", "name of the VM (default: taken from the recipe or Compose file)",
+     CLI_FIELD("name")},
+    {"--set NAME=VALUE", "set one of the recipe's settings (repeatable)", .take = take_setting,
      .object = &up.values},
-    {"--domain DOMAIN", "a public name for a web app, as with ppn publish", .take = take_domain,
-     .text = &up.domain},
-    {"--env-file FILE", "in place of the .env beside a Compose file", .text = &up.env_path},
-    {"--dry-run", "only show what would change", .flag = &up.ask.dry_run},
-    {"--yes", "also if a VM of that name exists that is not this app", .flag = &up.yes},
+    {"--domain DOMAIN", "publish a web app under this domain name; see ppn publish",
+     .take = take_domain, .text = &up.domain},
+    {"--env-file FILE", "use FILE instead of the .env file next to the Compose file",
+     .text = &up.env_path},
+    {"--dry-run", "show what would change without changing anything", .flag = &up.ask.dry_run},
+    {"--yes", "continue even if a VM with this name exists and is not this app", .flag = &up.yes},
     {.include = run_request_options, .hidden = true},
     {0}};
 
-CLI_COMMAND(cli_up, "up", "NAME|FILE [OPTION]... | --list",
-            "Sets up an app from a recipe or a Compose file, or applies its changes", .run = run_up,
-            .options = options, .arguments = {0, 1, ":files"},
-            .note = "The FILE - is standard input. A new VM takes the options of ppn run; one that "
-                    "exists takes only --memory, --cpus, --disk and --publish from them.",
-            .examples = "ppn up files\n"
-                        "ppn up website --domain www.example.com\n"
-                        "ppn up compose.yaml --name wiki --memory 4G\n");
+CLI_COMMAND(
+    cli_up, "up", "NAME|FILE [OPTION]... | --list",
+    "Installs or reconfigures an app from a recipe or Compose file", .run = run_up,
+    .options = options, .arguments = {0, 1, ":files"},
+    .note =
+        "If FILE is -, it is read from standard input. For a new VM, you can also use the options "
+        "of ppn run. For an existing VM, only --memory, --cpus, --disk and --publish apply.",
+    .examples = "ppn up files\n"
+                "ppn up website --domain www.example.com\n"
+                "ppn up compose.yaml --name wiki --memory 4G\n");

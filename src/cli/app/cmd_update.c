@@ -44,13 +44,13 @@ static int run_update(struct cli *cli)
     return cli_finish(cli_task_run_on(cli, &task, cli->args[0], "update", NULL, NULL));
 }
 
-static const struct cli_option options[] = {{"--every WHEN",
-                                             "set its schedule instead: night or never",
-                                             .text = &every, .complete = "night never"},
-                                            CLI_DETACH_OPTIONS(&task),
-                                            {0}};
+static const struct cli_option options[] = {
+    {"--every WHEN", "set the update schedule instead of updating now: night or never",
+     .text = &every, .complete = "night never"},
+    CLI_DETACH_OPTIONS(&task),
+    {0}};
 
 CLI_COMMAND(cli_update, "update", "VM [--every night|never] [--detach]",
-            "Updates an app or a Debian VM, and reverts it if that fails", .run = run_update,
+            "Updates an app or a Debian VM, rolling back if the update fails", .run = run_update,
             .options = options, .arguments = {1, 1, "/v1/vms"},
             .examples = "ppn update files\nppn update web --every night\n");

@@ -18,10 +18,12 @@ struct cli_repository {
 };
 
 #define CLI_CA_OPTION(repo)                                                                        \
-    {"--ca FILE", "the certificate of an S3 server that has its own", .text = &(repo)->ca}
+    {"--ca FILE", "trust this certificate for an S3 server with a private certificate",            \
+     .text = &(repo)->ca}
 #define CLI_PASSWORD_OPTION(repo)                                                                  \
     {"--password-file FILE",                                                                       \
-     "has the password from the printed page, for a place of another pool",                        \
+     "read the backup password from FILE, for a destination that another pool created; the "       \
+     "password is on that pool's printed recovery sheet",                                          \
      .text = &(repo)->password_file}
 
 /* Finds or registers the repository. Routes take `location` as "place". Returns an exit code. */

@@ -53,32 +53,38 @@ static int run(struct cli *cli)
 
 static const struct cli_option options[] = {
     {"--to PLACE",
-     "/media/usb/ppn, NODE:/PATH, smb://HOST/SHARE, sftp:USER@HOST:PATH or s3:https://HOST/BUCKET; "
-     "without it, the schedule's or the only one",
+     "the backup destination: /media/usb/ppn, NODE:/PATH, smb://HOST/SHARE, sftp:USER@HOST:PATH or "
+     "s3:https://HOST/BUCKET (default: the scheduled or only destination)",
      .text = &repo.text},
-    {"--system-disk", "allow a new folder on a machine's own disk", .flag = &repo.system_disk},
-    {"--new-keys", "a server's keys, or the password of a share, have changed",
+    {"--system-disk", "allow a new destination on a machine's system disk",
+     .flag = &repo.system_disk},
+    {"--new-keys", "replace the stored keys of a server or the stored password of a share",
      .flag = &repo.new_keys},
-    {"--every day", "without a VM: back up all VMs each hour, day, week, 6h, 2d...",
+    {"--every day",
+     "schedule backups of all VMs at this interval: hour, day, week, 6h, 2d and so on; do not name "
+     "a VM",
      .text = &schedule.every, .complete = "hour day week"},
-    {"--at 03:00", "the time of day", .text = &schedule.at},
-    {"--keep 7d,4w,12m", "the last backup of so many hours, days, weeks, months, years; or all",
+    {"--at 03:00", "time of day for scheduled backups", .text = &schedule.at},
+    {"--keep 7d,4w,12m",
+     "how many hourly (h), daily (d), weekly (w), monthly (m) and yearly (y) backups to keep, or "
+     "all",
      .text = &schedule.keep},
-    {"--prove-every week", "boot each VM's backup this often; or never",
+    {"--prove-every week", "how often to test each VM's backup by booting it, or never",
      .text = &schedule.test_every},
-    {"--or PLACE", "a second disk: the schedule takes the one that is there; or none",
+    {"--or PLACE",
+     "rotate with this second disk, using whichever disk is connected; none turns this off",
      .text = &schedule.other_repo},
-    {"--also PLACE", "a second place, which gets every backup too; or none",
+    {"--also PLACE", "also send every backup to this second destination; none turns this off",
      .text = &schedule.second_repo},
-    {"--off", "end the schedule; with a VM, leave that VM out of it", .flag = &schedule.off},
-    {"--on", "with a VM: take it in again", .flag = &schedule.on},
+    {"--off", "turn off the schedule, or exclude the named VM from it", .flag = &schedule.off},
+    {"--on", "include the named VM in the schedule again", .flag = &schedule.on},
     CLI_CA_OPTION(&repo),
     CLI_PASSWORD_OPTION(&repo),
     CLI_TASK_OPTIONS(&task),
     {0}};
 
 CLI_COMMAND(cli_backup, "backup", "VM|--every day [--to PLACE] [OPTION...]",
-            "Backs a VM up while it runs, encrypted: to a USB disk, a NAS or S3", .run = run,
+            "Makes or schedules encrypted backups to a USB disk, a NAS or S3", .run = run,
             .options = options, .arguments = {0, 1, "/v1/vms"},
             .examples = "ppn backup web --to /media/usb/ppn\n"
                         "ppn backup web --to sftp:anna@nas:backups\n"

@@ -157,15 +157,19 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--from PLACE", "only those in this place", .text = &repo.text},
-    {"--page", "print the page with the password, to restore after a fire", .flag = &pages},
-    {"--forget PLACE", "the pool forgets this place; its backups stay", .text = &forgotten},
+    {"--from PLACE", "list only the backups at this destination", .text = &repo.text},
+    {"--page",
+     "print the recovery sheet, which has the password you need to restore if the whole pool is "
+     "lost",
+     .flag = &pages},
+    {"--forget PLACE", "remove this destination from the pool without deleting its backups",
+     .text = &forgotten},
     CLI_CA_OPTION(&repo),
     CLI_PASSWORD_OPTION(&repo),
     CLI_YES_OPTION(&repo.yes),
     {0}};
 
 CLI_COMMAND(cli_backups, "backups", "[VM] [--from PLACE] [--page | --forget PLACE]",
-            "Lists the complete backups, the schedule and the proofs", .run = run,
+            "Lists completed backups, their test results and the schedule", .run = run,
             .options = options, .arguments = {0, 1, "/v1/vms"},
             .examples = "ppn backups web\nppn backups --page\n");

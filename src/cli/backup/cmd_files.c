@@ -48,11 +48,13 @@ struct source {
 static struct source given;
 
 static const struct cli_option source_options[] = {
-    {"--at WHEN", "the last backup up to 2026-01-31 or \"2026-01-31 14:00\", or an id",
+    {"--at WHEN",
+     "use the backup with this ID, or the latest backup up to a time such as 2026-01-31 or "
+     "\"2026-01-31 14:00\"",
      .text = &given.at},
-    {"--from PLACE", "where the backup is; without it, the pool's only place",
+    {"--from PLACE", "the backup destination to read from (optional if the pool has only one)",
      .text = &given.place},
-    {"--snapshot NAME", "that snapshot, instead of a backup", .text = &given.snapshot},
+    {"--snapshot NAME", "read from this snapshot instead of a backup", .text = &given.snapshot},
     {0}};
 
 static int choose_disk(struct source *source)
@@ -250,15 +252,14 @@ static int run(struct cli *cli)
 
 static const struct cli_option files_options[] = {
     {.include = source_options},
-    {"--search TEXT", "only the names that contain TEXT, in small or capital letters",
-     .text = &given.search},
-    {"-r", "search all folders below it too", .flag = &given.recursive},
+    {"--search TEXT", "list only names that contain TEXT, ignoring case", .text = &given.search},
+    {"-r", "also search subfolders", .flag = &given.recursive},
     {0}};
 
 CLI_COMMAND(cli_files, "files",
             "VM[:/PATH] [--at WHEN] [--from PLACE] [--snapshot NAME] [--search TEXT [-r]]",
-            "Lists a folder in a backup or a snapshot; without options, in the last backup",
-            .run = run, .options = files_options, .arguments = {1, 1, NULL},
+            "Lists files in a backup (by default the latest) or a snapshot", .run = run,
+            .options = files_options, .arguments = {1, 1, NULL},
             .examples = "ppn files web:/var/www --at 2026-01-31\n"
                         "ppn files web:/etc --snapshot before-upgrade\n"
                         "ppn files files --search offer -r\n");
@@ -282,14 +283,14 @@ static int cmd_put_back(struct cli *cli)
 
 static const struct cli_option put_back_options[] = {
     {.include = source_options},
-    {"--skip N", "leave out up to N entries that cannot be read", CLI_NUMBER(0, UINT32_MAX),
+    {"--skip N", "skip up to N unreadable files or folders", CLI_NUMBER(0, UINT32_MAX),
      .number = &put_back_skip},
     CLI_DETACH_OPTIONS(&put_back_task),
     {0}};
 
 CLI_COMMAND(cli_put_back, "put-back", "VM:/PATH [--at WHEN] [--from PLACE] [--snapshot NAME]",
-            "Puts files of a backup or snapshot back into an app, and keeps newer ones",
-            .run = cmd_put_back, .options = put_back_options, .arguments = {1, 1, NULL},
+            "Restores an app's files without overwriting newer ones", .run = cmd_put_back,
+            .options = put_back_options, .arguments = {1, 1, NULL},
             .examples = "ppn put-back files:/srv/folders/data/Shared/offers --at 2026-01-31\n");
 
 /* ---- ppn cp ---- */
@@ -488,11 +489,11 @@ static int cmd_cp(struct cli *cli)
 }
 
 static const struct cli_option cp_options[] = {
-    {"-r", "whole folders", .flag = &given.recursive}, {.include = source_options}, {0}};
+    {"-r", "copy folders recursively", .flag = &given.recursive}, {.include = source_options}, {0}};
 
 CLI_COMMAND(cli_cp, "cp", "[-r] FROM... TO [--at WHEN] [--from PLACE] [--snapshot NAME]",
-            "Copies files to or from a VM, written VM:PATH, or out of a backup or snapshot",
-            .run = cmd_cp, .options = cp_options, .arguments = {2, CLI_MANY, "/v1/vms :files|..."},
+            "Copies files to or from a VM (VM:PATH), or from a backup or snapshot", .run = cmd_cp,
+            .options = cp_options, .arguments = {2, CLI_MANY, "/v1/vms :files|..."},
             .examples = "ppn cp report.pdf web:\n"
                         "ppn cp -r web:/var/www .\n"
                         "ppn cp web:/etc/fstab . --at 2026-01-31\n");

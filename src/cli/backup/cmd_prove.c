@@ -18,10 +18,12 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--from PLACE", "without it, the place of the schedule, or the only one", .text = &repo.text},
+    {"--from PLACE",
+     "the backup destination to read from (default: the scheduled or only destination)",
+     .text = &repo.text},
     CLI_DETACH_OPTIONS(&task),
     {0}};
 
 CLI_COMMAND(cli_prove, "prove", "VM [--from PLACE]",
-            "Boots a VM's newest backup without a network, and throws it away", .run = run,
+            "Tests a VM's latest backup by booting a temporary, offline copy", .run = run,
             .options = options, .arguments = {1, 1, "/v1/vms"}, .examples = "ppn prove web\n");

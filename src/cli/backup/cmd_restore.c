@@ -275,29 +275,33 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--all", "every VM of the place that the pool lacks", .flag = &given.all},
-    {"--from PLACE", "without it, the pool's only place", .text = &given.repo.text},
-    {"--at WHEN", "the last backup up to 2026-01-31 or \"2026-01-31 14:00\", or an id",
+    {"--all", "restore every backed-up VM that is missing from the pool", .flag = &given.all},
+    {"--from PLACE", "the backup destination to read from (optional if the pool has only one)",
+     .text = &given.repo.text},
+    {"--at WHEN",
+     "use the backup with this ID, or the latest backup up to a time such as 2026-01-31 or "
+     "\"2026-01-31 14:00\"",
      .take = take_at},
-    {"--in-place", "into the VM itself; its present state becomes a snapshot",
+    {"--in-place", "restore over the existing VM, after saving its current state as a snapshot",
      .flag = &given.in_place},
-    {"--name NAME", "without it, its old name, or NAME-restored if that is taken",
+    {"--name NAME",
+     "name of the new VM (default: the original name, or NAME-restored if that is in use)",
      CLI_FIELD("name")},
-    {"--node NODE", "where it is to run", CLI_FIELD("required_node")},
+    {"--node NODE", "restore the VM on NODE", CLI_FIELD("required_node")},
     {.include = cli_clone_options},
     CLI_CA_OPTION(&given.repo),
     CLI_PASSWORD_OPTION(&given.repo),
     {"--yes",
-     "trust the host key that an SFTP server shows, and take a backup from before the VM was "
-     "encrypted",
+     "do not ask before trusting an SFTP server's host key, or before using a backup made before "
+     "the VM was encrypted",
      .flag = &given.task.yes},
     CLI_DETACH_OPTION(&given.task),
     {0}};
 
 CLI_COMMAND(cli_restore, "restore",
             "VM|--all [--from PLACE] [--at WHEN] [--in-place|--name NAME] [OPTION...]",
-            "Makes a new VM from a backup, or takes a VM back to one", .run = run,
-            .options = options, .arguments = {0, 1, "/v1/vms"},
+            "Restores a backup, either as a new VM or in place", .run = run, .options = options,
+            .arguments = {0, 1, "/v1/vms"},
             .examples = "ppn restore web\n"
                         "ppn restore web --at 2026-01-31 --name web-january\n"
                         "ppn restore web --in-place\n"

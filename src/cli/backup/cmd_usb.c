@@ -153,9 +153,10 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--format ID", "erase this disk, and give it ext4", .text = &id}, CLI_YES_OPTION(&yes), {0}};
+    {"--format ID", "erase this disk and format it as ext4", .text = &id},
+    CLI_YES_OPTION(&yes),
+    {0}};
 
 CLI_COMMAND(cli_usb, "usb", "[--format ID]",
-            "Lists the USB disks and spare internal disks of all machines, as places for backups",
-            .run = run, .options = options,
-            .examples = "ppn usb\nppn usb --format 5c0e7a41d2b9f368\n");
+            "Lists the USB disks and spare internal disks available for backups", .run = run,
+            .options = options, .examples = "ppn usb\nppn usb --format 5c0e7a41d2b9f368\n");

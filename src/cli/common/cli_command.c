@@ -120,10 +120,12 @@ static void add_table(struct cli_rows *rows, const struct cli_option *option, bo
 void cli_list_rows(struct cli *cli, const struct cli_command *command, struct cli_rows *rows)
 {
     const struct cli_option common[] = {
-        {"--json", "print JSON, for programs", .flag = &cli->json},
-        {"--socket PATH", "socket of ppn-node (or PPN_SOCKET; " CLI_DEFAULT_SOCKET ")",
+        {"--json", "print the output as JSON", .flag = &cli->json},
+        {"--socket PATH",
+         "path to the ppn-node socket (default: $PPN_SOCKET or " CLI_DEFAULT_SOCKET ")",
          .text = &cli->socket, .flag = &cli->socket_given},
-        {"-h, --help", "this text; more in \"man ppn\"", .alias = "h", .flag = &cli->help},
+        {"-h, --help", "show this help; see \"man ppn\" for details", .alias = "h",
+         .flag = &cli->help},
         {0}};
     rows->count = 0;
     add_table(rows, command->options, false);

@@ -47,7 +47,7 @@ struct cli_option {
 
 #define CLI_NUMBER(least, most) .take = cli_take_number, .min = (least), .max = (most)
 #define CLI_TIME(least, most)   .take = cli_take_time, .min = (least), .max = (most)
-#define CLI_YES_OPTION(yes)     {"--yes", "do not ask", .flag = (yes)}
+#define CLI_YES_OPTION(yes)     {"--yes", "do not ask for confirmation", .flag = (yes)}
 
 int cli_take_number(const struct cli_arg *arg);
 int cli_take_time(const struct cli_arg *arg);  /* in seconds; the row needs `error` */

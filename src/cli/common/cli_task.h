@@ -16,7 +16,7 @@ struct cli_task {
 };
 
 #define CLI_DETACH_OPTION(task)                                                                    \
-    {"--detach", "print the id of the task, and do not wait for it", .flag = &(task)->detach}
+    {"--detach", "print the task ID and return without waiting", .flag = &(task)->detach}
 #define CLI_TASK_OPTIONS(task) CLI_YES_OPTION(&(task)->yes), CLI_DETACH_OPTION(task)
 /* For a task that asks no question. Scripts may give --yes all the same. */
 #define CLI_DETACH_OPTIONS(task) {"--yes", .flag = &(task)->yes}, CLI_DETACH_OPTION(task)

@@ -26,5 +26,5 @@ static int run(struct cli *cli)
 }
 
 CLI_COMMAND(cli_download_command, "download", "URL [LINK SHA256 BYTES]",
-            "Prints a small file, or completes the linked one in standard output", .run = run,
+            "Prints a small file, or resumes a linked download on standard output", .run = run,
             .arguments = {1, 4}, .examples = "ppn download https://example.org/feed.txt\n");

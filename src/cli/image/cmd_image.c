@@ -186,29 +186,30 @@ static int cmd_image(struct cli *cli)
 static const struct cli_option options[] = {
     {"ls", .help = "all images, and which nodes have them"},
     {"add FILE|URL",
-     "adds a qcow2, raw, VMDK, VHD, VHDX, VDI, OVA or ISO, also packed with xz, gzip, zstd, bzip2, "
-     "zip or tar; or the disk in the folder of a VM",
+     "add a qcow2, raw, VMDK, VHD, VHDX, VDI, OVA or ISO file, or the disk in a VM's folder; files "
+     "can be packed with xz, gzip, zstd, bzip2, zip or tar",
      .complete = ":files"},
     {"pull [NAME]",
-     "downloads Debian, Ubuntu, AlmaLinux, Fedora or Alpine and checks it; without NAME, lists "
-     "them",
+     "download and verify a Debian, Ubuntu, AlmaLinux, Fedora or Alpine image; omit NAME to list "
+     "the available images",
      .complete = "+"},
-    {"fetch NAME", "copies it from another node to this one", .complete = "/v1/images"},
-    {"rm NAME", "removes it from this node", .complete = "/v1/images"},
-    {"--name NAME", "with add: its name (default: the file's, without its endings)",
+    {"fetch NAME", "copy an image from another machine to this one", .complete = "/v1/images"},
+    {"rm NAME", "remove an image from this machine", .complete = "/v1/images"},
+    {"--name NAME", "with add: name of the image (default: the file name without extensions)",
      .text = &request.name},
-    {"--sha256 HEX", "with add: the checksum of the file as given or downloaded",
+    {"--sha256 HEX", "with add: expected checksum of the file, before unpacking",
      .text = &request.sha256},
-    {"--disk NAME", "with add: which disk of an archive that holds several", .take = take_disk},
-    {"--uefi", "with add: boot it with UEFI, also if it has boot code for a BIOS", .flag = &uefi},
-    {"--bios", "with add: boot it with a BIOS, whatever PPN finds", .flag = &bios},
-    {"--no-boot-check", "with add: take a disk in which PPN finds nothing to boot",
+    {"--disk NAME", "with add: the disk to use if the archive contains several", .take = take_disk},
+    {"--uefi", "with add: boot the image with UEFI, even if it supports BIOS", .flag = &uefi},
+    {"--bios", "with add: boot the image with BIOS, regardless of what PPN detects", .flag = &bios},
+    {"--no-boot-check", "with add: accept a disk that does not appear to be bootable",
      .flag = &request.unchecked},
     {0}};
 
 CLI_COMMAND(cli_image, "image",
-            "ls | add FILE|URL [OPTION]... | pull [NAME] | fetch NAME | rm NAME", "Manages images",
-            .run = cmd_image, .options = options, .arguments = {1, 2, "ls add pull fetch rm"},
+            "ls | add FILE|URL [OPTION]... | pull [NAME] | fetch NAME | rm NAME",
+            "Lists, adds, downloads or removes VM images", .run = cmd_image, .options = options,
+            .arguments = {1, 2, "ls add pull fetch rm"},
             .examples = "ppn image pull debian-13\n"
                         "ppn image add shop.ova\n"
                         "ppn image add https://example.org/disk.raw.xz --name base\n");

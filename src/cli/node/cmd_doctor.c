@@ -259,11 +259,11 @@ static int cmd_doctor(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--hardware", "report what works on this model, without serial numbers or addresses",
+    {"--hardware", "print a hardware compatibility report, without serial numbers or addresses",
      .flag = &hardware},
     {0}};
 
 CLI_COMMAND(cli_doctor, "doctor", "[NODE] [--hardware]",
-            "Looks for problems, here or on NODE, and says how to fix them", .run = cmd_doctor,
+            "Checks a machine for problems and explains how to fix them", .run = cmd_doctor,
             .options = options, .arguments = {0, 1, "/v1/nodes"},
             .examples = "ppn doctor\nppn doctor attic\nppn doctor --hardware >report.txt\n");

@@ -81,5 +81,6 @@ static int cmd_events(struct cli *cli)
     return CLI_FAILED;
 }
 
-CLI_COMMAND(cli_events, "events", "", "Shows the present state, then each change as it happens",
-            .run = cmd_events, .examples = "ppn events --json\n");
+CLI_COMMAND(cli_events, "events", "",
+            "Shows the pool's current state, then each change as it happens", .run = cmd_events,
+            .examples = "ppn events --json\n");

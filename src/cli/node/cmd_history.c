@@ -82,11 +82,11 @@ static int run_history(struct cli *cli)
 
 static const struct cli_option options[] = {
     {"NAME", .help = "only what was done to this VM, machine, image or device"},
-    {"--limit N", "the latest N entries (default 30, at most 500)", CLI_NUMBER(1, LIMIT_MAX),
+    {"--limit N", "show the latest N entries (default: 30, maximum: 500)", CLI_NUMBER(1, LIMIT_MAX),
      .number = &limit},
     {0}};
 
 CLI_COMMAND(cli_history, "history", "[NAME] [--limit N]",
-            "Shows who did what in the pool, and how it ended", .run = run_history,
+            "Shows who did what in the pool, and the result of each action", .run = run_history,
             .options = options, .arguments = {0, 1, "/v1/vms"},
             .examples = "ppn history\nppn history web --limit 100\n");

@@ -90,10 +90,10 @@ static const struct cli_option options[] = {
     {"http off", .help = "devices can use the page only as https://pool.ppn"},
     {"http on", .help = "http://pool.ppn works too, as it does at first"},
     {"new-root", .help = "replaces the root, after a machine of yours was stolen"},
-    {"--yes", "with new-root: do not ask", .flag = &yes},
+    {"--yes", "with new-root: do not ask for confirmation", .flag = &yes},
     {0}};
 
 CLI_COMMAND(cli_https, "https", "[on | root | http off | http on | new-root [--yes]]",
-            "Shows or changes the certificate authority for the page and for VMs", .run = run_https,
+            "Manages the certificate authority for the web UI and VMs", .run = run_https,
             .options = options, .arguments = {0, 2, "on root http new-root|off on"},
             .examples = "ppn https on\nppn https root\n");

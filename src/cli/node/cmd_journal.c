@@ -29,12 +29,12 @@ static int run(struct cli *cli)
     return cli_finish(code);
 }
 
-static const struct cli_option options[] = {{"-n, --lines N",
-                                             "how many (default 200, at most 5000)",
-                                             CLI_NUMBER(1, LINES_MAX), .number = &count},
-                                            {0}};
+static const struct cli_option options[] = {
+    {"-n, --lines N", "number of lines to show (default: 200, maximum: 5000)",
+     CLI_NUMBER(1, LINES_MAX), .number = &count},
+    {0}};
 
 CLI_COMMAND(cli_journal, "journal", "NODE [--lines N]",
-            "Shows the last lines that ppn-node has logged on any machine", .run = run,
-            .options = options, .arguments = {1, 1, "/v1/nodes"},
+            "Shows the latest ppn-node log messages from a machine", .run = run, .options = options,
+            .arguments = {1, 1, "/v1/nodes"},
             .examples = "ppn journal attic\nppn journal attic --lines 2000\n");

@@ -56,12 +56,11 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--file FILE", "replace FILE with them, for node exporter's textfile collector",
+    {"--file FILE", "write the metrics to FILE, for the node exporter's textfile collector",
      .text = &path},
     {0}};
 
 CLI_COMMAND(cli_metrics, "metrics", "[--file FILE]",
-            "Prints the figures of all machines and VMs for Prometheus", .run = run,
-            .options = options,
+            "Prints Prometheus metrics for all machines and VMs", .run = run, .options = options,
             .examples = "ppn metrics\n"
                         "ppn metrics --file /var/lib/prometheus/node-exporter/ppn.prom\n");

@@ -184,7 +184,7 @@ static int cmd_nodes(struct cli *cli)
     return cli_finish(CLI_OK);
 }
 
-CLI_COMMAND(cli_nodes, "nodes", "", "Lists all nodes of the network", .run = cmd_nodes,
+CLI_COMMAND(cli_nodes, "nodes", "", "Lists the machines (nodes) in the pool", .run = cmd_nodes,
             .examples = "ppn nodes\n");
 
 static void line(const struct cli *cli, const char *name, const char *value)
@@ -284,7 +284,7 @@ out:
     return cli_finish(code);
 }
 
-CLI_COMMAND(cli_why, "why", "NODE", "Shows the path to a node and why it was chosen",
+CLI_COMMAND(cli_why, "why", "NODE", "Shows the network path to a machine and why it was chosen",
             .run = cmd_why, .arguments = {1, 1, "/v1/nodes"}, .examples = "ppn why attic\n");
 
 static int cordon(struct cli *cli, const char *rest, const char *done)
@@ -304,16 +304,17 @@ static int cmd_cordon(struct cli *cli)
     return cordon(cli, "/cordon", "takes no new VMs");
 }
 
-CLI_COMMAND(cli_cordon, "cordon", "NODE", "Stops placing new VMs on a node", .run = cmd_cordon,
-            .arguments = {1, 1, "/v1/nodes"}, .examples = "ppn cordon attic\n");
+CLI_COMMAND(cli_cordon, "cordon", "NODE", "Prevents new VMs from being placed on a machine",
+            .run = cmd_cordon, .arguments = {1, 1, "/v1/nodes"}, .examples = "ppn cordon attic\n");
 
 static int cmd_uncordon(struct cli *cli)
 {
     return cordon(cli, "/uncordon", "takes new VMs again");
 }
 
-CLI_COMMAND(cli_uncordon, "uncordon", "NODE", "Lets a node take new VMs again", .run = cmd_uncordon,
-            .arguments = {1, 1, "/v1/nodes"}, .examples = "ppn uncordon attic\n");
+CLI_COMMAND(cli_uncordon, "uncordon", "NODE", "Allows new VMs to be placed on a machine again",
+            .run = cmd_uncordon, .arguments = {1, 1, "/v1/nodes"},
+            .examples = "ppn uncordon attic\n");
 
 static int cmd_set(struct cli *cli)
 {
@@ -332,12 +333,12 @@ static int cmd_set(struct cli *cli)
     return cli_finish(code);
 }
 
-CLI_COMMAND(cli_label, "label", "KEY=VALUE...", "Sets labels of this node; KEY= removes one",
-            .run = cmd_set, .arguments = {1, PPN_LABELS_MAX, NULL},
-            .examples = "ppn label disk=ssd\n");
+CLI_COMMAND(cli_label, "label", "KEY=VALUE...",
+            "Sets labels on this machine; an empty value removes a label", .run = cmd_set,
+            .arguments = {1, PPN_LABELS_MAX, NULL}, .examples = "ppn label disk=ssd\n");
 
-CLI_COMMAND(cli_set, "set", "KEY=VALUE...", "The same as label", .run = cmd_set,
-            .arguments = {1, PPN_LABELS_MAX, NULL}, .examples = "ppn set disk=\n");
+CLI_COMMAND(cli_set, "set", "KEY=VALUE...", "Sets labels on this machine (an alias for label)",
+            .run = cmd_set, .arguments = {1, PPN_LABELS_MAX, NULL}, .examples = "ppn set disk=\n");
 
 static int cmd_rekey(struct cli *cli)
 {
@@ -348,7 +349,7 @@ static int cmd_rekey(struct cli *cli)
     return cli_finish(code);
 }
 
-CLI_COMMAND(cli_rekey, "rekey", "", "Gives this node a new WireGuard key", .run = cmd_rekey,
+CLI_COMMAND(cli_rekey, "rekey", "", "Replaces this machine's WireGuard key", .run = cmd_rekey,
             .examples = "ppn rekey\n");
 
 static bool yes;
@@ -367,8 +368,9 @@ static int cmd_leave(struct cli *cli)
     return cli_finish(code);
 }
 
-static const struct cli_option leave_options[] = {{"--yes", "really", .flag = &yes}, {0}};
+static const struct cli_option leave_options[] = {
+    {"--yes", "confirm that you want to disconnect (required)", .flag = &yes}, {0}};
 
 CLI_COMMAND(cli_leave, "leave", "--yes",
-            "Disconnects this node from the pool until ppn-node starts again", .run = cmd_leave,
+            "Disconnects this machine from the pool until ppn-node restarts", .run = cmd_leave,
             .options = leave_options, .examples = "ppn leave --yes\n");

@@ -140,5 +140,5 @@ static int cmd_status(struct cli *cli)
     return cli_finish(code);
 }
 
-CLI_COMMAND(cli_status, "status", "", "Shows this node", .run = cmd_status,
-            .examples = "ppn status\n");
+CLI_COMMAND(cli_status, "status", "", "Shows this machine's status and any problems",
+            .run = cmd_status, .examples = "ppn status\n");

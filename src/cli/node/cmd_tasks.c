@@ -227,12 +227,11 @@ static const struct cli_option options[] = {
     {"ID", .help = "shows one task; the name of a VM means its newest task"},
     {"wait ID", .help = "follows it until it ends, and exits as its command would"},
     {"cancel ID", .help = "ends it and undoes its work, unless it has gone too far"},
-    {"--detach", "with cancel: do not wait until that is done", .flag = &said.detach},
+    {"--detach", "with cancel: do not wait for the cancellation to finish", .flag = &said.detach},
     {"--yes", .flag = &said.yes},
     {0}};
 
 CLI_COMMAND(cli_tasks, "tasks", "[ID | wait ID | cancel ID [--detach]]",
-            "Shows long work, such as moves and snapshots; waits for it or cancels it",
-            .run = run_tasks, .options = options,
-            .arguments = {0, 2, "wait cancel /v1/vms|/v1/vms"},
+            "Lists, waits for or cancels long-running tasks, such as moves", .run = run_tasks,
+            .options = options, .arguments = {0, 2, "wait cancel /v1/vms|/v1/vms"},
             .examples = "ppn tasks\nppn tasks wait web\nppn tasks cancel 5f3a9c01\n");

@@ -224,13 +224,13 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--once", "print the figures once, also on a terminal", .flag = &once},
-    {"--last TIME", "show only this much of the day, such as 1h", CLI_TIME(60, DAY_S),
+    {"--once", "print the figures once instead of refreshing them", .flag = &once},
+    {"--last TIME", "show only this much of the past day, such as 1h", CLI_TIME(60, DAY_S),
      .number = &seconds, .error = "--last takes a time from 1m to 24h; only a day is kept"},
-    {"--machine", "the name is that of a machine, although a VM has it too", .flag = &machine},
+    {"--machine", "select the machine if a VM has the same name", .flag = &machine},
     {0}};
 
 CLI_COMMAND(cli_top, "top", "[--once] | VM|NODE [--last TIME] [--machine]",
-            "Shows what machines and VMs use now, or the last day of one", .run = run,
+            "Shows the resource usage of machines and VMs, now or over a day", .run = run,
             .options = options, .arguments = {0, 1, "/v1/vms /v1/nodes"},
             .examples = "ppn top\nppn top web\nppn top attic --last 1h\n");

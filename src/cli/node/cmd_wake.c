@@ -22,5 +22,5 @@ static int run(struct cli *cli)
     return cli_finish(code);
 }
 
-CLI_COMMAND(cli_wake, "wake", "NODE", "Wakes a machine that is off or suspended, by wake-on-LAN",
+CLI_COMMAND(cli_wake, "wake", "NODE", "Wakes a machine that is off or suspended, using wake-on-LAN",
             .run = run, .arguments = {1, 1, "/v1/nodes"}, .examples = "ppn wake attic\n");

@@ -99,5 +99,5 @@ static int run(struct cli *cli)
 }
 
 CLI_COMMAND(cli_what_if, "what-if", "[NODE]",
-            "Says what would run where, and what would be gone, if a machine died", .run = run,
+            "Shows what would happen to your VMs and data if a machine failed", .run = run,
             .arguments = {0, 1, "/v1/nodes"}, .examples = "ppn what-if\nppn what-if attic\n");

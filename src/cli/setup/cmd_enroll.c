@@ -441,23 +441,27 @@ static int cmd_enroll(struct cli *cli)
 
 static const struct cli_option options[] = {
     {"KEY=VALUE", .help = "a setting for that machine, as for ppn setup"},
-    {"--rented", "you rent it: it runs VMs, but cannot control other machines", .flag = &rented},
-    {"--own", "it is yours; a machine outside your local network needs one of the two",
+    {"--rented", "mark the machine as rented: it can run VMs, but cannot control other machines",
+     .flag = &rented},
+    {"--own",
+     "mark the machine as your own; a machine outside your LAN requires either --own or --rented",
      .flag = &enroll.own},
-    {"--relay", "it may also relay for others", .flag = &relay},
-    {"--hardware HOW", "manage or leave, as for ppn setup", .take = take_hardware,
-     .complete = "manage leave"},
-    {"--package FILE", "install this .deb (default: the package of this machine)",
+    {"--relay", "allow the machine to relay traffic for other machines", .flag = &relay},
+    {"--hardware HOW",
+     "whether PPN may change the machine's power, clock and network interface settings: manage or "
+     "leave",
+     .take = take_hardware, .complete = "manage leave"},
+    {"--package FILE", "install this .deb (default: the package installed on this machine)",
      .text = &package},
-    {"-p PORT", "as for ssh", .take = take_ssh_option},
-    {"-i FILE", "as for ssh", .take = take_ssh_option},
-    {"-o OPTION", "as for ssh", .take = take_ssh_option},
+    {"-p PORT", "connect to this SSH port", .take = take_ssh_option},
+    {"-i FILE", "log in with this SSH private key", .take = take_ssh_option},
+    {"-o OPTION", "pass this option to ssh", .take = take_ssh_option},
     CLI_SIGNING_OPTIONS(&enroll.keys),
     {0}};
 
 CLI_COMMAND(cli_enroll, "enroll",
             "[USER@]HOST [--rented|--own] [--relay] [OPTION]... [KEY=VALUE]...",
-            "Makes another machine a node over SSH, or upgrades it", .run = cmd_enroll,
+            "Adds another machine to the pool over SSH, or upgrades it", .run = cmd_enroll,
             .options = options, .arguments = {1, CLI_MANY, NULL},
             .examples = "ppn enroll anna@attic\n"
                         "ppn enroll root@203.0.113.7 --rented --relay name=cloud\n");

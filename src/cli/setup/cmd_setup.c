@@ -499,19 +499,23 @@ static const struct cli_option options[] = {
     {"token=@FILE", .help = "join with an invite; @- is standard input"},
     {"advertise=HOST", .help = "the public address of this machine, if it has one"},
     {"KEY=VALUE", .help = "any other option of ppn-node; it replaces the one with that key"},
-    {"--encrypt", "the pool encrypts new VMs; see ppn encryption",
+    {"--encrypt", "encrypt the pool's new VMs by default; see ppn encryption",
      .flag = &setup.encryption.by_default},
-    {"--no-encrypt", "it does not", .flag = &no_encrypt},
-    {"--swap HOW", "encrypt, off or keep: encrypted VMs need the first or second",
+    {"--no-encrypt", "do not encrypt the pool's new VMs by default", .flag = &no_encrypt},
+    {"--swap HOW",
+     "what to do with swap: encrypt, off or keep; encrypted VMs require swap to be encrypted or "
+     "off",
      .take = take_swap, .complete = "encrypt off keep"},
-    {"--hardware HOW", "manage or leave: may PPN change power, clock and network cards here?",
+    {"--hardware HOW",
+     "whether PPN may change the machine's power, clock and network interface settings: manage or "
+     "leave",
      .take = take_hardware, .complete = "manage leave"},
-    {"--check", "only check the settings; change nothing", .flag = &setup.check},
+    {"--check", "check the settings without changing anything", .flag = &setup.check},
     {.include = setting_options},
     {0}};
 
 CLI_COMMAND(cli_setup, "setup",
             "[--check] [--encrypt | --no-encrypt] [--swap HOW] [--hardware HOW] [KEY=VALUE]...",
-            "Makes this machine a node, or changes its settings; asks on a terminal",
-            .run = cmd_setup, .options = options, .arguments = {0, CLI_MANY, NULL},
+            "Creates or joins a pool, or changes this machine's settings", .run = cmd_setup,
+            .options = options, .arguments = {0, CLI_MANY, NULL},
             .examples = "ppn setup found=office\nppn setup token=@invite.txt\n");

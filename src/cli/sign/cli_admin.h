@@ -24,12 +24,14 @@ int cli_own_key(struct cli *cli);
 /* The options of commands that sign. CLI_KEYS adds each value of an option to a struct cli_keys. */
 #define CLI_KEYS(list) .take = cli_take_admin_key, .keys = (list)
 #define CLI_FORCE_OPTION                                                                           \
-    {"--force", "sign with the local log; only if your own other machines are lost",               \
+    {"--force",                                                                                    \
+     "sign without comparing the admission log with another machine; use this only if your other " \
+     "machines are permanently lost",                                                              \
      .take = cli_take_force}
 #define CLI_SIGNING_OPTIONS(list)                                                                  \
     {"--key FILE",                                                                                 \
-     "sign with this admin key; repeat it if several keys must sign; at:KEY names a key on "       \
-     "another machine (ppn sign)",                                                                 \
+     "sign with this admin key (repeatable if several keys must sign); use at:KEY for a key on "   \
+     "another machine (see ppn sign)",                                                             \
      CLI_KEYS(list)},                                                                              \
         CLI_FORCE_OPTION
 int cli_take_admin_key(const struct cli_arg *arg);

@@ -103,9 +103,11 @@ static int cmd_sign(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--key FILE", "one of the keys that the entry names", CLI_KEYS(&keys)}, {0}};
+    {"--key FILE", "sign with this key, which must be one of the entry's listed signers",
+     CLI_KEYS(&keys)},
+    {0}};
 
 CLI_COMMAND(cli_sign, "sign", "FILE --key FILE",
-            "Adds a signature to an entry that several keys sign", .run = cmd_sign,
+            "Adds your signature to a log entry that needs several signatures", .run = cmd_sign,
             .options = options, .arguments = {1, 1, ":files"},
             .examples = "ppn sign entry.json --key admin.key\n");

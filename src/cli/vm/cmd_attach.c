@@ -65,11 +65,11 @@ static int change(struct cli *cli)
 }
 
 CLI_COMMAND(cli_attach, "attach", "VM DEVICE",
-            "Gives a VM a USB device of its machine, such as a licence dongle", .run = change,
+            "Attaches a USB device, such as a licence dongle, to a VM", .run = change,
             .arguments = {2, 2, "/v1/vms"},
             .examples = "ppn attach books 0529:0001\nppn attach shop labelwriter\n");
 
-CLI_COMMAND(cli_detach, "detach", "VM [DEVICE]", "Takes a USB device, or all of them, from a VM",
+CLI_COMMAND(cli_detach, "detach", "VM [DEVICE]", "Detaches one or all USB devices from a VM",
             .run = change, .arguments = {1, 2, "/v1/vms"},
             .examples = "ppn detach books\nppn detach shop labelwriter\n");
 
@@ -107,5 +107,5 @@ static int list(struct cli *cli)
 }
 
 CLI_COMMAND(cli_usb_devices, "usb-devices", "[NODE]",
-            "Lists the USB devices of a machine, and which VM has each", .run = list,
+            "Lists a machine's USB devices and the VMs they are attached to", .run = list,
             .arguments = {0, 1, "/v1/nodes"}, .examples = "ppn usb-devices attic\n");

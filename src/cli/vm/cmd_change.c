@@ -136,17 +136,17 @@ static int cmd_change(struct cli *cli)
 }
 
 CLI_COMMAND(cli_resize, "resize", "VM [--memory SIZE] [--cpus N] [--disk SIZE]",
-            "Changes the memory, CPUs or disk of a VM", .run = cmd_change,
+            "Changes a VM's memory, number of CPUs or disk size", .run = cmd_change,
             .options = cli_size_options, .arguments = {1, 1, "/v1/vms"},
             .examples = "ppn resize web --memory 4G --cpus 2 --disk 40G\n");
 
 static const struct cli_option change_options[] = {
-    {"--alone", "reaches no other VM, and none reaches it", .flag = &alone},
+    {"--alone", "block all traffic between this VM and other VMs", .flag = &alone},
     {.include = cli_change_options},
     {0}};
 
 CLI_COMMAND(cli_change, "change", "VM OPTION...",
-            "Changes the group of a VM, its restart rule, or where it may run", .run = cmd_change,
+            "Changes a VM's settings, such as its group or where it can run", .run = cmd_change,
             .options = change_options, .arguments = {1, 1, "/v1/vms"},
             .examples = "ppn change web --group shop --restart never\n"
                         "ppn change web --no-node --no-label\n");
@@ -159,13 +159,13 @@ static int cmd_rename(struct cli *cli)
     return cli_change_vm(cli, cli->args[0], json_pack("{s:s}", "name", cli->args[1]));
 }
 
-CLI_COMMAND(cli_rename, "rename", "VM NEW", "Gives a VM another name; it keeps running",
-            .run = cmd_rename, .arguments = {2, 2, "/v1/vms"}, .examples = "ppn rename web shop\n");
+CLI_COMMAND(cli_rename, "rename", "VM NEW", "Renames a VM without stopping it", .run = cmd_rename,
+            .arguments = {2, 2, "/v1/vms"}, .examples = "ppn rename web shop\n");
 
 static int cmd_eject(struct cli *cli)
 {
     return cli_change_vm(cli, cli->args[0], json_pack("{s:s, s:s}", "iso", "", "iso2", ""));
 }
 
-CLI_COMMAND(cli_eject, "eject", "VM", "Takes the CDs out of a VM", .run = cmd_eject,
+CLI_COMMAND(cli_eject, "eject", "VM", "Ejects a VM's CDs", .run = cmd_eject,
             .arguments = {1, 1, "/v1/vms"}, .examples = "ppn eject desktop\n");

@@ -17,13 +17,13 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--snapshot NAME", "copy this snapshot, not the present state", .key = "snapshot",
+    {"--snapshot NAME", "clone this snapshot instead of the current state", .key = "snapshot",
      .error = "--snapshot: that is no name"},
     {.include = cli_clone_options},
     CLI_DETACH_OPTIONS(&task),
     {0}};
 
 CLI_COMMAND(cli_clone, "clone", "VM NEW [--snapshot NAME] [--stopped] [OPTION...]",
-            "Copies a VM, also while it runs; the copy has an address and keys of its own",
-            .run = run, .options = options, .arguments = {2, 2, "/v1/vms"},
+            "Copies a running or stopped VM to a new VM with its own identity", .run = run,
+            .options = options, .arguments = {2, 2, "/v1/vms"},
             .examples = "ppn clone web web-test\nppn clone web web-old --snapshot before-update\n");

@@ -138,5 +138,5 @@ static int cmd_console(struct cli *cli)
     return CLI_OK;
 }
 
-CLI_COMMAND(cli_console, "console", "VM", "Opens a VM's serial console; Ctrl-] leaves it",
+CLI_COMMAND(cli_console, "console", "VM", "Opens a VM's serial console; press Ctrl-] to exit",
             .run = cmd_console, .arguments = {1, 1, "/v1/vms"}, .examples = "ppn console web\n");

@@ -294,7 +294,7 @@ static const struct cli_option options[] = {
     {0}};
 
 CLI_COMMAND(cli_decrypt, "decrypt", "SOURCE OUTPUT",
-            "Opens an encrypted VM with the paper alone, and writes it into a file in clear",
-            .run = run, .options = options, .arguments = {2, 2, ":files|:files"},
+            "Decrypts a VM to a file, using only the recovery phrase", .run = run,
+            .options = options, .arguments = {2, 2, ":files|:files"},
             .examples = "ppn decrypt web.ppnvm web-plain.ppnvm\n"
                         "ppn decrypt /mnt/var/lib/ppn/vms/ID web.qcow2\n");

@@ -216,22 +216,24 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option drain_options[] = {
-    {"--dry-run", "only say where each VM would go", .flag = &dry_run},
+    {"--dry-run", "show where each VM would go without moving anything", .flag = &dry_run},
     CLI_TASK_OPTIONS(&task),
     {0}};
 
 CLI_COMMAND(cli_drain, "drain", "NODE [--dry-run] [--yes] [--detach]",
-            "Moves all VMs off a node, and says which cannot go and why", .run = run,
+            "Moves all VMs off a machine, and reports any that cannot move", .run = run,
             .options = drain_options, .arguments = {1, 1, "/v1/nodes"},
             .examples = "ppn drain attic --dry-run\nppn drain attic\n");
 
 static const struct cli_option reboot_options[] = {
-    {"--dry-run", "only say which VMs would move, and which would be shut down", .flag = &dry_run},
-    {"--shut-down", "reboot also if a planned move fails", .flag = &shut_down},
+    {"--dry-run", "show which VMs would be moved or shut down, without rebooting",
+     .flag = &dry_run},
+    {"--shut-down", "if a planned move fails, shut the VM down and reboot anyway",
+     .flag = &shut_down},
     CLI_TASK_OPTIONS(&task),
     {0}};
 
 CLI_COMMAND(cli_reboot, "reboot", "NODE [--dry-run] [--shut-down] [--yes] [--detach]",
-            "Reboots a machine; its VMs move away first, and come back", .run = run,
+            "Reboots a machine, moving its VMs away first and back afterwards", .run = run,
             .options = reboot_options, .arguments = {1, 1, "/v1/nodes"},
             .examples = "ppn reboot attic --dry-run\nppn reboot attic\n");

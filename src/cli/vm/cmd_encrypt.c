@@ -53,17 +53,20 @@ static int run_encrypt(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--new-key", "it is encrypted, and somebody may have its key: give it another",
+    {"--new-key",
+     "re-encrypt an encrypted VM with a new key, for example if its key may have leaked",
      .flag = &new_key},
-    {"--isolation sealed", "give it a key that only sealed machines get; it stays sealed",
+    {"--isolation sealed",
+     "use a key that only sealed machines receive; the VM stays sealed permanently",
      .take = take_isolation, .flag = &sealed, .complete = "sealed"},
-    {"--grace TIME", "force it off after this time (default 60s; Windows 15m)",
+    {"--grace TIME",
+     "force a VM off if it has not shut down after TIME (default: 60s, or 15m for Windows)",
      CLI_TIME(1, UINT32_MAX), .number = &seconds,
      .error = "--grace takes a time such as 10s or 5m"},
     CLI_TASK_OPTIONS(&task),
     {0}};
 
 CLI_COMMAND(cli_encrypt, "encrypt", "VM [--new-key] [--isolation sealed] [--grace TIME]",
-            "Encrypts a VM that exists, with its snapshots; it is off meanwhile",
+            "Shuts down an existing VM and encrypts it, including its snapshots",
             .run = run_encrypt, .options = options, .arguments = {1, 1, "/v1/vms"},
             .examples = "ppn encrypt web\nppn encrypt web --new-key\n");

@@ -253,11 +253,11 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--snapshot NAME", "export this snapshot, not the present state", .text = &snapshot},
-    {"--yes", "replace FILE without asking", .flag = &yes},
+    {"--snapshot NAME", "export this snapshot instead of the current state", .text = &snapshot},
+    {"--yes", "overwrite FILE without asking", .flag = &yes},
     {0}};
 
 CLI_COMMAND(cli_export, "export", "VM FILE [--snapshot NAME] [--yes]",
-            "Writes a VM into one file that works in any pool, also while it runs", .run = run,
+            "Exports a running or stopped VM to a file for use in any pool", .run = run,
             .options = options, .arguments = {2, 2, "/v1/vms|:files"},
             .examples = "ppn export web web.ppnvm\n");

@@ -43,7 +43,7 @@ static const struct cli_option keyboard_options[] = {
     {"LAYOUT", .help = "us, gb, fr, de, ch, it, es, se or other; \"\" for the default"}, {0}};
 
 CLI_COMMAND(cli_keyboard, "keyboard", "VM [LAYOUT]",
-            "Tells PPN which keyboard layout a guest uses, or shows it", .run = cmd_keyboard,
+            "Shows or sets the keyboard layout that PPN assumes for a guest", .run = cmd_keyboard,
             .options = keyboard_options,
             .arguments = {1, 2, "/v1/vms|us gb fr de ch it es se other"},
             .examples = "ppn keyboard desktop de\n");
@@ -161,6 +161,6 @@ static int cmd_type(struct cli *cli)
 static const struct cli_option type_options[] = {
     {"TEXT", .help = "- is standard input; the end of a line presses Enter"}, {0}};
 
-CLI_COMMAND(cli_type, "type", "VM TEXT", "Types a text on a VM's screen", .run = cmd_type,
+CLI_COMMAND(cli_type, "type", "VM TEXT", "Types text on a VM's screen", .run = cmd_type,
             .options = type_options, .arguments = {2, 2, "/v1/vms"},
             .examples = "ppn type desktop - <licence-key.txt\n");

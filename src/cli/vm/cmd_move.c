@@ -61,13 +61,16 @@ static int run(struct cli *cli)
 
 static const struct cli_option options[] = {
     {"NODE", .help = "where it goes; without it, the best node that fits"},
-    {"--dry-run", "only say where it would go, how, and how much is sent", .flag = &wish.dry_run},
-    {"--restart", "do not move it live: copy it while it runs, then restart it once",
+    {"--dry-run", "show the destination, method and amount of data without moving the VM",
+     .flag = &wish.dry_run},
+    {"--restart",
+     "instead of migrating live, copy the disk while the VM runs, then restart the VM on the new "
+     "machine",
      .flag = &wish.restart},
     CLI_TASK_OPTIONS(&wish.task),
     {0}};
 
 CLI_COMMAND(cli_move, "move", "VM [NODE] [--dry-run] [--restart] [--yes] [--detach]",
-            "Moves a VM to another machine, live if the CPUs allow it", .run = run,
+            "Moves a VM to another machine, live if the CPUs are compatible", .run = run,
             .options = options, .arguments = {1, 2, "/v1/vms|/v1/nodes"},
             .examples = "ppn move web attic\nppn move web --dry-run\n");

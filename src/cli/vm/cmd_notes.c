@@ -84,7 +84,7 @@ static int cmd_notes(struct cli *cli)
 
 static const struct cli_option options[] = {
     {"TEXT", .help = "the new notes; - is standard input, and \"\" clears them"},
-    {"--machine", "the machine, if a VM has the same name", .flag = &machine},
+    {"--machine", "select the machine if a VM has the same name", .flag = &machine},
     {0}};
 
 CLI_COMMAND(cli_notes, "notes", "VM|NODE [TEXT] [--machine]",

@@ -30,9 +30,10 @@ static int cmd_password(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--password-file FILE", "read it there instead of asking; - is standard input", .text = &file},
+    {"--password-file FILE",
+     "read the password from FILE instead of prompting (- for standard input)", .text = &file},
     {0}};
 
 CLI_COMMAND(cli_password, "password", "VM [--password-file FILE]",
-            "Sets the password with which you log in on a VM's console", .run = cmd_password,
+            "Sets the password for logging in on a VM's console", .run = cmd_password,
             .options = options, .arguments = {1, 1, "/v1/vms"}, .examples = "ppn password web\n");

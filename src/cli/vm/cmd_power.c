@@ -63,12 +63,13 @@ static int run_stop(struct cli *cli)
 }
 
 static const struct cli_option stop_options[] = {
-    {"--grace TIME", "force them off after this time (default 60s; Windows 15m)",
+    {"--grace TIME",
+     "force a VM off if it has not shut down after TIME (default: 60s, or 15m for Windows)",
      CLI_TIME(0, UINT32_MAX), .number = &seconds,
      .error = "--grace: that is not a time; write 90s or 5m"},
     {0}};
 
-CLI_COMMAND(cli_stop, "stop", "VM... [--grace TIME]", "Asks VMs to shut down", .run = run_stop,
+CLI_COMMAND(cli_stop, "stop", "VM... [--grace TIME]", "Shuts VMs down cleanly", .run = run_stop,
             .options = stop_options, .arguments = {1, CLI_MANY, "/v1/vms|..."},
             .examples = "ppn stop web\n");
 
@@ -83,7 +84,7 @@ static int run_kill(struct cli *cli)
     return each(cli, kill_one, NULL);
 }
 
-CLI_COMMAND(cli_kill, "kill", "VM...", "Switches VMs off at once, like a power cut",
+CLI_COMMAND(cli_kill, "kill", "VM...", "Forces VMs off immediately, like a power cut",
             .run = run_kill, .arguments = {1, CLI_MANY, "/v1/vms|..."},
             .examples = "ppn kill web\n");
 
@@ -101,9 +102,9 @@ static int run_thaw(struct cli *cli)
 
 static const struct cli_option thaw_options[] = {CLI_YES_OPTION(&yes), {0}};
 
-CLI_COMMAND(cli_thaw, "thaw", "VM [--yes]", "Runs a frozen VM whose other keepers are off",
-            .run = run_thaw, .options = thaw_options, .arguments = {1, 1, "/v1/vms"},
-            .examples = "ppn thaw web\n");
+CLI_COMMAND(cli_thaw, "thaw", "VM [--yes]",
+            "Resumes a VM that is frozen because its failover voters are offline", .run = run_thaw,
+            .options = thaw_options, .arguments = {1, 1, "/v1/vms"}, .examples = "ppn thaw web\n");
 
 static int start_one(struct cli *cli, const char *vm, void *context)
 {
@@ -118,7 +119,7 @@ static int run_start(struct cli *cli)
     return each(cli, start_one, NULL);
 }
 
-CLI_COMMAND(cli_start, "start", "VM...", "Starts stopped VMs again", .run = run_start,
+CLI_COMMAND(cli_start, "start", "VM...", "Starts stopped VMs", .run = run_start,
             .arguments = {1, CLI_MANY, "/v1/vms|..."}, .examples = "ppn start web\n");
 
 static bool host_has_tasks(struct cli *cli, const char *name)

@@ -163,31 +163,37 @@ static int cmd_protect(struct cli *cli)
 }
 
 static const struct cli_option protect_options[] = {
-    {"--on NODE", "only on this machine", CLI_COPY_FIELD("copy_on")},
-    {"--anywhere", "on any machine that suits (the default)", CLI_COPY_FIELD("copy_on"),
+    {"--on NODE", "keep the replica on NODE", CLI_COPY_FIELD("copy_on")},
+    {"--anywhere", "keep the replica on any suitable machine (default)", CLI_COPY_FIELD("copy_on"),
      .json = "\"\""},
-    {"--every TIME", "between updates; auto is 30s, or minutes on battery or a thin line",
+    {"--every TIME",
+     "time between replica updates (default: auto, which is 30s, or a few minutes on battery or a "
+     "slow link)",
      CLI_COPY_FIELD("copy_every_s")},
     {"--allow-rented",
-     "also on a rented machine: its provider can read the copy, unless the VM is encrypted",
+     "allow the replica on a rented machine, where the provider can read it unless the VM is "
+     "encrypted",
      CLI_COPY_FIELD("copy"), .json = "\"any\""},
-    {"--no-allow-rented", "only on your own machines (the default without encryption)",
+    {"--no-allow-rented", "keep the replica on your own machines (default for unencrypted VMs)",
      CLI_COPY_FIELD("copy"), .json = "\"own\""},
-    {"--restart-elsewhere", "start it from its copy, without a person, when its machine dies",
+    {"--restart-elsewhere",
+     "fail over automatically: start the VM from its replica if its machine fails",
      CLI_COPY_FIELD("restart_elsewhere"), .json = "true"},
-    {"--no-restart-elsewhere", "only ppn takeover does that (the default)",
+    {"--no-restart-elsewhere", "fail over only when you run ppn takeover (default)",
      .key = "restart_elsewhere", .json = "false"},
-    {"--sync", "each save waits until it is on both machines; shows what that costs",
+    {"--sync",
+     "replicate synchronously, so that each save waits until both machines have the data; also "
+     "shows the performance cost",
      CLI_COPY_FIELD("sync"), .json = "true"},
-    {"--no-sync", "the copy gets only its regular updates (the default)", .key = "sync",
+    {"--no-sync", "update the replica only at regular intervals (default)", .key = "sync",
      .json = "false"},
-    {"--off", "keep no copy, and delete the one that there is", CLI_COPY_FIELD("copy"),
+    {"--off", "turn off replication and delete the replica", CLI_COPY_FIELD("copy"),
      .json = "\"off\""},
-    {"--no-wait", "do not wait until the copy is up to date", .flag = &no_wait},
+    {"--no-wait", "do not wait for the replica to be up to date", .flag = &no_wait},
     {0}};
 
 CLI_COMMAND(cli_protect, "protect", "VM [OPTION]...",
-            "Keeps a copy of a VM on a second machine, and updates it now", .run = cmd_protect,
+            "Keeps a replica of a VM on a second machine, and updates it now", .run = cmd_protect,
             .options = protect_options, .arguments = {1, 1, "/v1/vms"},
             .examples = "ppn protect web\nppn protect web --on attic --every 5m\n"
                         "ppn protect books --sync\n");
@@ -270,11 +276,12 @@ static int cmd_copies(struct cli *cli)
 
 static const struct cli_option copies_options[] = {
     {"rm VM", .help = "deletes the copy of a VM that no machine has any more"},
-    {"--yes", "rm needs it", .flag = &sure},
-    {"--node NODE", "on this machine; the default is the one that you are at", .take = take_node},
+    {"--yes", "confirm the deletion (required with rm)", .flag = &sure},
+    {"--node NODE", "the machine that stores the replicas (default: this machine)",
+     .take = take_node},
     {0}};
 
 CLI_COMMAND(cli_copies, "copies", "[rm VM] [--node NODE]",
-            "Lists the copies of other machines' VMs that a machine holds", .run = cmd_copies,
+            "Lists or deletes the replicas stored on a machine", .run = cmd_copies,
             .options = copies_options, .arguments = {0, 2, "rm"},
             .examples = "ppn copies --node attic\n");

@@ -183,16 +183,16 @@ static int cmd_publish(struct cli *cli)
 
 static const struct cli_option publish_options[] = {
     {"--on NODE",
-     "open the port at all addresses of NODE (default: the VM gets an address in its machine's "
-     "local network)",
+     "open the port on all of NODE's addresses (default: give the VM an address on its machine's "
+     "LAN)",
      .text = &on},
-    {"--domain DOMAIN", "the web server in the VM answers for this name on the internet",
+    {"--domain DOMAIN", "publish the VM's web server on the internet under this domain name",
      .text = &domain},
     {0}};
 
 CLI_COMMAND(cli_publish_command, "publish",
             "[VM (PORT[:VMPORT][/udp]... | --domain DOMAIN) [--on NODE]]",
-            "Lets people reach a port of a VM, or shows what is published", .run = cmd_publish,
+            "Makes a VM's port reachable, or lists the published ports", .run = cmd_publish,
             .options = publish_options, .arguments = {0, CLI_MANY, "/v1/vms"},
             .examples = "ppn publish web 8080:80\nppn publish web --domain shop.example.com\n");
 

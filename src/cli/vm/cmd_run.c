@@ -374,12 +374,14 @@ static int cmd_run(struct cli *cli)
     return code;
 }
 
-CLI_COMMAND(cli_run, "run", "IMAGE [OPTION]...", "Runs a new VM on the node that suits it best",
-            .run = cmd_run, .options = run_request_options, .arguments = {0, 1, "/v1/images +"},
-            .note = "An IMAGE that \"ppn image pull\" lists is downloaded if no node has it.",
-            .examples = "ppn run debian-13 --name web --memory 2G\n");
+CLI_COMMAND(
+    cli_run, "run", "IMAGE [OPTION]...", "Creates and starts a VM on the most suitable machine",
+    .run = cmd_run, .options = run_request_options, .arguments = {0, 1, "/v1/images +"},
+    .note =
+        "If no machine has IMAGE and \"ppn image pull\" lists it, it is downloaded automatically.",
+    .examples = "ppn run debian-13 --name web --memory 2G\n");
 
 CLI_COMMAND(cli_explain, "explain", "IMAGE [OPTION]...",
-            "Shows where a VM would go, and why not elsewhere", .run = cmd_run,
+            "Shows which machine a new VM would run on, and why", .run = cmd_run,
             .options = run_request_options, .arguments = {0, 1, "/v1/images +"},
             .examples = "ppn explain debian-13 --memory 8G\n");

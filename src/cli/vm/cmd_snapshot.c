@@ -46,8 +46,8 @@ static int run_snapshot(struct cli *cli)
 static const struct cli_option snapshot_options[] = {CLI_TASK_OPTIONS(&task), {0}};
 
 CLI_COMMAND(cli_snapshot, "snapshot", "[rm] VM NAME",
-            "Keeps the present state of a VM's disk, or removes such a snapshot",
-            .run = run_snapshot, .options = snapshot_options, .arguments = {2, 3, "/v1/vms"},
+            "Creates or removes a snapshot of a VM's disk", .run = run_snapshot,
+            .options = snapshot_options, .arguments = {2, 3, "/v1/vms"},
             .examples = "ppn snapshot web before-upgrade\nppn snapshot rm web before-upgrade\n");
 
 static uint32_t seconds;
@@ -61,14 +61,15 @@ static int run_revert(struct cli *cli)
 }
 
 static const struct cli_option revert_options[] = {
-    {"--grace TIME", "force it off after this time (default 60s; Windows 15m)",
+    {"--grace TIME",
+     "force a VM off if it has not shut down after TIME (default: 60s, or 15m for Windows)",
      CLI_TIME(1, UINT32_MAX), .number = &seconds,
      .error = "--grace takes a time such as 10s or 5m"},
     CLI_DETACH_OPTIONS(&task),
     {0}};
 
 CLI_COMMAND(cli_revert, "revert", "VM NAME [--grace TIME]",
-            "Takes a VM back to a snapshot; its present state becomes one", .run = run_revert,
+            "Reverts a VM to a snapshot, saving its current state first", .run = run_revert,
             .options = revert_options, .arguments = {2, 2, "/v1/vms"},
             .examples = "ppn revert web before-upgrade\n");
 

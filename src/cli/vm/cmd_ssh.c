@@ -77,8 +77,9 @@ static int cmd_ssh(struct cli *cli)
 static const struct cli_option ssh_options[] = {{"--connect VM", .text = &connect_to}, {0}};
 
 CLI_COMMAND(cli_ssh, "ssh", "[OPTION OF SSH]... [USER@]VM [COMMAND]",
-            "Logs in to a VM, or runs a command there", .run = cmd_ssh, .options = ssh_options,
-            .order = CLI_OPTIONS_MIXED, .arguments = {1, CLI_MANY, "/v1/vms"},
+            "Logs in to a VM over SSH, or runs a command in it", .run = cmd_ssh,
+            .options = ssh_options, .order = CLI_OPTIONS_MIXED,
+            .arguments = {1, CLI_MANY, "/v1/vms"},
             .examples = "ppn ssh web\n"
                         "ppn ssh ppn@web.ppn uptime\n"
                         "ppn ssh -L 8080:localhost:80 web\n");
@@ -135,12 +136,12 @@ static int cmd_exec(struct cli *cli)
 }
 
 static const struct cli_option exec_options[] = {
-    {"-t", "give it a terminal", .flag = &terminal},
-    {"-i", .help = "changes nothing: the program always gets standard input"},
+    {"-t", "allocate a terminal for the program", .flag = &terminal},
+    {"-i", .help = "ignored; standard input is always passed to the program"},
     {0}};
 
 CLI_COMMAND(cli_exec, "exec", "[-t] [USER@]VM [--] PROGRAM [ARGUMENT]...",
-            "Runs a program in a VM, with exactly these arguments", .run = cmd_exec,
+            "Runs a program in a VM, passing its arguments unchanged", .run = cmd_exec,
             .options = exec_options, .order = CLI_OPTIONS_FIRST,
             .arguments = {1, CLI_MANY, "/v1/vms"}, .examples = "ppn exec web -- ls -l /var/www\n");
 

@@ -146,11 +146,12 @@ static int cmd_ssh_config(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--folder PATH", "where the keys for VMs are kept (default: ~/.ssh/ppn)", .text = &folder},
+    {"--folder PATH", "folder in which to store the keys for VMs (default: ~/.ssh/ppn)",
+     .text = &folder},
     {"--prepare VM", .text = &destination},
     {0}};
 
 CLI_COMMAND(cli_ssh_config, "ssh-config", "[--folder PATH]",
-            "Prints settings with which ssh, rsync, Ansible and editors reach VMs",
+            "Prints an SSH configuration for ssh, rsync, Ansible and editors",
             .run = cmd_ssh_config, .options = options, .arguments = {0, CLI_MANY, NULL},
             .examples = "ppn ssh-config >> ~/.ssh/config\n");

@@ -262,14 +262,15 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--dry-run", "only say where each VM would run, and how old its data is", .flag = &dry_run},
-    {"--stopped", "take them without starting them", .flag = &stopped},
+    {"--dry-run", "show where each VM would run and how old its data is, without failing over",
+     .flag = &dry_run},
+    {"--stopped", "fail over the VMs without starting them", .flag = &stopped},
     CLI_TASK_OPTIONS(&task),
     {0}};
 
 CLI_COMMAND(cli_takeover, "takeover", "NODE [VM...] [--dry-run] [--stopped] [--yes] [--detach]",
-            "Starts the VMs of a dead machine from their copies", .run = run, .options = options,
-            .arguments = {1, PPN_VMS_MAX + 1, "/v1/nodes|/v1/vms|..."},
+            "Starts a failed machine's VMs from their replicas (failover)", .run = run,
+            .options = options, .arguments = {1, PPN_VMS_MAX + 1, "/v1/nodes|/v1/vms|..."},
             .examples = "ppn takeover attic --dry-run\n"
                         "ppn takeover attic\n"
                         "ppn takeover attic web db\n");

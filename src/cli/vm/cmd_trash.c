@@ -185,15 +185,16 @@ static int cmd_rm(struct cli *cli)
 
 static const struct cli_option rm_options[] = {
     CLI_YES_OPTION(&given.yes),
-    {"--lost", "its machine is gone: free the name, and keep the VM off if the machine returns",
+    {"--lost",
+     "remove a VM whose machine is lost: free its name, and keep the VM off if the machine returns",
      .flag = &given.lost},
     CLI_FORCE_OPTION,
     {"-f", .take = refuse_f},
     {0}};
 
 CLI_COMMAND(cli_rm, "rm", "VM... [--lost] [--yes]",
-            "Puts VMs and their disks into the trash; a running VM is shut down first",
-            .run = cmd_rm, .options = rm_options, .arguments = {1, CLI_MANY, "/v1/vms|..."},
+            "Shuts VMs down and moves them and their disks to the trash", .run = cmd_rm,
+            .options = rm_options, .arguments = {1, CLI_MANY, "/v1/vms|..."},
             .examples = "ppn rm web\n");
 
 static int list(struct cli *cli)
@@ -346,12 +347,12 @@ static int cmd_trash(struct cli *cli)
 }
 
 static const struct cli_option trash_options[] = {
-    {"--name NAME", "restore: under this name", .text = &given.name},
-    {"--node NODE", "only on this node", .text = &given.node},
-    {"--yes", "empty: do not ask", .flag = &given.yes},
+    {"--name NAME", "with restore: give the VM this name", .text = &given.name},
+    {"--node NODE", "use only the trash on NODE", .text = &given.node},
+    {"--yes", "with empty: do not ask for confirmation", .flag = &given.yes},
     {0}};
 
 CLI_COMMAND(cli_trash, "trash", "[restore VM... | empty [VM...]]",
-            "Shows removed VMs, brings them back, or deletes their disks permanently",
-            .run = cmd_trash, .options = trash_options, .arguments = {0, CLI_MANY, "restore empty"},
+            "Lists, restores or permanently deletes removed VMs", .run = cmd_trash,
+            .options = trash_options, .arguments = {0, CLI_MANY, "restore empty"},
             .examples = "ppn trash restore web\n");

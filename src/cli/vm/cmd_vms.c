@@ -126,10 +126,10 @@ static int cmd_ps(struct cli *cli)
     return cli_finish(CLI_OK);
 }
 
-CLI_COMMAND(cli_ls, "ls", "", "Lists all VMs of the network", .run = cmd_ps,
-            .examples = "ppn ls\n");
+CLI_COMMAND(cli_ls, "ls", "", "Lists the VMs in the pool", .run = cmd_ps, .examples = "ppn ls\n");
 
-CLI_COMMAND(cli_ps, "ps", "", "The same as ls", .run = cmd_ps, .examples = "ppn ps --json\n");
+CLI_COMMAND(cli_ps, "ps", "", "Lists the VMs in the pool (an alias for ls)", .run = cmd_ps,
+            .examples = "ppn ps --json\n");
 
 /* ---- show ---- */
 
@@ -318,7 +318,7 @@ static int cmd_show(struct cli *cli)
     return cli_finish(code);
 }
 
-CLI_COMMAND(cli_show, "show", "VM", "Shows a VM with its addresses, and who reaches it",
+CLI_COMMAND(cli_show, "show", "VM", "Shows a VM's details, its addresses and who can reach it",
             .run = cmd_show, .arguments = {1, 1, "/v1/vms"}, .examples = "ppn show web\n");
 
 /* ---- all VMs of this machine ---- */
@@ -334,8 +334,8 @@ static int cmd_vms_off(struct cli *cli)
 }
 
 CLI_COMMAND(cli_vms_off, "vms-off", "",
-            "Shuts down all VMs of this machine and waits; they start again with ppn-node",
-            .run = cmd_vms_off, .examples = "ppn vms-off\n");
+            "Shuts down all VMs on this machine until ppn-node restarts", .run = cmd_vms_off,
+            .examples = "ppn vms-off\n");
 
 /* ---- logs ---- */
 
@@ -385,8 +385,9 @@ static int cmd_logs(struct cli *cli)
 
 static const struct cli_option logs_options[] = {
     {"-f, --follow", "keep showing new output", .flag = &follow},
-    {"-n, --tail LINES", "only the last lines", CLI_NUMBER(0, API_TAIL_LINES_MAX), .number = &tail},
-    {"--raw", "keep escape sequences", .flag = &raw},
+    {"-n, --tail LINES", "show only this many of the latest lines",
+     CLI_NUMBER(0, API_TAIL_LINES_MAX), .number = &tail},
+    {"--raw", "keep terminal escape sequences", .flag = &raw},
     {0}};
 
 CLI_COMMAND(cli_logs, "logs", "VM [-f] [-n LINES] [--raw]",

@@ -60,10 +60,10 @@ static int run(struct cli *cli)
 }
 
 static const struct cli_option options[] = {
-    {"--no-open", "only print the link", .flag = &no_open},
-    {"--port N", "listen on this port of 127.0.0.1 (default: a free one)", .text = &port},
+    {"--no-open", "print the link without opening a browser", .flag = &no_open},
+    {"--port N", "listen on this port of 127.0.0.1 (default: any free port)", .text = &port},
     {0}};
 
 CLI_COMMAND(cli_web, "web", "[--no-open] [--port N]",
-            "Opens the pool's page in a browser, by a link that works once", .run = run,
+            "Opens the web UI in a browser, using a single-use link", .run = run,
             .options = options, .examples = "ppn web\nppn web --no-open --port 8080\n");
