@@ -20,7 +20,6 @@ trap 'backup_end; counter_end; leave' EXIT
 mount --bind --make-shared "$work/media" "$work/media" || fail "no mount"
 plug_usb() { mount -t tmpfs -o size=1g none "$usb" || fail "no tmpfs"; }
 
-says() { grep -qE -- "$1" <<<"$said" || fail "ppn does not say \"$1\": $said"; }
 # From the page that the last command printed.
 keep_password() {
     sed -n 's/^  Password  *//p' <<<"$said" >"$work/password"
@@ -44,7 +43,7 @@ writes() { # NAME QEMU-IO-COMMAND...
     within 30 qemu-io "${commands[@]}" "$(disk_of "$1")" || fail "qemu-io"
 }
 switch_off() { # NAME
-    does kill "$1"
+    must_succeed on n1 ppn kill "$1"
     within 60 vm_is n1 "$1" stopped || fail "$1 does not stop"
 }
 keep_disk() { qemu-img convert -U -O raw "$(disk_of "$1")" "$2" || fail "qemu-img convert"; } # NAME FILE

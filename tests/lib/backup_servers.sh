@@ -16,7 +16,7 @@ up_with_servers() { # PATH-OF-THE-NODES
     lab plug n9 >/dev/null || fail "no machine for the servers"
     server=$(lab exec n9 -- ip -4 -j address show scope global | jq -r '[.[].addr_info[].local // empty][0]')
     halting_image n1
-    does run "${run_tiny[@]}" --disk 1G --name web --node n2
+    must_succeed on n1 ppn run "${run_tiny[@]}" --disk 1G --name web --node n2
     within 60 vm_is n1 web running || fail "web does not run"
     switch_off web
 }

@@ -19,6 +19,7 @@ machines=() next=0
 trap leave EXIT
 trap 'exit 1' INT TERM
 
+unset -f fail
 fail() {
     local name
     echo "FAILED: $*"

@@ -10,11 +10,11 @@ lets_in() { within 300 on n1 ppn ssh "$1" true || fail "no login to $1: $(on n1 
 # The guest does not flush it, so only QEMU's memory knows where it lies.
 sets_mark() { # VM VALUE
     lets_in "$1"
-    does ssh "$1" "echo known-text-$2 | dd of=/dev/vda seek=$mark_block bs=4096 conv=sync,notrunc oflag=direct"
+    must_succeed on n1 ppn ssh "$1" "echo known-text-$2 | dd of=/dev/vda seek=$mark_block bs=4096 conv=sync,notrunc oflag=direct"
 }
 has_mark() { # VM VALUE
     lets_in "$1"
-    does ssh "$1" "dd if=/dev/vda skip=$mark_block bs=4096 count=1 iflag=direct status=none | head -c 14"
+    must_succeed on n1 ppn ssh "$1" "dd if=/dev/vda skip=$mark_block bs=4096 count=1 iflag=direct status=none | head -c 14"
     tells "^known-text-$2"
 }
 disk_has_mark() { # QCOW2 VALUE
@@ -36,7 +36,7 @@ is_encrypted() { [ "$(field_of "$1" encrypted)" = true ] || fail "$1 is not encr
 clear_texts() { grep -rlaE -D skip --exclude-dir=images 'known-text-|PPN-TINY' "$lab_folder"/nodes/*/state "$@" 2>/dev/null; }
 nothing_in_clear() { [ -z "$(clear_texts "$@")" ] || fail "in clear: $(clear_texts "$@")"; } # [FILE...]
 is_off() { within 60 vm_is n1 "$1" stopped "${2-}" || fail "$1 is not off: $(on n1 ppn ps)"; } # VM [NODE]
-kills() { does kill "$1" && is_off "$1"; }                                                     # VM
+kills() { must_succeed on n1 ppn kill "$1" && is_off "$1"; }                                                     # VM
 # n1 comes back from a power cut while no other machine runs.
 n1_is_alone() {
     lab off n2

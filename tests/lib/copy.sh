@@ -3,11 +3,6 @@
 # For the tests of clone, export and import, after lab.sh. Commands go to n1.
 lab_folder=/run/ppn-lab/$LAB
 
-does() { said=$(on n1 ppn "$@" 2>&1) || fail "ppn $*: $said"; }
-is_refused() { # PATTERN ARGUMENT OF ppn...
-    said=$(on n1 ppn "${@:2}" 2>&1 </dev/null) && fail "ppn ${*:2} is not refused"
-    grep -qE -- "$1" <<<"$said" || fail "ppn ${*:2} does not say \"$1\": $said"
-}
 field_of() { vms n1 | jq -er --arg n "$1" --arg f "$2" '.vms[] | select(.name == $n) | .[$f]'; } # NAME FIELD
 folder_of() { echo "$lab_folder/nodes/$(field_of "$1" node)/state/vms/$(field_of "$1" id)"; }    # NAME
 # Unfinished copies, and temporary snapshots.

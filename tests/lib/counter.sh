@@ -35,7 +35,6 @@ counter_run() { # FROM NAME [OPTION OF ppn run...]
         fail "run $name: $(cat "$work/run")"
     counter_counts "$from" "$name"
 }
-vm_field() { vms "$1" | jq -er --arg n "$2" --arg f "$3" '.vms[] | select(.name == $n) | .[$f]'; } # FROM NAME FIELD
 vm_folder() { echo "$lab_folder/nodes/$(vm_field "$1" "$2" node)/state/vms/$(vm_field "$1" "$2" id)"; } # FROM NAME
 # All lines that the VM has acknowledged so far, on any node.
 counter_lines() { cat "$work/acknowledged/$(vm_field "$1" "$2" id)" 2>/dev/null; } # FROM NAME

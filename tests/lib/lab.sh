@@ -22,6 +22,7 @@ test_command=("$0" "$@")
 PATH=/usr/sbin:/usr/bin:$PATH # the programs of tools/packages, before wrappers that a user has installed
 . "$root/tests/lib/wait.sh"
 . "$root/tests/lib/commands.sh"
+. "$root/tests/lib/assert.sh"
 # Reports go to files, where the lab finds them: tests discard much of what programs print.
 export ASAN_OPTIONS=abort_on_error=1:log_path=/run/ppn-lab/$LAB/sanitizer UBSAN_OPTIONS=abort_on_error=1:print_stacktrace=1
 # The test fails at its end, even if this runs in a subshell or with its output discarded.

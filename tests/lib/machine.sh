@@ -22,6 +22,8 @@ command -v mmdebstrap >/dev/null || skip "needs mmdebstrap; run: sudo tools/inst
 . "$root/tests/lib/wait.sh"
 # shellcheck source=tests/lib/commands.sh
 . "$root/tests/lib/commands.sh"
+# shellcheck source=tests/lib/assert.sh
+. "$root/tests/lib/assert.sh"
 
 # machine_archive SUITE: sets $archive, a tar file with the root of a Debian machine: what
 # every installation has, git and sudo. Made when it is missing or would be made of something else.

@@ -2,14 +2,9 @@
 # shellcheck shell=bash
 # Sourced after counter.sh, by the tests of moves.
 # shellcheck disable=SC2154 # counter.sh sets work and lab_folder
-has_said() { grep -qE -- "$1" "$work/said"; }
 # The command waits for ever for a daemon that is gone.
 asks_move() { on "$1" deadline 180 ppn move "${@:2}" </dev/null >"$work/said" 2>&1; } # FROM ARGUMENT...
 moves() { asks_move "$@" || fail "move ${*:2}: $(cat "$work/said")"; }
-is_refused() { # PATTERN FROM ARGUMENT...
-    asks_move "${@:2}" && fail "move ${*:3} is not refused: $(cat "$work/said")"
-    has_said "$1" || fail "move ${*:3} does not say \"$1\": $(cat "$work/said")"
-}
 all_see() { # NAME STATE WHERE
     local node
     for node in $(seq -f 'n%g' "$nodes"); do vm_is "$node" "$@" || return 1; done

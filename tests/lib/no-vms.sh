@@ -11,8 +11,8 @@ guard=patiently
 
 answers() { on "$1" ppn "${@:3}" --json 2>/dev/null >"$work/said"; jq -es "last | $2" "$work/said"; } # FROM CONDITION ARGUMENT...
 comes_to_answer() { within 120 answers "$@" || fail "ppn ${*:3} on $1 has not $2: $(cat "$work/said")"; }
-says() { asks "${@:2}"; has_said "$1"; } # PATTERN FROM ARGUMENT...
-comes_to_say() { within 120 says "$@" || must_say "$1"; }
+ppn_prints() { asks "${@:2}"; has_said "$1"; } # PATTERN FROM ARGUMENT...
+comes_to_say() { within 120 ppn_prints "$@" || must_say "$1"; }
 
 # The daemon asks uname for the architecture, and setarch changes that answer. The package for arm64 brings neither
 # OVMF nor QEMU's emulator, so both are hidden.

@@ -17,6 +17,7 @@ is_undisturbed() {
 }
 if_stalled() { if is_undisturbed; then patiently "$@"; else "$@"; fi; } # COMMAND...
 eval "once_$(declare -f on)" # once_on is the `on` of lab.sh
+unset -f on
 on() { # NODE COMMAND...
     if [[ ${*:2} =~ ^((timeout|deadline)\ [0-9]+\ )?ppn\  && ! $3 =~ ^(status|nodes|ps)$ ]]; then
         if_stalled once_on "$@"
@@ -25,7 +26,6 @@ on() { # NODE COMMAND...
     fi
 }
 
-prints() { contains -E -- "$1" <<<"$("${@:2}" 2>&1)"; } # PATTERN COMMAND...: whatever its exit status
 all_are_alive() {
     local node
     for node in $(seq -f 'n%g' "$nodes"); do

@@ -9,7 +9,7 @@ setting_of() { sed -n "s/^$2 = //p" "$lab_folder/$1.conf" | tr -s ', ' '\n'; } #
 
 # Makes the machine a device, as wg-quick would. Sets $page to the address of the page and of DNS.
 becomes_device() { # MACHINE NAME OPTION...
-    does device add "${@:2}" --file "$lab_folder/$1.conf"
+    must_succeed on n1 ppn device add "${@:2}" --file "$lab_folder/$1.conf"
     connects "$1"
 }
 connects() { # MACHINE: with the settings in $lab_folder/MACHINE.conf

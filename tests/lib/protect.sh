@@ -2,13 +2,8 @@
 # shellcheck shell=bash
 # Sourced after counter.sh, by the tests of copies on a second machine.
 # shellcheck disable=SC2154 # counter.sh sets work and lab_folder
-has_said() { grep -qE -- "$1" "$work/said"; }
 asks_protect() { on "$1" deadline 300 ppn protect "${@:2}" >"$work/said" 2>&1; } # FROM ARGUMENT...
 protects() { asks_protect "$@" || fail "protect ${*:2}: $(cat "$work/said")"; }
-is_refused() { # PATTERN FROM ARGUMENT...
-    asks_protect "${@:2}" && fail "protect ${*:3} is not refused: $(cat "$work/said")"
-    has_said "$1" || fail "protect ${*:3} does not say \"$1\": $(cat "$work/said")"
-}
 copy_is() { # FROM NAME STATE [WHERE]
     vms "$1" | jq -e --arg n "$2" --arg s "$3" --arg w "${4-}" \
         '.vms[] | select(.name == $n) | .copy_state == $s and ($w == "" or .copy_node == $w)'

@@ -26,11 +26,11 @@ app_data() { # ROOT
 app_data_is_found() {
     local found
     say "files open at the app's data, and are found across its folders"
-    does files shop
-    says 'folder .* payroll'
+    must_succeed on n1 ppn files shop
+    output_must_match 'folder .* payroll'
     found=$(on n1 ppn files shop --search OFFER -r --json | jq -c '[.files[].path, .incomplete]')
     [ "$found" = '["/app/data/payroll/offers","/app/data/Shared/2026/Offer & 100%.txt",false]' ] || fail "the search: $found"
-    is_refused 'is no app' put-back shop:/app/data/payroll
+    must_fail_with 'is no app' on n1 ppn put-back shop:/app/data/payroll
 }
 
 in_shop() { on n1 ppn ssh shop "$1"; }
@@ -59,33 +59,33 @@ RECIPE
 # The new VM has the old one's name, so it is offered the old one's backups.
 shop_becomes_an_app() { # --encrypt|--no-encrypt
     switch_off shop
-    does rm shop --yes
+    must_succeed on n1 ppn rm shop --yes
     tiny_image n1
     shop_recipe
-    does up "$work/shop.yaml" --allow-emulation --node n1 "$1"
+    must_succeed on n1 ppn up "$work/shop.yaml" --allow-emulation --node n1 "$1"
 }
 
 app_data_goes_back() {
     say "a file and a folder go back into the running app"
-    does put-back 'shop:/app/data/Shared/2026/Offer & 100%.txt'
-    says '1 file was put back'
-    does put-back shop:/app/data/Shared
+    must_succeed on n1 ppn put-back 'shop:/app/data/Shared/2026/Offer & 100%.txt'
+    output_must_match '1 file was put back'
+    must_succeed on n1 ppn put-back shop:/app/data/Shared
     [ "$(in_shop 'cd /srv/data/Shared && cat 2026/Offer* late line* && ls .. && touch /srv/slow' | xargs)" = 'offer late odd Shared' ] ||
         fail "the guest has: $(in_shop 'find /srv/data')"
 
     say "the reader waits for a slow guest, and the VM takes no other task meanwhile"
     put_back_begins /app/data/Large/film
-    is_refused 'busy with a task' put-back shop:/app/data/Shared
+    must_fail_with 'busy with a task' on n1 ppn put-back shop:/app/data/Shared
     in_shop 'sleep 2; rm /srv/slow' || fail "no shell"
-    does tasks wait "$task"
+    must_succeed on n1 ppn tasks wait "$task"
     [ "$(in_shop 'touch /srv/full; tail -c +14680065 /srv/data/Large/film')" = end ] || fail "the large file differs"
 
     say "refusals name their cause, and no record names a file"
-    is_refused '1 could not be written. The disk is full' put-back shop:/app/data/payroll
-    is_refused "outside the app's data" put-back shop:/app/data/out/fstab
-    is_refused 'no file of that name' put-back shop:/app/data/payroll/gone
+    must_fail_with '1 could not be written. The disk is full' on n1 ppn put-back shop:/app/data/payroll
+    must_fail_with "outside the app's data" on n1 ppn put-back shop:/app/data/out/fstab
+    must_fail_with 'no file of that name' on n1 ppn put-back shop:/app/data/payroll/gone
     in_shop 'rm /srv/full; mv /var/lib/ppn-app/recipe/scripts/restore /srv' || fail "no shell"
-    is_refused 'no restore script' put-back shop:/app/data/payroll
+    must_fail_with 'no restore script' on n1 ppn put-back shop:/app/data/payroll
     in_shop 'touch /srv/slow; mv /srv/restore /var/lib/ppn-app/recipe/scripts' || fail "no shell"
     { on n1 ppn tasks --json && on n1 ppn history --json; } | lacks payroll || fail "a record names a folder"
 }

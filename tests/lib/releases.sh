@@ -47,7 +47,6 @@ found_with_010() { # NODES
 }
 
 rejoin() { on "$1" ppn-node --rejoin --state-dir "$work/nodes/$1/state"; } # NODE
-vm_field() { vms "$1" | jq -er --arg n "$2" ".vms[] | select(.name == \$n) | .$3"; } # NODE NAME FIELD
 serves() { [ "$(on "$1" curl -s --noproxy '*' -m 5 "http://$2")" = "$3" ]; } # NODE URL TEXT
 
 qemu_pids() {

@@ -2,7 +2,6 @@
 # shellcheck shell=bash
 # For the tests of snapshots, after lab.sh. Commands go to n1.
 
-does() { said=$(on n1 ppn "$@" 2>&1) || fail "ppn $*: $said"; }
 listed() { on n1 ppn snapshots "$1" --json | jq -r '[.snapshots[] | .name + ":" + .guest] | join(" ")'; } # VM
 lists() { [ "$(listed "$1")" = "$2" ] || fail "the list of $1 is \"$(listed "$1")\", not \"$2\""; }     # VM LIST
 list_is_disk() { # VM DISK

@@ -15,8 +15,8 @@ books_starts() { # KIND: plain, ide, encrypted or sealed
     sealed) options=(--isolation sealed) ;;
     esac
     sector_image n1 --defsym BUSY=1
-    does n1 run "${run_sector[@]}" --node n1 --name books --no-copy "${options[@]}"
-    does n1 protect books --on n2 --every 1h
+    must_succeed ppn_via n1 run "${run_sector[@]}" --node n1 --name books --no-copy "${options[@]}"
+    must_succeed ppn_via n1 protect books --on n2 --every 1h
     writes
 }
 # The guest has all that it wrote before, and writes once more.
@@ -26,7 +26,7 @@ writes() {
     written=$markers
 }
 saw_no_error() {
-    does "$owner" logs books
+    must_succeed ppn_via "$owner" logs books
     ! has_said '!' || fail "the guest got an error from its disk"
 }
 senders() { program_pids "$owner" ppn-log-send; }
@@ -41,7 +41,7 @@ in_step_after() { # COUNT
 keeps_log() { # ARGUMENT OF ppn...
     local before
     before=$(logs_begun)
-    does "$owner" "$@"
+    must_succeed ppn_via "$owner" "$@"
     writes
     in_step "$owner" books
     [ "$(logs_begun)" = "$before" ] || fail "ppn $* has ended the write log"
@@ -49,7 +49,7 @@ keeps_log() { # ARGUMENT OF ppn...
 renews_log() { # ARGUMENT OF ppn...
     local before
     before=$(logs_begun)
-    does "$owner" "$@"
+    must_succeed ppn_via "$owner" "$@"
     in_step_after "$before"
 }
 swap_roles() { read -r owner holder <<<"$holder $owner"; }

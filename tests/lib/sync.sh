@@ -23,9 +23,9 @@ sync_becomes() { # FROM NAME STATE [CAUSE]
 in_step() { sync_becomes "$1" "$2" in-step; } # FROM NAME
 # The guest of one sector. No round comes by itself, so only the write log can bring its writes to the holder.
 sync_run() { # NODE NAME HOLDER [OPTION OF ppn run...]
-    does "$1" run "${run_sector[@]}" --node "$1" --name "$2" --no-copy "${@:4}"
-    does "$1" protect "$2" --on "$3" --every 1h
-    does "$1" protect "$2" --sync
+    must_succeed ppn_via "$1" run "${run_sector[@]}" --node "$1" --name "$2" --no-copy "${@:4}"
+    must_succeed ppn_via "$1" protect "$2" --on "$3" --every 1h
+    must_succeed ppn_via "$1" protect "$2" --sync
     in_step "$1" "$2"
 }
 program_pids() { # NODE PROGRAM
@@ -37,5 +37,5 @@ program_pids() { # NODE PROGRAM
 takes_over() { # FROM DEAD: the plan is in $work/plan
     within 120 asks "$1" takeover "$2" --dry-run --json || fail "no plan: $(cat "$work/said")"
     grep '^{' "$work/said" >"$work/plan"
-    does "$1" takeover "$2" --yes
+    must_succeed ppn_via "$1" takeover "$2" --yes
 }

@@ -3,7 +3,6 @@
 # Sourced after counter.sh, by the tests of takeovers.
 # shellcheck disable=SC2154 # counter.sh sets work and lab_folder
 now_ms() { date +%s%3N; }
-has_said() { grep -qE -- "$1" "$work/said"; }
 must_say() { has_said "$1" || fail "it does not say \"$1\": $(cat "$work/said")"; }
 # Outside the node, so that the command outlives a power cut.
 outside() { # NODE ARGUMENT...
@@ -12,21 +11,20 @@ outside() { # NODE ARGUMENT...
 }
 asks() { ${guard-} outside "$@" >"$work/said" 2>&1; } # a test with patience.sh sets guard=if_stalled
 # While a machine is off, the others have fewer peers for an indirect probe, and a short stall makes one suspect.
-does() { # FROM ARGUMENT...
-    local end=$((SECONDS + 60))
+# This repeats the command after such a refusal. It prints the output, and also leaves it in $work/said.
+ppn_via() { # FROM ARGUMENT...
+    local end=$((SECONDS + 60)) status=0
     until asks "$@"; do
-        has_said 'just now \(suspect\)' && ((SECONDS < end)) || fail "ppn ${*:2}: $(cat "$work/said")"
+        has_said 'just now \(suspect\)' && ((SECONDS < end)) || { status=1 && break; }
         sleep 1
     done
-}
-is_refused() { # PATTERN FROM ARGUMENT...
-    asks "${@:2}" && fail "ppn ${*:3} is not refused: $(cat "$work/said")"
-    must_say "$1"
+    cat "$work/said"
+    return $status
 }
 # A change that the copy has when the command returns. On a busy machine it may warn instead, and its advice is followed.
 changes() { # FROM ARGUMENT...
-    does "$@"
-    ! has_said 'takeover could' || does "$1" protect "$(sed -n 's/.*ppn protect //p' "$work/said")"
+    must_succeed ppn_via "$@"
+    ! has_said 'takeover could' || must_succeed ppn_via "$1" protect "$(sed -n 's/.*ppn protect //p' "$work/said")"
 }
 has_copy() { # FROM NAME HOLDER [SINCE-MS]
     vms "$1" | jq -e --arg n "$2" --arg h "$3" --argjson t "${4:-0}" \

@@ -15,7 +15,6 @@ uefi_image() { # NODE NAME [OPTION...]
 uefi_size=(--memory 256M --disk 1G --allow-emulation)
 
 field() { vms "$1" | jq -r --arg n "$2" --arg f "$3" '.vms[] | select(.name == $n) | .[$f] // ""'; } # NODE VM FIELD
-says() { [[ $(field "$1" "$2" "$3") =~ $4 ]]; } # NODE VM FIELD PATTERN
 booted_by_uefi() { on "$1" ppn ssh "$2" test -d /sys/firmware/efi; } # NODE VM
 
 # Starts the daemon on a machine where the package ovmf seems not to be installed.

@@ -6,7 +6,6 @@ vendor=203.0.113.10
 offers=/run/ppn-lab/$LAB/offers
 acknowledged=/run/ppn-lab/$LAB/acknowledged
 
-does() { said=$(on n1 ppn "$@" 2>&1) || fail "ppn $*: $said"; }
 field() { on "${2:-n1}" ppn ps --json | jq -r --arg key "$1" '.vms[] | select(.name == "notes") | .[$key]'; } # KEY [NODE]
 field_is() { [ "$(field "$1" "${3-}")" = "$2" ]; }                                                          # KEY VALUE [NODE]
 task() { on n1 ppn tasks notes --json | jq -r ".task | $1"; }
@@ -40,17 +39,17 @@ becomes_app() {
     tar -cC "$recipe" . | on n1 ppn ssh notes -- 'mkdir /srv/new && tar -xC /srv/new && sh /srv/new/ppn-app apply /srv/new' >/dev/null &&
         curl -sf --unix-socket "/run/ppn-lab/$LAB/nodes/n1/ppn.sock" http://ppn/v1/vms/notes/change -d '{"app":"notes"}' >/dev/null ||
         fail "the VM does not become an app"
-    does publish notes 8080:80 --on n1
-    does publish notes 8007:7 --on n1
+    must_succeed on n1 ppn publish notes 8080:80 --on n1
+    must_succeed on n1 ppn publish notes 8007:7 --on n1
     door=10.99.0.1:8080
     within 30 version_is 1 || fail "the app does not answer"
 }
 
-asks() { ip netns exec "ppn-$LAB-$1" curl -sf --noproxy '*' -m "${3:-10}" "http://$2"; } # FROM ADDRESS/PATH [SECONDS]
-version_is() { [ "$(asks n9 "$door/version")" = "$1" ]; }
-writes() { [ "$(asks n9 "$door/cgi-bin/add?$1" "${2-}")" = stored ] && echo "$1" >>"$acknowledged"; } # NOTE [SECONDS]
-lost_notes() { asks n9 "$door/notes" | grep -avxFf - "$acknowledged"; }
+http_get() { ip netns exec "ppn-$LAB-$1" curl -sf --noproxy '*' -m "${3:-10}" "http://$2"; } # FROM ADDRESS/PATH [SECONDS]
+version_is() { [ "$(http_get n9 "$door/version")" = "$1" ]; }
+writes() { [ "$(http_get n9 "$door/cgi-bin/add?$1" "${2-}")" = stored ] && echo "$1" >>"$acknowledged"; } # NOTE [SECONDS]
+lost_notes() { http_get n9 "$door/notes" | grep -avxFf - "$acknowledged"; }
 ends_as() { # VERSION: with open ports, and with every note that was acknowledged
-    within 180 version_is "$1" || fail "the app is not at version $1: $(asks n9 "$door/version"; on n1 ppn tasks notes)"
+    within 180 version_is "$1" || fail "the app is not at version $1: $(http_get n9 "$door/version"; on n1 ppn tasks notes)"
     [ -z "$(lost_notes)" ] || fail "these notes are lost: $(lost_notes)"
 }

@@ -5,7 +5,7 @@
 servers=()
 devices=$work/sys/bus/usb/devices address=1
 mkdir -p "$devices" "$work/nodes/dev/bus/usb/001" "$work/dev"
-plug() { # PORT VENDOR:PRODUCT NAME [FILE=TEXT...]
+plug_device() { # PORT VENDOR:PRODUCT NAME [FILE=TEXT...]
     local folder=$work/new pair
     for pair in busnum=1 "devnum=$((++address))" "idVendor=${2%:*}" "idProduct=${2#*:}" "product=$3" "${@:4}"; do
         install -D -m 644 /dev/stdin "$folder/${pair%%=*}" <<<"${pair#*=}"
