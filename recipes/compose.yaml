@@ -3,7 +3,7 @@
 # /etc/compose/files names it and its overrides, and /etc/compose/external what the project expects to exist.
 name: compose
 title: Docker Compose
-description: Any program that comes as a Compose file.
+description: Run any application that comes with a Docker Compose file.
 system: debian-13
 memory: 2G
 data: /srv/compose

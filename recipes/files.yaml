@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: ISC
 name: files
 title: Shared folders
-description: Folders for Windows, macOS and Linux, each with its own people, Previous Versions and a recycle bin.
+description: Folders for Windows, macOS and Linux, with permissions, previous versions and a recycle bin.
 system: debian-13
 memory: 1G
 lan: true

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: ISC
 name: website
 title: Website
-description: WordPress, for the office or under a domain of your own.
+description: A WordPress site for your office network or your own domain.
 system: debian-13
 memory: 1G
 ports: [80]
@@ -73,7 +73,7 @@ setup: |
   # A site that exists gets a new WordPress only from ppn update, which can revert it.
   rm -rf /usr/local/share/wordpress.new
   [ -e /etc/apache2/sites-enabled/website.conf ] || website-update fetch ||
-      echo "The site begins with Debian's WordPress. The next update tries again."
+      echo "The site uses Debian's WordPress for now. The next update will retry the download."
   # Apache serves the site only after it has its owner.
   website-update install
   (umask 077 && printf '%s\t%s\t%s\n' - owner "$PASSWORD" >"$PPN_LOGINS")

@@ -57,7 +57,7 @@ def compare(what: str, work: Callable[[str, int], None]) -> None:
 
 def take_version() -> tuple[int, int]:
     """Return the bytes in use, with metadata, and all that were written to the disk, of which a copy gets each once."""
-    if "was taken" not in run("files", "version-take"):
+    if "was saved" not in run("files", "version-take"):
         sys.exit("bench: no version was taken")
     run("sync", "-f", VOLUME, "/srv")
     disk = os.stat("/srv").st_dev

@@ -67,7 +67,7 @@ def report(arguments: list[str]) -> None:
             store.set_sync(arguments == ["yes"])
             volume.commit_often(arguments == ["yes"])
         except FAILURES:
-            print("problem sync-not-applied warning The change of Copy every save is not in force for the folders yet.")
+            print("problem sync-not-applied warning The folders do not use the new replication setting yet.")
     if usage := volume.usage():
         print("usage", *usage)
     for problem in problems():
@@ -78,7 +78,7 @@ def run_action(name: str, person: str, text: bytes) -> Json:
     """Run an action with the fields in this JSON text."""
     actions: dict[str, common.Action] = {key: each for table in offered("ACTIONS") for key, each in table.items()}
     if name not in actions:
-        raise Refused("not_found", f'There is no action "{name}". These exist: {", ".join(sorted(actions))}.')
+        raise Refused("not_found", f'There is no action "{name}". Available actions: {", ".join(sorted(actions))}.')
     if person and name not in ACTIONS_OF_PEOPLE:
         raise Refused("denied", "Only the owner can do that.")
     try:

@@ -64,7 +64,7 @@ class Request:
         value = self.fields.get(name)
         if value is None or value == "":
             if default is None:
-                raise Refused("invalid", f'The field "{name}" is empty. Fill it in.', name)
+                raise Refused("invalid", f'The field "{name}" is required. Enter a value.', name)
             return default
         if not isinstance(value, str) or "\0" in value:
             raise Refused("invalid", f'The field "{name}" must be text.', name)

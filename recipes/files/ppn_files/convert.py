@@ -256,7 +256,7 @@ def _build(tree: Path, previous: Path | None) -> None:
 
 
 def _convert() -> None:
-    print("Converting the shared folder and its versions. It is closed until that is done.", flush=True)
+    print("Converting the shared folder and its versions. It is unavailable until this finishes.", flush=True)
     volume.need_subvolume(NEW_DATA)
     trees = _version_trees(SOURCE / "versions")
     _move_contents([SOURCE / "files", *trees.values()])
@@ -330,8 +330,8 @@ def problems() -> list[Json]:
     """Say why the share is closed."""
     if not SOURCE.exists() or common.is_mounted():
         return []
-    return [volume.problem("converting", "warning", "It is closed while it is converted, which can take hours. Do not "
-                           "go back to a snapshot. If the setup has failed, set the app up again: it then goes on.")]
+    return [volume.problem("converting", "warning", "The folder is offline for conversion, which can take hours. "
+                           "Do not revert to a snapshot. If setup failed, set the app up again to resume.")]
 
 
 if __name__ == "__main__":

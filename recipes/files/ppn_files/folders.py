@@ -18,7 +18,7 @@ def setup() -> None:
     common.need_volume()
     full_control = os.environ.get("FULL_CONTROL", "yes")
     if full_control not in ("yes", "no"):
-        raise Refused("invalid", "FULL_CONTROL must be yes or no. Set one of these.")
+        raise Refused("invalid", "FULL_CONTROL must be yes or no. Set it to one of these values.")
     samba.LOCAL_CONF.touch()
     with store.change(rewrite=True) as config:
         config.full_control = full_control == "yes"
@@ -52,30 +52,31 @@ def set_rights(config: Config, folder: Folder, request: Request) -> None:
     """Take the rights that the request names. The others stay."""
     folder.everyone = request.text("everyone", folder.everyone)
     if folder.everyone not in RIGHTS:
-        raise Refused("invalid", "The right of everyone must be none, read or write.", "everyone")
+        raise Refused("invalid", "The permission for everyone must be none, read or write.", "everyone")
     rights = request.fields.get("rights") or {}
     if not isinstance(rights, dict) or any(right not in RIGHTS for right in rights.values()):
-        raise Refused("invalid", "Each person's right must be none, read or write.", "rights")
+        raise Refused("invalid", "Each person's permission must be none, read or write.", "rights")
     for person, right in rights.items():
         if right == "none":
             folder.rights.pop(person, None)
         elif person in config.logins and person != OWNER:
             folder.rights[person] = right
         else:
-            raise Refused("not_found", "One of these people has no login here. Give her this app first.", "rights")
+            raise Refused("not_found", "One of these people has no login here. Give them access to this app first.",
+                          "rights")
 
 
 def answer(folder: Folder, verb: str) -> Json:
     """Confirm a change, and remind of the right that no person's own right can lower."""
     note = {"none": "", "read": " Everyone can read it.", "write": " Everyone can read and write in it."}
-    return {"message": f'The folder "{folder.name}" is {verb}.{note[folder.everyone]}', "name": folder.name}
+    return {"message": f'The folder "{folder.name}" was {verb}.{note[folder.everyone]}', "name": folder.name}
 
 
 def find_ordinary(config: Config, request: Request) -> Folder:
     """Return the shared folder that the request names, unless it is a person's own."""
     folder = config.find(request.text("name"))
     if folder.person:
-        raise Refused("conflict", f'"{folder.name}" is a person\'s own folder, and stays hers while she has a login. '
+        raise Refused("conflict", f'"{folder.name}" is a personal folder for as long as its owner has a login. '
                       "To share files, add another folder.", "name")
     return folder
 
@@ -85,8 +86,8 @@ def add(request: Request) -> Json:
     common.need_volume()
     with store.change() as config:
         if sum(not folder.person for folder in config.folders) >= MAX_FOLDERS:
-            raise Refused("conflict", f"There are {MAX_FOLDERS} folders, removed ones included, which is the limit. "
-                          "Make a subfolder in one of them instead.")
+            raise Refused("conflict", f"You have reached the limit of {MAX_FOLDERS} folders, including removed ones. "
+                          "Create a subfolder in an existing folder instead.")
         folder = config.add(checked_name(request.text("name"), other_names(config), "name"))
         set_rights(config, folder, request)
     return answer(folder, "added")
@@ -130,7 +131,7 @@ def delete(request: Request) -> Json:
         config.deleted.append(folder.directory)
         store.write(config)  # If the power fails now, the directory is listed as removed again.
         recycle.discard([DATA / folder.directory])
-    return {"message": f'The folder "{folder.name}" is deleted. {recycle.ROOM_NOTE}'}
+    return {"message": f'The folder "{folder.name}" was deleted. {recycle.ROOM_NOTE}'}
 
 
 def entry(config: Config, folder: Folder) -> Json:
@@ -151,7 +152,7 @@ def forms() -> list[Json]:
     labels = ("No access", "Read", "Read and write")
     choices = [{"value": right, "label": label} for right, label in zip(RIGHTS, labels)]
     everyone = field("everyone", "Everyone", "choice", choices=choices,
-                     help="Each person can do at least this, also those whom you add later.")
+                     help="The minimum access for everyone, including people you add later.")
     rights = field("rights", "People", "rights", help='The login "owner" can always read and write.')
     new_name = field("new_name", "Name")
     return [
@@ -161,11 +162,12 @@ def forms() -> list[Json]:
          "help": "People whose access changes are disconnected for a moment, so they should save their files first.",
          "fields": [new_name, everyone, rights]},
         {"name": "folder-remove", "label": "Remove", "kind": "folder", "entry": True, "danger": True, "fields": [],
-         "help": "Nobody can open it any more. Its files stay, and you can restore it."},
+         "help": "The folder will no longer be shared. Its files are kept, and you can restore it later."},
         {"name": "folder-restore", "label": "Restore", "kind": "folder", "entry": True, "fields": [new_name],
-         "help": 'It gets its people back. The folder of a person who has left opens only for "owner" at first.'},
-        {"name": "folder-delete", "label": "Delete for good", "kind": "folder", "entry": True, "danger": True,
-         "help": "All its files are deleted. Only a backup can bring them back.", "fields": []},
+         "help": 'Permissions are restored too. If the folder belonged to someone who has left, '
+                 'only "owner" can open it at first.'},
+        {"name": "folder-delete", "label": "Delete permanently", "kind": "folder", "entry": True, "danger": True,
+         "help": "All files in the folder will be deleted. You can only recover them from a backup.", "fields": []},
     ]
 
 
@@ -176,7 +178,7 @@ def status() -> Status:
     return {"entries": [entry(config, folder) for folder in config.folders], "actions": forms(),
             "facts": [fact("windows-name", "Name for Windows", "text", host.upper()[:NETBIOS_NAME_LENGTH]),
                       fact("mdns-name", "Name for Macs and phones", "text", f"{host}.local"),
-                      fact("flushes-writes", "Saves files at once", "text", "yes" if common.load("sync") else "no")]}
+                      fact("flushes-writes", "Saves files immediately", "text", "yes" if common.load("sync") else "no")]}
 
 
 def problems() -> list[Json]:
@@ -185,7 +187,7 @@ def problems() -> list[Json]:
         store.catch_up()
     except (OSError, subprocess.SubprocessError):
         return [{"code": "rights-not-applied", "severity": "error",
-                 "message": "The last change of folders or logins is not in force yet. If the disk is full, grow it."}]
+                 "message": "The last change to folders or logins is not applied yet. If the disk is full, grow it."}]
     return []
 
 

@@ -125,13 +125,13 @@ def checked_name(text: str, taken: Iterable[str], field: str) -> str:
     """Return a name for a folder, with umlauts composed as clients send them, or refuse it."""
     name = unicodedata.normalize("NFC", text)
     if fault := character_fault(name):
-        raise Refused("invalid", f"A folder's name {fault}. Choose another name.", field)
+        raise Refused("invalid", f"A folder name {fault}. Choose another name.", field)
     if len(name) > MAX_NAME_LENGTH or len(name.encode()) > MAX_NAME_BYTES:
         limit = f"{MAX_NAME_LENGTH} characters and {MAX_NAME_BYTES} bytes"
-        raise Refused("invalid", f"A folder's name has at most {limit}. Choose a shorter one.", field)
+        raise Refused("invalid", f"A folder name can have at most {limit}. Choose a shorter one.", field)
     if name_key(name) in RESERVED or name.endswith("$") or "@GMT-" in name:
         raise Refused("invalid", f'"{name}" has a special meaning for Windows or Samba. Choose another name.', field)
     for other in taken:
         if name_key(other) == name_key(name):
-            raise Refused("conflict", f'The folder "{other}" exists already. Choose another name.', field)
+            raise Refused("conflict", f'The folder "{other}" already exists. Choose another name.', field)
     return name

@@ -87,8 +87,8 @@ def problems() -> list[Json]:
     if not left or not all(left) or left.count(max(left)) < 2:
         return []
     return [{"code": "people-locked-out", "severity": "warning",
-             "message": "Its people have lost their logins, as after a restore or in a clone. If they need it, "
-                        "give it to them under People. They get new passwords."}]
+             "message": "People have lost their logins, which happens after a restore or in a clone. "
+                        "Give them access again under People. They will get new passwords."}]
 
 
 def status() -> Status:

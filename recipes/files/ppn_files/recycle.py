@@ -12,7 +12,7 @@ from .common import DATA, Action, Command, Json, Request, Status, fact
 
 KEEP_DAYS = 30
 DELETING = DATA / ".deleting"  # A rename cannot leave the subvolume.
-ROOM_NOTE = "The room becomes free when the last version with these files has expired."
+ROOM_NOTE = "The disk space is freed once all previous versions that contain these files have expired."
 
 
 def bins() -> list[Path]:
@@ -73,7 +73,7 @@ def status() -> Status:
     """Describe the recycle bins."""
     return {"facts": [fact("recycle-days", "Days in the recycle bin", "number", KEEP_DAYS)],
             "actions": [{"name": "recycle-empty", "label": "Empty the recycle bins", "kind": "version", "danger": True,
-                         "help": "This empties the bin of every folder, also of people's own.", "fields": []}]}
+                         "help": "This empties the recycle bins of all shared and personal folders.", "fields": []}]}
 
 
 ACTIONS: dict[str, Action] = {"recycle-empty": empty}

@@ -47,7 +47,7 @@ def read() -> Config:
     """Return the folders and logins."""
     state = common.load("folders")
     if state.pop("format", FORMAT) != FORMAT:
-        raise Refused("conflict", "A newer PPN has set up these folders. Run ppn up files with that version.")
+        raise Refused("conflict", "These folders were set up by a newer PPN. Run ppn up files with that version.")
     if state:
         state["logins"] = {person: Login(**login) for person, login in state["logins"].items()}
         state["folders"] = [Folder(**folder) for folder in state["folders"]]
@@ -137,7 +137,7 @@ def change(rewrite: bool = False, wait: float = 30) -> Iterator[Config]:
         config = read()
         yield config
         if OWNER not in config.logins or not (rewrite or common.load("folders")):
-            raise Refused("busy", "The shared folders are still being set up. Try again when that has ended.")
+            raise Refused("busy", "The shared folders are still being set up. Try again when setup has finished.")
         APPLIED.unlink(missing_ok=True)
         write(config)
         seen = passwords_time()

@@ -160,18 +160,20 @@ def problems() -> list[Json]:
     state, found = common.load("versions"), []
     thinned, size = state.get("thinned"), volume.space(VOLUME)[1]
     if thinned and time.time() - thinned["time"] < REPORT_AFTER_S and size < thinned["volume_bytes"] * 1.05:
-        found.append(volume.problem("versions-thinned", "warning", "The oldest Previous Versions were removed early, "
+        found.append(volume.problem("versions-thinned", "warning", "The oldest previous versions were removed early "
                                     "because the disk was nearly full. Grow the disk to keep them for 30 days."))
     if "warned" in state and _is_short():
-        found.append(volume.problem("versions-need-room", "warning", "Previous Versions take the last room. Grow the "
-                                    "disk, or remove old versions. Else those older than two days go within an hour."))
+        found.append(volume.problem("versions-need-room", "warning", "Previous versions are using the remaining disk "
+                                    "space. Grow the disk or remove old versions, or those over two days old "
+                                    "will be deleted within an hour."))
     if state.get("failed"):
         found.append(volume.problem("versions-failed", "warning",
-                                    "No version could be taken. If the disk is full, grow it. Else restart the app."))
+                                    "A new version could not be saved. If the disk is full, grow it. "
+                                    "Otherwise, restart the app."))
     return found
 
 
-AGES = {"week": (7 * DAY, "Those older than a week"), "day": (DAY, "Those older than a day"), "all": (0, "All")}
+AGES = {"week": (7 * DAY, "Older than a week"), "day": (DAY, "Older than a day"), "all": (0, "All")}
 
 
 def status() -> Status:
@@ -183,10 +185,10 @@ def status() -> Status:
                   common.fact("oldest-version", "Oldest version", "time", versions[0])]
     choices = [{"value": value, "label": label} for value, (_, label) in AGES.items()]
     return {"facts": facts, "actions": [
-        {"name": "version-take", "label": "Take a version now", "kind": "version", "fields": [],
-         "help": "A version of all folders is also taken in each hour in which something has changed."},
+        {"name": "version-take", "label": "Save a version now", "kind": "version", "fields": [],
+         "help": "A version of all folders is also saved automatically every hour if anything has changed."},
         {"name": "version-remove", "label": "Remove old versions", "kind": "version", "danger": True,
-         "help": "Deleted files take room as long as a version has them. Removed versions cannot be brought back.",
+         "help": "Deleted files use disk space as long as a version contains them. Removing versions cannot be undone.",
          "fields": [common.field("age", "Versions to remove", "choice", required=True, default="week",
                                  choices=choices)]}]}
 
@@ -194,7 +196,7 @@ def status() -> Status:
 def _take_action(_: Request) -> Json:
     common.need_volume()
     taken = take()
-    message = "A version was taken." if taken else "Nothing has changed since the last version."
+    message = "A version was saved." if taken else "Nothing has changed since the last version."
     return {"message": message, "taken": taken}
 
 
@@ -205,7 +207,7 @@ def _remove_action(request: Request) -> Json:
     common.need_volume()
     versions = listed() if age == "all" else ended_before(listed(), time.time() - AGES[age][0])
     _remove(versions)
-    message = f"Versions removed: {len(versions)}. Their room becomes free within minutes."
+    message = f"Versions removed: {len(versions)}. The disk space will be freed within a few minutes."
     return {"message": message if versions else "No version is that old.", "removed": len(versions)}
 
 

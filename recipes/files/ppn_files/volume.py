@@ -54,8 +54,8 @@ def need_spare(needed: int, purpose: str) -> None:
     if missing > 0:
         # The reserve and the tables of ext4 grow with the disk, which also holds the boot partitions.
         size = int(space(IMAGE.parent)[1] * 1.03 + missing * 1.4 + GIB / 4) // GIB + 1
-        raise Refused("conflict", f"The disk lacks {missing // MIB + 1} MiB {purpose}. Resize it to {size}G or more, "
-                                  "and set the app up again.")
+        raise Refused("conflict", f"The disk needs another {missing // MIB + 1} MiB {purpose}. "
+                                  f"Resize it to {size}G or more, and set the app up again.")
 
 
 def sync(path: Path = VOLUME) -> None:
@@ -206,7 +206,7 @@ def problems() -> list[Json]:
     if not os.path.ismount(VOLUME):
         return [problem("volume-not-mounted", "error", f"The volume with the folders cannot be opened. {advice}")]
     if os.statvfs(VOLUME).f_flag & os.ST_RDONLY:
-        return [problem("volume-read-only", "error", f"After a disk error, the folders can only be read. {advice}")]
+        return [problem("volume-read-only", "error", f"The folders are read-only after a disk error. {advice}")]
     if space(IMAGE.parent)[0] < reserve() // 4:
-        return [problem("system-full", "warning", "The app's system has little room for updates. Grow the disk.")]
+        return [problem("system-full", "warning", "The app is low on disk space for system updates. Grow the disk.")]
     return []

@@ -36,7 +36,7 @@ static const char *after_growth(const struct ppn_vm_info *info)
         return "Then extend the volume in Windows' Disk Management";
     if (info->config.demand.from_iso || info->status.no_cloud_init)
         return "Then grow its partition and file system in the guest";
-    return "Then restart it, so that it uses the new room";
+    return "Then restart the VM so that it uses the new space";
 }
 
 /* It proposes half as much again, or what fits both the VM's machine and that of its copy. */

@@ -233,8 +233,8 @@ static void judge_sync(struct trial *t)
     } else if (ppn_sync_degraded(status)) {
         const char *cause = ppn_sync_cause_text(status->sync_cause);
         if (cause[0] == '\0')
-            cause = state == PPN_SYNC_PAUSED ? "other work on the VM takes long"
-                                             : "it takes long to catch up";
+            cause = state == PPN_SYNC_PAUSED ? "another task on the VM is taking a long time"
+                                             : "it is taking a long time to catch up";
         struct problem *problem =
             PROBLEM_ADD(t->list, SYNC_DEGRADED, &t->subject, status->replica_node, cause,
                         ppn_sync_cause_fix(status->sync_cause));
@@ -280,8 +280,8 @@ static void judge_restart(const struct trial *t)
     if (t->status->protection.taken_in_step)
         row = PROBLEM_VM_RESTARTED_IN_STEP;
     PROBLEM_ADD_ROW(t->list, row, &t->subject, t->node->subject.name,
-                    owner->kind == PPN_OWNERSHIP_TAKEOVER ? "somebody took it over"
-                                                          : "its machine stopped answering")
+                    owner->kind == PPN_OWNERSHIP_TAKEOVER ? "someone requested a failover"
+                                                          : "its machine stopped responding")
         ->level = owner->epoch;
 }
 

@@ -30,8 +30,8 @@ stick_health() {
     say "the stick shows its checks before any disk"
     await_screen 'Which one\? \[us\]|Go on to the disks'
     ! shows 'Which one\? \[us\]' || screen type $'\n'
-    await_screen 'FAULT +The CPU offers no VT-x or AMD-V'
-    shows 'no Windows VM of the default size fits' && ! shows 'Erase disk' || fail "the checks are wrong"
+    await_screen 'FAULT +The CPU reports no VT-x or AMD-V'
+    shows 'too little for a default Windows VM' && ! shows 'Erase disk' || fail "the checks are wrong"
     await_screen 'good +A network card is connected'
     screen type f
     answer 'restarts into its firmware' $'\n'

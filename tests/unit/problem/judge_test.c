@@ -151,7 +151,8 @@ Test(judge, keys_and_trust)
     WITH(node.doubted_vm = "shop", node.lease_until_unix_ms = NOW_MS + HOUR_MS);
     cr_expect(RAISED("vm-doubted") && RAISED("lease-ends"));
     WITH(SET(profile.cloud, "hetzner"), node.rights = PPN_RIGHT_HOST | PPN_RIGHT_OPERATE);
-    cr_expect_str_eq(WORDS(RAISED("looks-rented"), FIX), "ppn rights attic host,rented");
+    cr_expect_str_eq(WORDS(RAISED("looks-rented"), FIX),
+                     "restrict its permissions: ppn rights attic host,rented");
     WITH(node.rights = PPN_RIGHT_HOST | PPN_RIGHT_RENTED);
     NOT_RAISED("looks-rented");
 }
@@ -340,9 +341,9 @@ Test(judge, only_a_takeover_in_step_has_lost_nothing)
     vm.owner =
         &(struct ppn_ownership_record){.kind = PPN_OWNERSHIP_FAILOVER, .granted_unix_ms = NOW_MS};
     WITH(info.config.protection.sync = true, protection->sync_state = PPN_SYNC_IN_STEP);
-    cr_expect(alert(ALERT_RESTARTED, true) == ALERT_BAD && !strstr(condition.text, "nothing"));
+    cr_expect(alert(ALERT_RESTARTED, true) == ALERT_BAD && !strstr(condition.text, "was lost"));
     WITH(protection->taken_in_step = true);
-    cr_expect(alert(ALERT_RESTARTED, true) == ALERT_BAD && strstr(condition.text, "nothing"));
+    cr_expect(alert(ALERT_RESTARTED, true) == ALERT_BAD && strstr(condition.text, "was lost"));
 }
 
 Test(judge, a_usb_device_that_the_guest_lacks)
@@ -376,8 +377,8 @@ Test(judge, copies_and_backups)
     WITH(protection->replica_state = PPN_REPLICA_BEHIND);
     cr_expect(RAISED("copy-old") && alert(ALERT_REPLICA, true) == ALERT_BAD);
     cr_expect_str_eq(condition.text,
-                     "the copy of web is too old: bee has no room. The last copy is "
-                     "3 hours old. Next: see ppn show web");
+                     "the replica of web is out of date: bee has no room. It was last updated "
+                     "3 hours ago. Next: see ppn show web");
     WITH(protection->replica_state = PPN_REPLICA_DAMAGED, vm.current = false);
     cr_expect(RAISED("copy-damaged") && alert(ALERT_REPLICA, true) == ALERT_UNKNOWN);
     WITH(vm.current = true, info.config.protection.copy = PPN_REPLICA_OFF);
@@ -517,7 +518,8 @@ Test(judge, names_and_ports)
     problem_judge_vm_names(&list, vms, 3);
     cr_expect(list.count == 1 && RAISED("vm-name")->row == PROBLEM_VM_NAME);
     problem_judge_port(&list, &port);
-    cr_expect_str_eq(WORDS(RAISED("port"), FIX), "ppn unpublish web 8080; ppn publish web 8080:80");
+    cr_expect_str_eq(WORDS(RAISED("port"), FIX),
+                     "publish the port again: ppn unpublish web 8080; ppn publish web 8080:80");
 }
 
 Test(judge, many_vms_are_counted_and_the_first_named)

@@ -34,11 +34,12 @@ Test(words, values_fill_sentences_and_steps_and_stay_text)
 {
     char text[PROBLEM_SENTENCE];
     const struct problem *problem = PROBLEM_ADD(&list, VM_FAILED, &attic, "n1", "{next} [%s]");
-    cr_expect_str_eq(WORDS(problem, TEXT), "VM attic on n1 is failed: {next} [%s]");
-    cr_expect_str_eq(WORDS(problem, FIX), "ppn logs attic says why; then ppn start attic");
+    cr_expect_str_eq(WORDS(problem, TEXT), "VM attic on n1 has failed: {next} [%s]");
+    cr_expect_str_eq(WORDS(problem, FIX),
+                     "see ppn logs attic for the cause, then try ppn start attic");
     cr_expect_null(strstr(problem_words(problem, PROBLEM_FIX, PPN_READER_NO_SHELL, text), "ppn "));
     cr_expect_str_eq(WORDS(PROBLEM_ADD(&list, VM_FAILED, &attic, "n1"), TEXT),
-                     "VM attic on n1 is failed");
+                     "VM attic on n1 has failed");
 }
 
 Test(words, any_values_give_json)
@@ -86,7 +87,7 @@ Test(words, the_older_lists_follow_from_the_problems)
     cr_expect(json_equal(json_object_get(first, "values"), values));
     const json_t *alarm = json_array_get(json_object_get(status, "alarms"), 0);
     cr_expect_str_eq(json_string_value(json_object_get(alarm, "text")),
-                     "node attic is gone, and 9 of its VMs can start from copies");
+                     "machine attic is offline, and 9 of its VMs can start from replicas");
 }
 
 Test(words, ppn_doctor_keeps_its_codes_and_severities)

@@ -42,11 +42,11 @@ Test(wording, a_terminal_gets_the_command)
 Test(wording, ppn_os_gets_the_key_or_the_page, .init = pretend_ppn_os)
 {
     cr_expect_str_eq(worded("With the paper: sudo ppn unlock --paper.", PPN_NEXT(UNLOCK_PAPER)),
-                     "With the paper: keys p, u on its screen.");
+                     "With the paper: the keys p then u on the machine's screen.");
     cr_expect_str_eq(worded("It is off", PPN_NEXT(TAKEOVER, "attic")),
-                     "It is off (\"Take over\" for attic on the page)");
+                     "It is off (\"Fail over\" for attic in the web UI)");
     cr_expect_str_eq(worded("\"ppn start web\" tries again", PPN_NEXT(START, "web")),
-                     "\"Start\" for web on the page tries again");
+                     "\"Start\" for web in the web UI tries again");
     cr_expect_str_eq(worded("There: sudo apt install ovmf", PPN_NEXT(INSTALL, "ovmf")),
                      "There: sudo apt install ovmf");
 }
@@ -55,7 +55,7 @@ Test(wording, one_command_may_begin_the_other, .init = pretend_ppn_os)
 {
     struct ppn_advice advice = PPN_NEXT_OR(PPN_STEP(LIST_TASKS), PPN_STEP(WAIT_TASK, "7"));
     cr_expect_str_eq(worded("ppn tasks wait 7, or ppn tasks", advice),
-                     "Activity on the page, or Activity on the page");
+                     "Activity in the web UI, or Activity in the web UI");
 }
 
 Test(wording, a_text_without_a_step_stays, .init = pretend_ppn_os)
@@ -68,8 +68,8 @@ Test(wording, a_field_has_its_own_advice, .init = pretend_ppn_os)
     json_auto_t *vm =
         json_pack("{ss s{s{ss}} ss s{ss}}", "reason", "see ppn nodes\a", "reason_advice", "next",
                   "action", "list-nodes", "fix", "see ppn ps", "next", "action", "list-vms");
-    cr_expect_str_eq(CLI_ADVISED(&cli, vm, "reason"), "see Machines on the page?");
-    cr_expect_str_eq(CLI_ADVISED(&cli, vm, "fix"), "see VMs on the page");
+    cr_expect_str_eq(CLI_ADVISED(&cli, vm, "reason"), "see Machines in the web UI?");
+    cr_expect_str_eq(CLI_ADVISED(&cli, vm, "fix"), "see VMs in the web UI");
 }
 
 Test(older, a_sentence_counts_only_without_data)

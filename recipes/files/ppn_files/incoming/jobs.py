@@ -26,7 +26,7 @@ def queue(job: Json) -> Json:
                        alive_at=int(time.time()))
     except Unavailable as away:
         raise Refused("not_found", str(away), "disk" if "disk" in job["source"] else "address") from None
-    return {"message": "The copy has started. It goes on by itself, and people can work meanwhile.", "job": job["name"]}
+    return {"message": "The import has started. People can keep working while it runs.", "job": job["name"]}
 
 
 def start(request: Request, job: Json) -> Json:
@@ -41,7 +41,7 @@ def start(request: Request, job: Json) -> Json:
     with worker.paused() as jobs:
         if job["name"] not in jobs:
             if len(jobs) >= JOBS_MAX:
-                raise Refused("conflict", f"There are {JOBS_MAX} copies, which is the limit. Forget a finished one.")
+                raise Refused("conflict", f"The limit is {JOBS_MAX} imports. Choose Forget for a finished one.")
             journal.remove(job["name"])
         jobs[job["name"]] = job
         return queue(job)
@@ -68,7 +68,7 @@ def from_usb(request: Request) -> Json:
 def named(jobs: dict[str, Json], request: Request) -> Json:
     """Return the job that a request names."""
     if request.text("name") not in jobs:
-        raise Refused("not_found", f"There is no such copy. These exist: {', '.join(jobs) or 'none'}.", "name")
+        raise Refused("not_found", f"There is no such import. Existing imports: {', '.join(jobs) or 'none'}.", "name")
     return jobs[request.text("name")]
 
 
@@ -84,7 +84,7 @@ def stop(request: Request) -> Json:
         job = named(jobs, request)
         if job["state"] != "done":
             job["state"] = "stopped"
-    return {"message": "The copy is stopped. The files that have arrived stay."}
+    return {"message": "The import was stopped. The files copied so far are kept."}
 
 
 def forget(request: Request) -> Json:
@@ -95,7 +95,7 @@ def forget(request: Request) -> Json:
         worker.save_jobs(jobs)  # it must not outlive its journal
         writer.Staging(name).remove()
         journal.remove(name)
-    return {"message": "The copy is off the list. The files that have arrived stay."}
+    return {"message": "The import was removed from the list. The copied files are kept."}
 
 
 def failures_of(job: Json, offset: int, limit: int) -> Json:
@@ -110,9 +110,9 @@ def failures(request: Request) -> Json:
     """List the next of the files that were not taken."""
     offset = str(request.fields.get("offset") or 0)
     if not offset.isdecimal() or len(offset) > 12:
-        raise Refused("invalid", "The offset must be a number from 0 on.", "offset")
+        raise Refused("invalid", "The offset must be a number, 0 or greater.", "offset")
     page = failures_of(named(worker.load_jobs(), request), int(offset), FAILURES_IN_ANSWER)
-    return {"message": f"{files(page['failure_count'])} could not be taken.", **page}
+    return {"message": skipped(page["failure_count"]), **page}
 
 
 def files(count: int) -> str:
@@ -120,16 +120,21 @@ def files(count: int) -> str:
     return "1 file" if count == 1 else f"{count:,} files"
 
 
+def skipped(count: int) -> str:
+    """Say how many files were not copied."""
+    return f"{files(count)} {'was' if count == 1 else 'were'} skipped."
+
+
 def message(job: Json, failure_count: int) -> str:
     """Say how far a job is, or what holds it up."""
     if job["state"] == "done":
-        rest = f"{failure_count:,} could not be taken." if failure_count else "Nothing is left to copy."
+        rest = skipped(failure_count) if failure_count else "Nothing is left to copy."
         return f"Copied {files(job['copied'])}. {rest}"
     if job["state"] == "running":
         return f"Copying: {files(job['copied'])} so far." if job["total"] else f"Counting: {files(job['seen'])} so far."
     if job["state"] == "stopped":
-        return "It was stopped. Copy again to go on."
-    return str(job["reason"]) if job["state"] == "failed" or job["cause"] else "It waits for its turn."
+        return "The import was stopped. Choose Copy again to resume."
+    return str(job["reason"]) if job["state"] == "failed" or job["cause"] else "The import is queued."
 
 
 def describe(job: Json, folder: str) -> Json:
@@ -150,27 +155,30 @@ def describe(job: Json, folder: str) -> Json:
 
 def forms(shares: list[str]) -> list[Json]:
     """Describe the actions."""
-    folder = field("folder", "Into the folder", "choice", choices=[{"value": name, "label": name} for name in shares],
-                   required=True, help="Its people can open all these files, whatever rights they had before.")
+    folder = field("folder", "Destination folder", "choice",
+                   choices=[{"value": name, "label": name} for name in shares],
+                   required=True, help="Anyone with access to this folder can open all the imported files, "
+                   "regardless of their original permissions.")
     if common.SHARED.name in shares:
         folder["default"] = common.SHARED.name
-    target = [folder, field("subfolder", "Subfolder", help="It is made if it is not there.")]
+    target = [folder, field("subfolder", "Subfolder", help="The subfolder is created if it does not exist.")]
     on_job = {"kind": "import", "entry": True, "fields": []}
     return [
         {"name": "import-share", "label": "Copy from a NAS", "kind": "import",
-         "help": "The NAS is only read. You can copy again later, for the last changes.",
-         "fields": [field("address", "Address", required=True, help=r"Such as \\nas\documents"),
-                    field("user", "User name", help="Of the NAS. Leave it empty if the share needs no login."),
+         "help": "Nothing on the NAS is changed. You can copy again later to pick up recent changes.",
+         "fields": [field("address", "Address", required=True, help=r"For example, \\nas\documents"),
+                    field("user", "User name", help="Your user name on the NAS. Leave empty if no login is needed."),
                     field("password", "Password", "secret"), *target]},
-        {"name": "import-usb", "label": "Copy from a USB disk", "kind": "import", "help": "The disk is only read.",
+        {"name": "import-usb", "label": "Copy from a USB disk", "kind": "import", "help": "The disk is not changed.",
          "fields": [field("disk", "Disk", "choice", required=True, choices=usb.choices()),
-                    field("path", "Folder on the disk", help="Leave it empty to copy all."), *target]},
+                    field("path", "Folder on the disk", help="Leave empty to copy the whole disk."), *target]},
         {**on_job, "name": "import-repeat", "label": "Copy again",
-         "help": "It fetches what is new or changed. What people have changed or deleted here stays that way."},
+         "help": "Copies new and changed files. Files that people have edited or deleted here are left as they are."},
         {**on_job, "name": "import-stop", "label": "Stop"},
         {**on_job, "name": "import-forget", "label": "Forget", "danger": True,
-         "help": "The files stay, and the stored login goes. A new copy would bring back what was deleted here."},
-        {**on_job, "name": "import-failures", "label": "Files not taken", "fields": [field("offset", "Offset")]},
+         "help": "Deletes the saved login and keeps the files. If you import the same source again, "
+                 "files that were deleted here will reappear."},
+        {**on_job, "name": "import-failures", "label": "Skipped files", "fields": [field("offset", "Offset")]},
     ]
 
 
@@ -189,11 +197,11 @@ def problems() -> list[Json]:
     silent = [job for job in active if time.time() - job["alive_at"] > STALLED_SECONDS]
     found = []
     if any(job["state"] == "failed" for job in jobs):
-        found.append(("import-failed", "Moving in has failed, so files are missing. The app's page says why."))
+        found.append(("import-failed", "An import failed, so files are missing. See the app's page for the cause."))
     if any(job["cause"] == "room" for job in active):
-        found.append(("import-no-room", "Moving in waits for room. Grow the disk, and it goes on by itself."))
+        found.append(("import-no-room", "An import is waiting for disk space. It will resume when you grow the disk."))
     elif silent and (silent == active or any(job["cause"] for job in silent)):
-        found.append(("import-stalled", "Moving in makes no progress. See that the NAS is on, or the disk plugged in."))
+        found.append(("import-stalled", "An import has stalled. Check that the NAS is on or the disk is plugged in."))
     return [volume.problem(code, "warning", text) for code, text in found]
 
 

@@ -70,7 +70,7 @@ def split_path(text: str, field: str) -> list[str]:
     """Split a typed path at either kind of slash."""
     parts = [part for part in re.split(r"[\\/]", unwrap(text)) if part not in ("", ".")]
     if ".." in parts or len(text) > ADDRESS_MAX or re.search("[\0-\x1f\ud800-\udfff]", "".join(parts)):
-        raise Refused("invalid", 'This path is too long, or has ".." or a control character. Type it again.', field)
+        raise Refused("invalid", 'This path is too long or contains ".." or a control character. Correct it.', field)
     return parts
 
 
@@ -82,10 +82,10 @@ def parse_address(text: str) -> tuple[str, str, list[str]]:
     authority, *parts = split_path(text, "address") or [""]
     user, _, host = authority.rpartition("@")
     if ":" in user:
-        raise Refused("invalid", "The address has a password in it. Type that into its own field.", "address")
+        raise Refused("invalid", "The address contains a password. Enter it in the Password field instead.", "address")
     host = re.sub(r"\._(smb|afpovertcp)\._tcp(?=\.local)", "", host.lower())  # as the Finder shows a server
     found = re.fullmatch(r"(?:(\w[\w-]{0,62}(?:\.[\w-]{1,63}){0,8})\.?|\[([0-9a-f:]+)\])(?::445|:139)?", host)
     if not found:
-        raise Refused("invalid", r"This is not the address of a share. Type it like \\nas\documents. "
-                      "For a drive such as Z:, Windows shows it under This PC.", "address")
+        raise Refused("invalid", r"This is not the address of a share. Use the form \\nas\documents. "
+                      "For a drive such as Z:, Windows shows the address under This PC.", "address")
     return user.replace(";", "\\"), found[1] or found[2], parts

@@ -130,11 +130,12 @@ class Restore:
         """Say where to look for the files. Every member of the pool can read this, so it has no name."""
         notes = []
         if self.counts["failed"]:
-            notes.append("Links, and files outside the shared folders, are not put back. Download them instead.")
+            notes.append("Links and files outside the shared folders were not restored. Download them instead.")
         if self.counts["renamed"]:
-            notes.append('Where a file has changed since, the old one lies beside it, with "from backup" in its name.')
+            notes.append('Changed files were kept. The restored versions are next to them, '
+                         'with "from backup" in the name.')
         if self.has_removed_folder:
-            notes.append("Files went into a folder that was removed. Restore that folder to open them.")
+            notes.append("Some files were restored to a removed folder. Restore that folder to open them.")
         return " ".join(notes) or "The files are in their folders."
 
 
@@ -143,9 +144,9 @@ def explain(error: Exception) -> Refused:
     if isinstance(error, Refused):
         return error
     if not isinstance(error, OSError):
-        return Refused("invalid", "The files from the backup were cut off or damaged. Put them back again.")
+        return Refused("invalid", "The files from the backup arrived incomplete or damaged. Restore them again.")
     if error.errno == errno.ENOSPC:
-        return Refused("conflict", "There is no room for all the files. Grow the disk, and put them back again.")
+        return Refused("conflict", "There is not enough space for all the files. Grow the disk and restore them again.")
     return Refused("conflict", f"The files cannot be stored ({error.strerror}). Restart the app, and try again.")
 
 

@@ -31,7 +31,7 @@ HIDDEN, SYSTEM, DIRECTORY, ARCHIVE, REPARSE_POINT = 0x2, 0x4, 0x10, 0x20, 0x400
 SHARE_READ, SHARE_DELETE = 0x1, 0x4
 NAME_SURROGATE = 0x20000000  # in the reparse tag of a link, but not in that of a folder of OneDrive
 
-SILENT = "The NAS does not answer. See that it is on, and in the office's network."
+SILENT = "The NAS is not responding. Check that it is on and connected to the office network."
 FILE_ERRORS = {
     "denied": "ACCESS_DENIED",
     "in-use": "SHARING_VIOLATION FILE_LOCK_CONFLICT",
@@ -81,7 +81,7 @@ def locate(host: str) -> str:
             with contextlib.suppress(OSError), socket.create_connection((address, port), LOOKUP_SECONDS):
                 return address
         tried.add(address)
-    raise Unavailable(SILENT if tried else "The name of the NAS is not known in the network. See that it is on, "
+    raise Unavailable(SILENT if tried else "No NAS with this name was found on the network. Check that it is on, "
                       "or use its IP address.")
 
 
@@ -91,7 +91,7 @@ def no_such_share(address: str, settings: str, login: Json) -> Refused:
                             env={**os.environ, "USER": login["user"] or "guest", "PASSWD": login["password"]},
                             input="\n", capture_output=True, encoding="utf-8", errors="replace", check=False).stdout
     shares = ", ".join(re.findall(r"^Disk\|([^|]*[^|$])\|", listed, re.MULTILINE)[:SHARES_NAMED_MAX])
-    return Refused("not_found", r"The address names no share of this NAS. Type it like \\nas\documents."
+    return Refused("not_found", r"The address does not match a share on this NAS. Use the form \\nas\documents."
                    + (f" Its shares are: {shares}." if shares else ""), "address")
 
 
@@ -128,13 +128,13 @@ def connect(spec: Json, login: Json, settings: str) -> Any:
             return connection
     except RuntimeError as error:
         if not login["user"] and is_status(error, f"{LOGIN_ERRORS} {ACCOUNT_ERRORS}"):
-            raise Refused("invalid", "This share needs a login. Give a user name and a password.", "user") from None
+            raise Refused("invalid", "This share needs a login. Enter a user name and password.", "user") from None
         if is_status(error, LOGIN_ERRORS):
-            raise Refused("invalid", "The NAS does not take this user name and password. Enter them again.",
+            raise Refused("invalid", "The NAS did not accept this user name and password. Enter them again.",
                           "password") from None
         if is_status(error, ACCOUNT_ERRORS):
-            raise Refused("invalid", "The NAS does not let this user into the share. Check the name, or use the login "
-                          "of its administrator.", "user") from None
+            raise Refused("invalid", "This user has no access to the share. Check the user name, or use the login "
+                          "of the NAS administrator.", "user") from None
         if not is_status(error, "BAD_NETWORK_NAME"):
             raise Unavailable(f"{SILENT} Samba says: {error.args[-1]}") from None
     raise no_such_share(address, settings, login)
@@ -212,5 +212,5 @@ def opened(spec: Json, login: Json) -> Iterator[Source]:
     if share.base and not share.connection.chkpath(share.name([])):
         if not share.connection.chkpath("\\"):
             raise Unavailable(SILENT)
-        raise Refused("not_found", "The share has no such folder for this user. Check the address.", "address")
+        raise Refused("not_found", "This user cannot see that folder in the share. Check the address.", "address")
     yield share

@@ -6,16 +6,16 @@ from contextlib import AbstractContextManager
 from typing import Literal, NamedTuple, Protocol
 
 FAILURES = {
-    "denied": "This login may not read it. Copy again with the login of the NAS's administrator.",
-    "in-use": "Somebody is working on it at the source. Close it there, and copy again.",
-    "vanished": "The source lists it, but cannot open it by that name. If it is still there, rename it and copy again.",
-    "unreadable": "The source cannot read it, and its disk may be damaged. Copy again, or take it from a backup.",
-    "link": "It is a link to another place. Copy that place, if it is not among the files.",
-    "special": "It is a device, a pipe or a socket, and has no content.",
-    "too-deep": "Its path is too long. Move it further up at the source, and copy again.",
-    "changed-here": 'The file here has other changes, or is open. That of the source lies beside it, with "from" in '
+    "denied": "This login does not have read permission. Copy again with the NAS administrator's login.",
+    "in-use": "The file is in use at the source. Close it there and copy again.",
+    "vanished": "The source lists this name but cannot open it. If the file still exists, rename it and copy again.",
+    "unreadable": "The source reported a read error, so its disk may be damaged. Copy again, or use a backup.",
+    "link": "This is a link. If its target is not among the imported files, copy the target separately.",
+    "special": "This is a device, pipe or socket, so there is nothing to copy.",
+    "too-deep": "The path is too long. Move the file to a higher-level folder at the source and copy again.",
+    "changed-here": 'The file here was edited or is open. The imported version is next to it, with "from" in '
                     "its name.",
-    "deleted-here": "It has changed at the source, but was deleted or moved here. Fetch it by hand if you need it.",
+    "deleted-here": "The file changed at the source but was deleted or moved here. Copy it manually if you need it.",
 }
 
 

@@ -28,7 +28,7 @@ FILE_SYSTEMS = {
     "ext4": ("ext4", "ext4", "ro,noload"),
 }
 EFI_PARTITION = "c12a7328-f81f-11d2-ba4b-00a0c93ec93b"
-UNPLUGGED = "The USB disk is not there. Plug it in, and attach it to this app."
+UNPLUGGED = "The USB disk is not connected. Plug it in and attach it to this app."
 
 
 def volumes() -> dict[str, Json]:
@@ -122,7 +122,7 @@ def find_folder(mount_point: str, path: Sequence[str]) -> str:
         matches = [found.name for found in os.scandir(base)
                    if names.key(found.name) == names.key(name) and found.is_dir(follow_symlinks=False)]
         if not matches:
-            raise Refused("not_found", "The disk has no such folder. Leave the field empty to copy all.", "path")
+            raise Refused("not_found", "The disk has no such folder. Leave the field empty to copy everything.", "path")
         base = os.path.join(base, name if name in matches else matches[0])
     return base
 
@@ -133,7 +133,7 @@ def opened(spec: Json) -> Iterator[Source]:
     volume = volumes().get(spec["disk"])
     if not volume:
         raise Unavailable(UNPLUGGED)
-    advice = "Plug it into a computer that opens it, and copy the files from there into the shared folder."
+    advice = "Plug it into a computer that can read it, and copy the files from there into the shared folder."
     if volume["fstype"] not in FILE_SYSTEMS:
         raise Refused("invalid", f"This disk has the format {volume['fstype']}, which cannot be read here. {advice}",
                       "disk")

@@ -61,7 +61,7 @@ def need_folder(job: Json) -> None:
     if not common.is_mounted():
         raise Unavailable("The volume with the folders is not mounted. Restart the app.")
     if common.DATA.joinpath(*job["folder"]) not in folders.directories().values():
-        raise Refused("conflict", "The folder that it copies into was removed. Restore that, and copy again.")
+        raise Refused("conflict", "The destination folder was removed. Restore it and copy again.")
 
 
 def attempt(job: Json, save: Callable[[], None]) -> None:
@@ -77,14 +77,14 @@ def attempt(job: Json, save: Callable[[], None]) -> None:
             Transfer(job, journal, source, report).run()
             job.update(state="done", renamed=journal.count("taken NOT NULL AND name != CAST(target AS BLOB)"))
     except Unavailable as away:
-        job.update(state="waiting", cause="source", reason=f"{away} The copy then goes on by itself.")
+        job.update(state="waiting", cause="source", reason=f"{away} The import will then resume automatically.")
     except Refused as refusal:
         job.update(state="failed", reason=refusal.text)
     except (OSError, sqlite3.Error) as error:
         if isinstance(error, OSError) and error.errno == errno.ENOSPC:
             missing_gib = max(job["total"] - job["done"] - room_bytes(), 0) // 2**30 + 1
-            job.update(state="waiting", cause="room", reason=f"The files need about {missing_gib} GiB more room. "
-                       "Grow the disk, and the copy goes on by itself.")
+            job.update(state="waiting", cause="room", reason=f"The files need about {missing_gib} GiB more space. "
+                       "Grow the disk, and the import will resume automatically.")
         else:
             job.update(state="failed", reason=f"The files cannot be stored ({error}). Restart the app, and copy again.")
     save()
