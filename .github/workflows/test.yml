@@ -13,7 +13,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0, persist-credentials: false}
-      - run: sudo tools/test
+      - run: sudo tools/test --all
   release:
     if: github.event_name != 'push'
     needs: test

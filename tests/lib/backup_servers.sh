@@ -32,7 +32,7 @@ stop_server() { kill "$served" && wait "$served"; }
 # With its own /etc/passwd, in which each USER is at home in HOME. "her-key" opens these accounts.
 make_accounts() { # HOME USER...
     local user
-    { cat /etc/passwd && for user in "${@:2}"; do echo "$user:*:1234:1234::$1:/bin/sh"; done; } >"$work/passwd"
+    { system_accounts && for user in "${@:2}"; do echo "$user:*:1234:1234::$1:/bin/sh"; done; } >"$work/passwd"
     install -d -o 1234 -m 700 "$1" "$1/.ssh"
     ssh-keygen -q -t ed25519 -N '' -f "$work/host-key"
     ssh-keygen -q -t ed25519 -N '' -f "$work/her-key"

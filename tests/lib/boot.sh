@@ -6,8 +6,9 @@
 # fresh instead: systemd and sshd, no compiler, and apt fetches what else is needed from a source on their own disk.
 # With like_host=1 they have the programs of this machine, so nothing has to be downloaded and installed first.
 . "$(dirname "${BASH_SOURCE[0]}")/machine.sh"
+. "$root/tests/lib/accounts.sh"
 command -v systemd-nspawn >/dev/null || skip "needs systemd-nspawn; run: sudo apt-get install systemd-container"
-command -v jq >/dev/null || skip "needs jq; run: sudo tools/install-packages test"
+command -v jq >/dev/null || skip "needs jq; run: sudo tools/install-packages test test-all"
 ! command -v gojq >/dev/null || jq() { gojq "$@"; } # it starts ten times faster
 lab=boot-$$ suite=${PPN_SUITE:-bookworm}
 work=$kept/$lab
@@ -17,7 +18,7 @@ cgroups=/sys/fs/cgroup
 machines=() next=0
 : "${PPN_IMAGES:=$root/build/images}"
 trap leave EXIT
-trap 'exit 1' INT TERM
+. "$root/tests/lib/interrupt.sh"
 
 unset -f fail
 fail() {
@@ -51,7 +52,7 @@ leave() {
     exit "$status"
 }
 
-section() { awk -v s="$1" '$1 == s {print $2}' "$root/tools/packages"; }
+section() { awk -v s="$1" -v not="!$suite" '$1 == s && $3 != not {print $2}' "$root/tools/packages"; }
 
 # Machines reach no package server, so what they may want lies in /srv/debian. Without what it only recommends.
 offer_packages() { # TREE PACKAGE...
@@ -76,6 +77,7 @@ make_base() { # sets $base
     wanted="systemd-sysv dbus iputils-ping systemd-resolved openssh-server"
     if [ -n "${bare-}" ]; then
         kind=bare offered="$(section build) $(section package) $(section run) mtools dosfstools pkg-config" # 0.2.0's too
+        [ -z "${also_offered-}" ] || kind=offering offered+=" $also_offered"
     else
         wanted+=" network-manager docker.io ufw firewalld connman dhcpcd polkitd"
         wanted+=" $(section build | grep '^lib') $(section run)"
@@ -140,6 +142,7 @@ root_like_host() { # FOLDER
     mkdir -p "$tree"/var/{cache/debconf,cache/apt/archives,lib/apt/lists,log/apt}
     rm -rf "$tree"/etc/{ppn,fstab,systemd/{system,network}/*,apt/sources.list{,.d/*},apt/apt.conf.d/*,ssh/sshd_config.d/*}
     rm -f "$tree"/etc/rc?.d/* "$tree/usr/sbin/policy-rc.d"
+    remove_people_from "$tree/etc" || fail "the host's accounts cannot be hidden"
     cp /usr/share/openssh/sshd_config "$tree/etc/ssh"
     systemctl --root="$tree" -q enable ssh
     ! dpkg --root="$tree" --status ppn >/dev/null 2>&1 || dpkg --root="$tree" --purge ppn >/dev/null

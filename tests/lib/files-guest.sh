@@ -11,9 +11,12 @@
 [ "$(id -u)" = 0 ] || { echo "skipped: needs root for namespaces"; exit 77; }
 [ $$ = 1 ] || exec unshare --mount --net --uts --pid --fork --kill-child --mount-proc "$0" "$@"
 set -uo pipefail
+trap 'exit 1' INT TERM HUP # process 1 receives only the signals that it handles
 root=$(cd "${BASH_SOURCE[0]%/*}/../.." && pwd)
 # shellcheck source=tests/lib/wait.sh
 . "$root/tests/lib/wait.sh"
+# shellcheck source=tests/lib/accounts.sh
+. "$root/tests/lib/accounts.sh"
 say() { printf -- '-- %s (%ds)\n' "$*" "$SECONDS"; }
 fail() { echo "FAILED: $*" && exit 1; }
 export PATH=/usr/local/sbin:/usr/sbin:/usr/bin LC_ALL=C.UTF-8 PPN_LOGINS=/var/lib/ppn-app/logins PASSWORD='the owner "1"'
@@ -35,6 +38,7 @@ guest_prepare() { # [SIZE]
     mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/overlay overlay /etc || { echo "skipped: no overlay"; exit 77; }
     ip link set lo up && hostname files && cd /run && base64 -d <<<"$recipe" | tar -x || fail "no recipe"
     echo '127.0.0.1 localhost files' >/etc/hosts
+    remove_people_from /etc || fail "the host's accounts cannot be hidden"
     : >/etc/fstab
     : >/etc/samba/local.conf
     install recipes/files/files /usr/local/sbin && install src/app/ppn-app.sh /usr/local/sbin/ppn-app &&

@@ -51,7 +51,7 @@ poll_machine() { on "$@" >"$work/said" 2>&1 || { sleep 4 && false; }; } # each q
 
 make_lab() {
     trap leave EXIT
-    trap 'exit 130' INT TERM
+    . "$root/tests/lib/interrupt.sh"
     mkdir -p "$work/www"
     ip netns add "$lab" || skip "no network namespaces"
     in_lab sh -ec "ip link set lo up; ip link add lan up type bridge; ip address add $router/24 dev lan" ||

@@ -23,6 +23,7 @@ PATH=/usr/sbin:/usr/bin:$PATH # the programs of tools/packages, before wrappers 
 . "$root/tests/lib/wait.sh"
 . "$root/tests/lib/commands.sh"
 . "$root/tests/lib/assert.sh"
+. "$root/tests/lib/accounts.sh"
 # Reports go to files, where the lab finds them: tests discard much of what programs print.
 export ASAN_OPTIONS=abort_on_error=1:log_path=/run/ppn-lab/$LAB/sanitizer UBSAN_OPTIONS=abort_on_error=1:print_stacktrace=1
 # The test fails at its end, even if this runs in a subshell or with its output discarded.
@@ -89,7 +90,7 @@ starts_over() { # REASON
     exit 0
 }
 trap leave EXIT
-trap 'exit 1' INT TERM
+. "$root/tests/lib/interrupt.sh"
 
 up() { # NODES [OPTION...]; with --copies yes, VMs get their copies
     nodes=$1

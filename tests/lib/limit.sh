@@ -5,7 +5,7 @@
 # Linux shares the CPU between sessions, and each daemon and VM has one. In a common session all scripts and browsers
 # together would get as little as one VM. A command in the background would also ignore SIGINT.
 env --default-signal=INT,QUIT setsid "${0%/*}/bin/deadline" "$@" </dev/null &
-trap 'kill $!; wait $!; exit 1' INT TERM
+trap 'trap "" INT TERM HUP; kill $!; wait $!; exit 1' INT TERM HUP
 wait $!
 status=$?
 [ $status != 124 ] || echo "FAILED: the test hangs: it did not end within $1 s"

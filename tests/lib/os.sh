@@ -5,7 +5,7 @@
 # shellcheck source=tests/lib/lab.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lab.sh"
 : "${PPN_BIN:=$root/build/release/bin}" "${PPN_IMAGES:=$root/build/images}"
-"$root/tools/install-packages" run image os test || exit 1
+"$root/tools/install-packages" run image os test test-all || exit 1
 export MTOOLS_SKIP_CHECK=1
 work=$(mktemp -d /var/tmp/ppn-os.XXXXXX)
 switch=ppn-$LAB-switch

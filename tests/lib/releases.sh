@@ -20,7 +20,7 @@ need_release() { # VERSION
 # Commands, and daemons that start from now on, are those of this folder.
 use_programs() { # FOLDER
     local program
-    for program in ppn ppn-node ppn-probe-kvm ppn-relay; do ln -sfn "$(realpath "$1/$program")" "$work/bin/$program"; done
+    for program in ppn ppn-node ppn-probe-kvm ppn-relay; do ln -sfn "$(realpath "$1/$program")" "/run/ppn-lab/$LAB/bin/$program"; done
 }
 
 old_ppn() { on "$1" "$release/bin/ppn" "${@:2}"; } # NODE ARGUMENT...
@@ -63,7 +63,7 @@ shut_down() { # NODE NAME
     within 120 vm_is "$1" "$2" stopped || fail "$2 does not stop"
 }
 
-interface() { python3 "$root/tests/lib/interface.py" "$1" "$2" "$work/nodes/n1/ppn.sock"; } # SOURCE BIN
+interface() { python3 "$root/tests/lib/interface.py" "$1" "$2" "/run/ppn-lab/$LAB/nodes/n1/ppn.sock"; } # SOURCE BIN
 # An answer may have a field only for a moment, as during a round of a copy. So the release must give it twice,
 # and today's version once.
 remember_interface() {

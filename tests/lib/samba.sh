@@ -9,7 +9,7 @@ start_smbd() { # FOLDER PASSWORD [GLOBAL SETTING...]
     local own=$work/samba key
     mkdir -p "$own"
     install -d -o 1234 "$1"
-    { cat /etc/passwd && echo "anna:*:1234:1234::/:/bin/false"; } >"$own/passwd"
+    { system_accounts && echo "anna:*:1234:1234::/:/bin/false"; } >"$own/passwd"
     {
         printf '%s\n' '[global]' 'smb ports = 445' 'disable netbios = yes' 'load printers = no' 'map to guest = Bad User' "log file = $own/log"
         for key in 'private dir' {lock,state,cache,pid}' directory'; do echo "$key = $own"; done

@@ -1,6 +1,7 @@
 # Sourced by tools/test: work that goes on beside the rest. Its output is shown when somebody waits for it.
 # shellcheck disable=SC2154 # tools/test sets $results
-declare -A background
+declare -A background=()
+cleanup_max_s=180
 
 begin() { # NAME NICENESS COMMAND...
     set -m # a process group of its own, so that all of it can be ended
@@ -9,17 +10,34 @@ begin() { # NAME NICENESS COMMAND...
     set +m
 }
 
-runs() { kill -0 "${background[$1]}" 2>/dev/null; } # NAME
+# Waits for COMMAND, but lets a signal interrupt the wait. Bash delays its traps while a command runs in the foreground.
+interruptible() { # COMMAND...
+    set -m
+    "$@" </dev/null &
+    background[current]=$!
+    set +m
+
+    wait $!
+    unset "background[current]"
+}
 
 finish() { # NAME
     local pid=${background[$1]-}
     [ -n "$pid" ] || return 0
-    tail -n +1 -f --pid="$pid" "$results/$1.log"
+    interruptible tail -n +1 -f --pid="$pid" "$results/$1.log"
     unset "background[$1]"
     wait "$pid"
 }
 
+# CTest ends at once, so this waits for the rest of its process group: tests/lib/limit.sh stays until its test has cleaned up.
 stop_all() {
-    local pid
-    for pid in "${background[@]}"; do kill -- "-$pid" && wait "$pid"; done 2>/dev/null
+    local pid end=$((SECONDS + cleanup_max_s))
+    [ ${#background[@]} -gt 0 ] || return 0
+    echo "Stopping the tests and removing their labs..."
+    for pid in "${background[@]}"; do kill -- "-$pid"; done 2>/dev/null
+
+    for pid in "${background[@]}"; do
+        while pgrep --pgroup "$pid" --runstates D,R,S >/dev/null && ((SECONDS < end)); do sleep 0.2; done
+    done 2>/dev/null
+    ((SECONDS < end)) || echo "A test is still cleaning up. If its lab stays in /run/ppn-lab, run: sudo tools/lab down --name NAME"
 }
