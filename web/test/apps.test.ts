@@ -12,7 +12,7 @@ const poolWith = (change: Partial<Vm>) => poolOf("three", ({ vms }) => Object.as
 const wiki = (change: Partial<Vm>) => named(poolWith(change).vms, "wiki");
 
 test("an app that does not answer says so, unless it starts, is updated or was stopped", () => {
-  assert.equal(vmState(wiki({ health: "failed" })).word, "Does not answer");
+  assert.equal(vmState(wiki({ health: "failed" })).word, "Not responding");
   const spared: Partial<Vm>[] = [{ health: "starting" }, { health: "failed", task: "update" }, { health: "none", state: "stopped" }];
   assert.deepEqual(
     spared.map((change) => vmState(wiki(change)).word),
@@ -21,11 +21,11 @@ test("an app that does not answer says so, unless it starts, is updated or was s
 });
 
 test("the last word of an app on a dead machine does not count", () => {
-  assert.deepEqual([health(wiki({})).word, health({ ...wiki({}), state: "lost" }).word], ["Answers", "Not known"]);
+  assert.deepEqual([health(wiki({})).word, health({ ...wiki({}), state: "lost" }).word], ["Healthy", "Unknown"]);
 });
 
 test("an update that was undone is shown as that", () => {
-  assert.match(lastUpdate(wiki({ update_result: "reverted" }), NOW).word, /^Undone .* ago$/);
+  assert.match(lastUpdate(wiki({ update_result: "reverted" }), NOW).word, /^Rolled back .* ago$/);
   assert.equal(lastUpdate(wiki({ update_result: "none", update_unix_ms: 0 }), NOW).word, "Never");
 });
 
@@ -86,7 +86,7 @@ test("a failure has its cause first, and what the guest said apart", () => {
 test("what ppn up says beside a success is not lost", () => {
   const warned = (path: string, notes = "") => warnings({ changes: [], removed: [path] }, notes).join("|");
   assert.equal(warned("/etc/motd"), "");
-  assert.match(warned("/srv/compose/.env", "A is not in .env"), /^This removes the \.env .*\|A is not in \.env$/);
+  assert.match(warned("/srv/compose/.env", "A is not in .env"), /^This removes the app’s current \.env .*\|A is not in \.env$/);
   assert.match(warned("/srv/compose/compose.override.yaml"), /^This removes compose\.override\.yaml, which/);
   assert.deepEqual(["HTTPS is on.\n  Waiting\n", "  Waiting\nport 80 is taken"].map(lastWords), ["", "port 80 is taken"]);
 });
@@ -101,7 +101,7 @@ test("the guest's words are those of the update whose result the VM shows", () =
 test("a dry run tells the files and the web port", () => {
   assert.equal(
     summary({ changes: [], files: [{ path: "compose.yaml" }, { path: ".env" }], web_port: 8080 }),
-    "The VM gets compose.yaml, .env. HTTPS leads to port 8080.",
+    "Files to copy to the VM: compose.yaml, .env. HTTPS is forwarded to port 8080.",
   );
   assert.equal(summary({ changes: [] }), "");
 });

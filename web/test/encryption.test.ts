@@ -13,18 +13,18 @@ test("a new VM follows the pool unless the person chose", () => {
 test("a copy needs the paper if only the VM's own machine helps its holder", () => {
   const vm = { encrypted: true, node: "a", copy_node: "b" } as Vm;
   const state = (opens: string, helped_by: string[]) => ({ nodes: [{ name: "b", opens, helped_by }] }) as Encryption;
-  assert.match(copyNeeds(vm, state("itself", ["a"])) ?? "", /type the paper on b/);
+  assert.match(copyNeeds(vm, state("itself", ["a"])) ?? "", /enter the recovery phrase on b/);
   assert.equal(copyNeeds(vm, state("itself", ["a", "c"])), undefined);
-  assert.match(copyNeeds(vm, state("rented", [])) ?? "", /cannot run its copy/);
+  assert.match(copyNeeds(vm, state("rented", [])) ?? "", /cannot run the replica/);
   assert.equal(copyNeeds({ ...vm, encrypted: false }, state("rented", [])), undefined);
 });
 
 test("a machine that has not followed a new paper does not look well", () => {
   const word = (more: object) => opening({ id: "1", name: "attic", self: false, opens: "itself", helped_by: ["office"], ...more }).word;
   assert.deepEqual([{}, { behind: true }, { behind: true, opens: "away" }, { other_key: true }].map(word), [
-    "Opens by itself",
+    "Unlocks automatically",
     "Not confirmed",
     "Away",
-    "Other paper",
+    "Key mismatch",
   ]);
 });

@@ -45,11 +45,11 @@ test("the form proposes no key that no admin has signed", () => {
 test("the packages that an owner knows are named, and come first", () => {
   const all = changes("zlib1g", "qemu-utils", "curl", "linux-image-amd64", "qemu-system-x86", "ppn");
   assert.deepEqual(knownFirst(all), changes("ppn", "linux-image-amd64", "qemu-system-x86", "qemu-utils", "curl", "zlib1g"));
-  assert.equal(changesText(all), "6 packages change, among them PPN, the Linux kernel and QEMU");
+  assert.equal(changesText(all), "6 packages change, including PPN, the Linux kernel and QEMU");
   assert.equal(changesText(changes("ppn")), "1 package changes: PPN");
   assert.equal(changesText(changes("curl", "util-linux")), "2 packages change");
   assert.match(changesText([]), /^No package/);
-  assert.match(changesText(undefined), /not known/);
+  assert.match(changesText(undefined), /unknown/);
 });
 
 test("the owner hears beforehand if one approval is not enough for sealed machines", () => {
@@ -60,6 +60,6 @@ test("the owner hears beforehand if one approval is not enough for sealed machin
     }).machines;
   assert.equal(sealedWarning(poolOf("three").machines, undefined), undefined);
   assert.equal(sealedWarning(withKeyOn("attic"), undefined), undefined);
-  assert.match(sealedWarning(withKeyOn("attic"), "Use another device.") ?? "", /no approval from here. Use another/);
+  assert.match(sealedWarning(withKeyOn("attic"), "Use another device.") ?? "", /cannot approve .* from here. Use another/);
   assert.match(sealedWarning(withKeyOn("office"), undefined) ?? "", /second approval/);
 });

@@ -48,7 +48,7 @@ test("a search needs every word, and a short list begins with trouble", () => {
 test("history names a person, a device or PPN", () => {
   assert.deepEqual(
     [actor("anna", "web", "ant"), actor("", "cli", "ant"), actor("phone", "device", "ant"), actor("", "pool", "ant")],
-    ["anna on ant, in the page", "somebody on ant", "phone, a device through ant", "PPN by itself, on ant"],
+    ["anna on ant, in the web UI", "somebody on ant", "phone, a device connected through ant", "PPN (automatic) on ant"],
   );
 });
 
@@ -66,6 +66,6 @@ test("the history has words for an error of which it keeps only the code", () =>
   const errors = [undefined, { code: "invalid" }, { code: "read_only" }, { code: "invalid", message: "too large" }];
   assert.deepEqual(
     errors.map((error) => failureText({ ...entry, error })),
-    [undefined, "What was asked for is not valid", "Error: read only", "too large"],
+    [undefined, "The request was invalid", "Error: read only", "too large"],
   );
 });

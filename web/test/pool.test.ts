@@ -144,5 +144,8 @@ test("neither the trash of a dead machine nor what was taken from it comes back 
 
 test("a copy on a dead machine is not shown as safety", () => {
   const vm = named(apply(three, becomes(spare, "dead")).vms, "shop");
-  assert.deepEqual([copyState(vm).tone, copyAge(vm, 0).tone, fate(vm)], ["warn", "warn", `Its copy helps only when ${spare.name} is back`]);
+  assert.deepEqual(
+    [copyState(vm).tone, copyAge(vm, 0).tone, fate(vm)],
+    ["warn", "warn", `Failover is not possible until ${spare.name} is back`],
+  );
 });

@@ -13,7 +13,7 @@ const poolWith = (name: SceneName, ...problems: Problem[]) => applyEvents(poolOf
 
 test("the verdict is green only while no problem is an error", () => {
   assert.deepEqual(verdict(poolWith("three", problem("a", "warning"))), { tone: "good", title: "You can lose any one machine.", text: "" });
-  assert.deepEqual(verdict(poolWith("three", problem("a", "error"))), { tone: "bad", title: "1 problem needs you now.", text: "" });
+  assert.deepEqual(verdict(poolWith("three", problem("a", "error"))), { tone: "bad", title: "1 problem needs your attention.", text: "" });
   assert.equal(verdict(poolOf("three", ({ status }) => (status.implied_problems = [problem("a", "error")]))).tone, "warn");
   for (const name of SCENES) assert.equal(verdict(poolWith(name, problem("of-a-newer-version", "error"))).tone, "bad", name);
 });

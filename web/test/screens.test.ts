@@ -163,12 +163,12 @@ test("a VM says why it is in its state, and how old its copy is", () => {
     copy_unix_ms: 1000,
   };
   assert.equal(stateNote(vm), undefined);
-  assert.match(stateNote({ ...vm, state: "waiting", reason: "the battery is low" })?.text ?? "", /by itself.*The battery is low\.$/);
-  assert.match(stateNote({ ...vm, state: "lost" })?.text ?? "", /from its copy/);
+  assert.match(stateNote({ ...vm, state: "waiting", reason: "the battery is low" })?.text ?? "", /automatically.*The battery is low\.$/);
+  assert.match(stateNote({ ...vm, state: "lost" })?.text ?? "", /from its replica/);
   const locked = { code: "disk-locked", subject: { type: "node", name: vm.node } } as Problem;
-  assert.doesNotMatch(stateNote({ ...vm, state: "lost" }, [locked])?.text ?? "copy", /copy/);
+  assert.doesNotMatch(stateNote({ ...vm, state: "lost" }, [locked])?.text ?? "replica", /replica/);
   assert.match(stateNote({ ...vm, state: "lost" }, [{ ...locked, code: "out-of-power" }])?.text ?? "", /power cut/);
-  assert.doesNotMatch(stateNote({ ...vm, state: "lost", copy_state: "first" })?.text ?? "", /copy/);
+  assert.doesNotMatch(stateNote({ ...vm, state: "lost", copy_state: "first" })?.text ?? "", /replica/);
   assert.deepEqual(copyAge(vm, 601_000), { tone: "warn", word: "On bee, 10 min old" });
 });
 

@@ -45,10 +45,10 @@ test("a row uses only arguments that its action has", () => {
 test("a step is a link or a dialog, and without its argument it leads to the list", () => {
   assert.deepEqual(wayOf(step("start", "", { vm: "a/b" }), owner), { kind: "link", text: "Start a/b", href: "#/vms/a%2Fb" });
   assert.deepEqual(wayOf(step("start", ""), owner), { kind: "link", text: "Start a VM", href: "#/vms" });
-  assert.deepEqual(wayOf(step("takeover", ""), owner), { kind: "link", text: "Take over", href: "#/machines" });
+  assert.deepEqual(wayOf(step("takeover", ""), owner), { kind: "link", text: "Fail over", href: "#/machines" });
   assert.deepEqual(wayOf(step("takeover", "", { node: "barn" }), owner), {
     kind: "dialog",
-    text: "Take over",
+    text: "Fail over",
     opening: { dialog: "takeover", subject: "barn", problem: undefined },
   });
 });

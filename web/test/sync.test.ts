@@ -21,16 +21,16 @@ const books = {
 const words = (vm: Vm) => [syncState(vm).word, copyState(vm).word, copyAge(vm, 31_000).word];
 
 test("a copy in step has no age", () => {
-  assert.deepEqual(words(books), ["In step", "In step on bee", "On bee"]);
-  assert.deepEqual(syncState(books).texts, ["every save is on ant and on bee", "the cost"]);
-  assert.match(syncState({ ...books, sync_witnessed: false }).texts.join(), /last second that is certain/);
+  assert.deepEqual(words(books), ["In sync", "In sync on bee", "On bee"]);
+  assert.deepEqual(syncState(books).texts, ["every save is stored on both ant and bee", "the cost"]);
+  assert.match(syncState({ ...books, sync_witnessed: false }).texts.join(), /up to a specific time/);
 });
 
 test("the last report is not believed once either machine is gone", () => {
   for (const gone of [{ state: "lost" }, { copy_down: true }, { sync_state: "unknown" }, { sync_state: "of-a-later-release" }]) {
     const vm = { ...books, ...gone } as Vm;
     assert.notEqual(syncState(vm).tone, "good");
-    assert.doesNotMatch(words(vm).join(), /In step/);
+    assert.doesNotMatch(words(vm).join(), /In sync/);
     assert.match(copyAge(vm, 31_000).word, /30 s old/);
   }
 });
@@ -57,7 +57,7 @@ test("a fault shows its cause, and a VM that cannot save is not green", () => {
   const degraded: Vm = { ...books, sync_state: "degraded", sync_note: "the cause" };
   assert.ok(syncState(degraded).texts.includes("the cause"));
   assert.equal(copyState(degraded).tone, "warn");
-  assert.deepEqual(vmState({ ...books, sync_state: "waiting" }), { tone: "bad", word: "Cannot save" });
+  assert.deepEqual(vmState({ ...books, sync_state: "waiting" }), { tone: "bad", word: "Writes blocked" });
 });
 
 test("an encrypted Windows VM is not promised every save", () => {

@@ -18,7 +18,7 @@ test("only a device that the guest has is green", () => {
 test("a device is offered unless a VM or the machine has it", () => {
   const plugged = { id: dongle.id, name: dongle.name, serial: "A7", port: "1-2" };
   assert.equal(usbObstacle(vm, plugged), undefined);
-  assert.equal(usbObstacle(vm, { ...plugged, vm: "shop", vm_id: "2" }), "shop has it.");
+  assert.equal(usbObstacle(vm, { ...plugged, vm: "shop", vm_id: "2" }), "Attached to shop.");
   assert.match(usbObstacle(vm, { ...plugged, refusal: "it is a hub" }) ?? "", /^It is a hub/);
   assert.equal(usbDetails(plugged), "0529:0001 · port 1-2 · serial A7");
 });

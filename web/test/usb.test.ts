@@ -18,7 +18,7 @@ const disk: UsbDisk = {
 test("a boot partition is no place, and the question names every volume", () => {
   assert.equal(usablePath(disk), undefined);
   assert.equal(usablePath({ ...disk, volumes: [boot, { ...data, path: "/large" }] }), "/large");
-  assert.match(contentText(disk), /^“EFI” \(FAT, .*\), a volume without a name \(NTFS, /);
+  assert.match(contentText(disk), /^“EFI” \(FAT, .*\), an unnamed volume \(NTFS, /);
 });
 
 test("a disk is offered unless it is in use or a place on that machine", () => {

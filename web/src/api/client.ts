@@ -28,7 +28,7 @@ const failed = (failure: Failure, status = 0) => new ApiError(failure.code, fail
 const offline = () =>
   new ApiError(
     "offline",
-    "The machine that serves this page did not answer. If you asked for a change, look under Activity before you try again.",
+    "The machine that serves the web UI did not respond. If you were making a change, check Activity before trying again.",
   );
 
 export function toError(thrown: unknown): ApiError {
@@ -68,7 +68,7 @@ function refusal(status: number, text: string): ApiError {
   try {
     return failed((JSON.parse(text) as { error: Failure }).error, status);
   } catch {
-    return new ApiError("http", `The answer had the status ${status} and no reason. Load the page again.`, status);
+    return new ApiError("http", `The request failed with HTTP status ${status}. Reload the page.`, status);
   }
 }
 

@@ -9,19 +9,19 @@ const hex = (bytes: ArrayBuffer) => [...new Uint8Array(bytes)].map((byte) => byt
 const unhex = (text: string) => Uint8Array.from(text.match(/../g) ?? [], (pair) => parseInt(pair, 16));
 const random = () => crypto.getRandomValues(new Uint8Array(16));
 
-const UNLOCK = "Try again, and unlock it when the device asks.";
-const ELSEWHERE = "Try another browser, another app for passkeys, or another device.";
+const UNLOCK = "Try again, and unlock the passkey when prompted.";
+const ELSEWHERE = "Try a different browser, passkey app or device.";
 /** Browsers report a cancelled prompt and most refusals alike, as NotAllowedError. */
 const STEPS: Partial<Record<string, string>> = {
-  NotAllowedError: `${UNLOCK} If it never asks, trust the pool’s root here, or use another device.`,
+  NotAllowedError: `${UNLOCK} If no prompt appears, trust the pool’s root certificate on this device, or use another device.`,
   AbortError: UNLOCK,
-  ConstraintError: "Give this device a screen lock, or the security key a PIN.",
-  SecurityError: `This device takes no passkey for this address. ${ELSEWHERE}`,
+  ConstraintError: "Set a screen lock on this device, or a PIN on the security key.",
+  SecurityError: `This device does not accept passkeys for this address. ${ELSEWHERE}`,
 };
 
 export function passkeyFailure(thrown: unknown): Error {
   const cause = thrown instanceof Error ? `${STEPS[thrown.name] ?? ELSEWHERE} The browser says: ${String(thrown)}` : UNLOCK;
-  return new Error(`The passkey gave no answer, so nothing was changed. ${cause}`);
+  return new Error(`The passkey request failed, so nothing was changed. ${cause}`);
 }
 
 async function answerOf<T>(prompt: Promise<Credential | null>): Promise<{ rawId: ArrayBuffer; response: T }> {

@@ -25,7 +25,7 @@ const PLACES: [first: string, text: string, icon: IconName, help: string][] = [
   ["activity", "Activity", "clock", "manual/web"],
   ["settings", "Settings", "settings", "manual/web"],
 ];
-const RIGHTS = { owner: "owner", operate: "may operate", look: "may only look", person: "a person's device" };
+const RIGHTS = { owner: "owner", operate: "operator", look: "view only", person: "personal device" };
 
 /** The entry of the sidebar that a route belongs to. */
 function entryOf([first = "", second = ""]: string[], pool: Pool): string {
@@ -42,8 +42,8 @@ function HelpLinks({ entry }: { entry: string }) {
   return (
     <p class="help-links hint">
       <a href={`/help/${PLACES.find(([known]) => known === entry)?.[3] ?? "index"}.html`}>About this screen</a>
-      <a href="/help/reference/web.html#words">What the words mean</a>
-      <a href="/help/index.html">The whole manual</a>
+      <a href="/help/reference/web.html#words">Glossary</a>
+      <a href="/help/index.html">Full manual</a>
     </p>
   );
 }
@@ -86,7 +86,7 @@ function Sidebar({ entry }: { entry: string }) {
       </nav>
       <div class="view">
         <Badge tone={live ? "good" : "warn"} word={live ? "Live" : "Not live"} />
-        <span>as {pool.status?.name ?? session.node} sees it</span>
+        <span>as seen from {pool.status?.name ?? session.node}</span>
         <span class={session.right === "look" ? "who" : "who wide-only"}>
           {session.who}, {RIGHTS[session.right]}
         </span>
@@ -99,14 +99,15 @@ function StaleBanner() {
   const { state, heardUnixMs, problem } = useLink();
   const { node } = useSession();
   const when = Date.now() - heardUnixMs < 3_600_000 ? `at ${clock(heardUnixMs)}` : `on ${dateTime(heardUnixMs)}`;
-  const advice = location.hostname === "127.0.0.1" ? "If ppn web has ended, run it again for a new link." : "Check that the tunnel is on.";
+  const advice =
+    location.hostname === "127.0.0.1" ? "If ppn web has exited, run it again to get a new link." : "Check that WireGuard is turned on.";
   return (
     <div role="status" class="banner">
       {state === "stale" && (
         <p class="note warn">
           <span class="spinner" />
           <span>
-            <strong>No contact with {node}.</strong> This is how the pool was {when}. The page keeps trying. {problem || advice}
+            <strong>No contact with {node}.</strong> Showing the pool as it was {when}. Trying to reconnect. {problem || advice}
           </span>
         </p>
       )}
@@ -118,7 +119,7 @@ function StaleBanner() {
 function Guarded({ route }: { route: string[] }) {
   const [thrown] = useErrorBoundary(console.error) as [unknown, unknown];
   if (thrown === undefined) return <Screen route={route} />;
-  const message = `This screen has a bug (${thrown instanceof Error ? thrown.message : "no reason"}). Load the page again, or use the command ppn.`;
+  const message = `This screen ran into an error (${thrown instanceof Error ? thrown.message : "unknown cause"}). Reload the page, or use the ppn command instead.`;
   return (
     <Page title="Something went wrong">
       <ErrorNote error={{ code: "page", message }} />
@@ -161,9 +162,9 @@ function Frame() {
         </main>
       );
     return (
-      <Door title="The pool does not answer yet">
+      <Door title="The pool is not responding yet">
         <ErrorNote error={{ code: "unreachable", message: problem }} />
-        <Loading text="The page keeps trying" />
+        <Loading text="Retrying" />
       </Door>
     );
   }

@@ -17,28 +17,28 @@ export function Door({ title, children }: { title: string; children: ComponentCh
 }
 
 const TITLES = {
-  link: "This link does not work any more",
-  none: "This page opens with a link",
+  link: "This link is no longer valid",
+  none: "You need a sign-in link",
   ended: "This session has ended",
-  offline: "The page gets no answer",
+  offline: "The web UI is not responding",
 };
 const REASONS = {
-  link: "A link works once, and only for 10 minutes.",
+  link: "Each link can be used once and expires after 10 minutes.",
   none: "Each tab needs its own link.",
-  ended: "The program that served it was started again.",
-  offline: "The program that served it has ended.",
+  ended: "The web UI’s server was restarted.",
+  offline: "The web UI’s server has stopped.",
 };
 
 export function Refused({ why, message }: Extract<Login, { state: "out" }>) {
   if (why === "https") {
     return (
-      <Door title="This page opens by HTTPS">
+      <Door title="The web UI requires HTTPS">
         <LinkButton kind="primary" href="https://pool.ppn/">
           Open https://pool.ppn
         </LinkButton>
         <p class="muted">
-          If the browser warns you there, this device must first trust the pool’s root. Ask the owner for its fingerprint, which is under
-          Settings, HTTPS.
+          If your browser shows a warning, this device needs to trust the pool’s root certificate first. Ask the owner for the certificate’s
+          fingerprint, which is shown under Settings › HTTPS.
         </p>
         <Trust file="/root.crt" />
       </Door>
@@ -47,14 +47,14 @@ export function Refused({ why, message }: Extract<Login, { state: "out" }>) {
   if (location.hostname === "127.0.0.1" || location.hostname === "localhost") {
     return (
       <Door title={TITLES[why]}>
-        <p class="muted">{REASONS[why]} For a new link, press Enter where this command runs, or run it again:</p>
+        <p class="muted">{REASONS[why]} To get a new link, press Enter in the terminal where this command is running, or run it again:</p>
         <Copy text="ppn web" what="the command" />
-        <p class="hint">Your VMs run on, with or without this page.</p>
+        <p class="hint">Your VMs keep running whether or not the web UI is open.</p>
       </Door>
     );
   }
   return (
-    <Door title={why === "offline" ? TITLES.offline : "This device may not open the page"}>
+    <Door title={why === "offline" ? TITLES.offline : "This device has no access to the web UI"}>
       <p class="muted">{why === "offline" ? "Check that this device's WireGuard tunnel is on." : <Prose text={message} />}</p>
       <Button kind="primary" onClick={logIn}>
         Try again

@@ -14,7 +14,7 @@ export function PasskeyNote() {
   const { data, reload } = useGet<{ exists: boolean; may_add: boolean }>(own && device ? "/v1/passkey" : null, [seen["log-entry"]]);
   const make = async () => {
     await request("POST", "/v1/passkey", await create(status?.network ?? "PPN", who));
-    toast("The passkey is made.");
+    toast("Passkey created.");
     reload();
   };
   if (right !== "owner" || !device || (own && data?.exists !== false)) return null;
@@ -30,19 +30,19 @@ export function PasskeyNote() {
         {data?.may_add === true && (
           <div class="stack">
             <p>
-              This device needs a passkey. It then asks for your fingerprint, face or PIN before it changes machines, people or keys, or can
-              destroy or show data.
+              This device needs a passkey. You will then be asked for your fingerprint, face or PIN before you change machines, people or
+              keys, and before any action that can destroy or reveal data.
             </p>
             <div>
               <Button small kind="primary" onClick={make}>
-                Make the passkey
+                Create a passkey
               </Button>
             </div>
           </div>
         )}
         {data?.may_add === false && (
           <>
-            This device made no passkey within a day. Give it its right again, on another device of the owner or with{" "}
+            The 24 hours for creating a passkey on this device have passed. Grant it Owner access again from another owner device, or run{" "}
             <code>ppn device may {who} owner</code>
           </>
         )}

@@ -39,7 +39,7 @@ function Opened({ opening }: { opening: Opening }) {
     if (opened.value === opening) opened.set(undefined);
   };
   const gone = (
-    <Dialog title={`${subject} is not there any more`} onClose={onClose}>
+    <Dialog title={`${subject} no longer exists`} onClose={onClose}>
       <p>Nothing was changed.</p>
     </Dialog>
   );

@@ -36,7 +36,7 @@ export function Screen({ route: [first, ...route] }: { route: string[] }) {
     default:
       return (
         <Page title="Not found">
-          <Empty icon="search" title="There is no such screen" actions={<LinkButton href={href()}>Go to Home</LinkButton>} />
+          <Empty icon="search" title="This page does not exist" actions={<LinkButton href={href()}>Go to Home</LinkButton>} />
         </Page>
       );
   }

@@ -58,9 +58,9 @@ export const sentenceStart = (text: string): string => (/^(sudo|ppn)\b/.test(tex
 /** For messages that name no next step themselves. */
 const STEPS: Partial<Record<string, string>> = {
   busy: "Try again in a moment.",
-  timeout: "Look under Activity whether it was done, before you try again.",
-  invalid: "Correct it and try again.",
-  not_found: "It may have been removed meanwhile.",
+  timeout: "Before trying again, check Activity to see whether the action completed.",
+  invalid: "Correct your input and try again.",
+  not_found: "It may have been removed in the meantime.",
 };
 
 export function nextStep({ code, message, next }: Failure): string {

@@ -29,6 +29,6 @@ export function vmText(vm: Vm): string {
     vm.state,
     vmState(vm).word,
     vmInTrouble(vm) ? TROUBLE : "",
-    copy.word === "No copy" ? copy.word : "",
+    copy.word === "No replica" ? copy.word : "",
   ].join(" ");
 }

@@ -15,12 +15,12 @@ export function vmState(vm: Vm): Shown {
   const word = capital(vm.state);
   switch (vm.state) {
     case "running":
-      if (vm.sync_state === "waiting") return { tone: "bad", word: "Cannot save" };
-      if (appFails(vm)) return { tone: "bad", word: "Does not answer" };
+      if (vm.sync_state === "waiting") return { tone: "bad", word: "Writes blocked" };
+      if (appFails(vm)) return { tone: "bad", word: "Not responding" };
       if (vm.problem) return { tone: "warn", word: "Has a problem" };
       if (vm.task) return { tone: "busy", word: `Busy: ${vm.task}` };
       if (vm.health === "starting") return { tone: "busy", word: "App is starting" };
-      if (vm.lan_state && vm.lan_state !== "ok") return { tone: "bad", word: "Cut off from the office" };
+      if (vm.lan_state && vm.lan_state !== "ok") return { tone: "bad", word: "Unreachable on the LAN" };
       if (vm.disk_usage?.level === "full") return { tone: "bad", word: "Full" };
       if (vm.disk_usage?.level === "nearly-full") return { tone: "warn", word: "Nearly full" };
       return vm.app_problems?.length ? { tone: "warn", word: "Has a problem" } : { tone: "good", word };
@@ -31,12 +31,12 @@ export function vmState(vm: Vm): Shown {
     case "paused":
       return { tone: "warn", word };
     case "waiting":
-      return { tone: "warn", word: vm.locked ? "Waits for its key" : word };
+      return { tone: "warn", word: vm.locked ? "Waiting for key" : word };
     case "failed":
     case "damaged":
       return { tone: "bad", word };
     case "lost":
-      return { tone: "bad", word: "Out of reach" };
+      return { tone: "bad", word: "Unreachable" };
     default:
       return { tone: "quiet", word };
   }
@@ -45,7 +45,7 @@ export function vmState(vm: Vm): Shown {
 export function machineState(machine: Machine): Shown {
   if (machine.state === "dead") return { tone: "bad", word: "Down" };
   if (machine.state === "left") return { tone: "quiet", word: "Left" };
-  if (machine.state === "suspect") return { tone: "warn", word: machine.unsteady ? "Unsteady" : "Not answering" };
+  if (machine.state === "suspect") return { tone: "warn", word: machine.unsteady ? "Unstable" : "Not responding" };
   if (machine.disk_failed) return { tone: "bad", word: "Disk failed" };
   if (machine.power === "battery") return { tone: "warn", word: "On battery" };
   if (machine.cordoned) return { tone: "quiet", word: "Cordoned" };
@@ -65,13 +65,13 @@ export const vmInTrouble = (vm: Vm): boolean => ["bad", "warn"].includes(vmState
 
 export function copyState(vm: Vm): Shown {
   const node = vm.copy_node ?? "";
-  if (hasCopy(vm) && vm.copy_down) return { tone: "warn", word: `Copy on ${node}, which is down` };
-  if (inStep(vm)) return { tone: "quiet", word: `In step on ${node}` };
-  if (hasCopy(vm) && (vm.sync_overdue || vm.sync_state === "degraded")) return { tone: "warn", word: `Copy on ${node}, not in step` };
-  if (vm.copy_state === "current") return { tone: "quiet", word: `Copy on ${node}` };
-  if (vm.copy_state === "behind") return { tone: vm.state === "lost" ? "quiet" : "warn", word: `Older copy on ${node}` };
-  if (vm.copy_state === "first") return { tone: "quiet", word: `Copying to ${node}` };
-  return { tone: "warn", word: vm.copy_state === "damaged" ? "Copy damaged" : "No copy" };
+  if (hasCopy(vm) && vm.copy_down) return { tone: "warn", word: `Replica on ${node} (down)` };
+  if (inStep(vm)) return { tone: "quiet", word: `In sync on ${node}` };
+  if (hasCopy(vm) && (vm.sync_overdue || vm.sync_state === "degraded")) return { tone: "warn", word: `Replica on ${node}, out of sync` };
+  if (vm.copy_state === "current") return { tone: "quiet", word: `Replica on ${node}` };
+  if (vm.copy_state === "behind") return { tone: vm.state === "lost" ? "quiet" : "warn", word: `Older replica on ${node}` };
+  if (vm.copy_state === "first") return { tone: "quiet", word: `Replicating to ${node}` };
+  return { tone: "warn", word: vm.copy_state === "damaged" ? "Replica damaged" : "No replica" };
 }
 
 /** The first `most`, with those that need a look before the others. */

@@ -3,5 +3,5 @@
 /** The pool's zone and the browser's come first, since the browser's list may have them under other names. */
 export function zoneOptions(current: string, own: string, all: readonly string[]): [value: string, text: string][] {
   const names = [...new Set([current, own, ...all, "UTC"])].filter(Boolean);
-  return [...names.map((name): [string, string] => [name, name.replaceAll("_", " ")]), ["", "None: each machine goes by its own"]];
+  return [...names.map((name): [string, string] => [name, name.replaceAll("_", " ")]), ["", "None (each machine uses its own time zone)"]];
 }

@@ -41,14 +41,14 @@ export function DayGraphs({ url }: { url: string }) {
   const shown = useMemo(() => data && graphs(data), [data]);
   const other = (
     <Button small onClick={() => setMinutes(minutes === 60 ? 1440 : 60)}>
-      {minutes === 60 ? "Show a day" : "Show an hour"}
+      {minutes === 60 ? "Show last 24 hours" : "Show last hour"}
     </Button>
   );
   return (
-    <Card title={minutes === 60 ? "The last hour" : "The last day"} actions={other}>
+    <Card title={minutes === 60 ? "Last hour" : "Last 24 hours"} actions={other}>
       <ErrorNote error={error} />
       {shown === undefined && error === undefined && <Loading />}
-      {shown?.length === 0 && <p class="muted">There are no figures yet. The first ones come within a minute.</p>}
+      {shown?.length === 0 && <p class="muted">No data yet. The first measurements will appear within a minute.</p>}
       <div class="columns graphs">
         {shown?.map((graph) => (
           <Graph key={graph.title} {...graph} />

@@ -5,7 +5,7 @@ import { ErrorNote } from "./Note";
 
 const FAILURE = {
   code: "offline",
-  message: "This part of the page did not arrive, perhaps because PPN was upgraded. Load the page again.",
+  message: "This part of the web UI could not be loaded, possibly because PPN was upgraded. Reload the page.",
 };
 
 /** A component whose code is fetched when it is first shown. */

@@ -33,7 +33,7 @@ function Running({ task }: { task: Task }) {
           {actor(task.who, task.via, task.asked_by)}, {ago(task.created_unix_ms, now)}
         </span>
       </div>
-      {silent ? <p class="hint">{task.node} is down, so how far it got is not known.</p> : <TaskProgress task={task} />}
+      {silent ? <p class="hint">{task.node} is down, so the progress of this task is unknown.</p> : <TaskProgress task={task} />}
       {task.state === "cancelling" && <Badge tone="busy" word="Cancelling" />}
       {operate && !silent && task.cancellable && task.state === "running" && (
         <Button small label={`Cancel: ${what}`} onClick={() => request("POST", path`/v1/tasks/${task.id}/cancel?node=${task.node_id}`)}>
@@ -83,9 +83,9 @@ function History() {
   return (
     <Card title="History" actions={entries.length > 0 && <Search label="Search" value={query} onInput={setQuery} />}>
       <ErrorNote error={error} />
-      {data && data.silent.length > 0 && <Note>What was done on {list(data.silent)} is missing: no answer came from there.</Note>}
+      {data && data.silent.length > 0 && <Note>No response from {list(data.silent)}, so some activity may be missing.</Note>}
       {!data && !error && <Loading />}
-      {data && found.length === 0 && <Empty icon="clock" title={query ? "Nothing here has these words" : "Nothing has happened yet"} />}
+      {data && found.length === 0 && <Empty icon="clock" title={query ? "No matching entries" : "Nothing has happened yet"} />}
       {byDay(found, now).map(([day, some]) => (
         <div key={day} class="day">
           <h3>{day}</h3>
@@ -98,7 +98,7 @@ function History() {
       ))}
       {data?.history.length === PAGE_ENTRIES && !older.end && (
         <div>
-          <Button onClick={loadOlder}>Show older ones</Button>
+          <Button onClick={loadOlder}>Show older entries</Button>
         </div>
       )}
     </Card>
@@ -118,7 +118,9 @@ function SignedLog() {
   const [most, setMost] = useState(PAGE_ENTRIES);
   return (
     <Card title="Signed log">
-      <p class="muted">Who was let in, with which rights, and who was revoked. Every machine checks these signatures.</p>
+      <p class="muted">
+        This log records who was admitted, with which permissions, and who was revoked. Every machine verifies the signatures.
+      </p>
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       <ol class="rows">
@@ -140,7 +142,7 @@ function SignedLog() {
       </ol>
       {data && data.entries.length > most && (
         <div>
-          <Button onClick={() => setMost(most + PAGE_ENTRIES)}>Show older ones</Button>
+          <Button onClick={() => setMost(most + PAGE_ENTRIES)}>Show older entries</Button>
         </div>
       )}
     </Card>

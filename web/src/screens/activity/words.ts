@@ -4,9 +4,9 @@ import type { Shown } from "../../lib/states";
 
 /** "anna on ant, in the page" */
 export function actor(who: string | undefined, via: Via | undefined, node: string): string {
-  if (via === "pool") return `PPN by itself, on ${node}`;
-  if (via === "device") return `${who ?? "a device"}, a device through ${node}`;
-  return `${who || "somebody"} on ${node}${via === "web" ? ", in the page" : ""}`;
+  if (via === "pool") return `PPN (automatic) on ${node}`;
+  if (via === "device") return `${who ?? "a device"}, a device connected through ${node}`;
+  return `${who || "somebody"} on ${node}${via === "web" ? ", in the web UI" : ""}`;
 }
 
 export const RESULTS: Record<HistoryEntry["result"], Shown> = {
@@ -14,14 +14,14 @@ export const RESULTS: Record<HistoryEntry["result"], Shown> = {
   failed: { tone: "bad", word: "Failed" },
   cancelled: { tone: "quiet", word: "Cancelled" },
   running: { tone: "busy", word: "Running" },
-  unknown: { tone: "quiet", word: "End not known" },
+  unknown: { tone: "quiet", word: "Result unknown" },
 };
 
 const CAUSES: Partial<Record<string, string>> = {
-  invalid: "What was asked for is not valid",
+  invalid: "The request was invalid",
   unreachable: "A machine or a disk could not be reached",
   no_space: "A disk is full",
-  timeout: "No answer came in time",
+  timeout: "The request timed out",
 };
 
 /** The history keeps only the code of an error whose text might quote a secret. */

@@ -47,7 +47,7 @@ function RightsInput({ field, initial, edit, people, onEdit }: InputProps) {
             onChange={(access) => onEdit({ ...asRights(edit), [id]: access })}
           />
         ))}
-      <p class="hint">{people.length > 0 ? field.help : "You have added no people yet. You can give them access later."}</p>
+      <p class="hint">{people.length > 0 ? field.help : "You have not added any people yet. You can give them access later."}</p>
     </fieldset>
   );
 }

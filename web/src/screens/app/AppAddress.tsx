@@ -53,10 +53,10 @@ function ShareAddress({ vm, published, facts }: Props) {
             ),
           ],
           [
-            "Elsewhere",
+            "Remote access",
             <>
-              <Copy text={shareAddress(system, remote)} what="the address for elsewhere" />
-              <span class="hint">On a device with WireGuard switched on.</span>
+              <Copy text={shareAddress(system, remote)} what="the remote address" />
+              <span class="hint">Requires a device with WireGuard turned on.</span>
             </>,
           ],
         ]}
@@ -65,7 +65,7 @@ function ShareAddress({ vm, published, facts }: Props) {
         <summary>Steps for Windows, macOS and phones</summary>
         <div class="stack">
           <Select label="Steps for" value={system} options={SYSTEM_OPTIONS} onChange={setSystem} />
-          <p class="hint">{office ? "Outside the office, use the address for elsewhere instead." : "Switch WireGuard on first."}</p>
+          <p class="hint">{office ? "Outside the office, use the remote access address instead." : "Turn on WireGuard first."}</p>
           <Steps system={system} hosts={office ?? remote} />
         </div>
       </details>
@@ -93,7 +93,7 @@ export function AppAddress(props: Props) {
           "Anywhere",
           <>
             {link}
-            <span class="hint">On a device with WireGuard switched on.</span>
+            <span class="hint">Requires a device with WireGuard turned on.</span>
           </>,
         ],
       ]}

@@ -55,7 +55,7 @@ export function JobRow({ app, job }: { app: App; job: Job }) {
           <strong>
             <bdi>{job.label}</bdi>
           </strong>
-          <Badge tone={partly ? "warn" : (TONES[job.state] ?? "quiet")} word={partly ? "Done, with failures" : capital(job.state)} />
+          <Badge tone={partly ? "warn" : (TONES[job.state] ?? "quiet")} word={partly ? "Done, with errors" : capital(job.state)} />
         </div>
         {isActive(job) && <Progress label="Progress" done={job.done} total={job.total} text={progressText(job)} />}
         {job.message && <p>{job.message}</p>}

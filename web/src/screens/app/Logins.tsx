@@ -38,12 +38,12 @@ async function loadLogins({ app: { vm, reload }, person }: Props, signal: AbortS
 function OneLogin({ app, login, onChange }: { app: App; login: Login; onChange: () => void }) {
   const entry = app.status?.entries.find(({ kind, name }) => kind === "login" && name === login.user);
   const password = login.changed
-    ? "Changed by its user, so it cannot be shown."
+    ? "The user has changed this password, so it cannot be shown."
     : login.password && <Copy text={login.password} what="the password" />;
   return (
     <Facts
       rows={[
-        ["User", login.user && <Copy text={login.user} what="the user" />],
+        ["Username", login.user && <Copy text={login.user} what="the username" />],
         [
           "Password",
           password && (
@@ -64,11 +64,15 @@ export function Logins({ app, person }: Props) {
   const asPerson = useSession().right === "person";
   return (
     <>
-      {error && asPerson ? <Note tone="warn">Your login cannot be shown now. Ask the owner for it.</Note> : <ErrorNote error={error} />}
-      {!data && !error && <Loading text={`Asking ${app.vm.name}`} />}
+      {error && asPerson ? (
+        <Note tone="warn">Your login is not available right now. Ask the owner for it.</Note>
+      ) : (
+        <ErrorNote error={error} />
+      )}
+      {!data && !error && <Loading text={`Contacting ${app.vm.name}`} />}
       {data?.length === 0 && (
         <p>
-          {app.vm.name} lists no {person && "personal "}login. A new one can take a minute.
+          {app.vm.name} has no {person && "personal "}logins. New logins can take a minute to appear.
         </p>
       )}
       {data?.map((login) => (

@@ -23,12 +23,12 @@ function AwaitDisk({ app }: { app: App }) {
   if (polls < DISK_POLLS_MAX) return <Loading text="Reading the disk" />;
   const again = (
     <Button small onClick={app.reload}>
-      Read it again
+      Scan again
     </Button>
   );
   return (
     <Note tone="warn">
-      {app.vm.name} finds no files on what is attached. It cannot read an encrypted disk. {again}
+      {app.vm.name} found no files on the attached disk. Encrypted disks are not supported. {again}
     </Note>
   );
 }
@@ -43,7 +43,7 @@ function Obstacle({ vm, device }: { vm: Vm; device: UsbDevice }) {
   );
   return (
     <Note tone="warn">
-      For its first USB disk, {vm.name} must restart once. Then begin the copy here again. {restart}
+      Before it can use a USB disk for the first time, {vm.name} needs to restart. Start the import again afterwards. {restart}
     </Note>
   );
 }
@@ -57,7 +57,7 @@ function FromUsb({ vm, ...props }: ActionProps & { vm: Vm; onClose: () => void }
   return (
     <Dialog title={action.label} onClose={onClose}>
       <p>
-        Plug the disk into the machine <strong>{vm.node}</strong>, and attach it here.
+        Plug the disk into the machine <strong>{vm.node}</strong>, then attach it below.
       </p>
       <PluggedDevices key={attachments} vm={vm} onAttached={() => setAttachments(attachments + 1)} />
       {devices.map((device) => (
@@ -76,7 +76,7 @@ function AttachedDisks({ vm, busy }: { vm: Vm; busy: boolean }) {
         <li key={usbDetails(device)}>
           <div>
             <strong>{device.name}</strong>
-            <span class="hint">{usbState(vm, device).hint ?? "When the copy is done, detach the disk, and then unplug it."}</span>
+            <span class="hint">{usbState(vm, device).hint ?? "When the import has finished, detach the disk before you unplug it."}</span>
           </div>
           <Opens
             small
@@ -95,8 +95,8 @@ function AttachedDisks({ vm, busy }: { vm: Vm; busy: boolean }) {
 export function MovingIn({ vm, app, part }: { vm: Vm; app: App; part: Part }) {
   const usb = part.actions.find(({ name }) => name === FROM_USB);
   return (
-    <Card title="Moving in">
-      {part.jobs.length === 0 && <p class="muted">Copy your files from where they are now. Nothing is changed there.</p>}
+    <Card title="Import files">
+      {part.jobs.length === 0 && <p class="muted">Copy your existing files into the shared folders. The originals are not changed.</p>}
       <div class="row">
         <Buttons app={app} actions={part.actions.filter((action) => action !== usb)} />
         {usb && (

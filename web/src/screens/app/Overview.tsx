@@ -54,7 +54,7 @@ function AddressCard({ vm, app }: Props) {
       <AppAddress vm={vm} published={publishedShare(vm, ports)} facts={app.status?.facts} />
       {vm.app_url?.startsWith("https") && (
         <p class="hint">
-          If a browser warns, let it trust the pool under <a href={href("settings", "https")}>HTTPS</a>.
+          If your browser shows a certificate warning, follow the steps under <a href={href("settings", "https")}>HTTPS</a>.
         </p>
       )}
     </Card>
@@ -93,7 +93,7 @@ function PeopleCard({ vm, app, part, open }: Props & { part: Part | undefined; o
   };
   return (
     <Card title="People" actions={useMay().own && <AddPerson small vms={[vm]} onChange={onChange} />}>
-      {people?.length === 0 && <p class="muted">Only you use it so far.</p>}
+      {people?.length === 0 && <p class="muted">Nobody else has access yet.</p>}
       {Boolean(people?.length) && (
         <ul class="rows">
           {people?.map(({ id, name }) => (
@@ -102,7 +102,7 @@ function PeopleCard({ vm, app, part, open }: Props & { part: Part | undefined; o
                 <a href={href("people", id)}>{name}</a>
               </div>
               {open && (
-                <Opens small label={`Login of ${name}`} dialog={logins(`Login of ${name}`, id)}>
+                <Opens small label={`Login for ${name}`} dialog={logins(`Login for ${name}`, id)}>
                   Login
                 </Opens>
               )}
@@ -122,7 +122,7 @@ function PeopleCard({ vm, app, part, open }: Props & { part: Part | undefined; o
           All people
         </LinkButton>
       </div>
-      <OwnerOnly what="see its logins and folders" />
+      <OwnerOnly what="see this app’s logins and folders" />
     </Card>
   );
 }
@@ -141,7 +141,7 @@ function FromBackup({ vm }: { vm: Vm }) {
   const dialog = (close: () => void) => <BackupFiles places={places} first={first} vm={vm} onClose={close} />;
   return (
     <Opens small icon="backup" dialog={dialog}>
-      Get files from a backup
+      Restore files from a backup
     </Opens>
   );
 }
@@ -149,10 +149,12 @@ function FromBackup({ vm }: { vm: Vm }) {
 function Versions({ vm, app, part }: Props & { part: Part }) {
   const backup = { name: "backup", label: "Last backup", type: "text", value: ago(vm.backup_unix_ms, useNow()) };
   return (
-    <Card title="Versions">
+    <Card title="Previous versions">
       <Contents app={app} part={{ ...part, facts: [...part.facts, backup] }} />
       {isShare(vm) && (
-        <p class="hint">In Windows, right-click a file, and choose Properties, Previous Versions. Deleted files are in “Recycle Bin”.</p>
+        <p class="hint">
+          In Windows, right-click a file and choose Properties › Previous Versions. Deleted files are in the “Recycle Bin” folder.
+        </p>
       )}
       <div class="row">
         <FromBackup vm={vm} />
@@ -164,11 +166,13 @@ function Versions({ vm, app, part }: Props & { part: Part }) {
 
 function Outdated({ vm }: { vm: Vm }) {
   return (
-    <Card title="These shared folders are from an earlier PPN">
-      <p>Convert them to get folders with their own people, and versions that need little room. Files, logins and versions stay.</p>
+    <Card title="These shared folders use an older format">
+      <p>
+        Convert them to get per-folder permissions and previous versions that use less disk space. Your files, logins and previous versions
+        are kept.
+      </p>
       <Note tone="warn">
-        Nobody can open the folders until every file has been copied once, which can take hours. Make a backup first, and choose a quiet
-        time.
+        The folders are unavailable while every file is copied, which can take hours. Make a backup first, and choose a quiet time.
       </Note>
       <div class="row">
         <LinkButton kind="primary" href={href("new", vm.name)}>
@@ -183,15 +187,18 @@ function Outdated({ vm }: { vm: Vm }) {
 function Unflushed({ vm, status }: { vm: Vm; status: AppStatus }) {
   const state = flushing(status);
   if (!vm.sync || state === "yes") return null;
-  if (state === "no") return <Note tone="warn">The folders do not save each file at once yet. That takes about a minute.</Note>;
+  if (state === "no")
+    return (
+      <Note tone="warn">The shared folders are not yet writing files straight to disk. The change takes about a minute to apply.</Note>
+    );
   return (
     <Note tone="warn">
-      These folders are from an earlier PPN, so the files of the last half minute can still be lost.{" "}
+      These folders were set up by an earlier version of PPN, so files saved in the 30 seconds before a failure can still be lost.{" "}
       {status.outdated ? (
         "Convert them first."
       ) : (
         <>
-          <a href={href("new", vm.name)}>Change the app</a> once, and leave its settings as they are.
+          <a href={href("new", vm.name)}>Change the app</a> and apply its current settings to fix this.
         </>
       )}
     </Note>
@@ -218,7 +225,7 @@ export function Overview({ vm, closed }: { vm: Vm; closed: string | undefined })
       </div>
       {own && closed && (
         <Note>
-          {vm.name} is sealed, so its folders and logins are closed here. {closed}
+          {vm.name} is sealed, so you cannot manage its folders and logins from here. {closed}
         </Note>
       )}
       {open && <Asking app={app} />}

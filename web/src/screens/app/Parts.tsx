@@ -11,7 +11,7 @@ import type { App } from "./useApp";
 /** Says why the status is not there, or is no longer fresh. */
 export function Asking({ app: { vm, status, error, reload, unlock } }: { app: App }) {
   if (vm.state !== "running") return null;
-  if (error === undefined) return status ? null : <Loading text={`Asking ${vm.name}`} />;
+  if (error === undefined) return status ? null : <Loading text={`Contacting ${vm.name}`} />;
   if (error.code === "signature") {
     const button = (
       <Button small icon="lock" onClick={unlock}>
@@ -20,17 +20,17 @@ export function Asking({ app: { vm, status, error, reload, unlock } }: { app: Ap
     );
     return (
       <Note>
-        {status ? "To see what has changed in" : "To look into"} {vm.name}, confirm that it is you. {button}
+        {status ? "To see what has changed in" : "To see the contents of"} {vm.name}, confirm your identity. {button}
       </Note>
     );
   }
-  if (vm.health === "starting") return <Note>{vm.name} is starting. More is shown here as soon as it answers.</Note>;
+  if (vm.health === "starting") return <Note>{vm.name} is starting. Details will appear here when it is ready.</Note>;
   return (
     <>
       <ErrorNote error={error} />
       <div class="row">
         <Button small onClick={reload}>
-          Ask again
+          Try again
         </Button>
       </div>
     </>

@@ -16,7 +16,7 @@ function SetUp() {
       <ErrorNote error={error} />
       {!own && (
         <Empty icon="folder" title="No shared folders yet">
-          The owner can set them up. On a device, that needs HTTPS.
+          The owner can set them up. Doing so from a phone or PC requires HTTPS.
         </Empty>
       )}
       {own && !data && !error && <Loading />}

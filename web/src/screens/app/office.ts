@@ -17,9 +17,9 @@ export interface Hosts {
 }
 
 const LAN_FAULTS: Partial<Record<string, string>> = {
-  disconnected: "The office does not reach it: its machine could not connect it to the office network.",
-  "no-address": "The office does not reach it: the router has given it no address.",
-  unreachable: "The office does not reach it: it does not answer in the office network.",
+  disconnected: "Not reachable from the office: the machine could not connect this VM to the office network.",
+  "no-address": "Not reachable from the office: the router has not assigned this VM an address.",
+  unreachable: "Not reachable from the office: this VM is not responding on the office network.",
 };
 
 export const sameHost = (address: string): Hosts => ({ address, windows: address, apple: address });
@@ -41,8 +41,11 @@ export function officeHosts(vm: Reachable, published: string | undefined, facts:
 export const lanFault = (vm: Reachable): string | undefined => (vm.state === "running" ? LAN_FAULTS[vm.lan_state ?? ""] : undefined);
 
 export function whyNoOffice(vm: Reachable): string {
-  if (vm.state !== "running") return "Nobody reaches it now.";
-  return lanFault(vm) ?? (vm.lan === false ? "It has no address in the office." : "Whether the office reaches it is not known yet.");
+  if (vm.state !== "running") return "Not available while the VM is not running.";
+  return (
+    lanFault(vm) ??
+    (vm.lan === false ? "This VM has no address on the office network." : "The office connection has not been confirmed yet.")
+  );
 }
 
 export function shareAddress(system: System, { address, windows, apple }: Hosts): string {
@@ -53,19 +56,19 @@ export function shareAddress(system: System, { address, windows, apple }: Hosts)
 /** The address follows the first step. */
 export const SHARE_STEPS: Record<System, string[]> = {
   windows: [
-    "Open File Explorer, and type this into its address bar:",
-    "Enter your user and password, and tick “Remember my credentials”.",
+    "Open File Explorer and enter this in the address bar:",
+    "Enter your username and password, and tick “Remember my credentials”.",
     "To give a folder a drive letter, right-click it and choose “Map network drive”.",
   ],
   macos: [
-    "In the Finder, choose Go, Connect to Server, and enter:",
-    "Choose Registered User, and enter your user and password.",
+    "In the Finder, choose Go › Connect to Server and enter:",
+    "Choose Registered User and enter your username and password.",
     "Choose the folders to open.",
   ],
   ios: [
-    "In the app Files, tap Browse, the three dots, and Connect to Server. Enter:",
-    "Choose Registered User, and enter your user and password.",
+    "In the Files app, tap Browse, then the three dots, then Connect to Server. Enter:",
+    "Choose Registered User and enter your username and password.",
   ],
-  android: ["In a file manager that has network storage, add a server of the type SMB:", "Enter your user and password."],
-  linux: ["In the file manager, press Ctrl+L, and enter:", "Enter your user and password. Leave the domain as it is."],
+  android: ["In a file manager that supports network storage, add this SMB server:", "Enter your username and password."],
+  linux: ["In the file manager, press Ctrl+L, and enter:", "Enter your username and password. Leave the domain unchanged."],
 };

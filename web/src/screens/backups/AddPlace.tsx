@@ -9,11 +9,11 @@ import { sharePlace } from "./share";
 import { UsbChoice, useUsbChoice } from "./UsbChoice";
 
 const KINDS = [
-  { value: "usb", title: "USB disk", text: "or a spare one inside a machine" },
-  { value: "smb", title: "NAS", text: "a Windows share" },
-  { value: "sftp", title: "SSH server", text: "by SFTP" },
-  { value: "s3", title: "S3", text: "at a provider" },
-  { value: "folder", title: "Mounted disk", text: "by its path" },
+  { value: "usb", title: "USB disk", text: "or a spare internal disk" },
+  { value: "smb", title: "NAS", text: "or a Windows share" },
+  { value: "sftp", title: "SSH server", text: "over SFTP" },
+  { value: "s3", title: "S3", text: "cloud storage" },
+  { value: "folder", title: "Mounted disk", text: "specified by path" },
 ];
 const EMPTY = {
   kind: "usb",
@@ -77,7 +77,7 @@ function Where({ fields: { form, set, bind } }: { fields: Fields }) {
         label="Account and folder"
         required
         placeholder="anna@nas:backups"
-        hint="With a port: //anna@nas:2222/backups. Use an account that has nothing but backups: each of your machines can then log in to it."
+        hint="To specify a port, write //anna@nas:2222/backups. Use an account dedicated to backups, because each of your machines will be able to log in to it."
         {...bind("account")}
       />
     );
@@ -88,12 +88,12 @@ function Where({ fields: { form, set, bind } }: { fields: Fields }) {
           label="Share"
           required
           placeholder={"\\\\nas\\backup"}
-          hint="As in Windows Explorer. An address may stand for the name."
+          hint="Enter the path as you would in File Explorer, with the server’s name or IP address."
           {...bind("share")}
         />
         <div class="fields">
-          <TextField label="User" hint="Empty, if the share is open to guests." {...bind("user")} />
-          <TextField label="Password of that user" type="password" {...bind("userPassword")} />
+          <TextField label="Username" hint="Leave empty if the share allows guest access." {...bind("user")} />
+          <TextField label="Share password" type="password" {...bind("userPassword")} />
         </div>
       </>
     );
@@ -102,11 +102,16 @@ function Where({ fields: { form, set, bind } }: { fields: Fields }) {
       <>
         <TextField label="Bucket" required placeholder="https://s3.example.com/bucket" {...bind("bucket")} />
         <div class="fields">
-          <TextField label="Key id" required {...bind("keyId")} />
+          <TextField label="Access key ID" required {...bind("keyId")} />
           <TextField label="Secret key" type="password" required {...bind("secret")} />
           <TextField label="Region" placeholder="Optional" {...bind("region")} />
         </div>
-        <TextField label="Certificate of the server" rows={3} hint="Only for a server with its own, in PEM." {...bind("ca")} />
+        <TextField
+          label="Server certificate"
+          rows={3}
+          hint="Only needed for a self-signed or private certificate. Use PEM format."
+          {...bind("ca")}
+        />
       </>
     );
   return (
@@ -116,12 +121,12 @@ function Where({ fields: { form, set, bind } }: { fields: Fields }) {
         label="Folder"
         required
         placeholder="/media/usb/ppn"
-        hint="The disk must be mounted below /media, /mnt or /srv."
+        hint="The disk must be mounted under /media, /mnt or /srv."
         {...bind("folder")}
       />
       <Checkbox
-        label="It may be on that machine’s own disk"
-        hint="Then the backups die with the machine."
+        label="Allow a folder on the machine’s system disk"
+        hint="If you lose the machine, you also lose these backups."
         checked={form.systemDisk}
         onChange={set("systemDisk")}
       />
@@ -138,14 +143,14 @@ interface Props {
   onClose: () => void;
 }
 
-export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Props) {
-  const fields = useForm(EMPTY);
-  const { form, set, bind } = fields;
+/** `question` is set while adding an SSH server waits for the user's confirmation. */
+function useAddPlace(form: typeof EMPTY, { places, schedule, onCreated }: Props) {
   const scheduled = schedule !== undefined;
   const usb = useUsbChoice(form.kind === "usb", places);
   const erases = form.kind === "usb" && usb.erase;
   const [asked, setAsked] = useState<{ account: string; question: string }>();
   const question = form.kind === "sftp" && asked?.account === form.account ? asked.question : undefined;
+
   const addServer = async () => {
     const before = await listPlaces();
     const server = `sftp:${form.account.trim().replace(/^sftp:/, "")}`;
@@ -162,6 +167,7 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
     if (place && !form.password) onCreated(place);
     return undefined;
   };
+
   const addOther = async (disk?: string) => {
     const { place, created } = await request<{ place: Place; created: boolean }>(
       "POST",
@@ -170,34 +176,49 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
     );
     await untilKnown(place);
     if (created) onCreated(place);
-    else toast({ warning: "This place has backups already, so the schedule stays as it is. To back up there, choose it in the schedule." });
+    else
+      toast({
+        warning: "This destination already contains backups, so the schedule was not changed. To back up to it, select it in the schedule.",
+      });
     // A repository that exists already may hold what a fire left, and a schedule would thin that out unasked.
     if (form.nightly && !scheduled && created) await request("POST", "/v1/backup-schedule", { place: place.location });
     if (form.also && scheduled && created) await request("POST", "/v1/backup-schedule", { second_place: place.location });
     return undefined;
   };
+
   const add = () => (form.kind === "sftp" ? addServer() : form.kind === "usb" ? usb.prepare(addOther) : addOther());
+  return { usb, erases, question, add };
+}
+
+export function AddPlace(props: Props) {
+  const { schedule, onChange, onClose } = props;
+  const fields = useForm(EMPTY);
+  const { form, set, bind } = fields;
+  const scheduled = schedule !== undefined;
+  const { usb, erases, question, add } = useAddPlace(form, props);
   return (
     <FormDialog
-      title="Add a place for backups"
-      action={question ? "Yes, go on" : erases ? "Erase and add the place" : "Add the place"}
+      title="Add a backup destination"
+      action={question ? "Yes, continue" : erases ? "Erase and add destination" : "Add destination"}
       danger={erases}
       disabled={form.kind === "usb" && !usb.ready}
       onClose={onClose}
       onSubmit={() => add().finally(onChange)}
     >
       <div class="place-kinds">
-        <Choices label="Kind" value={form.kind} options={KINDS} onChange={set("kind")} />
+        <Choices label="Type" value={form.kind} options={KINDS} onChange={set("kind")} />
       </div>
       {form.kind === "usb" ? <UsbChoice choice={usb} /> : <Where fields={fields} />}
       {form.kind === "sftp" && !form.password && (
-        <p class="hint">All VMs are then backed up there every night{scheduled && !form.also && ", in place of the present schedule"}.</p>
+        <p class="hint">
+          All VMs will be backed up to this server every night{scheduled && !form.also && ", replacing the current schedule"}.
+        </p>
       )}
       {!erases && (
         <TextField
-          label="Password from the printed page"
+          label="Backup password"
           type="password"
-          hint="Only if the place has backups already."
+          hint="Only needed if the destination already contains backups. The password is on your printed recovery sheet."
           {...bind("password")}
         />
       )}
@@ -206,8 +227,8 @@ export function AddPlace({ places, schedule, onChange, onCreated, onClose }: Pro
       )}
       {scheduled && !schedule.second_place && !form.password && (
         <Checkbox
-          label="Make it the second place of the schedule"
-          hint="It then gets every backup too. Best is a place in another building."
+          label="Use as the schedule’s second destination"
+          hint="Every backup is also sent here. Ideally, choose a destination in another building."
           checked={form.also}
           onChange={set("also")}
         />

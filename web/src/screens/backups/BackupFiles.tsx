@@ -20,13 +20,13 @@ export function BackupFiles({ places, first, vm, onClose }: Props) {
   const choices = (data?.backups ?? []).filter((backup) => backup.vm === vm.id).reverse();
   const backup = choices.find(({ id }) => id === form.backup) ?? choices[0];
   return (
-    <Dialog title={`Files of ${vm.name}`} wide onClose={onClose}>
+    <Dialog title={`Files in ${vm.name}`} wide onClose={onClose}>
       {places.length > 1 && (
-        <Select label="Place" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />
+        <Select label="Destination" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />
       )}
       <ErrorNote error={error} />
-      {!data && !error && <Loading text="Reading the list of backups" />}
-      {data && !backup && <Note>This place has no backup of this VM.</Note>}
+      {!data && !error && <Loading text="Loading backups" />}
+      {data && !backup && <Note>This destination has no backups of this VM.</Note>}
       {backup && (
         <>
           <Select

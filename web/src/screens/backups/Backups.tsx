@@ -39,18 +39,23 @@ export function Backups() {
   );
   const first = (
     <button type="button" class="button primary" onClick={() => setAdding(true)}>
-      Add a place
+      Add a destination
     </button>
   );
   return (
-    <Page title="Backups" lead="They bring a VM back after a mistake, a theft or a fire." actions={operate && places.length > 0 && restore}>
+    <Page
+      title="Backups"
+      lead="Backups let you recover a VM after a mistake, theft or fire."
+      actions={operate && places.length > 0 && restore}
+    >
       <div class="stack">
         <ErrorNote error={error} />
         {!(known.data && planned.data) && !error && <Loading />}
         {known.data?.places.length === 0 && (
           <Card>
-            <Empty icon="backup" title="Nothing is backed up yet" actions={own ? first : <OwnerOnly what="add a place" />}>
-              Backups need a place: a USB disk, a NAS or S3. They are encrypted, and the VMs keep running.
+            <Empty icon="backup" title="Nothing is backed up yet" actions={own ? first : <OwnerOnly what="add a backup destination" />}>
+              Choose where to store your backups: a USB disk, a NAS or S3. Backups are encrypted, and VMs keep running while they are backed
+              up.
             </Empty>
           </Card>
         )}

@@ -14,16 +14,19 @@ function Forget({ place, scheduled, onDone, onClose }: { place: Place; scheduled
   const [sure, setSure] = useState(false);
   return (
     <FormDialog
-      title="Forget this place"
+      title="Forget this destination"
       action="Forget"
       danger
       disabled={!sure}
       onClose={onClose}
       onSubmit={() => request("DELETE", path`/v1/backup-places/${place.key}`).then(onDone)}
     >
-      <p>The pool forgets {place.location} and its password. The backups stay there, but only the printed page opens them.</p>
-      {scheduled && <Note tone="warn">The schedule backs up to this place. Change or end it first.</Note>}
-      <Checkbox label="I have the printed page, or need these backups no more" checked={sure} onChange={setSure} />
+      <p>
+        The pool will forget {place.location} and its password. The backups are not deleted, but you will need the printed recovery sheet to
+        open them.
+      </p>
+      {scheduled && <Note tone="warn">The backup schedule uses this destination. Change the schedule or turn it off first.</Note>}
+      <Checkbox label="I have the printed recovery sheet, or no longer need these backups" checked={sure} onChange={setSure} />
     </FormDialog>
   );
 }
@@ -41,11 +44,11 @@ export function Places({ places, schedule, onAdd, onPrint, onChange }: Props) {
   const disks = useGet<{ disks: UsbDisk[] }>(places.some(isUsb) ? "/v1/usb-disks" : null, [places.length]).data?.disks ?? [];
   return (
     <Card
-      title="Places"
+      title="Destinations"
       actions={
         own && (
           <Button small icon="plus" onClick={onAdd}>
-            Add a place
+            Add a destination
           </Button>
         )
       }
@@ -59,7 +62,7 @@ export function Places({ places, schedule, onAdd, onPrint, onChange }: Props) {
             </div>
             {own && (
               <div class="row">
-                <Button small label={`Print the password of ${place.location}`} onClick={() => onPrint(place)}>
+                <Button small label={`Print the password for ${place.location}`} onClick={() => onPrint(place)}>
                   Print the password
                 </Button>
                 <Opens
@@ -81,7 +84,7 @@ export function Places({ places, schedule, onAdd, onPrint, onChange }: Props) {
           </li>
         ))}
       </ul>
-      <OwnerOnly what="add or forget a place, or to print its password" />
+      <OwnerOnly what="add or forget a destination, or to print its password" />
     </Card>
   );
 }

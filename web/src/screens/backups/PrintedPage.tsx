@@ -6,10 +6,10 @@ import { isUsb, type Place, restoreSource } from "./plan";
 type Secrets = Record<"pool" | "password" | "s3_key_id" | "s3_secret" | "s3_region" | "ca", string>;
 
 const NEEDS = {
-  folder: "Mount the disk on that machine. If its path is now another, use that.",
-  sftp: "You need your own login to that server.",
-  smb: "It also asks for a user of the share.",
-  s3: "It also asks for the key id and the secret key.",
+  folder: "Mount the disk on that machine first, and adjust the path if it has changed.",
+  sftp: "You also need your own login for the SSH server.",
+  smb: "It also asks for a login for the share.",
+  s3: "It also asks for the access key ID and the secret key.",
 };
 
 /** The page that, with the place, brings everything back. */
@@ -17,46 +17,46 @@ export function PrintedPage({ place, onClose }: { place: Place; onClose: () => v
   const { data, error } = useLoad(place.key, () => request<Secrets>("POST", path`/v1/backup-places/${place.key}/page`, {}));
   const exact = (text: string) => text && <span class="exact">{text}</span>;
   return (
-    <Dialog title="PPN backups: the page to print" wide onClose={onClose}>
+    <Dialog title="PPN backup recovery sheet" wide onClose={onClose}>
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       {data && (
         <div class="stack printed">
           <Note tone="warn">
-            <strong>Print this page, and keep it in another building.</strong> Without the password nobody can read these backups, not even
-            you. With it, whoever has them can read all your VMs.
+            <strong>Print this sheet and keep it in another building.</strong> Without the password, nobody can read these backups, not even
+            you. Anyone who has both the password and the backups can read all your VMs.
           </Note>
           <Facts
             rows={[
               ["Pool", data.pool],
-              ["Place", exact(place.location)],
+              ["Destination", exact(place.location)],
               ["Password", exact(data.password)],
-              ["Key id", exact(data.s3_key_id)],
+              ["Access key ID", exact(data.s3_key_id)],
               ["Secret key", exact(data.s3_secret)],
               ["Region", data.s3_region],
             ]}
           />
-          <p>To bring all VMs back, install PPN and restic on any machine, and run:</p>
+          <p>To restore all VMs, install PPN and restic on any machine and run:</p>
           <p class="exact">
             sudo ppn setup
             <br />
             sudo ppn restore --all --from '{restoreSource(place).replace(/'/g, "'\\''")}'{data.ca && " --ca FILE"}
           </p>
           <p>
-            It asks for the password. {isUsb(place) ? "Plug the disk into that machine first." : NEEDS[place.kind]}
-            {data.ca && " FILE is the certificate of the server."}
+            The restore command asks for the password. {isUsb(place) ? "Plug the disk into that machine first." : NEEDS[place.kind]}
+            {data.ca && " FILE is the server’s certificate."}
           </p>
           <p>
-            Encrypted VMs also need this pool’s recovery phrase, which is not on this page. Say yes to encryption in ppn setup. Before you
-            restore, run sudo ppn unlock --paper, and type that phrase.
+            Encrypted VMs also need this pool’s recovery phrase, which is not on this sheet. Turn on encryption when ppn setup asks. Before
+            you restore, run sudo ppn unlock --paper and enter the original recovery phrase.
           </p>
           <p>
-            With PPN OS, found a new pool, and open its page. Under Backups, add this place with its password, and press “Restore a VM”. For
-            encrypted VMs, first press p, then u, on the machine’s screen.
+            With PPN OS, create a new pool and open its web UI. Under Backups, add this destination with its password and select “Restore a
+            VM”. For encrypted VMs, first press p, then u, on the machine’s screen.
           </p>
           <p class="muted">
-            Without PPN: this is a restic repository, and each snapshot with the tag “complete” is one VM. Its file disk/*/N.* is the Nth
-            MiB of the raw disk; all other MiB are zeros. manifest.json has the disk’s size.
+            To restore without PPN, open the destination as a restic repository. Each snapshot tagged “complete” holds one VM. The file
+            disk/*/N.* contains the Nth MiB of the raw disk, and any MiB without a file is all zeros. The disk size is in manifest.json.
           </p>
           <footer>
             <Button onClick={onClose}>Done</Button>

@@ -25,12 +25,8 @@ interface Props {
   onClose: () => void;
 }
 
-export function Restore({ places, first, vm, onClose }: Props) {
-  const key = (places.find(({ location }) => location === first) ?? places[0])?.key ?? "";
-  const { form, set, bind } = useForm({ key, vm: vm ?? "", backup: "", name: "", start: true, inPlace: false });
-  const may = useMay();
-  const { vms } = usePool();
-  const { task, run, leadTo } = useTask();
+/** Loads the backups at the chosen destination, newest first. With `vm`, only that VM's backups are offered. */
+function useBackups(form: { key: string; vm: string; backup: string }, vm: string | undefined) {
   const { data, error } = useLoad(form.key, async (signal) =>
     (await request<{ backups: Backup[] }>("GET", path`/v1/backups?place=${form.key}`, undefined, signal)).backups.reverse(),
   );
@@ -39,6 +35,32 @@ export function Restore({ places, first, vm, onClose }: Props) {
   const whose = (newest.find((backup) => backup.vm === form.vm) ?? newest[0])?.vm ?? "";
   const choices = all.filter((backup) => backup.vm === whose);
   const backup = choices.find(({ id }) => id === form.backup) ?? choices[0];
+  return { data, error, newest, whose, choices, backup };
+}
+
+function Effect({ replaced }: { replaced: string | undefined }) {
+  if (replaced === undefined) return <p>This creates a new VM with its own address. The original VM is not changed.</p>;
+  return (
+    <p>
+      {replaced} keeps its name, addresses and ports. If it is running, it is shut down temporarily. Its current state is saved as a
+      snapshot.
+    </p>
+  );
+}
+
+const UNENCRYPTED = (
+  <Note tone="warn">
+    This backup was made before the VM was encrypted. The restored disk will be stored unencrypted until you encrypt it.
+  </Note>
+);
+
+export function Restore({ places, first, vm, onClose }: Props) {
+  const key = (places.find(({ location }) => location === first) ?? places[0])?.key ?? "";
+  const { form, set, bind } = useForm({ key, vm: vm ?? "", backup: "", name: "", start: true, inPlace: false });
+  const may = useMay();
+  const { vms } = usePool();
+  const { task, run, leadTo } = useTask();
+  const { data, error, newest, whose, choices, backup } = useBackups(form, vm);
   const laterEncrypted = [...choices, ...vms.filter(({ id }) => id === whose)].some(({ encrypted }) => encrypted);
   const suggested = backup && freeName(vms.some(({ name }) => name === backup.name) ? `${backup.name}-restored` : backup.name, vms);
   const present = vms.find(({ id }) => id === whose);
@@ -53,27 +75,21 @@ export function Restore({ places, first, vm, onClose }: Props) {
     const name = checkedName(form.name.trim() || (suggested ?? ""));
     set("name")(name);
     const { result } = await run("/v1/restores", { backup: backup?.id, place: form.key, name, stopped: !form.start });
-    if (typeof result?.old_ports === "string") toast(`The original had published ${result.old_ports}. This VM has not.`);
+    if (typeof result?.old_ports === "string")
+      toast(`The original VM published ${result.old_ports}. Nothing is published for the restored VM.`);
     leadTo("vms", name);
   };
   const title = (one: Backup) =>
-    vms.find(({ id }) => id === one.vm)?.name ?? `${one.name} (gone; last backup ${dateTime(one.time_unix_ms)})`;
+    vms.find(({ id }) => id === one.vm)?.name ?? `${one.name} (no longer in the pool; last backup ${dateTime(one.time_unix_ms)})`;
   return (
     <FormDialog title="Restore from a backup" action="Restore" disabled={!backup} onClose={onClose} onSubmit={inPlace ? replace : restore}>
-      {inPlace ? (
-        <p>
-          {present.name} keeps its name, addresses and ports. If it runs, it is shut down for a while. Its present state is kept as a
-          snapshot.
-        </p>
-      ) : (
-        <p>This makes a new VM, with an address of its own. The old one is not touched.</p>
-      )}
+      <Effect replaced={inPlace ? present.name : undefined} />
       {places.length > 1 && (
-        <Select label="Place" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />
+        <Select label="Destination" value={form.key} options={places.map((place) => [place.key, place.location])} onChange={set("key")} />
       )}
       <ErrorNote error={error} />
-      {!data && !error && <Loading text="Reading the list of backups" />}
-      {data && !backup && <Note>This place has no backup{vm && " of this VM"}.</Note>}
+      {!data && !error && <Loading text="Loading backups" />}
+      {data && !backup && <Note>This destination has no backups{vm && " of this VM"}.</Note>}
       {backup && (
         <>
           <Select label="VM" value={whose} options={newest.map((one) => [one.vm, title(one)])} onChange={set("vm")} />
@@ -83,15 +99,11 @@ export function Restore({ places, first, vm, onClose }: Props) {
             options={choices.map((one) => [one.id, `${dateTime(one.time_unix_ms)}, ${bytes(one.data_bytes)}`])}
             onChange={set("backup")}
           />
-          {laterEncrypted && !backup.encrypted && (
-            <Note tone="warn">
-              This backup is from before the VM was encrypted. Its disk will lie on a machine in clear, until you encrypt it.
-            </Note>
-          )}
+          {laterEncrypted && !backup.encrypted && UNENCRYPTED}
           {mayReplace && (
             <Checkbox
               label="Restore in place"
-              hint={`${present.name} itself goes back to this backup.`}
+              hint={`Roll ${present.name} back to this backup instead of creating a new VM.`}
               checked={form.inPlace}
               onChange={set("inPlace")}
             />
@@ -99,8 +111,8 @@ export function Restore({ places, first, vm, onClose }: Props) {
           {!inPlace && <TextField label="Name of the new VM" placeholder={suggested} {...bind("name")} />}
           {!inPlace && (
             <Checkbox
-              label="Start it"
-              hint="Its programs run as in the original, and may send the same mails."
+              label="Start the new VM"
+              hint="The new VM runs the same programs as the original, so it may send duplicate emails."
               checked={form.start}
               onChange={set("start")}
             />

@@ -30,7 +30,7 @@ interface Props {
 const everyOptions = (usual: string[], present: string) =>
   [...new Set([...usual, present])].map((every) => [every, everyText(every)] as const);
 
-function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => void }) {
+function useScheduleForm({ schedule, places, onChange }: Props) {
   const {
     place = places[0]?.location ?? "",
     every = "day",
@@ -42,14 +42,14 @@ function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => 
   } = schedule ?? {};
   const { form, set, bind } = useForm({ place, other_place, second_place, every, at, prove_every, keep: readKeep(keep) });
   const fewer = schedule !== undefined && keepsLess(readKeep(keep), form.keep);
-  const atOnce = !useSession().device;
-  const zone = useZone().data?.zone;
+
   const others = otherDisks(places, form.place).map(({ location }) => [location, location] as const);
   const other = others.some(([location]) => location === form.other_place) ? form.other_place : "";
   const seconds = places
     .filter(({ location }) => location !== form.place && location !== other)
     .map(({ location }) => [location, location] as const);
   const second = seconds.some(([location]) => location === form.second_place) ? form.second_place : "";
+
   // A request with the rule replaces a change that waits, so it is sent only if it was edited.
   const edited = schedule === undefined || form.every !== every || writeKeep(form.keep) !== keep;
   const rule = edited ? { every: form.every, keep: writeKeep(form.keep) } : {};
@@ -62,25 +62,33 @@ function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => 
       prove_every: form.prove_every,
       ...rule,
     }).then(onChange);
+  return { form, set, bind, every, prove_every, fewer, others, other, seconds, second, save };
+}
+
+function Edit({ onClose, ...props }: Props & { onClose: () => void }) {
+  const { places } = props;
+  const { form, set, bind, every, prove_every, fewer, others, other, seconds, second, save } = useScheduleForm(props);
+  const atOnce = !useSession().device;
+  const zone = useZone().data?.zone;
   const chooseEvery = (chosen: string) => {
     set("every")(chosen);
     set("keep")(keepFor(chosen, form.keep));
   };
   return (
     <FormDialog
-      title="Schedule of backups"
+      title="Backup schedule"
       action={fewer && atOnce ? "Save and delete older backups" : "Save"}
       danger={fewer}
       onClose={onClose}
       onSubmit={save}
     >
-      <Select label="Place" value={form.place} options={places.map(({ location }) => [location, location])} onChange={set("place")} />
+      <Select label="Destination" value={form.place} options={places.map(({ location }) => [location, location])} onChange={set("place")} />
       {others.length > 0 && (
-        <Select label="Second disk, used in turns" value={other} options={[["", "None"], ...others]} onChange={set("other_place")} />
+        <Select label="Second disk, used in rotation" value={other} options={[["", "None"], ...others]} onChange={set("other_place")} />
       )}
       {seconds.length > 0 && (
         <Select
-          label="Second place, which gets every backup too"
+          label="Second destination (also receives every backup)"
           value={second}
           options={[["", "None"], ...seconds]}
           onChange={set("second_place")}
@@ -88,9 +96,9 @@ function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => 
       )}
       <div class="fields">
         <Select label="Back up" value={form.every} options={everyOptions(["hour", "6h", "day", "week"], every)} onChange={chooseEvery} />
-        <TextField label="At" type="time" hint={zone ? `In ${zone}` : undefined} required {...bind("at")} />
+        <TextField label="At" type="time" hint={zone ? `Time zone: ${zone}` : undefined} required {...bind("at")} />
         <Select
-          label="Prove"
+          label="Test restore"
           value={form.prove_every}
           options={everyOptions(["day", "week", "4w", "never"], prove_every)}
           onChange={set("prove_every")}
@@ -112,13 +120,14 @@ function Edit({ schedule, places, onChange, onClose }: Props & { onClose: () => 
         ))}
       </fieldset>
       <p class="hint">
-        Every backup stays for 48 hours. After that, others in that place are deleted, also those made by hand, except a VM’s newest and its
-        last proven one. With no number, all are kept.
+        Every backup is kept for 48 hours. After that, backups at this destination that do not match these rules are deleted, including
+        manual ones. Each VM’s newest backup is always kept, as is the last one that passed a restore test. Leave all fields empty to keep
+        everything.
       </p>
       {fewer && (
         <Note tone="warn">
-          This keeps fewer than now. The backups that no longer fit are deleted for good
-          {atOnce ? "" : ", after seven days. Until then this can be cancelled"}.
+          These rules keep fewer backups than the current ones. Backups that no longer match will be permanently deleted
+          {atOnce ? "" : " after seven days. You can cancel the change until then"}.
         </Note>
       )}
     </FormDialog>
@@ -132,7 +141,7 @@ function Waiting({ schedule: { waiting, keep }, onChange }: { schedule: Schedule
     <Note tone="warn">
       <p>
         {waiting.by} asked to keep fewer backups: {keepText(readKeep(waiting.keep)).toLowerCase()}, made{" "}
-        {everyText(waiting.every).toLowerCase()}. From {dateTime(waiting.due_unix_ms)} on, the others are deleted.
+        {everyText(waiting.every).toLowerCase()}. Starting on {dateTime(waiting.due_unix_ms)}, all other backups will be deleted.
       </p>
       {operate && (
         <Button small onClick={() => request("POST", URL, { keep }).then(onChange)}>
@@ -147,15 +156,21 @@ export function ScheduleCard(props: Props) {
   const { schedule, onChange } = props;
   const { operate } = useMay();
   const end = (close: () => void) => (
-    <FormDialog title="End the schedule" action="End it" danger onClose={close} onSubmit={() => request("DELETE", URL).then(onChange)}>
-      <p>No VM is backed up or proven by itself any more. All backups stay.</p>
+    <FormDialog
+      title="Turn off the schedule"
+      action="Turn off"
+      danger
+      onClose={close}
+      onSubmit={() => request("DELETE", URL).then(onChange)}
+    >
+      <p>Automatic backups and restore tests will stop. Existing backups are kept.</p>
     </FormDialog>
   );
   const actions = (
     <>
       {schedule && (
         <Opens small kind="quiet" dialog={end}>
-          End the schedule
+          Turn off the schedule
         </Opens>
       )}
       <Opens
@@ -164,28 +179,28 @@ export function ScheduleCard(props: Props) {
         label={schedule && "Change the schedule"}
         dialog={(close) => <Edit {...props} onClose={close} />}
       >
-        {schedule ? "Change" : "Make a schedule"}
+        {schedule ? "Change" : "Create a schedule"}
       </Opens>
     </>
   );
   return (
     <Card title="Schedule" actions={operate && actions}>
       {schedule === undefined ? (
-        <Note tone="warn">There is none, so a VM is backed up only when somebody asks for it.</Note>
+        <Note tone="warn">There is no schedule, so VMs are only backed up manually.</Note>
       ) : (
         <Facts
           rows={[
             ["Backups", `${everyText(schedule.every)}, next on ${dateTime(schedule.next_unix_ms)}`],
             [
               "To",
-              [schedule.place, schedule.other_place, ...(schedule.spare_places ?? []).map((place) => `${place} (all are kept there)`)]
+              [schedule.place, schedule.other_place, ...(schedule.spare_places ?? []).map((place) => `${place} (keeps all backups)`)]
                 .filter(Boolean)
                 .join(" or "),
             ],
             ["Also to", schedule.second_place],
-            ["Kept", keepText(readKeep(schedule.keep))],
-            ["Proofs", everyText(schedule.prove_every)],
-            ["Made by", schedule.runner],
+            ["Retention", keepText(readKeep(schedule.keep))],
+            ["Restore tests", everyText(schedule.prove_every)],
+            ["Run by", schedule.runner],
           ]}
         />
       )}
@@ -193,7 +208,9 @@ export function ScheduleCard(props: Props) {
       {schedule?.runner_outdated && (
         <Note tone="warn">{schedule.runner} runs PPN 0.3, which deletes backups before they are 48 hours old. Upgrade it.</Note>
       )}
-      {schedule?.runner === "" && <Note tone="bad">No machine that opens the place is on, so no backup is made.</Note>}
+      {schedule?.runner === "" && (
+        <Note tone="bad">Backups are not running, because no machine with access to the destination is online.</Note>
+      )}
       {schedule?.retention_note && (
         <Note tone="warn">
           <Prose text={`Old backups cannot be removed: ${schedule.retention_note}`} advice={schedule.retention_note_advice} />

@@ -13,7 +13,7 @@ import type { Place, Schedule } from "./plan";
 import { BackupFiles } from "./BackupFiles";
 import { Restore } from "./Restore";
 
-const SIGNS: Partial<Record<string, string>> = { disk: ", by its disk alone", app: ": the app answers" };
+const SIGNS: Partial<Record<string, string>> = { disk: " (disk activity only)", app: ": the app responded" };
 
 /** The last backup and proof of a VM. A time of 0 means never. */
 export interface Standing {
@@ -42,13 +42,13 @@ const ROWS_MAX = 30;
 const WORK = {
   backups: {
     action: "Back up",
-    done: "is backed up",
-    text: "The VM keeps running. Only what changed since its last backup there is stored. Every backup stays for at least 48 hours; then the schedule may thin it out.",
+    done: "has been backed up",
+    text: "The VM keeps running, and only the changes since its last backup to this destination are stored. Every backup is kept for at least 48 hours, after which the schedule’s retention rules apply.",
   },
   proofs: {
-    action: "Prove",
-    done: "boots from its backup",
-    text: "Its newest backup is restored, booted without a network, and thrown away. The VM itself is not touched.",
+    action: "Test restore",
+    done: "passed its restore test",
+    text: "PPN restores the newest backup to a temporary VM, boots it without a network, and then discards it. The original VM is not affected.",
   },
 };
 
@@ -64,9 +64,9 @@ function Begin({ work, vm, places, schedule, onClose }: Setting & { work: keyof 
       onSubmit={() => run(`/v1/${work}`, { vm: vm.id, place }).then(() => toast(`${vm.name} ${done}.`))}
     >
       <p>{text}</p>
-      <Select label="Place" value={place} options={places.map(({ location }) => [location, location])} onChange={setPlace} />
+      <Select label="Destination" value={place} options={places.map(({ location }) => [location, location])} onChange={setPlace} />
       <TaskProgress task={task} />
-      {task && <p class="hint">It goes on if you close this window.</p>}
+      {task && <p class="hint">The task continues if you close this dialog.</p>}
     </FormDialog>
   );
 }
@@ -74,8 +74,8 @@ function Begin({ work, vm, places, schedule, onClose }: Setting & { work: keyof 
 function Actions({ vm, ...setting }: Setting & { vm: Standing }) {
   const leaveOut = () => request("POST", path`/v1/vms/${vm.id}/change`, { no_backup: !vm.no_backup });
   const confirm = (close: () => void) => (
-    <FormDialog title={`Leave ${vm.name} out`} action="Leave out" onClose={close} onSubmit={leaveOut}>
-      <p>The schedule no longer backs it up. The backups that it has are kept.</p>
+    <FormDialog title={`Exclude ${vm.name}`} action="Exclude" onClose={close} onSubmit={leaveOut}>
+      <p>This VM will be excluded from scheduled backups. Its existing backups are kept.</p>
     </FormDialog>
   );
   const { own } = useMay();
@@ -88,16 +88,16 @@ function Actions({ vm, ...setting }: Setting & { vm: Standing }) {
       <Opens
         small
         disabled={none}
-        label={`Prove ${vm.name}`}
+        label={`Test restore ${vm.name}`}
         dialog={(close) => <Begin work="proofs" vm={vm} {...setting} onClose={close} />}
       >
-        Prove
+        Test restore
       </Opens>
       {own && (
         <Opens
           small
           disabled={none}
-          label={`Files of ${vm.name}`}
+          label={`Files in ${vm.name}`}
           dialog={(close) => (
             <BackupFiles
               places={setting.places}
@@ -121,13 +121,13 @@ function Actions({ vm, ...setting }: Setting & { vm: Standing }) {
         Restore
       </Opens>
       {setting.schedule && vm.no_backup && (
-        <Button small kind="quiet" label={`Take in ${vm.name}`} onClick={leaveOut}>
-          Take in
+        <Button small kind="quiet" label={`Include ${vm.name}`} onClick={leaveOut}>
+          Include
         </Button>
       )}
       {setting.schedule && !vm.no_backup && (
-        <Opens small kind="quiet" label={`Leave out ${vm.name}`} dialog={confirm}>
-          Leave out
+        <Opens small kind="quiet" label={`Exclude ${vm.name}`} dialog={confirm}>
+          Exclude
         </Opens>
       )}
     </div>
@@ -149,14 +149,14 @@ function Row({ vm, task, now, ...setting }: Setting & { vm: Standing; task: Task
         <a href={href("vms", vm.id)}>
           <strong>{vm.name}</strong>
         </a>
-        {vm.no_backup && <span class="hint">The schedule leaves it out</span>}
+        {vm.no_backup && <span class="hint">Excluded from the schedule</span>}
         {!!vm.thinning_unix_ms && (
           <span class="hint warn toned">
-            Its old backups are deleted from {dateTime(vm.thinning_unix_ms)} on. To keep them, leave it out again.
+            Old backups of this VM will be deleted starting on {dateTime(vm.thinning_unix_ms)}. To keep them, exclude the VM again.
           </span>
         )}
         {failure("backup", vm.backup_note, vm.backup_note_advice)}
-        {failure("proof", vm.proof_note, vm.proof_note_advice)}
+        {failure("restore test", vm.proof_note, vm.proof_note_advice)}
         <TaskProgress task={task} />
       </div>
       <div class="standing">
@@ -167,12 +167,14 @@ function Row({ vm, task, now, ...setting }: Setting & { vm: Standing; task: Task
         {backedUp && (
           <span class="hint">
             {capital(
-              proven ? `proven ${ago(vm.proof_unix_ms, now)}${SIGNS[vm.proof_sign] ?? `, up in ${vm.proof_boot_s} s`}` : "not proven yet",
+              proven
+                ? `tested ${ago(vm.proof_unix_ms, now)}${SIGNS[vm.proof_sign] ?? `, booted in ${vm.proof_boot_s} s`}`
+                : "not tested yet",
             )}
           </span>
         )}
         {backedUp && setting.schedule?.second_place && (
-          <span class="hint">Second place: {vm.second_backup_unix_ms ? ago(vm.second_backup_unix_ms, now) : "not yet"}</span>
+          <span class="hint">Second destination: {vm.second_backup_unix_ms ? ago(vm.second_backup_unix_ms, now) : "not yet"}</span>
         )}
       </div>
       {useMay().operate && <Actions vm={vm} {...setting} />}
@@ -191,7 +193,7 @@ export function Standings({ standings, ...setting }: Setting & { standings: Stan
   return (
     <Card title="VMs" actions={standings.length > ROWS_MAX && <Search label="Find a VM" value={filter} onInput={setFilter} />}>
       {found.length === 0 ? (
-        <p class="muted">There is no {filter && "such "}VM.</p>
+        <p class="muted">There are no {filter && "matching "}VMs.</p>
       ) : (
         <ul class="rows standings">
           {found.slice(0, ROWS_MAX).map((vm) => (
@@ -199,7 +201,7 @@ export function Standings({ standings, ...setting }: Setting & { standings: Stan
           ))}
         </ul>
       )}
-      {found.length > ROWS_MAX && <p class="hint">{found.length - ROWS_MAX} more are not shown. Those with a failure come first.</p>}
+      {found.length > ROWS_MAX && <p class="hint">{found.length - ROWS_MAX} more are not shown. VMs with failures are listed first.</p>}
     </Card>
   );
 }

@@ -63,13 +63,15 @@ export function UsbChoice({
   const usable = disk && usablePath(disk) !== undefined;
   return (
     <div class="stack usb">
-      {free.every((one) => one.internal) && <Note>Plug a USB disk into one of your machines. It shows here in a few seconds.</Note>}
+      {free.every((one) => one.internal) && (
+        <Note>Plug a USB disk into one of your machines. It will appear here within a few seconds.</Note>
+      )}
       {free.length > 0 && (
         <Choices
           label="Disk"
           value={disk ? keyOf(disk) : ""}
           onChange={pick}
-          options={free.map((one) => ({ value: keyOf(one), title: diskTitle(one), text: `It has ${contentText(one)}.` }))}
+          options={free.map((one) => ({ value: keyOf(one), title: diskTitle(one), text: `Contains ${contentText(one)}.` }))}
         />
       )}
       {shown.disks.filter(obstacleOf).map((one) => (
@@ -77,23 +79,29 @@ export function UsbChoice({
           {diskTitle(one)}, {obstacleOf(one)}.
         </p>
       ))}
-      {shown.silent.length > 0 && <p class="hint">No answer from {list(shown.silent)}.</p>}
+      {shown.silent.length > 0 && <p class="hint">No response from {list(shown.silent)}.</p>}
       {disk?.internal && (
         <Note tone="warn">
-          This disk is inside {disk.node}. A theft or a fire takes it with that machine, so back up to a second place too.
+          This disk is inside {disk.node}. A theft or fire would affect both the machine and its backups, so add a second destination as
+          well.
         </Note>
       )}
       {disk && !disk.in_use && (
         <Checkbox
-          label="Erase this disk, and format it for backups"
+          label="Erase this disk and format it for backups"
           checked={erase}
           onChange={setErase}
-          hint={usable ? "Without this, its files stay, and the backups go into a folder “ppn”." : "PPN cannot use it as it is."}
+          hint={
+            usable
+              ? "If you do not erase the disk, its files are kept and backups are stored in a folder named “ppn”."
+              : "This disk must be formatted before PPN can use it."
+          }
         />
       )}
       {disk && erase && (
         <Note tone="warn">
-          This erases {disk.volumes.length > 0 ? contentText(disk) : "the disk"} for good. Windows cannot read the disk afterwards.
+          This erases {disk.volumes.length > 0 ? contentText(disk) : "the disk"} permanently. Windows will not be able to read the disk
+          afterwards.
         </Note>
       )}
     </div>

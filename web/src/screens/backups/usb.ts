@@ -40,7 +40,7 @@ export const diskTitle = (disk: UsbDisk): string =>
 /** The name of a disk is known only while it is plugged in. */
 export function placeTitle(location: string, disks: readonly UsbDisk[]): string {
   const disk = disks.find(({ node, volumes }) => volumes.some(({ path }) => `${node}:${path}` === location));
-  return disk ? diskTitle(disk) : `A disk of ${location.split(":")[0] ?? ""}`;
+  return disk ? diskTitle(disk) : `A disk on ${location.split(":")[0] ?? ""}`;
 }
 
 /** The owner's choice. Without one, only a single USB disk is meant: an internal disk is never chosen for him. */
@@ -51,7 +51,7 @@ export function chosenDisk(free: readonly UsbDisk[], picked: string): UsbDisk | 
 
 export function contentText({ volumes }: UsbDisk): string {
   const one = ({ label, type, size_bytes }: Volume) =>
-    `${label ? `“${label}”` : "a volume without a name"} (${TYPES.get(type) ?? type}, ${bytes(size_bytes)})`;
+    `${label ? `“${label}”` : "an unnamed volume"} (${TYPES.get(type) ?? type}, ${bytes(size_bytes)})`;
   return volumes.map(one).join(", ") || "no file system";
 }
 
@@ -63,7 +63,7 @@ export function usablePath({ volumes, size_bytes }: Pick<UsbDisk, "volumes" | "s
 
 /** Why the disk cannot become a place, or "". */
 export function obstacle(disk: UsbDisk, locations: readonly string[]): string {
-  if (disk.volumes.some(({ path }) => locations.includes(`${disk.node}:${path}`))) return "is a place for backups already";
+  if (disk.volumes.some(({ path }) => locations.includes(`${disk.node}:${path}`))) return "is already a backup destination";
   if (disk.read_only) return "is write-protected";
   return disk.in_use && usablePath(disk) === undefined ? "is in use" : "";
 }

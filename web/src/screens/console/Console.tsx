@@ -16,7 +16,7 @@ export type ConsoleKind = "console" | "screen";
 
 const LOG_LINES = 200;
 const TITLES = { console: "Serial console", screen: "Screen" };
-const MISSING = { code: "offline", message: "The console's program did not arrive. Load the page again." };
+const MISSING = { code: "offline", message: "The console could not be loaded. Reload the page." };
 
 const load = async (kind: ConsoleKind) => (kind === "console" ? (await import("./serial")).Serial : (await import("./screen")).Screen);
 
@@ -126,11 +126,14 @@ function OpenConsole({ vm, kind }: { vm: Vm; kind: ConsoleKind }) {
       <KeyRow display={display} ctrl={ctrl} onCtrl={() => hold(!ctrl)} />
       <div class="row">
         <span role="status">
-          <Badge tone={open ? "good" : runs ? "busy" : "quiet"} word={open ? "Connected" : runs ? "Connecting" : "Waits until it runs"} />
+          <Badge
+            tone={open ? "good" : runs ? "busy" : "quiet"}
+            word={open ? "Connected" : runs ? "Connecting" : "Waiting for the VM to start"}
+          />
         </span>
         <span class="hint" id="console-hint">
           {hint}
-          <span class="wide-only">Ctrl+] takes the keyboard back.</span>
+          <span class="wide-only">Press Ctrl+] to release the keyboard.</span>
         </span>
         {display?.speak && (
           <button type="button" class="button plain small on-focus" aria-pressed={speaks} onClick={speak}>
@@ -161,7 +164,7 @@ export function Console({ vm, first, reachable }: { vm: Vm; first: string | unde
       <header class="console-head">
         <div>
           <h2 id="console-title">Console</h2>
-          {kind === undefined && <p class="hint">As if you sat in front of it. It works when its network does not.</p>}
+          {kind === undefined && <p class="hint">Use the VM as if you were sitting in front of it, even when its network is down.</p>}
         </div>
         <div class="row">
           {kinds.map((one) => (

@@ -9,16 +9,21 @@ export function Layout({ vm, keyboard, onDone, onClose }: { vm: Vm; keyboard: Ke
   const [layout, setLayout] = useState(keyboard.layout);
   return (
     <FormDialog
-      title={`Keyboard layout of ${vm.name}`}
+      title={`Keyboard layout for ${vm.name}`}
       action="Save"
       onClose={onClose}
       onSubmit={() => request("PUT", path`/v1/vms/${vm.id}/keyboard`, { layout }).then(onDone)}
     >
       <p>
-        If the screen gets other letters than you type, choose the layout that is set inside the VM. It need not be that of your own
+        If the wrong characters appear when you type, select the layout that is configured inside the VM. It does not have to match your own
         keyboard.
       </p>
-      <Select label="The VM uses" value={layout} options={keyboard.layouts.map(({ name, title }) => [name, title])} onChange={setLayout} />
+      <Select
+        label="Layout used in the VM"
+        value={layout}
+        options={keyboard.layouts.map(({ name, title }) => [name, title])}
+        onChange={setLayout}
+      />
     </FormDialog>
   );
 }
@@ -26,7 +31,9 @@ export function Layout({ vm, keyboard, onDone, onClose }: { vm: Vm; keyboard: Ke
 export function TypeText({ keyboard, display, onClose }: { keyboard: Keyboard; display: Display; onClose: () => void }) {
   const [text, setText] = useState("");
   const layout =
-    keyboard.layout === "other" ? "It is typed as on an American keyboard; if the system has another one, first choose its layout. " : "";
+    keyboard.layout === "other"
+      ? "The text is typed using the US layout. If the VM uses a different one, select it under Layout first. "
+      : "";
   return (
     <FormDialog
       title="Type text on the screen"
@@ -35,7 +42,7 @@ export function TypeText({ keyboard, display, onClose }: { keyboard: Keyboard; d
       onClose={onClose}
       onSubmit={() => Promise.resolve(display.type?.(text))}
     >
-      <TextField label="Text" rows={3} hint={`${layout}The end of a line presses Enter.`} value={text} onInput={setText} />
+      <TextField label="Text" rows={3} hint={`${layout}Each line break is sent as Enter.`} value={text} onInput={setText} />
     </FormDialog>
   );
 }

@@ -63,7 +63,7 @@ export const codesOf = (stroke: Stroke): string[] => stroke.map((scancode) => CO
 export function strokesOf({ keys }: Keyboard, text: string): Stroke[] {
   return Array.from(text.normalize().replace(/\r\n?/g, "\n")).flatMap((character) => {
     const strokes = keys[character];
-    if (strokes === undefined) throw new Error(`Its keyboard has no “${character}”. Nothing was typed.`);
+    if (strokes === undefined) throw new Error(`The VM’s keyboard layout has no “${character}”. Nothing was typed.`);
     return strokes;
   });
 }

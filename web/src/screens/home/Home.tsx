@@ -30,7 +30,7 @@ function summary(pool: Pool, now: number): string[] {
       ? "No VMs yet"
       : `${share(pool.vms.filter((vm) => vm.state === "running").length, pool.vms.length, "VM")} running`,
     ...(backup > 0 ? [`Last backup ${ago(backup, now)}`] : []),
-    ...(proof > 0 ? [`A backup last booted ${ago(proof, now)}`] : []),
+    ...(proof > 0 ? [`Last restore test ${ago(proof, now)}`] : []),
   ];
 }
 
@@ -48,11 +48,11 @@ function FoldersOffer() {
         actions={
           <>
             {setUp}
-            <LinkButton href={href("new")}>See all choices</LinkButton>
+            <LinkButton href={href("new")}>See all options</LinkButton>
           </>
         }
       >
-        They take the place of a NAS: each person gets a login, and each file its earlier versions.
+        Replace your NAS with shared folders. Everyone gets their own login, and previous versions of files are kept.
       </Empty>
     </Card>
   );

@@ -35,15 +35,17 @@ export function subjectWay({ subject: { type, id = "", name = "" } }: Problem, p
 export function verdict(pool: Pool): { tone: Tone; title: string; text: string } {
   const { whatIf, status } = pool;
   if (status !== undefined && status.phase !== "member") {
-    const text = status.words ? `It waits to be admitted, with the words: ${status.words}` : capital(status.problem ?? status.phase);
-    return { tone: "warn", title: "This machine is in no pool yet.", text };
+    const text = status.words
+      ? `It is waiting to be admitted. Its verification words are: ${status.words}`
+      : capital(status.problem ?? status.phase);
+    return { tone: "warn", title: "This machine has not joined a pool yet.", text };
   }
   const urgent = urgentCount(pool);
   const untried = whatIf?.unknown === undefined && pool.vms.length === 0 && pool.machines.length < 2;
   if (urgent > 0 && (whatIf === undefined || whatIf.safe || untried)) {
-    return { tone: "bad", title: `${count(urgent, "problem needs", "problems need")} you now.`, text: "" };
+    return { tone: "bad", title: `${count(urgent, "problem needs", "problems need")} your attention.`, text: "" };
   }
-  if (whatIf === undefined) return { tone: "quiet", title: "Whether you can lose a machine is not known yet.", text: "" };
+  if (whatIf === undefined) return { tone: "quiet", title: "PPN does not know yet whether you can safely lose a machine.", text: "" };
   if (untried) {
     const ready = problemsOf(status).every(({ severity }) => severity === "info");
     return { tone: ready ? "busy" : "warn", title: ready ? "Your pool is ready." : "Your pool is nearly ready.", text: "" };

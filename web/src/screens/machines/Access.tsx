@@ -56,15 +56,15 @@ export function InvitesDialog({ onClose }: { onClose: () => void }) {
   const close = async (invite: Invite) => {
     await command("invite-close", { id: invite.id });
     drop(invite);
-    toast("Nobody can join with that invite any more.");
+    toast("The invite is closed and can no longer be used.");
   };
   const hint = ({ by, made_unix_ms: made, expires_unix_ms: until, used, uses }: Invite) =>
-    `Made by ${by}, ${dateTime(made)}. Used ${used} of ${uses} times. ${until === 0 ? "It never expires" : `Good until ${dateTime(until)}`}.`;
+    `Created by ${by} on ${dateTime(made)}. Used ${used} of ${uses} times. ${until === 0 ? "Never expires" : `Valid until ${dateTime(until)}`}.`;
   return (
     <Dialog title="Open invites" onClose={onClose}>
-      <p>Whoever has one gets in. Close that of a lost stick, and each one that you do not know.</p>
+      <p>Anyone who has an open invite can join the pool. Close any invite that you do not recognise, or that was on a lost USB stick.</p>
       {state}
-      {open?.length === 0 && <p class="muted">No invite is open.</p>}
+      {open?.length === 0 && <p class="muted">There are no open invites.</p>}
       <ul class="rows">
         {open?.map((invite) => (
           <Row key={invite.id} title={invite.id} hint={hint(invite)}>
@@ -90,12 +90,18 @@ export function AdminKeysDialog({ onClose }: { onClose: () => void }) {
       onClose={close}
       onSubmit={() => command("admin-remove", { key: admin.key }).then(() => drop(admin))}
     >
-      <p>It can sign nothing more, and its invites are closed. The machines and devices that it has added stay.</p>
+      <p>
+        This key will no longer be able to sign changes, and its invites will be closed. Machines and devices that it added stay in the
+        pool.
+      </p>
     </FormDialog>
   );
   return (
     <Dialog title="Admin keys" onClose={onClose}>
-      <p>They decide who is a member. Only your paper replaces a root key: see “It was the first machine” in the manual.</p>
+      <p>
+        Admin keys control who can join the pool. To replace a root key, you need your recovery phrase: see “The first machine is lost” in
+        the manual.
+      </p>
       {state}
       <ul class="rows">
         {rows

@@ -48,10 +48,10 @@ export function ChecksDialog({ node, onClose }: { node: string; onClose: () => v
   );
   const of = (severity: Finding["severity"]) => data?.findings.filter((finding) => finding.severity === severity) ?? [];
   return (
-    <Dialog title={`Checks of ${node}`} wide onClose={onClose}>
+    <Dialog title={`Checks for ${node}`} wide onClose={onClose}>
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Checking" />}
-      {data && of("problem").length === 0 && <Note tone="good">No problem was found.</Note>}
+      {data && of("problem").length === 0 && <Note tone="good">No problems found.</Note>}
       <Findings findings={[...of("problem"), ...of("hint")]} />
       {of("ok").length > 0 && (
         <details>

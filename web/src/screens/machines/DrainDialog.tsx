@@ -22,9 +22,9 @@ export async function look(vms: Vm[], signal: AbortSignal): Promise<Outlook[]> {
 }
 
 function sentence({ plan, problem }: Outlook): string {
-  if (plan === undefined) return `Cannot go: ${problem?.message ?? ""}`;
-  const way = { live: ", and keeps running", stopped: "", restart: `, and is restarted: ${plan.why ?? ""}` }[plan.way];
-  return [`Goes to ${plan.to}${plan.to_rented ? " (rented: its provider can read the VM)" : ""}${way}.`, ...plan.notes.map(capital)].join(
+  if (plan === undefined) return `Cannot be moved: ${problem?.message ?? ""}`;
+  const way = { live: " and keeps running", stopped: "", restart: ` and restarts: ${plan.why ?? ""}` }[plan.way];
+  return [`Moves to ${plan.to}${plan.to_rented ? " (rented: its provider can read the VM)" : ""}${way}.`, ...plan.notes.map(capital)].join(
     " ",
   );
 }
@@ -46,11 +46,11 @@ export function DrainDialog({ node, onClose }: { node: string; onClose: () => vo
     await runTask(path`/v1/nodes/${node}/drain`, losing.length > 0 ? { ...allowed, usb_loss_vms: losing } : allowed, setTask).finally(
       reload,
     );
-    toast(`${node} has no VMs now, and takes no new ones.`);
+    toast(`${node} is now empty and is not accepting new VMs.`);
   };
   return (
-    <FormDialog title={`Move all VMs off ${node}`} action="Move them" disabled={data === undefined} onSubmit={drain} onClose={onClose}>
-      <p class="muted">They move one after another. Then {node} takes no new VMs until you uncordon it.</p>
+    <FormDialog title={`Move all VMs off ${node}`} action="Move VMs" disabled={data === undefined} onSubmit={drain} onClose={onClose}>
+      <p class="muted">The VMs are moved one at a time. Afterwards, {node} does not accept new VMs until you uncordon it.</p>
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Planning the moves" />}
       {data && (

@@ -16,8 +16,8 @@ const rightsOf = (whose: Whose) => (whose === "rented" ? { rights: "host,rented"
 
 function WhoseChoice({ value, onChange }: { value: Whose; onChange: (whose: Whose) => void }) {
   const options = [
-    { value: "own", title: "My own", text: "It may handle all VMs." },
-    { value: "rented", title: "Rented", text: "Its provider can read it, so it gets no control." },
+    { value: "own", title: "My own", text: "Can manage all VMs." },
+    { value: "rented", title: "Rented", text: "Cannot control the pool, because the provider can read its data." },
   ] as const;
   return <Choices label="Whose machine is it?" value={value} options={options} onChange={onChange} />;
 }
@@ -40,19 +40,20 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
   const admit = async () => {
     // By its id: a second machine may ask by the same name.
     await request("POST", path`/v1/joins/${join.id}/admit`, { ...rightsOf(whose), ...(relay && { relay }), ...(replaces && { replaces }) });
-    toast(`${join.name} is admitted.`);
+    toast(`${join.name} has been admitted.`);
   };
   return (
     <FormDialog title={`Admit ${join.name}?`} action="The words match: admit" onSubmit={admit} onClose={onClose}>
       <p>
-        The new machine shows six words: on its screen with PPN OS, and in <code>sudo ppn status</code> with Debian. They must be these:
+        The new machine shows six words on its screen (PPN OS) or in the output of <code>sudo ppn status</code> (Debian). Check that they
+        match these:
       </p>
       <Words words={join.words} />
       <WhoseChoice value={whose} onChange={setWhose} />
       {whose === "rented" && (
         <Checkbox
-          label="Let it relay"
-          hint="It passes on packets, which it cannot read, between machines that cannot meet."
+          label="Use as a relay"
+          hint="Forwards encrypted traffic between machines that cannot connect directly. A relay cannot read the traffic."
           checked={relay}
           onChange={setRelay}
         />
@@ -63,7 +64,7 @@ export function AdmitDialog({ join, onClose }: { join: Join; onClose: () => void
           value={replaces}
           onChange={setReplaces}
           options={[["", "No"], ...down.map((machine) => [machine.id, `Yes, ${machine.name}`] as const)]}
-          hint={replaces && "The old one can never join again. Take its VMs over first."}
+          hint={replaces && "The old machine can never rejoin. Fail over its VMs first."}
         />
       )}
     </FormDialog>
@@ -80,8 +81,8 @@ export function DenyDialog({ join, onClose }: { join: Join; onClose: () => void 
       onClose={onClose}
     >
       <p>
-        That is permanent. If it is yours after all, give it a new identity, with which it asks again: the key i on the screen of PPN OS, or{" "}
-        <code>sudo ppn-node --rejoin</code> on Debian.
+        This cannot be undone. If the machine turns out to be yours, it needs a new identity before it can ask again: press i on its PPN OS
+        screen, or run <code>sudo ppn-node --rejoin</code> on Debian.
       </p>
     </FormDialog>
   );
@@ -95,10 +96,11 @@ function Invite() {
     return (
       <>
         <Copy text={invite.token} what="the invite" />
-        <p>Save it on the new machine, in a file that only root can read, and run there:</p>
+        <p>On the new machine, save the invite in a file that only root can read, then run:</p>
         <Copy text="sudo ppn setup token=@FILE" what="the command" />
         <Note tone="warn">
-          Whoever has it gets in, so send it in private. It is good for one machine, until {clock(invite.expires_unix_ms)}.
+          Anyone who has this invite can join the pool, so share it privately. It is valid for one machine until{" "}
+          {clock(invite.expires_unix_ms)}.
         </Note>
       </>
     );
@@ -108,17 +110,17 @@ function Invite() {
       <WhoseChoice value={whose} onChange={setWhose} />
       <ErrorNote error={error} />
       <Button kind="primary" busy={busy} onClick={() => run(async () => setInvite(await request("POST", "/v1/invites", rightsOf(whose))))}>
-        Make an invite
+        Create an invite
       </Button>
     </>
   );
 }
 
 const WAYS = [
-  { value: "stick", title: "USB stick", text: "Erases a PC, and installs PPN OS." },
-  { value: "words", title: "Six words", text: "It asks, you admit. Also for a Raspberry Pi." },
-  { value: "invite", title: "Invite", text: "Debian gets in at once." },
-  { value: "ssh", title: "Over SSH", text: "Installs PPN on Debian." },
+  { value: "stick", title: "USB stick", text: "Erase a PC and install PPN OS." },
+  { value: "words", title: "Six words", text: "Approve a join request. Also works for a Raspberry Pi." },
+  { value: "invite", title: "Invite", text: "Let a Debian machine join without approval." },
+  { value: "ssh", title: "Over SSH", text: "Install PPN on a Debian machine." },
 ] as const;
 
 export function InviteDialog({ onClose }: { onClose: () => void }) {
@@ -132,7 +134,7 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
   if (chosen !== undefined) return <AdmitDialog join={chosen} onClose={onClose} />;
   return (
     <Dialog title="Add a machine" onClose={onClose}>
-      <Choices label="How shall it join?" value={way} options={WAYS} onChange={setWay} />
+      <Choices label="How should the machine join?" value={way} options={WAYS} onChange={setWay} />
       {way === "stick" && (
         <StickForm rented={whose === "rented"}>
           <WhoseChoice value={whose} onChange={setWhose} />
@@ -141,13 +143,14 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
       {way === "words" && (
         <>
           <p>
-            With PPN OS, press j on its screen and type <code>{seed}</code>. With Debian 12 or 13, install PPN's package and run there:
+            On PPN OS, press j on the new machine’s screen and enter <code>{seed}</code>. On Debian 12 or 13, install the PPN package and
+            run:
           </p>
           <Copy text={`sudo ppn setup seed=${seed}`} what="the command" />
-          {joins.length === 0 && <Loading text="It appears here when it asks" />}
+          {joins.length === 0 && <Loading text="Waiting for a join request" />}
           {joins.map((join) => (
             <Button key={join.id} kind="primary" onClick={() => setChosen(join)}>
-              {join.name} asks: compare the words
+              {join.name} wants to join: compare the words
             </Button>
           ))}
         </>
@@ -156,8 +159,8 @@ export function InviteDialog({ onClose }: { onClose: () => void }) {
       {way === "ssh" && (
         <>
           <p>
-            Run this on {status?.name}, if that runs Debian, with a login on the new machine that may use sudo. For a rented one, add{" "}
-            <code>--rented</code>. For a Raspberry Pi, add <code>--package</code> and the arm64 package.
+            Run this command on {status?.name} (Debian only). USER must be allowed to use sudo on the new machine. For a rented machine, add{" "}
+            <code>--rented</code>. For a Raspberry Pi, add <code>--package</code> followed by the path to the arm64 package.
           </p>
           <Copy text="sudo ppn enroll USER@HOST" what="the command" />
         </>

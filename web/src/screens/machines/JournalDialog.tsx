@@ -7,15 +7,15 @@ const LINES = 500;
 export function JournalDialog({ node, onClose }: { node: string; onClose: () => void }) {
   const { data, error, reload } = useGet<{ lines: string[] }>(path`/v1/nodes/${node}/journal?lines=${LINES}`);
   return (
-    <Dialog title={`Log of ${node}`} wide onClose={onClose}>
+    <Dialog title={`Log for ${node}`} wide onClose={onClose}>
       <p class="muted">
-        What PPN has logged there, the newest first.{" "}
+        PPN’s log messages on this machine, newest first.{" "}
         <Button small onClick={reload}>
           Refresh
         </Button>
       </p>
       <ErrorNote error={error} />
-      {!data && !error && <Loading text="Reading" />}
+      {!data && !error && <Loading text="Loading" />}
       {data && (
         <pre class="journal" tabIndex={0}>
           {[...data.lines].reverse().join("\n") || "The log is empty."}

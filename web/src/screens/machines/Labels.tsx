@@ -47,7 +47,7 @@ export function Labels({ machine }: { machine: Machine }) {
         </ul>
       )}
       <p class="hint">
-        A VM can ask for a machine with certain labels.
+        Use labels to control which machines a VM can run on.
         {operate &&
           !mine &&
           ("os" in machine ? (

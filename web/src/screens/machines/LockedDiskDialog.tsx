@@ -16,7 +16,7 @@ export function LockedDiskDialog({
   const target = path`/v1/nodes/${node}/state-key`;
   const agree = async () => {
     await request("POST", target, { words });
-    toast(`${node} gets the key of its disk, and restarts.`);
+    toast(`${node} will receive its disk key and restart.`);
   };
   const refuse = async () => {
     await request("DELETE", target);
@@ -26,13 +26,13 @@ export function LockedDiskDialog({
   return (
     <FormDialog title={`Unlock the disk of ${node}?`} action="The words match: unlock" onSubmit={agree} onClose={onClose}>
       <p>
-        {node} does not start as it did before{cause === undefined ? ", for example after a firmware update or a repair" : `: ${cause}`}.
-        Its own screen must show these six words:
+        {node} booted differently than before{cause === undefined ? ", which can happen after a firmware update or a repair" : `: ${cause}`}
+        . Check that its screen shows these six words:
       </p>
       <Words words={words} />
       <Note tone="warn">
-        Agree only if the machine is in your hands and you know why it is locked. Whoever has it can then read its disk. If it was stolen,
-        revoke it under Machines.
+        Only unlock the disk if you have the machine and know why it is locked. Anyone who has the machine will be able to read the disk. If
+        it was stolen, revoke it under Machines.
       </Note>
       <p>
         <Button onClick={refuse}>Refuse</Button>

@@ -16,8 +16,8 @@ interface Props {
 const HOT_CELSIUS = 85;
 
 export function machineLine(machine: Machine): string {
-  if (machine.state === "dead") return "It is off, asleep or cut off";
-  const place = machine.self ? "serves this page" : isRented(machine) ? "rented" : machine.link === "wifi" ? "Wi-Fi" : "";
+  if (machine.state === "dead") return "Powered off, asleep or disconnected";
+  const place = machine.self ? "serves this web UI" : isRented(machine) ? "rented" : machine.link === "wifi" ? "Wi-Fi" : "";
   const vms = runsVms(machine) ? count(machine.vm_count ?? 0, "VM") : "Runs no VMs";
   return [vms, machine.cpus ? count(machine.cpus, "CPU") : "", place].filter((part) => part !== "").join(" · ");
 }
@@ -50,7 +50,7 @@ export function Vitals({ machine, latest }: Props) {
   return (
     <>
       <div class={old ? "meters stale" : "meters"}>
-        <Meter label="CPU" tone="busy" value={cpu ?? 0} max={100} text={cpu === undefined ? "not known" : percent(cpu)} />
+        <Meter label="CPU" tone="busy" value={cpu ?? 0} max={100} text={cpu === undefined ? "unknown" : percent(cpu)} />
         <Meter
           label="Memory"
           {...(latest?.memory_used_bytes === undefined
@@ -94,7 +94,7 @@ export const MachineCard = memo(({ machine, latest, safe }: Props & { safe?: boo
         <ul class="signs fate">
           <li class={safe ? "quiet" : "warn"}>
             <Icon name={safe ? "safe" : "unsafe"} />
-            {safe ? "You can lose it" : "Not safe if it fails"}
+            {safe ? "Safe to lose" : "Not safe to lose"}
           </li>
         </ul>
       )}

@@ -64,10 +64,10 @@ function IfItDies({ machine }: { machine: Machine }) {
   );
   const { shown, rest } = useFirst([...(data?.vms ?? []), ...(data?.effects ?? [])].sort((a, b) => Number(b.blocks) - Number(a.blocks)));
   const badge = data && !data.unknown && !isDown(machine) && (
-    <Badge tone={data.safe ? "good" : "warn"} word={data.safe ? "You can lose it" : "Not safe if it fails"} />
+    <Badge tone={data.safe ? "good" : "warn"} word={data.safe ? "Safe to lose" : "Not safe to lose"} />
   );
   return (
-    <Card title={isDown(machine) ? "If it stays away" : "If it dies"} actions={badge}>
+    <Card title={isDown(machine) ? "If this machine stays down" : "If this machine fails"} actions={badge}>
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       {data?.unknown && (
@@ -75,7 +75,7 @@ function IfItDies({ machine }: { machine: Machine }) {
           This may be incomplete: <Prose text={data.unknown} />.
         </Note>
       )}
-      {data && shown.length === 0 && <p class="muted">Nothing depends on it.</p>}
+      {data && shown.length === 0 && <p class="muted">Nothing depends on this machine.</p>}
       {shown.length > 0 && (
         <ul class="rows fates">
           {shown.map((effect) => (
@@ -106,10 +106,10 @@ function Paths({ machine }: { machine: Machine }) {
   const why = useGet<Why>(machine.self ? null : path`/v1/nodes/${machine.id}/path`, [machine.path, machine.state]).data;
   const self = usePool().status?.name;
   return (
-    <Card title="Paths to the others">
+    <Card title="Paths to other machines">
       <ErrorNote error={error} />
       {data && shown.length === 0 && (
-        <p class="muted">{row?.silent ? `${machine.name} does not tell its paths.` : "There is no other machine."}</p>
+        <p class="muted">{row?.silent ? `${machine.name} has not reported its paths.` : "There are no other machines."}</p>
       )}
       {shown.length > 0 && (
         <table>
@@ -145,21 +145,28 @@ function Paths({ machine }: { machine: Machine }) {
 
 function About({ machine, updates }: { machine: Machine; updates: Updates | undefined }) {
   const kvm =
-    machine.kvm === "boots" ? "KVM works" : machine.kvm === "none" ? "No KVM: VMs are emulated, and slow" : "KVM has not passed its test";
+    machine.kvm === "boots"
+      ? "KVM works"
+      : machine.kvm === "none"
+        ? "No KVM: VMs are emulated and run slowly"
+        : "KVM has not passed its test";
   const runs = runsVms(machine);
   return (
     <Card title="About">
       <Facts
         rows={[
-          ["Virtualisation", runs ? kvm : `None: VMs need an x86-64 processor, and it has ${machine.arch ?? "another"}`],
-          ["It can", !runs && "Vote, relay, hold copies and make backups"],
-          ["Room for VMs", runs && `${bytes(machine.memory_free_bytes)} of memory`],
+          [
+            "Virtualisation",
+            runs ? kvm : `None: VMs need an x86-64 processor, but this machine has ${machine.arch ?? "a different architecture"}`,
+          ],
+          ["Capabilities", !runs && "Voting, relaying, storing replicas and running backups"],
+          ["Available for VMs", runs && `${bytes(machine.memory_free_bytes)} of memory`],
           [
             "Power",
             machine.power !== "unknown" &&
               `${capital(machine.power ?? "")}${machine.battery_minutes && !isDown(machine) ? `, about ${count(machine.battery_minutes, "minute")} left` : ""}${machine.lid_closed ? ", lid closed" : ""}`,
           ],
-          ["Rights", machine.rights?.replaceAll(",", ", ")],
+          ["Permissions", machine.rights?.replaceAll(",", ", ")],
           [
             "Sealed",
             runs &&
@@ -204,17 +211,19 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
   const wakes = !up && !isRented(machine) && machine.features?.includes("wake");
   const cordon = async () => {
     await request("POST", path`/v1/nodes/${id}/${cordoned ? "uncordon" : "cordon"}`);
-    toast(cordoned ? `${name} takes new VMs again.` : `${name} takes no new VMs. Those that it has run on.`);
+    toast(cordoned ? `${name} is accepting new VMs again.` : `${name} no longer accepts new VMs. Its existing VMs keep running.`);
   };
   const saveReport = async () => {
     const report = await request("GET", path`/v1/nodes/${id}/hardware`);
     save(new Blob([JSON.stringify(report, null, 2)], { type: "application/json" }), "ppn-hardware.json");
-    toast("The report has no serial numbers, addresses or keys, so you can send it to anybody.");
+    toast("The report contains no serial numbers, addresses or keys, so it is safe to share.");
   };
   const wake = async () => {
     const { armed } = await request<{ armed?: boolean }>("POST", path`/v1/nodes/${id}/wake`);
     toast(
-      armed === false ? `The packet is sent, but wake-on-LAN is not armed on ${name}.` : `If ${name} has power, it is up in a few minutes.`,
+      armed === false
+        ? `The wake-up packet was sent, but wake-on-LAN is not enabled on ${name}.`
+        : `If ${name} has power, it should be up in a few minutes.`,
     );
   };
   return (
@@ -226,16 +235,16 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
       )}
       {may.operate && !up && hasVms && (
         <Button kind={wakes ? undefined : "primary"} onClick={() => setOpen("takeover")}>
-          Take over its VMs
+          Fail over its VMs
         </Button>
       )}
       {up && <Button onClick={() => setOpen("checks")}>Run the checks</Button>}
       {up && machine.features?.includes("hardware") && <Button onClick={saveReport}>Hardware report</Button>}
-      {may.own && up && <Button onClick={() => setOpen("journal")}>Read its log</Button>}
+      {may.own && up && <Button onClick={() => setOpen("journal")}>View log</Button>}
       {may.operate && up && (runsVms(machine) || cordoned) && <Button onClick={cordon}>{cordoned ? "Uncordon" : "Cordon"}</Button>}
       {may.operate && up && hasVms && (
         <Button icon="move" onClick={() => setOpen("drain")}>
-          Move its VMs away
+          Move all VMs
         </Button>
       )}
       {may.own && up && (
@@ -245,7 +254,7 @@ function Actions({ machine, hasVms }: { machine: Machine; hasVms: boolean }) {
       )}
       {may.own && (
         <Button kind="quiet" onClick={() => setOpen("rights")}>
-          Rights
+          Permissions
         </Button>
       )}
       {may.own && !machine.self && (
@@ -267,7 +276,7 @@ export function MachineScreen({ name }: { name: string }) {
     return (
       <Page title={name} back={back}>
         <Card>
-          <Empty icon="machine" title="No machine has this name">
+          <Empty icon="machine" title="Machine not found">
             It may have been revoked.
           </Empty>
         </Card>
@@ -287,19 +296,21 @@ export function MachineScreen({ name }: { name: string }) {
       <div class="stack">
         {machine.unsteady && (
           <Note tone="warn">
-            {name} answers, but was down repeatedly or loses packets. It counts as up once it has been steady for a few minutes.
+            {name} is responding, but has gone down repeatedly or is losing packets. It will be shown as up once it has been stable for a
+            few minutes.
           </Note>
         )}
         {machine.state !== "alive" && !machine.unsteady && (
           <Note tone="warn">
-            {pool.status?.name} does not hear {name}
-            {machine.state_detail && ` (${machine.state_detail})`}. What is grey here is the last that it told.
+            {pool.status?.name} cannot reach {name}
+            {machine.state_detail && ` (${machine.state_detail})`}. Greyed-out values are the last ones reported.
           </Note>
         )}
-        {machine.cordoned && <Note>It is cordoned: it takes no new VMs.</Note>}
+        {machine.cordoned && <Note>This machine is cordoned, so it does not accept new VMs.</Note>}
         {latest?.disk_health === "failing" && (
           <Note tone="bad">
-            A disk is failing. It reports “{latest.disk_note}”. {runsVms(machine) ? "Move the VMs away, and replace it." : "Replace it."}
+            A disk is failing. It reports “{latest.disk_note}”.{" "}
+            {runsVms(machine) ? "Move the VMs to another machine and replace the disk." : "Replace the disk."}
           </Note>
         )}
         <div class="columns">

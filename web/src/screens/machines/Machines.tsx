@@ -27,7 +27,7 @@ function Joins() {
   return (
     <>
       {joins.length > 0 && (
-        <Card title="Asking to join">
+        <Card title="Join requests">
           <ul class="rows">
             {joins.map((join) => (
               <li key={join.id}>
@@ -35,7 +35,7 @@ function Joins() {
                   <strong>{join.name}</strong>
                   <span class="hint">
                     from {join.address}, {ago(join.asked_unix_ms, now)}
-                    {join.lease_ended && "; its lease has ended"}
+                    {join.lease_ended && "; its lease has expired"}
                   </span>
                   <span class="hint">{join.fingerprint}</span>
                 </div>
@@ -55,7 +55,7 @@ function Joins() {
           </ul>
           {!own && (
             <p class="hint">
-              To admit a machine, use the owner’s device, or open this page with <code>ppn web</code> on the one that has the admin key.
+              To admit a machine, use the owner’s device, or run <code>ppn web</code> on the machine that has the admin key.
             </p>
           )}
         </Card>

@@ -9,13 +9,14 @@ import { look, type Outlook } from "./DrainDialog";
 /** Why a VM cannot leave, or undefined. For a reboot, VMs move only live, and never to a rented machine. */
 function obstacle({ plan, problem }: Outlook): string | undefined {
   if (plan === undefined) return problem?.message ?? "";
-  if (plan.to_rented) return "only a rented machine could take it";
+  if (plan.to_rented) return "only a rented machine is available";
   return plan.way === "restart" ? (plan.why ?? "") : undefined;
 }
 
 function Fate({ outlook }: { outlook: Outlook }) {
   const why = obstacle(outlook);
-  const text = why === undefined ? `Keeps running on ${outlook.plan?.to ?? ""}, and comes back.` : `Is shut down and started again: ${why}`;
+  const text =
+    why === undefined ? `Keeps running on ${outlook.plan?.to ?? ""}, then moves back.` : `Will be shut down and started again: ${why}`;
   return (
     <li>
       <div>
@@ -48,8 +49,8 @@ export function RebootDialog({ node, onClose }: { node: string; onClose: () => v
   return (
     <FormDialog title={`Reboot ${node}`} action="Reboot" disabled={data === undefined} onSubmit={reboot} onClose={onClose}>
       <p class="muted">
-        This takes some minutes, and goes on if you close the page.
-        {status?.name === node && ` The page comes from ${node}, so it is away meanwhile.`}
+        The reboot takes a few minutes and continues if you close this page.
+        {status?.name === node && ` ${node} serves the web UI, which will be unavailable during the reboot.`}
       </p>
       <ErrorNote error={error} />
       {!data && !error && <Loading text="Planning the moves" />}
@@ -62,13 +63,14 @@ export function RebootDialog({ node, onClose }: { node: string; onClose: () => v
       )}
       {keys?.nodes?.some(({ name, opens }) => name === node && opens === "paper") && (
         <Note tone="warn">
-          No other machine can help {node} to open encrypted VMs. After the reboot they wait for the paper, which is typed at a machine.
+          No other machine can help {node} unlock its encrypted VMs. After the reboot, they will not start until you enter the recovery
+          phrase on a machine.
         </Note>
       )}
       {data && staying.length < data.length && (
         <Checkbox
-          label="Reboot also if a move fails"
-          hint="That VM is then shut down and started again."
+          label="Reboot even if a move fails"
+          hint="Any VM that fails to move is shut down and started again after the reboot."
           checked={anyway}
           onChange={setAnyway}
         />

@@ -16,21 +16,26 @@ export function RevokeDialog({ node, onClose }: { node: string; onClose: () => v
   const up = machine !== undefined && !isDown(machine);
   const revoke = async () => {
     await command("revoke", { node: machine?.fingerprint ?? node, vms: up ? vms : "keep", ports: keepPorts ? "keep" : "close", yes: true });
-    toast(`${node} is revoked.`);
+    toast(`${node} has been revoked.`);
     go("machines");
   };
   return (
     <FormDialog title={`Revoke ${node}?`} action="Revoke" danger disabled={typed !== node} onSubmit={revoke} onClose={onClose}>
-      <p>For a machine that is sold, stolen or dead. All others drop it, and its identity can never join again.</p>
+      <p>
+        Revoke a machine that has been sold or stolen, or has failed permanently. All other machines disconnect from it, and it can never
+        rejoin with the same identity.
+      </p>
       {own && (
         <Note tone="warn">
-          {own} will leave the pool with it.{" "}
-          {up ? "If the machine is in your hands, move its VMs away first." : "Copies stay, and you can take them over afterwards."}
+          {own} will leave the pool along with this machine.{" "}
+          {up
+            ? "If you still have the machine, move its VMs elsewhere first."
+            : "Replicas are kept, so you can still fail over afterwards."}
         </Note>
       )}
       {own && up && (
         <Select
-          label="Its VMs"
+          label="VMs on this machine"
           value={vms}
           onChange={setVms}
           options={[
@@ -40,15 +45,15 @@ export function RevokeDialog({ node, onClose }: { node: string; onClose: () => v
         />
       )}
       <Checkbox
-        label="Keep the ports that were published from it"
-        hint="Not for a stolen machine: the thief may have published some."
+        label="Keep ports published from this machine"
+        hint="Do not select this for a stolen machine, because the thief may have published ports."
         checked={keepPorts}
         onChange={setKeepPorts}
       />
       {!machine?.rights?.includes("rented") && (
         <p class="hint">
-          If it was stolen, the thief also has the keys of HTTPS, the VPN, backups and alerts. The manual says how to replace them, under “A
-          machine was stolen”.
+          If the machine was stolen, the thief also has your HTTPS, VPN, backup and alert keys. To replace them, see “A machine was stolen”
+          in the manual.
         </p>
       )}
       <TextField label={`Type ${node} to confirm`} value={typed} onInput={setTyped} />

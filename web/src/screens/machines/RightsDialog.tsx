@@ -4,10 +4,10 @@ import { Checkbox, FormDialog, Note } from "../../ui";
 import { useForm } from "../shared/hooks";
 
 const RIGHTS = [
-  ["host", "Runs VMs", "It may also hold copies."],
-  ["operate", "Controls the pool", "It may start, read and remove all VMs."],
-  ["relay", "Relays", "It passes on packets, which it cannot read, between machines that cannot meet."],
-  ["rented", "Is rented", "Its provider can read it, so it gets no private VMs and no keys."],
+  ["host", "Runs VMs", "Can also store replicas."],
+  ["operate", "Controls the pool", "Can start, read and remove any VM."],
+  ["relay", "Relays traffic", "Forwards encrypted traffic between machines that cannot connect directly. A relay cannot read the traffic."],
+  ["rented", "Is rented", "Receives no private VMs or keys, because the provider can read its data."],
 ] as const;
 
 type Right = (typeof RIGHTS)[number][0];
@@ -23,14 +23,14 @@ export function RightsDialog({ node, onClose }: { node: string; onClose: () => v
   const exposes = form.rented ? form.operate : had("rented");
   const demotes = had("operate") && (!form.operate || (form.rented && !had("rented")));
   // The page could not undo that.
-  const needed = machine?.admin_key ? "holds the admin key" : machine?.self && "serves this page";
+  const needed = machine?.admin_key ? "holds the admin key" : machine?.self && "serves this web UI";
   const change = (right: Right) => (on: boolean) => {
     set(right)(on);
     if (right === "rented" && on) set("operate")(false);
   };
   return (
     <FormDialog
-      title={`Rights of ${node}`}
+      title={`Permissions for ${node}`}
       action="Save"
       danger={exposes}
       disabled={demotes && Boolean(needed)}
@@ -43,10 +43,12 @@ export function RightsDialog({ node, onClose }: { node: string; onClose: () => v
       {exposes && <Note tone="warn">The provider of {node} could then read your VMs.</Note>}
       {demotes && needed && (
         <Note tone="warn">
-          {node} {needed}, so it must stay your own and in control.
+          {node} {needed}, so it must keep control of the pool and cannot be marked as rented.
         </Note>
       )}
-      {demotes && !needed && <Note tone="warn">{node} then leaves the VPN. A device that connects only through it sees only its VMs.</Note>}
+      {demotes && !needed && (
+        <Note tone="warn">{node} will leave the VPN. Devices that connect only through this machine will see only the VMs on it.</Note>
+      )}
     </FormDialog>
   );
 }

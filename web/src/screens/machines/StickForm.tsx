@@ -28,26 +28,53 @@ function Steps({ file, id, until, erases, rented }: Made & { rented: boolean }) 
     <>
       <ol class="stack" aria-label="Steps">
         <li>
-          1. Write <code>ppn-os.img.gz</code> or <code>ppn-os.img</code> onto a USB stick, with Rufus or balenaEtcher. That erases the
-          stick. The image comes from a download site, or is built on Debian, as the manual says.
+          1. Write <code>ppn-os.img.gz</code> or <code>ppn-os.img</code> to a USB stick with Rufus or balenaEtcher. This erases the USB
+          stick. The manual explains how to download the image or build it on Debian.
         </li>
         <li>
-          2. Plug the stick in again, and copy the file to its drive PPN-SETUP, in place of the <code>ppn.txt</code> there. Keep exactly
-          that name. If Windows offers to format a drive, choose Cancel.
+          2. Plug the USB stick in again and copy the downloaded file to the PPN-SETUP drive, replacing the existing <code>ppn.txt</code>{" "}
+          file. Keep the name exactly the same. If Windows offers to format a drive, choose Cancel.
         </li>
         <li>
-          3. Start the new machine from the stick.{" "}
-          {erases ? "It erases the disks that you have named, without a question." : "Its screen asks before it erases a disk."} Then the
-          machine appears here.
+          3. Boot the new machine from the USB stick.{" "}
+          {erases
+            ? "The installer erases the disks you specified without asking for confirmation."
+            : "The installer asks for confirmation before it erases a disk."}{" "}
+          The machine then appears in the web UI.
         </li>
       </ol>
-      {rented && <p>A provider takes no stick: give it the image as the server’s disk, and the text of this file as its user data.</p>}
+      {rented && (
+        <p>
+          For a rented server, you do not need a USB stick. Upload the image as the server’s disk, and paste the contents of this file as
+          its user data.
+        </p>
+      )}
       <Note tone="warn">
-        Whoever has the file gets in, so delete it from this PC afterwards. It is good for one machine, until {dateTime(until)}. If you lose
-        it, close {id} under “Open invites”.
+        Anyone who has this file can join the pool, so delete it from this PC afterwards. It is valid for one machine until{" "}
+        {dateTime(until)}. If you lose the file, close invite {id} under “Open invites”.
       </Note>
       <Button onClick={() => save(file)}>Download it again</Button>
     </>
+  );
+}
+
+function DiskFields({ bind }: Pick<ReturnType<typeof useForm<typeof NO_SETTINGS>>, "bind">) {
+  return (
+    <details>
+      <summary>Disks</summary>
+      <div class="stack">
+        <Note tone="warn">
+          Leave these fields empty to choose the disks on the machine’s screen, which also shows their serial numbers. Any disk you specify
+          here is erased without confirmation.
+        </Note>
+        <TextField label="Serial number of the system disk" {...bind("erase")} />
+        <TextField
+          label="Serial number of a second disk for the VMs"
+          hint="Leave empty to store VMs on the system disk."
+          {...bind("erase-for-vms")}
+        />
+      </div>
+    </details>
   );
 }
 
@@ -61,7 +88,7 @@ export function StickForm({ rented, children }: { rented: boolean; children: Com
   const make = async () => {
     const settings = tidy({ ...form, ...(rented ? { wifi: "", "wifi-password": "", erase: "", "erase-for-vms": "" } : { advertise: "" }) });
     const mistake = machines.some(({ name }) => name === settings.name)
-      ? `There is a machine ${settings.name} already. Choose another name.`
+      ? `A machine named ${settings.name} already exists. Choose another name.`
       : mistakeIn(settings);
     if (mistake !== undefined) throw new ApiError("invalid", mistake);
     const rights = rented && { rights: relay ? "host,relay,rented" : "host,rented" };
@@ -78,41 +105,38 @@ export function StickForm({ rented, children }: { rented: boolean; children: Com
     <>
       {children}
       <TextField label="Name" placeholder="attic" {...bind("name")} />
-      {rented && <TextField label="Public address" hint="Optional: where the other machines reach it." {...bind("advertise")} />}
+      {rented && (
+        <TextField label="Public address" hint="Optional. The address that other machines use to reach this one." {...bind("advertise")} />
+      )}
       {rented && (
         <Checkbox
-          label="Let it relay"
-          hint="It passes on packets, which it cannot read, between machines that cannot meet."
+          label="Use as a relay"
+          hint="Forwards encrypted traffic between machines that cannot connect directly. A relay cannot read the traffic."
           checked={relay}
           onChange={setRelay}
         />
       )}
-      {!rented && <TextField label="Wi-Fi" hint="Its name. With a cable, leave this empty." {...bind("wifi")} />}
-      {!rented && <TextField label="Wi-Fi password" hint="It goes only into the file, and not to the pool." {...bind("wifi-password")} />}
+      {!rented && <TextField label="Wi-Fi" hint="The network name. Leave empty for a wired connection." {...bind("wifi")} />}
+      {!rented && (
+        <TextField
+          label="Wi-Fi password"
+          hint="The password is saved only in the file and is not sent to the pool."
+          {...bind("wifi-password")}
+        />
+      )}
       <details>
-        <summary>Fixed address</summary>
+        <summary>Static IP address</summary>
         <div class="stack">
-          <TextField label="Address" placeholder="192.168.1.20/24" hint="Without one, the router gives an address." {...bind("address")} />
+          <TextField
+            label="Address"
+            placeholder="192.168.1.20/24"
+            hint="Leave empty to get an address from the router."
+            {...bind("address")}
+          />
           <TextField label="Router" placeholder="192.168.1.1" {...bind("gateway")} />
         </div>
       </details>
-      {!rented && (
-        <details>
-          <summary>Disks</summary>
-          <div class="stack">
-            <Note tone="warn">
-              Leave these empty to choose on the machine’s screen, which also shows the serial numbers. A disk that you name here is erased
-              without a question.
-            </Note>
-            <TextField label="Serial number of the disk for the system" {...bind("erase")} />
-            <TextField
-              label="Serial number of a second disk for the VMs"
-              hint="Without one, the VMs lie on the system’s disk."
-              {...bind("erase-for-vms")}
-            />
-          </div>
-        </details>
-      )}
+      {!rented && <DiskFields bind={bind} />}
       <ErrorNote error={error} />
       <Button kind="primary" busy={busy} onClick={() => run(make)}>
         Download ppn.txt

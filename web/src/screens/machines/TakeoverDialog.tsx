@@ -40,7 +40,7 @@ function Outlook({ vm }: { vm: PlannedVm }) {
     const why = [vm.problem, vm.fix].filter((part) => part !== "").join("; ");
     return (
       <div>
-        <strong>{vm.name}</strong> cannot come back
+        <strong>{vm.name}</strong> cannot be recovered
         <span class="hint">
           <Prose text={why} advice={vm} />
         </span>
@@ -48,15 +48,15 @@ function Outlook({ vm }: { vm: PlannedVm }) {
     );
   }
   const warnings: NonNullable<PlannedVm["warnings"]> = vm.warnings ?? (vm.warning ? [{ text: vm.warning }] : []);
-  const data = vm.in_step ? "all that was saved" : `data at most ${durationAtMost(vm.data_age_ms ?? 0)} old`;
+  const data = vm.in_step ? "all saved data" : `data at most ${durationAtMost(vm.data_age_ms ?? 0)} old`;
   return (
     <div>
-      With <strong>{data}</strong>, {vm.name} will {vm.start ? "run" : "be stopped"} on {vm.onward || vm.node}
+      With <strong>{data}</strong>, {vm.name} will {vm.start ? "run" : "stay stopped"} on {vm.onward || vm.node}
       {vm.rented && !vm.onward && ", a rented machine"}.{vm.note && <span class="hint">{capital(vm.note)}.</span>}
-      {vm.onward && <span class="hint">It is moved there from its copy on {vm.node}. Keep this dialog open.</span>}
+      {vm.onward && <span class="hint">The VM will be moved there from its replica on {vm.node}. Keep this dialog open.</span>}
       {warnings.map((one) => (
         <span key={one.text} class="hint toned warn">
-          But <Prose text={one.text} advice={one} />
+          Warning: <Prose text={one.text} advice={one} />
         </span>
       ))}
       {vm.lost?.map((what) => (
@@ -69,10 +69,11 @@ function Outlook({ vm }: { vm: PlannedVm }) {
 }
 
 function lacking(vms: PlannedVm[]): string {
-  const snapshots = "any snapshot that had not reached them";
-  if (vms.every((vm) => vm.in_step)) return `The copies lack ${snapshots}.`;
-  if (vms.some((vm) => vm.note)) return `Copies that are not known to be in step may lack later saves. All lack ${snapshots}.`;
-  return `The copies lack what was saved since then, and ${snapshots}.`;
+  const snapshots = "snapshots that had not been replicated yet";
+  if (vms.every((vm) => vm.in_step)) return `The replicas do not include ${snapshots}.`;
+  if (vms.some((vm) => vm.note))
+    return `Replicas that are not confirmed to be in sync may be missing recent changes. No replica includes ${snapshots}.`;
+  return `The replicas do not include more recent changes, or ${snapshots}.`;
 }
 
 const LISTING_TRIES = 60;
@@ -92,7 +93,7 @@ async function moveOn({ id, node, onward }: PlannedVm, onTask: (task: Task) => v
     await followTask((await request<{ task: Task }>("POST", url, { id: newId(), node: onward })).task, onTask);
   } catch (thrown) {
     const error = toError(thrown);
-    throw new ApiError("refused", `it waits on ${node ?? ""}; move it to ${onward ?? ""}. ${error.message}`, 0, error);
+    throw new ApiError("refused", `the VM is waiting on ${node ?? ""}; move it to ${onward ?? ""}. ${error.message}`, 0, error);
   }
 }
 
@@ -103,14 +104,21 @@ async function follow(vms: PlannedVm[], promised: string[], onTask: (task: Task)
     const fail = (message: string, { next, other }: Advice) =>
       failures.push({ code: "refused", message: `${vm.name}: ${message}`, next, other });
     if (vm.task === undefined) {
-      fail(vm.unconfirmed_task === undefined ? vm.problem : "its machine did not answer in time; see under Activity whether it began", vm);
+      fail(
+        vm.unconfirmed_task === undefined
+          ? vm.problem
+          : "the replica’s machine did not respond in time; check Activity to see whether the failover started",
+        vm,
+      );
       continue;
     }
     try {
       const { result } = await followTask(vm.task, onTask);
       // The plan was a forecast: the witness may have gone since, or the write log may be damaged.
       if (promised.includes(vm.id) && result?.in_step !== true)
-        toast({ warning: `${vm.name} may lack its latest saves after all. Activity says until when it has everything.` });
+        toast({
+          warning: `${vm.name} may be missing its latest changes after all. Activity shows the time up to which its data is complete.`,
+        });
       if (vm.onward) await moveOn(vm, onTask);
     } catch (thrown) {
       fail(toError(thrown).message, toError(thrown));
@@ -119,9 +127,8 @@ async function follow(vms: PlannedVm[], promised: string[], onTask: (task: Task)
   return failures;
 }
 
-export function TakeoverDialog({ node, onClose }: { node: string; onClose: () => void }) {
+function useTakeover(node: string, stopped: boolean) {
   const url = path`/v1/nodes/${node}/takeover`;
-  const [stopped, setStopped] = useState(false);
   const [working, setWorking] = useState(false);
   const [task, setTask] = useState<Task>();
   // The data gets older, and the daemon refuses until the machine is certainly gone.
@@ -145,7 +152,7 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
         able.filter((vm) => vm.in_step).map(({ id }) => id),
         setTask,
       );
-      const lines = ["Not all VMs came back.", ...failures.map(({ message }) => message)];
+      const lines = ["Some VMs could not be recovered.", ...failures.map(({ message }) => message)];
       if (failures.length > 0)
         throw new ApiError(
           "refused",
@@ -154,30 +161,31 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
           failures.find(({ next }) => next),
         );
       toast(
-        `${list(able.map((vm) => vm.name))} came back.${able.some((vm) => vm.needs_paper) ? " Now type the paper, as Home says." : ""}`,
+        `Recovered ${list(able.map((vm) => vm.name))}.${able.some((vm) => vm.needs_paper) ? " Next, enter the recovery phrase as described on the Home screen." : ""}`,
       );
     } finally {
       setWorking(false);
       setTask(undefined);
     }
   };
+  return { plan, able, error, working, task, takeOver };
+}
 
-  const action = able.length > 0 ? `Take over ${count(able.length, "VM")}` : "Take over";
+export function TakeoverDialog({ node, onClose }: { node: string; onClose: () => void }) {
+  const [stopped, setStopped] = useState(false);
+  const { plan, able, error, working, task, takeOver } = useTakeover(node, stopped);
+  const action = able.length > 0 ? `Fail over ${count(able.length, "VM")}` : "Fail over";
   return (
     <FormDialog
-      title={`Take over the VMs of ${node}`}
+      title={`Fail over the VMs on ${node}`}
       action={action}
       disabled={!working && (able.length === 0 || error !== undefined)}
       onSubmit={takeOver}
       onClose={onClose}
     >
-      {error?.code === "busy" ? (
-        <Loading text="Waiting until it is certain that the machine is gone" />
-      ) : (
-        !working && <ErrorNote error={error} />
-      )}
-      {!plan && !error && <Loading text="Looking for copies" />}
-      {plan?.vms.length === 0 && <p>No VM of {node} is left to take over.</p>}
+      {error?.code === "busy" ? <Loading text="Confirming that the machine is down" /> : !working && <ErrorNote error={error} />}
+      {!plan && !error && <Loading text="Looking for replicas" />}
+      {plan?.vms.length === 0 && <p>There are no VMs left on {node} to fail over.</p>}
       {plan && plan.vms.length > 0 && (
         <ul class="rows">
           {plan.vms.map((vm) => (
@@ -189,18 +197,19 @@ export function TakeoverDialog({ node, onClose }: { node: string; onClose: () =>
       )}
       {plan && plan.silent.length > 0 && (
         <Note tone="warn">
-          {list(plan.silent)} did not answer. It may have other copies, or still reach {node}.
+          {list(plan.silent)} did not respond, and may have other replicas or still be in contact with {node}.
         </Note>
       )}
       {able.length > 0 && (
         <Note tone="warn">
-          {lacking(able)} Make sure that {node} is off, and switch it on again only with a network: else it starts the same VMs.
+          {lacking(able)} Make sure that {node} is off. Connect it to the network before you turn it on again, or it will start the same VMs
+          a second time.
         </Note>
       )}
       {plan && plan.vms.length > 0 && (
         <Checkbox
-          label="Leave them stopped"
-          hint="For a machine that lacks the memory to run them."
+          label="Leave the VMs stopped"
+          hint="Use this if the replica’s machine does not have enough memory to run them."
           checked={stopped}
           onChange={setStopped}
         />

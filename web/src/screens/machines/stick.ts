@@ -74,43 +74,59 @@ export function mistakeIn({
   const [ip = "", length = bitsOf(ip) === 32 ? "24" : "", ...more] = address.split("/");
   const network = `${ip}/${length}`;
   const rules: [value: string, right: boolean, words: string][] = [
-    [name, /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(name), "A name has only small letters, digits and hyphens, such as attic-2."],
-    [wifi + password, !/[\p{Cc}\p{Cs}]/u.test(wifi + password), "The Wi-Fi’s name or password has an invisible character. Type it again."],
-    [wifi, bytes(wifi) <= 32, "That is too long for the name of a Wi-Fi. Copy it from your phone’s list."],
-    [password, wifi !== "", "Give the Wi-Fi’s name too."],
+    [
+      name,
+      /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(name),
+      "Use only lowercase letters, digits and hyphens in the name, for example attic-2.",
+    ],
+    [
+      wifi + password,
+      !/[\p{Cc}\p{Cs}]/u.test(wifi + password),
+      "The Wi-Fi name or password contains an invisible character. Type it again.",
+    ],
+    [wifi, bytes(wifi) <= 32, "The Wi-Fi name is too long. Check it against the list of networks on your phone."],
+    [password, wifi !== "", "Enter the Wi-Fi name as well."],
     [
       password,
       (bytes(password) >= 8 && bytes(password) <= 63) || /^[\da-f]{64}$/i.test(password),
-      "The password of a Wi-Fi has 8 to 63 characters.",
+      "The Wi-Fi password must be 8 to 63 characters long.",
     ],
-    [address, more.length === 0 && /^[1-9]\d*$/.test(length) && Number(length) <= bitsOf(ip), "Write the address like 192.168.1.20/24."],
+    [
+      address,
+      more.length === 0 && /^[1-9]\d*$/.test(length) && Number(length) <= bitsOf(ip),
+      "Enter the address in the form 192.168.1.20/24.",
+    ],
     [
       address,
       bitsOf(gateway) === bitsOf(ip) && gateway !== ip && isHost(gateway, network),
-      "Give the router’s own address, such as 192.168.1.1.",
+      "Enter the router’s own address, such as 192.168.1.1.",
     ],
     [
       address,
       isHost(ip, network),
-      "That is a netmask, a whole network or a reserved address. Give one for this machine, like 192.168.1.20/24.",
+      "That is a netmask, a network address or a reserved address. Enter an address for this machine, such as 192.168.1.20/24.",
     ],
     [
       address,
       Number(length) === bitsOf(ip) || [network, "fe80::/10", "169.254.0.0/16"].some((near) => isIn(gateway, near)),
-      `The router is outside the network of ${network}. Correct one of the two, or the number after the /. If a provider gave you both, write /${bitsOf(ip)}.`,
+      `The router is outside the network ${network}. Correct one of the addresses, or the number after the slash. If your provider gave you both addresses, use /${bitsOf(ip)}.`,
     ],
-    [gateway, address !== "", "A router needs a fixed address too. Give both, or neither."],
+    [gateway, address !== "", "Enter both a static IP address and a router, or leave both empty."],
     [
       advertise,
       bitsOf(advertise) > 0 || /^(?![\d.]+$)[a-z\d][a-z\d.-]{0,252}$/i.test(advertise),
-      "Write the public address like 203.0.113.7 or server.example.org.",
+      "Enter the public address in the form 203.0.113.7 or server.example.org.",
     ],
     [
       erase + second,
       [erase, second].every((serial) => /^[ -~]{0,128}$/.test(serial)),
-      "That is no serial number. The stick’s screen shows them.",
+      "That is not a valid serial number. Boot the machine from the USB stick to see the serial numbers of its disks.",
     ],
-    [second, erase !== "" && erase !== second, "The VMs get a second disk only beside the system’s. Give two different serial numbers."],
+    [
+      second,
+      erase !== "" && erase !== second,
+      "To use a second disk for VMs, you must also specify the system disk. Enter two different serial numbers.",
+    ],
   ];
   return rules.find(([value, right]) => value !== "" && !right)?.[2];
 }

@@ -64,12 +64,14 @@ function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe;
     now || least ? String(Math.round((100 * Math.max(now ?? 0, least)) / GIB) / 100) : "20";
   return (
     <Card title={recipe.title}>
-      {recipe.compose && <TextFile what="Compose file" rows={10} hint="It goes unchanged to Docker in the VM." {...bind("compose")} />}
+      {recipe.compose && (
+        <TextFile what="Compose file" rows={10} hint="The file is passed unchanged to Docker in the VM." {...bind("compose")} />
+      )}
       {recipe.compose && (
         <TextFile
           what=".env"
           rows={3}
-          hint="Only if the Compose file came with one. Keep both: a later change needs them again."
+          hint="Only needed if your Compose file came with one. Keep both files, because you will need them to change the app later."
           {...bind("env")}
         />
       )}
@@ -77,7 +79,7 @@ function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe;
         <TextField
           key={name}
           label={ask || name}
-          placeholder={vm ? "As it is" : usual}
+          placeholder={vm ? "Unchanged" : usual}
           required={!vm && usual === undefined}
           value={form.settings[name] ?? ""}
           onInput={(value) => set("settings")({ ...form.settings, [name]: value })}
@@ -86,8 +88,8 @@ function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe;
       {(recipe.web || recipe.compose) && (
         <TextField
           label="Domain"
-          placeholder={vm ? "As it is" : "www.example.com"}
-          hint="Optional. With a domain, everybody on the internet reaches it."
+          placeholder={vm ? "Unchanged" : "www.example.com"}
+          hint="Optional. Setting a domain makes the app reachable by anyone on the internet."
           {...bind("domain")}
         />
       )}
@@ -108,7 +110,7 @@ function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe;
           placeholder={size(vm?.disk_bytes, recipe.disk_bytes)}
           hint={
             !vm &&
-            `${recipe.name === FOLDERS_RECIPE ? "What your files take now, and half as much again." : "Less if room is short."} You can grow it later.`
+            `${recipe.name === FOLDERS_RECIPE ? "Allow about 1.5 times the current size of your files." : "The default is reduced if disk space is low."} You can grow the disk later.`
           }
           {...bind("disk")}
         />
@@ -116,7 +118,7 @@ function Settings({ recipe, vm, fields: { form, set, bind } }: { recipe: Recipe;
           <Select
             label="Machine"
             value={form.node}
-            options={machineOptions(machines.filter(runsVms), "The best one")}
+            options={machineOptions(machines.filter(runsVms), "Automatic")}
             onChange={set("node")}
           />
         )}
@@ -142,7 +144,11 @@ function Planned({ plan }: { plan: Plan }) {
         </Note>
       ))}
       {plan.summary && <p>{plan.summary}</p>}
-      <p>{plan.changes.length > 0 ? "This will be done:" : "Nothing would change. If the app does not answer, it is set up again."}</p>
+      <p>
+        {plan.changes.length > 0
+          ? "These changes will be made:"
+          : "There are no changes. If the app is not responding, it will be set up again."}
+      </p>
       {plan.changes.length > 0 && (
         <pre class="guest-said" tabIndex={0}>
           {plan.changes.join("\n")}
@@ -178,7 +184,7 @@ function useUp(recipe: Recipe, wish: AppWish, exists: boolean) {
   const begin = () =>
     run(async () => {
       const [name, fields] = upCommand(recipe, wish);
-      setStep({ label: "Asking the pool" });
+      setStep({ label: "Contacting the pool" });
       setLast(undefined);
       if (!plan && (exists || recipe.compose) && !(await mayGoOn(name, fields))) return;
       const { notes } = await commandWithNotes(name, fields, (label, done) => setStep({ label, done, total: done ? 100 : 0 }), signal);
@@ -204,12 +210,8 @@ export function NewApp({ recipe, changed }: { recipe: Recipe; changed?: string }
     set("name")(name); // the suggestion would change as soon as the VM is listed
     void begin();
   };
-  const advice = taken
-    ? `Another VM is named ${name}. Choose another name.`
-    : isName(name)
-      ? `It is reached as ${name}.ppn`
-      : nameAdvice(name);
-  const action = vm ? (plan ? `Apply to ${name}` : "Show what changes") : plan ? "Create it all the same" : "Create the app";
+  const advice = taken ? `Another VM is named ${name}. Choose another name.` : isName(name) ? `Reachable at ${name}.ppn` : nameAdvice(name);
+  const action = vm ? (plan ? `Apply to ${name}` : "Preview changes") : plan ? "Create anyway" : "Create the app";
   return (
     <div class="new-vm">
       <form onSubmit={submit}>
@@ -219,17 +221,17 @@ export function NewApp({ recipe, changed }: { recipe: Recipe; changed?: string }
           {!vm && machines.some(runsVms) && !machines.some((machine) => machine.state === "alive" && hasKvm(machine)) && (
             <Checkbox
               label="Allow emulation"
-              hint="No machine has virtualization switched on in its BIOS. The app can run without it, but slowly, and the machine is not protected from it."
+              hint="None of your machines has virtualisation enabled in its BIOS. With emulation, the app runs slowly and is not securely isolated from its machine."
               checked={form.emulation}
               onChange={set("emulation")}
             />
           )}
-          {vm && !taken && !step && <Note>{name} gets what you enter here, and keeps its data.</Note>}
+          {vm && !taken && !step && <Note>{name} will be updated with these settings. Its data is kept.</Note>}
           {plan && <Planned plan={plan} />}
           {step && (
             <>
               <Progress {...step} />
-              <p class="hint">This takes some minutes. It goes on if you leave, but only this screen can tell why it fails.</p>
+              <p class="hint">This takes a few minutes. Setup continues if you leave, but errors are only shown on this screen.</p>
             </>
           )}
           <ErrorNote error={failure?.error} />
@@ -258,7 +260,7 @@ export function ChangeApp({ name }: { name: string }) {
       {recipe && <NewApp recipe={recipe} changed={name} />}
       {data && !recipe && (
         <Note>
-          The page changes only the apps that come with PPN. For a recipe of your own, repeat its command on a machine of the pool.
+          The web UI can only change apps that are included with PPN. For a custom recipe, run its command again on a machine in the pool.
         </Note>
       )}
     </Page>

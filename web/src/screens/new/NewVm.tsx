@@ -32,14 +32,14 @@ function Windows({ fields: { form, set }, isos }: { fields: Fields; isos: Image[
     <>
       <Checkbox
         label="This is Windows"
-        hint="It gets UEFI, a TPM, and a disk and a network card that Windows knows."
+        hint="Adds UEFI, a TPM, and a disk and network interface that Windows supports."
         checked={form.windows}
         onChange={set("windows")}
       />
       {form.windows && isos.some(({ name }) => name === form.system) && drivers.length > 0 && (
         <Select
           label="Second CD"
-          hint="Optional, for example with drivers."
+          hint="Optional, for example a driver CD."
           value={form.drivers}
           options={[["", "None"], ...drivers]}
           onChange={set("drivers")}
@@ -58,9 +58,9 @@ function Sizes({ fields: { form, set }, iso }: { fields: Fields; iso: boolean })
   return (
     <Card title="Size">
       <Choices
-        label="You can enlarge it later"
+        label="You can increase the size later"
         value={form.size}
-        options={[...options, { value: "own", title: "Own size", text: "Any numbers" }]}
+        options={[...options, { value: "own", title: "Custom", text: "Enter your own values" }]}
         onChange={set("size")}
       />
       {form.size === "own" && <SizeFields size={form.own} onInput={set("own")} />}
@@ -76,10 +76,10 @@ function Login({ fields: { form, bind } }: { fields: Fields }) {
       <TextField
         label="Password"
         type={shown ? "text" : "password"}
-        hint="For the user ppn at the console. You can also set it later."
+        hint="The console password for the user ppn. You can also set it later."
         {...bind("password")}
       />
-      {form.password && <Checkbox label="Show what I type" checked={shown} onChange={setShown} />}
+      {form.password && <Checkbox label="Show password" checked={shown} onChange={setShown} />}
       <TextField
         label="SSH keys"
         rows={2}
@@ -87,7 +87,8 @@ function Login({ fields: { form, bind } }: { fields: Fields }) {
         {...bind("keys")}
         hint={
           <>
-            Optional: public keys, one a line{own && ", in place of your own on this machine"}. <code>ppn ssh</code> needs none.
+            Optional. Enter one public key per line{own && " to use instead of your keys on this machine"}. <code>ppn ssh</code> works
+            without a key.
           </>
         }
       />
@@ -99,7 +100,7 @@ function Emulation({ fields: { form, set } }: { fields: Fields }) {
   return (
     <Checkbox
       label="Allow emulation"
-      hint="For a machine without KVM. The VM is slow, and the machine is not protected from it."
+      hint="Lets the VM run on a machine without KVM. An emulated VM is slow and is not securely isolated from its machine."
       checked={form.emulation}
       onChange={set("emulation")}
     />
@@ -114,8 +115,8 @@ function Encryption({ fields: { form, set } }: { fields: Fields }) {
     <>
       {!form.sealed && (
         <Checkbox
-          label="Encrypt it"
-          hint="Whoever takes its machine cannot read it."
+          label="Encrypt this VM"
+          hint="Protects the VM’s data if its machine is stolen."
           checked={form.encrypted ?? data.default}
           onChange={set("encrypted")}
         />
@@ -123,7 +124,7 @@ function Encryption({ fields: { form, set } }: { fields: Fields }) {
       {sealing && (
         <Checkbox
           label="Sealed"
-          hint="It is encrypted, and runs only on sealed machines. Root on another one cannot read it."
+          hint="The VM is encrypted and runs only on sealed machines. Even root on another machine cannot read it."
           checked={form.sealed}
           onChange={set("sealed")}
         />
@@ -143,17 +144,17 @@ function More({ fields, cloud, kvm }: { fields: Fields; cloud: boolean; kvm: boo
           <Select
             label="Machine"
             value={form.node}
-            options={machineOptions(usePool().machines.filter(runsVms), "The best one")}
-            hint="One that you choose keeps the VM."
+            options={machineOptions(usePool().machines.filter(runsVms), "Automatic")}
+            hint="If you choose a machine, the VM stays on it."
             onChange={set("node")}
           />
-          <TextField label="Group" placeholder="default" hint="It reaches only the VMs of its group." {...bind("group")} />
+          <TextField label="Group" placeholder="default" hint="A VM can only reach other VMs in the same group." {...bind("group")} />
         </div>
-        <Checkbox label="Keep a copy on a second machine" checked={form.copy} onChange={set("copy")} />
+        <Checkbox label="Keep a replica on a second machine" checked={form.copy} onChange={set("copy")} />
         <Checkbox label="Keep it off rented machines" checked={form.private} onChange={set("private")} />
         <Checkbox
-          label="Put it into the office network"
-          hint="It gets an address from your router, and everybody there reaches all its ports."
+          label="Connect to the office network"
+          hint="The VM gets an address from your router, and anyone on the office network can reach all its ports."
           checked={form.lan}
           onChange={set("lan")}
         />
@@ -164,7 +165,36 @@ function More({ fields, cloud, kvm }: { fields: Fields; cloud: boolean; kvm: boo
   );
 }
 
-function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[]; onAdded: () => void }) {
+interface FormProps {
+  images: Image[];
+  catalog: Offer[];
+  onAdded: () => void;
+}
+
+function SystemCard({ images, catalog, onAdded, fields }: FormProps & { fields: Fields }) {
+  const { form, set } = fields;
+  const choose = (name: string) => {
+    set("system")(name);
+    set("windows")(/^win(dows)?(\d|-|$)/.test(name));
+  };
+  const added = (name: string) => {
+    onAdded();
+    choose(name);
+  };
+  const upload = (
+    <Opens small icon="upload" dialog={(close) => <AddImage images={images} onAdded={added} onClose={close} />}>
+      Add a disk or an ISO
+    </Opens>
+  );
+  return (
+    <Card title="System" actions={upload}>
+      <Systems images={images} catalog={catalog} chosen={form.system} onChoose={choose} />
+      {form.system !== "" && !catalog.some(({ name }) => name === form.system) && <Windows fields={fields} isos={images.filter(isIso)} />}
+    </Card>
+  );
+}
+
+function Form({ images, catalog, onAdded }: FormProps) {
   const { machines, vms } = usePool();
   const fields = useForm({ ...FIRST_WISH, system: (images.find((image) => image.name && !isIso(image)) ?? catalog[0])?.name ?? "" });
   const { form, set, bind } = fields;
@@ -177,10 +207,6 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
   const kvm = machines.some((machine) => machine.state === "alive" && hasKvm(machine));
   const suggested = freeName(nameLike(form.system.replace(/[-.]\d.*/, ""), "vm"), vms);
   const wish = { ...form, name: form.name.trim() || suggested };
-  const choose = (name: string) => {
-    set("system")(name);
-    set("windows")(/^win(dows)?(\d|-|$)/.test(name));
-  };
   const submit = (event: Event) => {
     event.preventDefault();
     if (busy) return;
@@ -190,22 +216,10 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
       go("vms", vm.by_id_only ? vm.id : vm.name, cloud ? "console" : "screen");
     });
   };
-  const added = (name: string) => {
-    onAdded();
-    choose(name);
-  };
-  const upload = (
-    <Opens small icon="upload" dialog={(close) => <AddImage images={images} onAdded={added} onClose={close} />}>
-      Add a disk or an ISO
-    </Opens>
-  );
   // The dialog has a form of its own, so the card with its button stands outside this one.
   return (
     <div class="new-vm">
-      <Card title="System" actions={upload}>
-        <Systems images={images} catalog={catalog} chosen={form.system} onChoose={choose} />
-        {form.system !== "" && !catalog.some(({ name }) => name === form.system) && <Windows fields={fields} isos={images.filter(isIso)} />}
-      </Card>
+      <SystemCard images={images} catalog={catalog} onAdded={onAdded} fields={fields} />
       <form onSubmit={submit}>
         <div class="stack">
           <Sizes fields={fields} iso={iso} />
@@ -216,7 +230,7 @@ function Form({ images, catalog, onAdded }: { images: Image[]; catalog: Offer[];
           <TextField
             label="Name"
             placeholder={suggested}
-            hint={isName(wish.name) ? `It is reached as ${wish.name}.ppn` : nameAdvice(wish.name)}
+            hint={isName(wish.name) ? `Reachable at ${wish.name}.ppn` : nameAdvice(wish.name)}
             {...bind("name")}
           />
           <Encryption fields={fields} />
@@ -248,8 +262,8 @@ export function NewVm() {
   if (!operate)
     return (
       <Page title="New VM" back={back}>
-        <Empty icon="vm" title="This device may only look">
-          The owner can let it operate, under Settings.
+        <Empty icon="vm" title="This device has view-only access">
+          The owner can change this device’s access level under Settings.
         </Empty>
       </Page>
     );
@@ -258,7 +272,7 @@ export function NewVm() {
   const recipe = recipes.find(({ name }) => name === kind);
   const kinds = [
     ...recipes.map(({ name, title, description }) => ({ value: name, title, text: description })),
-    { value: "", title: "An empty system", text: "Linux or Windows, for you to set up." },
+    { value: "", title: "A plain VM", text: "A Linux or Windows system that you set up yourself." },
   ];
   const form = recipe ? (
     <NewApp key={kind} recipe={recipe} />
@@ -278,7 +292,7 @@ export function NewVm() {
       <ErrorNote error={images.error ?? catalog.error ?? listed.error} />
       {known && recipes.length > 0 && (
         <Card>
-          <Choices label="What shall it run?" value={kind} options={kinds} onChange={setKind} />
+          <Choices label="What do you want to run?" value={kind} options={kinds} onChange={setKind} />
         </Card>
       )}
       <OwnerOnly what="set up an app, such as shared folders" />

@@ -49,7 +49,7 @@ export function Placement({ body, frozen }: { body: object; frozen: boolean }) {
     return (
       <div class="stack" role="status">
         <Note tone="warn">
-          <strong>No machine can take it now.</strong>
+          <strong>No machine can run this VM right now.</strong>
         </Note>
         <Reasons rows={data} />
       </div>
@@ -58,7 +58,7 @@ export function Placement({ body, frozen }: { body: object; frozen: boolean }) {
     <>
       <div role="status">
         <Note tone="good">
-          <strong>It goes to {best.node}.</strong>
+          <strong>This VM will run on {best.node}.</strong>
           <p>
             {best.node} {best.reason}
           </p>

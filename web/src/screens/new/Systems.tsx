@@ -37,7 +37,7 @@ export function Systems({ images, catalog, chosen, onChoose }: Props) {
   return (
     <div class="stack systems">
       {ofPool.length > 0 && <Choices label="In your pool" value={chosen} options={ofPool} onChange={onChoose} />}
-      {ofCatalog.length > 0 && <Choices label="To download from its publisher" value={chosen} options={ofCatalog} onChange={onChoose} />}
+      {ofCatalog.length > 0 && <Choices label="Available to download" value={chosen} options={ofCatalog} onChange={onChoose} />}
       {offers.length < missing.length && (
         <div>
           <Button small kind="quiet" icon="plus" onClick={() => setAll(true)}>

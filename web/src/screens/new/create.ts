@@ -31,7 +31,7 @@ async function pullIfMissing(wish: Wish, onStep: (step: Step) => void, signal: A
   if (!best?.fits)
     throw new ApiError(
       "no_candidate",
-      "No machine can take it now, so nothing was downloaded. Choose a smaller size, or remove what stands in the way.",
+      "No machine can run this VM right now, so nothing was downloaded. Choose a smaller size, or fix the problems listed for each machine.",
     );
   onStep({ label: `Downloading ${wish.system}` });
   await command("image-pull", { name: wish.system }, (text, percent) => onStep(stepOf(text, percent)), signal);
@@ -45,7 +45,7 @@ export class Creation {
 
   async send(wish: Wish, iso: boolean, onStep: (step: Step) => void, signal: AbortSignal): Promise<Vm> {
     checkedName(wish.name);
-    onStep({ label: "Asking the pool" });
+    onStep({ label: "Contacting the pool" });
     const login = iso || wish.windows ? {} : await this.loginFields(wish);
     if (!iso) await pullIfMissing(wish, onStep, signal);
     const onLine = ({ progress }: Line) => {
@@ -54,7 +54,10 @@ export class Creation {
     return this.once.send(async (id, fresh) => {
       const { vm } = await stream<Line>("POST", "/v1/vms", { id, fresh, ...demand(wish, iso), ...login }, onLine, signal);
       if (vm === undefined)
-        throw new ApiError("closed", "The answer broke off, and the VM may still start. Send it again: that makes no second VM.");
+        throw new ApiError(
+          "closed",
+          "The connection was interrupted, but the VM may still start. You can submit the form again without creating a duplicate.",
+        );
       return vm;
     });
   }

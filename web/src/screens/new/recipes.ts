@@ -70,9 +70,9 @@ export function upCommand(recipe: Recipe, wish: AppWish): [name: string, fields:
       { ...shared, recipe: recipe.name, settings: Object.fromEntries(Object.entries(wish.settings).filter(([, value]) => value)) },
     ];
   const fields = { ...shared, compose: wish.compose, env: wish.env };
-  if (wish.compose.trim() === "") throw new ApiError("invalid", "The Compose file is missing. Choose it, or paste its text.");
+  if (wish.compose.trim() === "") throw new ApiError("invalid", "The Compose file is missing. Choose a file or paste its contents.");
   if (new TextEncoder().encode(JSON.stringify(fields)).length > BODY_MAX)
-    throw new ApiError("too_big", "These files have more than 250 KiB. Check that you have chosen the right ones.");
+    throw new ApiError("too_big", "These files are larger than 250 KiB. Check that you have chosen the right ones.");
   return ["up-compose", fields];
 }
 
@@ -108,8 +108,8 @@ export interface DryRun {
 }
 
 export function summary({ files = [], web_port }: DryRun): string {
-  const sent = files.length > 0 ? `The VM gets ${files.map(({ path }) => path).join(", ")}.` : "";
-  return [sent, web_port ? `HTTPS leads to port ${web_port}.` : ""].join(" ").trim();
+  const sent = files.length > 0 ? `Files to copy to the VM: ${files.map(({ path }) => path).join(", ")}.` : "";
+  return [sent, web_port ? `HTTPS is forwarded to port ${web_port}.` : ""].join(" ").trim();
 }
 
 /** What a dry run has found that the person should see before anything is changed. */
@@ -117,10 +117,10 @@ export function warnings({ removed = [] }: DryRun, notes: string): string[] {
   const gone = removed.filter((path) => path.startsWith(PROJECT)).map((path) => path.slice(PROJECT.length));
   const [first, second] = gone.filter((name) => name !== ".env");
   return [
-    gone.includes(".env") && "This removes the .env that the app has now, with its passwords. To keep it, choose it here again.",
+    gone.includes(".env") && "This removes the app’s current .env file, including its passwords. To keep the file, choose it again here.",
     first !== undefined &&
-      `This removes ${first}${second ? " and more files" : ""}, which the page cannot send. ` +
-        "If the app needs that, make this change with ppn up.",
+      `This removes ${first}${second ? " and other files" : ""}, which the web UI cannot upload. ` +
+        "To keep all of the app’s files, make this change with ppn up instead.",
     ...notes.split("\n"),
   ].filter((text): text is string => Boolean(text));
 }

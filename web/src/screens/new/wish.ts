@@ -88,7 +88,7 @@ function fromPutty(block: string): string {
 /** Public keys as people paste them, one for each line of the result. The daemon checks them. */
 export function readKeys(text: string): string[] {
   if (/PRIVATE KEY|PuTTY-User-Key-File/.test(text))
-    throw new ApiError("invalid", "That is a private key, and it was not sent. Paste the public one, from the file that ends in .pub.");
+    throw new ApiError("invalid", "That is a private key, so it was not sent. Paste the public key from the file that ends in .pub.");
   return text
     .replace(/\r/g, "")
     .replace(/-+ BEGIN SSH2 PUBLIC KEY -+\n([^]*?)\n-+ END SSH2 PUBLIC KEY -+/g, (_, block: string) => fromPutty(block))

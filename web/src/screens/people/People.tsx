@@ -19,7 +19,7 @@ import { AddPerson, appsOf, PersonForm, RemovePerson } from "./PersonForm";
 import { type Person, usePeople } from "./usePeople";
 
 function usesText({ vms }: Person): string {
-  const names = vms.map(({ name, operate }) => (operate ? `${name} (may start and stop it)` : name));
+  const names = vms.map(({ name, operate }) => (operate ? `${name} (can start and stop it)` : name));
   return names.length > 0 ? `Uses ${names.join(", ")}` : "Has no access yet";
 }
 
@@ -36,7 +36,7 @@ function Right({ app, entry, person }: { app: App; entry: Entry; person: Person 
     app
       .act(action.name, { name: entry.name, [field.name]: { [person.id]: access } })
       .then(
-        () => toast(`The access of ${person.name} to ${entry.name} is saved.`),
+        () => toast(`Updated ${person.name}’s access to ${entry.name}.`),
         (thrown: unknown) => {
           setChosen(undefined);
           toast(toError(thrown));
@@ -46,7 +46,7 @@ function Right({ app, entry, person }: { app: App; entry: Entry; person: Person 
   };
   // Nobody can have less than everyone has.
   const least = ACCESS_OPTIONS.findIndex(([access]) => access === (entry.everyone ?? "none"));
-  const hint = least > 0 && `Everyone may ${entry.everyone ?? ""} here.`;
+  const hint = least > 0 && `Everyone has ${entry.everyone ?? ""} access to this folder.`;
   return <Select label={entry.name} hint={hint} value={chosen ?? present} options={ACCESS_OPTIONS.slice(least)} onChange={give} />;
 }
 
@@ -54,7 +54,7 @@ function HerApp({ vm, person }: { vm: Vm; person: Person }) {
   const app = useApp(vm, true);
   const entries = app.status?.entries ?? [];
   const home = entries.find((entry) => entry.kind === "home" && entry.person === person.id);
-  const dialog = (close: () => void) => <LoginsDialog title={`Login of ${person.name}`} app={app} person={person.id} onClose={close} />;
+  const dialog = (close: () => void) => <LoginsDialog title={`Login for ${person.name}`} app={app} person={person.id} onClose={close} />;
   const login = (
     <Opens small icon="lock" label={`Login and password for ${vm.name}`} dialog={dialog}>
       Login and password
@@ -62,7 +62,7 @@ function HerApp({ vm, person }: { vm: Vm; person: Person }) {
   );
   return (
     <Card title={isShare(vm) ? `Folders in ${vm.name}` : vm.name} actions={vm.state === "running" && login}>
-      {vm.state !== "running" && <p class="muted">{vm.name} does not run now.</p>}
+      {vm.state !== "running" && <p class="muted">{vm.name} is not running.</p>}
       <Asking app={app} />
       {entries.length > 0 && (
         <div class="rights">
@@ -73,7 +73,7 @@ function HerApp({ vm, person }: { vm: Vm; person: Person }) {
       )}
       {home && (
         <p class="hint">
-          {person.name} also has the personal folder <strong>{home.name}</strong>. A change here counts at once, and disconnects{" "}
+          {person.name} also has the personal folder <strong>{home.name}</strong>. Permission changes apply immediately and disconnect{" "}
           {person.name} for a moment.
         </p>
       )}
@@ -105,7 +105,7 @@ function PersonScreen({ person, reload }: { person: Person; reload: () => void }
         (vm) =>
           vm.problem && (
             <Note key={vm.id} tone="warn">
-              Does not reach {vm.name}: {vm.problem}.
+              Cannot reach {vm.name}: {vm.problem}.
             </Note>
           ),
       )}
@@ -132,7 +132,7 @@ function PersonTile({ person }: { person: Person }) {
           (vm) =>
             vm.problem && (
               <span key={vm.id} class="hint toned warn">
-                Does not reach {vm.name}
+                Cannot reach {vm.name}
               </span>
             ),
         )}
@@ -150,7 +150,7 @@ export function People({ route: [id] }: { route: string[] }) {
   // A second app of shared folders is often there to keep people out, so the form then proposes none.
   const add = <AddPerson vms={shares.length === 1 ? shares : []} onChange={reload} />;
   return (
-    <Page title="People" lead="Each has a login, and reaches only what you choose." actions={own && add}>
+    <Page title="People" lead="Each person has their own login and can access only what you allow." actions={own && add}>
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       {data?.people.length === 0 && (

@@ -53,7 +53,7 @@ export function PersonForm({ person, onSaved, onClose }: FormProps) {
           onChange={(use) => setUses({ ...uses, [vm.id]: use })}
         />
       ))}
-      {having("operate").length > 0 && <Note>Who may start and stop a VM also has its screen and its console.</Note>}
+      {having("operate").length > 0 && <Note>Anyone who can start and stop a VM can also use its screen and serial console.</Note>}
     </FormDialog>
   );
 }
@@ -64,7 +64,7 @@ function FirstLogin({ vm, person }: { vm: Vm; person: Person }) {
   return (
     <section class="stack">
       <h3>{vm.name}</h3>
-      {vm.state === "running" ? <Logins app={app} person={person.id} /> : <p>The login is made when {vm.name} runs again.</p>}
+      {vm.state === "running" ? <Logins app={app} person={person.id} /> : <p>The login will be created when {vm.name} is running again.</p>}
       <AppAddress vm={vm} published={publishedShare(vm, ports)} facts={app.status?.facts} />
     </section>
   );
@@ -109,13 +109,15 @@ export function RemovePerson({ person, onRemoved, onClose }: { person: Person; o
       .catch(async (thrown: unknown) => {
         if ((await request<{ people: Person[] }>("GET", "/v1/people")).people.some(({ id }) => id === person.id)) throw thrown;
         toast(
-          `${person.name} is removed. The devices reach nothing, and can be taken off the list when the machine with the admin key runs.`,
+          `${person.name} has been removed. Their devices no longer have access, and you can remove them from the list once the machine with the admin key is online.`,
         );
       })
       .then(onRemoved);
   return (
     <FormDialog title={`Remove ${person.name}`} action="Remove" danger onClose={onClose} onSubmit={remove}>
-      <p>The devices of this person stop working at once, and the logins within a minute. No file is deleted now.</p>
+      <p>
+        This person’s devices lose access immediately, and their logins stop working within a minute. No files are deleted at this point.
+      </p>
     </FormDialog>
   );
 }

@@ -35,7 +35,7 @@ interface Me {
 const whole = (vm: Told): Vm => ({ ...vm, node: "", image: "", memory_bytes: 0 });
 
 function Address({ vm }: { vm: Told }) {
-  if (!vm.reachable) return <>Cannot be reached now. Tell the owner.</>;
+  if (!vm.reachable) return <>Currently unreachable. Contact the owner.</>;
   if (vm.app_url) return <>{vm.app_url}</>;
   return (
     <>
@@ -68,7 +68,7 @@ function All({ id, name, locked, https, vms }: Me) {
       {vms.length === 0 && (
         <Card>
           <Empty icon="folder" title="Nothing here yet">
-            The owner chooses what you reach.
+            Ask the owner to give you access to folders or apps.
           </Empty>
         </Card>
       )}
@@ -82,21 +82,22 @@ function All({ id, name, locked, https, vms }: Me) {
           {vm.app && <MyApp vm={vm} person={id} />}
           {vm.operate && (
             <div class="row">
-              <LinkButton label={`Screen and power of ${vm.name}`} href={href("vms", vm.id)}>
-                Screen and power
+              <LinkButton label={`Console and power for ${vm.name}`} href={href("vms", vm.id)}>
+                Console and power
               </LinkButton>
             </div>
           )}
         </Card>
       ))}
-      {locked && <Note>Screen and power are yours when the owner has unlocked this device.</Note>}
+      {locked && <Note>Console and power controls become available once the owner unlocks this device.</Note>}
       <TunnelHints />
       {https && !isSecureContext && (
         <details class="card">
           <summary>Set up HTTPS on this device</summary>
           <div class="stack">
             <p class="muted">
-              The browser then stops calling this page “not secure”. Ask the owner for the fingerprint of the pool’s certificate.
+              With HTTPS, your browser no longer marks this page as “not secure”. Ask the owner for the fingerprint of the pool’s
+              certificate.
             </p>
             <Trust file="/root.crt" />
           </div>
@@ -118,7 +119,7 @@ export function Mine() {
       <div role="status" class="banner">
         {error && (
           <Note tone="warn">
-            <strong>No contact.</strong> The page keeps trying. Check that WireGuard is switched on.
+            <strong>No contact.</strong> Trying to reconnect. Check that WireGuard is turned on.
           </Note>
         )}
       </div>

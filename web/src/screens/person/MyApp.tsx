@@ -22,13 +22,13 @@ export function MyApp({ vm, person }: { vm: AppVm & Reachable & { published_addr
           {entries.map((entry) => (
             <li key={`${entry.kind} ${entry.name}`}>
               <EntryName entry={entry} />
-              <span class="hint">{entry.kind === "home" ? "Your own folder" : ACCESS_WORDS[accessOf(entry, person)]}</span>
+              <span class="hint">{entry.kind === "home" ? "Your personal folder" : ACCESS_WORDS[accessOf(entry, person)]}</span>
               <ActionsOf app={app} subject={entry} />
             </li>
           ))}
         </ul>
       )}
-      {app.error && !app.status && isShare(vm) && <Note>Your folders cannot be listed here now. You see them when you connect.</Note>}
+      {app.error && !app.status && isShare(vm) && <Note>Your folders cannot be listed right now. You will see them when you connect.</Note>}
       {entries.length > 0 && <h3>Address</h3>}
       <AppAddress vm={vm} published={vm.published_address} facts={app.status?.facts} />
       {vm.state === "running" && (

@@ -21,18 +21,23 @@ function FollowDialog({ feed, onChange, onClose }: Props & { onClose: () => void
   const follow = () => request("POST", URL, { url: form.url.trim(), key: form.key.trim() }).then(onChange);
   return (
     <FormDialog title={feed ? "Change address or key" : "Follow a feed"} action="Follow" onSubmit={follow} onClose={onClose}>
-      <TextField label="Address" required hint="The page from which you got PPN OS names it. It ends with feed.txt." {...bind("url")} />
+      <TextField
+        label="Address"
+        required
+        hint="You can find this address on the site where you downloaded PPN OS. It ends in feed.txt."
+        {...bind("url")}
+      />
       <TextField
         label="Public key"
         required
         rows={3}
-        hint="The line that begins with RW, or all of the file minisign.pub."
+        hint="Paste the line that begins with RW, or the whole minisign.pub file."
         {...bind("key")}
       />
       <Note tone="warn">
-        A release can do anything on your machines, so take the key only from a publisher whom you trust.
+        A release has full control of your machines, so only use a key from a publisher you trust.
         {feed &&
-          " If the feed is suddenly refused, its server may be in other hands. Ask the publisher before you take a new key from there."}
+          " If PPN suddenly rejects the feed, the server may have been compromised. Check with the publisher before you accept a new key from that server."}
       </Note>
     </FormDialog>
   );
@@ -46,7 +51,7 @@ function StopDialog({ onChange, onClose }: { onChange: () => void; onClose: () =
       onSubmit={() => request("DELETE", URL).then(onChange)}
       onClose={onClose}
     >
-      <p>The pool then hears of no new releases, also not of security fixes. An upgrade that you have approved goes on.</p>
+      <p>The pool will no longer check for new releases, including security fixes. Any upgrade you have already approved will continue.</p>
     </FormDialog>
   );
 }
@@ -62,7 +67,7 @@ function Heard({ feed }: { feed: Feed }) {
           ["Address", <code>{feed.url}</code>],
           ["Public key", <code>{feed.key}</code>],
           ["Last check", `${ago(checked, now)}${checked && feed.node ? `, by ${feed.node}` : ""}`],
-          ["Last valid answer", error && ago(feed.heard_unix_ms, now)],
+          ["Last valid response", error && ago(feed.heard_unix_ms, now)],
           ["Valid until", expires ? dateTime(expires) : ""],
         ]}
       />
@@ -76,7 +81,7 @@ export function Following({ feed, onChange }: Props) {
   const check = () => request("POST", "/v1/upgrade/check", {}).then(onChange);
   return (
     <Card
-      title="Feed of releases"
+      title="Release feed"
       actions={
         feed && (
           <span role="status">
@@ -86,8 +91,9 @@ export function Following({ feed, onChange }: Props) {
       }
     >
       <p class="hint">
-        {!feed && "The pool follows no feed, and asks nobody for releases. "}
-        With a feed, one machine checks daily for a new release of PPN OS, and downloads it. Nothing is installed until the owner approves.
+        {!feed && "The pool does not follow a release feed, so it does not check for updates. "}
+        When you follow a feed, one machine checks daily for new PPN OS releases and downloads them. Nothing is installed without the
+        owner’s approval.
       </p>
       {feed && <Heard feed={feed} />}
       <div class="row">
@@ -103,7 +109,7 @@ export function Following({ feed, onChange }: Props) {
           </Opens>
         )}
       </div>
-      {!own && <p class="hint">The owner chooses the feed, on the owner’s device.</p>}
+      {!own && <p class="hint">The release feed can only be changed from the owner’s device.</p>}
     </Card>
   );
 }

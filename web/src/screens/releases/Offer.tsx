@@ -48,13 +48,13 @@ function Approval({ release, onChange }: { release: FeedRelease; onChange: () =>
   const warning = sealedWarning(machines, useSealing(own).closed);
   // The hash is that of the release which is shown. The daemon refuses it if the feed has moved on meanwhile.
   const approve = () => request("POST", "/v1/upgrade", { release: release.sha256, offered: true }).finally(onChange);
-  if (!own) return <p class="hint">Nothing is installed until the owner approves it, on the owner’s device.</p>;
+  if (!own) return <p class="hint">Nothing is installed until the owner approves the release from their device.</p>;
   return (
     <>
       {warning && <Note tone="warn">{warning}</Note>}
       <p class="hint">
-        Nothing is installed until you approve. The machines then reboot one at a time, and a VM that cannot move away is shut down and
-        started again.{machines.some(isPinned) && " A release can read all sealed VMs."}
+        Nothing is installed until you approve. The machines then reboot one at a time. Any VM that cannot be moved is shut down and started
+        again.{machines.some(isPinned) && " A release can read all sealed VMs."}
       </p>
       <div class="row">
         <Button kind="primary" onClick={approve}>
@@ -72,8 +72,8 @@ export function Offer({ feed, withdrawn, onChange }: { feed: Feed | undefined; w
   const done = feed.downloaded_bytes;
   const download = feed.error ? (
     <Note tone="warn">
-      It is not downloaded yet, because of <a href={href("settings", "releases")}>a problem with the feed</a>. The pool tries again by
-      itself.
+      The release has not been downloaded yet because of <a href={href("settings", "releases")}>a problem with the feed</a>. The pool will
+      retry automatically.
     </Note>
   ) : (
     <Progress
@@ -84,9 +84,9 @@ export function Offer({ feed, withdrawn, onChange }: { feed: Feed | undefined; w
     />
   );
   return (
-    <Card title={feed.state === "withdrawn" ? "A release that the owner has withdrawn" : "A new release of PPN OS"}>
+    <Card title={feed.state === "withdrawn" ? "Withdrawn release" : "A new release of PPN OS"}>
       <p class="muted">
-        Version <bdi>{release.version}</bdi>, release {release.sha256.slice(0, 16)}. Debian’s packages in it were fetched{" "}
+        Version <bdi>{release.version}</bdi>, release {release.sha256.slice(0, 16)}. Its Debian packages were fetched{" "}
         {ago(release.packages_unix_ms, now)}.
       </p>
       {release.notes.trim() && (

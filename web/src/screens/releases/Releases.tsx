@@ -27,7 +27,7 @@ export function Releases({ onlyNews }: { onlyNews?: boolean }) {
 export function ReleaseSettings() {
   const self = usePool().machines.find((machine) => machine.self);
   const { data, error, reload } = useUpgrade();
-  if (self && !self.features?.includes("feed")) return <Note>{self.name} needs an upgrade before it can follow a feed of releases.</Note>;
+  if (self && !self.features?.includes("feed")) return <Note>{self.name} must be upgraded before it can follow a release feed.</Note>;
   if (data === undefined) return error ? <ErrorNote error={error} /> : <Loading />;
   return (
     <>

@@ -36,10 +36,10 @@ function UpgradeDialog({ onClose }: { onClose: () => void }) {
     if (!file || /\.img(\.\w+)?$/.test(file.name))
       throw new ApiError(
         "invalid",
-        "This is the image for the USB stick of a new machine. Choose the file ppn-os.release, which is made with it.",
+        "This is the USB stick image for installing a new machine. Choose the accompanying ppn-os.release file instead.",
       );
     if (file.size > RELEASE_MAX_BYTES)
-      throw new ApiError("invalid", "A release of PPN OS has at most 2 GiB. Choose the file ppn-os.release.");
+      throw new ApiError("invalid", "This file is too large: a PPN OS release is at most 2 GiB. Choose the ppn-os.release file.");
     setSent(0);
     setRelease(await upload<Release>("/v1/upgrade/release", file, setSent, signal).finally(() => setSent(undefined)));
     return "stay";
@@ -47,7 +47,7 @@ function UpgradeDialog({ onClose }: { onClose: () => void }) {
   return (
     <FormDialog title="Upgrade PPN OS" action={release ? "Approve and upgrade" : "Upload"} onSubmit={submit} onClose={onClose}>
       {!release && (
-        <Field label="Release" hint="The file whose name ends with .release. Nothing changes until you approve it.">
+        <Field label="Release" hint="Choose the file that ends in .release. Nothing is installed until you approve it.">
           {(ids) => <input {...ids} type="file" required onChange={(event) => setFile(event.currentTarget.files?.[0])} />}
         </Field>
       )}
@@ -58,15 +58,15 @@ function UpgradeDialog({ onClose }: { onClose: () => void }) {
         <Facts
           rows={[
             ["Version", release.version],
-            ["Debian’s packages", `fetched ${ago(release.packages_unix_ms, now)}`],
+            ["Debian packages", `fetched ${ago(release.packages_unix_ms, now)}`],
             ["SHA-256", release.sha256.replace(/.{16}/g, "$& ")],
           ]}
         />
       )}
       {release && (
         <Note tone="warn">
-          A release can do anything on your machines, so approve only one whose publisher you trust. They reboot one at a time. A VM that
-          cannot move away is shut down and started again.
+          A release has full control of your machines, so only approve it if you trust the publisher. The machines reboot one at a time. Any
+          VM that cannot be moved is shut down and started again.
         </Note>
       )}
     </FormDialog>
@@ -105,12 +105,12 @@ export function UpgradeCard({ upgrade, onChange, onlyNews }: { upgrade: Upgrade;
     <Card title="PPN OS" actions={actions}>
       {stopped && (
         <Note tone="bad">
-          The upgrade has stopped at {stopped.node}: {stopped.cause}. No further machine takes this release.
+          The upgrade has stopped at {stopped.node}: {stopped.cause}. No other machines will install this release.
         </Note>
       )}
       {waiting.length > 0 && (
         <Note tone="warn">
-          Sealed machines wait for your approval of this release: {list(waiting)}. Give it on a trusted device,{" "}
+          These sealed machines are waiting for you to approve the release: {list(waiting)}. Approve it from a trusted device,{" "}
           <a href={href("settings", "encryption")}>under Encryption</a>.
         </Note>
       )}
@@ -131,7 +131,7 @@ export function UpgradeCard({ upgrade, onChange, onlyNews }: { upgrade: Upgrade;
       </ul>
       {!onlyNews && (
         <p class="hint">
-          {feed ? "New releases come from " : "To hear of new releases and security fixes, "}
+          {feed ? "New releases come from " : "To be notified of new releases and security fixes, "}
           <a href={href("settings", "releases")}>{feed ? "the feed" : "follow a feed"}</a>.
         </p>
       )}

@@ -7,10 +7,10 @@ import { isPinned, isSealed } from "../shared/sealing";
 const STATES: Partial<Record<string, Shown>> = {
   none: { tone: "warn", word: "No valid feed" },
   unused: { tone: "quiet", word: "No machine runs PPN OS" },
-  current: { tone: "good", word: "Nothing new" },
+  current: { tone: "good", word: "Up to date" },
   downloading: { tone: "busy", word: "Downloading" },
-  ready: { tone: "busy", word: "Waits for approval" },
-  withdrawn: { tone: "quiet", word: "Its release is withdrawn" },
+  ready: { tone: "busy", word: "Awaiting approval" },
+  withdrawn: { tone: "quiet", word: "Release withdrawn" },
   approved: { tone: "good", word: "Approved" },
 };
 
@@ -18,7 +18,7 @@ const STATES: Partial<Record<string, Shown>> = {
 export function feedState({ state, checking, error }: Feed): Shown {
   if (checking && state !== "downloading") return { tone: "busy", word: "Checking" };
   if (error) return { tone: "warn", word: "Has a problem" };
-  return STATES[state] ?? { tone: "quiet", word: "Not known" };
+  return STATES[state] ?? { tone: "quiet", word: "Unknown" };
 }
 
 /** The release that is new to the pool, and that nobody has approved yet. Only Settings asks for a withdrawn one. */
@@ -50,17 +50,17 @@ export function knownFirst(changes: readonly PackageChange[]): PackageChange[] {
 }
 
 export function changesText(changes: readonly PackageChange[] | undefined): string {
-  if (changes === undefined) return "Which packages change is not known: no machine has told its own.";
-  if (changes.length === 0) return "No package changes its version.";
+  if (changes === undefined) return "Package changes are unknown, because no machine has reported its installed packages.";
+  if (changes.length === 0) return "No package versions change.";
   const known = KNOWN.filter(([pattern]) => changes.some(({ name }) => pattern.test(name))).map(([, words]) => words);
-  const among = known.length === 0 ? "" : `${changes.length > known.length ? ", among them" : ":"} ${list(known, KNOWN.length)}`;
+  const among = known.length === 0 ? "" : `${changes.length > known.length ? ", including" : ":"} ${list(known, KNOWN.length)}`;
   return count(changes.length, "package changes", "packages change") + among;
 }
 
 /** Why an approval from this page is not enough for the sealed machines. `closed` is why the device has no authority. */
 export function sealedWarning(machines: readonly Machine[], closed: string | undefined): string | undefined {
   if (!machines.some(isPinned)) return undefined;
-  if (closed !== undefined) return `Sealed machines take no approval from here. ${closed}`;
+  if (closed !== undefined) return `You cannot approve releases for sealed machines from here. ${closed}`;
   if (machines.some((machine) => machine.admin_key && isSealed(machine))) return undefined;
-  return "No sealed machine has the admin key, so they will ask you for a second approval.";
+  return "The sealed machines will ask for a second approval, because none of them has the admin key.";
 }

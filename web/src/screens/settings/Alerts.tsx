@@ -25,9 +25,28 @@ interface Channels {
 
 const TYPES = [
   { value: "ntfy", title: "ntfy", text: "On your phone" },
-  { value: "mail", title: "Mail" },
-  { value: "webhook", title: "Webhook", text: "For a chat" },
+  { value: "mail", title: "Email" },
+  { value: "webhook", title: "Webhook", text: "For chat services" },
 ];
+
+function MailFields({ bind }: Pick<ReturnType<typeof useForm<typeof EMPTY_CHANNEL>>, "bind">) {
+  return (
+    <>
+      <TextField label="Send to" type="email" required {...bind("to")} />
+      <TextField
+        label="Mail server"
+        required
+        placeholder="smtp.example.org"
+        hint="The default port is 587. To use another, add it after the name, for example :465."
+        {...bind("server")}
+      />
+      <div class="fields">
+        <TextField label="Username" {...bind("user")} />
+        <TextField label="Password" type="password" {...bind("password")} />
+      </div>
+    </>
+  );
+}
 
 function Add({ known, onDone, onClose }: { known: Channels; onDone: () => void; onClose: () => void }) {
   const { form, set, bind } = useForm(EMPTY_CHANNEL);
@@ -38,23 +57,10 @@ function Add({ known, onDone, onClose }: { known: Channels; onDone: () => void; 
       channel: channelOf(form),
     }).then(onDone);
   return (
-    <FormDialog title="Add a channel for alerts" action="Add the channel" onClose={onClose} onSubmit={add}>
-      <Choices label="Kind" value={form.type} options={TYPES} onChange={set("type")} />
+    <FormDialog title="Add an alert channel" action="Add the channel" onClose={onClose} onSubmit={add}>
+      <Choices label="Type" value={form.type} options={TYPES} onChange={set("type")} />
       {form.type === "mail" ? (
-        <>
-          <TextField label="Send to" type="email" required {...bind("to")} />
-          <TextField
-            label="Mail server"
-            required
-            placeholder="smtp.example.org"
-            hint="Port 587, unless you add another, such as :465."
-            {...bind("server")}
-          />
-          <div class="fields">
-            <TextField label="User" {...bind("user")} />
-            <TextField label="Password" type="password" {...bind("password")} />
-          </div>
-        </>
+        <MailFields bind={bind} />
       ) : (
         <>
           <TextField
@@ -64,14 +70,17 @@ function Add({ known, onDone, onClose }: { known: Channels; onDone: () => void; 
             placeholder={form.type === "ntfy" ? "https://ntfy.example.org/TOPIC" : "https://chat.example.org/hooks/KEY"}
             {...bind("url")}
           />
-          <TextField label="Token" type="password" hint="Only if the server wants one." {...bind("token")} />
+          <TextField label="Token" type="password" hint="Only needed if the server requires one." {...bind("token")} />
         </>
       )}
-      <p class="hint">Every machine gets this secret, so that one can tell you when another dies. Use one that can do nothing but send.</p>
+      <p class="hint">
+        These credentials are shared with every machine, so that any machine can alert you when another fails. Use credentials that can only
+        send messages.
+      </p>
       {known.untrusted.length > 0 && (
         <Checkbox
-          label={`Keep it from ${list(known.untrusted)}`}
-          hint="If all other machines are off, nobody tells you."
+          label={`Do not share with ${list(known.untrusted)}`}
+          hint="You will not be alerted if all the other machines are down."
           checked={form.private}
           onChange={set("private")}
         />
@@ -79,10 +88,22 @@ function Add({ known, onDone, onClose }: { known: Channels; onDone: () => void; 
       <details>
         <summary>More options</summary>
         <div class="stack">
-          <TextField label="Name of the channel" placeholder={suggested} {...bind("name")} />
+          <TextField label="Channel name" placeholder={suggested} {...bind("name")} />
           {form.type === "mail" && <TextField label="Sender" {...bind("from")} />}
-          <TextField label="Minutes until a silent machine is told" type="number" required min={1} max={10080} {...bind("minutes")} />
-          <TextField label="Certificate of the server" rows={3} hint="Only for a server with its own, in PEM." {...bind("ca")} />
+          <TextField
+            label="Minutes before an offline machine is reported"
+            type="number"
+            required
+            min={1}
+            max={10080}
+            {...bind("minutes")}
+          />
+          <TextField
+            label="Server certificate"
+            rows={3}
+            hint="Only needed for a self-signed or private certificate. Use PEM format."
+            {...bind("ca")}
+          />
         </div>
       </details>
     </FormDialog>
@@ -94,11 +115,11 @@ function Row({ channel: { name, where, last_try: last }, only, onChange }: { cha
   const failed = (thrown: unknown) =>
     toast({
       code: "test",
-      message: `${toError(thrown).message.replace(/\.$/, "")}. If the address or the secret is wrong, remove the channel and add it again.`,
+      message: `${toError(thrown).message.replace(/\.$/, "")}. If the address or credentials are wrong, remove the channel and add it again.`,
     });
   const test = () =>
     request("POST", path`/v1/alerts/${name}/test`, {})
-      .then(() => toast(`The server of ${name} has taken a test message.`), failed)
+      .then(() => toast(`The server for ${name} accepted the test message.`), failed)
       .finally(onChange);
   const remove = (close: () => void) => (
     <FormDialog
@@ -108,14 +129,17 @@ function Row({ channel: { name, where, last_try: last }, only, onChange }: { cha
       onClose={close}
       onSubmit={() => request("DELETE", path`/v1/alerts/${name}`).then(onChange)}
     >
-      <p>The pool forgets its address and its secret.{only && " It is the only one, so nobody is told when something fails."}</p>
+      <p>
+        The channel’s address and credentials will be deleted from the pool.
+        {only && " This is your only channel, so you will no longer receive alerts."}
+      </p>
     </FormDialog>
   );
   return (
     <li>
       <div>
         <strong>{name}</strong>
-        <span class="hint">{where ?? "Private: this machine does not get it"}</span>
+        <span class="hint">{where ?? "Private: not shared with this machine"}</span>
         {last?.error && (
           <span class="hint bad toned">
             <Prose text={`From ${last.node}: ${last.error}`} />
@@ -125,7 +149,7 @@ function Row({ channel: { name, where, last_try: last }, only, onChange }: { cha
       {last?.unix_ms ? (
         <Badge tone={last.error ? "bad" : "good"} word={`${last.error ? "Failed" : "Sent"} ${ago(last.unix_ms, now)}`} />
       ) : (
-        <Badge tone="quiet" word="Not tried yet" />
+        <Badge tone="quiet" word="Not used yet" />
       )}
       {useMay().operate && (
         <div class="row">
@@ -149,12 +173,12 @@ export function Alerts() {
     </Opens>
   );
   return (
-    <Card title="Channels for alerts" actions={useMay().operate && add}>
+    <Card title="Alert channels" actions={useMay().operate && add}>
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       {data?.alerts.length === 0 && (
-        <Empty icon="bell" title="Nobody is told when something fails">
-          A channel tells you of a silent machine, a failing disk, an old copy or a failed backup.
+        <Empty icon="bell" title="No alerts are set up">
+          Add a channel to get notified about offline machines, failing disks, outdated replicas and failed backups.
         </Empty>
       )}
       {channels.length > 0 && (
@@ -166,7 +190,7 @@ export function Alerts() {
       )}
       {open.map((text) => (
         <Note key={text} tone="warn">
-          Told, and not over: {text}
+          Active alert: {text}
         </Note>
       ))}
     </Card>

@@ -37,16 +37,16 @@ interface Added {
 }
 
 const RIGHTS = [
-  { value: "nothing", title: "Reach VMs", text: "It cannot open this page" },
-  { value: "look", title: "Look", text: "It also sees this page" },
-  { value: "operate", title: "Operate", text: "It also changes and removes VMs" },
-  { value: "owner", title: "Owner", text: "With a passkey, it may do everything" },
+  { value: "nothing", title: "VMs only", text: "Cannot open the web UI" },
+  { value: "look", title: "View", text: "Can also view the web UI" },
+  { value: "operate", title: "Operate", text: "Can also change and remove VMs" },
+  { value: "owner", title: "Owner", text: "Full access, protected by a passkey" },
 ] as const;
 const MAY = {
-  nothing: "Reaches VMs",
-  look: "Reaches VMs, and may look at this page",
-  operate: "Reaches VMs, and may operate them from this page",
-  owner: "Is the owner’s, and may do everything",
+  nothing: "Can reach VMs",
+  look: "Can reach VMs and view the web UI",
+  operate: "Can reach VMs and manage them in the web UI",
+  owner: "Owner’s device with full access",
 };
 /** wg-quick takes the name of the file for the interface. */
 const INTERFACE_NAME_MAX = 15;
@@ -56,16 +56,17 @@ const VPN_POLL_MS = 5000;
 function Right({ value, onChange }: { value: May; onChange: (may: May) => void }) {
   return (
     <>
-      <Choices label="What it may do" value={value} options={RIGHTS} onChange={onChange} />
+      <Choices label="Access level" value={value} options={RIGHTS} onChange={onChange} />
       {value === "operate" && (
         <Note tone="warn">
-          Whoever holds the device then has the consoles of all VMs, with no password for this page. Machines, devices and keys stay yours
-          alone.
+          Anyone who has this device can open the console of any VM, because the web UI does not ask for a password. Only you can manage
+          machines, devices and keys.
         </Note>
       )}
       {value === "owner" && (
         <Note tone="warn">
-          Open this page on it within a day, and make its passkey. Until then, whoever holds it can. An earlier passkey of it ends.
+          Open the web UI on the device and create a passkey within 24 hours. Until you do, anyone who has the device can create one. Any
+          previous passkey for the device stops working.
         </Note>
       )}
     </>
@@ -106,8 +107,8 @@ function Add({
     onAdded(await command<Added>("device-add", fields), person !== undefined || form.may !== "nothing");
   };
   const hint = reachable
-    ? "Optional: a name that follows your public address."
-    : "No machine has a public address. With a machine’s office address, it works in the office.";
+    ? "Optional. A dynamic DNS name that points to your public address."
+    : "No machine has a public address. If you enter a machine’s LAN address, the device can connect only from the office.";
   return (
     <FormDialog
       title={person ? `Add a device for ${person.name}` : "Add a device"}
@@ -117,20 +118,22 @@ function Add({
     >
       <TextField label="Name" required {...bind("name")} />
       {!person && <Right value={form.may} onChange={set("may")} />}
-      {!person && <p class="hint">It reaches all VMs. For somebody who needs only some, add a person first.</p>}
+      {!person && (
+        <p class="hint">This device will be able to reach all VMs. To limit someone to specific VMs, add them under People first.</p>
+      )}
       <Select
         label="Connects through"
         value={form.via}
         options={machineOptions(machines, vpn ? "The VPN" : "Automatic")}
         onChange={set("via")}
       />
-      {ofMachine && <TextField label="Address of that machine" required={!reachable} hint={hint} {...bind("endpoint")} />}
+      {ofMachine && <TextField label="Machine address" required={!reachable} hint={hint} {...bind("endpoint")} />}
     </FormDialog>
   );
 }
 
 const stillLocked = (name: string) =>
-  `${name} only looks for now. On a machine at home, run: ppn device unlock ${name} (on PPN OS: the keys p, d on its screen)`;
+  `${name} has view-only access until you unlock it. On a machine at its usual location, run: ppn device unlock ${name} (on PPN OS, press p, then d)`;
 
 function Code({
   added: { name, config, qr, locked },
@@ -148,7 +151,7 @@ function Code({
   return (
     <Dialog title={`Connect ${name}`} onClose={onClose}>
       <p>
-        <strong>A phone:</strong> scan this with the WireGuard app.
+        <strong>On a phone:</strong> scan this code with the WireGuard app.
       </p>
       {qr && (
         <svg
@@ -162,22 +165,23 @@ function Code({
         </svg>
       )}
       <p>
-        <strong>A Windows PC or a Mac:</strong> import the file in the WireGuard app, and then delete it.
-        {!isSecureContext && " If the browser calls the download insecure, choose Keep."}
+        <strong>On a Windows PC or Mac:</strong> save the file, import it into the WireGuard app, and then delete it.
+        {!isSecureContext && " If the browser warns that the download is insecure, choose Keep."}
       </p>
       {page && (
         <p>
-          Switch the connection on, and open <strong>{page}</strong> there.
+          Turn on the connection and open <strong>{page}</strong> on the device.
         </p>
       )}
       <TunnelHints />
       {trustable && (
         <p>
-          If it is your own and is to open sealed VMs, press <strong>Trust</strong> beside it under Encryption now.
+          If this is your own device and it needs access to sealed VMs, select <strong>Trust</strong> next to its name under Settings ›
+          Encryption now.
         </p>
       )}
       {locked && <Note tone="warn">{stillLocked(name)}</Note>}
-      <Note tone="warn">This is the device’s private key. It is shown once and kept nowhere.</Note>
+      <Note tone="warn">The code and the file contain the device’s private key. PPN does not store the key and cannot show it again.</Note>
       <footer>
         <a class="button" href={file} download={`${`ppn-${name}`.slice(0, INTERFACE_NAME_MAX)}.conf`}>
           Save the file
@@ -192,8 +196,8 @@ function Code({
 
 const LAST_OWNER = (
   <Note tone="warn">
-    This is your only device with the right Owner, and without it you would need a terminal, or the paper and a machine’s screen. First add
-    another, and make its passkey. If you have sealed machines, trust it too.
+    This is your only device with Owner access. Without it, you would need either a terminal, or the recovery phrase and a machine’s screen.
+    First add another owner device and create its passkey. If you have sealed machines, also mark the new device as trusted.
   </Note>
 );
 
@@ -201,12 +205,39 @@ function ChangeRight({ device, last, onClose }: { device: Device; last: boolean;
   const [may, setMay] = useState(device.may);
   const save = async () => {
     const { locked } = await command<{ locked: boolean }>("device-right", { name: device.id, right: may === "nothing" ? "none" : may });
-    if (locked) throw new Error(`The right is saved, but ${stillLocked(device.name)}`);
+    if (locked) throw new Error(`The access level was saved, but ${stillLocked(device.name)}`);
   };
   return (
-    <FormDialog title={`Right of ${device.name}`} action="Save" disabled={last && may !== "owner"} onClose={onClose} onSubmit={save}>
+    <FormDialog
+      title={`Access level for ${device.name}`}
+      action="Save"
+      disabled={last && may !== "owner"}
+      onClose={onClose}
+      onSubmit={save}
+    >
       <Right value={may} onChange={setMay} />
       {last && may !== "owner" && LAST_OWNER}
+    </FormDialog>
+  );
+}
+
+function Remove({ device, last, reload, onClose }: { device: Device; last: boolean; reload: () => void; onClose: () => void }) {
+  // A lost device must go at once, also while the machine with the admin key is off, or the log is full.
+  const removeOrBlock = () =>
+    command("device-remove", { name: device.id }).catch((thrown: unknown) => {
+      if (device.blocked || !["unreachable", "refused", "timeout", "full", "io"].includes(toError(thrown).code)) throw thrown;
+      return request("POST", path`/v1/devices/${device.id}/block`).then(reload);
+    });
+  return (
+    <FormDialog title={`Remove ${device.name}`} action="Remove" danger disabled={last} onClose={onClose} onSubmit={removeOrBlock}>
+      {last ? (
+        LAST_OWNER
+      ) : (
+        <p>
+          The device will be disconnected from the pool, and its key will be permanently revoked. You can add the device again with a new QR
+          code.
+        </p>
+      )}
     </FormDialog>
   );
 }
@@ -228,57 +259,54 @@ function Row({
   const person = people?.find(({ id }) => id === device.person);
   const orphaned = device.person !== undefined && people !== undefined && person === undefined;
   const works = device.live && (device.vpn === true || device.node !== "") && !orphaned && !device.blocked;
-  const may = device.person === undefined ? MAY[device.may] : `Reaches what ${person?.name ?? "its person"} uses`;
-  // A lost device must go at once, also while the machine with the admin key is off, or the log is full.
-  const removeOrBlock = () =>
-    command("device-remove", { name: device.id }).catch((thrown: unknown) => {
-      if (device.blocked || !["unreachable", "refused", "timeout", "full", "io"].includes(toError(thrown).code)) throw thrown;
-      return request("POST", path`/v1/devices/${device.id}/block`).then(reload);
-    });
-  const remove = (close: () => void) => (
-    <FormDialog title={`Remove ${device.name}`} action="Remove" danger disabled={last} onClose={close} onSubmit={removeOrBlock}>
-      {last ? (
-        LAST_OWNER
-      ) : (
-        <p>It loses its connection to the pool, and its key never works again. You can add the device anew, with a new code.</p>
-      )}
-    </FormDialog>
-  );
+  const may = device.person === undefined ? MAY[device.may] : `Has the same access as ${person?.name ?? "its user"}`;
+  const remove = (close: () => void) => <Remove device={device} last={last} reload={reload} onClose={close} />;
   return (
     <li>
       <div>
         <strong>{device.name}</strong>
         <span class="hint">
           {works
-            ? `${may}. Through ${device.vpn ? "the VPN" : device.node}, as ${device.ipv4}`
+            ? `${may}. Connects through ${device.vpn ? "the VPN" : device.node} as ${device.ipv4}`
             : device.blocked
-              ? "It reaches nothing. Remove it again when the machine with the admin key runs."
+              ? "This device has no access. To finish removing it, try again when the machine with the admin key is online."
               : orphaned
-                ? "Its person is gone. Remove it."
-                : "Remove it, and add it again."}
+                ? "This device’s user has been removed. Remove the device as well."
+                : "Remove this device and add it again."}
         </span>
         {works && vpn && !device.vpn && (
           <span class="hint">
-            It stops when {device.node} is off. To use the VPN, add it again under a new name, and then remove this one.
+            This device cannot connect while {device.node} is off. To use the VPN instead, add the device again under a new name, then
+            remove this entry.
           </span>
         )}
       </div>
-      {!works && <Badge tone="warn" word={device.blocked ? "Blocked" : "Does not work"} />}
+      {!works && <Badge tone="warn" word={device.blocked ? "Blocked" : "Not working"} />}
       {useMay().own && (
         <div class="row">
           {device.person === undefined && !device.blocked && (
             <Opens
               small
-              label={`Change the right of ${device.name}`}
+              label={`Change access for ${device.name}`}
               dialog={(close) => <ChangeRight device={device} last={last} onClose={close} />}
             >
-              Change the right
+              Change access
             </Opens>
           )}
           <Opens small kind="quiet" icon="trash" label={`Remove ${device.name}`} dialog={remove} />
         </div>
       )}
     </li>
+  );
+}
+
+function NoDevices({ person }: { person: Person | undefined }) {
+  if (person)
+    return <p class="muted">Add a device for working from home or on the road. In the office, shared folders only need a login.</p>;
+  return (
+    <Empty icon="phone" title="No devices yet">
+      With the WireGuard app, a phone or PC can reach your VMs and the web UI from anywhere.
+    </Empty>
   );
 }
 
@@ -312,14 +340,7 @@ export function Devices({ person }: { person?: Person }) {
       <Card title="Phones and PCs" actions={useMay().own && add}>
         <ErrorNote error={error} />
         {!data && !error && <Loading />}
-        {data && person && listed.length === 0 && (
-          <p class="muted">Add one for work from home or on the road. For shared folders in the office, the login is enough.</p>
-        )}
-        {!person && data?.devices.length === 0 && (
-          <Empty icon="phone" title="No device yet">
-            With the WireGuard app, a phone or a Windows PC reaches your VMs and this page from anywhere.
-          </Empty>
-        )}
+        {data && listed.length === 0 && <NoDevices person={person} />}
         {listed.length > 0 && (
           <ul class="rows">
             {listed.map((device) => (
@@ -337,10 +358,10 @@ export function Devices({ person }: { person?: Person }) {
         {listed.length > 0 && <TunnelHints />}
         {!person && (
           <p class="hint">
-            Add the devices of employees under <a href={href("people")}>People</a>.
+            Add employees’ devices under <a href={href("people")}>People</a>.
           </p>
         )}
-        <OwnerOnly what="add or remove a device or a person, or to change their rights" />
+        <OwnerOnly what="add or remove devices and people, or to change their access" />
         {shown && (
           <Code
             added={shown.added}

@@ -47,7 +47,10 @@ function HelpersDialog({ state, onChange, onClose }: { state: State; onChange: (
       onSubmit={() => request("POST", "/v1/encryption", { helpers }).then(onChange)}
       onClose={onClose}
     >
-      <p>After a reboot, a machine opens its encrypted VMs only while one of these answers. If you choose none, any other machine helps.</p>
+      <p>
+        After a reboot, a machine needs to reach one of these helpers to unlock its encrypted VMs. If you select none, any other machine can
+        act as a helper.
+      </p>
       {names.map((name) => (
         <Checkbox key={name} label={name} checked={helpers.includes(name)} onChange={(chosen) => choose(name, chosen)} />
       ))}
@@ -68,29 +71,32 @@ function On({ state, onChange }: { state: State; onChange: () => void }) {
       <Card title="Encryption" actions={button}>
         <Facts
           rows={[
-            ["New VMs", state.default ? "Encrypted, unless you choose otherwise" : "Encrypted only if you choose it"],
+            ["New VMs", state.default ? "Encrypted by default" : "Not encrypted by default"],
             ["Encrypted", `${state.encrypted_vms} of ${count(state.encrypted_vms + state.plain_vms, "VM")}`],
-            ["Helpers", state.helpers.length > 0 ? `Only ${list(state.helpers)}` : "Any other machine of the pool"],
+            ["Helpers", state.helpers.length > 0 ? `Only ${list(state.helpers)}` : "Any other machine in the pool"],
           ]}
         />
         {state.next_key_id && (
           <Note tone="warn">
-            The change to a new paper is not finished, so keep both. On the screen of a sealed machine, press p, then r, and type the new
-            one.
+            The switch to a new recovery phrase is not complete, so keep both phrases. On a sealed machine’s screen, press p, then r, and
+            enter the new phrase.
           </Note>
         )}
-        <p class="hint">Against the theft of all machines at once, name a helper in another building.</p>
+        <p class="hint">
+          Helpers are machines that help unlock encrypted VMs after a reboot. Choose a helper in another building to stay protected if all
+          the machines in your office are stolen together.
+        </p>
         {own && (
           <div class="row">
             <Opens small dialog={(close) => <HelpersDialog state={state} onChange={onChange} onClose={close} />}>
               Choose the helpers
             </Opens>
             <Opens small dialog={(close) => <NewPaper onClose={close} />}>
-              New paper
+              New recovery phrase
             </Opens>
           </div>
         )}
-        <OwnerOnly what="change this or to unlock a machine" />
+        <OwnerOnly what="change these settings or unlock a machine" />
       </Card>
       <Card title="Encrypted VMs after a reboot">
         <ul class="rows">
@@ -118,9 +124,10 @@ export function Encryption() {
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       {data && (
-        <Empty icon="lock" title="Whoever takes a machine can read its VMs">
-          The key comes from the words on your paper, and they must never be typed into a browser. So make it once on a machine of your own:
-          with the keys p, e on the screen of PPN OS, or <code>ppn encryption on</code> on Debian. All the rest is done here.
+        <Empty icon="lock" title="Anyone who steals a machine can read its VMs">
+          The encryption key is derived from your recovery phrase, which you should never enter in a browser. Turn on encryption at one of
+          your own machines: press p, then e, on PPN OS, or run <code>ppn encryption on</code> on Debian. After that, you can manage
+          encryption here.
         </Empty>
       )}
     </Card>

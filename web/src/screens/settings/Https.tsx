@@ -30,8 +30,10 @@ function TrustCard({ root }: { root: Root }) {
   // The server of `ppn web` does not know the root.
   const file = /^(127\.0\.0\.1|localhost)$/.test(location.hostname) ? blob : "/root.crt";
   return (
-    <Card title="Trust the root, once on each device">
-      <p class="muted">It can vouch only for names that end in .ppn, and never for your bank or any other site.</p>
+    <Card title="Trust the root certificate on each device">
+      <p class="muted">
+        This certificate is only valid for names that end in .ppn. It cannot be used to impersonate your bank or any other site.
+      </p>
       <Trust file={file} />
     </Card>
   );
@@ -40,20 +42,23 @@ function TrustCard({ root }: { root: Root }) {
 function On({ state, root, onChange }: { state: State; root: Root; onChange: () => void }) {
   const setHttp = (http: boolean) => request("POST", "/v1/https", { http }).then(onChange);
   const switchOff = (close: () => void) => (
-    <FormDialog title="Switch HTTP off" action="Switch it off" onClose={close} onSubmit={() => setHttp(false)}>
-      <p>Devices can then use this page only as https://pool.ppn. At http://pool.ppn they find how to trust the root.</p>
+    <FormDialog title="Turn off HTTP" action="Turn off" onClose={close} onSubmit={() => setHttp(false)}>
+      <p>
+        The web UI will only be available at https://pool.ppn. Devices that open http://pool.ppn will see instructions for trusting the root
+        certificate.
+      </p>
     </FormDialog>
   );
   const replace = (close: () => void) => (
     <FormDialog
-      title="Replace the root"
-      action="Replace it"
+      title="Replace the root certificate"
+      action="Replace"
       danger
       onClose={close}
       onSubmit={() => request("POST", "/v1/https/new-root", {}).then(onChange)}
     >
       <p>
-        Do this after a machine of yours was stolen and revoked. On every device you must then remove the old root, and trust the new one.
+        Do this after you revoke a stolen machine. You must then remove the old root certificate from every device and trust the new one.
       </p>
     </FormDialog>
   );
@@ -61,15 +66,15 @@ function On({ state, root, onChange }: { state: State; root: Root; onChange: () 
     <>
       {state.http ? (
         <Opens small dialog={switchOff}>
-          Switch HTTP off
+          Turn off HTTP
         </Opens>
       ) : (
         <Button small onClick={() => setHttp(true)}>
-          Switch HTTP on
+          Turn on HTTP
         </Button>
       )}
       <Opens small kind="quiet" dialog={replace}>
-        Replace the root
+        Replace the root certificate
       </Opens>
     </>
   );
@@ -78,19 +83,19 @@ function On({ state, root, onChange }: { state: State; root: Root; onChange: () 
       <Card title="HTTPS" actions={actions}>
         <Facts
           rows={[
-            ["This page", state.http ? "https://pool.ppn, and also http://pool.ppn" : "Only https://pool.ppn"],
-            ["Root", root.name],
+            ["Web UI", state.http ? "https://pool.ppn and http://pool.ppn" : "Only https://pool.ppn"],
+            ["Root certificate", root.name],
             ["SHA-256", fingerprint(root.sha256)],
             ["SHA-1", fingerprint(root.sha1)],
           ]}
         />
-        <OwnerOnly what="switch HTTP off or on, or to replace the root" />
+        <OwnerOnly what="turn HTTP on or off, or to replace the root certificate" />
       </Card>
       <TrustCard root={root} />
       <Card title="A certificate for a VM">
         <p class="muted">
-          Paste this into the VM’s console. The VM then has a certificate for its own name in /etc/ssl/ppn, and renews it by itself. Its key
-          never leaves it.
+          Paste this command into the VM’s console. It installs a certificate for the VM’s name in /etc/ssl/ppn and sets up automatic
+          renewal. The private key never leaves the VM.
         </p>
         <Copy text={state.vm_command} what="the command" />
       </Card>
@@ -102,7 +107,7 @@ export function Https() {
   const { data, error, reload } = useGet<State>("/v1/https", [usePool().seen.history]);
   const switchOn = useMay().operate && (
     <Button kind="primary" onClick={() => request("POST", "/v1/https/on", {}).then(reload)}>
-      Switch HTTPS on
+      Turn on HTTPS
     </Button>
   );
   if (data?.root)
@@ -118,12 +123,12 @@ export function Https() {
       {!data && !error && <Loading />}
       {data?.on && (
         <Empty icon="lock" title="This machine has no certificates">
-          It is rented, or may not operate. Open the page through a machine of your own.
+          This machine is rented or does not have permission to control the pool. Open the web UI through one of your own machines.
         </Empty>
       )}
       {data?.on === false && (
-        <Empty icon="lock" title="Browsers call this page and your VMs “not secure”" actions={switchOn}>
-          With HTTPS the pool makes its own certificates for names in .ppn. All that works now goes on working.
+        <Empty icon="lock" title="Browsers mark the web UI and your VMs as “not secure”" actions={switchOn}>
+          With HTTPS on, the pool issues its own certificates for .ppn names. Your existing addresses keep working.
         </Empty>
       )}
     </Card>

@@ -20,7 +20,9 @@ function Row({ image, onChange }: { image: Image; onChange: () => void }) {
     >
       <p>
         This frees {bytes(image.size_bytes)}.{" "}
-        {others.length > 0 ? `It stays on ${list(others)}.` : "No other machine has it: for a new VM you would have to add it again."}
+        {others.length > 0
+          ? `The image is still available on ${list(others)}.`
+          : "No other machine has this image, so you would have to add it again to create a VM from it."}
       </p>
     </FormDialog>
   );
@@ -54,8 +56,8 @@ export function Images() {
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
       {data?.images.length === 0 && (
-        <Empty icon="disk" title="No image yet">
-          A VM starts from an image. Ready-made systems are downloaded when a new VM needs them.
+        <Empty icon="disk" title="No images yet">
+          VMs are created from images. Standard images are downloaded automatically when a new VM needs them.
         </Empty>
       )}
       {images.length > 0 && (
@@ -67,7 +69,7 @@ export function Images() {
       )}
       {operate && images.some(({ here }) => !here) && (
         <p class="hint">
-          To remove an image from another machine, run <code>ppn image rm NAME</code> there.
+          To remove an image from another machine, run <code>ppn image rm NAME</code> on that machine.
         </p>
       )}
     </Card>

@@ -26,20 +26,31 @@ export function NewPaper({ onClose }: { onClose: () => void }) {
     );
     return (
       <Dialog title={`Go to ${name ?? ""}`} onClose={onClose}>
-        <p>Within 10 minutes, {step}. Write down the new words that it shows.</p>
-        <Note>Keep the old paper if you have it: backups from before today still need it.</Note>
+        <p>Within 10 minutes, {step}. Write down the new recovery phrase that appears.</p>
+        <Note>Keep the old recovery phrase if you have it. You still need it to restore earlier backups.</Note>
       </Dialog>
     );
   }
   return (
-    <FormDialog title="Make a new paper" action="Allow it for 10 minutes" disabled={name === undefined} onSubmit={allow} onClose={onClose}>
-      <p>For a paper that was lost or seen, or after a running machine was stolen. The pool gets a new key, and VMs run on.</p>
+    <FormDialog
+      title="Create a new recovery phrase"
+      action="Allow for 10 minutes"
+      disabled={name === undefined}
+      onSubmit={allow}
+      onClose={onClose}
+    >
+      <p>
+        Do this if your recovery phrase was lost or exposed, or if a machine was stolen while running. The pool gets a new key, and VMs keep
+        running.
+      </p>
       {name === undefined ? (
-        <Note tone="warn">No machine can do it now. Switch on one of your own, or a sealed one if you have any.</Note>
+        <Note tone="warn">
+          No suitable machine is online. Turn on one of your own machines. If the pool has sealed machines, it must be one of those.
+        </Note>
       ) : (
         <Select
           label="Machine"
-          hint="Whoever sits at it meanwhile gets the new words, without the old paper."
+          hint="During this time, anyone at the machine can get the new recovery phrase without knowing the old one."
           value={name}
           options={machines.map((one) => [one.name, one.name])}
           onChange={setName}

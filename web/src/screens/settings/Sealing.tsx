@@ -57,14 +57,14 @@ function MachineRow({ machine, may, onChange }: Omit<Part, "state"> & { machine:
       <Badge tone={tone} word={word} />
       {may && canAccept(machine) && (
         <Change verb="Accept" subject={`the firmware of ${machine.name}`} target={path`machines/${machine.id}/accept`} onChange={onChange}>
-          Do so only if you have updated its firmware, or changed a card or a dock. Firmware that somebody else has changed can read its
-          sealed VMs.
+          Only accept if you updated the firmware or changed an expansion card or dock yourself. Firmware that has been tampered with can
+          read the machine’s sealed VMs.
         </Change>
       )}
       {may && machine.pinned && !self && (
         <Change verb="Remove" subject={`the seal of ${machine.name}`} target={path`machines/${machine.id}`} removes onChange={onChange}>
-          It stays in the pool, but sealed VMs no longer start there. Move them away first. To seal it again, you type the paper on its
-          screen.
+          The machine stays in the pool but can no longer start sealed VMs, so move them elsewhere first. To seal the machine again, enter
+          the recovery phrase on its screen.
         </Change>
       )}
     </li>
@@ -82,19 +82,19 @@ function Releases({ state, may, onChange }: Part) {
             <li key={sha256}>
               <div>
                 <code>{sha256.slice(0, 16)}</code>
-                <span class="hint">{nodes.length > 0 ? `Runs on ${list(nodes)}` : "No sealed machine runs it"}</span>
+                <span class="hint">{nodes.length > 0 ? `Runs on ${list(nodes)}` : "Not running on any sealed machine"}</span>
               </div>
               {!approved && <Badge tone="warn" word="Not approved" />}
               {may && approved && (
                 <Change verb="Withdraw" removes {...change}>
-                  A machine that boots it is no longer sealed, and gets no key of a sealed VM.
+                  Any machine that boots this release will no longer be sealed and will not receive keys for sealed VMs.
                 </Change>
               )}
               {may && !approved && (
                 <Change
                   verb="Approve"
                   {...change}
-                >{`It can read all sealed VMs, so approve it only if you know who made it. Its SHA-256 must begin with ${sha256.replace(/.{16}/g, "$& ")}`}</Change>
+                >{`This release will be able to read all sealed VMs, so only approve it if you know who built it. Its SHA-256 must begin with ${sha256.replace(/.{16}/g, "$& ")}`}</Change>
               )}
             </li>
           );
@@ -109,8 +109,8 @@ function Devices({ state, may, onChange }: Part) {
   return (
     <Card title="Trusted devices">
       <p class="hint">
-        Only these open a sealed VM. Add such a device with the right Owner, from a trusted one or on the screen of a sealed machine. It
-        cannot use the VPN.
+        Only trusted devices can open sealed VMs. To add one, use an existing trusted device or a sealed machine’s screen, and give the new
+        device Owner access. Trusted devices cannot use the VPN.
       </p>
       <ul class="rows">
         {deviceRows(state, all).map(({ id, name, trusted }) => {
@@ -122,14 +122,14 @@ function Devices({ state, may, onChange }: Part) {
               </div>
               <Badge tone={trusted ? "good" : "quiet"} word={trusted ? "Trusted" : "Not trusted"} />
               {may && trusted && (
-                <Change verb="Distrust" removes {...change}>
-                  It no longer opens sealed VMs. If it was the last one, you need the paper and the screen of a sealed machine to trust the
-                  next.
+                <Change verb="Stop trusting" removes {...change}>
+                  This device will no longer be able to open sealed VMs. If it is your last trusted device, you will need to enter the
+                  recovery phrase on a sealed machine’s screen to trust another.
                 </Change>
               )}
               {may && !trusted && (
                 <Change verb="Trust" {...change}>
-                  Whoever unlocks it can then read all sealed VMs. Trust only a device that you have added yourself.
+                  Anyone who can unlock this device will be able to read all sealed VMs. Only trust a device that you added yourself.
                 </Change>
               )}
             </li>
@@ -147,7 +147,8 @@ export function Sealing() {
   const part = { may: useMay().own && data?.authority === true, onChange: reload };
   const about = (
     <p class="hint">
-      A sealed machine proves with its TPM that it runs PPN OS, where nobody can log in. Only such machines get the keys of sealed VMs.
+      A sealed machine uses its TPM security chip to prove that it is running PPN OS, which nobody can log in to. Only sealed machines
+      receive the keys to sealed VMs.
     </p>
   );
   const all = data?.machines ?? machines.flatMap(({ id, name, sealing }) => (sealing ? [{ id, name, ...sealing }] : []));
@@ -180,7 +181,7 @@ export function Sealing() {
           <Note tone={closed ? "quiet" : "good"}>
             {closed
               ? `You cannot open sealed VMs or change these lists here. ${closed}`
-              : "This device may open sealed VMs, and change these lists."}
+              : "This device can open sealed VMs and change these lists."}
           </Note>
         )}
         {rows}

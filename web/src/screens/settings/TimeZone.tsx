@@ -18,14 +18,14 @@ export function TimeZoneDialog({ current = "", onChange, onClose }: { current?: 
   const options = zoneOptions(current, browserZone(), Intl.supportedValuesOf("timeZone"));
   return (
     <FormDialog
-      title="Time zone of the pool"
+      title="Pool time zone"
       action="Use this zone"
       onClose={onClose}
       onSubmit={() => request("POST", URL, { zone }).then(onChange)}
     >
       <Select label="Time zone" value={zone} options={options} onChange={setZone} hint={`This device is set to ${browserZone()}.`} />
-      <p>Backups and nightly updates follow it at once, and new VMs get it.</p>
-      <p class="hint">A Windows VM gets this local time at its next start, so choose the same zone in Windows.</p>
+      <p>The time zone applies immediately to backups and nightly updates, and is used for new VMs.</p>
+      <p class="hint">Windows VMs get this local time the next time they start, so select the same time zone in Windows.</p>
     </FormDialog>
   );
 }
@@ -50,7 +50,7 @@ export function TimeZone() {
       {data && (
         <Facts
           rows={[
-            ["The pool", data.zone || "None. Each machine goes by its own, and PPN OS by UTC"],
+            ["The pool", data.zone || "Not set. Each machine uses its own time zone (UTC on PPN OS)."],
             ["This device", browserZone()],
           ]}
         />

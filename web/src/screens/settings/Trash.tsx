@@ -24,7 +24,7 @@ function Restore({ vm, onClose }: { vm: Vm; onClose: () => void }) {
       <TextField
         label="Name"
         required
-        hint={`It comes back on ${vm.node}, and stays off until you start it.`}
+        hint={`The VM will be restored on ${vm.node} and stay off until you start it.`}
         value={name}
         onInput={setName}
       />
@@ -35,13 +35,13 @@ function Restore({ vm, onClose }: { vm: Vm; onClose: () => void }) {
 function Row({ vm, onChange }: { vm: Vm; onChange: () => void }) {
   const purge = (close: () => void) => (
     <FormDialog
-      title={`Delete ${vm.name} for good`}
-      action="Delete for good"
+      title={`Delete ${vm.name} permanently`}
+      action="Delete permanently"
       danger
       onClose={close}
       onSubmit={() => request("DELETE", path`/v1/trash/${vm.id}?node=${vm.node}`).then(onChange)}
     >
-      <p>Its disk and its snapshots on {vm.node} are deleted. This cannot be undone. Its backups stay.</p>
+      <p>The VM’s disk and snapshots on {vm.node} will be deleted. This cannot be undone. Backups are kept.</p>
     </FormDialog>
   );
   return (
@@ -50,7 +50,7 @@ function Row({ vm, onChange }: { vm: Vm; onChange: () => void }) {
         <strong>{vm.name}</strong>
         <span class="hint">
           On {vm.node}, {sizeText(vm)}
-          {vm.trash_hours !== undefined && `. Deleted in ${duration(Math.max(1, vm.trash_hours) * HOUR_MS)}`}
+          {vm.trash_hours !== undefined && `. Will be deleted in ${duration(Math.max(1, vm.trash_hours) * HOUR_MS)}`}
         </span>
         {vm.reason && (
           <span class="hint">
@@ -63,7 +63,7 @@ function Row({ vm, onChange }: { vm: Vm; onChange: () => void }) {
           <Opens small label={`Restore ${vm.name}`} dialog={(close) => <Restore vm={vm} onClose={close} />}>
             Restore
           </Opens>
-          <Opens small kind="quiet" icon="trash" label={`Delete ${vm.name} for good`} dialog={purge} />
+          <Opens small kind="quiet" icon="trash" label={`Delete ${vm.name} permanently`} dialog={purge} />
         </div>
       )}
     </li>
@@ -79,7 +79,7 @@ export function Trash() {
       {!data && !error && <Loading />}
       {data?.vms.length === 0 && (
         <Empty icon="trash" title="The trash is empty">
-          A VM that is removed waits here for seven days.
+          Removed VMs are kept here for seven days.
         </Empty>
       )}
       {data && data.vms.length > 0 && (

@@ -28,7 +28,7 @@ function Endpoint({ state, onChange, onClose }: { state: VpnState; onChange: () 
       <TextField
         label="Public name or address of your router"
         required
-        hint="Devices that you have added keep the old one."
+        hint="Existing devices will continue to use the old address."
         {...bind("endpoint")}
       />
     </FormDialog>
@@ -41,14 +41,14 @@ export function Vpn({ state, onChange }: { state: VpnState; onChange: () => void
   if (!state.on) {
     const switchOn = may.operate && (
       <Button kind="primary" onClick={() => request("POST", "/v1/vpn/on", {}).then(onChange)}>
-        Switch the VPN on
+        Turn on the VPN
       </Button>
     );
     return (
       <Card title="VPN">
         <Empty icon="phone" title="Each device depends on one machine" actions={switchOn}>
-          With the VPN, another machine in your office takes over when that one fails. It serves the devices that you add afterwards, and
-          needs one setting in your router.
+          With the VPN, devices stay connected through another machine in your office if one fails. The VPN applies to devices you add from
+          then on, and requires one change to your router’s settings.
         </Empty>
       </Card>
     );
@@ -64,14 +64,23 @@ export function Vpn({ state, onChange }: { state: VpnState; onChange: () => void
       <Facts
         rows={[
           ["Devices connect to", router ? state.endpoint : `${state.endpoint}, only in your office`],
-          ["Machines", machines.map((name) => (name === state.node ? `${name} (serves now)` : name)).join(", ")],
-          ["Your router", router ? `${capital(router)}. Give that address to nobody else.` : `Give ${address} to nobody else.`],
+          ["Machines", machines.map((name) => (name === state.node ? `${name} (active)` : name)).join(", ")],
+          [
+            "Your router",
+            router
+              ? `${capital(router)}. Do not assign that address to any other device.`
+              : `Do not assign ${address} to any other device.`,
+          ],
         ]}
       />
       {router && !state.reached && (
-        <Note tone="warn">No device has come through your router yet. Set it, and try a phone on mobile data.</Note>
+        <Note tone="warn">
+          No device has connected through your router yet. Configure the router, then test with a phone on mobile data.
+        </Note>
       )}
-      {machines.length < 2 && <Note tone="warn">It takes a second machine of your own in that network to survive a failure.</Note>}
+      {machines.length < 2 && (
+        <Note tone="warn">To keep the VPN available if a machine fails, add a second machine of your own to the same network.</Note>
+      )}
     </Card>
   );
 }

@@ -15,7 +15,7 @@ async function sendFile(file: File, name: string, onStep: (step: Step) => void, 
   if (file.size > free)
     throw new ApiError(
       "no_space",
-      `The file has ${bytes(file.size)}, and this machine has room for ${bytes(free)}. Remove an image, or open the page of another machine.`,
+      `The file is ${bytes(file.size)}, but this machine has only ${bytes(free)} of free space. Remove an image, or open the web UI on another machine.`,
     );
   const onSent = (done: number) =>
     onStep(
@@ -25,6 +25,11 @@ async function sendFile(file: File, name: string, onStep: (step: Step) => void, 
     );
   onSent(0);
   await upload(path`/web/uploads/${name}?file=${file.name}`, file, onSent, signal);
+}
+
+function fileNameOf(url: string): string {
+  const parts = url.replace(/[?#].*/, "").split("/");
+  return parts.at(-1) ?? "";
 }
 
 interface Props {
@@ -39,18 +44,12 @@ export function AddImage({ images, onAdded, onClose }: Props) {
   const [step, setStep] = useState<Step>();
   const signal = useLifetime();
   const { own } = useMay();
-  const source =
-    form.from === "file"
-      ? (file?.name ?? "")
-      : (form.url
-          .replace(/[?#].*/, "")
-          .split("/")
-          .pop() ?? "");
+  const source = form.from === "file" ? (file?.name ?? "") : fileNameOf(form.url);
   const suggested = source && freeName(nameLike(source, "image"), images);
   const name = form.name.trim() || suggested || "image";
   const add = async () => {
     if (!/^[a-z0-9][a-z0-9.-]*$/.test(name))
-      throw new ApiError("invalid", `A name has only small letters, digits, dots and dashes. Try ${nameLike(name, "image")}.`);
+      throw new ApiError("invalid", `Use only lowercase letters, digits, dots and hyphens in the name. Try ${nameLike(name, "image")}.`);
     try {
       if (form.from === "file" && file) await sendFile(file, name, setStep, signal);
       else
@@ -61,7 +60,7 @@ export function AddImage({ images, onAdded, onClose }: Props) {
           signal,
         );
     } catch (thrown) {
-      throw signal.aborted ? new ApiError("cancelled", `The transfer of ${source} was ended.`) : thrown;
+      throw signal.aborted ? new ApiError("cancelled", `The transfer of ${source} was cancelled.`) : thrown;
     } finally {
       setStep(undefined);
     }
@@ -81,22 +80,27 @@ export function AddImage({ images, onAdded, onClose }: Props) {
         />
       )}
       <div hidden={form.from !== "file"}>
-        <Field label="File" hint="An installer (ISO), or a disk: qcow2, raw, VMDK, VHD, VHDX, VDI or OVA, also packed.">
+        <Field
+          label="File"
+          hint="An installer (ISO) or a disk image (qcow2, raw, VMDK, VHD, VHDX, VDI or OVA). Compressed files are supported."
+        >
           {(ids) => (
             <input {...ids} type="file" required={form.from === "file"} onChange={(event) => setFile(event.currentTarget.files?.[0])} />
           )}
         </Field>
       </div>
       {form.from === "url" && <TextField label="Address" type="url" required placeholder="https://" {...bind("url")} />}
-      {form.from === "url" && <TextField label="SHA-256" hint="Optional. The file must have this checksum." {...bind("sha256")} />}
+      {form.from === "url" && (
+        <TextField label="SHA-256" hint="Optional. The download is verified against this checksum." {...bind("sha256")} />
+      )}
       <TextField label="Name in the pool" placeholder={suggested} {...bind("name")} />
       {images.some((image) => image.name === name) && (
-        <Note tone="warn">The pool has an image of this name. New VMs will get the new one; existing VMs keep theirs.</Note>
+        <Note tone="warn">An image with this name already exists. New VMs will use the new image, and existing VMs are not affected.</Note>
       )}
       {step && (
         <>
           <Progress {...step} />
-          <p class="hint">Closing this window ends the transfer.</p>
+          <p class="hint">Closing this dialog cancels the transfer.</p>
         </>
       )}
     </FormDialog>

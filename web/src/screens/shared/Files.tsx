@@ -67,7 +67,7 @@ function Unreadable({ checked, verb, onRest }: Lacking) {
   const box = useShown(checked);
   return (
     <div class="stack" role="alert" ref={box}>
-      <strong>{count(total(checked), "entry", "entries")} of that folder cannot be read.</strong>
+      <strong>{count(total(checked), "entry", "entries")} in this folder cannot be read.</strong>
       <ul>
         {lines.slice(0, NAMED_MAX).map((line) => (
           <li key={line} class="notes">
@@ -80,7 +80,7 @@ function Unreadable({ checked, verb, onRest }: Lacking) {
           {verb} the rest
         </Button>
         <Button small onClick={() => save(new Blob([lines.join("\r\n")]), "unreadable.txt")}>
-          Save the whole list
+          Save the full list
         </Button>
       </div>
     </div>
@@ -143,8 +143,8 @@ function Row({ entry, where, onOpen, onDownload, onPutBack }: RowProps) {
         </span>
       </div>
       {whole && onPutBack && (
-        <Button small label={`Put back ${entry.name}`} onClick={onPutBack}>
-          Put back
+        <Button small label={`Restore ${entry.name}`} onClick={onPutBack}>
+          Restore
         </Button>
       )}
       {whole && (
@@ -179,7 +179,7 @@ function useFetch({ route, place, top, back }: Props, list: ReturnType<typeof us
       )
         .blob()
         .catch(() => {
-          throw new ApiError("io", `The download of ${name} broke off. If that happens again, try another backup or snapshot.`);
+          throw new ApiError("io", `The download of ${name} was interrupted. If this happens again, try another backup or snapshot.`);
         });
       save(blob, name + (skip > 0 ? ".incomplete" : "") + (folder ? ".zip" : ""));
     } catch (thrown) {
@@ -196,7 +196,7 @@ function useFetch({ route, place, top, back }: Props, list: ReturnType<typeof us
     } catch (thrown) {
       const error = toError(thrown);
       if (signal.aborted) throw thrown; // The dialog is closed, so the button tells it in a toast.
-      if (!(folder && error.code === "corrupt" && (await offerRest(names, skip, "Put back", (more) => putBack(names, true, more)))))
+      if (!(folder && error.code === "corrupt" && (await offerRest(names, skip, "Restore", (more) => putBack(names, true, more)))))
         setOutcome({ error });
     }
   };
@@ -213,7 +213,7 @@ function Outcome({ task, outcome }: Pick<ReturnType<typeof useFetch>, "task" | "
   return (
     <div class="stack" role="status" ref={box}>
       {task && (
-        <Progress label={`${task.text}. This goes on if you close the page.`} text={task.done_bytes ? bytes(task.done_bytes) : ""} />
+        <Progress label={`${task.text}. This continues if you close the page.`} text={task.done_bytes ? bytes(task.done_bytes) : ""} />
       )}
       {outcome?.message && <Note tone="good">{outcome.message}.</Note>}
       <ErrorNote error={outcome?.error} />
@@ -244,7 +244,7 @@ function Crumbs({
       {home && (
         <span style={{ marginInlineStart: "auto" }}>
           <Button small kind="quiet" onClick={() => onOpen(skipped > 0 ? [] : home)}>
-            {skipped > 0 ? "Whole disk" : "The app's data"}
+            {skipped > 0 ? "Whole disk" : "App data"}
           </Button>
         </span>
       )}
@@ -252,19 +252,21 @@ function Crumbs({
   );
 }
 
-/** Browses the files of a backup or a snapshot. It opens at an app's data. */
-export function Files(props: Props) {
-  const { route, place, top, back } = props;
-  const [chosen, setChosen] = useState<string[]>();
-  const [{ wanted, deep }, setSearch] = useState({ wanted: "", deep: false });
-  const { list, waiting } = useList(route);
-  const { lacking, outcome, task, download, putBack, forget } = useFetch(props, list);
+/** Loads the open folder. The daemon is asked to search only across folders, or when the listing is incomplete. */
+function useFolder(
+  { route, place }: Props,
+  list: ReturnType<typeof useList>["list"],
+  chosen: string[] | undefined,
+  wanted: string,
+  deep: boolean,
+) {
   const root = useLoad(route + query([], place), (stop) => list(query([], place), stop));
   const home = root.data?.data === undefined ? undefined : split(root.data.data);
   const parts = chosen ?? home ?? [];
   const here = query(parts, place);
   const below = useLoad(parts.length > 0 ? route + here : null, (stop) => list(here, stop));
   const { data, error } = parts.length > 0 ? below : root;
+
   const searches = wanted !== "" && (deep || (data?.omitted ?? 0) > 0);
   const scope = here + (deep ? "&recursive=true" : "");
   const searched = useLoad(
@@ -274,6 +276,17 @@ export function Files(props: Props) {
   );
   const searching = searches && !searched.error && searched.data?.wanted !== wanted;
   const shown = searched.data ?? data;
+  return { home, parts, data, error, searched, searching, shown };
+}
+
+/** Browses the files of a backup or a snapshot. It opens at an app's data. */
+export function Files(props: Props) {
+  const { route, top, back } = props;
+  const [chosen, setChosen] = useState<string[]>();
+  const [{ wanted, deep }, setSearch] = useState({ wanted: "", deep: false });
+  const { list, waiting } = useList(route);
+  const { lacking, outcome, task, download, putBack, forget } = useFetch(props, list);
+  const { home, parts, data, error, searched, searching, shown } = useFolder(props, list, chosen, wanted, deep);
   const open = (names: string[]) => {
     setChosen(names);
     setSearch({ wanted: "", deep: false });
@@ -314,11 +327,11 @@ export function Files(props: Props) {
         <form class="row" onSubmit={searchAll}>
           <Search label="Find in this folder" value={wanted} onInput={(text) => setSearch({ wanted: text, deep: false })} />
           <Button submit disabled={wanted === ""}>
-            {parts.length === 0 || parts.join("/") === home?.join("/") ? "Search all folders" : "Search its folders too"}
+            {parts.length === 0 || parts.join("/") === home?.join("/") ? "Search all folders" : "Search subfolders"}
           </Button>
         </form>
       )}
-      {searching && <Loading text={deep ? "Searching the folders. That may take two minutes." : "Searching the whole folder."} />}
+      {searching && <Loading text={deep ? "Searching the folders. This may take two minutes." : "Searching the whole folder."} />}
       {shown?.incomplete && (
         <Note tone="warn">Not every folder was searched. Open a folder and search there, or type more of the name.</Note>
       )}

@@ -24,7 +24,7 @@ function Edit({ name, url, notes, onDone, onClose }: Props & { notes: string; on
       <TextField
         label="Notes"
         rows={8}
-        hint="Everybody who sees this page can read them, so leave passwords out."
+        hint="Anyone who can view this page can read these notes, so do not include passwords."
         value={text}
         onInput={setText}
       />

@@ -15,24 +15,23 @@ export function Trust({ file }: { file: string }) {
       <Select label="System" value={system} options={options} onChange={(value) => setSystem(value as System)} />
       <ol class="numbered">
         <li>
-          With the tunnel on,{" "}
+          With WireGuard turned on,{" "}
           <a href={file} download={download}>
-            get the root certificate
+            download the root certificate
           </a>
           .
         </li>
         {!isSecureContext && system !== "ios" && (
           <li>
-            The browser may stop the file, as Chrome does with “Insecure download blocked”, and say that it may have been tampered with.
-            That is because this page has no HTTPS yet. Choose Keep, or “Download insecure file”. The fingerprint then shows whether it is
-            the right file.
+            Because this page does not use HTTPS yet, your browser may block the download or warn that it could have been tampered with.
+            Choose Keep or “Download insecure file”. You will verify the file by its fingerprint in the following steps.
           </li>
         )}
         {SYSTEMS[system].steps.map((step) => (
           <li key={step}>{step}</li>
         ))}
         <li>
-          Open <a href="https://pool.ppn/">https://pool.ppn</a>. If the browser warns, start it again.
+          Open <a href="https://pool.ppn/">https://pool.ppn</a>. If you still see a warning, restart the browser.
         </li>
       </ol>
     </>

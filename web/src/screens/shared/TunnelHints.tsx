@@ -2,8 +2,8 @@
 export function TunnelHints() {
   return (
     <p class="hint">
-      If a device seems to have no internet, switch WireGuard off and on: only then does it find the office’s new address. If Android does
-      not find pool.ppn, set Private DNS to Automatic in its settings.
+      If a device seems to have no internet access, turn WireGuard off and on again so that it picks up the office’s current address. If
+      Android cannot find pool.ppn, set Private DNS to Automatic in the Android settings.
     </p>
   );
 }

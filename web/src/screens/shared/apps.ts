@@ -10,11 +10,11 @@ export const FOLDERS_RECIPE = "files";
 export const isShare = (vm: Pick<Vm, "app_url">): boolean => vm.app_url?.startsWith("\\\\") === true;
 
 export function health(vm: Pick<Vm, "state" | "task" | "health">): Shown {
-  if (vm.state === "lost") return { tone: "quiet", word: "Not known" };
-  if (vm.task === "update") return { tone: "busy", word: "Closed for an update" };
-  if (vm.state !== "running") return { tone: "quiet", word: "Does not run" };
-  if (vm.health === "ok") return { tone: "good", word: "Answers" };
-  return vm.health === "failed" ? { tone: "bad", word: "Does not answer" } : { tone: "busy", word: "Starting" };
+  if (vm.state === "lost") return { tone: "quiet", word: "Unknown" };
+  if (vm.task === "update") return { tone: "busy", word: "Down for an update" };
+  if (vm.state !== "running") return { tone: "quiet", word: "Not running" };
+  if (vm.health === "ok") return { tone: "good", word: "Healthy" };
+  return vm.health === "failed" ? { tone: "bad", word: "Not responding" } : { tone: "busy", word: "Starting" };
 }
 
 /** Only the name of its image tells the page whether a plain VM has apt. */
@@ -33,7 +33,7 @@ export function updateNotes(vm: Vm, tasks: readonly Task[]): string[] {
 
 export function lastUpdate(vm: Vm, now: number): Shown {
   const when = ago(vm.update_unix_ms, now);
-  if (vm.update_result === "reverted") return { tone: "warn", word: `Undone ${when}` };
+  if (vm.update_result === "reverted") return { tone: "warn", word: `Rolled back ${when}` };
   if (vm.update_result === "failed") return { tone: "bad", word: `Failed ${when}` };
   return { tone: vm.update_result === "done" ? "good" : "quiet", word: capital(when) };
 }

@@ -10,38 +10,46 @@ export function opening({ opens, helped_by: helpers, behind, other_key: differs 
   if (differs)
     return {
       tone: "bad",
-      word: "Other paper",
-      text: "Its key is from another paper. Keep both. On the machine that is wrong, type the right one: with p, u on PPN OS, or ppn unlock --paper",
+      word: "Key mismatch",
+      text: "This machine’s key comes from a different recovery phrase. Keep both phrases, and enter the correct one on the machine that has the wrong key: press p, then u, on PPN OS, or run ppn unlock --paper",
     };
   if (behind && (opens === "itself" || opens === "paper"))
     return {
       tone: "warn",
       word: "Not confirmed",
-      text: "It has not confirmed the key of the new paper. It takes that when it runs on its usual network.",
+      text: "This machine has not confirmed the key for the new recovery phrase. It will receive the key once it is running on its usual network.",
     };
   if (!runs && opens !== "away" && opens !== "old")
-    return { tone: "quiet", word: "Runs none", text: "It runs no VMs. It may help and hold copies." };
+    return { tone: "quiet", word: "Not supported", text: "This machine does not run VMs, but it can act as a helper and store replicas." };
   switch (opens) {
     case "itself":
       return {
         tone: "good",
-        word: "Opens by itself",
+        word: "Unlocks automatically",
         text: `With the help of ${helpers.length > 1 ? "any one of " : ""}${list(helpers)}.`,
       };
     case "paper":
       return {
         tone: "warn",
-        word: "Needs the paper",
-        text: "No other machine can help it. After each reboot, press p, u on the screen of PPN OS, or run on Debian: ppn unlock --paper",
+        word: "Needs recovery phrase",
+        text: "No helper is available for this machine. After each reboot, enter the recovery phrase. On PPN OS, press p, then u. On Debian, run: ppn unlock --paper",
       };
     case "away":
-      return { tone: "bad", word: "Away", text: "It is on another network than before, and gets no keys." };
+      return { tone: "bad", word: "Away", text: "This machine has moved to a different network, so it does not receive keys." };
     case "swap":
-      return { tone: "warn", word: "Runs none", text: "Its swap is not encrypted. Run there: sudo ppn setup" };
+      return {
+        tone: "warn",
+        word: "Not supported",
+        text: "This machine’s swap is not encrypted. To fix this, log in to it and run: sudo ppn setup",
+      };
     case "rented":
-      return { tone: "quiet", word: "Runs none", text: "It is rented. It may help and hold copies, and never gets a key." };
+      return {
+        tone: "quiet",
+        word: "Not supported",
+        text: "Rented machines never receive keys, but they can act as helpers and store replicas.",
+      };
     default:
-      return { tone: "warn", word: "Runs none", text: "It needs an upgrade." };
+      return { tone: "warn", word: "Not supported", text: "Upgrade this machine to run encrypted VMs on it." };
   }
 }
 
@@ -50,6 +58,8 @@ export function copyNeeds(vm: Vm, state: Encryption | undefined): string | undef
   const holder = state?.nodes.find(({ name }) => name === vm.copy_node);
   if (!vm.encrypted || holder === undefined) return undefined;
   if (holder.opens !== "itself" && holder.opens !== "paper")
-    return `${holder.name} cannot run its copy; a takeover moves that to a machine of yours`;
-  return holder.helped_by.some((name) => name !== vm.node) ? undefined : `You start it from its copy, and type the paper on ${holder.name}`;
+    return `${holder.name} cannot run the replica, so a failover moves it to one of your own machines`;
+  return holder.helped_by.some((name) => name !== vm.node)
+    ? undefined
+    : `Start the VM from its replica, then enter the recovery phrase on ${holder.name}`;
 }

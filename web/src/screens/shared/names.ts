@@ -16,7 +16,7 @@ export function nameLike(text: string, otherwise: string): string {
 
 export const isName = (name: string): boolean => name.length <= NAME_MAX && /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(name);
 export const nameAdvice = (name: string): string =>
-  `A name has up to ${NAME_MAX} small letters, digits and dashes. Try ${nameLike(name, "one-like-this")}.`;
+  `Names can contain up to ${NAME_MAX} lowercase letters, digits and hyphens. Try ${nameLike(name, "one-like-this")}.`;
 
 /** A name is never changed in silence, because people will look for what they typed. */
 export function checkedName(typed: string): string {

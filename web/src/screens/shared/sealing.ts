@@ -15,7 +15,7 @@ export function sealState({ state, cause, fix, pinned }: Seal): Shown & { text: 
   if (state === "off" || state === "gone") return { tone: "quiet", word: capital(state), text };
   if (!pinned) return { tone: "quiet", word: "Not sealed", text };
   return state === "no-quote" || state === "old-quote"
-    ? { tone: "warn", word: "Unproven", text }
+    ? { tone: "warn", word: "Unverified", text }
     : { tone: "bad", word: "No longer sealed", text };
 }
 
@@ -56,9 +56,10 @@ export function deviceRows({ devices }: Sealing, all: readonly Device[]): { id: 
 export function noAuthority(state: Sealing | undefined, node: string, device: boolean): string | undefined {
   if (state === undefined || state.authority) return undefined;
   const sealed = list(state.machines.filter((machine) => machine.state === "sealed").map(({ name }) => name)) || "a sealed machine";
-  if (!state.self_sealed) return `This page comes from ${node}, which is not sealed. Use a trusted device that connects through ${sealed}.`;
+  if (!state.self_sealed)
+    return `The web UI is served by ${node}, which is not sealed. Use a trusted device that connects through ${sealed}.`;
   return device
-    ? `The sealed machines do not trust this device. Use one that they do, or add one on the screen of ${node}.`
+    ? `The sealed machines do not trust this device. Use a trusted device, or add one on the screen of ${node}.`
     : "Use a device that the sealed machines trust.";
 }
 

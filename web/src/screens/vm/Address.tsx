@@ -12,8 +12,8 @@ import type { VmDialog } from "./Power";
 import { isOutOfReach, type Port, portPlaces } from "./words";
 
 const KINDS = [
-  { value: "port", title: "A port", text: "For your office, or the internet" },
-  { value: "domain", title: "A domain", text: "For a web site with HTTPS" },
+  { value: "port", title: "A port", text: "For your office or the internet" },
+  { value: "domain", title: "A domain", text: "For a website with HTTPS" },
 ];
 
 function Publish({ vm, onDone, onClose }: VmDialog & { onDone: () => void }) {
@@ -30,13 +30,13 @@ function Publish({ vm, onDone, onClose }: VmDialog & { onDone: () => void }) {
     onDone();
   };
   const number = { type: "number", min: 1, max: 65535, required: true } as const;
-  const who = !isPort ? "Everybody on the internet" : form.node ? `Everybody who reaches ${form.node}` : "Everybody in your office network";
+  const who = !isPort ? "Anyone on the internet" : form.node ? `Anyone who can reach ${form.node}` : "Anyone on your office network";
   return (
     <FormDialog title={`Publish ${vm.name}`} action="Publish" onClose={onClose} onSubmit={publish}>
-      <Choices label="What" value={form.kind} options={KINDS} onChange={set("kind")} />
+      <Choices label="What to publish" value={form.kind} options={KINDS} onChange={set("kind")} />
       {isPort ? (
         <div class="fields">
-          <TextField label="Port outside" {...number} {...bind("port")} />
+          <TextField label="External port" {...number} {...bind("port")} />
           <TextField label="Port in the VM" {...number} {...bind("inside")} />
           <Select
             label="Protocol"
@@ -52,13 +52,13 @@ function Publish({ vm, onDone, onClose }: VmDialog & { onDone: () => void }) {
         <TextField label="Domain" required placeholder="shop.example.com" {...bind("domain")} />
       )}
       <Select
-        label="Answers at"
+        label="Listen on"
         value={form.node}
-        options={machineOptions(machines, isPort ? "An address of its own in the office" : "The machine with a public address")}
+        options={machineOptions(machines, isPort ? "Its own address on the office network" : "The machine with a public address")}
         onChange={set("node")}
       />
       <Note tone="warn">
-        {who} can then connect to {isPort ? `port ${form.inside}` : "ports 80 and 443"} of {vm.name}.
+        {who} will be able to connect to {isPort ? `port ${form.inside}` : "ports 80 and 443"} on {vm.name}.
       </Note>
     </FormDialog>
   );
@@ -77,7 +77,7 @@ function Published({ vm, port, onDone }: { vm: Vm; port: Port; onDone: () => voi
   };
   const dialog = (onClose: () => void) => (
     <FormDialog title={`Unpublish ${name}`} action="Unpublish" danger onClose={onClose} onSubmit={close}>
-      <p>Nobody reaches {vm.name} this way any more. The VM runs on.</p>
+      <p>{vm.name} will no longer be reachable at this address. The VM keeps running.</p>
     </FormDialog>
   );
   const records = port.addresses.map((address) => `${address.includes(":") ? "AAAA" : "A"} ${address}`).join(", ");
@@ -99,18 +99,18 @@ function Published({ vm, port, onDone }: { vm: Vm; port: Port; onDone: () => voi
         ))}
         <span class="hint">
           {port.domain
-            ? records && `Where you manage the domain, set: ${records}`
+            ? records && `Set these records at your DNS provider: ${records}`
             : `To port ${port.vm_port}${port.protocol === "udp" ? " (UDP)" : ""}${port.lan_only ? ", for the office only" : ""}`}
         </span>
         {port.protocol === "tcp" && port.port === 445 && (
           <span class="hint">
-            Windows takes this address for the internet, so Office blocks macros there. On each PC, add it under Internet Options, Security,
-            Local intranet, Sites, Advanced.
+            Windows treats this as an internet address, so Microsoft Office blocks macros in files opened from it. On each PC, add the
+            address under Internet Options › Security › Local intranet › Sites › Advanced.
           </span>
         )}
         {port.problem && (
           <span class="hint warn toned">
-            <Prose text={`It does not answer: ${port.problem}`} advice={port.problem_advice} />
+            <Prose text={`Not responding: ${port.problem}`} advice={port.problem_advice} />
           </span>
         )}
       </div>
@@ -128,21 +128,9 @@ export function usePorts(vm: Vm): Loaded<unknown> & { ports: Port[] } {
   return { ...all, ports: all.data?.ports.filter((port) => port.vm_id === vm.id) ?? [] };
 }
 
-export function Address({ vm }: { vm: Vm }) {
-  const { data, error, reload, ports } = usePorts(vm);
-  const { operate, own } = useMay();
+function AddressFacts({ vm }: { vm: Vm }) {
+  const { own } = useMay();
   const office = officeHosts(vm, undefined);
-  if (!vm.ipv4 && !vm.ipv6)
-    return (
-      <Card title="Address">
-        <p class="muted">It has no network.</p>
-      </Card>
-    );
-  const publish = (
-    <Opens small icon="globe" dialog={(close) => <Publish vm={vm} onDone={reload} onClose={close} />}>
-      Publish
-    </Opens>
-  );
   const named = !vm.by_id_only && /^[a-z0-9-]+$/.test(vm.name);
   const ownAccounts = vm.no_cloud_init || vm.from_iso;
   const password = (
@@ -151,42 +139,65 @@ export function Address({ vm }: { vm: Vm }) {
     </Opens>
   );
   return (
+    <Facts
+      rows={[
+        [
+          "In the office",
+          vm.lan &&
+            (office ? (
+              <Copy text={office.address} what="the office address" />
+            ) : (
+              (lanFault(vm) ?? "The address is assigned by your router.")
+            )),
+        ],
+        [
+          "Name",
+          named &&
+            (vm.app_url ? (
+              `${vm.name}.ppn`
+            ) : (
+              <a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">
+                {vm.name}.ppn
+              </a>
+            )),
+        ],
+        ["IPv4", vm.ipv4 && <Copy text={vm.ipv4} what="the IPv4 address" />],
+        ["IPv6", !ownAccounts && vm.ipv6 && <Copy text={vm.ipv6} what="the IPv6 address" />],
+        [
+          "Log in",
+          ownAccounts ? "Use an account created inside the VM" : <Copy text={`ppn ssh ${named ? vm.name : vm.id}`} what="the command" />,
+        ],
+        [
+          "User",
+          !ownAccounts && (
+            <div class="row">
+              {vm.user}
+              {own && vm.state === "running" && password}
+            </div>
+          ),
+        ],
+      ]}
+    />
+  );
+}
+
+export function Address({ vm }: { vm: Vm }) {
+  const { data, error, reload, ports } = usePorts(vm);
+  const { operate } = useMay();
+  if (!vm.ipv4 && !vm.ipv6)
+    return (
+      <Card title="Address">
+        <p class="muted">This VM has no network connection.</p>
+      </Card>
+    );
+  const publish = (
+    <Opens small icon="globe" dialog={(close) => <Publish vm={vm} onDone={reload} onClose={close} />}>
+      Publish
+    </Opens>
+  );
+  return (
     <Card title="Address" actions={operate && !isOutOfReach(vm) && publish}>
-      <Facts
-        rows={[
-          [
-            "In the office",
-            vm.lan &&
-              (office ? <Copy text={office.address} what="the office address" /> : (lanFault(vm) ?? "It asks your router for an address.")),
-          ],
-          [
-            "Name",
-            named &&
-              (vm.app_url ? (
-                `${vm.name}.ppn`
-              ) : (
-                <a href={`http://${vm.name}.ppn`} target="_blank" rel="noreferrer">
-                  {vm.name}.ppn
-                </a>
-              )),
-          ],
-          ["IPv4", vm.ipv4 && <Copy text={vm.ipv4} what="the IPv4 address" />],
-          ["IPv6", !ownAccounts && vm.ipv6 && <Copy text={vm.ipv6} what="the IPv6 address" />],
-          [
-            "Log in",
-            ownAccounts ? "With an account of its own system" : <Copy text={`ppn ssh ${named ? vm.name : vm.id}`} what="the command" />,
-          ],
-          [
-            "User",
-            !ownAccounts && (
-              <div class="row">
-                {vm.user}
-                {own && vm.state === "running" && password}
-              </div>
-            ),
-          ],
-        ]}
-      />
+      <AddressFacts vm={vm} />
       <ErrorNote error={error} />
       {ports.length > 0 && (
         <>
@@ -199,7 +210,7 @@ export function Address({ vm }: { vm: Vm }) {
         </>
       )}
       {data !== undefined && ports.length === 0 && !vm.lan && (
-        <p class="hint">Nothing is published: it is reached only from within the pool.</p>
+        <p class="hint">Nothing is published, so this VM is only reachable from within the pool.</p>
       )}
     </Card>
   );

@@ -35,8 +35,8 @@ function Update({ vm, onClose }: VmDialog) {
   return (
     <FormDialog title={`Update ${vm.name} now?`} action="Update" onClose={onClose} onSubmit={begin}>
       <p>
-        Nobody reaches {vm.name} meanwhile, which may take some minutes. PPN takes a snapshot first, and goes back to it if{" "}
-        {vm.app ? "the app does not answer" : "the VM does not come back"} afterwards.
+        {vm.name} will be unavailable during the update, which may take a few minutes. PPN takes a snapshot first and rolls back to it if{" "}
+        {vm.app ? "the app does not respond" : "the VM does not start"} afterwards.
       </p>
     </FormDialog>
   );

@@ -29,8 +29,8 @@ export function Resize({ vm, onClose }: VmDialog) {
       onSubmit={() => change(vm, changes)}
     >
       <SizeFields size={size} onInput={setSize} />
-      <p class="hint">CPUs and memory change when you next start or restart it here.</p>
-      {grows && <Note tone="warn">The disk grows at once, and can never shrink again. {growthText(vm)}</Note>}
+      <p class="hint">CPU and memory changes take effect the next time you start or restart the VM from PPN.</p>
+      {grows && <Note tone="warn">The disk grows immediately and cannot be shrunk later. {growthText(vm)}</Note>}
     </FormDialog>
   );
 }
@@ -46,7 +46,7 @@ export function Rename({ vm, onClose }: VmDialog) {
       onSubmit={() => change(vm, { name: checkedName(name) })}
     >
       <TextField label="New name" required value={name} onInput={setName} />
-      <p>The name {vm.name}.ppn stops working. Addresses and published ports stay, and the VM keeps its own host name.</p>
+      <p>The name {vm.name}.ppn will stop working. IP addresses, published ports and the hostname inside the VM do not change.</p>
     </FormDialog>
   );
 }
@@ -64,20 +64,20 @@ export function Clone({ vm, onClose }: VmDialog) {
       <TextField
         label="Name of the clone"
         required
-        hint={`It is made on ${vm.node}, with an address of its own and no published ports.`}
+        hint={`The clone is created on ${vm.node}, with its own address and no published ports.`}
         {...bind("name")}
       />
       {snapshots.length > 0 && (
         <Select
           label="From"
           value={form.snapshot}
-          options={[["", "Its present state"], ...snapshots.map(({ name }) => [name, name] as const)]}
+          options={[["", "Current state"], ...snapshots.map(({ name }) => [name, name] as const)]}
           onChange={set("snapshot")}
         />
       )}
       <Checkbox
-        label="Start it"
-        hint="Its programs run as in the original, and may send the same mails."
+        label="Start the new VM"
+        hint="The new VM runs the same programs as the original, so it may send duplicate emails."
         checked={form.start}
         onChange={set("start")}
       />
@@ -102,14 +102,14 @@ export function Options({ vm, onClose }: VmDialog) {
       required_node: form.stay ? node : "",
     });
   return (
-    <FormDialog title={`Options of ${vm.name}`} action="Save" onClose={onClose} onSubmit={save}>
+    <FormDialog title={`Options for ${vm.name}`} action="Save" onClose={onClose} onSubmit={save}>
       <TextField
         label="Group"
         placeholder="default"
-        hint="It reaches only the VMs of its group. A change also cuts open connections."
+        hint="A VM can only reach other VMs in the same group. Changing the group also drops open connections."
         {...bind("group")}
       />
-      <Checkbox label="Start it again after a crash or a power cut" checked={form.restart} onChange={set("restart")} />
+      <Checkbox label="Restart after a crash or power cut" checked={form.restart} onChange={set("restart")} />
       <Checkbox label="Keep it off rented machines" checked={form.private} onChange={set("private")} />
       <Checkbox label={`Keep it on ${node}`} checked={form.stay} onChange={set("stay")} />
     </FormDialog>
@@ -122,27 +122,27 @@ export function Remove({ vm, onClose }: VmDialog) {
   const remove = async () => {
     const screen = location.hash;
     await (lost ? request("POST", path`/v1/vms/${vm.id}/lost`, {}) : request("DELETE", path`/v1/vms/${vm.id}`));
-    toast(lost ? `${vm.name} is given up.` : `${vm.name} goes into the trash.`);
+    toast(lost ? `${vm.name} has been abandoned.` : `Moving ${vm.name} to the trash.`);
     if (location.hash === screen) go("vms");
   };
   return (
-    <FormDialog title={`Remove ${vm.name}`} action={lost ? "Give it up" : "Remove"} danger onClose={onClose} onSubmit={remove}>
+    <FormDialog title={`Remove ${vm.name}`} action={lost ? "Abandon VM" : "Remove"} danger onClose={onClose} onSubmit={remove}>
       {lost ? (
         <p>
-          Do this only if {vm.node} is gone for good. The name becomes free. If that machine comes back, the VM stays off and goes into the
-          trash.
+          Do this only if {vm.node} is permanently lost. The VM’s name becomes available again. If the machine does come back, the VM stays
+          off and is moved to the trash.
         </p>
       ) : (
         <p>
-          {isOn(was) ? "It shuts down and goes" : "It goes"} into the trash, where you can restore it for seven days, or fewer if its
-          machine’s disk is full. Its backups stay.
+          {isOn(was) ? "The VM will be shut down and moved" : "The VM will be moved"} to the trash. You can restore it for seven days, or
+          less if the machine runs out of disk space. Backups are kept.
         </p>
       )}
       {hasCopy(was) && (
         <Note tone="warn">
           {lost
-            ? `It has a copy on ${was.copy_node ?? ""}. To keep the VM, start it from that copy instead.`
-            : `Its copy on ${was.copy_node ?? ""} is deleted.`}
+            ? `This VM has a replica on ${was.copy_node ?? ""}. To keep the VM, fail over to the replica instead.`
+            : `The replica on ${was.copy_node ?? ""} will be deleted.`}
         </Note>
       )}
     </FormDialog>

@@ -33,7 +33,7 @@ function Insert({ vm, drive, onClose }: VmDialog & { drive: Drive }) {
       {name !== undefined && <Select label="ISO" value={name} options={names.map((one) => [one, one])} onChange={setChosen} />}
       {data && name === undefined && (
         <Note>
-          The pool has no ISO. <a href={href("settings", "images")}>Add one</a>.
+          The pool has no ISO images. <a href={href("settings", "images")}>Add one</a>.
         </Note>
       )}
     </FormDialog>
@@ -109,8 +109,8 @@ export function Details({ vm }: { vm: Vm }) {
   );
   const rules = [
     vm.required_node && `must stay on ${vm.required_node}`,
-    vm.private && "never on a rented one",
-    vm.isolation === "tcg" && "emulated: slow, and not isolated from it",
+    vm.private && "never on a rented machine",
+    vm.isolation === "tcg" && "emulated (slow, and not securely isolated from the machine)",
   ];
   return (
     <Card title="Details" actions={operate && vm.state !== "unknown" && remove}>
@@ -133,14 +133,14 @@ export function Details({ vm }: { vm: Vm }) {
           ["Disk", <Disk vm={vm} may={may} />],
           ["CD drive", drives && <Cd vm={vm} drive="iso" may={may} />],
           ["Second drive", drives && <Cd vm={vm} drive="iso2" may={may} />],
-          ["Group", vm.group === vm.id ? "Alone" : vm.group],
+          ["Group", vm.group === vm.id ? "Isolated from other VMs" : vm.group],
           [
-            "Needs labels",
+            "Required labels",
             Object.entries(vm.labels ?? {})
               .map(([key, value]) => `${key}=${value}`)
               .join(", "),
           ],
-          ["Made", vm.created_unix_ms ? dateTime(vm.created_unix_ms) : undefined],
+          ["Created", vm.created_unix_ms ? dateTime(vm.created_unix_ms) : undefined],
         ]}
       />
       {may && (

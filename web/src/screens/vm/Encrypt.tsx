@@ -19,21 +19,21 @@ export const CONVERSIONS = {
     button: "Encrypt",
     title: (name: string) => `Encrypt ${name}`,
     done: "is encrypted",
-    text: "Earlier backups and exports stay readable.",
+    text: "Earlier backups and exports can still be read without the VM’s key.",
   },
   key: {
     field: "new_key",
     button: "New key",
     title: (name: string) => `New key for ${name}`,
     done: "has a new key",
-    text: "Its old key then opens only earlier backups and exports.",
+    text: "The old key will only open earlier backups and exports.",
   },
   seal: {
     field: "sealed",
     button: "Seal this VM",
     title: (name: string) => `Seal ${name}`,
     done: "is sealed",
-    text: "From then on it runs only on sealed machines, and only a trusted device opens it. That cannot be undone. Earlier backups and exports are not sealed.",
+    text: "The VM will then run only on sealed machines, and only trusted devices can open it. This cannot be undone. Earlier backups and exports are not sealed.",
   },
 } as const;
 export type Conversion = keyof typeof CONVERSIONS;
@@ -80,10 +80,10 @@ export function Encrypt({ vm, kind, onClose }: VmDialog & { kind: Conversion }) 
   return (
     <FormDialog title={title(vm.name)} action={button} disabled={!begun && plan.data === undefined} onClose={onClose} onSubmit={encrypt}>
       <p>
-        Its disk and its snapshots are encrypted{vm.encrypted && " anew"} on {vm.node}
-        {plan.data && `, which needs ${bytes(plan.data.needed_bytes)} of room for a while`}. {text}
+        The VM’s disk and snapshots will be encrypted{vm.encrypted && " with a new key"} on {vm.node}
+        {plan.data && `, which temporarily needs ${bytes(plan.data.needed_bytes)} of disk space`}. {text}
       </p>
-      {plan.data?.runs && <Note tone="warn">{vm.name} is shut down meanwhile, and starts again afterwards.</Note>}
+      {plan.data?.runs && <Note tone="warn">{vm.name} will be shut down during encryption and started again afterwards.</Note>}
       <ErrorNote error={plan.error} />
       <TaskProgress task={task} />
     </FormDialog>

@@ -23,8 +23,8 @@ interface Plan {
 }
 
 const WAYS = {
-  live: "It runs on, with a pause of a moment.",
-  restart: "It runs while its disk is copied, and then restarts once.",
+  live: "It keeps running, apart from a brief pause.",
+  restart: "It keeps running while its disk is copied, then restarts once.",
   stopped: "It stays off.",
 };
 
@@ -55,7 +55,7 @@ export function Move({ vm, onClose }: VmDialog) {
   const move = async () => {
     if (plan === undefined) return;
     await run(url, { node: plan.to, allow_restart: plan.way === "restart", allow_usb_loss: plan.loses_usb === true || undefined });
-    toast(`${vm.name} is on ${plan.to}.`);
+    toast(`Moved ${vm.name} to ${plan.to}.`);
   };
   return (
     <FormDialog
@@ -65,20 +65,15 @@ export function Move({ vm, onClose }: VmDialog) {
       onClose={onClose}
       onSubmit={move}
     >
-      <Select
-        label="To"
-        value={node}
-        options={machineOptions(others, "The machine with its copy, or else the best one")}
-        onChange={setNode}
-      />
+      <Select label="To" value={node} options={machineOptions(others, "Automatic (prefer the replica’s machine)")} onChange={setNode} />
       {!plan && (error ? <ErrorNote error={error} /> : <Loading text="Planning" />)}
       {plan && (
         <Note tone={plan.way === "restart" || plan.to_rented || plan.loses_usb ? "warn" : "quiet"}>
           <p>
-            <strong>It moves to {plan.to}.</strong> {WAYS[plan.way]} About {bytes(plan.disk_bytes + plan.image_bytes + plan.memory_bytes)}{" "}
-            are sent.
+            <strong>The VM will move to {plan.to}.</strong> {WAYS[plan.way]} About{" "}
+            {bytes(plan.disk_bytes + plan.image_bytes + plan.memory_bytes)} will be transferred.
           </p>
-          {plan.to_rented && <p>That machine is rented: its provider can read the VM, and the VM reaches no other VM there.</p>}
+          {plan.to_rented && <p>This is a rented machine. Its provider can read the VM, and the VM cannot reach other VMs from there.</p>}
           {plan.why && (
             <p>
               <Prose text={capital(plan.why)} />

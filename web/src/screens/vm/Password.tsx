@@ -9,18 +9,18 @@ export function Password({ vm, onClose }: VmDialog) {
   const set = async () => {
     const { password_hash } = await command<{ password_hash: string }>("login", { password });
     const { user } = await request<{ user: string }>("POST", path`/v1/vms/${vm.id}/password`, { password_hash });
-    toast(`The user ${user} has the new password.`);
+    toast(`Password changed for the user ${user}.`);
   };
   return (
-    <FormDialog title={`Password of ${vm.name}`} action="Set password" disabled={password.trim() === ""} onClose={onClose} onSubmit={set}>
+    <FormDialog title={`Password for ${vm.name}`} action="Set password" disabled={password.trim() === ""} onClose={onClose} onSubmit={set}>
       <TextField
         label="New password"
         type={shown ? "text" : "password"}
-        hint={`For the user ${vm.user ?? "ppn"} at the console. It works at once.`}
+        hint={`The console password for the user ${vm.user ?? "ppn"}. The change takes effect immediately.`}
         value={password}
         onInput={setPassword}
       />
-      <Checkbox label="Show what I type" checked={shown} onChange={setShown} />
+      <Checkbox label="Show password" checked={shown} onChange={setShown} />
     </FormDialog>
   );
 }

@@ -18,16 +18,21 @@ function Stop({ vm, onClose }: VmDialog) {
   return (
     <FormDialog
       title={`Stop ${vm.name}`}
-      action={cut ? "Cut the power" : "Stop"}
+      action={cut ? "Force stop" : "Stop"}
       danger={cut}
       onClose={onClose}
       onSubmit={() => request("POST", path`/v1/vms/${vm.id}/${cut ? "kill" : "stop"}`, {})}
     >
       <p>
-        It is asked to shut down, and loses its power if it is not off after {vm.windows ? "15 minutes" : "a minute"}. It stays off until
-        somebody starts it.
+        PPN asks the VM to shut down, and powers it off if it is still running after {vm.windows ? "15 minutes" : "a minute"}. The VM stays
+        off until you start it again.
       </p>
-      <Checkbox label="Cut the power at once" hint="If it hangs. What it has not saved is lost." checked={cut} onChange={setCut} />
+      <Checkbox
+        label="Power off immediately"
+        hint="Use this if the VM is not responding. Unsaved data will be lost."
+        checked={cut}
+        onChange={setCut}
+      />
     </FormDialog>
   );
 }
@@ -39,7 +44,7 @@ export function Restart({ vm, onClose }: VmDialog) {
   const restart = useSession().right === "person" ? () => request("POST", url, { id: newId() }) : () => run(url);
   return (
     <FormDialog title={`Restart ${vm.name}`} action="Restart" onClose={onClose} onSubmit={restart}>
-      <p>It shuts down and starts again. Meanwhile nobody reaches it.</p>
+      <p>The VM will be unavailable while it shuts down and starts again.</p>
       <TaskProgress task={task} />
     </FormDialog>
   );

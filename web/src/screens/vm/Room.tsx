@@ -31,7 +31,7 @@ export function GrowDisk({ vm, onClose }: VmDialog) {
   const grow = async () => {
     await change(vm, { disk_bytes: gibBytes(size) });
     if (restart) await request("POST", path`/v1/vms/${vm.id}/restart`, { id: newId() });
-    toast(`The disk of ${vm.name} now has ${bytes(gibBytes(size))}. ${growthText(vm)}`);
+    toast(`The disk of ${vm.name} is now ${bytes(gibBytes(size))}. ${growthText(vm)}`);
   };
   return (
     <FormDialog title={`Grow the disk of ${vm.name}`} action="Grow" disabled={gibBytes(size) === present} onClose={onClose} onSubmit={grow}>
@@ -44,10 +44,12 @@ export function GrowDisk({ vm, onClose }: VmDialog) {
         step="any"
         value={size}
         onInput={setSize}
-        hint={`The disk has ${bytes(present)} now, including its system.${free}`}
+        hint={`The current size is ${bytes(present)}, including the operating system.${free}`}
       />
-      <p>{growthText(vm)} A disk can never shrink again.</p>
-      {growsAtBoot && <Checkbox label="Restart it now" hint="Nobody reaches it meanwhile." checked={restart} onChange={setRestart} />}
+      <p>{growthText(vm)} You cannot shrink the disk later.</p>
+      {growsAtBoot && (
+        <Checkbox label="Restart it now" hint="The VM is unavailable while it restarts." checked={restart} onChange={setRestart} />
+      )}
     </FormDialog>
   );
 }
@@ -63,7 +65,7 @@ export function Room({ vm }: { vm: Vm }) {
     </Opens>
   );
   return (
-    <Card title="Room" actions={useMay().operate && !isOutOfReach(vm) && grow}>
+    <Card title="Disk space" actions={useMay().operate && !isOutOfReach(vm) && grow}>
       {usage ? (
         <div class="stack room">
           <p>
@@ -71,11 +73,11 @@ export function Room({ vm }: { vm: Vm }) {
           </p>
           <UsageMeter usage={usage} />
           {isShare(vm) && usage.grows_live && isShort && (
-            <p class="hint">Deleted files still take room. To free it, press “Empty the recycle bins”, and then “Remove old versions”.</p>
+            <p class="hint">Deleted files still use disk space. To free it, select “Empty the recycle bins”, then “Remove old versions”.</p>
           )}
         </div>
       ) : (
-        <p class="muted">Its disk has {bytes(vm.disk_bytes ?? 0)}. It has not reported how full that is.</p>
+        <p class="muted">The disk size is {bytes(vm.disk_bytes ?? 0)}. The VM has not reported how much is in use.</p>
       )}
     </Card>
   );

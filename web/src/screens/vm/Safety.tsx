@@ -33,14 +33,14 @@ function Protect({ vm, onClose }: VmDialog) {
   return (
     <FormDialog
       title={`Protect ${vm.name}`}
-      action={form.on ? "Save" : "Delete the copy"}
+      action={form.on ? "Save" : "Delete the replica"}
       danger={!form.on}
       onClose={onClose}
       onSubmit={() => request("POST", path`/v1/vms/${vm.id}/protect`, body)}
     >
       <Checkbox
-        label="Keep a copy on a second machine"
-        hint="If its machine dies, the VM can start from the copy."
+        label="Keep a replica on a second machine"
+        hint="If the VM’s machine fails, the VM can start from the replica."
         checked={form.on}
         onChange={set("on")}
       />
@@ -48,32 +48,34 @@ function Protect({ vm, onClose }: VmDialog) {
         <>
           <div class="fields">
             <Select
-              label="Where"
+              label="Replica machine"
               value={form.node}
               options={machineOptions(others, "Automatic")}
               hint={holderLimit(form.node, others)}
               onChange={set("node")}
             />
-            <Select label="Updated" value={form.every} options={[["0", "Automatic"], ...intervals]} onChange={set("every")} />
+            <Select label="Update interval" value={form.every} options={[["0", "Automatic"], ...intervals]} onChange={set("every")} />
           </div>
           {!vm.private && (
             <Checkbox
-              label="A rented machine may hold it"
-              hint={vm.encrypted ? "It cannot read or run the copy." : "Its provider can read the copy."}
+              label="Allow the replica on a rented machine"
+              hint={
+                vm.encrypted ? "A rented machine cannot read or run an encrypted replica." : "The hosting provider can read the replica."
+              }
               checked={form.rented}
               onChange={set("rented")}
             />
           )}
           <Checkbox
-            label="Restart it there without me"
-            hint="It needs three machines. If your switch or router fails, this VM stands still until they hear each other again."
+            label="Fail over automatically"
+            hint="Requires three machines. If your switch or router fails, this VM is frozen until the machines can reach each other again."
             checked={form.elsewhere}
             onChange={set("elsewhere")}
           />
         </>
       ) : (
         <Note tone="warn">
-          If {vm.node} dies, {vm.name} can then come back only from a backup.
+          If {vm.node} fails, {vm.name} can only be recovered from a backup.
         </Note>
       )}
     </FormDialog>
@@ -90,21 +92,65 @@ function remark(text: string | undefined, advice: Advice | undefined, lead = "")
   );
 }
 
-const FAILED = "the last try failed: ";
+const FAILED = "the last attempt failed: ";
 
-export function Safety({ vm }: { vm: Vm }) {
+function SafetyFacts({ vm }: { vm: Vm }) {
   const now = useNow();
-  const may = useMay().operate && !isOutOfReach(vm);
   const keys = useEncryption(vm.encrypted === true).data;
   const { machines } = usePool();
   const needs = hasCopy(vm) && !vm.copy_down && (holderLimit(vm.copy_node, machines) ?? copyNeeds(vm, keys));
+  return (
+    <Facts
+      rows={[
+        [
+          "Replica",
+          <>
+            <Badge {...copyAge(vm, now)} />
+            {remark(vm.copy_note, vm.copy_note_advice)}
+          </>,
+        ],
+        ["Synchronous replication", vm.sync === true && <SyncState vm={vm} />],
+        [
+          "Backup",
+          <>
+            {capital(ago(vm.backup_unix_ms, now))}
+            {vm.no_backup && " (excluded from the schedule)"}
+            {remark(vm.backup_note, vm.backup_note_advice, FAILED)}
+          </>,
+        ],
+        [
+          "Restore test",
+          Boolean(vm.backup_unix_ms) && (
+            <>
+              {capital(ago(vm.proof_unix_ms, now))}
+              {vm.proof_app && ": the app responded"}
+              {remark(vm.proof_note, vm.proof_note_advice, FAILED)}
+            </>
+          ),
+        ],
+        [
+          `If ${vm.node} fails`,
+          !isOutOfReach(vm) && (
+            <>
+              {needs || fate(vm)}
+              {vm.restart_elsewhere && remark(vm.keeper_note, undefined)}
+            </>
+          ),
+        ],
+      ]}
+    />
+  );
+}
+
+export function Safety({ vm }: { vm: Vm }) {
+  const may = useMay().operate && !isOutOfReach(vm);
   const update = async () => {
     await request("POST", path`/v1/vms/${vm.id}/copy`, {});
-    toast("The copy is being updated.");
+    toast("Updating the replica.");
   };
   return (
     <Card
-      title="Copy and backup"
+      title="Replica and backup"
       actions={
         may && (
           <Opens small icon="safe" dialog={(close) => <Protect vm={vm} onClose={close} />}>
@@ -113,49 +159,11 @@ export function Safety({ vm }: { vm: Vm }) {
         )
       }
     >
-      <Facts
-        rows={[
-          [
-            "Copy",
-            <>
-              <Badge {...copyAge(vm, now)} />
-              {remark(vm.copy_note, vm.copy_note_advice)}
-            </>,
-          ],
-          ["Every save", vm.sync === true && <SyncState vm={vm} />],
-          [
-            "Backup",
-            <>
-              {capital(ago(vm.backup_unix_ms, now))}
-              {vm.no_backup && ", and the schedule leaves it out"}
-              {remark(vm.backup_note, vm.backup_note_advice, FAILED)}
-            </>,
-          ],
-          [
-            "Proof",
-            Boolean(vm.backup_unix_ms) && (
-              <>
-                {capital(ago(vm.proof_unix_ms, now))}
-                {vm.proof_app && ": the app answers"}
-                {remark(vm.proof_note, vm.proof_note_advice, FAILED)}
-              </>
-            ),
-          ],
-          [
-            `If ${vm.node} dies`,
-            !isOutOfReach(vm) && (
-              <>
-                {needs || fate(vm)}
-                {vm.restart_elsewhere && remark(vm.keeper_note, undefined)}
-              </>
-            ),
-          ],
-        ]}
-      />
+      <SafetyFacts vm={vm} />
       <div class="row">
         {may && hasCopy(vm) && !vm.copy_down && (
           <Button small onClick={update}>
-            Update the copy now
+            Update the replica now
           </Button>
         )}
         <SyncButton vm={vm} />

@@ -22,7 +22,7 @@ export interface Snapshot {
   copied?: boolean;
 }
 
-const TAKEN = { frozen: "its files saved", running: "while it ran", stopped: "while it was off" };
+const TAKEN = { frozen: "taken with files flushed to disk", running: "taken while running", stopped: "taken while stopped" };
 
 export function useSnapshots(vm: Vm) {
   const ended = usePool().tasks.find((task) => task.finished && task.vm_id === vm.id);
@@ -44,7 +44,7 @@ function Take({ vm, taken, onClose }: VmDialog & { taken: Snapshot[] }) {
         required
         value={name}
         onInput={setName}
-        hint="It keeps the disk as it is now, and not the memory. The VM runs on."
+        hint="A snapshot saves the current state of the disk, but not the memory. The VM keeps running."
       />
       <TaskProgress task={task} />
     </FormDialog>
@@ -56,14 +56,15 @@ function Revert({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
   const [on] = useState(isOn(vm));
   const revert = async () => {
     await run(path`/v1/vms/${vm.id}/snapshots/${snapshot.name}/revert`);
-    toast(`${vm.name} is back at ${snapshot.name}.`);
+    toast(`Reverted ${vm.name} to ${snapshot.name}.`);
   };
   return (
     <FormDialog title={`Revert ${vm.name} to ${snapshot.name}`} action="Revert" onClose={onClose} onSubmit={revert}>
       <p>
-        {on ? "The VM shuts down, and starts again with" : "The VM gets back"} its disk of {dateTime(snapshot.created_unix_ms)}.
+        {on ? "The VM will shut down and start again with" : "The VM will revert to"} its disk as it was on{" "}
+        {dateTime(snapshot.created_unix_ms)}.
       </p>
-      <p>Its present disk is kept as a new snapshot, so you can undo this.</p>
+      <p>The current disk is saved as a new snapshot, so you can undo this.</p>
       <TaskProgress task={task} />
     </FormDialog>
   );
@@ -71,7 +72,7 @@ function Revert({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
 
 function Browse({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
   return (
-    <Dialog title={`Files of ${snapshot.name}`} wide onClose={onClose}>
+    <Dialog title={`Files in ${snapshot.name}`} wide onClose={onClose}>
       <Files route={path`/v1/vms/${vm.id}/snapshots/${snapshot.name}`} top={vm.name} back={{ vm: vm.id, snapshot: snapshot.name }} />
     </Dialog>
   );
@@ -88,7 +89,7 @@ function Remove({ vm, snapshot, onClose }: VmDialog & { snapshot: Snapshot }) {
       onSubmit={() => run(path`/v1/vms/${vm.id}/snapshots/${snapshot.name}/remove`)}
     >
       <p>
-        You can then never go back to {dateTime(snapshot.created_unix_ms)}. The present disk of {vm.name} does not change.
+        You will no longer be able to revert to {dateTime(snapshot.created_unix_ms)}. The current disk of {vm.name} does not change.
       </p>
       <TaskProgress task={task} />
     </FormDialog>
@@ -108,7 +109,9 @@ export function Snapshots({ vm }: { vm: Vm }) {
     <Card title="Snapshots" actions={operate && take}>
       <ErrorNote error={error} />
       {!data && !error && <Loading />}
-      {data?.snapshots.length === 0 && <p class="muted">None yet. One that is taken before an update leads back in seconds.</p>}
+      {data?.snapshots.length === 0 && (
+        <p class="muted">No snapshots yet. Take one before an update so that you can roll back in seconds.</p>
+      )}
       {data && data.snapshots.length > 0 && (
         <ul class="rows">
           {[...data.snapshots].reverse().map((snapshot) => (
@@ -117,7 +120,7 @@ export function Snapshots({ vm }: { vm: Vm }) {
                 <strong>{snapshot.name}</strong>
                 <span class="hint">
                   {dateTime(snapshot.created_unix_ms)}, {TAKEN[snapshot.guest]}
-                  {hasCopy(vm) && (snapshot.copied ? "; also in the copy" : "; not in the copy yet")}
+                  {hasCopy(vm) && (snapshot.copied ? "; replicated" : "; not replicated yet")}
                 </span>
               </div>
               {operate && (
@@ -126,7 +129,7 @@ export function Snapshots({ vm }: { vm: Vm }) {
                     <Opens
                       small
                       disabled={disabled}
-                      label={`Files of ${snapshot.name}`}
+                      label={`Files in ${snapshot.name}`}
                       dialog={(close) => <Browse vm={vm} snapshot={snapshot} onClose={close} />}
                     >
                       Files

@@ -13,7 +13,7 @@ function Running({ task }: { task: Task }) {
   const cancellable = useMay().operate && task.cancellable && task.state === "running";
   return (
     <Card
-      title={`${capital(task.kind)} under way`}
+      title={`${capital(task.kind)} in progress`}
       actions={
         cancellable && (
           <Button small onClick={cancel}>
@@ -37,8 +37,15 @@ export function Thaw({ vm, onClose }: VmDialog) {
       onClose={onClose}
       onSubmit={() => request("POST", path`/v1/vms/${vm.id}/thaw`)}
     >
-      <p>If the machine with its copy is on, {vm.name} may run there already. What it writes here is then set aside later.</p>
-      {sync && <p>The third machine, its witness, must be off too. Otherwise a takeover may wrongly say that nothing was lost.</p>}
+      <p>
+        If the replica’s machine is on, {vm.name} may already be running there. In that case, any changes made here after thawing will later
+        be set aside.
+      </p>
+      {sync && (
+        <p>
+          The third machine, which acts as the witness, must also be off. Otherwise, a failover may wrongly report that no data was lost.
+        </p>
+      )}
     </FormDialog>
   );
 }
@@ -67,7 +74,7 @@ export function State({ vm }: { vm: Vm }) {
           <Prose text={note.text} advice={note.advice} /> {vm.state === "lost" && <a href={href("machines", vm.node)}>Go to {vm.node}</a>}
         </Note>
       )}
-      {pending && <Note>It gets {pending} when you restart it here. A reboot inside the VM is not enough.</Note>}
+      {pending && <Note>The VM will have {pending} after you restart it here. Rebooting from inside the VM is not enough.</Note>}
       {last?.state === "failed" && (
         <Note tone="warn">
           The last {last.kind} failed: <Prose text={last.error?.message ?? ""} advice={last.error} />

@@ -1,4 +1,4 @@
-// Synchronous replication, which the page calls "Copy every save".
+// Synchronous replication.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { path, request } from "../../api/client";
@@ -33,20 +33,22 @@ function Explanation({ vm }: { vm: Vm }) {
   return (
     <>
       <p>
-        Each save waits until it is on {holder} too. If {vm.node} dies, the copy has all that {vm.name} had saved to its disk.{" "}
+        With synchronous replication, a save completes only once it has reached {holder} as well. If {vm.node} fails, the replica has
+        everything that {vm.name} had saved to its disk.{" "}
         {isShare(vm)
-          ? "Shared folders then save each file at once, unless their Overview says otherwise. Renaming and deleting follow about two seconds later."
-          : "Databases save at once. Some programs leave a file in memory for about half a minute, and that is lost as in a power cut."}
+          ? "Shared folders write each file to disk immediately, unless their Overview tab says otherwise. Renames and deletions follow about two seconds later."
+          : "Databases write to disk immediately. Some programs keep changes in memory for about 30 seconds, and those changes are lost, just as in a power cut."}
       </p>
       <p>
-        Saving gets slower. PPN measures the two machines {hasCopy(vm) ? "now" : "once the first copy is made"}, and shows by how much, or
-        that they are too slow. Both should have a network cable. If another machine has only Wi-Fi, choose the place of the copy under{" "}
-        {vm.app && "VM details, "}Protect, so that it stays there.
+        Saving becomes slower. PPN measures the speed of the two machines {hasCopy(vm) ? "now" : "once the replica has been created"} and
+        shows the expected slowdown, or warns you if they are too slow. Both machines should use wired Ethernet. If another machine has only
+        Wi-Fi, select the replica’s machine under {vm.app && "VM details › "}Protect so that the replica stays on a wired machine.
       </p>
       <Note tone="warn">
-        If the machine with the copy is gone, {vm.name} waits a moment and goes on alone, and Home tells you. With three or more machines,
-        it tells a third one first: if your switch or router fails, it stands still until they hear each other again. After a power cut it
-        then starts only when one of those two is on as well.
+        If the replica’s machine goes down, {vm.name} pauses briefly, then continues without it, and a warning appears on the Home screen.
+        In a pool of three or more machines, a third machine must be notified first. If your switch or router fails, the VM is therefore
+        frozen until the machines can reach each other again. After a power cut, the VM starts only once the replica’s machine or the third
+        machine is also on.
       </Note>
     </>
   );
@@ -63,7 +65,7 @@ export function SyncDialog({ vm: before, onClose }: VmDialog) {
     setAnswer(changed.vm);
     return "stay";
   };
-  const title = `Copy every save of ${vm.name}`;
+  const title = `Synchronous replication for ${vm.name}`;
   if (answer)
     return (
       <Dialog title={title} onClose={onClose}>
@@ -78,12 +80,17 @@ export function SyncDialog({ vm: before, onClose }: VmDialog) {
       </Dialog>
     );
   return (
-    <FormDialog title={title} action={wanted ? "Switch on" : "Switch off"} onSubmit={submit} onClose={onClose}>
+    <FormDialog title={title} action={wanted ? "Turn on" : "Turn off"} onSubmit={submit} onClose={onClose}>
       {wanted ? <Explanation vm={vm} /> : <SyncState vm={vm} />}
       {!wanted && (
-        <p>Without it, saving is faster, and the copy still gets its regular updates. If {vm.node} dies, the latest changes are lost.</p>
+        <p>
+          Without synchronous replication, saving is faster and the replica is still updated regularly. If {vm.node} fails, the latest
+          changes are lost.
+        </p>
       )}
-      {!wanted && vm.sync_state === "waiting" && <Note tone="warn">This does not end the present wait. Home says how to go on.</Note>}
+      {!wanted && vm.sync_state === "waiting" && (
+        <Note tone="warn">Turning this off does not unblock the writes that are already waiting. See the Home screen for next steps.</Note>
+      )}
     </FormDialog>
   );
 }
@@ -92,17 +99,17 @@ export function SyncButton({ vm }: { vm: Vm }) {
   if (!useMay().operate || isOutOfReach(vm)) return null;
   const retry = async () => {
     await request("POST", path`/v1/vms/${vm.id}/protect`, { sync: true });
-    toast("PPN tries again now.");
+    toast("Retrying synchronisation.");
   };
   return (
     <>
       {mayRetrySync(vm) && (
         <Button small onClick={retry}>
-          Try to get in step now
+          Retry sync now
         </Button>
       )}
       <Opens small dialog={(close) => <SyncDialog vm={vm} onClose={close} />}>
-        {vm.sync ? "Stop copying every save" : "Copy every save"}
+        {vm.sync ? "Turn off synchronous replication" : "Turn on synchronous replication"}
       </Opens>
     </>
   );
@@ -112,7 +119,7 @@ export function SyncButton({ vm }: { vm: Vm }) {
 export function SyncCard({ vm, children }: { vm: Vm; children: ComponentChildren }) {
   if (usePool().machines.length < 2 && !vm.sync) return null;
   return (
-    <Card title="Every save on two machines">
+    <Card title="Synchronous replication">
       <SyncState vm={vm} />
       {children}
       <div class="row">

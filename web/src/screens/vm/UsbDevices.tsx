@@ -41,7 +41,7 @@ export function PluggedDevices({ vm, onAttached }: { vm: Vm; onAttached: () => v
       )}
       <div class="row">
         <Button small onClick={reload}>
-          Look again
+          Refresh
         </Button>
       </div>
     </>
@@ -50,9 +50,9 @@ export function PluggedDevices({ vm, onAttached }: { vm: Vm; onAttached: () => v
 
 function Attach({ vm, onClose }: VmDialog) {
   return (
-    <Dialog title={`USB devices of ${vm.node}`} onClose={onClose}>
+    <Dialog title={`USB devices on ${vm.node}`} onClose={onClose}>
       <p class="muted">
-        {vm.name} has the device only while it runs on {vm.node}.
+        {vm.name} can only use the device while running on {vm.node}.
       </p>
       <PluggedDevices vm={vm} onAttached={onClose} />
     </Dialog>
@@ -65,7 +65,7 @@ export function Detach({ vm, device, text, onClose }: VmDialog & { device: UsbDe
   };
   return (
     <FormDialog title={`Detach ${device.name}`} action="Detach" onClose={onClose} onSubmit={detach}>
-      <p>{text ?? `For ${vm.name} this is as if you pulled the plug. If it is a disk, eject it there first.`}</p>
+      <p>{text ?? `This is the same as unplugging the device from ${vm.name}. If it is a disk, eject it inside the VM first.`}</p>
     </FormDialog>
   );
 }
@@ -83,7 +83,11 @@ export function UsbDevices({ vm, open }: { vm: Vm; open: boolean }) {
   );
   return (
     <Card title="USB devices" actions={own && open && attach}>
-      {devices.length === 0 && <p class="muted">None. It can have a licence dongle or a label printer that is plugged into {vm.node}.</p>}
+      {devices.length === 0 && (
+        <p class="muted">
+          No devices are attached. You can attach a device, such as a licence dongle or label printer, that is plugged into {vm.node}.
+        </p>
+      )}
       {devices.length > 0 && (
         <ul class="rows">
           {devices.map((device) => {

@@ -52,7 +52,7 @@ function VmCards({ vm, first, closed }: { vm: Vm; first: string | undefined; clo
       )}
       {operate && closed && (
         <Note>
-          {vm.name} is sealed, so its consoles, password, files, clones and settings are closed here. {closed}
+          {vm.name} is sealed, so you cannot access its consoles, password, files, clones or settings from here. {closed}
         </Note>
       )}
       {operate && !closed && <Console vm={vm} first={first} reachable={here} />}
@@ -81,7 +81,7 @@ export function VmScreen({ route: [key = "", ...rest] }: { route: string[] }) {
       <Page title={key} back={back}>
         <Empty
           icon="search"
-          title="The pool has no such VM"
+          title="VM not found"
           actions={
             <LinkButton icon="trash" href={href("settings", "trash")}>
               Look in the trash
@@ -95,7 +95,7 @@ export function VmScreen({ route: [key = "", ...rest] }: { route: string[] }) {
   const here = !isOutOfReach(vm);
   const takeover = vm.state === "lost" && hasCopy(vm) && (
     <Opens kind="primary" dialog={(close) => <TakeoverDialog node={vm.node} onClose={close} />}>
-      Take over
+      Fail over
     </Opens>
   );
   const overview = Boolean(vm.app) && rest.length === 0;

@@ -3,18 +3,18 @@ import { capital } from "../../lib/format";
 
 /** How a device of the VM is, in a word and, if the owner has to act, a sentence. */
 export function usbState(vm: Vm, device: UsbDevice): { tone: "good" | "warn" | "quiet"; word: string; hint?: string } {
-  if (vm.state === "lost") return { tone: "quiet", word: "Not known" };
+  if (vm.state === "lost") return { tone: "quiet", word: "Unknown" };
   switch (device.state) {
     case "attached":
       return { tone: "good", word: "Attached" };
     case "waiting":
-      return { tone: "quiet", word: "Attached when it runs" };
+      return { tone: "quiet", word: "Attaches at start" };
     case "unplugged":
       return { tone: "warn", word: "Not plugged in", hint: `Plug it into ${device.node}${device.port && `, at port ${device.port}`}.` };
     case "elsewhere":
-      return { tone: "warn", word: `On ${device.node}`, hint: `The VM gets it again when it is back on ${device.node}.` };
+      return { tone: "warn", word: `On ${device.node}`, hint: `The device is reattached when the VM returns to ${device.node}.` };
     case "needs-restart":
-      return { tone: "warn", word: "Needs a restart", hint: "Restart the VM on this page. A reboot inside it is not enough." };
+      return { tone: "warn", word: "Needs a restart", hint: "Restart the VM from this page. Rebooting from inside the VM is not enough." };
     default:
       return { tone: "warn", word: "Not attached", hint: capital(vm.usb_note ?? "") };
   }
@@ -29,7 +29,7 @@ export function usbKey(vm: Vm, device: UsbDevice): string {
 
 /** Why the VM cannot get this device, or undefined. */
 export function usbObstacle(vm: Vm, device: PluggedDevice): string | undefined {
-  if (device.vm !== undefined) return device.vm_id === vm.id ? "This VM has it." : `${device.vm} has it.`;
+  if (device.vm !== undefined) return device.vm_id === vm.id ? "Attached to this VM." : `Attached to ${device.vm}.`;
   return device.refusal === undefined ? undefined : capital(device.refusal);
 }
 

@@ -24,11 +24,11 @@ export function sizeText({ vcpus = 1, memory_bytes, disk_bytes }: Pick<Vm, "vcpu
 }
 
 export function growthText(vm: Vm): string {
-  if (vm.disk_usage?.grows_live) return "People can work on, and have the new room in about a minute.";
-  if (vm.windows) return "To use the new room, choose Extend Volume in its Disk Management.";
+  if (vm.disk_usage?.grows_live) return "The extra space is available in about a minute, without interrupting anyone’s work.";
+  if (vm.windows) return "To use the extra space, choose Extend Volume in Windows Disk Management.";
   return vm.no_cloud_init || vm.from_iso
-    ? "To use the new room, extend the volume inside the VM."
-    : "It gets the new room when it next starts.";
+    ? "To use the extra space, extend the volume inside the VM."
+    : "The extra space is available the next time the VM starts.";
 }
 
 /** Why it is in its state, unless that needs no words. */
@@ -43,30 +43,37 @@ export function stateNote(vm: Vm, problems: readonly Problem[] = []): { tone: To
   switch (vm.state) {
     case "lost":
       if (problems.some(({ code, subject }) => code === "disk-locked" && subject.name === vm.node))
-        return note("bad", `The disk of its machine ${vm.node} is locked, and the VM on it is whole. Home says how to go on.`);
+        return note("bad", `The disk of the machine ${vm.node} is locked, but this VM is intact. See the Home screen for next steps.`);
       if (problems.some(({ code, subject }) => code === "disk-missing" && subject.name === vm.node))
-        return note("bad", `Its machine ${vm.node} lacks the disk that has this VM. Home says how to go on.`);
+        return note("bad", `The disk that stores this VM is missing from the machine ${vm.node}. See the Home screen for next steps.`);
       if (problems.some(({ code, subject }) => ["out-of-power", "silent-since-cut"].includes(code) && subject.name === vm.node))
-        return note("bad", `Its machine ${vm.node} is not back from a power cut. Home says how to go on.`);
+        return note("bad", `The machine ${vm.node} has not come back after a power cut. See the Home screen for next steps.`);
       return note(
         "bad",
-        `Its machine ${vm.node} does not answer. The VM was last seen ${vm.last_state ?? "there"}. Switch that machine on${hasCopy(vm) ? ", or start the VM from its copy" : ""}.`,
+        `The machine ${vm.node} is not responding. The VM was last seen ${vm.last_state ?? "there"}. Turn the machine on${hasCopy(vm) ? ", or start the VM from its replica" : ""}.`,
       );
     case "unknown":
-      return note("warn", `${vm.node} has a newer PPN than this machine. Upgrade this one.`);
+      return note("warn", `${vm.node} runs a newer version of PPN than the machine that serves this web UI. Upgrade the older machine.`);
     case "failed":
-      return note("bad", said || "It failed.", "Remove the cause, then start it again.");
+      return note("bad", said || "The VM has failed.", "Fix the cause, then start the VM again.");
     case "damaged":
-      return note("bad", "PPN cannot read the record of this VM. Its disk is not damaged.", said);
+      return note("bad", "PPN cannot read this VM’s configuration record. Its disk is not damaged.", said);
     case "waiting":
-      return note("warn", vm.locked ? "It starts as soon as its machine has the key." : "It starts by itself as soon as it can.", said);
+      return note(
+        "warn",
+        vm.locked
+          ? "The VM will start as soon as its machine has the encryption key."
+          : "The VM will start automatically as soon as it can.",
+        said,
+      );
     case "paused":
-      return note("warn", "It stands still, and loses nothing.", said);
+      return note("warn", "The VM is paused. No data has been lost.", said);
     case "running":
-      if (vm.sync_state === "waiting") return note("bad", "It cannot save until another machine answers. Home says how to go on.");
-      if (appFails(vm)) return note("bad", "The VM runs, but its app does not answer.", said || "A restart may help.");
+      if (vm.sync_state === "waiting")
+        return note("bad", "The VM cannot write to its disk until another machine responds. See the Home screen for next steps.");
+      if (appFails(vm)) return note("bad", "The VM is running, but its app is not responding.", said || "A restart may help.");
       if (vm.problem) return note("warn", said);
-      return vm.ready === false && !vm.no_cloud_init ? note("busy", "Its first boot has not finished yet.") : undefined;
+      return vm.ready === false && !vm.no_cloud_init ? note("busy", "The VM is still completing its first boot.") : undefined;
     default:
       return said ? note("quiet", said) : undefined;
   }
@@ -82,30 +89,36 @@ export function copyAge(vm: Vm, now: number): Shown {
     };
   if ((vm.copy ?? "off") === "off") return { tone: "quiet", word: "Switched off" };
   if (vm.copy_state === "first")
-    return { tone: "busy", word: `On its way to ${where}${vm.copy_left_s ? `, about ${duration(vm.copy_left_s * 1000)} left` : ""}` };
+    return { tone: "busy", word: `Copying to ${where}${vm.copy_left_s ? `, about ${duration(vm.copy_left_s * 1000)} left` : ""}` };
   if (vm.copy_state === "damaged") return { tone: "bad", word: `Damaged on ${where}` };
   return { tone: "warn", word: "None yet" };
 }
 
 /** The state of synchronous replication. The texts lack their capital and their full stop. */
 export function syncState(vm: Vm): Shown & { texts: string[] } {
-  const risk = `if ${vm.node} dies, the latest changes are lost`;
+  const risk = `the latest changes are lost if ${vm.node} fails`;
   const shown = (tone: Tone, word: string, ...texts: (string | false | undefined)[]) => ({
     tone,
     word,
-    texts: [...texts, vm.sync_cost ?? "its cost is measured when it runs and has a copy"].filter((text) => typeof text === "string"),
+    texts: [...texts, vm.sync_cost ?? "the slowdown will be measured once the VM is running and has a replica"].filter(
+      (text) => typeof text === "string",
+    ),
   });
-  if (!vm.sync) return { tone: "quiet", word: "Not copied at once", texts: hasCopy(vm) && !isOutOfReach(vm) ? [risk] : [] };
+  if (!vm.sync) return { tone: "quiet", word: "Off", texts: hasCopy(vm) && !isOutOfReach(vm) ? [risk] : [] };
   if (inStep(vm) && vm.windows && vm.encrypted) {
-    return shown("warn", "Partly in step", "an encrypted Windows VM may still lose what a database has saved since the copy's last update");
+    return shown(
+      "warn",
+      "Partly in sync",
+      "an encrypted Windows VM may still lose database writes made since the replica was last updated",
+    );
   }
-  if (inStep(vm) && vm.sync_unflushed) return shown("warn", "Partly in step", "the app does not save files at once");
+  if (inStep(vm) && vm.sync_unflushed) return shown("warn", "Partly in sync", "the app does not write files to disk immediately");
   if (inStep(vm)) {
-    const unwitnessed = "without a third machine as its witness, a takeover gives only the last second that is certain";
+    const unwitnessed = "without a third machine as a witness, a failover can only confirm that the data is complete up to a specific time";
     return shown(
       "good",
-      "In step",
-      `every save is on ${vm.node} and on ${vm.copy_node ?? ""}`,
+      "In sync",
+      `every save is stored on both ${vm.node} and ${vm.copy_node ?? ""}`,
       !vm.sync_witnessed && unwitnessed,
       !vm.restart_elsewhere && vm.keeper_note,
     );
@@ -113,18 +126,22 @@ export function syncState(vm: Vm): Shown & { texts: string[] } {
   const slow = vm.sync_overdue ? "warn" : "busy";
   switch (vm.state === "lost" ? "unknown" : vm.sync_state) {
     case "idle":
-      return shown("quiet", "Copied whenever it runs");
+      return shown("quiet", "Syncs when running");
     case "off":
     case "catching-up":
-      return shown(slow, "Catching up", `until that is done, ${risk}`);
+      return shown(slow, "Catching up", `until this finishes, ${risk}`);
     case "paused":
-      return shown(slow, "Paused for other work", `until that is done, ${risk}`);
+      return shown(slow, "Paused for another task", `until the task finishes, ${risk}`);
     case "degraded":
-      return shown("warn", "Not in step", vm.sync_note, risk);
+      return shown("warn", "Out of sync", vm.sync_note, risk);
     case "waiting":
-      return shown("bad", "Waits for another machine", vm.sync_note);
+      return shown("bad", "Waiting for a machine", vm.sync_note);
     default:
-      return { tone: "warn", word: "Not known", texts: vm.state === "lost" ? ["a takeover first shows what the copy has"] : [] };
+      return {
+        tone: "warn",
+        word: "Unknown",
+        texts: vm.state === "lost" ? ["you can review the state of the replica before you fail over"] : [],
+      };
   }
 }
 
@@ -133,15 +150,21 @@ export const mayRetrySync = (vm: Vm): boolean => vm.sync_state === "degraded" &&
 
 /** What becomes of it if its machine dies. */
 export function fate(vm: Vm): string {
-  if (hasCopy(vm) && vm.copy_down) return `Its copy helps only when ${vm.copy_node ?? ""} is back`;
-  if (vm.has_keepers) return "It restarts from its copy by itself";
-  return hasCopy(vm) ? "You start it from its copy" : vm.backup_unix_ms ? "You restore its backup" : "It is lost";
+  if (hasCopy(vm) && vm.copy_down) return `Failover is not possible until ${vm.copy_node ?? ""} is back`;
+  if (vm.has_keepers) return "The VM restarts from its replica automatically";
+  return hasCopy(vm)
+    ? "You can start the VM from its replica"
+    : vm.backup_unix_ms
+      ? "You can restore the VM from a backup"
+      : "The VM is lost";
 }
 
 /** What follows from a copy on this machine, if it runs no VMs. */
 export function holderLimit(name: string | undefined, machines: readonly Machine[]): string | undefined {
   const holder = machines.find((machine) => machine.name === name);
-  return holder && !runsVms(holder) ? `${holder.name} runs no VMs, so a takeover first moves the copy to a machine that does` : undefined;
+  return holder && !runsVms(holder)
+    ? `${holder.name} does not run VMs, so a failover first moves the replica to a machine that does`
+    : undefined;
 }
 
 /** Where people find a published port. Only an address of the usual form, at a usual web port, becomes a link. */

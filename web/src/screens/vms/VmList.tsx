@@ -47,13 +47,13 @@ export function VmTable({ vms }: { vms: readonly Vm[] }) {
             <th class="roomy-only">Size</th>
             <th class="wide-only">Disk</th>
             <th class="roomy-only">Address</th>
-            <th class="wide-only">Copy</th>
+            <th class="wide-only">Replica</th>
             <th class="wide-only">Backup</th>
           </tr>
         </thead>
         <tbody>
           {vms.slice(0, most).map((vm) => (
-            <Row key={vm.id} vm={vm} link={href("vms", vmKey(pool, vm))} backup={vm.no_backup ? "left out" : ago(vm.backup_unix_ms, now)} />
+            <Row key={vm.id} vm={vm} link={href("vms", vmKey(pool, vm))} backup={vm.no_backup ? "excluded" : ago(vm.backup_unix_ms, now)} />
           ))}
         </tbody>
       </table>
@@ -96,14 +96,14 @@ export function VmList() {
       <Card>
         {vms.length === 0 ? (
           <Empty icon="vm" title="No VMs yet" actions={create}>
-            Choose a system and a size. PPN finds the machine for it.
+            Choose an operating system and a size, and PPN picks a machine to run the VM.
           </Empty>
         ) : (
           <div class="row">
             <Search label="Search by name, machine or state" value={query} onInput={setQuery} />
             {troubled > 0 && query === "" && (
               <Button icon="warning" onClick={() => setQuery(TROUBLE)}>
-                {troubled} in trouble
+                {troubled} with problems
               </Button>
             )}
             <span class="hint" role="status">
