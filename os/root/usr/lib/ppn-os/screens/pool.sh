@@ -18,7 +18,7 @@ open_page() {
     fi
     if [ "$phase" = member ]; then
         offer d "Add the owner's phone or PC" add_device
-        offer p "What needs the paper" use_paper
+        offer p "Use the recovery phrase" use_paper
     elif ! has_pool || [[ $phase =~ ^(joining|waiting|refused)$ ]]; then
         refresh_s=5
         has_pool || offer f "Found ${setting[found]:-a new pool}" found_pool
@@ -126,7 +126,7 @@ renew_vpn() {
 }
 
 use_paper() {
-    title "What needs the paper"
+    title "Use the recovery phrase"
     printf '\n  %s' 'e  Encrypt new VMs' 'u  Unlock the encrypted VMs of this machine' \
         'a  Give this machine the admin key, because the first one is gone for good' \
         'd  Unlock a phone or PC that only looks' 'v  Give the VPN a new key, after a theft' \

@@ -8,7 +8,7 @@ vms_disk_page() {
     paragraph "$(value name "$data/vms-disk" | printable)"
     paragraph "Nothing was erased or made anew. Switch the machine off, plug that disk in firmly, and start it again." \
         "Then all is as before."
-    paragraph "If the disk is dead, press \"Take over\" on Home in the page, or restore the VMs from their backups." \
+    paragraph "If the disk is dead, press \"Fail over\" on Home in the web UI, or restore the VMs from their backups." \
         "Then revoke this machine, and install it again from a stick."
     echo
     row LAN "$(addresses)"
