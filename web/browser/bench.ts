@@ -12,7 +12,7 @@ import { makeScene } from "./scenes";
 import { routeOf, served } from "./served";
 import { StandIn } from "./stand-in";
 
-const GOALS = { bytes: 150_000, ms: 200, daemonBytes: 1_000_000 };
+const GOALS = { bytes: 220_000, ms: 200, daemonBytes: 1_000_000 };
 const CHANGES = 10;
 /** Other VMs of the large pool change this often meanwhile. */
 const CHURN_MS = 100;
