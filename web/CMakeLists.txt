@@ -3,7 +3,7 @@ find_program(NPM npm REQUIRED)
 set(copy ${CMAKE_CURRENT_BINARY_DIR}/copy)
 set(page ${CMAKE_BINARY_DIR}/share/ppn/web)
 set(docs ${PROJECT_SOURCE_DIR}/docs)
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS src/* scripts/* ${docs}/*.md ${docs}/*.png ${docs}/*.yaml)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS src/* scripts/* ${docs}/*.md ${docs}/*.png ${docs}/*.yaml ${docs}/*.tsv)
 file(MAKE_DIRECTORY ${copy})
 
 add_custom_command(OUTPUT ${copy}/installed

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* Decides what a machine does while mains is off (docs/reference/power.md). Pure.
+/* Decides what a machine does while mains is off (docs/reference/hardware.md). Pure.
  *
  *   MAINS    -> BATTERY   mains fails
  *   BATTERY  -> MAINS     it is back

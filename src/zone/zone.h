@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The pool's time zone, which this daemon and its children follow (docs/reference/time.md). The
+/* The pool's time zone, which this daemon and its children follow (docs/reference/node.md). The
  * shared setting is a list of [name, since_unix_ms], oldest first, with "" for no zone. The link
  * `localtime` beside the socket shows the zone to `ppn` and to the screen of PPN OS. */
 

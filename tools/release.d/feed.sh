@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: ISC
 # shellcheck shell=bash
-# Writes and reads the feed of docs/reference/feed.md. Callers define fail, and have a private folder $work.
+# Writes and reads the feed of docs/reference/releases.md. Callers define fail, and have a private folder $work.
 # shellcheck disable=SC2154
 feed_max_bytes=$((100 << 10))
 

@@ -7,31 +7,6 @@ import { join, posix } from "node:path";
 const LISTED = { manual: "Manual", reference: "Reference" };
 /** The listed pages link to files of these folders too. */
 const FOLDERS = [...Object.keys(LISTED), "internals", "images"];
-/** The chapters of the manual, in the order in which one reads them. */
-const CHAPTERS = [
-  "install",
-  "os",
-  "laptops",
-  "office",
-  "add-machines",
-  "run-vms",
-  "images",
-  "apps",
-  "recipes",
-  "reach-vms",
-  "web",
-  "https",
-  "move-vms",
-  "copies",
-  "backups",
-  "encryption",
-  "sealed",
-  "monitoring",
-  "upgrade",
-  "troubleshooting",
-  "lost",
-  "limits",
-].map((name) => `manual/${name}.html`);
 const SERVED = /\.(md|png|yaml)$/;
 
 const markdown = new MarkdownIt();
@@ -105,16 +80,41 @@ ${body}</main>
 </html>
 `;
 
-/** @param {{ name: string, title: string }[]} pages */
-function contents(pages) {
+/** @param {{ name: string, title: string }[]} pages @param {string} readme docs/README.md, which gives the order */
+function contents(pages, readme) {
+  const order = [...readme.matchAll(/\]\((.+?)\)/g)].map(([, path = ""]) => servedName(path));
   const lists = Object.entries(LISTED).map(([folder, heading]) => {
     const links = pages
       .filter(({ name }) => name.startsWith(`${folder}/`))
-      .sort((a, b) => CHAPTERS.indexOf(a.name) - CHAPTERS.indexOf(b.name) || a.title.localeCompare(b.title, "en"))
+      .sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name))
       .map(({ name, title }) => `<li><a href="${name}">${escape(title)}</a></li>\n`);
     return `<h2>${heading}</h2>\n<ul class="contents">\n${links.join("")}</ul>\n`;
   });
   return `<h1>Help</h1>\n${lists.join("")}`;
+}
+
+/**
+ * Keeps the addresses of earlier releases working. A renamed heading also gets its old anchor. A page or section that has moved
+ * to another page leaves a link behind, because a page without scripts cannot redirect by anchor.
+ * @param {{ name: string, title: string, body: string }[]} pages @param {string} table docs/moved.tsv
+ */
+function keepOldLinks(pages, table) {
+  for (const line of table.split("\n").filter((text) => /^[^#]/.test(text))) {
+    const [from = "", to = ""] = line.split("\t").map(servedName);
+    const [oldName = "", oldAnchor] = from.split("#");
+    const [newName, newAnchor] = to.split("#");
+    const source = pages.find(({ name }) => name === oldName);
+    const target = pages.find(({ name }) => name === newName);
+    if (!target) throw new Error(`docs/moved.tsv: ${to} does not exist`);
+
+    const link = `<a href="/help/${to}">${escape(target.title)}</a>`;
+    const heading = new RegExp(newAnchor ? `<h\\d id="${newAnchor}">` : "<h1.*?>");
+    if (!oldAnchor)
+      pages.push({ name: oldName, title: "Page moved", body: `<h1>Page moved</h1>\n<p>This page is now part of ${link}.</p>\n` });
+    else if (source === target) target.body = target.body.replace(heading, `$&<span id="${oldAnchor}"></span>`);
+    else if (source) source.body += `<p class="moved" id="${oldAnchor}">The section that you are looking for is now in ${link}.</p>\n`;
+    else throw new Error(`docs/moved.tsv: the page ${oldName} needs its own line, before those of its headings`);
+  }
 }
 
 /**
@@ -141,7 +141,8 @@ export function helpFiles(docs, style) {
       return { name: servedName(file), title: textOf(tokens[1]), body };
     });
   /** @type {Map<string, string | Uint8Array>} */
-  const served = new Map([["index.html", page("Help", contents(pages), style)]]);
+  const served = new Map([["index.html", page("Help", contents(pages, readFileSync(join(docs, "README.md"), "utf8")), style)]]);
+  keepOldLinks(pages, readFileSync(join(docs, "moved.tsv"), "utf8"));
   for (const { name, title, body } of pages) served.set(name, page(title, body, style));
   for (const file of files.filter((name) => !name.endsWith(".md"))) served.set(file, readFileSync(join(docs, file)));
   return served;

@@ -24,7 +24,7 @@ test("the contents have the chapters in the order of the README", () => {
   const names = (text: string, link: RegExp) => [...text.matchAll(link)].map(([, name]) => name);
   assert.deepEqual(
     names(page("index.html"), /"manual\/(.+?)\.html"/g),
-    names(readFileSync("../README.md", "utf8"), /^\| \[.+?\]\(docs\/manual\/(.+?)\.md\)/gm),
+    names(readFileSync("../docs/README.md", "utf8"), /^\| \[.+?\]\(manual\/(.+?)\.md\)/gm),
   );
 });
 
@@ -39,6 +39,20 @@ test("each link of the help leads to a file that is served, and to an anchor tha
   });
   assert.ok(local.filter(({ hash }) => hash !== "").length > 100, "the links were not found");
   assert.deepEqual(broken.map(String), []);
+});
+
+test("each address of an earlier release, and each one that the navigation links to, still exists", () => {
+  const moved = readFileSync("../docs/moved.tsv", "utf8").match(/^[^#\s]\S+/gm) ?? [];
+  const linked = readFileSync("src/frame/App.tsx", "utf8").match(/(manual|reference)\/[\w.#-]+/g) ?? [];
+  assert.ok(moved.length > 100 && linked.length > 3);
+  const missing = [...moved, ...linked].filter((address) => {
+    const [path = "", anchor] = address.split("#");
+    const name = path.replace(/(\.\w+)?$/, ".html");
+    return !files.has(name) || (anchor !== undefined && !page(name).includes(` id="${anchor}"`));
+  });
+  assert.deepEqual(missing, []);
+  assert.match(page("reference/sync.html"), /href="\/help\/reference\/copies.html#synchronous-replication"/);
+  assert.doesNotMatch(page("index.html"), /Page moved/);
 });
 
 test("the help has nothing that the content security policy forbids", () => {

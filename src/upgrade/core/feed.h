@@ -15,7 +15,7 @@
  *    One that the owner has withdrawn is downloaded only after he has approved it again.
  * 4. Nothing here approves a release.
  *
- * docs/reference/feed.md has the table of failures. */
+ * docs/reference/releases.md has the table of failures. */
 
 #include "upgrade/core/feed_signature.h"
 

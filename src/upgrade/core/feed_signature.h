@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The minisign keys and signatures of a feed (docs/reference/feed.md). */
+/* The minisign keys and signatures of a feed (docs/reference/releases.md). */
 
 #include "base/id.h"
 #include "base/slice.h"

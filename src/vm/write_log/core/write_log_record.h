@@ -2,7 +2,7 @@
 #pragma once
 
 /* What travels in the tunnel of a write log: records to the holder, and acknowledgements back
- * (docs/internals/write-log.md). The tunnel protects them, so only the holder's file has checksums.
+ * (docs/internals/sync.md). The tunnel protects them, so only the holder's file has checksums.
  * Pure. */
 
 #include "base/slice.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: ISC
 #pragma once
 
-/* The file in which a holder keeps a write log (docs/internals/write-log.md). It has segments that
+/* The file in which a holder keeps a write log (docs/internals/sync.md). It has segments that
  * are used again once they are trimmed, and in them one batch of records for each sync.
  *
  * - A batch begins on a new page, so a torn write cannot reach an earlier one.
