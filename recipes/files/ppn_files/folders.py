@@ -178,7 +178,8 @@ def status() -> Status:
     return {"entries": [entry(config, folder) for folder in config.folders], "actions": forms(),
             "facts": [fact("windows-name", "Name for Windows", "text", host.upper()[:NETBIOS_NAME_LENGTH]),
                       fact("mdns-name", "Name for Macs and phones", "text", f"{host}.local"),
-                      fact("flushes-writes", "Saves files immediately", "text", "yes" if common.load("sync") else "no")]}
+                      fact("flushes-writes", "Saves files immediately", "text",
+                           "yes" if common.load("sync") else "no")]}
 
 
 def problems() -> list[Json]:
